@@ -6,6 +6,7 @@ mod archives;
 mod bad_news;
 mod corrections;
 mod retractions;
+mod routine;
 
 use std::{
     fs,

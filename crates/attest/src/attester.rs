@@ -84,7 +84,7 @@ impl Attester {
                 Event::Warning(Warning::KeptPrivate(file)) => {
                     return Err(Failure::Usage(format!("{file}; nothing was sent")));
                 }
-                Event::Warning(skipped @ Warning::Skipped { .. }) => {
+                Event::Warning(skipped @ (Warning::Skipped { .. } | Warning::Hidden { .. })) => {
                     return Err(Failure::False(skipped.to_string()));
                 }
                 // These notices are for someone who tries the command.
@@ -117,7 +117,8 @@ impl Attester {
             None => claim.sign(&self.signer, file, digest)?,
         };
 
-        let council = self.council.for_one_call();
+        let is_routine = claim.is_routine && claim.vouches_in_public();
+        let council = if is_routine { self.council.for_routine_call() } else { self.council.for_one_call() };
         let log = council.check(Some(&self.signer))?;
         // An empty log can't be opened, and has no earlier statement.
         if claim.vouches_in_public() && log.had(0) {
@@ -135,14 +136,13 @@ impl Attester {
                 }
                 warnings.extend(inherited.warnings);
             }
-            if let Ok(past) = Past::of(&reader, &attestation) {
+            let past = Past::of(&reader, &attestation);
+            if is_routine && let Some(skipped) = skipped(file, &attestation, &past, &reader)? {
+                return Err(Failure::False(skipped.to_string()));
+            }
+            if let Ok(past) = past {
                 let mut prepared =
                     Prepared::new(file.into(), Place::beside(file).of_content(*digest), attestation);
-                if claim.is_routine
-                    && let Some(skipped) = skipped(&prepared, &past)
-                {
-                    return Err(Failure::False(skipped.to_string()));
-                }
                 let reviser = Reviser { signer: &self.signer, claim: claim.clone() };
                 warnings.extend(reviser.revise(&mut prepared, &past)?);
                 attestation = prepared.attestation;

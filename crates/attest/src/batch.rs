@@ -28,6 +28,7 @@ use crate::{
     event::Reporter,
     files::directory_of,
     place::{self, Place, Sent},
+    standing::retractions::Revival,
 };
 
 /// The work of one `jurat attest`: a statement for each of many files, with a receipt for each on the disk.
@@ -35,7 +36,8 @@ use crate::{
 /// It sends hundreds of statements in a request, and a file that fails does not stop the others. Its messages name the
 /// options in [`Files`] by the command's flags.
 ///
-/// Unless it names one file alone, it [skips](Warning::Skipped) the files that the signer or their federation has withdrawn.
+/// Unless it names one file alone, it [skips](Warning::Skipped) the files that the signer or their federation has withdrawn,
+/// or [may have](Warning::Hidden). A file whose look-up fails is not sent, and the batch fails.
 #[must_use = "nothing is attested until this is submitted"]
 pub struct Batch<'a> {
     rounds: Rounds<'a>,
@@ -52,11 +54,13 @@ pub(crate) struct Prepared {
     pub(crate) attestation: Attestation,
     /// The other files of a photo, each of which gets the receipt too.
     pub(crate) sizes: Vec<(PathBuf, Place)>,
+    /// The files in the statement or its manifest that were attested with other content before.
+    pub(crate) changed: Vec<PathBuf>,
 }
 
 impl Prepared {
     pub(crate) const fn new(file: PathBuf, place: Place, attestation: Attestation) -> Self {
-        Self { file, place, attestation, sizes: Vec::new() }
+        Self { file, place, attestation, sizes: Vec::new(), changed: Vec::new() }
     }
 
     pub(crate) fn places(&self) -> impl Iterator<Item = &Place> {
@@ -135,7 +139,8 @@ impl<'a> Batch<'a> {
         agree: impl FnOnce(&[Warning]) -> Result<(), Failure>,
     ) -> Result<(), Failure> {
         let Self { mut rounds, reporter, signer, publishes_names, pause } = self;
-        let council = &council.for_one_call();
+        let is_routine = rounds.revival() == Revival::Prevented;
+        let council = &if is_routine { council.for_routine_call() } else { council.for_one_call() };
 
         // No node is asked until there is something to send, or a photo whose earlier statement matters.
         rounds.may_ask(council);

@@ -23,6 +23,8 @@ pub struct Claim {
     label: String,
     with_names: bool,
     pub(crate) is_routine: bool,
+    /// True if no person has chosen the caption for these files, so that it must not replace a colleague's correction.
+    pub(crate) is_unattended: bool,
     form: Form,
     pub(crate) photo: Option<Photo>,
 }
@@ -43,6 +45,7 @@ impl Claim {
             label: String::new(),
             with_names: true,
             is_routine: false,
+            is_unattended: false,
             form: Form::InLog,
             photo: None,
         }
@@ -88,12 +91,21 @@ impl Claim {
         Self { with_names: false, ..self }
     }
 
-    /// Marks the claim as part of an unattended run, which undoes nothing that you or a colleague have decided. A
-    /// [`Batch`](crate::Batch) of several files is always routine.
+    /// Marks the claim as part of an unattended run, which undoes nothing that you or a colleague have decided.
     ///
-    /// A withdrawn file is [skipped](Warning::Skipped), for which an [`Attester`](crate::Attester) returns [`Failure::False`]. A
-    /// replaced caption [gives way](Warning::KeepsCaption) to the current one. Findings and manifests are not affected.
+    /// A file is skipped if it is [withdrawn](Warning::Skipped) or [may be](Warning::Hidden), for which an
+    /// [`Attester`](crate::Attester) returns [`Failure::False`]. If a look-up fails, nothing is sent, and the failure is
+    /// [`Failure::Unreachable`]. A caption [gives way](Warning::KeepsCaption) to the current one if it was replaced, or if that
+    /// is a colleague's correction. Findings and manifests are not affected.
+    ///
+    /// A [`Batch`](crate::Batch) of several files is always routine. But if it names them one by one, a new caption corrects
+    /// anybody's, unless the claim has this mark.
     pub fn routine(self) -> Self {
+        Self { is_routine: true, is_unattended: true, ..self }
+    }
+
+    /// Like [`routine`](Self::routine), for files that a person may have named to correct them.
+    pub(crate) fn among_others(self) -> Self {
         Self { is_routine: true, ..self }
     }
 

@@ -77,6 +77,11 @@ impl Council {
         Self { location: self.location.keeping_view(), ..self.clone() }
     }
 
+    /// Like [`for_one_call`](Self::for_one_call), for a run that must see whatever the node that takes its entries has.
+    pub(crate) fn for_routine_call(&self) -> Self {
+        Self { location: self.location.keeping_view().comparing_all(), ..self.clone() }
+    }
+
     /// Returns the view of the log, which is polled again if it is old or has failed.
     #[doc(hidden)]
     pub fn view(&self) -> Result<View, Failure> {

@@ -7,6 +7,7 @@
 
 mod attester;
 mod batch;
+mod changes;
 mod claim;
 mod council;
 mod event;

@@ -17,6 +17,7 @@ use serde_json::value::RawValue;
 use crate::{
     Claim, Event, Failure, Warning,
     batch::{Guard, Selected},
+    changes::{self, Lines},
     claim::on_one_line,
     event::Reporter,
     files::{self, affixed, directory_of},
@@ -27,6 +28,7 @@ use crate::{
         paths,
     },
     names,
+    place::Place,
     sidecar::{MANIFEST_SUFFIX, further_manifest, is_aside, with_own_name},
 };
 
@@ -37,12 +39,18 @@ pub(crate) struct Writer<'a> {
     pub(crate) guard: &'a Guard,
     pub(crate) omissions: &'a Omissions,
     pub(crate) evidence: Evidence,
+    pub(crate) lines: Lines,
+    pub(crate) refuses_changes: bool,
 }
 
 impl Writer<'_> {
-    /// Writes the manifest of a file or folder beside `base`, and returns it as the file to attest. A file that stays
-    /// private gets none, since anyone who can guess it could guess a manifest without a salt.
-    pub(crate) fn write(&mut self, selected: &Selected, base: &Path) -> Result<Option<Selected>, Failure> {
+    /// Writes the manifest of a file or folder beside `base`, and returns it as the file to attest, with the changed files
+    /// in it. A file that stays private gets none, since anyone who can guess it could guess a manifest without a salt.
+    pub(crate) fn write(
+        &mut self,
+        selected: &Selected,
+        base: &Path,
+    ) -> Result<Option<(Selected, Vec<PathBuf>)>, Failure> {
         let file = &with_own_name(&selected.file);
         let predicate = predicate_of(self.claim)?;
         let mut manifest = if selected.digest.is_none() && file.is_dir() {
@@ -56,6 +64,8 @@ impl Writer<'_> {
 
         let known = self.evidence.named_in(parent(base), file).manifests;
         let known: Vec<_> = known.iter().filter_map(|path| self.evidence.manifest(path).ok()).collect();
+        let changed = self.changed_files(&manifest, &known, &selected.file, base);
+        self.reporter.warn_of(changes::judge(&changed, self.refuses_changes)?);
         self.identify(&mut manifest, &known, file)?;
         let bytes =
             manifest.to_bytes().map_err(|reason| Failure::Usage(reason).about(&names::shown(file)))?;
@@ -68,7 +78,40 @@ impl Writer<'_> {
         {
             self.reporter.warn(Warning::FurtherManifest(path.clone()));
         }
-        Ok(Some(Selected { file: path, below: PathBuf::new(), digest: Some(digest) }))
+        Ok(Some((Selected { file: path, below: PathBuf::new(), digest: Some(digest) }, changed)))
+    }
+
+    /// Returns the files in the manifest of `root` that were attested with other content before.
+    fn changed_files(
+        &mut self,
+        manifest: &Manifest<'_>,
+        known: &[Rc<Loaded>],
+        root: &Path,
+        base: &Path,
+    ) -> Vec<PathBuf> {
+        let is_folder = manifest.exclusions.is_some();
+        let is_state = |other: &&Rc<Loaded>| {
+            is_folder && other.parsed.as_ref().is_ok_and(|other| other.is_of_same_folder(manifest))
+        };
+        let states = self.lines.latest_first(known.iter().filter(is_state).cloned().collect());
+
+        let mut changed = Vec::new();
+        for item in &manifest.subjects {
+            let file = if is_folder { root.join(item.name()) } else { root.into() };
+            let stored = if is_folder { &file } else { base };
+            let listed = match changes::last_line(&states, item.name()) {
+                Some(content) => vec![content],
+                None => self.lines.of(&file, parent(stored)),
+            };
+            let has_changed = changes::differs(&listed, item.content).or_else(|| match &item.content {
+                Content::File(digest) => Place::beside(stored).has_other_content(&file, digest, None),
+                Content::Link(_) => None,
+            });
+            if has_changed == Some(true) {
+                changed.push(file);
+            }
+        }
+        changed
     }
 
     /// Describes a folder whose manifest goes into `dir`.
@@ -213,6 +256,14 @@ fn new_salt() -> Result<String, Failure> {
     let mut salt = [0; 32];
     key_file::fill(&mut salt).map_err(Failure::unreachable)?;
     Ok(HEXLOWER.encode(&salt))
+}
+
+/// Returns false if a manifest is that of a file, or of another folder with the same name.
+pub(crate) fn was_made_from(manifest: &Loaded, folder: &Path) -> bool {
+    let Ok(Manifest { exclusions: Some(exclusions), source: label, .. }) = &manifest.parsed else {
+        return false;
+    };
+    label.is_none() || source(folder, directory_of(&manifest.path), exclusions).is_ok_and(|own| own == *label)
 }
 
 /// Returns the label of a folder whose manifest goes into `dir`, unless that is beside it. A manifest inside its folder

@@ -27,7 +27,10 @@ use std::{
 
 use jurat_crypto::{Digest, Vkey};
 use jurat_log::{Attestation, MAX_RECEIPT_BYTES, Origin, Receipt, Subject, validate_attestation};
-use jurat_verify::Anchor;
+use jurat_verify::{
+    Anchor,
+    internal::{evidence::Claimed, statement::is_renamed},
+};
 use tempfile::TempPath;
 
 use self::merge::{is_earlier, merged, origin_of, says_the_same};
@@ -39,6 +42,7 @@ use crate::{
     Failure,
     files::{self, RECEIPT_SUFFIX, directory_of, receipt_path},
     sidecar::entry_id,
+    standing::digests_in,
 };
 
 /// The place for the receipt of a file.
@@ -127,6 +131,29 @@ impl Place {
     /// The statements that were [read](Self::with_statements_by), oldest first. Their signatures are not verified.
     pub(crate) fn statements(&self) -> &[Attestation] {
         &self.statements
+    }
+
+    /// Returns whether the usual receipts at this place are all about other content, or `None` if there are none.
+    pub(crate) fn has_other_content(
+        &self,
+        file: &Path,
+        content: &Digest,
+        signer: Option<&Vkey>,
+    ) -> Option<bool> {
+        if self.is_vacant {
+            return None;
+        }
+        // That saves reading the receipt of each unchanged file again.
+        if self.statements.iter().any(|known| digests_in(known).contains(content)) {
+            return Some(false);
+        }
+        let places = [Some(self.first.clone()), signer.map(|key| self.with_id(&key.id().to_string()))];
+        let mut receipts: Vec<_> = places.iter().flatten().filter_map(|path| Claimed::by(path)).collect();
+        // A place that the user named may have served another file.
+        if self.is_named {
+            receipts.retain(|receipt| receipt.names.iter().any(|name| !is_renamed(name, file)));
+        }
+        (!receipts.is_empty()).then(|| receipts.iter().all(|receipt| !receipt.digests.contains(content)))
     }
 
     /// Returns the path that is tried first.

@@ -1,6 +1,7 @@
 //! Changes to a statement that its author's earlier ones call for.
 //!
-//! A routine run never makes an outdated caption current, and a correction covers the names that were signed before.
+//! A routine run never makes an outdated caption current, nor replaces a colleague's correction. A correction covers the
+//! names that were signed before.
 
 use std::path::Path;
 
@@ -12,7 +13,11 @@ use serde_json::{Value, json, value::RawValue};
 use crate::{
     Claim, Digest, Failure, Signer, Warning,
     batch::Prepared,
-    standing::{Plain, authorship::State, past::Past},
+    standing::{
+        Plain,
+        authorship::{Authored, State},
+        past::Past,
+    },
 };
 
 /// Signs a claim's statements again, in the light of their files' past.
@@ -24,8 +29,8 @@ pub(crate) struct Reviser<'a> {
 /// A subject of a statement.
 #[derive(PartialEq, Eq)]
 pub(crate) struct SignedFile {
-    digest: Option<Digest>,
-    name: Option<String>,
+    pub(crate) digest: Option<Digest>,
+    pub(crate) name: Option<String>,
     /// The subject byte for byte, so that the same caption gives the same statement.
     pub(crate) json: String,
 }
@@ -69,7 +74,7 @@ impl Reviser<'_> {
 
     /// Replaces a statement if need be. Returns a warning if it gets another caption than the claim's.
     pub(crate) fn revise(&self, prepared: &mut Prepared, past: &Past) -> Result<Option<Warning>, Failure> {
-        let is_skipped = self.claim.is_routine && past.retraction.is_some();
+        let is_skipped = self.claim.is_routine && (past.retraction.is_some() || past.hidden().is_some());
         let is_revised =
             Plain::of(&prepared.attestation).is_none_or(|plain| plain.caption != self.claim.words());
         if is_skipped
@@ -82,27 +87,40 @@ impl Reviser<'_> {
         let mut subjects = SignedFile::all_in(&prepared.attestation);
         let own = prepared.place.content().or(subjects.first().and_then(|it| it.digest));
         let given = self.claim.words().filter(|caption| !caption.trim().is_empty());
-        let keeps_current = self.claim.is_routine
+        let is_outdated = self.claim.is_routine
             && match &given {
                 Some(caption) => past.is_outdated(caption),
                 None => past.has_new_file() && past.current().is_some(),
             };
+        // The old caption may come back with other spacing or quotes, so its bytes don't tell it from a new one.
+        let correction = match &given {
+            Some(caption) if self.claim.is_unattended && !is_outdated => past.correction_against(caption),
+            _ => None,
+        };
+        let keeps_current = is_outdated || correction.is_some();
 
         let mut claim = self.claim.clone();
         let mut warning = None;
         if keeps_current {
+            let current = past.current().and_then(|it| it.caption.clone());
+            claim = current.as_deref().map_or_else(Claim::plain, Claim::caption);
+            let corrected_by = correction.map(|it| it.attestation.attestor().name().to_string());
+            warning = Some(Warning::KeepsCaption { file: prepared.file.clone(), current, corrected_by });
+
             // A copy of the correction would outlive the correction's withdrawal, so none is signed without need.
-            if let Some(earlier) = self.earlier_statement(prepared, own, past) {
+            let fits = |it: &Authored| match correction {
+                Some(_) => it.is_plain && it.state == State::Stands && it.found.caption.is_some(),
+                None => given.is_some() && it.found.caption == given,
+            };
+            if let Some(earlier) = self.earlier_statement(prepared, own, past, fits) {
                 let covered = SignedFile::all_in(earlier);
                 prepared
                     .sizes
                     .retain(|(file, place)| covered.iter().any(|it| it.covers(file, place.content())));
                 prepared.attestation = earlier.clone();
-                return Ok(None);
+                // A statement with the claim's own caption gets its warning as a repetition.
+                return Ok(if is_outdated { None } else { warning });
             }
-            let current = past.current().and_then(|it| it.caption.clone());
-            claim = current.as_deref().map_or_else(Claim::plain, Claim::caption);
-            warning = Some(Warning::KeepsCaption { file: prepared.file.clone(), current });
         }
 
         let count = subjects.len();
@@ -123,23 +141,22 @@ impl Reviser<'_> {
         Ok(warning)
     }
 
-    /// Returns the key's last statement with the claim's caption and all subjects that are not merely inherited.
+    /// Returns the key's last statement that fits, and has all subjects that are not merely inherited.
     fn earlier_statement<'p>(
         &self,
         new: &Prepared,
         own: Option<Digest>,
         past: &'p Past,
+        fits: impl Fn(&Authored) -> bool,
     ) -> Option<&'p Attestation> {
         let mut wanted = SignedFile::all_in(&new.attestation);
         if self.claim.keeps_photo() {
             let has_name = self.claim.name_of(&new.file, &own?).is_some();
             wanted.retain(|it| it.digest == own && (!has_name || it.covers(&new.file, own)));
         }
-        let caption = self.claim.words()?;
-        let same = past.statements().map(|it| &it.found).filter(|it| {
+        let same = past.statements().filter(|it| fits(it)).map(|it| &it.found).filter(|it| {
             let signed = SignedFile::all_in(&it.attestation);
             it.attestation.attestor() == new.attestation.attestor()
-                && it.caption.as_ref() == Some(&caption)
                 && wanted.iter().all(|subject| signed.contains(subject))
         });
         same.max_by_key(|it| it.index).map(|it| &it.attestation)

@@ -1,27 +1,31 @@
 //! The present state of statements that were logged earlier: whether they were withdrawn or corrected.
 
 pub(crate) mod authorship;
+pub(crate) mod family;
+mod gaps;
 mod look_alikes;
 pub(crate) mod past;
 mod reader;
 pub(crate) mod retractions;
 mod suspects;
 
-use std::{collections::BTreeSet, path::PathBuf, sync::Arc};
+use std::{cell::OnceCell, collections::BTreeSet, path::PathBuf, sync::Arc};
 
 use jurat_crypto::{Digest, Vkey};
 use jurat_log::{Attestation, Origin, Subject, internal::withdrawal_subject, validate_attestation};
 use jurat_verify::{
     Source,
-    internal::{EntryList, Lookup, Need, Status, statement::Nature},
+    internal::{EntryList, Lookup, Need, Shortfall, Status, statement::Nature, withheld_warning},
 };
 use serde::Deserialize;
 
+use self::gaps::{Gaps, Hidden};
 pub(crate) use self::reader::Reader;
 use crate::{Anchor, Council, Failure, Warning};
 
 /// Maximum number of repeated statements that are looked up. Each takes several requests.
 const MAX_LOOKUPS: usize = 32;
+const INCOMPLETE_LIST: &str = "the node's list is incomplete";
 
 /// The log as one node shows it.
 pub(crate) struct NodeLog {
@@ -29,6 +33,8 @@ pub(crate) struct NodeLog {
     pub(crate) lookup: Lookup,
     /// The anchor under which the log proves keys and dates.
     anchor: Option<Anchor>,
+    /// Whether the node has a registry, once a key has needed it.
+    serves_keys: OnceCell<bool>,
 }
 
 /// A statement that only vouches for files, with at most a caption.
@@ -43,6 +49,17 @@ pub(crate) struct Found {
     pub(crate) index: u64,
     pub(crate) attestation: Attestation,
     pub(crate) caption: Option<String>,
+}
+
+/// The entries about a digest, by anybody.
+#[derive(Default)]
+struct Listed {
+    /// The statements, each at its first index.
+    found: Vec<Found>,
+    hidden: Vec<Hidden>,
+    gaps: Gaps,
+    /// True if the node leaves out the first entry, as one does that has pruned it.
+    is_pruned: bool,
 }
 
 impl Found {
@@ -107,12 +124,12 @@ impl NodeLog {
     /// Returns a key's plain statements about a digest, oldest first, and the reason if some may be missing. The node
     /// learns the digest.
     pub(crate) fn plain_statements(&self, digest: &Digest, signer: &Vkey) -> (Vec<Found>, Option<Failure>) {
-        let (mut found, gap) = self.statements(digest, signer);
+        let Listed { mut found, gaps, .. } = self.statements(digest, signer);
         found.retain(|it| {
             it.attestation.attestor().key() == signer.key() && Plain::of(&it.attestation).is_some()
         });
         self.prefetch_withdrawals(found.iter().map(|it| &it.attestation));
-        (found, gap)
+        (found, gaps.reason)
     }
 
     fn prefetch_withdrawals<'a>(&self, statements: impl Iterator<Item = &'a Attestation>) {
@@ -121,49 +138,64 @@ impl NodeLog {
 
     fn list(&self, digest: &Digest, preferred: Option<&Vkey>) -> Result<EntryList, Failure> {
         let Lookup { node, log, .. } = &self.lookup;
-        let list = match node.only_entry(digest, &log.checkpoint) {
-            Some(index) => EntryList { indexes: vec![index], is_complete: true },
-            None => node.entries_about(digest, preferred, &log.checkpoint)?,
-        };
-        Ok(EntryList { is_complete: list.is_complete && self.lookup.lag().is_none(), ..list })
+        match node.only_entry(digest, &log.checkpoint) {
+            Some(index) => Ok(EntryList { indexes: vec![index], shortfall: None }),
+            None => node.entries_about(digest, preferred, &log.checkpoint),
+        }
     }
 
-    /// Returns anybody's statements about a digest, each at its first index, and the reason if some may be missing. Those
-    /// of `preferred` are found even in a list that is too long to read.
-    fn statements(&self, digest: &Digest, preferred: &Vkey) -> (Vec<Found>, Option<Failure>) {
-        let list = match self.list(digest, Some(preferred)) {
-            Ok(list) => list,
-            Err(failure) => return (Vec::new(), Some(failure)),
-        };
+    /// Reads the entries about a digest. Those of `preferred` are found even in a list that is too long to read.
+    fn statements(&self, digest: &Digest, preferred: &Vkey) -> Listed {
+        let mut listed = Listed::default();
+        let EntryList { indexes, shortfall } = self.list(digest, Some(preferred)).unwrap_or_else(|failure| {
+            listed.gaps.note(failure, true);
+            EntryList { indexes: Vec::new(), shortfall: None }
+        });
+        if let Some(lag) = self.lookup.lag() {
+            listed.gaps.note(lag, true);
+        }
+        if let Some(shortfall) = shortfall {
+            listed.is_pruned = shortfall == Shortfall::Beginning;
+            listed.gaps.note(Failure::unreachable(INCOMPLETE_LIST), shortfall == Shortfall::Other);
+        }
 
-        let mut gap = (!list.is_complete).then(|| Failure::unreachable("the node's list is incomplete"));
-        let mut found = Vec::new();
-        for some in Vec::from_iter(BTreeSet::from_iter(list.indexes)).chunks(Need::ENTRIES_AT_ONCE) {
+        let indexes = Vec::from_iter(BTreeSet::from_iter(indexes));
+        for some in indexes.chunks(Need::ENTRIES_AT_ONCE) {
             self.lookup
                 .prefetch(some.iter().copied().map(Need::Entry).chain([Need::Key(preferred.key().into())]));
             for index in some {
-                match self.statement_at(*index, digest) {
-                    Ok(statement) => found.extend(statement),
-                    Err(failure) => gap = Some(failure),
+                if let Err(failure) = self.read_entry(*index, digest, &mut listed) {
+                    // A proof names a subject's only entry even if the node has pruned it. A search leaves it out.
+                    let is_pruned = indexes.len() == 1 && self.search_omits(*index, digest);
+                    listed.is_pruned |= is_pruned;
+                    listed.gaps.note(failure, !is_pruned);
                 }
             }
         }
         let mut seen = BTreeSet::new();
-        found.retain(|it| seen.insert(withdrawal_subject(&it.attestation)));
-        (found, gap)
+        listed.found.retain(|it| seen.insert(withdrawal_subject(&it.attestation)));
+        listed
     }
 
-    fn statement_at(&self, index: u64, digest: &Digest) -> Result<Option<Found>, Failure> {
-        let is_erased = self.lookup.redaction(index)?.is_some_and(|redaction| redaction.decision().is_some());
-        if is_erased {
-            return Ok(None);
+    fn search_omits(&self, index: u64, digest: &Digest) -> bool {
+        let list = self.lookup.node.entries_about(digest, None, &self.lookup.log.checkpoint);
+        list.is_ok_and(|list| list.shortfall == Some(Shortfall::Beginning) && !list.indexes.contains(&index))
+    }
+
+    fn read_entry(&self, index: u64, digest: &Digest, listed: &mut Listed) -> Result<(), Failure> {
+        if let Some(redaction) = self.lookup.redaction(index)? {
+            listed.hidden.extend(Hidden::of(index, &redaction));
+            if redaction.decision().is_none() {
+                listed.gaps.note(Failure::Unreachable(withheld_warning(&redaction)), false);
+            }
+            return Ok(());
         }
         let attestation = self.lookup.attestation(index)?;
-        if !digests_in(&attestation).contains(digest) || attestation.verify_signature().is_err() {
-            return Ok(None);
+        if digests_in(&attestation).contains(digest) && attestation.verify_signature().is_ok() {
+            let caption = Plain::of(&attestation).and_then(|plain| plain.caption);
+            listed.found.push(Found { index, attestation, caption });
         }
-        let caption = Plain::of(&attestation).and_then(|plain| plain.caption);
-        Ok(Some(Found { index, attestation, caption }))
+        Ok(())
     }
 
     /// Returns the reason why a repeated statement doesn't count as a new one would.
@@ -193,7 +225,7 @@ impl NodeLog {
         let authorship = self.authorship(digest, attestation.attestor());
         match authorship.current() {
             Some(current) if current.index > index && current.caption != caption => Ok(Some(current.index)),
-            _ => authorship.gap.map_or(Ok(None), Err),
+            _ => authorship.gaps.reason.map_or(Ok(None), Err),
         }
     }
 }

@@ -6,6 +6,9 @@ use jurat_verify::internal::statement::shortened;
 
 use crate::{Digest, FederationId, Vkey, names::shown};
 
+/// Maximum number of changed files that one warning names.
+const MAX_NAMED: usize = 20;
+
 /// Something unexpected that did not stop the work. It prints as one line for people.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
@@ -143,6 +146,14 @@ pub enum Warning {
     )]
     AddsToFolder(PathBuf),
 
+    /// These files have a receipt, or a line in a manifest, for other content under their names. They may be damaged.
+    #[error("changed since it was last attested: {}", first_of(files))]
+    #[non_exhaustive]
+    Changed {
+        /// The files of one statement or manifest.
+        files: Vec<PathBuf>,
+    },
+
     /// A private manifest was written, which can't be made again.
     #[error(
         "keep the manifest (.jurat.json) safe: nobody can make it again, and handing it over reveals what was attested"
@@ -195,6 +206,29 @@ pub enum Warning {
     /// The file with this digest was a size of the photo in a withdrawn statement, and has another one that stands.
     #[error("a former size of the photo has a statement that stays: to withdraw that too, name sha256:{0}")]
     FormerSize(Digest),
+    /// Another photo of the author has one of the sizes of a photo that is withdrawn. It stays, and so does that size.
+    #[error(
+        "another photo stays, since it only shares {} with this one: {} (entry {index} of {}), with the original \
+         sha256:{digest}",
+        if *is_former { "a former size" } else { "a size" },
+        name.as_deref().map_or_else(|| "no name".into(), shortened),
+        shortened(attestor.name().as_str())
+    )]
+    #[non_exhaustive]
+    OtherPhoto {
+        /// Its statement's place in the log.
+        index: u64,
+        /// Its signer.
+        attestor: Box<Vkey>,
+        /// Its caption.
+        caption: Option<String>,
+        /// The name under which its original was signed.
+        name: Option<String>,
+        /// The digest of its original.
+        digest: Digest,
+        /// True if only a withdrawn statement gives the size to the photo that is withdrawn.
+        is_former: bool,
+    },
     /// The statement in this receipt is not withdrawn with its file: it is not plain, or of other content or another log.
     #[error("the statement in {} stays: name that receipt to withdraw it", shown(.0))]
     OtherStatement(PathBuf),
@@ -260,6 +294,23 @@ pub enum Warning {
         size: Option<String>,
         /// The reason of the last withdrawal.
         reason: Option<String>,
+    },
+    /// A [routine](crate::Claim::routine) run has skipped a file, because an entry of the signer or their federation about it
+    /// is erased or withheld. That may hide a retraction, or words that must not return.
+    #[error(
+        "skipped: {} may be withdrawn: can't look up entry {index} of your key or federation, which is {}; to vouch for \
+         the file anyway, attest it alone with a new caption, not in a routine run",
+        shown(file),
+        if *is_erased { "erased" } else { "withheld" }
+    )]
+    #[non_exhaustive]
+    Hidden {
+        /// The file.
+        file: PathBuf,
+        /// The entry's place in the log. It is about the file or one of its sizes, or may withdraw a statement about them.
+        index: u64,
+        /// True if the council has erased it, and false if the node withholds it.
+        is_erased: bool,
     },
     /// The signer or their federation had withdrawn a file, and the new statement makes it trusted.
     #[error(
@@ -336,14 +387,17 @@ pub enum Warning {
         /// The caption that was current, if there was one.
         current: Option<String>,
     },
-    /// A [routine](crate::Claim::routine) statement has the file's current caption, since the given one is outdated or missing.
-    #[error("{}: {}", shown(file), kept(current.as_deref()))]
+    /// A [routine](crate::Claim::routine) run leaves the file's current caption, since the given one is outdated or missing, or
+    /// would replace a colleague's correction.
+    #[error("{}: {}", shown(file), kept(current.as_deref(), corrected_by.as_deref()))]
     #[non_exhaustive]
     KeepsCaption {
         /// The file.
         file: PathBuf,
-        /// The caption that is signed, if the file has a current one.
+        /// The caption that stays, if the file has a current one.
         current: Option<String>,
+        /// The name of the colleague's key, if the given caption is new and would replace their correction.
+        corrected_by: Option<String>,
     },
     /// The picture of a finding seems to have another picture inside it.
     #[error(
@@ -357,7 +411,13 @@ pub enum Warning {
 impl Warning {
     /// Returns true if this names a statement that goes on vouching for a withdrawn file, or for one of its sizes.
     pub const fn is_remainder(&self) -> bool {
-        matches!(self, Self::StillStands { .. } | Self::FormerSize(_) | Self::ListedInFolder(_))
+        matches!(
+            self,
+            Self::StillStands { .. }
+                | Self::FormerSize(_)
+                | Self::OtherPhoto { .. }
+                | Self::ListedInFolder(_)
+        )
     }
 
     /// Returns true if statements that should be withdrawn may not have been found.
@@ -378,11 +438,22 @@ fn in_place_of(caption: Option<&str>) -> String {
     caption.map(|caption| format!(" in place of \"{}\"", shortened(caption))).unwrap_or_default()
 }
 
-fn kept(caption: Option<&str>) -> String {
-    match caption {
+fn kept(caption: Option<&str>, corrected_by: Option<&str>) -> String {
+    let kept = match caption {
         Some(caption) => format!("a routine run keeps the current caption, \"{}\"", shortened(caption)),
+        None if corrected_by.is_some() => "a routine run leaves this caption out".into(),
         None => "this caption was replaced or withdrawn, so a routine run leaves it out".into(),
-    }
+    };
+    let Some(colleague) = corrected_by else { return kept };
+    format!(
+        "{kept}: it never replaces a correction by a colleague, here {}; to do so, attest the file alone, not in a routine run",
+        shortened(colleague)
+    )
+}
+
+fn first_of(files: &[PathBuf]) -> String {
+    let named: Vec<_> = files.iter().take(MAX_NAMED).map(|file| shown(file)).collect();
+    named.join(", ") + &and_more(files.len() - named.len())
 }
 
 fn in_size(name: Option<&str>) -> String {

@@ -22,6 +22,7 @@ use self::{
 use crate::{
     Attester, Council, Digest, Failure, LoggedReceipt, Vkey, Warning, checksums,
     council::CheckedLog,
+    revision::SignedFile,
     standing::{Found, NodeLog, Reader, authorship::Authorship, public_files_in},
 };
 
@@ -55,6 +56,8 @@ pub struct Target {
     pub index: u64,
     /// Its caption, if it is a plain statement with one.
     pub caption: Option<String>,
+    /// The names of its files, as they were signed.
+    pub names: Vec<String>,
     /// The digest under which readers look up its withdrawal.
     pub subject: Digest,
     /// The signed withdrawal.
@@ -76,7 +79,8 @@ pub struct Withdrawn {
 impl Attester {
     /// Withdraws a file, publicly and for good: all your plain statements about its content, whatever their captions, and
     /// whether or not you still have their receipts. Findings, other predicates and the manifests of folders above it stay.
-    /// For a photo, that includes your plain statements about its other sizes.
+    /// For a photo, that includes your plain statements about its other sizes, but no [other photo](Warning::OtherPhoto)
+    /// that shares one.
     ///
     /// The path of a receipt withdraws that one statement. If you have no plain statement about the file, the receipts
     /// beside it decide. So an admin can withdraw for an attestor of their federation, a folder's path withdraws its
@@ -177,7 +181,7 @@ impl Attester {
             choose(&chooser).map(|choice| chooser.with_remainder(choice))
         };
         let chosen = Reader::of(&council).read(|log| Ok(choose_in(log)), is_final).flatten();
-        let Choice { statements, warnings, receipts, mut files, needs_admin } =
+        let Choice { statements, warnings, receipts, mut files, needs_admin, .. } =
             chosen.map_err(|failure| failure.map(|message| format!("{message}; nothing was sent")))?;
 
         files.extend(statements.iter().flat_map(|found| public_files_in(&found.attestation)));
@@ -194,7 +198,8 @@ impl Attester {
                 WITHDRAWAL_TYPE,
                 Some(&predicate),
             )?;
-            targets.push(Target { index, caption, subject, withdrawal });
+            let names = SignedFile::all_in(&attestation).into_iter().filter_map(|file| file.name).collect();
+            targets.push(Target { index, caption, names, subject, withdrawal });
         }
         let has_gap = warnings.iter().any(Warning::is_gap);
         Ok(Withdrawal {
@@ -211,7 +216,12 @@ impl Attester {
     }
 }
 
-impl Withdrawal<'_> {
+impl<'a> Withdrawal<'a> {
+    /// The key that withdraws.
+    pub const fn signer(&self) -> &'a Vkey {
+        self.own
+    }
+
     /// Asks the log which replaced captions become current again if these statements are withdrawn.
     pub fn returning_captions(&self) -> Result<Vec<String>, Failure> {
         let caption_of = |authorship: &Authorship| authorship.last_word()?.found.caption.clone();
@@ -222,7 +232,7 @@ impl Withdrawal<'_> {
             let mut returning = BTreeSet::new();
             for file in &self.files {
                 let mut authorship = log.authorship(file, self.own);
-                authorship.gap.take().map_or(Ok(()), Err)?;
+                authorship.gaps.reason.take().map_or(Ok(()), Err)?;
                 let current = caption_of(&authorship);
                 authorship.all.retain(|it| !is_target(&it.found));
                 returning.extend(caption_of(&authorship).filter(|next| Some(next) != current.as_ref()));

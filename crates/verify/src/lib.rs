@@ -104,7 +104,10 @@ pub mod internal {
         anchor::{FailedCheck, Rule, Signers, checkpoint, first_conflict, parse_history},
         assessment::{Assessment, Holds},
         dated_by::dated_by,
-        lookup::{AttestorKey, Claims, EntryList, Hit, Lookup, Need, Node, by_attestor, describe_federation},
+        lookup::{
+            AttestorKey, Claims, EntryList, Hit, Lookup, Need, Node, Shortfall, by_attestor,
+            describe_federation,
+        },
         replay::{Refusal, Replayed},
         report::{Conclusion, Report, as_of, cosigner_name, no_later_than},
         search::{Matches, What},

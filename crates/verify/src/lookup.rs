@@ -50,7 +50,7 @@ pub use attestor_key::{AttestorKey, describe_federation};
 pub(crate) use cache::Cache;
 pub(crate) use keys::{Keys, ending_at};
 pub(crate) use node::MAX_LISTED;
-pub use node::{EntryList, Hit, Node, by_attestor};
+pub use node::{EntryList, Hit, Node, Shortfall, by_attestor};
 pub use prefetch::Need;
 pub(crate) use record_proof::{Prover, RecordProof};
 pub(crate) use records::Records;
@@ -320,6 +320,11 @@ impl Lookup {
         self.keys.key(key)
     }
 
+    /// Returns true if a request for a key's record has failed, so that another attempt may prove more.
+    pub fn has_missed_records(&self) -> bool {
+        self.keys.records.as_ref().is_some_and(|records| records.has_failed())
+    }
+
     /// Returns the standing of a key, for the attestation at an index, which existed by the given time.
     pub fn standing(
         &self,
@@ -405,10 +410,9 @@ impl Answers for Lookup {
             Claims::All(seen) => (seen.about(subject), None),
             Claims::Partial(seen) => (seen.about(subject), Some(gap("only parts of the log were read"))),
             Claims::Node => match self.node.entries_about(subject, preferred, &self.log.checkpoint) {
-                Ok(list) => (
-                    list.indexes,
-                    (!list.is_complete).then(|| gap("the node's list of entries is incomplete")),
-                ),
+                Ok(list) => {
+                    (list.indexes, list.shortfall.map(|_| gap("the node's list of entries is incomplete")))
+                }
                 // A published log has no proofs, but its entries can still show bad news.
                 Err(failure) => (self.search.borrow_mut().skim(&self.log, subject), Some(failure)),
             },

@@ -44,6 +44,8 @@ pub struct Location {
     getter: Getter,
     /// The client for questions, unless the log is in a directory.
     client: Option<Client>,
+    /// True if a poll asks the fallback nodes too, and leaves out every node that shows no checkpoint.
+    compares_all: bool,
     /// Limits the requests that are under way.
     room: Arc<Semaphore>,
     workers: Arc<Workers>,
@@ -58,6 +60,7 @@ pub struct Location {
 struct KeptView {
     view: View,
     polled_with: Option<Anchor>,
+    has_compared_all: bool,
     polled_at: Instant,
 }
 
@@ -108,6 +111,7 @@ impl Location {
             place,
             getter,
             client,
+            compares_all: false,
             room,
             workers: Arc::new(Workers::start()?),
             kept: None,
@@ -184,6 +188,13 @@ impl Location {
         }
     }
 
+    /// Returns a location whose views compare every node that may get a submission. What a writer reads is then at least as
+    /// fresh as the node that takes its entry.
+    #[must_use]
+    pub fn comparing_all(self) -> Self {
+        Self { compares_all: true, ..self }
+    }
+
     /// Returns the kept view if it is recent and suits the anchor, and otherwise polls the nodes.
     pub fn view(&self, anchor: Option<&Anchor>) -> Result<View, Failure> {
         let Some(kept) = &self.kept else { return self.poll(anchor) };
@@ -191,6 +202,7 @@ impl Location {
         let mut kept = kept.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(last) = &mut *kept
             && last.polled_at.elapsed() < MAX_VIEW_AGE
+            && (last.has_compared_all || !self.compares_all)
             && let Some(view) = last.view.reused_for(anchor, last.polled_with.as_ref())
         {
             last.view = view.clone();
@@ -205,8 +217,12 @@ impl Location {
         {
             view.inherit(&last.view);
         }
-        *kept =
-            Some(KeptView { view: view.clone(), polled_with: anchor.cloned(), polled_at: Instant::now() });
+        *kept = Some(KeptView {
+            view: view.clone(),
+            polled_with: anchor.cloned(),
+            has_compared_all: self.compares_all,
+            polled_at: Instant::now(),
+        });
         Ok(view)
     }
 

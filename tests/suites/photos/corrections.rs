@@ -151,11 +151,11 @@ fn the_reader_of_mondays_receipt_gets_each_days_last_word() {
 
     // A withheld entry may be the one that was withdrawn.
     desk.run(&format!("log withhold lab {correction} --reason order")).success();
-    until_true("the failed look-up to be reported", || {
+    until_true("the file to be skipped", || {
         desk.run("attest archive/a.png archive/1.txt --key day.key")
             .success()
             .stderr
-            .contains("can't look up")
+            .contains("a.png may be withdrawn")
     });
 }
 

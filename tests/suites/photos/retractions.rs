@@ -6,7 +6,7 @@ use crate::first_use::typing_on_terminal;
 impl Desk {
     /// Runs a command on a terminal, gives all its questions one answer, and checks the screen.
     #[track_caller]
-    fn shows(&self, line: &str, answer: &str, code: i32, texts: &[&str]) -> Option<String> {
+    pub(super) fn shows(&self, line: &str, answer: &str, code: i32, texts: &[&str]) -> Option<String> {
         let mut jurat = command();
         jurat.args(line.split(' ')).current_dir(self.dir.path());
         jurat.env("JURAT_CONFIG", self.at("settings/config.toml"));
@@ -15,7 +15,7 @@ impl Desk {
         Some(run.stdout)
     }
 
-    fn attester_with(&self, key: &str) -> Attester {
+    pub(super) fn attester_with(&self, key: &str) -> Attester {
         Attester::new(Signer::open(self.at(key)).unwrap(), Council::unpinned(&self.url).unwrap())
     }
 }

@@ -144,6 +144,12 @@ impl Photos {
         }
         warnings.retain(|warning| self.is_alone || !matches!(warning, Warning::KeepsSizes { .. }));
         reporter.warn_of(warnings);
-        Ok(Prepared { file, place: place.clone().of_content(digest), attestation, sizes })
+        Ok(Prepared {
+            file,
+            place: place.clone().of_content(digest),
+            attestation,
+            sizes,
+            changed: Vec::new(),
+        })
     }
 }

@@ -29,6 +29,8 @@ pub struct Saved {
     pub receipt: PathBuf,
     /// Only if the file has changed: new path of the receipt for its earlier content.
     pub earlier_receipt: Option<PathBuf>,
+    /// The file itself, or those in its manifest, that had a receipt or a manifest's line for other content.
+    pub changed: Vec<PathBuf>,
     /// The receipt as the node sent it, with the entry's place in the log.
     pub logged: LoggedReceipt,
     /// Warnings for the attestor. A [`Batch`](crate::Batch) reports its warnings as events instead.
@@ -126,7 +128,7 @@ fn keep(draft: Draft, is_synced: bool, log: &CheckedLog) -> Result<(Saved, Attes
         Some(text) if !is_synced => files::sync(text).map_err(|error| files::unwritable(text, &error)),
         _ => Ok(()),
     };
-    let Prepared { file, place, attestation, sizes } = prepared;
+    let Prepared { file, place, attestation, sizes, mut changed } = prepared;
     synced.map_err(|failure| with_advice(failure, line.index))?;
 
     let anchor = log.anchor.as_ref();
@@ -142,8 +144,10 @@ fn keep(draft: Draft, is_synced: bool, log: &CheckedLog) -> Result<(Saved, Attes
     };
     let mut saved = save(file, place, text)?;
     for (file, place) in sizes {
-        saved.other_sizes.push(save(file, place, None)?);
+        let changed = changed.extract_if(.., |other| *other == file).collect();
+        saved.other_sizes.push(Saved { changed, ..save(file, place, None)? });
     }
+    saved.changed = changed;
     Ok((saved, attestation))
 }
 
@@ -163,6 +167,7 @@ impl Saved {
             file,
             receipt: path,
             earlier_receipt: earlier,
+            changed: Vec::new(),
             logged: logged.clone(),
             warnings,
             other_sizes: Vec::new(),

@@ -1,7 +1,7 @@
 //! Preparation of attestations. Files are hashed and signed in rounds, so that the council need not wait for the last.
 
 use std::{
-    collections::{BTreeMap, BTreeSet},
+    collections::{BTreeMap, BTreeSet, HashMap},
     fs,
     path::{Path, PathBuf},
     vec,
@@ -19,6 +19,7 @@ use super::{
 };
 use crate::{
     Claim, Council, Event, Failure, Signer, Warning,
+    changes::{Before, Lines},
     event::Reporter,
     files::{self, directory_of, receipt_path},
     manifest::{
@@ -50,6 +51,7 @@ pub(super) struct Unsigned<'a> {
     guard: Guard,
     photos: Photos,
     revival: Revival,
+    before: Before,
     /// True once a file has passed the guard.
     has_signed: bool,
     placed: vec::IntoIter<(Selected, Place)>,
@@ -98,28 +100,38 @@ impl<'a> Rounds<'a> {
             reporter.fail(failure);
         }
 
+        let are_named = request.checksums.is_none() && walked.is_empty();
         let revival = if !claim.vouches_in_public() {
             Revival::Unasked
-        } else if !claim.is_routine
-            && request.paths.len() == 1
-            && request.checksums.is_none()
-            && walked.is_empty()
-        {
+        } else if !claim.is_routine && request.paths.len() == 1 && are_named {
             Revival::Announced
         } else {
             Revival::Prevented
         };
-        let (mut placed, claim) = if claim.has_manifest() {
-            let placed = write_manifests(&files, request, claim, purpose, (&guard, &omissions), reporter)?;
+        let mut changed = HashMap::new();
+        let (mut placed, claim, before) = if claim.has_manifest() {
+            let placed = write_manifests(
+                &files,
+                request,
+                claim,
+                purpose,
+                (&guard, &omissions),
+                &mut changed,
+                reporter,
+            )?;
             // From here on the files are manifests, whose digests reveal nothing.
             std::mem::take(&mut guard).report(reporter);
-            (placed, Claim::about_manifest())
+            (placed, Claim::about_manifest(), Before::Compared(changed))
         } else {
             let places = places(&files, request, claim, purpose)?;
-            (
-                files.into_iter().zip(places).collect(),
-                if revival == Revival::Prevented { claim.clone().routine() } else { claim.clone() },
-            )
+            let placed: Vec<_> = files.into_iter().zip(places).collect();
+            let before = Before::of(&placed, request);
+            let claim = match revival {
+                Revival::Prevented if are_named => claim.clone().among_others(),
+                Revival::Prevented => claim.clone().routine(),
+                Revival::Announced | Revival::Unasked => claim.clone(),
+            };
+            (placed, claim, before)
         };
 
         if placed.is_empty() {
@@ -132,8 +144,17 @@ impl<'a> Rounds<'a> {
         note_vacancies(placed.iter_mut().map(|(_, place)| place));
         let photos = Photos::new(request, !reporter.has_several_files);
         Ok(Self::Files(
-            Unsigned { signer, claim, guard, photos, revival, has_signed: false, placed: placed.into_iter() }
-                .into(),
+            Unsigned {
+                signer,
+                claim,
+                guard,
+                photos,
+                revival,
+                before,
+                has_signed: false,
+                placed: placed.into_iter(),
+            }
+            .into(),
         ))
     }
 
@@ -244,7 +265,7 @@ impl Unsigned<'_> {
         Ok(prepared)
     }
 
-    /// Hashes and signs a file. Returns `None` if it stays private.
+    /// Hashes and signs a file. Returns `None` if it stays private, or is refused as changed.
     fn sign(
         &self,
         selected: Selected,
@@ -263,11 +284,21 @@ impl Unsigned<'_> {
             Prepared::new(selected.file, place, attestation)
         };
 
+        match self.before.compare(&mut prepared, &digest) {
+            Ok(warning) => reporter.warn_of(warning),
+            Err(refusal) => {
+                reporter.fail(refusal);
+                return Ok(None);
+            }
+        }
+
         // The prompt and the check of a place that the user named both need the final statement.
         if photos.is_alone {
             let reviser = Reviser { signer, claim: claim.clone() };
+            // The sieve asks again for a routine run, which must not keep a caption that it chose during an outage.
             if reviser.may_change(&prepared.attestation)
                 && let Some(past) = photos.earlier.past(signer, &prepared.attestation)
+                && !(claim.is_routine && past.outage().is_some())
             {
                 reporter.warn_of(reviser.revise(&mut prepared, &past)?);
             }
@@ -376,18 +407,29 @@ fn write_manifests(
     claim: &Claim,
     purpose: Purpose,
     (guard, omissions): (&Guard, &Omissions),
+    changed: &mut HashMap<PathBuf, Vec<PathBuf>>,
     reporter: &Reporter<'_>,
 ) -> Result<Vec<(Selected, Place)>, Failure> {
     if request.out.as_deref().and_then(Sidecar::of).is_some() {
         return Err(Failure::Usage("a manifest and its receipt are two files: give -o a directory".into()));
     }
 
-    let mut writer = manifests::Writer { claim, reporter, guard, omissions, evidence: Evidence::default() };
+    let bases = bases(files, request, claim, purpose)?;
+    let mut writer = manifests::Writer {
+        claim,
+        reporter,
+        guard,
+        omissions,
+        evidence: Evidence::default(),
+        lines: Lines::new(request.out.as_deref()),
+        refuses_changes: request.refuses_changes,
+    };
     let mut placed = Vec::new();
-    for (selected, base) in files.iter().zip(bases(files, request, claim, purpose)?) {
+    for (selected, base) in files.iter().zip(bases) {
         match writer.write(selected, &base) {
             Ok(None) => {}
-            Ok(Some(manifest)) => {
+            Ok(Some((manifest, files))) => {
+                changed.insert(manifest.file.clone(), files);
                 let place = Place::beside(&manifest.file);
                 placed.push((manifest, place));
             }

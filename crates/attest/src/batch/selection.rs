@@ -39,6 +39,8 @@ pub struct Files {
     pub out: Option<PathBuf>,
     /// Publishes a file that was attested privately, if it is the only one named. Otherwise such files are left out.
     pub publishes_lone_file: bool,
+    /// Fails for a [changed](Warning::Changed) file, and for a manifest that would list one (`--refuse-changed`).
+    pub refuses_changes: bool,
 }
 
 impl Files {

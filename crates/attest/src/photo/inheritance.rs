@@ -57,7 +57,7 @@ impl<'a> Lineage<'a> {
 
     fn read(&mut self, log: &NodeLog, signer: &Vkey, about: &Digest) {
         let authorship = log.authorship(about, signer);
-        self.gap = self.gap.take().or(authorship.gap);
+        self.gap = self.gap.take().or(authorship.gaps.reason);
         for statement in authorship.all.into_iter().filter(|it| it.is_plain) {
             if let Some(photo) = PhotoStatement::parse(statement.found.attestation.payload())
                 && (*about == self.digest || *about == photo.original.digest)

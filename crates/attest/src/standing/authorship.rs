@@ -3,12 +3,17 @@
 //! Each of them can bring bad news: that it was withdrawn, or outlives a withdrawal. A colleague's words and sizes count only
 //! if they were logged during that key's time in the federation.
 
+use jurat_crypto::VerifyingKey;
+use jurat_log::{Attestation, internal::withdrawal_subject};
 use jurat_verify::{
     FederationId,
     internal::{KeyRole, Need, Status, statement::Nature},
 };
 
-use super::{Found, NodeLog};
+use super::{
+    Found, Listed, NodeLog,
+    gaps::{self, Gaps, Hidden},
+};
 use crate::{Digest, Failure, Vkey};
 
 /// An author's statements about one digest, except findings.
@@ -16,8 +21,9 @@ use crate::{Digest, Failure, Vkey};
 pub(crate) struct Authorship {
     /// The statements, oldest first.
     pub(crate) all: Vec<Authored>,
-    /// The reason why a statement or a withdrawal may be missing.
-    pub(crate) gap: Option<Failure>,
+    pub(crate) gaps: Gaps,
+    /// The reason why a statement of the key itself may be missing. Withdrawals and other keys don't matter for that.
+    pub(crate) list_gap: Option<Failure>,
 }
 
 /// One statement of an author.
@@ -44,6 +50,15 @@ pub(crate) enum State {
 }
 
 impl Authored {
+    /// Returns true if it makes its files trusted for the readers of its key.
+    pub(crate) const fn vouches(&self) -> bool {
+        !matches!(self.state, State::Withdrawn | State::Suspect)
+    }
+
+    pub(crate) fn is_withdrawn(&self) -> bool {
+        self.state == State::Withdrawn
+    }
+
     const fn stands(&self) -> bool {
         matches!(self.state, State::Stands | State::Unproven)
     }
@@ -76,6 +91,22 @@ impl Authorship {
         !current.is_some_and(says_it) && self.all.iter().any(|it| says_it(&it.found) && is_over(it))
     }
 
+    /// Returns the statement in which a colleague wrote the current caption, if it changed what the author had said before.
+    pub(crate) fn colleagues_correction(&self) -> Option<&Found> {
+        let current = self.last_word()?;
+        let caption = &current.found.caption;
+        // A routine run copies the current caption to new sizes, which doesn't make it that key's own.
+        let captioned = self
+            .all
+            .iter()
+            .rev()
+            .filter(|it| it.stands() && it.found.has_words() && it.is_vouched == current.is_vouched);
+        let first = captioned.take_while(|it| it.found.caption == *caption).last()?;
+        let is_correction =
+            self.all.iter().any(|it| it.found.index < first.found.index && it.found.caption != *caption);
+        (is_correction && !first.is_own).then_some(&first.found)
+    }
+
     pub(crate) fn withdrawn(&self) -> impl Iterator<Item = &Found> {
         self.all.iter().filter(|it| it.state == State::Withdrawn).map(|it| &it.found)
     }
@@ -93,7 +124,11 @@ fn is_taken_back<'a>(mut statements: impl Iterator<Item = &'a Authored> + Clone)
 impl NodeLog {
     /// Returns the federation that holds or held a key, if need be on the node's word.
     pub(crate) fn federation_of(&self, key: &Vkey) -> Result<Option<FederationId>, Failure> {
-        let record = self.lookup.key(key.key());
+        self.holder_of(key.key())
+    }
+
+    fn holder_of(&self, key: &VerifyingKey) -> Result<Option<FederationId>, Failure> {
+        let record = self.lookup.key(key);
         let record =
             record.ok_or_else(|| Failure::unreachable("the node can't say whose a key is: ask a member"))?;
         Ok(record.answer.federation.map(|federation| federation.id))
@@ -107,31 +142,31 @@ impl NodeLog {
 
     /// Returns the statements about a digest by a key's author. The node learns the digest.
     pub(crate) fn authorship(&self, digest: &Digest, key: &Vkey) -> Authorship {
-        let (statements, gap) = self.statements(digest, key);
+        let Listed { found: statements, hidden, gaps, .. } = self.statements(digest, key);
         let attestations = statements.iter().map(|found| &found.attestation);
         if statements.len() > 1 {
             if matches!(self.federation_of(key), Ok(Some(_))) {
                 self.lookup.prefetch(attestations.clone().map(|it| Need::Key(it.attestor().key().into())));
             }
             self.prefetch_withdrawals(attestations.filter(|it| {
-                it.attestor().key() == key.key() || self.are_colleagues(key, it.attestor()) == Ok(true)
+                it.attestor().key() == key.key() || self.are_colleagues(key, it.attestor().key()) == Ok(true)
             }));
         }
 
-        let mut authorship = Authorship { all: Vec::new(), gap };
+        let mut authorship = Authorship { all: Vec::new(), list_gap: gaps.reason.clone(), gaps };
+        let gaps = &mut authorship.gaps;
+        self.note_hidden(hidden, key, gaps);
         for found in statements {
             let nature = found.nature();
-            let is_own = found.attestation.attestor().key() == key.key();
+            let signer = found.attestation.attestor().key();
+            let is_own = signer == key.key();
             let is_colleagues = !is_own
-                && self.are_colleagues(key, found.attestation.attestor()).unwrap_or_else(|failure| {
-                    authorship.gap = Some(failure);
+                && self.are_colleagues(key, signer).unwrap_or_else(|failure| {
+                    gaps.note(failure, self.may_know_keys());
                     false
                 });
             if nature != Nature::Finding && (is_own || is_colleagues) {
-                let state = self.state_of(&found, is_own).unwrap_or_else(|failure| {
-                    authorship.gap = Some(failure);
-                    State::Unproven
-                });
+                let state = self.state_of(&found, is_own, gaps);
                 let is_plain = nature == Nature::Plain;
                 let is_vouched = self.is_vouched(&found);
                 authorship.all.push(Authored { found, state, is_own, is_plain, is_vouched });
@@ -140,9 +175,47 @@ impl NodeLog {
         authorship
     }
 
+    /// Notes the first of some hidden entries that a key's author has signed.
+    fn note_hidden(&self, entries: impl IntoIterator<Item = Hidden>, key: &Vkey, gaps: &mut Gaps) {
+        for entry in entries {
+            let is_authors =
+                if entry.signer == *key.key() { Ok(true) } else { self.are_colleagues(key, &entry.signer) };
+            match is_authors {
+                Ok(true) => {
+                    gaps.hidden.get_or_insert(entry);
+                    return;
+                }
+                Err(failure) if self.may_know_keys() => drop(gaps.outage.get_or_insert(failure)),
+                _ => {}
+            }
+        }
+    }
+
+    /// Returns false if no later attempt would learn whose a key is, as at a follower of a log without records of keys.
+    fn may_know_keys(&self) -> bool {
+        let route = || format!("api/v1/registry/keys/{}", Digest::of(b""));
+        self.lookup.has_missed_records()
+            || *self.serves_keys.get_or_init(|| gaps::serves(&*self.source, &route()))
+    }
+
+    /// Notes why the log can't tell whether a statement is withdrawn.
+    fn note_open_withdrawal(&self, statement: &Attestation, failure: Failure, gaps: &mut Gaps) {
+        let signer = statement.attestor();
+        let claims = self.statements(&withdrawal_subject(statement), signer);
+        // A council never erases a withdrawal.
+        self.note_hidden(claims.hidden.into_iter().filter(|entry| !entry.is_erased), signer, gaps);
+
+        let mut others = claims.found.iter().map(|claim| claim.attestation.attestor().key());
+        let lacks_key =
+            others.any(|other| other != signer.key() && self.are_colleagues(signer, other).is_err());
+        let is_explained = if lacks_key { !self.may_know_keys() } else { claims.gaps.reason.is_some() };
+        // A withdrawal is later than its statement, so no node has pruned the one and kept the other.
+        gaps.note(failure, !is_explained || claims.is_pruned || claims.gaps.outage.is_some());
+    }
+
     /// Returns a federation that vouches for a digest, if none has enrolled the key, so that it can't correct that one's words.
     pub(crate) fn federation_beside(&self, digest: &Digest, key: &Vkey) -> Option<FederationId> {
-        let mut others = self.statements(digest, key).0;
+        let mut others = self.statements(digest, key).found;
         others.retain(|found| {
             found.attestation.attestor().key() != key.key() && found.nature() == Nature::Plain
         });
@@ -167,9 +240,9 @@ impl NodeLog {
             .is_some_and(|key| key.signed_after_theft)
     }
 
-    pub(crate) fn are_colleagues(&self, key: &Vkey, other: &Vkey) -> Result<bool, Failure> {
+    pub(crate) fn are_colleagues(&self, key: &Vkey, other: &VerifyingKey) -> Result<bool, Failure> {
         let Some(federation) = self.federation_of(key)? else { return Ok(false) };
-        Ok(self.federation_of(other)? == Some(federation))
+        Ok(self.holder_of(other)? == Some(federation))
     }
 
     fn is_vouched(&self, Found { index, attestation, .. }: &Found) -> bool {
@@ -178,19 +251,22 @@ impl NodeLog {
         })
     }
 
-    fn state_of(&self, Found { index, attestation, .. }: &Found, is_own: bool) -> Result<State, Failure> {
+    fn state_of(&self, Found { index, attestation, .. }: &Found, is_own: bool, gaps: &mut Gaps) -> State {
         let withdrawal = self.lookup.withdrawal(attestation);
-        match withdrawal.status {
-            Status::Withdrawn => return Ok(State::Withdrawn),
-            Status::Unknown => return Err(Failure::Unreachable(withdrawal.describe())),
-            Status::NotWithdrawn => {}
+        if withdrawal.status == Status::Unknown {
+            self.note_open_withdrawal(attestation, Failure::Unreachable(withdrawal.describe()), gaps);
+            // That has repeated any request that failed, and may have found the withdrawal.
+            return if self.is_withdrawn(attestation) { State::Withdrawn } else { State::Unproven };
         }
-        Ok(match self.lookup.standing_of_signer(*index, attestation, self.anchor.as_ref()) {
+        if withdrawal.status == Status::Withdrawn {
+            return State::Withdrawn;
+        }
+        match self.lookup.standing_of_signer(*index, attestation, self.anchor.as_ref()) {
             Some(key) if key.signed_after_theft => State::Suspect,
             _ if is_own => State::Stands,
             Some(key) if key.enrolled_later || key.federation_ended => State::OutsideTerm,
             Some(key) if key.proven => State::Stands,
             _ => State::Unproven,
-        })
+        }
     }
 }

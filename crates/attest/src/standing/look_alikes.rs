@@ -79,7 +79,7 @@ impl NodeLog {
         }
         let authorship = self.authorship(&digest, signer);
         let Some(found) = authorship.standing().find(|found| found.index == index) else {
-            return authorship.gap.map_or(Ok(None), Err);
+            return authorship.gaps.reason.map_or(Ok(None), Err);
         };
         known.insert(digest);
         let attestor = found.attestation.attestor().clone().into();

@@ -9,6 +9,8 @@ use super::{
     Found, NodeLog, Plain, Reader,
     authorship::{Authored, Authorship, State},
     digests_in,
+    family::Family,
+    gaps::Hidden,
 };
 use crate::{Digest, Failure};
 
@@ -24,7 +26,8 @@ pub(crate) struct Past {
 impl Past {
     /// Asks the log, which learns the digests.
     pub(crate) fn of(reader: &Reader, new: &Attestation) -> Result<Self, Failure> {
-        reader.read(|log| Self::at(log, new), |past| past.retraction.is_some() || past.gap().is_none())
+        let is_complete = |past: &Self| past.gap().is_none() && past.outage().is_none();
+        reader.read(|log| Self::at(log, new), |past| past.retraction.is_some() || is_complete(past))
     }
 
     fn at(log: &NodeLog, new: &Attestation) -> Result<Self, Failure> {
@@ -41,10 +44,11 @@ impl Past {
             }
             past.files.push((digest, authorship));
             // A node that has shown nothing must not cost a timeout for each size.
-            if let (Some(gap), None) = (past.gap(), past.statements().next()) {
-                return Err(gap.clone());
+            if let (Some(outage), None) = (past.outage(), past.statements().next()) {
+                return Err(outage.clone());
             }
         }
+        past.drop_other_photos(new);
 
         if Plain::of(new).is_some_and(|plain| plain.caption.is_some()) {
             let standing = past.files.iter().flat_map(|(_, authorship)| authorship.standing());
@@ -55,13 +59,32 @@ impl Past {
         Ok(past)
     }
 
+    /// Forgets the photos that merely share a size with the new statement. Their captions are not about this one.
+    fn drop_other_photos(&mut self, new: &Attestation) {
+        let Some((file, own)) = self.files.first() else { return };
+        let family = Family::of(*file, own.standing().map(|it| &it.attestation).chain([new]));
+        for (_, authorship) in &mut self.files {
+            authorship.all.retain(|it| !family.is_other_photo(&it.found.attestation));
+        }
+    }
+
     fn with_originals(&self) -> impl Iterator<Item = &Authorship> {
         self.files.iter().map(|(_, authorship)| authorship).chain(&self.originals)
     }
 
     /// The reason why a statement or a withdrawal may be missing.
     pub(crate) fn gap(&self) -> Option<&Failure> {
-        self.with_originals().find_map(|authorship| authorship.gap.as_ref())
+        self.with_originals().find_map(|authorship| authorship.gaps.reason.as_ref())
+    }
+
+    /// The first failure that a later attempt may not have.
+    pub(crate) fn outage(&self) -> Option<&Failure> {
+        self.with_originals().find_map(|authorship| authorship.gaps.outage.as_ref())
+    }
+
+    /// The first entry of the author that is erased or withheld.
+    pub(crate) fn hidden(&self) -> Option<&Hidden> {
+        self.with_originals().find_map(|authorship| authorship.gaps.hidden.as_ref())
     }
 
     pub(crate) fn statements(&self) -> impl Iterator<Item = &Authored> {
@@ -79,11 +102,19 @@ impl Past {
         self.with_originals().any(|authorship| authorship.is_outdated(caption))
     }
 
-    /// Returns the first file's current caption that is proven to stand, and is outdated for none of the others.
+    /// Returns a colleague's correction that a caption would replace, for any of the files.
+    pub(crate) fn correction_against(&self, caption: &str) -> Option<&Found> {
+        let mut corrections = self.with_originals().filter_map(Authorship::colleagues_correction);
+        corrections.find(|it| it.caption.as_deref() != Some(caption))
+    }
+
+    /// Returns the first file's current caption that is proven to stand, and undoes no correction of the others.
     pub(crate) fn current(&self) -> Option<&Found> {
         let last_words = self.with_originals().filter_map(Authorship::last_word);
         let mut proven = last_words.filter(|it| it.state == State::Stands).map(|it| &it.found);
-        proven.find(|it| it.caption.as_ref().is_some_and(|caption| !self.is_outdated(caption)))
+        let undoes_nothing =
+            |caption: &str| !self.is_outdated(caption) && self.correction_against(caption).is_none();
+        proven.find(|it| it.caption.as_deref().is_some_and(undoes_nothing))
     }
 
     pub(crate) fn has_new_file(&self) -> bool {

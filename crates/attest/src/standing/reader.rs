@@ -1,13 +1,16 @@
 //! A writer's questions to the view of a log.
 
-use std::{cell::RefCell, collections::BTreeMap};
+use std::{
+    cell::{OnceCell, RefCell},
+    collections::BTreeMap,
+};
 
 use jurat_verify::{
     FederationId,
     internal::{Candidate, View},
 };
 
-use super::NodeLog;
+use super::{NodeLog, gaps};
 use crate::{Anchor, Council, Digest, Failure, Vkey};
 
 /// One thread's access to a view.
@@ -15,6 +18,7 @@ pub(crate) struct Reader {
     view: Result<View, Failure>,
     /// The logs of the nodes that were needed so far, by rank.
     logs: RefCell<BTreeMap<usize, Result<NodeLog, Failure>>>,
+    offers_lookups: OnceCell<bool>,
 }
 
 impl Reader {
@@ -24,7 +28,7 @@ impl Reader {
     }
 
     pub(super) fn new(view: Result<View, Failure>) -> Self {
-        Self { view, logs: RefCell::default() }
+        Self { view, logs: RefCell::default(), offers_lookups: OnceCell::new() }
     }
 
     /// Returns the first complete answer of any node. Failing that, returns the first answer, or else the first error.
@@ -48,6 +52,12 @@ impl Reader {
             answer
         };
         view.read(attempt, is_complete)
+    }
+
+    /// Returns false if all nodes refuse look-ups for good, so that waiting for an outage to end would be in vain.
+    pub(crate) fn offers_lookups(&self) -> bool {
+        let Ok(view) = &self.view else { return true };
+        *self.offers_lookups.get_or_init(|| view.nodes().any(gaps::offers_lookups))
     }
 
     /// Returns the federation that has enrolled a key as an attestor.
@@ -74,5 +84,6 @@ fn open(view: &View, node: &Candidate) -> Result<NodeLog, Failure> {
         None => under_offered()?,
     };
     // The receipts of a running batch are often ahead of a follower, and its own entries withdraw nothing.
-    Ok(NodeLog { source: node.source.clone(), lookup: lookup.with_target(view.polled_size()), anchor })
+    let lookup = lookup.with_target(view.polled_size());
+    Ok(NodeLog { source: node.source.clone(), lookup, anchor, serves_keys: OnceCell::new() })
 }

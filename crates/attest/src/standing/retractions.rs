@@ -88,7 +88,8 @@ impl<'a> Sieve<'a> {
             return round;
         }
         let view = self.council.view();
-        let is_current = self.catch_up(&Reader::new(view.clone()), round.len() + later);
+        let reader = Reader::new(view.clone());
+        let is_current = self.catch_up(&reader, round.len() + later);
         let may_change =
             |new: &Attestation| self.reviser.as_ref().is_some_and(|reviser| reviser.may_change(new));
         let doubtful = round.iter().map(|it| &it.attestation).filter(|new| match &self.suspects {
@@ -111,8 +112,13 @@ impl<'a> Sieve<'a> {
         let mut failure = None;
         round.retain_mut(|prepared| {
             let Some(past) = pasts.get(&digests_in(&prepared.attestation)) else { return true };
-            if past.as_ref().is_ok_and(|past| !self.admit(prepared, past, reporter)) {
-                return false;
+            match self.admit(prepared, past, &reader, reporter) {
+                Ok(true) => {}
+                Ok(false) => return false,
+                Err(failure) => {
+                    reporter.fail(failure);
+                    return false;
+                }
             }
             if let Some(gap) = past.as_ref().map_or_else(Some, Past::gap) {
                 failure.get_or_insert(gap);
@@ -125,23 +131,23 @@ impl<'a> Sieve<'a> {
         round
     }
 
-    /// Revises a statement. Returns false if it must not be sent.
-    fn admit(&self, prepared: &mut Prepared, past: &Past, reporter: &Reporter<'_>) -> bool {
-        if let Some(skipped) = skipped(prepared, past) {
+    /// Revises a statement. Returns false if its file is skipped.
+    fn admit(
+        &self,
+        prepared: &mut Prepared,
+        past: &Result<Past, Failure>,
+        reader: &Reader,
+        reporter: &Reporter<'_>,
+    ) -> Result<bool, Failure> {
+        if let Some(skipped) = skipped(&prepared.file, &prepared.attestation, past, reader)? {
             reporter.warn(skipped);
-            return false;
+            return Ok(false);
         }
-        let Some(reviser) = &self.reviser else { return true };
-        match reviser.revise(prepared, past) {
-            Ok(warning) => {
-                reporter.warn_of(warning);
-                true
-            }
-            Err(failure) => {
-                reporter.fail(failure.about(&names::shown(&prepared.file)));
-                false
-            }
+        if let (Some(reviser), Ok(past)) = (&self.reviser, past) {
+            let revised = reviser.revise(prepared, past);
+            reporter.warn_of(revised.map_err(|failure| failure.about(&names::shown(&prepared.file)))?);
         }
+        Ok(true)
     }
 
     /// Updates the suspects, if the unread part of the log is small beside this number of files. Returns true if it did.
@@ -155,10 +161,43 @@ impl<'a> Sieve<'a> {
     }
 }
 
-/// Returns the warning with which a routine run skips a file, if the file is retracted.
-pub(crate) fn skipped(Prepared { file, attestation, .. }: &Prepared, past: &Past) -> Option<Warning> {
-    let (digest, reason) = past.retraction.clone()?;
-    Some(Warning::Skipped { file: file.clone(), size: other_size(attestation, &digest, file), reason })
+/// Returns the warning with which a routine run skips a file, if its author has retracted it or may have. Fails if only a
+/// later run can tell.
+pub(crate) fn skipped(
+    file: &Path,
+    new: &Attestation,
+    past: &Result<Past, Failure>,
+    reader: &Reader,
+) -> Result<Option<Warning>, Failure> {
+    if let Ok(past) = past {
+        if let Some((digest, reason)) = past.retraction.clone() {
+            return Ok(Some(Warning::Skipped {
+                file: file.into(),
+                size: other_size(new, &digest, file),
+                reason,
+            }));
+        }
+        if let Some(entry) = past.hidden() {
+            return Ok(Some(Warning::Hidden {
+                file: file.into(),
+                index: entry.index,
+                is_erased: entry.is_erased,
+            }));
+        }
+    }
+    match past.as_ref().map_or_else(Some, Past::outage) {
+        Some(outage) if reader.offers_lookups() => {
+            let file = names::shown(file);
+            let failure = Failure::Unreachable(format!(
+                "skipped: can't look up whether {file} was withdrawn: {outage}; try again"
+            ));
+            Err(match outage.refusal() {
+                Some(refusal) => failure.caused_by(refusal.clone()),
+                None => failure,
+            })
+        }
+        _ => Ok(None),
+    }
 }
 
 /// Returns the warnings that the attestor of one file should get before its statement is sent.

@@ -1,4 +1,4 @@
-//! The files of which a statement may be withdrawn or corrected, from one pass over a log. Only these need a question.
+//! The files of which a statement may be withdrawn, corrected or hidden, from one pass over a log. Only these need a question.
 
 use std::collections::{BTreeSet, HashMap};
 
@@ -23,8 +23,8 @@ pub(super) struct Suspects {
     /// collision only costs a question.
     statements: HashMap<[u8; 8], Vec<Digest>>,
     withdrawals: Seen,
-    /// The keys in the subject map of the withheld entries.
-    withheld: BTreeSet<Digest>,
+    /// The keys in the subject map of the erased and withheld entries.
+    hidden: BTreeSet<Digest>,
 }
 
 impl Suspects {
@@ -47,11 +47,8 @@ impl Suspects {
     fn note(&mut self, index: u64, entry: &[u8], keys: &mut KeyCache) {
         self.read = index + 1;
         self.withdrawals.note(index, entry);
-        // A withheld entry may be a withdrawn one. Its subjects are the node's word, but they decide only about a warning.
-        if let Some(stand_in) = Redaction::decode(entry)
-            && stand_in.decision().is_none()
-        {
-            self.withheld.extend(stand_in.tombstone.keys());
+        if let Some(stand_in) = Redaction::decode(entry) {
+            self.hidden.extend(stand_in.tombstone.keys());
         }
         if let Ok(Entry::Attestation(attestation)) = Entry::decode_with(entry, keys) {
             let subject = withdrawal_subject(&attestation);
@@ -69,14 +66,15 @@ impl Suspects {
         !earlier.is_empty() && !earlier.contains(&&withdrawal_subject(new))
     }
 
-    /// Returns true if anybody may have withdrawn a statement about one of the files in a new one.
+    /// Returns true if anybody's statement about one of the files in a new one may be withdrawn, or is hidden.
     pub(super) fn include(&self, new: &Attestation) -> bool {
         let is_suspect = |file: &Digest| {
             let mut subjects = self.statements.get(&start_of(file)).into_iter().flatten();
             subjects.any(|subject| !self.withdrawals.about(subject).is_empty())
-                || self.withheld.contains(&Tombstone::key_of(file))
+                || self.hidden.contains(&Tombstone::key_of(file))
         };
-        !self.withdrawals.is_empty() && digests_in(new).iter().any(is_suspect)
+        let has_suspects = !self.withdrawals.is_empty() || !self.hidden.is_empty();
+        has_suspects && digests_in(new).iter().any(is_suspect)
     }
 }
 

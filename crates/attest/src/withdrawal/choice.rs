@@ -11,10 +11,12 @@ use jurat_verify::internal::{PhotoStatement, check_withdrawable, checkpoint, sta
 use super::held::{AttestedFile, Held};
 use crate::{
     Digest, Failure, Vkey, Warning, names,
+    revision::SignedFile,
     standing::{
         Found, NodeLog, Plain,
-        authorship::{Authored, State},
+        authorship::{Authored, Authorship},
         digests_in,
+        family::Family,
     },
 };
 
@@ -35,6 +37,8 @@ pub(super) struct Choice {
     pub(super) files: Vec<Digest>,
     /// True if a plain statement stays.
     pub(super) needs_admin: bool,
+    /// The sizes that stay, because another photo has them too.
+    shared: BTreeSet<Digest>,
 }
 
 impl Choice {
@@ -48,8 +52,61 @@ impl Choice {
         }
     }
 
+    /// Names the other photos among an author's statements about a size. Returns true if there are any.
+    pub(super) fn leave_other_photos(
+        &mut self,
+        family: &Family,
+        about_size: &Authorship,
+        is_former: bool,
+    ) -> bool {
+        let mut is_shared = false;
+        for Authored { found, .. } in about_size.all.iter().filter(|it| it.is_plain && it.vouches()) {
+            if !family.is_other_photo(&found.attestation) {
+                continue;
+            }
+            is_shared = true;
+            if let Some(SignedFile { digest: Some(digest), name, .. }) =
+                SignedFile::all_in(&found.attestation).into_iter().find(|file| file.digest.is_some())
+                && !self.leaves(found.index)
+            {
+                let Found { index, attestation, caption } = found;
+                self.warnings.push(Warning::OtherPhoto {
+                    index: *index,
+                    attestor: attestation.attestor().clone().into(),
+                    caption: caption.clone(),
+                    name,
+                    digest,
+                    is_former,
+                });
+            }
+        }
+        is_shared
+    }
+
+    /// Returns those of an author's statements about a size that go with a photo, and names the other photos.
+    ///
+    /// A statement about a shared size alone may be meant for either photo, so it stays too.
+    pub(super) fn share_of(
+        &mut self,
+        family: &Family,
+        size: &Digest,
+        about_size: Authorship,
+    ) -> Vec<Authored> {
+        let is_shared = self.leave_other_photos(family, &about_size, false);
+        if is_shared {
+            self.shared.insert(*size);
+        }
+        let mut statements = about_size.all;
+        statements.retain(|Authored { found: Found { attestation, .. }, .. }| {
+            if is_shared { family.owns(attestation) } else { !family.is_other_photo(attestation) }
+        });
+        statements
+    }
+
     fn leaves(&self, entry: u64) -> bool {
-        self.warnings.iter().any(|it| matches!(it, Warning::StillStands { index, .. } if *index == entry))
+        self.warnings.iter().any(|it| {
+            matches!(it, Warning::StillStands { index, .. } | Warning::OtherPhoto { index, .. } if *index == entry)
+        })
     }
 
     fn subjects(&self) -> BTreeSet<Digest> {
@@ -168,7 +225,7 @@ impl Chooser<'_> {
     /// these digests already.
     pub(super) fn with_remainder(&self, mut choice: Choice) -> Choice {
         let mut seen = choice.subjects();
-        let mut asked = BTreeSet::new();
+        let mut asked = choice.shared.clone();
         let mut left = Vec::new();
         for target in choice.statements.iter().filter(|found| found.nature() != Nature::Finding) {
             let signer = target.attestation.attestor();
@@ -177,15 +234,17 @@ impl Chooser<'_> {
             }
             for digest in digests_in(&target.attestation).into_iter().filter(|digest| asked.insert(*digest)) {
                 let authorship = self.log.authorship(&digest, signer);
-                for Authored { found, state, is_own, .. } in authorship.all {
+                for statement in authorship.all {
                     // For an admin, the target's signer is a colleague too.
-                    let is_mine = is_own && signer.key() == self.own.key();
-                    let vouches = !is_mine && !matches!(state, State::Withdrawn | State::Suspect);
-                    if vouches && seen.insert(withdrawal_subject(&found.attestation)) {
-                        left.push(found);
+                    let is_mine = statement.is_own && signer.key() == self.own.key();
+                    let vouches = !is_mine && statement.vouches();
+                    if vouches && seen.insert(withdrawal_subject(&statement.found.attestation)) {
+                        left.push(statement.found);
                     }
                 }
-                choice.warnings.extend(authorship.gap.map(|gap| Warning::ColleaguesUnknown(gap.to_string())));
+                choice
+                    .warnings
+                    .extend(authorship.gaps.reason.map(|gap| Warning::ColleaguesUnknown(gap.to_string())));
             }
         }
         for found in left {
@@ -257,27 +316,32 @@ impl Chooser<'_> {
 
     /// Completes a choice with the signers' statements about the other files in their standing photo statements.
     fn with_other_sizes(&self, mut choice: Choice, digest: &Digest, signers: &[&Vkey]) -> Choice {
-        let mut sizes = BTreeSet::new();
-        let mut former_sizes = BTreeSet::new();
-        for Found { attestation, .. } in &choice.statements {
-            let Some(photo) = PhotoStatement::parse(attestation.payload()) else { continue };
-            let list = if self.log.is_withdrawn(attestation) { &mut former_sizes } else { &mut sizes };
-            list.extend(photo.digests().into_iter().filter(|size| size != digest));
-        }
-
+        let all = choice.statements.iter().map(|found| &found.attestation);
+        let family = Family::of(*digest, all.clone().filter(|statement| !self.log.is_withdrawn(statement)));
+        let ever = Family::of(*digest, all);
         let direct: BTreeSet<u64> = choice.statements.iter().map(|found| found.index).collect();
-        for size in &sizes {
+
+        for size in ever.sizes.iter().filter(|size| *size != digest) {
             for signer in signers {
-                self.add_logged(&mut choice, size, signer);
-            }
-        }
-        // A statement may have been withdrawn because it named a wrong file, so it only leads to a warning.
-        for size in former_sizes.difference(&sizes) {
-            let mut logged = signers.iter().flat_map(|signer| self.log.plain_statements(size, signer).0);
-            if logged
-                .any(|found| !direct.contains(&found.index) && !self.log.is_withdrawn(&found.attestation))
-            {
-                choice.warnings.push(Warning::FormerSize(*size));
+                let about_size = self.log.authorship(size, signer);
+                if family.sizes.contains(size) {
+                    choice.warnings.extend(
+                        about_size.list_gap.as_ref().map(|gap| Warning::MayHaveMore(gap.to_string())),
+                    );
+                    let own = choice
+                        .share_of(&family, size, about_size)
+                        .into_iter()
+                        .filter(|it| it.is_own && it.is_plain);
+                    choice.statements.extend(own.map(|it| it.found));
+                    continue;
+                }
+                // A statement may have been withdrawn because it named a wrong file, so it only leads to a warning.
+                let stays = |it: &Authored| {
+                    it.is_own && it.is_plain && !it.is_withdrawn() && !direct.contains(&it.found.index)
+                };
+                if about_size.all.iter().any(stays) && !choice.leave_other_photos(&ever, &about_size, true) {
+                    choice.warnings.push(Warning::FormerSize(*size));
+                }
             }
         }
         choice.warnings.dedup();

@@ -10,10 +10,7 @@ use super::{
 };
 use crate::{
     Digest, Failure, Warning, names,
-    standing::{
-        Found,
-        authorship::{Authored, State},
-    },
+    standing::{Found, digests_in, family::Family},
 };
 
 impl Chooser<'_> {
@@ -45,7 +42,7 @@ impl Chooser<'_> {
         for (held, _) in plain.iter().filter(|(_, digests)| digests.contains(&digest)) {
             if self.check_authority(held).is_ok() {
                 choice.statements.push(held.to_found());
-            } else if self.log.are_colleagues(self.own, held.attestation.attestor())?
+            } else if self.log.are_colleagues(self.own, held.attestation.attestor().key())?
                 && held.to_found().nature() != Nature::Plain
                 && !self.log.is_withdrawn(&held.attestation)
             {
@@ -61,21 +58,25 @@ impl Chooser<'_> {
 
     /// Adds the federation's plain statements that the key may withdraw, and names all others that stand.
     pub(super) fn all_by_digest(&self, digest: &Digest, mut choice: Choice) -> Result<Choice, Failure> {
-        let (sizes, dropped) = self.sizes_of(digest);
-        for size in sizes.union(&dropped) {
+        let (family, ever) = self.families_of(digest);
+        for size in &ever.sizes {
             let authorship = self.log.authorship(size, self.own);
-            choice.warnings.extend(authorship.gap.as_ref().map(|gap| Warning::MayHaveMore(gap.to_string())));
-            if !sizes.contains(size) {
-                choice.warnings.extend(authorship.standing().next().map(|_| Warning::FormerSize(*size)));
+            choice
+                .warnings
+                .extend(authorship.gaps.reason.as_ref().map(|gap| Warning::MayHaveMore(gap.to_string())));
+            if !family.sizes.contains(size) {
+                if !choice.leave_other_photos(&ever, &authorship, true) {
+                    choice.warnings.extend(authorship.standing().next().map(|_| Warning::FormerSize(*size)));
+                }
                 continue;
             }
-            for Authored { found, state, is_own, is_plain, .. } in authorship.all {
-                let signer = found.attestation.attestor().key();
+            for statement in choice.share_of(&family, size, authorship) {
+                let signer = statement.found.attestation.attestor().key();
                 let is_admin = || matches!(self.log.lookup.administers(self.own.key(), signer), Ok(Some(_)));
-                if is_plain && (is_own || is_admin()) {
-                    choice.statements.push(found);
-                } else if !matches!(state, State::Withdrawn | State::Suspect) {
-                    choice.leave(found);
+                if statement.is_plain && (statement.is_own || is_admin()) {
+                    choice.statements.push(statement.found);
+                } else if statement.vouches() {
+                    choice.leave(statement.found);
                 }
             }
         }
@@ -98,23 +99,24 @@ impl Chooser<'_> {
         }
     }
 
-    /// Returns the files that share an original with a file, and those that only a superseded statement links to it.
-    fn sizes_of(&self, digest: &Digest) -> (BTreeSet<Digest>, BTreeSet<Digest>) {
-        let mut sizes = BTreeSet::from([*digest]);
-        let mut dropped = BTreeSet::new();
+    /// Returns a file's photo, and the same with the files that only a superseded statement links to it.
+    fn families_of(&self, digest: &Digest) -> (Family, Family) {
+        let mut links = Vec::new();
+        let mut all = Vec::new();
         let originals: BTreeSet<_> =
             self.photos_about(digest).map(|(_, photo)| photo.original.digest).collect();
         for original in originals {
-            let family: Vec<_> =
-                self.photos_about(&original).filter(|(_, photo)| photo.original.digest == original).collect();
-            let mut linked = BTreeSet::new();
-            for (statement, photo) in &family {
-                let is_superseded = family.iter().any(|(later, _)| self.supersedes(later, statement));
-                if is_superseded { &mut dropped } else { &mut linked }.extend(photo.digests());
+            let of_original =
+                self.photos_about(&original).filter(|(_, photo)| photo.original.digest == original);
+            let statements: Vec<_> = of_original.map(|(found, _)| found).collect();
+            let current =
+                statements.iter().filter(|it| !statements.iter().any(|later| self.supersedes(later, it)));
+            if current.clone().any(|it| digests_in(&it.attestation).contains(digest)) {
+                links.extend(current.map(|it| it.attestation.clone()));
             }
-            if linked.contains(digest) { &mut sizes } else { &mut dropped }.extend(linked);
+            all.extend(statements.into_iter().map(|it| it.attestation));
         }
-        (sizes, dropped)
+        (Family::of(*digest, &links), Family::of(*digest, &all))
     }
 
     /// Returns true if a signer has withdrawn one statement in favour of another. The first may have named a wrong file.

@@ -85,9 +85,12 @@ pub(crate) struct Arguments {
     /// Attest every file in the directories except receipts, links, hidden files, recycle bins, thumbnails, secret keys and withdrawn files
     #[arg(short, long)]
     recursive: bool,
-    /// For loops and scheduled jobs: skip a withdrawn file, and never bring back a replaced caption; implied for several files
+    /// For loops and scheduled jobs: skip a withdrawn file, and never bring back a replaced caption or replace a colleague's correction; implied by -r and --checksums
     #[arg(long, conflicts_with_all = ["dsse", "print_dsse"])]
     routine: bool,
+    /// For archives: refuse a file that has a receipt, or a line in a manifest, for other content, and exit with 1
+    #[arg(long, conflicts_with = "dsse")]
+    refuse_changed: bool,
     /// The attestor's key file, the public half of a key in ssh-agent, or a node's directory; with --dsse the signer's
     /// vkey, if the envelope's keyid is not a vkey
     #[arg(short = 'k', long, value_name = "FILE", required_unless_present = "dsse")]
@@ -174,6 +177,7 @@ impl Arguments {
         files.exclude.clone_from(&self.exclude);
         files.out.clone_from(&self.out);
         files.publishes_lone_file = true;
+        files.refuses_changes = self.refuse_changed;
         files
     }
 

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use clap::{Args, builder::NonEmptyStringValueParser};
-use jurat_attest::{Attester, Digest, Target, Warning, Withdrawal};
+use jurat_attest::{Attester, Digest, Target, Vkey, Warning, Withdrawal};
 use jurat_log::Receipt;
 use serde::Serialize;
 
@@ -30,9 +30,9 @@ use crate::{
     withdraws all your plain statements about the photo, whatever their captions. Findings and the\n\
     manifests of folders stay, with one exception: if you have no plain statement and the photo has just\n\
     one receipt, that receipt's statement is withdrawn, whatever its kind.\n\
-    A photo is withdrawn in all its sizes, with your earlier statements about each. Similar photos are\n\
-    only listed. If a colleague's statement keeps the file trusted, the command names it; an admin can\n\
-    withdraw all such statements with --colleagues.\n\n\
+    A photo is withdrawn in all its sizes, with your earlier statements about each. Similar photos, and\n\
+    those that share a size, are only listed. If a colleague's statement keeps the file trusted, the\n\
+    command names it; an admin can withdraw all such statements with --colleagues.\n\n\
     To correct a caption, just attest again. To withdraw one statement, name its\n\
     receipt, such as photo.jpg.jurat. Statements stay in the log. 'jurat find' and 'jurat verify --node'\n\
     show that they were withdrawn."
@@ -78,6 +78,33 @@ struct Logged {
     withdrawn_receipts: Vec<String>,
     /// The author's standing photos that resemble the withdrawn one, the nearest first. They may be other frames.
     look_alikes: Vec<LookAlike>,
+    /// The statements about the author's other photos that share a size with the withdrawn one. They stay.
+    other_photos: Vec<OtherPhoto>,
+}
+
+/// A photo that only shares a size.
+#[derive(Serialize)]
+struct OtherPhoto {
+    /// Its statement's place in the log.
+    index: u64,
+    /// Its signer's vkey.
+    attestor: String,
+    /// The name under which its original was signed.
+    name: Option<String>,
+    /// The digest of its original, as 64 hex digits.
+    sha256: String,
+}
+
+impl OtherPhoto {
+    fn of(warning: &Warning) -> Option<Self> {
+        let Warning::OtherPhoto { index, attestor, name, digest, .. } = warning else { return None };
+        Some(Self {
+            index: *index,
+            attestor: attestor.to_string(),
+            name: name.clone(),
+            sha256: digest.to_string(),
+        })
+    }
 }
 
 /// A photo that is not withdrawn.
@@ -120,8 +147,16 @@ struct StillStanding {
 }
 
 impl StillStanding {
-    fn of(warning: &Warning) -> Option<Self> {
-        let Warning::StillStands { index, attestor, caption, .. } = warning else { return None };
+    fn of(warning: &Warning, own: &Vkey) -> Option<Self> {
+        let (index, attestor, caption) = match warning {
+            Warning::StillStands { index, attestor, caption, .. } => (index, attestor, caption),
+            Warning::OtherPhoto { index, attestor, caption, is_former: false, .. }
+                if attestor.key() != own.key() =>
+            {
+                (index, attestor, caption)
+            }
+            _ => return None,
+        };
         Some(Self { index: *index, attestor: attestor.to_string(), caption: caption.clone() })
     }
 }
@@ -150,12 +185,14 @@ fn submit(
     let is_partial = withdrawal.warnings.iter().any(Warning::is_remainder);
     let needs_admin = withdrawal.needs_admin;
     let digests = withdrawal.files.clone();
+    let own = withdrawal.signer();
     // The work that is left comes last, where nobody takes the result for the end of it.
-    let (standing, mut others): (Vec<_>, Vec<_>) = withdrawal
-        .warnings
-        .iter()
-        .cloned()
-        .partition(|warning| matches!(warning, Warning::StillStands { .. } | Warning::LookAlike { .. }));
+    let (standing, mut others): (Vec<_>, Vec<_>) = withdrawal.warnings.iter().cloned().partition(|warning| {
+        matches!(
+            warning,
+            Warning::StillStands { .. } | Warning::OtherPhoto { .. } | Warning::LookAlike { .. }
+        )
+    });
     let receipts = withdrawal.receipts.clone();
     if is_for_person {
         // Each caption of a photo would repeat this.
@@ -184,7 +221,8 @@ fn submit(
             index: logged.index,
             leaf_hash: logged.leaf_hash,
             subject: target.subject.to_string(),
-            still_standing: standing.iter().filter_map(StillStanding::of).collect(),
+            still_standing: standing.iter().filter_map(|warning| StillStanding::of(warning, own)).collect(),
+            other_photos: standing.iter().filter_map(OtherPhoto::of).collect(),
             look_alikes: standing.iter().filter_map(LookAlike::of).collect(),
             withdrawn_receipts: receipts.iter().map(|path| path.to_string_lossy().into()).collect(),
         };
@@ -205,6 +243,12 @@ fn submit(
     output.complain_of(standing.iter().map(|warning| match warning {
         Warning::StillStands { index, attestor, .. } if names_admin => {
             format!("entry {index} of {} still vouches for the file", shortened(attestor.name().as_str()))
+        }
+        Warning::OtherPhoto { attestor, digest, .. } => {
+            format!(
+                "{warning}; to withdraw it too: {}",
+                other_photos_command(arguments, digest, attestor.key() == own.key())
+            )
         }
         _ => warning.to_string(),
     }));
@@ -267,6 +311,10 @@ fn announce(withdrawal: &Withdrawal<'_>) -> String {
     for target in &withdrawal.targets {
         lines.push(format!("Entry {} will be withdrawn, publicly.", target.index));
         if withdrawal.targets.len() > 1 {
+            if !target.names.is_empty() {
+                let names: Vec<_> = target.names.iter().map(|name| shortened(name)).collect();
+                lines.push(format!("  about    {}", names.join(", ")));
+            }
             lines.extend(target.caption.iter().map(|caption| format!("  caption  {}", shortened(caption))));
         }
     }
@@ -299,6 +347,20 @@ fn admins_command(arguments: &Arguments, digests: &[Digest]) -> String {
         quoted(&file),
         quoted(&arguments.reason),
         quoted(&arguments.node)
+    )
+}
+
+/// Returns the command that withdraws the photo with an original, which is the key's own or else a colleague's.
+fn other_photos_command(arguments: &Arguments, original: &Digest, is_own: bool) -> String {
+    if !is_own && !arguments.colleagues {
+        return admins_command(arguments, &[*original]);
+    }
+    format!(
+        "jurat withdraw sha256:{original}{} --reason {} --node {} --key {}",
+        if arguments.colleagues { " --colleagues" } else { "" },
+        quoted(&arguments.reason),
+        quoted(&arguments.node),
+        quoted(&arguments.key.to_string_lossy())
     )
 }
 

@@ -42,8 +42,19 @@ impl Hit {
 /// A node's list of the entries about a subject.
 pub struct EntryList {
     pub indexes: Vec<u64>,
-    /// True if the subject map proves that these are all.
-    pub is_complete: bool,
+    /// `None` if the subject map proves that these are all.
+    pub shortfall: Option<Shortfall>,
+}
+
+/// The part that is missing from a list of entries.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Shortfall {
+    /// The list is too long to read to its end. Strangers can cause that.
+    End,
+    /// The list lacks the first entry, as at a node that has pruned it.
+    Beginning,
+    /// The node has failed, is stale, or lies.
+    Other,
 }
 
 /// Returns the query for the attestations of a key under one name.
@@ -125,7 +136,10 @@ impl Node {
         let entries = entries_in(&self.proof(subject, checkpoint)?.proven, subject, checkpoint);
         let Ok(Some(entries)) = entries else {
             // Either the proof is false, or it shows that there are no entries.
-            return Ok(EntryList { indexes: Vec::new(), is_complete: entries.is_ok() });
+            return Ok(EntryList {
+                indexes: Vec::new(),
+                shortfall: entries.is_err().then_some(Shortfall::Other),
+            });
         };
 
         let covered = |query: String| -> Result<Vec<u64>, Failure> {
@@ -134,12 +148,24 @@ impl Node {
         };
         let mut indexes = covered(format!("subject={subject}"))?;
         let leaves: Vec<LeafIndex> = indexes.iter().filter_map(|index| LeafIndex::new(*index).ok()).collect();
-        let is_complete = entries.are(&leaves);
-        if let Some(attestor) = preferred.filter(|_| !is_complete) {
-            indexes
-                .extend(covered(format!("subject={subject}&{}", by_attestor(attestor))).unwrap_or_default());
+        if entries.are(&leaves) {
+            return Ok(EntryList { indexes, shortfall: None });
         }
-        Ok(EntryList { indexes, is_complete })
+
+        let mut shortfall = if indexes.len() >= MAX_LISTED {
+            Shortfall::End
+        } else if leaves.contains(&entries.first) {
+            Shortfall::Other
+        } else {
+            Shortfall::Beginning
+        };
+        if let Some(attestor) = preferred {
+            match covered(format!("subject={subject}&{}", by_attestor(attestor))) {
+                Ok(own) => indexes.extend(own),
+                Err(_) => shortfall = Shortfall::Other,
+            }
+        }
+        Ok(EntryList { indexes, shortfall: Some(shortfall) })
     }
 }
 

@@ -87,7 +87,10 @@ pub(super) async fn rank(
 ) -> Result<Ranking, Failure> {
     let servers = client.servers();
     let own = servers.with_role(Role::Own);
-    let spares = servers.with_role(Role::Spare);
+    let mut spares = servers.with_role(Role::Spare);
+    if location.compares_all {
+        spares.extend(servers.with_role(Role::StandIn));
+    }
     let mut poll = Poll {
         location,
         client,
@@ -163,7 +166,8 @@ impl Poll<'_> {
     /// A node that may serve another log has not failed. The anchor may be the mistake, and its members must get nothing.
     fn needs_spares(&self) -> bool {
         if let Some(head) = self.best() {
-            return !head.is_fresh;
+            // A member that was cut off a minute ago still looks fresh.
+            return !head.is_fresh || self.location.compares_all;
         }
         let ours = self.anchor.and_then(Anchor::history).map(CouncilHistory::genesis);
         let is_ours = |offer: &Offer| offer.history.as_ref().is_some_and(|it| Some(it.genesis()) == ours);
@@ -302,7 +306,11 @@ impl Poll<'_> {
             }
         }
 
-        order.retain(|node| rank(*node) != Rank::Refused);
+        // A node that has shown no checkpoint may know of a withdrawal that the others lack.
+        let is_compared = |node: usize| rank(node) < Rank::Unasked;
+        order.retain(|node| {
+            if self.location.compares_all { is_compared(*node) } else { rank(*node) != Rank::Refused }
+        });
         order.sort_by_key(|node| rank(*node));
         // Each client still turns to the later nodes if its own freezes or goes down.
         let node_at = |place: usize| {

@@ -125,8 +125,9 @@ fn incomplete(words: &str) -> Found {
 
 /// Returns true if the subject map shows that the node left out no entry, such as one that debunks the file.
 fn is_proven_whole(found: &BTreeMap<u64, Hit>, digest: &Digest, node: &Node, lookup: &Lookup) -> bool {
-    node.entries_about(digest, None, &lookup.log.checkpoint)
-        .is_ok_and(|list| list.is_complete && list.indexes.iter().all(|index| found.contains_key(index)))
+    node.entries_about(digest, None, &lookup.log.checkpoint).is_ok_and(|list| {
+        list.shortfall.is_none() && list.indexes.iter().all(|index| found.contains_key(index))
+    })
 }
 
 fn confirm(found: FoundAttestation, what: &What, lookup: &Lookup) -> Result<Listing, Failure> {

@@ -30,6 +30,9 @@ pub(crate) struct Attested {
     /// Only if the file has changed: new path of the receipt for its earlier content.
     #[serde(skip_serializing_if = "Option::is_none", serialize_with = "names::serialize_optional")]
     earlier_receipt: Option<PathBuf>,
+    /// Only if there are any: the file itself, or those in its manifest, that were attested with other content before.
+    #[serde(skip_serializing_if = "Vec::is_empty", serialize_with = "names::serialize_all")]
+    changed: Vec<PathBuf>,
     /// The entry's place in the log, from 0.
     pub(crate) index: u64,
     /// The entry's leaf hash.
@@ -44,11 +47,12 @@ pub(crate) struct Attested {
 }
 
 impl From<Saved> for Attested {
-    fn from(Saved { file, receipt, earlier_receipt, logged, .. }: Saved) -> Self {
+    fn from(Saved { file, receipt, earlier_receipt, changed, logged, .. }: Saved) -> Self {
         Self {
             file,
             receipt,
             earlier_receipt,
+            changed,
             index: logged.index,
             leaf_hash: logged.leaf_hash,
             log_size: logged.log_size,
@@ -80,6 +84,7 @@ impl Attested {
 struct Totals {
     attested: usize,
     skipped: usize,
+    hidden: usize,
     failed: usize,
     /// The digests of the first files, if a person reads the output.
     files: Vec<Digest>,
@@ -135,6 +140,7 @@ impl Printer {
         let mut totals = self.totals();
         match event {
             Event::Warning(Warning::Skipped { .. }) => totals.skipped += 1,
+            Event::Warning(Warning::Hidden { .. }) => totals.hidden += 1,
             Event::Failed(_) => totals.failed += 1,
             Event::Saved(receipts) => {
                 totals.attested += receipts.len();
@@ -160,11 +166,15 @@ impl Printer {
         if let Some(bar) = self.bar.get() {
             bar.finish_and_clear();
         }
-        let Totals { attested, skipped, failed, files } = std::mem::take(&mut *self.totals());
+        let Totals { attested, skipped, hidden, failed, files } = std::mem::take(&mut *self.totals());
         if self.is_brief() {
             let mut parts =
                 vec![format!("{attested} {} attested", if attested == 1 { "file" } else { "files" })];
-            for (count, what) in [(skipped, "skipped as withdrawn"), (failed, "failed")] {
+            for (count, what) in [
+                (skipped, "skipped as withdrawn"),
+                (hidden, "skipped for an erased or withheld entry"),
+                (failed, "failed"),
+            ] {
                 if count > 0 {
                     parts.push(format!("{count} {what}"));
                 }

@@ -1,0 +1,71 @@
+//! The parts of an author's statements that a writer can't see. Their cause decides whether a routine run may sign.
+//!
+//! | cause | a routine run |
+//! |---|---|
+//! | an entry of the author is erased or withheld | skips the file |
+//! | a request fails, or its response is stale or false | skips the file and fails, so that it is repeated |
+//! | strangers' entries, pruning, or a log without look-ups | signs, since no later run would see more |
+
+use jurat_crypto::VerifyingKey;
+use jurat_log::internal::Redaction;
+use jurat_verify::{Source, internal::Candidate};
+
+use crate::{Digest, Failure};
+
+/// Statuses with which a server says that it doesn't serve a route at all.
+const NOT_SERVED: [u16; 6] = [401, 403, 404, 405, 410, 501];
+
+#[derive(Default)]
+pub(crate) struct Gaps {
+    /// The reason why a statement or a withdrawal may be missing.
+    pub(crate) reason: Option<Failure>,
+    /// The first failure that a later attempt may not have.
+    pub(crate) outage: Option<Failure>,
+    /// The first entry of the author that can't be read. It may have been retracted, or be a retraction.
+    pub(crate) hidden: Option<Hidden>,
+}
+
+/// An erased or withheld attestation. Its placeholder doesn't show the statement's type.
+#[derive(Clone)]
+pub(crate) struct Hidden {
+    pub(crate) index: u64,
+    pub(crate) is_erased: bool,
+    /// The decision proves the signer of an erased entry. That of a withheld one is the node's word.
+    pub(crate) signer: VerifyingKey,
+}
+
+impl Hidden {
+    pub(super) fn of(index: u64, redaction: &Redaction) -> Option<Self> {
+        if !redaction.tombstone.is_attestation() {
+            return None;
+        }
+        let signer = VerifyingKey::from_bytes(redaction.tombstone.signer).ok()?;
+        Some(Self { index, is_erased: redaction.decision().is_some(), signer })
+    }
+}
+
+impl Gaps {
+    /// Notes a gap. One that `may_pass` is an outage.
+    pub(super) fn note(&mut self, failure: Failure, may_pass: bool) {
+        if may_pass {
+            self.outage.get_or_insert_with(|| failure.clone());
+        }
+        self.reason = Some(failure);
+    }
+}
+
+/// Returns false if a node refuses, for good, one of the routes that every look-up needs. The requests name no file.
+pub(super) fn offers_lookups(node: &Candidate) -> bool {
+    let nothing = Digest::of(b"");
+    let routes = [
+        format!("api/v1/subjects/{nothing}/proof"),
+        format!("api/v1/attestations?subject={nothing}&limit=1"),
+    ];
+    routes.into_iter().chain(node.last_tile()).all(|route| serves(&*node.source, &route))
+}
+
+/// Returns false if a server refuses a route for good. One that fails in any other way may recover.
+pub(super) fn serves(source: &dyn Source, route: &str) -> bool {
+    let Err(failure) = source.ask_exactly(route) else { return true };
+    failure.refusal().is_none_or(|refusal| !NOT_SERVED.contains(&refusal.status()))
+}

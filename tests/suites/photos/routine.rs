@@ -1,0 +1,193 @@
+//! Unattended runs and retractions where a guess would do harm. The generated months in `packages/stories` cross these rules.
+
+use serde_json::json;
+
+use super::*;
+
+impl Desk {
+    /// Erases an entry, or withholds it, and waits until the node says so.
+    fn hide(&self, index: u64, is_erased: bool) {
+        let line = if is_erased {
+            format!("proposal create --erase {index} --description order --key lab")
+        } else {
+            format!("log withhold lab {index} --reason order")
+        };
+        self.run(&line).success();
+        until_true("the entry to be hidden", || {
+            let list = http(&self.ports).get("/api/v1/redactions").unwrap().json();
+            list["redacted"].as_array().unwrap().iter().any(|entry| entry["index"] == index)
+        });
+    }
+
+    /// Returns the lists of changed files in the results of a successful run.
+    #[track_caller]
+    fn changes(&self, line: &str) -> Vec<Value> {
+        let run = self.run(&format!("{line} --json"));
+        let changed: Vec<_> =
+            run.success().json_lines().iter().filter_map(|it| it.get("changed").cloned()).collect();
+        assert_eq!(run.stderr.contains("changed since"), !changed.is_empty(), "{run:?}");
+        changed
+    }
+}
+
+#[test]
+fn only_the_authors_hidden_entries_keep_a_file_out_of_a_run() {
+    let desk = Desk::newsroom();
+    desk.run("keygen --name stranger -o stranger.key").success();
+    for (name, key, is_erased) in [
+        ("erased", "day", true),
+        ("withheld", "day", false),
+        ("spam", "stranger", true),
+        ("noise", "stranger", false),
+    ] {
+        desk.write(name, name);
+        desk.write(&format!("store/{name}"), name);
+        let index = desk.size();
+        desk.run(&format!("attest {name} --caption suspect --key {key}.key")).success();
+        desk.hide(index, is_erased);
+    }
+
+    // The first run asks about each file. The second has enough files to read the log whole.
+    for (others, key) in [(0, "day"), (20, "night")] {
+        for number in 0..others {
+            desk.write(&format!("store/{number}"), number.to_string());
+        }
+        let run = desk.run(&format!("attest -r store --key {key}.key --json"));
+        assert_eq!(run.success().json_lines().len(), 2 + others, "{run:?}");
+        for fate in ["erased", "withheld"] {
+            assert!(run.stderr.contains(&format!("{fate} may be withdrawn")), "{run:?}");
+            assert!(run.stderr.contains(&format!("is {fate}; to vouch for the file anyway")), "{run:?}");
+        }
+    }
+
+    let night = desk.attester_with("night.key");
+    let routine = Claim::caption("suspect").routine();
+    assert!(matches!(night.attest_file(desk.at("erased"), &routine), Err(Failure::False(_))));
+    assert!(matches!(night.attest_bytes("erased", b"erased", &routine), Err(Failure::False(_))));
+    desk.run("attest store/erased --caption witness --key night.key").success();
+    assert_eq!(desk.outcome("store/erased --online"), "trusted");
+}
+
+#[test]
+fn a_pruned_entry_fails_no_run() {
+    let mut desk = Desk::with_key();
+    for number in 0..300 {
+        desk.write(&format!("old/{number:03}"), number.to_string());
+    }
+    desk.run("keygen --name stranger -o stranger.key").success();
+    desk.run("attest -r old --key stranger.key -o theirs").success();
+    desk.node = None;
+    let node = Node::start(&[], &desk.at("lab"), &desk.at("pruned.log"), |command| {
+        command.args(["--http-minimum-index", "280"]);
+    });
+    desk.node = Some(node);
+    until_true("the node to be ready", || http(&desk.ports).get("/readyz").is_ok_and(|it| it.status == 200));
+
+    // The first run finds one entry about the file, and the second finds two.
+    for _ in 0..2 {
+        desk.refuses("attest old/000 --routine", 0, "can't look up earlier statements");
+        assert_eq!(desk.size(), 301);
+    }
+}
+
+#[test]
+fn only_a_person_who_names_the_files_replaces_a_colleagues_correction() {
+    let desk = Desk::newsroom();
+    for name in ["a", "b"] {
+        desk.write(&format!("store/{name}"), name);
+    }
+    let says = || {
+        let lines = desk.run("verify store/a --strict --online --json").success().json_lines();
+        lines[0]["decisive"]["predicate"]["caption"].clone()
+    };
+    desk.run("attest -r store --caption suspect --key day.key").success();
+    desk.run("attest store/a store/b --caption witness --key night.key").success();
+
+    let size = desk.size();
+    for files in ["store/a --routine", "store/a store/b --routine", "-r store"] {
+        let line = format!("attest {files} --caption Suspect. --key day.key");
+        desk.refuses(&line, 0, "\"witness\": it never replaces a correction by a colleague, here night");
+    }
+    assert_eq!((says(), desk.size()), (json!("witness"), size));
+
+    desk.run("attest store/a --routine --caption neighbour --key night.key").success();
+    assert_eq!(says(), "neighbour");
+    desk.run("attest store/a store/b --caption passer-by --key day.key").success();
+    assert_eq!(says(), "passer-by");
+}
+
+#[test]
+fn a_retraction_names_the_photo_that_shares_a_size_and_its_command_works() {
+    let desk = Desk::newsroom();
+    desk.draw("a", 1);
+    desk.write("clean.png", Drawing::new(1, 450, 300).png());
+    desk.write("copy.png", fs::read(desk.at("a.png")).unwrap());
+    for files in ["--photo a.png --rendition a-s.png", "copy.png", "--photo clean.png --rendition a-s.png"] {
+        desk.run(&format!("attest {files} --key day.key")).success();
+    }
+    let names = ["about    a.png, a-s.png", "about    copy.png", "Other statements will still vouch"];
+    desk.shows("withdraw a.png --reason position --key day.key", "n", 1, &names);
+
+    let run = desk.run("withdraw a.png --reason position --key day.key --json");
+    let lines = run.success().json_lines();
+    assert_eq!((lines.len(), &lines[0]["other_photos"][0]["name"]), (2, &json!("clean.png")));
+    desk.refuses("withdraw a.png --colleagues --reason position --key lab", 1, "another photo stays");
+    assert_eq!(
+        [desk.outcome("a.png --online"), desk.outcome("clean.png --online")],
+        ["withdrawn", "trusted"]
+    );
+
+    let command = run.stderr.split("to withdraw it too: jurat ").nth(1).unwrap().lines().next().unwrap();
+    desk.run(command).success();
+    assert_eq!(desk.outcome("clean.png --online"), "withdrawn");
+}
+
+#[test]
+fn a_changed_file_is_reported_until_it_is_signed_and_can_be_refused() {
+    let desk = Desk::with_key();
+    let modes = ["-r DIR", "-r DIR -o DIR-store", "--manifest DIR", "--private DIR -o DIR-store"];
+    // Each form of evidence also counts for a run that makes the other.
+    let pairs =
+        modes.map(|mode| (mode, mode)).into_iter().chain([(modes[0], modes[2]), (modes[2], modes[0])]);
+    for (number, (first, later)) in pairs.enumerate() {
+        let dir = format!("scans{number}");
+        let [first, later] = [first, later].map(|mode| format!("attest {}", mode.replace("DIR", &dir)));
+        let damaged = Path::new(&dir).join("sub").join("a");
+        desk.write(path(&damaged), format!("scan {number}"));
+        desk.write(&format!("{dir}/b"), format!("intact {number}"));
+        assert_eq!(desk.changes(&format!("{first} --refuse-changed")), [] as [Value; 0]);
+
+        desk.write(path(&damaged), format!("rotten {number}"));
+        desk.write(&format!("{dir}/new"), format!("new {number}"));
+        for _ in 0..2 {
+            desk.refuses(
+                &format!("{later} --refuse-changed"),
+                1,
+                &format!("attested: {}; not", path(&damaged)),
+            );
+        }
+        assert_eq!(desk.changes(&later), [json!([damaged])], "{first}, then {later}");
+        assert_eq!(desk.changes(&format!("{later} --refuse-changed")), [] as [Value; 0]);
+
+        // An earlier content is a change too.
+        desk.write(path(&damaged), format!("scan {number}"));
+        assert_eq!(desk.changes(&later), [json!([damaged])], "{first}, then {later}");
+    }
+}
+
+#[test]
+fn a_changed_size_is_reported_under_its_own_name() {
+    let desk = Desk::with_key();
+    desk.draw("a", 1);
+    let line = "attest --photo a.png --rendition a-s.png";
+    desk.run(line).success();
+    desk.write("a-s.png", Drawing::new(1, 240, 160).png());
+    let size = desk.size();
+    desk.refuses(&format!("{line} --refuse-changed"), 1, "attested: a-s.png; not");
+    assert_eq!(desk.size(), size);
+    assert_eq!(desk.changes(line), [json!(["a-s.png"])]);
+
+    // A receipt that the user placed may be that of another file.
+    desk.run("attest a.png -o last.jurat").success();
+    assert_eq!(desk.changes("attest a-s.png -o last.jurat"), [] as [Value; 0]);
+}
