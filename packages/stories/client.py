@@ -35,12 +35,16 @@ def answer(path: str, evidence: list[dict[str, str]], anchor: str, options: dict
     }
 
 
-def attest(path: str, key: str, node: str, anchor: str, options: dict[str, Any]) -> str | None:
+def sign(path: str, key: str, node: str | list[str], anchor: str, options: dict[str, Any]) -> str:
     if "photo" in options:
         options["photo"] = jurat.Photo(**options["photo"])
         options["renditions"] = [jurat.Rendition(**each) for each in options["renditions"]]
+    return jurat.attest(path, jurat.read_key(key), node, anchor.encode(), **options).receipt.decode()
+
+
+def attest(**arguments: Any) -> str | None:
     try:
-        return jurat.attest(path, jurat.read_key(key), node, anchor.encode(), **options).receipt.decode()
+        return sign(**arguments)
     except jurat.Failure as failure:
         if failure.check != "withdrawn":
             raise
@@ -54,7 +58,18 @@ def retract(
     return [{"index": each.verdict.index, "still_standing": each.still_standing} for each in withdrawals]
 
 
-CALLS: dict[str, Callable[..., object]] = {"answer": answer, "attest": attest, "retract": retract}
+def told(call: str, **arguments: Any) -> dict[str, object]:
+    """Makes another call, and returns its result with all that the writer is told."""
+    with warnings.catch_warnings(record=True) as caught:
+        warnings.simplefilter("always")
+        try:
+            value = CALLS[call](**arguments)
+        except jurat.Failure as failure:
+            return {"result": "skipped" if failure.check == "withdrawn" else "failed", "said": str(failure)}
+    return {"result": "done", "value": value, "said": "\n".join(str(each.message) for each in caught)}
+
+
+CALLS: dict[str, Callable[..., object]] = {call.__name__: call for call in (answer, sign, attest, retract, told)}
 
 # The stories provoke the writers' warnings on purpose.
 warnings.simplefilter("ignore", UserWarning)

@@ -1,4 +1,4 @@
-// What the model expects of a writer: the sizes of a new caption, a skipped file, and what a retraction leaves.
+// What the model expects of a writer: the sizes of a new caption, the result of a routine run, and what a retraction leaves.
 
 import { distinct, newestFirst } from "./account.js";
 
@@ -6,6 +6,19 @@ import { distinct, newestFirst } from "./account.js";
 
 /** @param {Statement} statement */
 const isPlain = ({ says }) => says === "nothing" || says === "caption";
+
+/** Tells a file's own photo from others that share a size. @param {Size} file @param {Size[][]} photos The original is first. */
+function familyOf(file, photos) {
+  const sizes = distinct([file, ...photos.flat()]);
+  /** @param {Statement} one */
+  const owns = ({ files }) => files.includes(file) || photos.some(([original]) => original === files[0]);
+  /** @param {Statement} one */
+  const isOther = (one) => !owns(one) && one.files.some((size) => !sizes.includes(size));
+  return { sizes, owns, isOther };
+}
+
+/** @param {Statement[]} statements */
+const photosIn = (statements) => statements.filter(({ isPhoto }) => isPhoto).map(({ files }) => files);
 
 export class Desk {
   /** @param {Model} model @param {string} key */
@@ -15,10 +28,13 @@ export class Desk {
     const pins = { attestors: [], federations: federation ? [federation] : [] };
     /** Whether the federation's readers trust a statement. @param {Statement} one */
     this.isVouched = (one) => model.isByTrustedKey(one, pins);
-    /** The entries in which this key or any other of its federation vouches. */
-    this.entries = newestFirst(model.statements)
-      .filter(({ form, says, isErased }) => form === "entry" && says !== "finding" && !isErased)
+    const all = newestFirst(model.statements)
+      .filter(({ form }) => form === "entry")
       .filter((one) => one.key === key || (federation && model.key(one.key).federation === federation));
+    /** The entries in which this key or any other of its federation vouches, the newest first. */
+    this.entries = all.filter(({ says, isErased }) => says !== "finding" && !isErased);
+    /** A placeholder doesn't show whether its statement was a finding. */
+    this.hidden = all.filter(({ isErased, isWithheld }) => isErased || isWithheld);
   }
 
   /** @param {Statement} one */
@@ -43,23 +59,75 @@ export class Desk {
     return corrected.some(({ name, inheritsName }) => name === "own" || inheritsName);
   }
 
-  /** Whether a run over the archive leaves the original out. */
-  get skipsOriginal() {
-    const all = this.about(["photo"]);
-    return [all, all.filter(this.isVouched)].some(
+  /** Whether a routine run leaves a file out: it is retracted, or a hidden entry may have been. @param {Size} file */
+  skips(file) {
+    const all = this.about([file]);
+    const isRetracted = [all, all.filter(this.isVouched)].some(
       (some) => some.some(this.isWithdrawn) && !some.filter(this.counts).some(this.stands),
     );
+    return isRetracted || this.hides(file);
   }
 
-  /** Returns the numbers of the statements that withdrawing a file takes back, and of those left. @param {Size} file */
-  retraction(file) {
+  /** @param {Size} file */
+  hides = (file) => this.hidden.some(({ files }) => files.includes(file));
+
+  get skipsOriginal() {
+    return this.skips("photo");
+  }
+
+  /** @param {Statement[]} statements Those about one file, the newest first. */
+  lastWord = (statements) => statements.find((one) => one.says === "caption" && this.stands(one));
+
+  /** Whether a routine caption must not become that of a file. @param {string} caption @param {Statement[]} statements */
+  givesWay(caption, statements) {
+    const current = this.lastWord(statements);
+    if (current?.words === caption) return false;
+    if (statements.some(({ words }) => words === caption)) return true;
+    if (!current) return false;
+
+    // Whoever first signed the current words wrote them. They are a correction if something else was said before.
+    const standing = statements.filter((one) => one.says === "caption" && this.stands(one));
+    const replaced = standing.find(({ words }) => words !== current.words);
+    const first = standing.findLast(({ at }) => at > (replaced?.at ?? 0));
+    return first.key !== this.key && statements.some(({ at, words }) => at < first.at && words !== current.words);
+  }
+
+  /** Returns what a routine run does with a photo. @param {Size[]} files @param {string} caption @returns {"skip" | "keep" | "sign"} */
+  routine(files, caption) {
+    const family = familyOf(files[0], [files, ...photosIn(this.about([files[0]]).filter(this.stands))]);
+    const pasts = files.map((file) => this.about([file]).filter((one) => !family.isOther(one)));
+    const originals = photosIn(pasts.flat().filter(this.stands))
+      .map(([original]) => original)
+      .filter((original) => !files.includes(original));
+    if (files.some((file) => this.skips(file)) || originals.some(this.hides)) return "skip";
+    pasts.push(...originals.map((original) => this.about([original])));
+    return pasts.some((statements) => this.givesWay(caption, statements)) ? "keep" : "sign";
+  }
+
+  /**
+   * Returns the numbers of the statements that withdrawing a file takes back, of the colleagues' that are left, and of
+   * the other photos that share a size.
+   * @param {Size} file
+   * @param {boolean} colleagues Whether an admin retracts for all. The model then knows only one reason.
+   */
+  retraction(file, colleagues = false) {
     /** @param {Statement} one */
-    const isTaken = (one) => one.key === this.key && isPlain(one) && !this.isWithdrawn(one);
-    /** @param {Statement[]} statements */
-    const aboutFilesOf = (statements) => this.about(statements.flatMap(({ files }) => files));
-    const taken = aboutFilesOf(this.about([file]).filter(isTaken)).filter(isTaken);
-    const left = aboutFilesOf(taken).filter((one) => one.key !== this.key && this.stands(one));
-    return { taken: taken.map(({ number }) => number), left: left.map(({ number }) => number) };
+    const isOpen = (one) => (colleagues || one.key === this.key) && isPlain(one) && !this.isWithdrawn(one);
+    const originals = photosIn(this.about([file])).map(([original]) => original);
+    const links = colleagues
+      ? photosIn(this.entries).filter(([original]) => originals.includes(original))
+      : photosIn(this.about([file]).filter(isOpen));
+    const { sizes, owns, isOther } = familyOf(file, links);
+
+    const others = this.about(sizes).filter((one) => isOther(one) && isPlain(one) && this.stands(one));
+    const unshared = sizes.filter((size) => others.every(({ files }) => !files.includes(size)));
+    const goes = (/** @type {Statement} */ one) => owns(one) || (!isOther(one) && this.about(unshared).includes(one));
+    const taken = this.about(sizes).filter(isOpen).filter(goes);
+    const left = this.about(taken.flatMap(({ files }) => files)).filter(
+      (one) => one.key !== this.key && this.stands(one),
+    );
+    const numbers = (/** @type {Statement[]} */ some) => some.map(({ number }) => number);
+    return { taken: numbers(taken), left: numbers(left), others: numbers(others) };
   }
 
   /** Whether a colleague vouches for the original, although the federation's readers don't trust that statement. */

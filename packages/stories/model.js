@@ -6,12 +6,12 @@
 import { firmSizesIn, Knowledge, sizesIn } from "./account.js";
 
 /**
- * @typedef {"photo" | "small" | "tiny"} Size The first is the original.
+ * @typedef {"photo" | "small" | "tiny" | "next"} Size The first is the original. Only a month has the last, a second one.
  * @typedef {{ attestors: string[], federations: string[] }} Pins
  *
  * @typedef {object} Statement
  * @property {number} number Its place among the statements.
- * @property {number} words Its number, unless it repeats another key's words.
+ * @property {number | string} words Its number, unless it repeats another key's words. A month has its caption here.
  * @property {Size[]} files
  * @property {boolean} isPhoto Whether it has the picture's hash, and so links its files.
  * @property {number} at
@@ -24,6 +24,7 @@ import { firmSizesIn, Knowledge, sizesIn } from "./account.js";
  * @property {{ at: number, chapter: number, key: string, reason: string }[]} withdrawals
  * @property {number} [copiedAt]
  * @property {boolean} isErased
+ * @property {boolean} [isWithheld] Whether the node withholds it or its withdrawal. Only writers meet that.
  *
  * @typedef {object} Key
  * @property {string} [federation]

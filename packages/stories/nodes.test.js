@@ -18,6 +18,7 @@ const beside = (path) => fileURLToPath(new URL(path, import.meta.url));
 const get = (url, options) => fetch(url, { headers: { connection: "close" }, ...options });
 const isQuestion = (path) => path.startsWith("/api/") && path !== "/api/v1/council";
 const REFUSE = Symbol();
+const DOWN = Symbol();
 
 const log = new Log();
 const servers = [];
@@ -35,6 +36,7 @@ async function front(route, change = (body) => body) {
     const node = route(url);
     if (!node) return;
     if (node === REFUSE) return response.writeHead(403, { connection: "close" }).end('{"detail":"not today"}');
+    if (node === DOWN) return response.writeHead(500, { connection: "close" }).end();
     const answer = await get(node + url, { method, body: method === "POST" ? await buffer(request) : undefined });
     const body = Buffer.from(await answer.arrayBuffer());
     response.writeHead(answer.status, { connection: "close" }).end(change(body, url));
@@ -72,6 +74,11 @@ const clients = {
     const file = Buffer.from(text);
     const anchor = log.read("council.json");
     if (action === "attest") return (await attest(file, key, node, anchor)).verdict.index;
+    if (action === "routine")
+      return attest(file, key, node, anchor, { routine: true }).then(
+        () => "signed",
+        ({ check }) => check,
+      );
     if (action === "withdraw") return (await withdrawAll(file, "staged", key, node, anchor)).length;
     if (action === "keys") return (await fetchFederation(text, node)).keys.length;
     return (await judge(file, [], anchor, { attestors: [key.vkey], node })).outcome;
@@ -184,5 +191,16 @@ test("after growth, only the council confirms an entry, and its members are a wr
     }
     assert.equal(await client("judge", "kept", [copy]), "unchecked");
     await assert.rejects(client("attest", "misdirected", [other.url]), /nothing was sent/);
+
+    // A member that is cut off repeats its last responses, and gets nothing logged.
+    const responses = new Map();
+    const cutOff = await front(
+      (path) => (path.includes("wait=receipt") && responses.has("cut") ? DOWN : log.url),
+      (body, path) => (responses.has("cut") ? (responses.get(path) ?? body) : responses.set(path, body) && body),
+    );
+    for (const _ of ["new", "repeated"]) assert.equal(await client("routine", `${language} photo`, [cutOff]), "signed");
+    responses.set("cut");
+    await client("withdraw", `${language} photo`, [log.url]);
+    assert.equal(await client("routine", `${language} photo`, [cutOff]), "withdrawn", language);
   }
 });

@@ -10,6 +10,12 @@ def call(action: str, content: bytes, nodes: list[str]) -> object:
     key = jurat.read_key("desk.key")
     if action == "attest":
         return jurat.attest(content, key, nodes, "council.json").verdict.index
+    if action == "routine":
+        try:
+            jurat.attest(content, key, nodes, "council.json", routine=True)
+        except jurat.Failure as failure:
+            return failure.check
+        return "signed"
     if action == "withdraw":
         return len(jurat.withdraw_all(content, "staged", key, nodes, "council.json"))
     if action == "keys":

@@ -18,8 +18,19 @@ import { attestationIn, get, until } from "../situations/recording.js";
 
 export const REVIEW_TYPE = "urn:example:review";
 export const ALBUM = ["photo.png", "notes.txt"];
-export const PATHS = { album: "album", photo: "album/photo.png", small: "small.png", tiny: "tiny.png" };
-export const PICTURES = { photo: png(draw(1, 192, 128)), small: png(draw(1, 168, 112)), tiny: png(draw(1, 144, 96)) };
+export const PATHS = {
+  album: "album",
+  photo: "album/photo.png",
+  small: "small.png",
+  tiny: "tiny.png",
+  next: "next.png",
+};
+export const PICTURES = {
+  photo: png(draw(1, 192, 128)),
+  small: png(draw(1, 168, 112)),
+  tiny: png(draw(1, 144, 96)),
+  next: png(draw(1, 180, 120)),
+};
 
 /** The model's name for each digest. @type {Record<string, string>} */
 export const SIZES = {};

@@ -8,6 +8,7 @@ import { digest, fingerprint } from "../js/src/index.js";
 import { skip } from "../js/test/log.js";
 import { drawStory, FORMS, WEIGHTS, WRITERS } from "./draw.js";
 import { isFolder } from "./model.js";
+import { Month, warnings } from "./month.js";
 import { Python } from "./python.js";
 import { Reader, VERIFIERS } from "./readers.js";
 import { PICTURES, SIZES, Stage } from "./stage.js";
@@ -187,7 +188,7 @@ describe("generated stories", { skip, concurrency: availableParallelism() + 1 },
   before(() => {
     python = new Python();
     // The stories provoke the writers' warnings on purpose.
-    mock.method(console, "warn", () => {});
+    mock.method(console, "warn", (message) => warnings.getStore()?.push(message));
   });
   after(() => python.stop());
 
@@ -207,6 +208,13 @@ describe("generated stories", { skip, concurrency: availableParallelism() + 1 },
       await week.start();
       t.after(() => week.remove());
       await week.live(seed);
+    });
+
+    test(`the month of seed ${seed}`, async (t) => {
+      const month = new Month(python);
+      await month.start();
+      t.after(() => month.remove());
+      await month.live(t, seed);
     });
   }
 });

@@ -5,10 +5,20 @@ import { captioned, saidIn, wordsIn } from "./account.js";
 import { readAnchor } from "./anchor.js";
 import { hex, toBytes, utf8 } from "./bytes.js";
 import { checkFile, nameOf } from "./claim.js";
-import { inherit, isKnownCaption, isRenamed, notChecked, notEnrolled, retractionIn, unreached } from "./correction.js";
+import {
+  inherit,
+  isKnownCaption,
+  isRenamed,
+  notChecked,
+  notEnrolled,
+  refuseUnseen,
+  retractionIn,
+  unreached,
+} from "./correction.js";
 import { Desk } from "./desk.js";
 import { digest } from "./digest.js";
 import { Failure } from "./failure.js";
+import { filesIn } from "./family.js";
 import { checkTakenOver } from "./growth.js";
 import { fieldsOf } from "./json.js";
 import { receiptIn } from "./lookup.js";
@@ -17,10 +27,10 @@ import { PLAIN_TYPE } from "./nature.js";
 import { Nodes, trustIn } from "./nodes.js";
 import { quoted, warn, warnOfUnknown } from "./options.js";
 import { stands } from "./outcome.js";
-import { describePhoto, digestsOfPhoto } from "./photo.js";
+import { describePhoto } from "./photo.js";
 import { readReceipt } from "./receipt.js";
-import { allSizesOf } from "./retraction.js";
-import { pastsOfOriginals, revise } from "./revision.js";
+import { otherPhotosIn, retractionOf } from "./retraction.js";
+import { pastsOfOriginals, revise, withoutOtherPhotos } from "./revision.js";
 import { refuseSecrets } from "./secrets.js";
 import { unusable } from "./source.js";
 import { submitAndPay } from "./stamp.js";
@@ -39,6 +49,7 @@ import { WriterNodes } from "./writer-nodes.js";
 
 /** @import { Known } from "./account.js" */
 /** @import { Past } from "./desk.js" */
+/** @import { Family } from "./family.js" */
 /** @import { Lookup } from "./lookup.js" */
 /** @import * as api from "./index.js" */
 /** @import { Subject } from "./photo.js" */
@@ -59,7 +70,7 @@ const STATUS_WARNINGS = {
 /** @type {typeof api.attest} */
 export async function attest(file, key, node, anchor, options = {}) {
   warnOfUnknown("attest", options);
-  const writer = new Writer(key, new WriterNodes(node, readAnchor(anchor, options), options.signal));
+  const writer = new Writer(key, new WriterNodes(node, readAnchor(anchor, options), options.signal, options.routine));
   const { type = PLAIN_TYPE } = options;
   let predicate = predicateOf(options);
   if (options.renditions && !options.photo) throw new TypeError("renditions need the option photo");
@@ -94,8 +105,8 @@ export async function attest(file, key, node, anchor, options = {}) {
 
   // The statement vouches for each of its sizes.
   const known = new Map([[sha256, past]]);
-  const ofFiles = vouches ? await pastsOf(subjects, known, desk) : [];
-  const ofOriginals = isCaption ? await pastsOfOriginals(known, desk) : [];
+  const ofFiles = vouches ? withoutOtherPhotos(subjects, await pastsOf(subjects, known, desk)) : [];
+  const ofOriginals = isCaption ? await pastsOfOriginals(ofFiles, known, desk) : [];
   if (isCaption || (type === PLAIN_TYPE && Object.keys(predicate).length === 0)) {
     const own = subjects.filter((one) => one.digest.sha256 === sha256 && !isRenamed(subject, [one]));
     const call = {
@@ -113,6 +124,7 @@ export async function attest(file, key, node, anchor, options = {}) {
   const pasts = [...known.values()];
   const retraction = retractionIn(pasts, desk);
   if (retraction && options.routine) throw new Failure("withdrawn", `${retraction}, so it was skipped`);
+  if (options.routine) await refuseUnseen([...pasts, ...ofOriginals], desk);
   notices.unshift(...notChecked([...pasts, ...ofOriginals]));
   for (const { message } of notices) warn(message);
 
@@ -209,44 +221,50 @@ export async function withdrawAll(file, reason, key, node, anchor, options = {})
   }
   /** @param {Known} one */
   const isMeant = (one) => one.isPlain && (colleagues || desk.isOwn(one));
-  /** @param {Known[]} statements */
-  const open = (statements) =>
-    statements.filter((one) => isMeant(one) && one.withdrawn === "no").map(({ claim }) => claim.signed);
 
-  const direct = open(past.statements);
-  const family = colleagues ? await allSizesOf(sha256, past, desk) : { sizes: [], former: [], gap: past.gap };
-  const sizes = [...direct.flatMap(({ attestation }) => digestsOfPhoto(attestation)), ...family.sizes];
-  const others = await desk.pastOfAll(sizes.filter((size) => size !== sha256));
-  // The photo's statements go last. After a failure, they lead the next attempt to its other sizes.
-  const linked = open(others.statements).filter(({ id }) => direct.every((one) => one.id !== id));
-  const taken = [...linked, ...direct].filter(({ id }) => id !== spared);
+  const { taken: all, others, shared, family, ever, gap } = await retractionOf(sha256, past, desk, Boolean(colleagues));
+  const taken = all.filter(({ claim }) => claim.signed.id !== spared);
   const withdrawals = [];
-  for (const { id } of taken) withdrawals.push(await writer.withdraw(id, reason));
+  for (const { claim } of taken) withdrawals.push(await writer.withdraw(claim.signed.id, reason));
 
-  const gap = family.gap ?? others.gap;
   if (gap) throw unusable(`statements about the file may still stand: ${gap}; try again, or ask another node`);
   if (!past.statements.some(isMeant)) {
     const advice =
       "withdraw a finding or a private statement by its receipt, and a colleague's with the option colleagues";
     throw new Failure("subject", `the log has no plain statement by this key about the file; ${advice}`);
   }
-  const left = await stillStanding(writer.desk(), [
-    sha256,
-    ...family.sizes,
-    ...taken.flatMap(({ attestation }) => digestsIn(attestation)),
-  ]);
-  await warnOfFormerSizes(writer.desk(), family.former);
-  return withdrawals.map((withdrawal) => ({ ...withdrawal, still_standing: left }));
+  const left = await stillStanding(
+    desk,
+    [...family.sizes, ...taken.flatMap(filesIn)].filter((size) => !shared.includes(size)),
+  );
+  for (const other of others) warnOfOtherPhoto(other, "a size");
+  for (const size of ever.sizes) if (!family.sizes.has(size)) await warnOfFormerSize(desk, size, ever);
+  const still = left && [
+    ...left,
+    ...others.filter((one) => !desk.isOwn(one) && left.every(({ index }) => index !== one.index)).map(saidIn),
+  ];
+  return withdrawals.map((withdrawal) => ({ ...withdrawal, still_standing: still }));
 }
 
-/** A retraction spares these files, since they may show another picture. @param {Desk} desk @param {string[]} digests */
-async function warnOfFormerSizes(desk, digests) {
-  for (const sha256 of digests) {
-    const { statements, gap } = await desk.pastOf(sha256);
-    const size = `sha256:${sha256}, a former size of the photo`;
-    if (statements.some(stands)) warn(`a statement still vouches for ${size}; to withdraw that too, name that digest`);
-    else if (gap) warn(`can't tell whether a statement still vouches for ${size}: ${gap}`);
-  }
+/** @param {Known} photo @param {string} shared */
+function warnOfOtherPhoto({ index, claim }, shared) {
+  const [{ name, sha256 }] = claim.signed.attestation.statement.subjects;
+  const photo = `${quoted(name ?? "no name")} (entry ${index})`;
+  warn(
+    `another photo stays, since it only shares ${shared} with this one: ${photo}; to withdraw it too, name sha256:${sha256}`,
+  );
+}
+
+/** A retraction spares such a file, since it may show another picture. @param {Desk} desk @param {string} sha256 @param {Family} family */
+async function warnOfFormerSize(desk, sha256, family) {
+  const past = await desk.pastOf(sha256);
+  const others = otherPhotosIn(past, family);
+  const size = `sha256:${sha256}, a former size of the photo`;
+  for (const other of others) warnOfOtherPhoto(other, "a former size");
+  if (others.length > 0) return;
+  if (past.statements.some(stands))
+    warn(`a statement still vouches for ${size}; to withdraw that too, name that digest`);
+  else if (past.gap) warn(`can't tell whether a statement still vouches for ${size}: ${past.gap}`);
 }
 
 /** Returns the colleagues' statements that keep some files trusted, and warns of each. @param {Desk} desk @param {string[]} digests */

@@ -2,10 +2,12 @@
 
 import { provenFederation, wordsIn } from "./account.js";
 import { baseName } from "./claim.js";
+import { Failure } from "./failure.js";
 import { quoted } from "./options.js";
 import { stands } from "./outcome.js";
 import { MAX_RENDITIONS, subjectsIn } from "./photo.js";
 import { photosAmong, sizesOf } from "./sizes.js";
+import { unusable } from "./source.js";
 
 /** @import { Known } from "./account.js" */
 /** @import { Desk, Past } from "./desk.js" */
@@ -24,6 +26,20 @@ export function retractionIn(pasts, desk) {
   if (!newest) return null;
   const what = at === 0 ? "the file" : "another size of the photo";
   return `${what} was withdrawn in entry ${newest.index}${newest.reason ? ` as "${quoted(newest.reason)}"` : ""}`;
+}
+
+/** Stops a routine run where its author's retraction may be hidden. @param {Past[]} pasts @param {Desk} desk */
+export async function refuseUnseen(pasts, desk) {
+  const hidden = pasts.find((past) => past.hidden)?.hidden;
+  if (hidden) {
+    const entry = `entry ${hidden.index} of your key or federation is ${hidden.decision === null ? "withheld" : "erased"}`;
+    const advice = "to vouch for it anyway, attest it with a new caption and without the option routine";
+    throw new Failure("withdrawn", `the file may be withdrawn, since ${entry}, so it was skipped; ${advice}`);
+  }
+  const outage = pasts.find((past) => past.outage)?.outage;
+  if (outage && (await desk.offersLookups())) {
+    throw unusable(`can't look up whether the file was withdrawn, so it was skipped: ${outage}; try again`);
+  }
 }
 
 /** @param {Past[]} pasts @returns {Notice[]} */

@@ -7,11 +7,14 @@ import { captioned, wordsIn } from "./account.js";
 import { FINAL } from "./answers.js";
 import { fromUtf8 } from "./bytes.js";
 import { reportOf } from "./failure.js";
+import { gapsIn, offersLookups } from "./gaps.js";
 import { fingerprint, publicKey } from "./identity.js";
 import { inquire } from "./inquiry.js";
 import { provenStanding } from "./lookup.js";
 import { stands } from "./outcome.js";
 import { NO_SUBJECT } from "./photo-lists.js";
+import { unusable } from "./source.js";
+import { parseVkey } from "./vkey.js";
 
 /** @import { Known } from "./account.js" */
 /** @import { Claim } from "./claim.js" */
@@ -25,10 +28,15 @@ import { NO_SUBJECT } from "./photo-lists.js";
  * @property {Ruling} [ruling]
  * @property {api.Standing} [standing] That of the key, if it was needed and is proven.
  * @property {string} [gap] Why a statement may be missing.
+ * @property {string} [outage] A failure that a later attempt may not have.
+ * @property {api.Redacted} [hidden] The author's first entry that is erased or withheld.
  */
 
 /** Maximum number of strangers' statements that are read, to tell a key outside any federation whose file it is. */
 const MAX_STRANGERS = 10;
+
+/** The grade of an answer that another node may improve on. */
+const OPEN = { ...FINAL, isUsable: false, isProven: false, reach: 0 };
 
 /** Whether a statement lies between its key's enrolment and retirement, as far as those are known. @param {Known} statement */
 export function isInTerm({ index, claim }) {
@@ -38,6 +46,9 @@ export function isInTerm({ index, claim }) {
 
 /** Whether the federation's readers trust a statement. @param {Known} statement */
 const isVouched = (statement) => statement.claim.verdict.attestor_key?.role === "attestor" && isInTerm(statement);
+
+/** @param {Known} statement */
+export const captionIn = ({ claim }) => wordsIn(claim.verdict).caption;
 
 export class Desk {
   /** @param {string} vkey @param {Nodes} nodes */
@@ -76,10 +87,37 @@ export class Desk {
   isOutdated(caption, pasts) {
     return pasts.some((past) => {
       const current = this.lastWord(past);
-      const same = past.statements.filter(({ claim }) => wordsIn(claim.verdict).caption === caption);
+      const same = past.statements.filter((one) => captionIn(one) === caption);
       if (!caption || (current && same.includes(current))) return false;
       return same.some(({ withdrawn, index }) => withdrawn !== "no" || (current && current.index > index));
     });
+  }
+
+  /** Returns a colleague's correction that a caption would replace, for any of some files. @param {unknown} caption @param {Past[]} pasts */
+  correctionAgainst(caption, pasts) {
+    return pasts.flatMap((past) => this.colleaguesCorrection(past) ?? []).find((one) => captionIn(one) !== caption);
+  }
+
+  /** Returns the statement in which a colleague wrote the current caption, if it changed what was said before. @param {Past} past */
+  colleaguesCorrection(past) {
+    const current = this.lastWord(past);
+    if (!current) return undefined;
+    /** @param {Known} one */
+    const differs = (one) => captionIn(one) !== captionIn(current);
+    // A routine run copies the current caption to new sizes, which doesn't make it that key's own.
+    let first = current;
+    for (const one of captioned(past.statements.filter(this.counts))) {
+      if (isVouched(one) !== isVouched(current)) continue;
+      if (differs(one)) break;
+      first = one;
+    }
+    const isCorrection = past.statements.some((one) => one.index < first.index && differs(one));
+    return isCorrection && !this.isOwn(first) ? first : undefined;
+  }
+
+  /** Whether any node serves look-ups, or would but for an outage. */
+  offersLookups() {
+    return this.nodes.ask(offersLookups, (offers) => (offers ? FINAL : OPEN));
   }
 
   /** An empty log answers a request for a proof with an error, so it is not asked. @param {Lookup} lookup @param {string} sha256 */
@@ -101,8 +139,7 @@ export class Desk {
   pastOf(sha256, claims = []) {
     return this.nodes.ask(
       (lookup) => this.pastAt(lookup, sha256, claims),
-      ({ gap, statements }) =>
-        gap ? { ...FINAL, isUsable: false, isProven: false, size: statements.length, reach: 0 } : FINAL,
+      ({ gap, outage, statements }) => (gap || outage ? { ...OPEN, size: statements.length } : FINAL),
     );
   }
 
@@ -112,17 +149,22 @@ export class Desk {
     try {
       // One proof settles the usual case, a file's first statement.
       const search = await this.search(lookup, sha256);
-      if ((search?.checkpoint.size ?? 0n) < lookup.target) return { statements: [], gap: "the node is behind another" };
+      if ((search?.checkpoint.size ?? 0n) < lookup.target) throw unusable("the node is behind another");
       if (!search || search.proven.entries === 0) return { statements: [] };
 
       const standing = await provenStanding(search, publicKey(vkey));
       const others = standing?.federation ? { federations: [standing.federation.id] } : { limit: MAX_STRANGERS };
-      const ruling = await inquire({ sha256, claims }, lookup, { attestors: [vkey], ...others }, "all-keys");
+      const options = { attestors: [vkey], writer: parseVkey(vkey) ?? undefined, ...others };
+      lookup.passes = [];
+      const ruling = await inquire({ sha256, claims }, lookup, options, "all-keys");
       const statements = ruling.statements.filter(({ isTheirs, isFinding }) => isTheirs && !isFinding);
       const gap = ruling.list?.complete ? undefined : (ruling.list?.reason ?? "the node doesn't list them all");
-      return { statements, ruling, standing, gap };
+      const { hidden, hasFailed } = await gapsIn(sha256, statements, lookup.passes, publicKey(vkey));
+      const outage = hasFailed || search.records?.failures ? (gap ?? "a request has failed") : undefined;
+      return { statements, ruling, standing, gap, hidden, outage };
     } catch (error) {
-      return { statements: [], gap: reportOf(error).reason };
+      const { reason } = reportOf(error);
+      return { statements: [], gap: reason, outage: reason };
     }
   }
 

@@ -397,8 +397,9 @@ export interface AttestOptions extends NetworkOptions {
   renditions?: Rendition[];
   /**
    * For a run over many files: rejects with an error whose `check` is "withdrawn", and logs nothing, if all statements
-   * about the file by you and your colleagues were withdrawn. Findings and private statements are never skipped.
-   * A replaced or withdrawn caption never becomes current again, and new sizes get the current one.
+   * about the file by you and your colleagues were withdrawn, or if one is erased or withheld. If a look-up fails, `check`
+   * is "registry": try again. Findings and private statements are never skipped. A replaced or withdrawn caption never
+   * becomes current again, a colleague's correction is never replaced, and new sizes get the current caption.
    */
   routine?: boolean;
 }
@@ -444,7 +445,7 @@ export interface Notice {
     | "vouches-again"
     // The caption was replaced or withdrawn, and is current again.
     | "old-caption"
-    // A routine run has signed the current caption, or none, in place of an outdated or missing one.
+    // A routine run has left out a caption that is outdated or would replace a colleague's correction, or has added the current one.
     | "keeps-caption"
     // A federation vouches for the file, and your key is no federation's attestor, so it corrects nothing.
     | "not-enrolled"
@@ -668,7 +669,8 @@ export function withdraw(
 
 /**
  * Withdraws each plain statement by this key that the log lists about a file, but not the one whose receipt is `keep`.
- * For a photo, that includes those about its other sizes. With `colleagues`, an admin withdraws those of the whole federation.
+ * For a photo, that includes those about its other sizes, but no other photo that shares one: that gets a warning.
+ * With `colleagues`, an admin withdraws those of the whole federation.
  * Returns the new withdrawals. Rejects if there never was such a statement, if the node doesn't prove its list, or if
  * `colleagues` comes without an admin key.
  */

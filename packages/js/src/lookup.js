@@ -45,6 +45,9 @@ export class Lookup {
     this.records = null;
     /** Each key is asked about once, so the node can't change its word. @type {Map<string, DatedStanding | undefined>} */
     this.standings = new Map();
+    /** A writer collects the passes over lists here, to tell why one is incomplete. @type {Listing[] | null} */
+    this.passes = null;
+    this.hasGarbledList = false;
   }
 
   /**
@@ -96,6 +99,7 @@ export class Lookup {
     let hasMore = proven.entries !== 0;
     while (hasMore) {
       const { attestations, redacted, next } = await this.source.json(`api/v1/attestations?${query}`);
+      this.hasGarbledList ||= !Array.isArray(attestations);
       const indexes = indexesIn([...itemsOf(attestations), ...itemsOf(redacted)]);
       for (const index of indexes) {
         if (index <= last || index >= checkpoint.size) return;
@@ -188,6 +192,8 @@ export class Listing {
     /** @type {Redacted[]} */
     this.redacted = [];
     this.isCutShort = false;
+    this.isFinished = false;
+    lookup.passes?.push(this);
   }
 
   /** @returns {AsyncGenerator<Entry>} */
@@ -196,7 +202,7 @@ export class Listing {
     const { sha256, tiles, chain, checkpoint } = search;
     for await (const index of chain ? lookup.listed(search, this.attestor) : lookup.scanned(search)) {
       this.isCutShort = this.indexes.length >= MAX_LISTED_ENTRIES;
-      if (this.isCutShort) return;
+      if (this.isCutShort) break;
 
       const bytes = await tiles.entry(index);
       const missing = checkpoint.batch && (await redactionAbout(sha256, index, bytes, tiles));
@@ -207,6 +213,17 @@ export class Listing {
       else continue;
       this.indexes.push(index);
     }
+    this.isFinished = true;
+  }
+
+  /**
+   * Strangers can fill a list, but that must not hide the entries of one key.
+   * @param {Vkey} [signer]
+   * @returns {AsyncGenerator<Entry>}
+   */
+  async *withThoseOf(signer) {
+    yield* this;
+    if (this.isCutShort && signer) yield* new Listing(this.lookup, this.search, signer);
   }
 
   get withheld() {

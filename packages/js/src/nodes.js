@@ -75,8 +75,14 @@ export function trustIn(known) {
 }
 
 export class Nodes {
-  /** @param {api.Nodes} urls @param {Trust} trust @param {{ signal?: AbortSignal, now?: Date | number, spares?: string[] }} options */
-  constructor(urls, trust, { signal, now, spares = [] }) {
+  /**
+   * With `comparesAll`, no node is used before its checkpoint was compared with the others'.
+   * @param {api.Nodes} urls
+   * @param {Trust} trust
+   * @param {{ signal?: AbortSignal, now?: Date | number, spares?: string[], comparesAll?: boolean }} options
+   */
+  constructor(urls, trust, { signal, now, spares = [], comparesAll = false }) {
+    this.comparesAll = comparesAll;
     this.own = urlsOf(urls);
     this.spares = spares.flatMap(urlsOf).filter((url) => !this.own.includes(url));
     this.trust = trust;
@@ -104,7 +110,7 @@ export class Nodes {
   async poll() {
     const poll = new Poll(this.trust, Number(this.now ?? Date.now()));
     const stop = () => poll.control.abort();
-    const choose = () => poll.choose(this.own, this.spares);
+    const choose = () => poll.choose(this.own, this.spares, this.comparesAll);
     const { order, current, silent, target } = await this.unlessStopped(stop, choose).finally(stop);
     this.contacts = order.map((url) => new Contact(url, PATIENCE_MS + ROUND_TRIPS * poll.latency));
     this.current = current;

@@ -83,11 +83,13 @@ export class Poll {
    * Throws if two histories conflict.
    * @param {string[]} own
    * @param {string[]} spares They are asked only if the others fail or are stale.
+   * @param {boolean} comparesAll A member that was cut off a minute ago still looks fresh, but may lack a withdrawal.
    */
-  async choose(own, spares) {
+  async choose(own, spares, comparesAll) {
     await this.ask(own, spares.length > 0);
     // If a node has another log, the anchor may be the mistake, and its members must get nothing.
-    const needsSpares = spares.length > 0 && !(this.best()?.isFresh ?? this.hasOtherLog);
+    const best = this.best();
+    const needsSpares = spares.length > 0 && (best ? !best.isFresh || comparesAll : !this.hasOtherLog);
     if (needsSpares) await this.ask(spares, false);
     const asked = needsSpares ? [...own, ...spares] : own;
 
@@ -108,7 +110,8 @@ export class Poll {
     const working = asked.filter((url) => this.heads.get(url)).sort((one, other) => lag(one) - lag(other));
     const silent = asked.filter((url) => !this.notes.has(url));
     const current = working.filter((url) => lag(url) === 0);
-    return { order: [...working, ...silent, ...(needsSpares ? [] : spares)], current, silent, target: target.size };
+    const order = comparesAll ? working : [...working, ...silent, ...(needsSpares ? [] : spares)];
+    return { order, current, silent, target: target.size };
   }
 
   /** @returns {Head | undefined} */

@@ -1,5 +1,7 @@
-// The sizes that a retraction for a whole federation covers.
+// The statements that go with a file when it is withdrawn.
 
+import { Family, filesIn } from "./family.js";
+import { stands } from "./outcome.js";
 import { photosAmong } from "./sizes.js";
 
 /** @import { Known } from "./account.js" */
@@ -21,26 +23,65 @@ const supersedes = (later, earlier) =>
   later.claim.verdict.withdrawal?.reason !== earlier.claim.verdict.withdrawal?.reason;
 
 /**
- * Returns the files that share an original with a file, those that only a superseded statement links to it, and the
- * reason if some may be missing.
+ * Returns a file's photo as a federation knows it, the same with the files that only a superseded statement links to it,
+ * and the reason if some may be missing.
  * @param {string} sha256
  * @param {Past} past That of the file.
  * @param {Desk} desk
  */
-export async function allSizesOf(sha256, past, desk) {
-  /** @type {string[]} */
-  const sizes = [];
-  const named = [];
+async function familiesOf(sha256, past, desk) {
+  const links = [];
+  const all = [];
   let { gap } = past;
   for (const original of new Set(photosIn(past).map((one) => one.original))) {
     const ofOriginal = original === sha256 ? past : await desk.pastOf(original);
     gap ??= ofOriginal.gap;
-    const family = photosIn(ofOriginal).filter((one) => one.original === original);
-    const links = family.filter((one) => !family.some((later) => supersedes(later, one)));
-    const linked = links.flatMap(({ photo }) => photo.files.map((file) => file.sha256));
-    if (linked.includes(sha256)) sizes.push(...linked);
-    named.push(...family.flatMap(({ photo }) => photo.files.map((file) => file.sha256)));
+    const photos = photosIn(ofOriginal).filter((one) => one.original === original);
+    const current = photos.filter((one) => !photos.some((later) => supersedes(later, one))).map(filesIn);
+    if (current.flat().includes(sha256)) links.push(...current);
+    all.push(...photos.map(filesIn));
   }
-  const former = [...new Set(named)].filter((size) => size !== sha256 && !sizes.includes(size));
-  return { sizes, former, gap };
+  return { family: new Family(sha256, links), ever: new Family(sha256, all), gap };
 }
+
+/**
+ * Returns the statements to withdraw with a file, in their order, and what stays.
+ * @param {string} sha256
+ * @param {Past} past That of the file.
+ * @param {Desk} desk
+ * @param {boolean} colleagues Whether an admin retracts for the whole federation.
+ */
+export async function retractionOf(sha256, past, desk, colleagues) {
+  /** @param {Known} one */
+  const isOpen = (one) => one.isPlain && one.withdrawn === "no" && (colleagues || desk.isOwn(one));
+  const direct = past.statements.filter(isOpen);
+  const own = new Family(sha256, photosAmong(direct).map(filesIn));
+  const found = colleagues ? await familiesOf(sha256, past, desk) : { family: own, ever: own, gap: past.gap };
+  const { family, ever } = found;
+
+  const linked = [];
+  const others = [];
+  const shared = [];
+  let { gap } = found;
+  for (const size of [...family.sizes].filter((size) => size !== sha256)) {
+    const about = await desk.pastOf(size);
+    gap ??= about.gap;
+    const sharing = otherPhotosIn(about, family);
+    others.push(...sharing);
+    if (sharing.length > 0) shared.push(size);
+    // A statement about a shared size alone may be meant for either photo, so it stays too.
+    const goes = sharing.length > 0 ? family.owns : (/** @type {Known} */ one) => !family.isOtherPhoto(one);
+    linked.push(...about.statements.filter(isOpen).filter(goes));
+  }
+  // The photo's statements go last. After a failure, they lead the next attempt to its other sizes.
+  const taken = [...oldestFirst(linked).filter((one) => !filesIn(one).includes(sha256)), ...direct];
+  return { taken, others: oldestFirst(others), shared, family, ever, gap };
+}
+
+/** @param {Past} past That of a size. @param {Family} family */
+export const otherPhotosIn = ({ statements }, family) =>
+  statements.filter((one) => one.isPlain && stands(one) && family.isOtherPhoto(one));
+
+/** Returns each statement once. @param {Known[]} statements */
+const oldestFirst = (statements) =>
+  [...new Map(statements.map((one) => [one.index, one])).values()].sort((one, other) => one.index - other.index);

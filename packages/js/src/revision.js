@@ -1,10 +1,12 @@
 // Changes to a plain statement that its author's earlier ones call for.
 //
-// A routine run never makes an outdated caption current, and a correction covers the names that were signed before.
+// A routine run never makes an outdated caption current, nor replaces a colleague's correction. A correction covers the
+// names that were signed before.
 
-import { wordsIn } from "./account.js";
 import { equal } from "./bytes.js";
 import { isProvenToStand, isRenamed } from "./correction.js";
+import { captionIn } from "./desk.js";
+import { Family, filesIn } from "./family.js";
 import { quoted } from "./options.js";
 import { stands } from "./outcome.js";
 import { MAX_RENDITIONS, subjectsIn } from "./photo.js";
@@ -24,18 +26,29 @@ import { photosAmong } from "./sizes.js";
  */
 
 /** @param {Known} statement */
-const captionIn = ({ claim }) => wordsIn(claim.verdict).caption;
-
-/** @param {Known} statement */
 const signedIn = ({ claim }) => subjectsIn(claim.signed.attestation);
 
 /**
+ * Drops the photos that merely share a size with a new statement. Their captions are not about this one.
+ * @param {Subject[]} subjects
+ * @param {Past[]} pasts Those of its files, in their order.
+ * @returns {Past[]}
+ */
+export function withoutOtherPhotos(subjects, pasts) {
+  const files = subjects.map(({ digest }) => digest.sha256);
+  const earlier = photosAmong(pasts[0]?.statements.filter(stands) ?? []).map(filesIn);
+  const { isOtherPhoto } = new Family(files[0], [files, ...earlier]);
+  return pasts.map((past) => ({ ...past, statements: past.statements.filter((one) => !isOtherPhoto(one)) }));
+}
+
+/**
  * Returns the pasts of some files' other originals. A size that was added after a correction never had the old caption.
+ * @param {Past[]} ofFiles
  * @param {Map<string, Past>} known
  * @param {Desk} desk
  */
-export async function pastsOfOriginals(known, desk) {
-  const standing = [...known.values()]
+export async function pastsOfOriginals(ofFiles, known, desk) {
+  const standing = ofFiles
     .flatMap(({ statements }) => statements)
     .filter(desk.counts)
     .filter(stands);
@@ -68,19 +81,23 @@ export function revise(draft, { isRoutine, hasNames, wanted, payloadOf }, pasts,
   const { caption } = draft.predicate;
   const isOutdated = desk.isOutdated(caption, pasts);
   const lastWords = pasts.flatMap((past) => desk.lastWord(past) ?? []).filter(isProvenToStand);
-  const current = lastWords.map(captionIn).find((words) => !desk.isOutdated(words, pasts));
+  const current = lastWords
+    .map(captionIn)
+    .find((words) => !desk.isOutdated(words, pasts) && !desk.correctionAgainst(words, pasts));
   const lacksCaption = !caption && current && pasts.some(({ statements }) => statements.length === 0);
 
-  if (isRoutine && (isOutdated || lacksCaption)) {
+  // The old caption may come back with other spacing or quotes, so its bytes don't tell it from a new one.
+  const correction = caption && !isOutdated ? desk.correctionAgainst(caption, pasts) : undefined;
+
+  if (isRoutine && (isOutdated || lacksCaption || correction)) {
     // A copy of the correction would outlive the correction's withdrawal, so none is signed without need.
-    const earlier = own.map((one) => ({ ...draft, subjects: signedIn(one) }));
+    const earlier = correction
+      ? own.filter(isProvenToStand).map((one) => ({ subjects: signedIn(one), predicate: { caption: captionIn(one) } }))
+      : own.map((one) => ({ ...draft, subjects: signedIn(one) }));
     const repeated = earlier.filter((one) => includesAll(one.subjects, wanted) && isLogged(one)).pop();
-    if (repeated) return repeated;
-    const message = current
-      ? `a routine run keeps the current caption, "${quoted(current)}"`
-      : "this caption was replaced or withdrawn, so a routine run leaves it out";
-    const kept = completed({ ...draft, predicate: current ? { caption: current } : {} });
-    return { ...kept, notice: { kind: "keeps-caption", message } };
+    if (repeated && !correction) return repeated;
+    const kept = repeated ?? completed({ ...draft, predicate: current ? { caption: current } : {} });
+    return { ...kept, notice: { kind: "keeps-caption", message: keptCaption(current, correction) } };
   }
 
   const revised = completed(draft);
@@ -88,6 +105,14 @@ export function revise(draft, { isRoutine, hasNames, wanted, payloadOf }, pasts,
   const replaced = current ? ` in place of "${quoted(current)}"` : "";
   const message = `this caption was replaced or withdrawn, and becomes current again${replaced}`;
   return { ...revised, notice: { kind: "old-caption", message } };
+}
+
+/** @param {string | null | undefined} current @param {Known | undefined} correction */
+function keptCaption(current, correction) {
+  const kept = current && `a routine run keeps the current caption, "${quoted(current)}"`;
+  if (!correction) return kept || "this caption was replaced or withdrawn, so a routine run leaves it out";
+  const colleague = quoted(correction.claim.signed.attestation.attestor.text.split("+")[0]);
+  return `${kept || "a routine run leaves this caption out"}: it never replaces a correction by a colleague, here ${colleague}`;
 }
 
 /** @param {Subject[]} subjects @param {Subject[]} wanted */

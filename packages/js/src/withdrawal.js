@@ -119,7 +119,7 @@ async function findWithdrawal(keys, claim, context, standing) {
   let areRolesKnown = true;
   let ignored = 0;
   let suspected = null;
-  for await (const entry of withOwn(listing, signer)) {
+  for await (const entry of listing.withThoseOf(signer)) {
     const { attestor, statement, signature } = entry.attestation;
     if (statement.predicateType !== WITHDRAWAL_TYPE) continue;
     const counts = await mayWithdraw((key) => keys.role(key), attestor, signer, standing);
@@ -178,7 +178,7 @@ async function allReasons({ lookup, search }, first, signer, standing) {
   const reasons = new Map([[withdrawalSubject(first.attestation), reasonIn(first)]]);
   const keys = new Keys(lookup, search);
   try {
-    for await (const entry of withOwn(new Listing(lookup, search), signer)) {
+    for await (const entry of new Listing(lookup, search).withThoseOf(signer)) {
       const { attestor, statement, signature } = entry.attestation;
       const id = withdrawalSubject(entry.attestation);
       if (reasons.has(id) || statement.predicateType !== WITHDRAWAL_TYPE) continue;
@@ -203,15 +203,4 @@ async function wasEnrolled({ records }, { first, federations }, standing) {
   if (enrolled !== 0) return (enrolled ?? -1) < first;
   if (federation && (federation.admitted || federations.has(federation.id))) return true;
   return ((await records?.last(topics.start))?.index ?? Infinity) < first;
-}
-
-/**
- * Strangers can fill a list, but that must not hide the signer's own withdrawal.
- * @param {Listing} listing
- * @param {Vkey} signer
- * @returns {AsyncGenerator<Entry>}
- */
-async function* withOwn(listing, signer) {
-  yield* listing;
-  if (listing.isCutShort) yield* new Listing(listing.lookup, listing.search, signer);
 }

@@ -16,11 +16,12 @@ import { unusable } from "./source.js";
 const otherLog = (reason) => new Failure("log-signature", `the node has another log, so nothing was sent: ${reason}`);
 
 export class WriterNodes extends Nodes {
-  /** @param {api.Nodes} urls @param {Anchor} anchor @param {AbortSignal} [signal] */
-  constructor(urls, anchor, signal) {
+  /** @param {api.Nodes} urls @param {Anchor} anchor @param {AbortSignal} [signal] @param {boolean} [isRoutine] */
+  constructor(urls, anchor, signal, isRoutine = false) {
     const members = anchor.history?.epochs[anchor.history.epochs.length - 1].members ?? [];
+    const spares = members.flatMap(({ http }) => http || []);
     // A fresh receipt has no outside witnesses.
-    super(urls, trustIn(anchor.requiring(null)), { signal, spares: members.flatMap(({ http }) => http || []) });
+    super(urls, trustIn(anchor.requiring(null)), { signal, spares, comparesAll: isRoutine });
     /** @type {Set<string>} */
     this.checked = new Set();
   }

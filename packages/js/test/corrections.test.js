@@ -187,7 +187,8 @@ describe("corrections", { skip }, () => {
     const { receipt } = await publish("f", "Monday", []);
     const node = await log.proxy(t, /subject=/, () => "{}");
     assert.equal((await withdraw(receipt, "wrong day", day, node, log.anchor)).still_standing, null);
-    assert.deepEqual(kindsOf(await attest("f", day, node, log.anchor, { routine: true })), ["not-checked"]);
+    await assert.rejects(attest("f", day, node, log.anchor, { routine: true }), { check: "registry" });
+    assert.deepEqual(kindsOf(await attest("f", day, node, log.anchor)), ["not-checked"]);
 
     await withdraw(receipt, "staged", admin, log.url, log.anchor);
     const { account } = await judge("f", [{ receipt }], log.anchor, { node: log.url });

@@ -188,7 +188,9 @@ class Corrections(unittest.TestCase):
         receipt = self.publish(b"f", "Monday").receipt
         node = self.log.proxy("subject=", lambda _: b"{}")
         self.assertIsNone(jurat.withdraw(receipt, "wrong day", DAY, node, self.log.anchor).still_standing)
-        self.assertEqual(kinds_of(jurat.attest(b"f", DAY, node, self.log.anchor, routine=True)), ["not-checked"])
+        with self.assertRaisesRegex(jurat.Failure, "skipped.*try again"):
+            jurat.attest(b"f", DAY, node, self.log.anchor, routine=True)
+        self.assertEqual(kinds_of(jurat.attest(b"f", DAY, node, self.log.anchor)), ["not-checked"])
 
         jurat.withdraw(receipt, "staged", ADMIN, self.log.url, self.log.anchor)
         (author,) = jurat.verify(b"f", receipt, self.log.anchor, node=self.log.url).account.authors

@@ -4,7 +4,7 @@ import { wordsIn } from "../../../js/src/account.js";
 import { retractionIn } from "../../../js/src/correction.js";
 import { Desk } from "../../../js/src/desk.js";
 import { stands } from "../../../js/src/outcome.js";
-import { allSizesOf } from "../../../js/src/retraction.js";
+import { retractionOf } from "../../../js/src/retraction.js";
 import { photosAmong } from "../../../js/src/sizes.js";
 import { WriterNodes } from "../../../js/src/writer-nodes.js";
 import { brief } from "../statement.js";
@@ -51,9 +51,8 @@ function confirmOrThrow(question) {
 /** Returns the ids of the statements about a photo's sizes that a retraction would withdraw. @param {string} sha256 @param {Key} key */
 export async function leftToRetract(sha256, key) {
   const desk = new Desk(key.vkey, new WriterNodes(".", anchor()));
-  const { sizes } = await allSizesOf(sha256, await desk.pastOf(sha256), desk);
-  const { statements } = await desk.pastOfAll(sizes);
-  return statements.filter((one) => one.isPlain && one.withdrawn === "no").map(({ claim }) => claim.signed.id);
+  const { taken } = await retractionOf(sha256, await desk.pastOf(sha256), desk, true);
+  return taken.map(({ claim }) => claim.signed.id);
 }
 
 /** Whether the key or a colleague vouches for a file as one of several sizes. @param {string} sha256 @param {Key} key */

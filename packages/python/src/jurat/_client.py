@@ -24,10 +24,12 @@ from ._correction import (
     not_checked,
     not_enrolled,
     pasts_of,
+    refuse_unseen,
     retraction_in,
     unreached,
 )
 from ._desk import Desk, Past
+from ._family import Family
 from ._identity import Federation, Pins
 from ._inquiry import Inquiry
 from ._key import Key
@@ -36,12 +38,12 @@ from ._lookup import Listing, Lookup, Search, receipt_in
 from ._manifest import MANIFEST_TYPE, MAX_MANIFEST_BYTES, parse_manifest
 from ._nature import PLAIN_TYPE
 from ._nodes import Nodes, Urls
-from ._photo import Photo, Rendition, Subject, describe_photo, digests_of_photo, subject_of
+from ._photo import Photo, Rendition, Subject, describe_photo, subject_of
 from ._proof import Proven
 from ._receipt import MAX_RECEIPT_BYTES, read_receipt
 from ._redaction import Redacted
-from ._retraction import all_sizes_of
-from ._revision import Draft, Reviser, pasts_of_originals
+from ._retraction import other_photos_in, retraction_of
+from ._revision import Draft, Reviser, pasts_of_originals, without_other_photos
 from ._secrets import contains_secret
 from ._source import unusable
 from ._stamp import submit_and_pay
@@ -129,8 +131,10 @@ def attest(
       these, a caption inherits the hash, sizes and addresses that you or your colleagues gave the photo. With a
       `finding`, readers find the finding from a copy, and the statement vouches for nothing.
     - `routine` is for a run over many files. If all statements about the file by you and your colleagues were
-      withdrawn, it logs nothing and raises a `Failure` whose `check` is `withdrawn`. Findings and private statements
-      are never skipped. A replaced or withdrawn caption never becomes current again, and new sizes get the current one.
+      withdrawn, or if one is erased or withheld, it logs nothing and raises a `Failure` whose `check` is `withdrawn`.
+      If a look-up fails, `check` is `registry`: try again. Findings and private statements are never skipped. A
+      replaced or withdrawn caption never becomes current again, a colleague's correction is never replaced, and new
+      sizes get the current caption.
 
     Raises `Failure` if the statement has a secret key in it, if it would publish a path that has a private manifest, or
     unless the node gives a valid receipt. Trying again is harmless, but with `private` it makes a new entry. Warns
@@ -167,7 +171,7 @@ def attest(
         subjects = describe_photo(subjects[0], photo, renditions, has_names)
     # Not even the digest is sent for a statement that has a secret in it.
     _write_statement(subjects, type, words)
-    nodes = WriterNodes(node, checker.anchor)
+    nodes = WriterNodes(node, checker.anchor, is_routine=routine)
     desk = Desk(key.vkey, nodes)
     vouches = "finding" not in words and type not in (MANIFEST_TYPE, WITHDRAWAL_TYPE)
     past = desk.past_of(sha256) if vouches else Past()
@@ -185,8 +189,8 @@ def attest(
             notices = [notice for notice in notices if notice.kind != "sizes-left-out"]
 
     known = {sha256: past}
-    of_files = pasts_of(subjects, known, desk) if vouches else []
-    of_originals = pasts_of_originals(known, desk) if "caption" in words else []
+    of_files = without_other_photos(subjects, pasts_of(subjects, known, desk)) if vouches else []
+    of_originals = pasts_of_originals(of_files, known, desk) if "caption" in words else []
     if type == PLAIN_TYPE and words.keys() <= {"caption"}:
         reviser = Reviser(
             desk=desk,
@@ -206,6 +210,8 @@ def attest(
     retraction = retraction_in(pasts, desk)
     if retraction and routine:
         raise Failure("withdrawn", f"{retraction}, so it was skipped")
+    if routine:
+        refuse_unseen(pasts + of_originals, desk)
     notices = not_checked(pasts + of_originals) + notices
     for notice in notices:
         warnings.warn(notice.message, stacklevel=2)
@@ -262,9 +268,10 @@ def withdraw_all(
 ) -> list[Attested]:
     """Withdraws each plain statement by this key that the log lists about a file, but not that of the receipt `keep`.
 
-    For a photo, that includes those about its other sizes. With `colleagues`, an admin withdraws those of the whole
-    federation. Returns the new withdrawals. Raises `Failure` if there never was such a statement, if the node
-    doesn't prove its list, or if `colleagues` comes without an admin key.
+    For a photo, that includes those about its other sizes, but no other photo that shares one: that gets a warning.
+    With `colleagues`, an admin withdraws those of the whole federation. Returns the new withdrawals. Raises `Failure`
+    if there never was such a statement, if the node doesn't prove its list, or if `colleagues` comes without an admin
+    key.
     """
     checker = Checker(read_anchor(anchor), Pins([key.vkey]))
     spared = None if keep is None else _id_of(read(keep, MAX_RECEIPT_BYTES))
@@ -280,37 +287,45 @@ def withdraw_all(
     def is_meant(statement: Known) -> bool:
         return statement.is_plain and (colleagues or desk.is_own(statement))
 
-    direct = {each.id: each for each in past.statements if is_meant(each) and each.withdrawn == "no"}
-    family, former, gap = all_sizes_of(sha256, past, desk) if colleagues else (set(), set(), past.gap)
-    sizes = family | {size for each in direct.values() for size in digests_of_photo(each.claim.attestation)}
-    others = desk.past_of_all(sorted(sizes - {sha256}))
-    # The photo's statements go last. After a failure, they lead the next attempt to its other sizes.
-    linked = [each for each in others.statements if is_meant(each) and each.withdrawn == "no" and each.id not in direct]
-    taken = [each for each in (*linked, *direct.values()) if each.id != spared]
+    found = retraction_of(sha256, past, desk, colleagues=colleagues)
+    taken = [each for each in found.taken if each.id != spared]
     withdrawals = [
         _submit(sign(each.id, None, key, WITHDRAWAL_TYPE, {"reason": reason}), each.id, nodes, checker)
         for each in taken
     ]
 
-    if gap := gap or others.gap:
+    if gap := found.gap:
         raise unusable(f"statements about the file may still stand: {gap}; try again, or ask another node")
     if not any(map(is_meant, past.statements)):
         advice = "withdraw a finding or a private statement by its receipt, and a colleague's with colleagues=True"
         raise Failure("subject", f"the log has no plain statement by this key about the file; {advice}")
-    left = _still_standing(desk, [sha256, *family, *(size for each in taken for size in each.digests)])
-    _warn_of_former_sizes(desk, sorted(former))
+    sizes = found.family.sizes.union(*(each.digests for each in taken))
+    left = _still_standing(desk, sorted(sizes - found.shared))
+    if left is not None:
+        left += tuple(each.said for each in found.others if not desk.is_own(each) and each.said not in left)
+    notes = [_of_other_photo(each, "a size") for each in found.others]
+    for size in sorted(found.ever.sizes - found.family.sizes):
+        notes += _of_former_size(size, desk.past_of(size), found.ever)
+    for note in notes:
+        warnings.warn(note, stacklevel=2)
     return [replace(withdrawal, still_standing=left) for withdrawal in withdrawals]
 
 
-def _warn_of_former_sizes(desk: Desk, digests: Sequence[str]) -> None:
-    """A retraction spares these files, since they may show another picture."""
-    for sha256 in digests:
-        past = desk.past_of(sha256)
-        size = f"sha256:{sha256}, a former size of the photo"
-        if any(each.stands for each in past.statements):
-            warnings.warn(f"a statement still vouches for {size}; to withdraw that too, name that digest", stacklevel=3)
-        elif past.gap:
-            warnings.warn(f"can't tell whether a statement still vouches for {size}: {past.gap}", stacklevel=3)
+def _of_other_photo(photo: Known, shared: str) -> str:
+    sha256, name = photo.claim.attestation.statement.subjects[0]
+    named = f"{quoted(name or 'no name')} (entry {photo.index})"
+    advice = f"to withdraw it too, name sha256:{sha256}"
+    return f"another photo stays, since it only shares {shared} with this one: {named}; {advice}"
+
+
+def _of_former_size(sha256: str, past: Past, family: Family) -> list[str]:
+    """A retraction spares such a file, since it may show another picture."""
+    if others := other_photos_in(past, family):
+        return [_of_other_photo(each, "a former size") for each in others]
+    size = f"sha256:{sha256}, a former size of the photo"
+    if any(each.stands for each in past.statements):
+        return [f"a statement still vouches for {size}; to withdraw that too, name that digest"]
+    return [f"can't tell whether a statement still vouches for {size}: {past.gap}"] if past.gap else []
 
 
 def _still_standing(desk: Desk, digests: Sequence[str]) -> tuple[Said, ...] | None:

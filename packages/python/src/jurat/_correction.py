@@ -11,7 +11,8 @@ from ._json import fields_of, text_of
 from ._known import Known
 from ._photo import MAX_RENDITIONS, Subject, subjects_in
 from ._sizes import Link, photos_among, sizes_of
-from ._text import quoted
+from ._source import unusable
+from ._text import Failure, quoted
 
 Kind = Literal[
     "colleagues-sizes", "sizes-left-out", "vouches-again", "not-enrolled", "not-checked", "old-caption", "keeps-caption"
@@ -26,7 +27,8 @@ class Notice:
     - `sizes-left-out`: the photo has sizes that the caption doesn't reach.
     - `vouches-again`: all of the author's statements about the file were withdrawn, and this one stands.
     - `old-caption`: the caption was replaced or withdrawn, and is current again.
-    - `keeps-caption`: a routine run has signed the current caption, or none, in place of an outdated or missing one.
+    - `keeps-caption`: a routine run has left out a caption that is outdated or would replace a colleague's correction,
+      or has added the current one.
     - `not-enrolled`: a federation vouches for the file, and your key is nobody's attestor, so it corrects nothing.
     - `not-checked`: the log didn't prove what became of the file.
     """
@@ -54,6 +56,18 @@ def retraction_in(pasts: Sequence[Past], desk: Desk) -> str | None:
     what = "the file" if past is pasts[0] else "another size of the photo"
     reason = f' as "{quoted(newest.reason)}"' if newest.reason else ""
     return f"{what} was withdrawn in entry {newest.index}{reason}"
+
+
+def refuse_unseen(pasts: Sequence[Past], desk: Desk) -> None:
+    """Stops a routine run where its author's retraction may be hidden."""
+    if hidden := next((past.hidden for past in pasts if past.hidden), None):
+        fate = "withheld" if hidden.decision is None else "erased"
+        reason = f"the file may be withdrawn, since entry {hidden.index} of your key or federation is {fate}"
+        advice = "to vouch for it anyway, attest it with a new caption and without routine=True"
+        raise Failure("withdrawn", f"{reason}, so it was skipped; {advice}")
+    outage = next((past.outage for past in pasts if past.outage), None)
+    if outage and desk.offers_lookups():
+        raise unusable(f"can't look up whether the file was withdrawn, so it was skipped: {outage}; try again")
 
 
 def not_checked(pasts: Sequence[Past]) -> list[Notice]:

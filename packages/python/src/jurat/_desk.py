@@ -5,21 +5,24 @@ only if they were logged during that key's time in the federation.
 """
 
 from collections.abc import Iterable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+from itertools import takewhile
 
 from ._claim import Claim
+from ._gaps import NO_SUBJECT, gaps_in, offers_lookups
 from ._identity import Pins, Standing, is_in_term, public_key
 from ._inquiry import Conclusion, Inquiry
 from ._known import Known, newest_first
 from ._last_word import captioned
 from ._lookup import Listing, Lookup, Search
 from ._nodes import Grade, Nodes
+from ._redaction import Redacted
+from ._source import unusable
 from ._text import Failure
+from ._vkey import parse_vkey
 
 # Maximum number of strangers' statements that are read, to tell a key outside any federation whose file it is.
 MAX_STRANGERS = 10
-# Any proof comes with a checkpoint, and this subject tells the source nothing.
-NO_SUBJECT = "0" * 64
 
 
 @dataclass(frozen=True)
@@ -33,12 +36,17 @@ class Past:
     """That of the key, if it was needed and is proven."""
     gap: str | None = None
     """Why a statement may be missing."""
+    outage: str | None = None
+    """A failure that a later attempt may not have."""
+    hidden: Redacted | None = None
+    """The author's first entry that is erased or withheld."""
 
 
 class Desk:
     def __init__(self, vkey: str, nodes: Nodes) -> None:
         self.nodes = nodes
         self._key = public_key(vkey)
+        self._vkey = parse_vkey(vkey)
 
     def is_own(self, statement: Known) -> bool:
         return statement.claim.attestation.attestor.key == self._key
@@ -78,6 +86,27 @@ class Desk:
                 return True
         return False
 
+    def correction_against(self, caption: object, pasts: Sequence[Past]) -> Known | None:
+        """A colleague's correction that a caption would replace, for any of some files."""
+        corrections = map(self._colleagues_correction, pasts)
+        return next((each for each in corrections if each and each.said.caption != caption), None)
+
+    def _colleagues_correction(self, past: Past) -> Known | None:
+        """The statement in which a colleague wrote the current caption, if it changed what was said before."""
+        current = self.last_word(past)
+        if not current:
+            return None
+        caption = current.said.caption
+        # A routine run copies the current caption to new sizes, which doesn't make it that key's own.
+        equals = [each for each in past.statements if self.counts(each) and _is_vouched(each) == _is_vouched(current)]
+        *_, first = takewhile(lambda each: each.said.caption == caption, captioned(equals))
+        is_correction = any(each.index < first.index and each.said.caption != caption for each in past.statements)
+        return first if is_correction and not self.is_own(first) else None
+
+    def offers_lookups(self) -> bool:
+        """Whether any node serves look-ups, or would but for an outage."""
+        return self.nodes.ask(offers_lookups, lambda offers: Grade(is_proven=offers))
+
     def _search(self, lookup: Lookup, sha256: str) -> Search | None:
         """An empty log answers a request for a proof with an error, so it is not asked."""
         checkpoint = lookup.source.file("checkpoint") or b""
@@ -93,28 +122,38 @@ class Desk:
 
     def past_of(self, sha256: str, at_hand: Sequence[Claim] = ()) -> Past:
         return self.nodes.ask(
-            lambda lookup: self._past_at(lookup, sha256, at_hand), lambda past: Grade(is_proven=not past.gap)
+            lambda lookup: self._past_at(lookup, sha256, at_hand),
+            lambda past: Grade(is_proven=not past.gap and not past.outage),
         )
 
     def _past_at(self, lookup: Lookup, sha256: str, at_hand: Sequence[Claim]) -> Past:
         try:
-            # One proof settles the usual case, a file's first statement.
-            search = self._search(lookup, sha256)
-            if (search.checkpoint.size if search else 0) < lookup.target:
-                return Past(gap="the node is behind another")
-            if not search or search.proven.entries == 0:
-                return Past()
-            standing = search.proven_standing(self._key)
+            past = self._read_past(lookup, sha256, at_hand)
         except Failure as failure:
-            return Past(gap=str(failure))
+            past = Past(gap=str(failure), outage=str(failure))
+        return replace(past, outage=None) if lookup.lacks_tile else past
+
+    def _read_past(self, lookup: Lookup, sha256: str, at_hand: Sequence[Claim]) -> Past:
+        # One proof settles the usual case, a file's first statement.
+        search = self._search(lookup, sha256)
+        if (search.checkpoint.size if search else 0) < lookup.target:
+            raise unusable("the node is behind another")
+        if not search or search.proven.entries == 0:
+            return Past()
+        standing = search.proven_standing(self._key)
 
         federations = [standing.federation.id] if standing and standing.federation else []
         pins = Pins([self._key.hex()], federations, all_keys=True)
-        inquiry = Inquiry(at_hand, pins, None, 0 if federations else MAX_STRANGERS)
+        inquiry = Inquiry(at_hand, pins, None, 0 if federations else MAX_STRANGERS, self._vkey)
+        lookup.passes = []
         inquiry.ask(lookup, sha256, None)
         conclusion = inquiry.conclude()
         statements = [each for each in conclusion.statements if each.is_theirs and not each.is_finding]
-        return Past(statements, conclusion, standing, _gap_in(inquiry.answer))
+
+        gap = _gap_in(inquiry.answer)
+        hidden, has_failed = gaps_in(sha256, statements, lookup.passes, self._key)
+        outage = (gap or "a request has failed") if has_failed or search.has_missed_records else None
+        return Past(statements, conclusion, standing, gap, outage, hidden)
 
     def past_of_all(self, digests: Iterable[str]) -> Past:
         """The statements about any of some files, each once."""

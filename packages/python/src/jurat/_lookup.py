@@ -51,6 +51,9 @@ class Lookup:
         self.target = target
         # The size of the log in each answer so far.
         self.sizes: set[int] = set()
+        # A writer collects the passes over lists here, to tell why one is incomplete.
+        self.passes: list[Listing] | None = None
+        self.has_garbled_list = False
         # Each key is asked about once, so the node can't change its word.
         self._standings: dict[bytes, Standing | None] = {}
         self._last_tiles: dict[tuple[int, bytes], Tiles] = {}
@@ -83,6 +86,11 @@ class Lookup:
             self._last_tiles = {tree: Tiles(self.source, checkpoint)}
         return self._last_tiles[tree]
 
+    @property
+    def lacks_tile(self) -> bool:
+        """Whether the source has said that it doesn't serve a tile."""
+        return any(tiles.lacks_tile for tiles in self._last_tiles.values())
+
     def records(self, checkpoint: Checkpoint) -> Records:
         if checkpoint.root not in self._last_records:
             self._last_records = {checkpoint.root: Records(self.source, checkpoint, self.tiles(checkpoint))}
@@ -109,6 +117,8 @@ class Search:
             self.proof = self.proof.partition(b"\n\n")[0] + b"\n\n" + self._note.encode()
         self.proven = self._read_latest(anchor) if self.proof is None else self._read_proof(self.proof, anchor)
         self.tiles = lookup.tiles(self.checkpoint)
+        # Only with a proof is it known that the members vouch for the subject map.
+        self.records = lookup.records(self.checkpoint) if self.proof else None
         lookup.sizes.add(self.checkpoint.size)
 
     def _read_proof(self, data: bytes, anchor: Anchor) -> Proven:
@@ -150,8 +160,12 @@ class Search:
         return min(filter(None, times), default=None)
 
     def proven_standing(self, key: bytes) -> Standing | None:
-        """Only with a proof is it known that the members vouch for the subject map."""
-        return self.lookup.records(self.checkpoint).standing(key, self.proven.as_of) if self.proof else None
+        return self.records.standing(key, self.proven.as_of) if self.records else None
+
+    @property
+    def has_missed_records(self) -> bool:
+        """Whether a request for a key's record has failed."""
+        return self.records is not None and self.records.failures > 0
 
     def receipt_from_tiles(self, entry: Entry) -> bytes:
         """Such a receipt has the time of the latest checkpoint."""
@@ -170,6 +184,7 @@ class Search:
         has_more = self.proven.entries != 0
         while has_more:
             page = self.source.json(f"api/v1/attestations?{urllib.parse.urlencode(query)}")
+            self.lookup.has_garbled_list |= not isinstance(page.get("attestations"), list)
             indexes = _indexes_in([*items_of(page.get("attestations")), *items_of(page.get("redacted"))])
             for index in indexes:
                 if not last < index < self.checkpoint.size:
@@ -226,17 +241,20 @@ class Listing:
         self.search = search
         self.redacted: list[Redacted] = []
         self.is_cut_short = False
-        self._attestor = attestor
-        self._indexes: list[int] = []
+        self.is_finished = False
+        self.attestor = attestor
+        self.indexes: list[int] = []
+        if search.lookup.passes is not None:
+            search.lookup.passes.append(self)
 
     def __iter__(self) -> Iterator[Entry]:
         search = self.search
         tiles = search.tiles
         is_of_council = search.checkpoint.batch_time is not None
-        for index in search.listed(self._attestor) if search.proof else search.scanned():
-            self.is_cut_short = len(self._indexes) >= MAX_LISTED_ENTRIES
+        for index in search.listed(self.attestor) if search.proof else search.scanned():
+            self.is_cut_short = len(self.indexes) >= MAX_LISTED_ENTRIES
             if self.is_cut_short:
-                return
+                break
 
             data = tiles.entry(index)
             if found := _attestation_about(search.sha256, data):
@@ -247,23 +265,30 @@ class Listing:
                 raise unusable(f"the node lists entry {index}, which is about something else")
             else:
                 continue
-            self._indexes.append(index)
+            self.indexes.append(index)
+        self.is_finished = True
+
+    def with_those_of(self, signer: Vkey | None) -> Iterator[Entry]:
+        """Strangers can fill a list, but that must not hide the entries of one key."""
+        yield from self
+        if self.is_cut_short and signer:
+            yield from Listing(self.search, signer)
 
     @property
     def withheld(self) -> Redacted | None:
         return next((gap for gap in self.redacted if gap.decision is None), None)
 
     @property
-    def _lacks_indexes(self) -> bool:
+    def lacks_indexes(self) -> bool:
         """Whether the source is known to have left an index out of its list, or to lack entries that another has."""
         if self.search.checkpoint.size < self.search.lookup.target:
             return True
-        return self.is_cut_short or self.search.chain not in (None, chain_of(self._indexes))
+        return self.is_cut_short or self.search.chain not in (None, chain_of(self.indexes))
 
     @property
     def is_broken(self) -> bool:
         """Whether the pass is known to have missed an entry."""
-        return self._lacks_indexes or bool(self.withheld)
+        return self.lacks_indexes or bool(self.withheld)
 
     @property
     def is_complete(self) -> bool:
@@ -273,7 +298,7 @@ class Listing:
     def is_complete_with(self, at_hand: Collection[int]) -> bool:
         """Like `is_complete`, for a reader who has the receipts of these entries, withheld or not."""
         has_gap = any(gap.decision is None and gap.index not in at_hand for gap in self.redacted)
-        return self.search.chain is not None and not self._lacks_indexes and not has_gap
+        return self.search.chain is not None and not self.lacks_indexes and not has_gap
 
 
 def _indexes_in(rows: Iterable[object]) -> list[int]:

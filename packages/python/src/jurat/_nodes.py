@@ -43,7 +43,8 @@ class _Answer(Generic[T]):
 class Nodes:
     """Chooses the node, and learns the council's later epochs. Raises `Failure` only if two histories conflict."""
 
-    def __init__(self, urls: Urls, anchor: Anchor, spares: Sequence[str] = ()) -> None:
+    def __init__(self, urls: Urls, anchor: Anchor, spares: Sequence[str] = (), *, compares_all: bool = False) -> None:
+        """With `compares_all`, no node is used before its checkpoint was compared with the others'."""
         own = _distinct(urls)
         if not own:
             raise ValueError("the list of nodes is empty")
@@ -51,7 +52,7 @@ class Nodes:
 
         self._poll = Poll(anchor)
         if len(own + spares) > 1:
-            self._order = self._poll.choose(own, spares)
+            self._order = self._poll.choose(own, spares, compares_all=compares_all)
             self.anchor = self._poll.anchor
         else:
             self._order = own

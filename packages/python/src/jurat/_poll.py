@@ -59,12 +59,16 @@ class Poll:
         self._heads: dict[str, Head] = {}
         self._has_other_log = False
 
-    def choose(self, own: list[str], spares: list[str]) -> list[str]:
-        """The nodes that work, in the order in which to ask them. Spares count if the others fail or are stale."""
+    def choose(self, own: list[str], spares: list[str], *, compares_all: bool) -> list[str]:
+        """The nodes that work, in the order in which to ask them. Spares count if the others fail or are stale.
+
+        A member that was cut off a minute ago still looks fresh, but may lack a withdrawal. `compares_all` notices.
+        """
         self._ask(own, PATIENCE_SECONDS if spares else None)
         unasked = spares
         # If a node has another log, the anchor may be the mistake, and its members must get nothing.
-        if spares and not (max(self._heads.values()).is_fresh if self._heads else self._has_other_log):
+        best = max(self._heads.values(), default=None)
+        if spares and (not best.is_fresh or compares_all if best else not self._has_other_log):
             self._ask(spares, None)
             unasked = []
         if not self._heads:
@@ -79,6 +83,8 @@ class Poll:
             self._request(preferred)
             self._receive(deadline)
 
+        if compares_all:
+            self.silent = []
         working = [url for url in own + spares if url in self._heads]
         return sorted(working, key=lambda url: min(self._heads[url], self.target), reverse=True) + unasked
 

@@ -92,7 +92,7 @@ class Records:
         self._source = source
         self._checkpoint = checkpoint
         self._known: dict[bytes, _Last | None] = {}
-        self._failures = 0
+        self.failures = 0
         self._tiles = tiles
         self._ends: dict[str, int | None] = {}
 
@@ -194,12 +194,12 @@ class Records:
         return None
 
     def _last(self, topic: bytes) -> _Last | None:
-        if topic not in self._known and self._failures < MAX_FAILURES:
+        if topic not in self._known and self.failures < MAX_FAILURES:
             try:
                 self._known[topic] = self._ask(topic)
             except Failure:
                 self._known[topic] = None
-                self._failures += 1
+                self.failures += 1
         return self._known.get(topic)
 
     def _ask(self, topic: bytes) -> _Last:

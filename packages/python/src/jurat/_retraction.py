@@ -1,28 +1,73 @@
-"""The sizes that a retraction for a whole federation covers."""
+"""The statements that go with a file when it is withdrawn."""
+
+from dataclasses import dataclass, field
 
 from ._desk import Desk, Past
-from ._known import Known
+from ._family import Family
+from ._known import Known, newest_first
 from ._sizes import photos_among
 
 
-def all_sizes_of(sha256: str, past: Past, desk: Desk) -> tuple[set[str], set[str], str | None]:
-    """The files that share an original with a file, its former sizes, and the reason if some may be missing.
+@dataclass
+class Retraction:
+    family: Family
+    ever: Family
+    """The photo with the files that only a superseded statement links to it."""
+    gap: str | None
+    """Why a statement may be missing."""
+    taken: list[Known] = field(default_factory=list)
+    """The statements to withdraw, in their order."""
+    others: list[Known] = field(default_factory=list)
+    """The statements about other photos that share a size."""
+    shared: set[str] = field(default_factory=set)
 
-    Only a superseded statement links a former size to the file.
-    """
-    sizes: set[str] = set()
-    named: set[str] = set()
+
+def retraction_of(sha256: str, past: Past, desk: Desk, *, colleagues: bool) -> Retraction:
+    """With `colleagues`, an admin retracts for the whole federation."""
+
+    def is_open(statement: Known) -> bool:
+        return statement.is_plain and statement.withdrawn == "no" and (colleagues or desk.is_own(statement))
+
+    direct = list(filter(is_open, past.statements))
+    own = Family(sha256, [each.digests for each in photos_among(direct)])
+    found = _of_federation(sha256, past, desk) if colleagues else Retraction(own, own, past.gap)
+    family = found.family
+
+    linked: list[Known] = []
+    for size in sorted(family.sizes - {sha256}):
+        about = desk.past_of(size)
+        found.gap = found.gap or about.gap
+        if sharing := other_photos_in(about, family):
+            found.others += sharing
+            found.shared.add(size)
+            # A statement about a shared size alone may be meant for either photo, so it stays too.
+            linked += filter(family.owns, about.statements)
+        else:
+            linked += (each for each in about.statements if not family.is_other_photo(each))
+    # The photo's statements go last. After a failure, they lead the next attempt to its other sizes.
+    found.taken = [each for each in newest_first(linked)[::-1] if is_open(each) and sha256 not in each.digests] + direct
+    found.others = newest_first(found.others)[::-1]
+    return found
+
+
+def other_photos_in(past: Past, family: Family) -> list[Known]:
+    return [each for each in past.statements if each.is_plain and each.stands and family.is_other_photo(each)]
+
+
+def _of_federation(sha256: str, past: Past, desk: Desk) -> Retraction:
+    """Finds the files that share an original with a file."""
+    links: list[list[str]] = []
+    named: list[list[str]] = []
     gap = past.gap
     for original in {each.digests[0] for each in _photos_in(past)}:
         of_original = past if original == sha256 else desk.past_of(original)
         gap = gap or of_original.gap
-        family = [each for each in _photos_in(of_original) if each.digests[0] == original]
-        links = [each for each in family if not any(_supersedes(later, each) for later in family)]
-        linked = {size for each in links for size in each.digests}
-        if sha256 in linked:
-            sizes |= linked
-        named |= {size for each in family for size in each.digests}
-    return sizes, named - sizes - {sha256}, gap
+        photos = [each for each in _photos_in(of_original) if each.digests[0] == original]
+        current = [each.digests for each in photos if not any(_supersedes(later, each) for later in photos)]
+        if any(sha256 in files for files in current):
+            links += current
+        named += (each.digests for each in photos)
+    return Retraction(Family(sha256, links), Family(sha256, named), gap)
 
 
 def _photos_in(past: Past) -> list[Known]:

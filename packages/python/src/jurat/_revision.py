@@ -1,23 +1,34 @@
 """Changes to a plain statement that its author's earlier ones call for.
 
-A routine run never makes an outdated caption current, and a correction covers the names that were signed before.
+A routine run never makes an outdated caption current, nor replaces a colleague's correction. A correction covers the
+names that were signed before.
 """
 
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+from itertools import filterfalse
 from typing import NamedTuple
 
 from ._correction import Notice, digest_of, is_renamed
 from ._desk import Desk, Past
+from ._family import Family
 from ._known import Known
 from ._photo import MAX_RENDITIONS, Subject, subject_of, subjects_in
 from ._sizes import photos_among
 from ._text import quoted
 
 
-def pasts_of_originals(known: Mapping[str, Past], desk: Desk) -> list[Past]:
+def without_other_photos(subjects: Sequence[Subject], pasts: Sequence[Past]) -> list[Past]:
+    """Drops the photos that merely share a size with a new statement. Their captions are not about this one."""
+    files = list(map(digest_of, subjects))
+    earlier = [each.digests for each in photos_among(each for each in pasts[0].statements if each.stands)]
+    family = Family(files[0], [files, *earlier])
+    return [replace(past, statements=list(filterfalse(family.is_other_photo, past.statements))) for past in pasts]
+
+
+def pasts_of_originals(of_files: Sequence[Past], known: Mapping[str, Past], desk: Desk) -> list[Past]:
     """The pasts of some files' other originals. A size that was added after a correction never had the old caption."""
-    standing = (each for past in known.values() for each in past.statements if each.stands and desk.counts(each))
+    standing = (each for past in of_files for each in past.statements if each.stands and desk.counts(each))
     originals = dict.fromkeys(each.digests[0] for each in photos_among(standing))
     return [desk.past_of(original) for original in originals if original not in known]
 
@@ -44,19 +55,21 @@ class Reviser:
         is_outdated = self.desk.is_outdated(caption, self.pasts)
         current = self._current()
         lacks_caption = not caption and current and any(not past.statements for past in self.pasts)
+        # The old caption may come back with other spacing or quotes, so its bytes don't tell it from a new one.
+        correction = self.desk.correction_against(caption, self.pasts) if caption and not is_outdated else None
 
-        if self.is_routine and (is_outdated or lacks_caption):
+        if self.is_routine and (is_outdated or lacks_caption or correction):
+            notice = Notice("keeps-caption", _kept_caption(current, correction))
             # A copy of the correction would outlive the correction's withdrawal, so none is signed without need.
             for each in reversed(self._statements()):
-                earlier = Draft(subjects_in(each.claim.attestation), draft.predicate)
-                has_all = all(subject in earlier.subjects for subject in wanted)
-                if self.desk.is_own(each) and has_all and self._is_logged(earlier):
-                    return earlier, []
-            message = "this caption was replaced or withdrawn, so a routine run leaves it out"
-            if current:
-                message = f'a routine run keeps the current caption, "{quoted(current)}"'
+                if not self.desk.is_own(each) or (correction and not (each.stands and each.claim.verdict.valid)):
+                    continue
+                words: dict[str, object] = {"caption": each.said.caption} if correction else draft.predicate
+                earlier = Draft(subjects_in(each.claim.attestation), words)
+                if all(subject in earlier.subjects for subject in wanted) and self._is_logged(earlier):
+                    return earlier, [notice] if correction else []
             kept = Draft(draft.subjects, {"caption": current} if current else {})
-            return self._with_earlier_names(kept), [Notice("keeps-caption", message)]
+            return self._with_earlier_names(kept), [notice]
 
         revised = self._with_earlier_names(draft)
         if not is_outdated or self._is_logged(revised) or any(map(self.desk.is_retracted, self.pasts)):
@@ -76,7 +89,8 @@ class Reviser:
         """The first file's current caption that is proven to stand, and is outdated for none of the others."""
         last_words = map(self.desk.last_word, self.pasts)
         captions = (each.said.caption for each in last_words if each and each.claim.verdict.valid)
-        return next((caption for caption in captions if not self.desk.is_outdated(caption, self.pasts)), None)
+        timely = (caption for caption in captions if not self.desk.is_outdated(caption, self.pasts))
+        return next((caption for caption in timely if not self.desk.correction_against(caption, self.pasts)), None)
 
     def _with_earlier_names(self, draft: Draft) -> Draft:
         """Adds the names in the statements that a caption corrects, whose strict readers would keep the old words."""
@@ -94,3 +108,11 @@ class Reviser:
                 if sha256 in digests and is_renamed(subject, subjects) and len(subjects) <= MAX_RENDITIONS:
                     subjects.append(subject)
         return Draft(subjects, draft.predicate)
+
+
+def _kept_caption(current: str | None, correction: Known | None) -> str:
+    kept = current and f'a routine run keeps the current caption, "{quoted(current)}"'
+    if not correction:
+        return kept or "this caption was replaced or withdrawn, so a routine run leaves it out"
+    reason = f"it never replaces a correction by a colleague, here {quoted(correction.said.attestor.partition('+')[0])}"
+    return f"{kept or 'a routine run leaves this caption out'}: {reason}"

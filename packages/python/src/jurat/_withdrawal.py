@@ -1,7 +1,7 @@
 """What a log knows about a valid receipt: whether it is of this history, and whether its statement was withdrawn."""
 
 import contextlib
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from dataclasses import replace
 
 from ._checkpoint import Checkpoint
@@ -116,7 +116,7 @@ def _find_withdrawal(keys: Keys, claim: Genuine, standing: Standing | None, was_
     are_roles_known = True
     ignored = 0
     suspected = None
-    for entry in _with_own(listing, signer):
+    for entry in listing.with_those_of(signer):
         logged = entry.attestation
         if logged.statement.predicate_type != WITHDRAWAL_TYPE:
             continue
@@ -169,7 +169,7 @@ def _all_reasons(search: Search, first: Entry, signer: Vkey, standing: Standing 
     reasons = {withdrawal_subject(first.attestation): _reason_in(first)}
     keys = Keys(search)
     with contextlib.suppress(Failure):
-        for entry in _with_own(Listing(search), signer):
+        for entry in Listing(search).with_those_of(signer):
             logged = entry.attestation
             if logged.statement.predicate_type != WITHDRAWAL_TYPE:
                 continue
@@ -177,13 +177,6 @@ def _all_reasons(search: Search, first: Entry, signer: Vkey, standing: Standing 
             if counts and holds(logged.signature, logged.signed_message(), logged.attestor.key):
                 reasons.setdefault(withdrawal_subject(logged), _reason_in(entry))
     return tuple(reasons.values())
-
-
-def _with_own(listing: Listing, signer: Vkey) -> Iterator[Entry]:
-    """Strangers can fill a list, but that must not hide the signer's own withdrawal."""
-    yield from listing
-    if listing.is_cut_short:
-        yield from Listing(listing.search, signer)
 
 
 def _withdrawn(claim: Genuine, entry: Entry, known: Withdrawal) -> Genuine:

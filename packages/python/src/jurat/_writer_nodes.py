@@ -7,12 +7,13 @@ from ._text import Failure, from_utf8, parse_decimal
 
 
 class WriterNodes(Nodes):
-    def __init__(self, urls: Urls, anchor: Anchor) -> None:
+    def __init__(self, urls: Urls, anchor: Anchor, *, is_routine: bool = False) -> None:
         members = anchor._history.epochs[-1].members if anchor._history else ()
+        spares = [member.http for member in members if member.http]
         self._checked: set[str] = set()
         try:
             # A fresh receipt has no outside witnesses.
-            super().__init__(urls, requiring(anchor, None), [member.http for member in members if member.http])
+            super().__init__(urls, requiring(anchor, None), spares, compares_all=is_routine)
         except Failure as conflict:
             raise _other_log(conflict) from None
 

@@ -1,0 +1,74 @@
+// The parts of an author's statements that a writer can't see. Their cause decides whether a routine run may sign.
+//
+// It skips a file if an entry of the author is erased or withheld, and fails if a later attempt may see more. Strangers'
+// entries, pruning and a log without look-ups stop nothing.
+
+import { equal } from "./bytes.js";
+import { Keys } from "./lookup.js";
+import { NO_SUBJECT } from "./photo-lists.js";
+import { signerIn } from "./redaction.js";
+
+/** @import { Known } from "./account.js" */
+/** @import { Redacted } from "./index.js" */
+/** @import { Listing, Lookup } from "./lookup.js" */
+
+/** Statuses with which a server says that it doesn't serve a route at all. */
+const NOT_SERVED = [401, 403, 404, 405, 410, 501];
+/** Every look-up needs these routes. The requests name no file. */
+const ROUTES = [`api/v1/subjects/${NO_SUBJECT}/proof`, `api/v1/attestations?subject=${NO_SUBJECT}&limit=1`];
+
+/** Whether a node serves look-ups, or would but for an outage. @param {Lookup} lookup */
+export async function offersLookups({ source, tiles }) {
+  if (tiles?.lacksTile) return false;
+  for (const route of ROUTES) {
+    const answer = await source.request(route).catch(() => null);
+    if (answer && NOT_SERVED.includes(answer.status)) return false;
+  }
+  return true;
+}
+
+/**
+ * Explains the gaps in an inquiry about a file.
+ * @param {string} sha256
+ * @param {Known[]} statements The author's.
+ * @param {Listing[]} passes All that the inquiry has begun.
+ * @param {Uint8Array} key The writer's.
+ * @returns {Promise<{ hidden?: Redacted, hasFailed: boolean }>}
+ */
+export async function gapsIn(sha256, statements, passes, key) {
+  const open = statements.filter(({ claim }) => claim.verdict.withdrawal?.status === "unknown");
+  let hasFailed = passes.some(({ search }) => search.records?.failures);
+  for (const subject of [sha256, ...open.map(({ claim }) => claim.signed.id)]) {
+    const isFile = subject === sha256;
+    const about = passes.filter(({ search }) => search.sha256 === subject);
+    hasFailed ||= about.length === 0 || about.some((pass) => isFaulty(pass, isFile));
+    for (const pass of about) {
+      // A council never erases a withdrawal.
+      for (const hidden of pass.redacted.filter(({ decision }) => isFile || decision === null)) {
+        if (await isByAuthor(hidden, pass, key)) return { hidden, hasFailed };
+      }
+    }
+  }
+  return { hasFailed };
+}
+
+/**
+ * Whether a pass has missed entries for another reason than a flood or pruning.
+ * @param {Listing} pass
+ * @param {boolean} mayBePruned A withdrawal is later than its statement, so no node has pruned the one and kept the other.
+ */
+function isFaulty(pass, mayBePruned) {
+  const { isFinished, isCutShort, attestor, indexes, search, lookup } = pass;
+  if (!isFinished || lookup.hasGarbledList) return true;
+  const isPruned = mayBePruned && Number(indexes[0]) !== search.proven.first_index;
+  return pass.lacksIndexes && !isCutShort && !attestor && !isPruned;
+}
+
+/** A decision proves the signer of an erased entry. That of a withheld one is the node's word. @param {Redacted} entry @param {Listing} pass @param {Uint8Array} key */
+async function isByAuthor({ index }, { lookup, search }, key) {
+  const signer = signerIn(await search.tiles.entry(BigInt(index)));
+  if (equal(signer, key)) return true;
+  const keys = new Keys(lookup, search);
+  const federation = (await keys.role({ key }))?.federation?.id;
+  return federation !== undefined && federation === (await keys.role({ key: signer }))?.federation?.id;
+}

@@ -1,0 +1,71 @@
+"""The parts of an author's statements that a writer can't see. Their cause decides whether a routine run may sign.
+
+It skips a file if an entry of the author is erased or withheld, and fails if a later attempt may see more. Strangers'
+entries, pruning and a log without look-ups stop nothing.
+"""
+
+import contextlib
+from collections.abc import Sequence
+
+from ._known import Known
+from ._lookup import Keys, Listing, Lookup
+from ._redaction import Redacted, signer_in
+from ._text import Failure
+
+# Any proof comes with a checkpoint, and this subject tells the source nothing.
+NO_SUBJECT = "0" * 64
+# Statuses with which a server says that it doesn't serve a route at all.
+NOT_SERVED = (401, 403, 404, 405, 410, 501)
+# Every look-up needs these routes.
+ROUTES = (f"api/v1/subjects/{NO_SUBJECT}/proof", f"api/v1/attestations?subject={NO_SUBJECT}&limit=1")
+
+
+def offers_lookups(lookup: Lookup) -> bool:
+    """Whether a node serves look-ups, or would but for an outage."""
+    for route in ROUTES:
+        with contextlib.suppress(Failure):
+            if lookup.source.request(route, None).status in NOT_SERVED:
+                return False
+    return True
+
+
+def gaps_in(
+    sha256: str, statements: Sequence[Known], passes: Sequence[Listing], key: bytes
+) -> tuple[Redacted | None, bool]:
+    """The first hidden entry of a key's author, and whether an inquiry with these passes over lists has failed."""
+    fates = ((each.id, each.claim.verdict.withdrawal) for each in statements)
+    has_failed = any(each.search.has_missed_records for each in passes)
+    for subject in (sha256, *(id for id, fate in fates if fate and fate.status == "unknown")):
+        is_file = subject == sha256
+        about = [each for each in passes if each.search.sha256 == subject]
+        has_failed |= not about or any(_is_faulty(each, may_be_pruned=is_file) for each in about)
+        for each in about:
+            for hidden in each.redacted:
+                # A council never erases a withdrawal.
+                if (is_file or hidden.decision is None) and _is_by_author(hidden, each, key):
+                    return hidden, has_failed
+    return None, has_failed
+
+
+def _is_faulty(listing: Listing, *, may_be_pruned: bool) -> bool:
+    """Whether a pass has missed entries for another reason than a flood or pruning.
+
+    A withdrawal is later than its statement, so no node has pruned the one and kept the other.
+    """
+    if not listing.is_finished or listing.search.lookup.has_garbled_list:
+        return True
+    is_pruned = may_be_pruned and listing.indexes[:1] != [listing.search.proven.first_index]
+    return listing.lacks_indexes and not (listing.is_cut_short or listing.attestor or is_pruned)
+
+
+def _is_by_author(entry: Redacted, listing: Listing, key: bytes) -> bool:
+    """A decision proves the signer of an erased entry. That of a withheld one is the node's word."""
+    signer = signer_in(listing.search.tiles.entry(entry.index))
+    if signer == key:
+        return True
+    keys = Keys(listing.search)
+    own = keys.role(key)
+    if not own or not own.federation:
+        return False
+    other = keys.role(signer)
+    return other is not None and other.federation is not None and other.federation.id == own.federation.id

@@ -1,0 +1,350 @@
+// Draws a desk's month with two photos that share sizes, and checks each writer against desk.js. Entries are erased and
+// withheld, old captions return with small changes, look-ups fail, and a member lags.
+
+import assert from "node:assert/strict";
+import { AsyncLocalStorage } from "node:async_hooks";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { cpSync } from "node:fs";
+import { createServer } from "node:http";
+import { basename } from "node:path";
+import { attest, digest, withdrawAll } from "../js/src/index.js";
+import { photoIn } from "../js/src/photo.js";
+import { withdrawalSubject } from "../js/src/statement.js";
+import { attestationIn, get, until } from "../situations/recording.js";
+import { Desk } from "./desk.js";
+import { Dice, WRITERS } from "./draw.js";
+import { Model } from "./model.js";
+import { PATHS, PICTURES, SIZES, Stage } from "./stage.js";
+
+/** @import { TestContext } from "node:test" */
+/** @import { Size } from "./model.js" */
+/** @typedef {{ result: "done" | "skipped" | "failed", receipt?: string, said: string }} Told */
+
+/** The warnings of the JavaScript package in the present call. @type {AsyncLocalStorage<string[]>} */
+export const warnings = new AsyncLocalStorage();
+
+const PAPER = "fed:paper";
+const STAFF = ["cms", "night", "archive"];
+const ORIGINALS = ["photo", "next"];
+/** One photo's original may be named as a size of the other by mistake. */
+const RENDITIONS = { photo: [["small"], ["tiny"], ["small", "tiny"], ["next"]], next: [["small"], ["tiny"]] };
+const DRAWN_STEPS = 5;
+const SURROUNDINGS = ["outage", "garbage", "closed", "lagging", "withheld"];
+/** The routes of look-ups: proofs, lists, entries, and the standing of keys. */
+const ROUTES = [/\/proof/, /subject=/, /tile\/(entries|redacted)/, /subjects\/7374616e64696e67|registry/];
+const KEPT = /keeps the current|leaves .* out|stays (corrected|withdrawn)|another caption/;
+
+/** @param {Size} size */
+const fileOf = (size) => new File([PICTURES[size]], basename(PATHS[size]));
+
+async function freeAddress() {
+  const server = createServer().listen(0, "127.0.0.1");
+  await once(server, "listening");
+  const { port } = server.address();
+  await once(server.close(), "close");
+  return `127.0.0.1:${port}`;
+}
+
+/** Returns the URL of a member that answers as a node does, but gets nothing logged. @param {TestContext} t @param {string} node */
+async function cutOff(t, node) {
+  const server = createServer(async ({ method, url }, response) => {
+    const answer = method === "GET" ? await fetch(node + url) : new Response("", { status: 500 });
+    response.writeHead(answer.status, { connection: "close" }).end(Buffer.from(await answer.arrayBuffer()));
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  t.after(() => server.close().closeAllConnections());
+  return `http://127.0.0.1:${server.address().port}`;
+}
+
+export class Month extends Stage {
+  model = new Model();
+  /** The steps so far, for the report of a failure. @type {string[]} */
+  told = [];
+
+  /** One client takes the steps that every month has. @param {TestContext} t @param {number} seed */
+  async live(t, seed) {
+    const dice = new Dice(seed);
+    Object.assign(this, { t, dice });
+    const client = WRITERS[seed % WRITERS.length];
+    const steps = {
+      publish: () => this.publish(dice.pick(STAFF), this.anyPhoto()),
+      lone: () => this.attestAlone(dice.pick([...STAFF, "stranger"]), dice.pick(Object.keys(PICTURES))),
+      routine: () => this.routine(dice.pick(WRITERS), dice.pick(["healthy", ...SURROUNDINGS])),
+      retract: () => this.takeBack(dice.pick(WRITERS), dice.pick(Object.keys(PICTURES))),
+    };
+
+    await this.happen({ kind: "register", federation: PAPER, key: "admin" });
+    for (const key of STAFF) await this.happen({ kind: "enrol", federation: PAPER, key });
+    await this.publish("cms", ["photo", "small"], "command");
+    await this.startLaggingMember();
+    await this.attestAlone("stranger", "small");
+    await this.publish("night", ["photo", "small"]);
+    await this.publish(dice.pick(["cms", "night"]), ["next", "small"]);
+    // The second run meets the copy of the correction that the first has signed for a new size.
+    for (const size of ["tiny", "small"]) await this.routine(client, "healthy", "cms", ["photo", size], "words-0.");
+    await this.routine(client, "healthy", "night", ["photo", "small"], "its-own");
+
+    for (let left = DRAWN_STEPS; left > 0; left -= 1) {
+      await steps[dice.weighted({ publish: 2, lone: 2, routine: 3, retract: 1 })]();
+    }
+    await this.eraseOne(({ key }) => key === "stranger");
+    await this.takeBack(client, dice.pick(ORIGINALS));
+    for (const surroundings of SURROUNDINGS) await this.routine(client, surroundings);
+    await this.eraseOne(({ key }) => key !== "stranger");
+    for (const original of ORIGINALS) await this.routine(client, "healthy", "archive", [original, "tiny"]);
+    await steps.retract();
+  }
+
+  /** @returns {Size[]} */
+  anyPhoto() {
+    const original = this.dice.pick(ORIGINALS);
+    return [original, ...this.dice.pick(RENDITIONS[original])];
+  }
+
+  /** @param {unknown} condition @param {string} fault @param {string} said */
+  expect(condition, fault, said) {
+    assert.ok(condition, [...this.told, `FAULT: ${fault}`, said].join("\n"));
+  }
+
+  /** @param {{ kind: string, [detail: string]: unknown }} event */
+  async happen(event) {
+    await this.play(event);
+    this.model.apply({ chapter: 0, ...event });
+  }
+
+  /** Starts a copy of the node, which learns of no later entry. */
+  async startLaggingMember() {
+    await this.stop();
+    cpSync(this.path("log"), this.path("copy"), { recursive: true, filter: (path) => !path.endsWith("socket") });
+    await this.start();
+    const http = await freeAddress();
+    const words = ["run", "copy", "--http-listen", http, "--peer-listen", await freeAddress()];
+    const node = spawn(process.env.JURAT_BIN, words, { cwd: this.folder, stdio: "ignore" });
+    const ended = once(node, "exit");
+    this.stopLaggingMember = () => node.kill("SIGKILL") && ended;
+    await until(async () => (await fetch(`http://${http}/readyz`)).ok);
+    this.lagging = await cutOff(this.t, `http://${http}`);
+  }
+
+  async remove() {
+    await this.stopLaggingMember?.();
+    await super.remove();
+  }
+
+  /**
+   * Has a writer attest some files, and adds any new statement to the model.
+   * @param {{ writer: string, key: string, files: Size[], caption?: string, routine?: boolean }} call
+   * @param {string} url
+   * @returns {Promise<Told & { isNew?: boolean, words?: string }>}
+   */
+  async sign(call, url = this.url) {
+    this.at += 1;
+    await this.vkey(call.key);
+    const told = call.writer === "command" ? await this.byCommand(call, url) : await this.byPackage(call, url);
+    if (!told.receipt) return told;
+
+    const attestation = attestationIn(told.receipt);
+    const { pdq, width, height } = photoIn(attestation) ?? {};
+    if (pdq) this.photo ??= { pdq, width, height };
+    const words = JSON.parse(attestation.statement.predicate ?? "{}").caption;
+    const id = withdrawalSubject(attestation);
+    const isNew = this.evidence.every((known) => known.id !== id);
+    if (isNew) {
+      const files = [...new Set(attestation.statement.subjects.map(({ sha256 }) => SIZES[sha256]))];
+      const says = words ? "caption" : "nothing";
+      const number = this.evidence.push({ id, index: await this.note(told.receipt) }) - 1;
+      const statement = { number, key: call.key, form: "entry", says, words, files, isPhoto: Boolean(pdq) };
+      this.model.apply({ kind: "attest", chapter: 0, ...statement });
+      this.told.push(`  statement ${number} is entry ${this.evidence[number].index}: [${files}] "${words ?? ""}"`);
+    }
+    return { ...told, isNew, words };
+  }
+
+  /** @param {Parameters<Month["sign"]>[0]} call @param {string} url @returns {Promise<Told>} */
+  async byCommand({ key, files, caption, routine }, url) {
+    const folder = this.newFolder();
+    const paths = files.map((size) => `${folder}/${PATHS[size]}`).join(" --rendition ");
+    const options = [files.length > 1 && "--photo", caption && `--caption ${caption}`, routine && "--routine"];
+    // The policy names the fresh node, to which the command fails over.
+    const nodes = `--node ${url} ${url === this.lagging ? "--policy log/policy" : ""}`;
+    const { code, objects, said } = await this.command(
+      `attest ${paths} ${options.filter(Boolean).join(" ")} --key ${key}.key ${nodes}`,
+    );
+    this.expect(code === 0 || code === 3, `exit code ${code}`, said);
+    const saved = objects.find(({ receipt }) => receipt);
+    const result = code === 3 ? "failed" : saved ? "done" : "skipped";
+    return { result, receipt: saved && String(this.read(saved.receipt)), said };
+  }
+
+  /** @param {Parameters<Month["sign"]>[0]} call @param {string} url @returns {Promise<Told>} */
+  async byPackage({ writer, key, files: [file, ...sizes], caption, routine = false }, url) {
+    const node = url === this.lagging ? [url, this.url] : url;
+    const photo = (renditions) => sizes.length > 0 && { photo: this.photo, renditions };
+    if (writer === "Python") {
+      const parameters = { ...this.forPython(key, file), node };
+      const renditions = sizes.map((size) => ({ file: this.path(`writer-${this.at}/${PATHS[size]}`) }));
+      const options = { caption, routine, ...photo(renditions) };
+      const { value, ...told } = await this.python.call("told", { call: "sign", ...parameters, options });
+      return { ...told, receipt: value };
+    }
+    const options = { caption, routine, ...photo(sizes.map((size) => ({ file: fileOf(size) }))) };
+    const { value, ...told } = await toldBy(() => attest(fileOf(file), this.keys[key], node, this.anchor, options));
+    return { ...told, receipt: value?.receipt };
+  }
+
+  /** Gives a photo new words in a single call. @param {string} key @param {Size[]} files */
+  async publish(key, files, writer = this.dice.pick(WRITERS)) {
+    const caption = `words-${this.texts++}`;
+    this.told.push(`${key} gives [${files}] ${caption} by ${writer}`);
+    const { isNew, words, said } = await this.sign({ writer, key, files, caption });
+    this.expect(isNew && words === caption, "a single call must sign", said);
+  }
+
+  /** @param {string} key @param {Size} size */
+  async attestAlone(key, size) {
+    const isRepeated = this.model.statements.some((one) => one.key === key && `${one.files}` === size);
+    if (isRepeated) return;
+    this.told.push(`${key} attests ${size} alone`);
+    const { isNew, said } = await this.sign({ writer: "command", key, files: [size] });
+    this.expect(isNew, "a single call must sign", said);
+  }
+
+  /** @param {(statement: import("./model.js").Statement) => boolean} isWanted */
+  async eraseOne(isWanted) {
+    const { number } = this.dice.pick(this.model.statements.filter(isWanted));
+    this.told.push(`statement ${number} is erased`);
+    await this.happen({ kind: "erase", statement: number });
+  }
+
+  /** Returns a caption that the files had, the same with a small change, or a new one. @param {Size[]} files */
+  captionFor([original]) {
+    const earlier = this.model.statements.filter(({ files, words }) => words && files[0] === original);
+    const { words } = this.dice.pick(earlier);
+    return this.dice.pick([words, `${words}.${this.texts}`, `${words}.${this.texts}`, `words-${this.texts}`]);
+  }
+
+  /** Makes a routine run, whose result must be the model's, or a failure that the surroundings explain. */
+  async routine(writer, surroundings, key = this.dice.pick(STAFF), files = this.anyPhoto(), given = "") {
+    this.texts += 1;
+    // A log refuses the very statement that it has erased, so a run that can't know of it gets new words.
+    const caption = given || (surroundings === "closed" ? `words-${this.texts}` : this.captionFor(files));
+    this.told.push(`${key} makes a routine run over [${files}] with ${caption} by ${writer}: ${surroundings}`);
+    const { url, undo } = await this.surround(surroundings, writer);
+
+    const desk = new Desk(this.model, key);
+    const expected = desk.routine(files, caption);
+    const before = desk.lastWord(desk.about([files[0]]))?.words;
+    const size = await this.size();
+    const { result, isNew, words, said } = await this.sign({ writer, key, files, caption, routine: true }, url);
+    await undo?.();
+
+    if (result !== "done") this.expect((await this.size()) === size, "nothing may be logged", said);
+    const mayFail = surroundings === "outage" || surroundings === "garbage";
+    if (result === "failed") return this.expect(mayFail && said.includes("skipped"), "the run fails", said);
+    if (surroundings === "closed" && result === "done") return undefined;
+    if (expected === "skip") {
+      return this.expect(result === "skipped" && /withdrawn/.test(said), "the file must be skipped", said);
+    }
+    this.expect(result === "done", "the file must get a receipt", said);
+    if (expected === "sign") return this.expect(words === caption, "the caption must be signed", said);
+
+    const after = new Desk(this.model, key);
+    const stays = after.lastWord(after.about([files[0]]))?.words === before && !(isNew && words === caption);
+    return this.expect(stays && KEPT.test(said), "the current caption must stay, with a warning", said);
+  }
+
+  size = async () => (await get(`${this.url}/checkpoint`)).split("\n")[1];
+
+  /** Returns the node for a run, and the function that makes it healthy again. @param {string} kind @param {string} writer */
+  async surround(kind, writer) {
+    const { dice, t } = this;
+    if (kind === "healthy") return {};
+    if (kind === "lagging") return { url: this.lagging };
+    if (kind === "withheld") return { undo: await this.withholdOne() };
+
+    const route = dice.pick(kind === "closed" ? ROUTES.slice(0, 2) : ROUTES);
+    const answers = {
+      // The packages would repeat a request after 502 for ten seconds.
+      outage: writer === "command" ? dice.pick([500, 502]) : 500,
+      garbage: "<html>Back soon</html>",
+      closed: dice.pick([403, 404]),
+    };
+    this.told.push(`  ${route} gives ${answers[kind]}`);
+    return { url: await this.proxy(t, route, () => answers[kind]) };
+  }
+
+  /** Withholds a statement or a withdrawal, and returns the function that serves it again. */
+  async withholdOne() {
+    const statement = this.dice.pick(this.model.statements.filter(({ isErased }) => !isErased));
+    const { index, withdrawal } = this.evidence[statement.number];
+    const entry = this.dice.pick([index, withdrawal ?? index]);
+    this.told.push(`  entry ${entry} is withheld`);
+    const change = async (flag, isWithheld) => {
+      const { code, said } = await this.command(`log withhold log ${entry} ${flag}`);
+      assert.equal(code, 0, said);
+      const isListed = async () => (await get(`${this.url}/api/v1/redactions`)).includes(`"index":${entry},`);
+      await until(async () => (await isListed()) === isWithheld);
+      statement.isWithheld = isWithheld;
+    };
+    await change("--reason order", true);
+    return () => change("--undo", false);
+  }
+
+  /** Withdraws a file with a key that has something to withdraw. @param {string} writer @param {Size} file */
+  async takeBack(writer, file) {
+    const plans = [...STAFF, "admin", "admin"].map((key) => ({
+      key,
+      ...new Desk(this.model, key).retraction(file, key === "admin"),
+    }));
+    const possible = plans.filter(({ taken }) => taken.some((one) => this.model.statements[one].files.includes(file)));
+    if (possible.length === 0) return;
+    const { key, taken, others } = this.dice.pick(possible);
+    this.told.push(`${key} retracts ${file} by ${writer}`);
+    this.at += 1;
+
+    const colleagues = key === "admin";
+    const said = await this.withdrawBy(writer, key, file, colleagues, others.length > 0);
+    const withdrawn = [];
+    for (const [number, evidence] of this.evidence.entries()) {
+      const { attestations } = JSON.parse(await get(`${this.url}/api/v1/attestations?subject=${evidence.id}`));
+      if (attestations.length > 0 && !evidence.withdrawal) withdrawn.push(number);
+      evidence.withdrawal = attestations[0]?.index;
+    }
+    this.expect(`${withdrawn}` === `${taken.toSorted((a, b) => a - b)}`, `[${withdrawn}] go, and not [${taken}]`, said);
+    for (const number of others) {
+      const original = await digest(PICTURES[this.model.statements[number].files[0]]);
+      const isNamed = said.includes(`(entry ${this.evidence[number].index}`) && said.includes(`sha256:${original}`);
+      this.expect(isNamed, `statement ${number} must be named as another photo`, said);
+    }
+    this.model.apply({ kind: "retract", chapter: 0, key, reason: "staged", taken });
+  }
+
+  /** Returns what the writer is told. */
+  async withdrawBy(writer, key, file, colleagues, hasOthers) {
+    if (writer === "command") {
+      const { code, said } = await this.command(
+        `withdraw ${this.newFolder()}/${PATHS[file]} ${colleagues ? "--colleagues" : ""} --reason staged --key ${key}.key --node ${this.url}`,
+      );
+      this.expect(code === Number(colleagues && hasOthers), `exit code ${code}`, said);
+      return said;
+    }
+    const { result, said } = await (writer === "Python"
+      ? this.python.call("told", { call: "retract", ...this.forPython(key, file), reason: "staged", colleagues })
+      : toldBy(() => withdrawAll(PICTURES[file], "staged", this.keys[key], this.url, this.anchor, { colleagues })));
+    this.expect(result === "done", "the withdrawal fails", said);
+    return said;
+  }
+}
+
+/** Calls the JavaScript package, as `told` in client.py does with the other. @param {() => Promise<any>} call */
+async function toldBy(call) {
+  const said = [];
+  try {
+    const value = await warnings.run(said, call);
+    return { result: "done", value, said: said.join("\n") };
+  } catch (error) {
+    if (!error.check) throw error;
+    return { result: error.check === "withdrawn" ? "skipped" : "failed", said: error.message };
+  }
+}
