@@ -124,7 +124,7 @@ impl Attester {
         if claim.vouches_in_public() && log.had(0) {
             let reader = Reader::of(&council);
             if claim.keeps_photo()
-                && let Some(lineage) = Lineage::of(&reader, self.signer.vkey()?, file, digest)
+                && let Some(lineage) = Lineage::of(&reader, self.signer.vkey()?, claim, file, digest)
             {
                 let inherited = lineage.inherit(claim);
                 if let Some(subjects) = inherited.subjects() {

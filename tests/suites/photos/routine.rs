@@ -1,5 +1,6 @@
 //! Unattended runs and retractions where a guess would do harm. The generated months in `packages/stories` cross these rules.
 
+use jurat_log::internal::{WITHDRAWAL_TYPE, withdrawal_subject};
 use serde_json::json;
 
 use super::*;
@@ -66,6 +67,39 @@ fn only_the_authors_hidden_entries_keep_a_file_out_of_a_run() {
     assert!(matches!(night.attest_bytes("erased", b"erased", &routine), Err(Failure::False(_))));
     desk.run("attest store/erased --caption witness --key night.key").success();
     assert_eq!(desk.outcome("store/erased --online"), "trusted");
+}
+
+#[test]
+fn a_withheld_entry_fails_no_run_over_photos_whose_receipts_show_sizes() {
+    let desk = Desk::with_key();
+    desk.run("keygen --name stranger -o stranger.key").success();
+    let publish = |name: &str, seed| {
+        desk.draw(&format!("store/{name}"), seed);
+        let line = format!("attest --photo store/{name}.png --rendition store/{name}-s.png --json");
+        desk.run(&line).success().json_lines()[0]["index"].as_u64().unwrap()
+    };
+    let [withheld, _, contested] = [publish("withheld", 1), publish("retracted", 2), publish("contested", 3)];
+    desk.hide(withheld, false);
+    desk.run("withdraw store/retracted.png --reason staged").success();
+
+    // A stranger attests one photo, and claims to withdraw another.
+    let receipt =
+        jurat_log::Receipt::parse(&fs::read(desk.at("store/contested.png.jurat")).unwrap()).unwrap();
+    let subject = withdrawal_subject(&jurat_log::Attestation::from_envelope(receipt.extra()).unwrap());
+    let claim = format!(r#"sha256:{subject} --type {WITHDRAWAL_TYPE} --predicate {{"reason":"abuse"}}"#);
+    for what in ["store/retracted.png", &claim] {
+        let index = desk.size();
+        desk.run(&format!("attest {what} --key stranger.key -o theirs/")).success();
+        desk.hide(index, false);
+    }
+
+    let size = desk.size();
+    let run = desk.run("attest -r --photo store --json");
+    assert!(run.success().json_lines().iter().all(|line| line["index"] == contested), "{run:?}");
+    for words in ["withheld.png may be withdrawn", "retracted.png stays withdrawn"] {
+        assert!(run.stderr.contains(words), "{run:?}");
+    }
+    assert!(run.stdout.contains("contested.png") && desk.size() == size, "{run:?}");
 }
 
 #[test]

@@ -116,7 +116,7 @@ impl Photos {
         }
         if claim.has_caption()
             && !claim.keeps_photo()
-            && let Some(lineage) = self.earlier.lineage(signer, &selected.file, digest)
+            && let Some(lineage) = self.earlier.lineage(signer, claim, &selected.file, digest)
         {
             let given = described.others.iter().map(|(_, content)| *content).chain([*digest]);
             reporter.warn_of(lineage.left_out(claim, given.collect()));

@@ -63,9 +63,9 @@ impl EarlierPhotos {
         let may_be_photo = || self.is_alone || checksums::typed(file).is_some() || format_of(file).is_some();
         let needs_log = has_renditions || (asks_always && may_be_photo());
 
-        if needs_log && let Some(lineage) = self.lineage(signer, file, digest) {
+        if needs_log && let Some(lineage) = self.lineage(signer, claim, file, digest) {
             let inherited = lineage.inherit(claim);
-            if lineage.gap.is_none() || !inherited.files.is_empty() {
+            if lineage.is_conclusive() || !inherited.files.is_empty() {
                 return Ok(inherited);
             }
         }
@@ -82,11 +82,12 @@ impl EarlierPhotos {
     pub(crate) fn lineage<'a>(
         &self,
         signer: &Signer,
+        claim: &Claim,
         file: &'a Path,
         digest: &Digest,
     ) -> Option<Lineage<'a>> {
         let log = self.log(signer)?.lock().unwrap_or_else(PoisonError::into_inner);
-        Lineage::of(&log, signer.vkey().ok()?, file, digest)
+        Lineage::of(&log, signer.vkey().ok()?, claim, file, digest)
     }
 
     pub(crate) fn past(&self, signer: &Signer, new: &Attestation) -> Option<Past> {

@@ -6,7 +6,7 @@ use jurat_log::Attestation;
 use jurat_verify::internal::{MAX_RENDITIONS, PhotoFile, PhotoStatement, statement::is_renamed};
 
 use crate::{
-    Claim, Digest, Failure, Vkey, Warning,
+    Claim, Digest, Vkey, Warning,
     revision::SignedFile,
     standing::{
         NodeLog, Reader,
@@ -22,8 +22,11 @@ pub(crate) struct Lineage<'a> {
     all: Vec<(Authored, PhotoStatement)>,
     /// The original and the hash of the photo that the file stands for today.
     photo: Option<(Digest, [u8; 32])>,
-    /// The reason why a statement or a withdrawal may be missing.
-    pub(crate) gap: Option<Failure>,
+    is_routine: bool,
+    /// True if a statement or a withdrawal may be missing.
+    has_gap: bool,
+    /// True if the gaps don't matter: a routine run skips the file, or only strangers have caused them.
+    is_excused: bool,
 }
 
 /// The subjects of a new statement.
@@ -36,12 +39,31 @@ pub(crate) struct Inherited {
 
 impl<'a> Lineage<'a> {
     /// Asks the log, which learns the digest. Returns `None` if it can't be opened.
-    pub(crate) fn of(reader: &Reader, signer: &Vkey, file: &'a Path, digest: &Digest) -> Option<Self> {
-        reader.read(|log| Ok(Self::at(log, signer, file, digest)), |lineage| lineage.gap.is_none()).ok()
+    pub(crate) fn of(
+        reader: &Reader,
+        signer: &Vkey,
+        claim: &Claim,
+        file: &'a Path,
+        digest: &Digest,
+    ) -> Option<Self> {
+        reader.read(|log| Ok(Self::at(log, signer, claim, file, digest)), |lineage| !lineage.has_gap).ok()
     }
 
-    fn at(log: &NodeLog, signer: &Vkey, file: &'a Path, digest: &Digest) -> Self {
-        let mut lineage = Self { file, digest: *digest, all: Vec::new(), photo: None, gap: None };
+    /// Returns true if a new statement loses no sizes that the log has kept from the writer.
+    pub(crate) const fn is_conclusive(&self) -> bool {
+        !self.has_gap || self.is_excused
+    }
+
+    fn at(log: &NodeLog, signer: &Vkey, claim: &Claim, file: &'a Path, digest: &Digest) -> Self {
+        let mut lineage = Self {
+            file,
+            digest: *digest,
+            all: Vec::new(),
+            photo: None,
+            is_routine: claim.is_routine,
+            has_gap: false,
+            is_excused: false,
+        };
         lineage.read(log, signer, digest);
 
         // A run over an archive logs each size as a photo of its own, which must not part it from the others.
@@ -56,8 +78,18 @@ impl<'a> Lineage<'a> {
     }
 
     fn read(&mut self, log: &NodeLog, signer: &Vkey, about: &Digest) {
-        let authorship = log.authorship(about, signer);
-        self.gap = self.gap.take().or(authorship.gaps.reason);
+        let mut authorship = log.authorship(about, signer);
+        self.has_gap |= authorship.gaps.reason.is_some();
+        if self.is_routine && *about == self.digest {
+            let is_skipped = authorship.is_retracted() || authorship.gaps.hidden.is_some();
+            let is_settled = authorship.gaps.outage.is_none() && authorship.all.iter().any(|it| it.is_own);
+            self.is_excused = is_skipped || is_settled;
+            // A stranger's withheld or countless withdrawals must not part a photo from its sizes.
+            let own = authorship.all.iter_mut().filter(|it| it.is_own && it.state == State::Unproven);
+            for statement in own.filter(|_| is_settled) {
+                statement.state = State::Stands;
+            }
+        }
         for statement in authorship.all.into_iter().filter(|it| it.is_plain) {
             if let Some(photo) = PhotoStatement::parse(statement.found.attestation.payload())
                 && (*about == self.digest || *about == photo.original.digest)
