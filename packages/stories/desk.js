@@ -92,10 +92,18 @@ export class Desk {
     return first.key !== this.key && statements.some(({ at, words }) => at < first.at && words !== current.words);
   }
 
-  /** Returns what a routine run does with a photo. @param {Size[]} files @param {string} caption @returns {"skip" | "keep" | "sign"} */
-  routine(files, caption) {
+  /**
+   * Returns what a routine run does with a photo. Another photo's captions count if it shows the same picture.
+   * @param {Size[]} files
+   * @param {string} caption
+   * @param {Statement["picture"]} picture
+   * @returns {"skip" | "keep" | "sign"}
+   */
+  routine(files, caption, picture) {
     const family = familyOf(files[0], [files, ...photosIn(this.about([files[0]]).filter(this.stands))]);
-    const pasts = files.map((file) => this.about([file]).filter((one) => !family.isOther(one)));
+    const pasts = files.map((file) =>
+      this.about([file]).filter((one) => !family.isOther(one) || one.picture === picture),
+    );
     const originals = photosIn(pasts.flat().filter(this.stands))
       .map(([original]) => original)
       .filter((original) => !files.includes(original));

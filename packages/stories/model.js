@@ -14,6 +14,7 @@ import { firmSizesIn, Knowledge, sizesIn } from "./account.js";
  * @property {number | string} words Its number, unless it repeats another key's words. A month has its caption here.
  * @property {Size[]} files
  * @property {boolean} isPhoto Whether it has the picture's hash, and so links its files.
+ * @property {"same" | "other"} [picture] In a month, what that hash shows.
  * @property {number} at
  * @property {number} chapter
  * @property {string} key

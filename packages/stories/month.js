@@ -33,10 +33,15 @@ const DRAWN_STEPS = 5;
 const SURROUNDINGS = ["outage", "garbage", "closed", "lagging", "withheld"];
 /** The routes of look-ups: proofs, lists, entries, and the standing of keys. */
 const ROUTES = [/\/proof/, /subject=/, /tile\/(entries|redacted)/, /subjects\/7374616e64696e67|registry/];
+/** A hash that is far from that of the drawn picture. */
+const OTHER_HASH = "5a".repeat(32);
 const KEPT = /keeps the current|leaves .* out|stays (corrected|withdrawn)|another caption/;
 
 /** @param {Size} size */
 const fileOf = (size) => new File([PICTURES[size]], basename(PATHS[size]));
+
+/** The command sees that both originals show one picture. The packages are told that they don't. @param {string} writer @param {Size} original */
+const pictureOf = (writer, original) => (writer !== "command" && original === "next" ? "other" : "same");
 
 async function freeAddress() {
   const server = createServer().listen(0, "127.0.0.1");
@@ -80,7 +85,8 @@ export class Month extends Stage {
     await this.startLaggingMember();
     await this.attestAlone("stranger", "small");
     await this.publish("night", ["photo", "small"]);
-    await this.publish(dice.pick(["cms", "night"]), ["next", "small"]);
+    await this.routine(client, "healthy", "cms", ["next", "small"], "words-0");
+    await this.publish(dice.pick(["cms", "night"]), ["next", "small"], "Python");
     // The second run meets the copy of the correction that the first has signed for a new size.
     for (const size of ["tiny", "small"]) await this.routine(client, "healthy", "cms", ["photo", size], "words-0.");
     await this.routine(client, "healthy", "night", ["photo", "small"], "its-own");
@@ -155,7 +161,7 @@ export class Month extends Stage {
       const says = words ? "caption" : "nothing";
       const number = this.evidence.push({ id, index: await this.note(told.receipt) }) - 1;
       const statement = { number, key: call.key, form: "entry", says, words, files, isPhoto: Boolean(pdq) };
-      this.model.apply({ kind: "attest", chapter: 0, ...statement });
+      this.model.apply({ kind: "attest", chapter: 0, ...statement, picture: pdq === OTHER_HASH ? "other" : "same" });
       this.told.push(`  statement ${number} is entry ${this.evidence[number].index}: [${files}] "${words ?? ""}"`);
     }
     return { ...told, isNew, words };
@@ -180,7 +186,8 @@ export class Month extends Stage {
   /** @param {Parameters<Month["sign"]>[0]} call @param {string} url @returns {Promise<Told>} */
   async byPackage({ writer, key, files: [file, ...sizes], caption, routine = false }, url) {
     const node = url === this.lagging ? [url, this.url] : url;
-    const photo = (renditions) => sizes.length > 0 && { photo: this.photo, renditions };
+    const pdq = pictureOf(writer, file) === "other" ? OTHER_HASH : this.photo.pdq;
+    const photo = (renditions) => sizes.length > 0 && { photo: { ...this.photo, pdq }, renditions };
     if (writer === "Python") {
       const parameters = { ...this.forPython(key, file), node };
       const renditions = sizes.map((size) => ({ file: this.path(`writer-${this.at}/${PATHS[size]}`) }));
@@ -233,8 +240,8 @@ export class Month extends Stage {
     const { url, undo } = await this.surround(surroundings, writer);
 
     const desk = new Desk(this.model, key);
-    const expected = desk.routine(files, caption);
-    const before = desk.lastWord(desk.about([files[0]]))?.words;
+    const expected = desk.routine(files, caption, pictureOf(writer, files[0]));
+    const current = [...files, "photo", "next"].map((file) => desk.lastWord(desk.about([file]))?.words);
     const size = await this.size();
     const { result, isNew, words, said } = await this.sign({ writer, key, files, caption, routine: true }, url);
     await undo?.();
@@ -249,8 +256,7 @@ export class Month extends Stage {
     this.expect(result === "done", "the file must get a receipt", said);
     if (expected === "sign") return this.expect(words === caption, "the caption must be signed", said);
 
-    const after = new Desk(this.model, key);
-    const stays = after.lastWord(after.about([files[0]]))?.words === before && !(isNew && words === caption);
+    const stays = !isNew || (words !== caption && (!words || current.includes(words)));
     return this.expect(stays && KEPT.test(said), "the current caption must stay, with a warning", said);
   }
 

@@ -99,12 +99,17 @@ impl Writer<'_> {
         for item in &manifest.subjects {
             let file = if is_folder { root.join(item.name()) } else { root.into() };
             let stored = if is_folder { &file } else { base };
+            // A run over the folder's files with the same `-o` has put their receipts there.
+            let in_store = (is_folder && base != with_own_name(root)).then(|| parent(base).join(item.name()));
             let listed = match changes::last_line(&states, item.name()) {
                 Some(content) => vec![content],
                 None => self.lines.of(&file, parent(stored)),
             };
             let has_changed = changes::differs(&listed, item.content).or_else(|| match &item.content {
-                Content::File(digest) => Place::beside(stored).has_other_content(&file, digest, None),
+                Content::File(digest) => {
+                    let mut places = in_store.as_deref().into_iter().chain([stored]).map(Place::beside);
+                    places.find_map(|place| place.has_other_content(&file, digest, None))
+                }
                 Content::Link(_) => None,
             });
             if has_changed == Some(true) {

@@ -29,7 +29,11 @@ use jurat_crypto::{Digest, Vkey};
 use jurat_log::{Attestation, MAX_RECEIPT_BYTES, Origin, Receipt, Subject, validate_attestation};
 use jurat_verify::{
     Anchor,
-    internal::{evidence::Claimed, statement::is_renamed},
+    internal::{
+        Evidence,
+        evidence::parent,
+        statement::{Nature, is_renamed},
+    },
 };
 use tempfile::TempPath;
 
@@ -41,6 +45,7 @@ pub(crate) use self::{
 use crate::{
     Failure,
     files::{self, RECEIPT_SUFFIX, directory_of, receipt_path},
+    revision::SignedFile,
     sidecar::entry_id,
     standing::digests_in,
 };
@@ -143,17 +148,24 @@ impl Place {
         if self.is_vacant {
             return None;
         }
+        let has_content = |known: &Attestation| digests_in(known).contains(content);
         // That saves reading the receipt of each unchanged file again.
-        if self.statements.iter().any(|known| digests_in(known).contains(content)) {
+        if self.statements.iter().any(|known| has_content(known) && !is_finding(known)) {
             return Some(false);
         }
         let places = [Some(self.first.clone()), signer.map(|key| self.with_id(&key.id().to_string()))];
-        let mut receipts: Vec<_> = places.iter().flatten().filter_map(|path| Claimed::by(path)).collect();
+        let mut known: Vec<_> = places.iter().flatten().filter_map(|path| attestation_at(path)).collect();
+        // A finding accepts no change, but may have moved the receipt of the earlier content aside.
+        if known.iter().any(is_finding) {
+            let all = Evidence::default().named_in(parent(&self.first), file).receipts;
+            known = all.iter().filter_map(|path| attestation_at(path)).filter(|it| !is_finding(it)).collect();
+        }
         // A place that the user named may have served another file.
         if self.is_named {
-            receipts.retain(|receipt| receipt.names.iter().any(|name| !is_renamed(name, file)));
+            let has_name = |it: &SignedFile| it.name.as_ref().is_some_and(|name| !is_renamed(name, file));
+            known.retain(|it| SignedFile::all_in(it).iter().any(has_name));
         }
-        (!receipts.is_empty()).then(|| receipts.iter().all(|receipt| !receipt.digests.contains(content)))
+        (!known.is_empty()).then(|| !known.iter().any(has_content))
     }
 
     /// Returns the path that is tried first.
@@ -305,6 +317,16 @@ pub(crate) fn has_receipts(dir: &Path) -> io::Result<bool> {
         }
     }
     Ok(false)
+}
+
+fn attestation_at(path: &Path) -> Option<Attestation> {
+    let receipt = Receipt::parse(read(path).ok()??.as_bytes()).ok()?;
+    Attestation::from_envelope(receipt.extra()).ok()
+}
+
+fn is_finding(attestation: &Attestation) -> bool {
+    validate_attestation(attestation)
+        .is_ok_and(|it| Nature::of(it.predicate_type(), it.predicate()) == Nature::Finding)
 }
 
 fn id(attestation: &Attestation, origin: Option<&Origin>) -> String {

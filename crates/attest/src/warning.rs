@@ -298,15 +298,18 @@ pub enum Warning {
     /// A [routine](crate::Claim::routine) run has skipped a file, because an entry of the signer or their federation about it
     /// is erased or withheld. That may hide a retraction, or words that must not return.
     #[error(
-        "skipped: {} may be withdrawn: can't look up entry {index} of your key or federation, which is {}; to vouch for \
+        "skipped: {} may be withdrawn{}: can't look up entry {index} of your key or federation, which is {}; to vouch for \
          the file anyway, attest it alone with a new caption, not in a routine run",
         shown(file),
+        in_size(size.as_deref()),
         if *is_erased { "erased" } else { "withheld" }
     )]
     #[non_exhaustive]
     Hidden {
         /// The file.
         file: PathBuf,
+        /// The name of the file that the entry is about, if that is another size of the same photo.
+        size: Option<String>,
         /// The entry's place in the log. It is about the file or one of its sizes, or may withdraw a statement about them.
         index: u64,
         /// True if the council has erased it, and false if the node withholds it.

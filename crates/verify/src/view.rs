@@ -14,7 +14,7 @@ use std::{
 };
 
 use jurat_council::CouncilHistory;
-use jurat_log::{Checkpoint, Note, TILE_WIDTH, TileCoord, TileKind};
+use jurat_log::Note;
 
 use crate::{
     Anchor, Failure, Source,
@@ -99,13 +99,6 @@ impl Candidate {
     /// Opens the node's log under any anchor. Responses that an earlier call has fetched are reused.
     pub fn open_under(&self, anchor: Option<&Anchor>) -> Result<Lookup, Failure> {
         Lookup::open(self.cache.clone(), anchor, self.note.get())
-    }
-
-    /// Returns the path of the tile with the last leaf of the checkpoint that the node has shown.
-    pub fn last_tile(&self) -> Option<String> {
-        let size = Checkpoint::parse(self.note.get()?.text()).ok()?.size();
-        let tile = size.value().checked_sub(1)? / TILE_WIDTH as u64;
-        TileCoord::in_tree(TileKind::Hashes(0), tile, size).map(TileCoord::path)
     }
 
     /// Takes the node out of the view, because it has given a false receipt.

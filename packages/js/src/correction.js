@@ -34,7 +34,8 @@ export async function refuseUnseen(pasts, desk) {
   if (hidden) {
     const entry = `entry ${hidden.index} of your key or federation is ${hidden.decision === null ? "withheld" : "erased"}`;
     const advice = "to vouch for it anyway, attest it with a new caption and without the option routine";
-    throw new Failure("withdrawn", `the file may be withdrawn, since ${entry}, so it was skipped; ${advice}`);
+    const what = pasts[0].hidden ? "the file" : "another size of the photo";
+    throw new Failure("withdrawn", `${what} may be withdrawn, since ${entry}, so it was skipped; ${advice}`);
   }
   const outage = pasts.find((past) => past.outage)?.outage;
   if (outage && (await desk.offersLookups())) {

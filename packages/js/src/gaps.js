@@ -18,8 +18,7 @@ const NOT_SERVED = [401, 403, 404, 405, 410, 501];
 const ROUTES = [`api/v1/subjects/${NO_SUBJECT}/proof`, `api/v1/attestations?subject=${NO_SUBJECT}&limit=1`];
 
 /** Whether a node serves look-ups, or would but for an outage. @param {Lookup} lookup */
-export async function offersLookups({ source, tiles }) {
-  if (tiles?.lacksTile) return false;
+export async function offersLookups({ source }) {
   for (const route of ROUTES) {
     const answer = await source.request(route).catch(() => null);
     if (answer && NOT_SERVED.includes(answer.status)) return false;

@@ -27,6 +27,8 @@ import { Tiles, WIDTH } from "./tiles.js";
 /** A longer list is not read to its end, and so counts as incomplete. */
 export const MAX_LISTED_ENTRIES = 10_000;
 const PAGE_ENTRIES = 1000;
+/** Maximum number of pages without a result in one list. Each covers thousands of entries. */
+const MAX_EMPTY_PAGES = 1000;
 const RUN_ENTRIES = 65536n;
 const RECORD_BYTES = 6;
 const MAX_SCANNED_BUNDLES = 1024;
@@ -96,6 +98,7 @@ export class Lookup {
     const query = new URLSearchParams({ subject: sha256, limit: String(PAGE_ENTRIES) });
     if (attestor) query.set("attestor", attestor.text);
     let last = -1;
+    let emptyPages = 0;
     let hasMore = proven.entries !== 0;
     while (hasMore) {
       const { attestations, redacted, next } = await this.source.json(`api/v1/attestations?${query}`);
@@ -106,7 +109,10 @@ export class Lookup {
         last = index;
         yield BigInt(index);
       }
-      hasMore = indexes.length > 0 && typeof next === "number";
+      // A page covers a limited number of entries, which may all be other keys'.
+      const goesOn = attestor && indexes.length === 0 && Number(next) > last && emptyPages++ < MAX_EMPTY_PAGES;
+      if (goesOn) last = Number(next);
+      hasMore = Boolean(indexes.length > 0 || goesOn) && typeof next === "number";
       query.set("after", String(last));
     }
   }

@@ -7,6 +7,7 @@ import { equal } from "./bytes.js";
 import { isProvenToStand, isRenamed } from "./correction.js";
 import { captionIn } from "./desk.js";
 import { Family, filesIn } from "./family.js";
+import { fieldsOf, textOf } from "./json.js";
 import { quoted } from "./options.js";
 import { stands } from "./outcome.js";
 import { MAX_RENDITIONS, subjectsIn } from "./photo.js";
@@ -25,11 +26,15 @@ import { photosAmong } from "./sizes.js";
  * @property {(draft: Draft) => Uint8Array} payloadOf
  */
 
+/** Maximum number of bits, of 256, in which the hashes of related pictures differ. */
+const RELATED_DISTANCE = 60;
+
 /** @param {Known} statement */
 const signedIn = ({ claim }) => subjectsIn(claim.signed.attestation);
 
 /**
- * Drops the photos that merely share a size with a new statement. Their captions are not about this one.
+ * Drops the photos that merely share a size with a new statement. Their captions are not about this one. An original
+ * that was exported again shows the same picture, and keeps its captions.
  * @param {Subject[]} subjects
  * @param {Past[]} pasts Those of its files, in their order.
  * @returns {Past[]}
@@ -38,7 +43,16 @@ export function withoutOtherPhotos(subjects, pasts) {
   const files = subjects.map(({ digest }) => digest.sha256);
   const earlier = photosAmong(pasts[0]?.statements.filter(stands) ?? []).map(filesIn);
   const { isOtherPhoto } = new Family(files[0], [files, ...earlier]);
-  return pasts.map((past) => ({ ...past, statements: past.statements.filter((one) => !isOtherPhoto(one)) }));
+  const { pdq } = fieldsOf(fieldsOf(subjects[0]).annotations);
+  /** @param {Known} one */
+  const stays = (one) => !isOtherPhoto(one) || photosAmong([one]).some(({ photo }) => areAlike(photo.pdq, textOf(pdq)));
+  return pasts.map((past) => ({ ...past, statements: past.statements.filter(stays) }));
+}
+
+/** Whether two PDQ hashes may be those of one picture. @param {string} one @param {string} other */
+function areAlike(one, other) {
+  const differences = other && (BigInt(`0x${one}`) ^ BigInt(`0x${other}`)).toString(2);
+  return differences !== "" && differences.replaceAll("0", "").length <= RELATED_DISTANCE;
 }
 
 /**

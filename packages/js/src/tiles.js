@@ -27,8 +27,6 @@ export class Tiles {
     this.bundle = null;
     /** The siblings in the last proof, most of which the next entry of a list shares. @type {Map<string, Uint8Array>} */
     this.siblings = new Map();
-    /** Whether the source has said that it doesn't serve a tile. */
-    this.lacksTile = false;
   }
 
   /** Returns the root that the tree had at an earlier size, above 0. @param {bigint} size */
@@ -104,7 +102,6 @@ export class Tiles {
     // A partial tile may disappear once the full one exists.
     const tile = (width < WIDTH && (await this.source.file(`${path}.p/${width}`))) || (await this.source.file(path));
     if (!tile && level === "entries") return this.fetch("redacted", number, count);
-    this.lacksTile ||= !tile;
     if (!tile) throw unusable(`the log has no ${path.replace("redacted", "entries")}`);
     return tile;
   }

@@ -65,7 +65,11 @@ fn only_the_authors_hidden_entries_keep_a_file_out_of_a_run() {
     let routine = Claim::caption("suspect").routine();
     assert!(matches!(night.attest_file(desk.at("erased"), &routine), Err(Failure::False(_))));
     assert!(matches!(night.attest_bytes("erased", b"erased", &routine), Err(Failure::False(_))));
-    desk.run("attest store/erased --caption witness --key night.key").success();
+    desk.refuses(
+        "attest store/erased --caption witness --key night.key",
+        0,
+        "may vouch for a withdrawn file",
+    );
     assert_eq!(desk.outcome("store/erased --online"), "trusted");
 }
 
@@ -181,8 +185,8 @@ fn a_changed_file_is_reported_until_it_is_signed_and_can_be_refused() {
     let desk = Desk::with_key();
     let modes = ["-r DIR", "-r DIR -o DIR-store", "--manifest DIR", "--private DIR -o DIR-store"];
     // Each form of evidence also counts for a run that makes the other.
-    let pairs =
-        modes.map(|mode| (mode, mode)).into_iter().chain([(modes[0], modes[2]), (modes[2], modes[0])]);
+    let crossed = [(modes[0], modes[2]), (modes[2], modes[0]), (modes[1], modes[3])];
+    let pairs = modes.map(|mode| (mode, mode)).into_iter().chain(crossed);
     for (number, (first, later)) in pairs.enumerate() {
         let dir = format!("scans{number}");
         let [first, later] = [first, later].map(|mode| format!("attest {}", mode.replace("DIR", &dir)));
@@ -220,6 +224,12 @@ fn a_changed_size_is_reported_under_its_own_name() {
     desk.refuses(&format!("{line} --refuse-changed"), 1, "attested: a-s.png; not");
     assert_eq!(desk.size(), size);
     assert_eq!(desk.changes(line), [json!(["a-s.png"])]);
+
+    desk.write("scan", "intact");
+    desk.run("attest scan").success();
+    desk.write("scan", "rotten");
+    desk.run("attest scan --finding damaged").success();
+    desk.refuses("attest scan --refuse-changed", 1, "attested: scan; not");
 
     // A receipt that the user placed may be that of another file.
     desk.run("attest a.png -o last.jurat").success();

@@ -61,7 +61,7 @@ pub(super) fn offers_lookups(node: &Candidate) -> bool {
         format!("api/v1/subjects/{nothing}/proof"),
         format!("api/v1/attestations?subject={nothing}&limit=1"),
     ];
-    routes.into_iter().chain(node.last_tile()).all(|route| serves(&*node.source, &route))
+    routes.iter().all(|route| serves(&*node.source, route))
 }
 
 /// Returns false if a server refuses a route for good. One that fails in any other way may recover.

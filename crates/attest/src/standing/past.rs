@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use jurat_log::{Attestation, internal::withdrawal_subject};
+use jurat_photo::{Hash, RELATED_DISTANCE};
 use jurat_verify::internal::{Need, PhotoStatement};
 
 use super::{
@@ -59,12 +60,20 @@ impl Past {
         Ok(past)
     }
 
-    /// Forgets the photos that merely share a size with the new statement. Their captions are not about this one.
+    /// Forgets the photos that merely share a size with the new statement. Their captions are not about this one. An
+    /// original that was exported again shows the same picture, and keeps its captions.
     fn drop_other_photos(&mut self, new: &Attestation) {
         let Some((file, own)) = self.files.first() else { return };
         let family = Family::of(*file, own.standing().map(|it| &it.attestation).chain([new]));
+        let hash_in = |it: &Attestation| Some(Hash::from_bytes(PhotoStatement::parse(it.payload())?.pdq));
+        let own = hash_in(new);
+        let is_alike = |it: &Attestation| {
+            own.zip(hash_in(it)).is_some_and(|(own, other)| own.distance(&other) <= RELATED_DISTANCE)
+        };
         for (_, authorship) in &mut self.files {
-            authorship.all.retain(|it| !family.is_other_photo(&it.found.attestation));
+            authorship.all.retain(|it| {
+                !family.is_other_photo(&it.found.attestation) || is_alike(&it.found.attestation)
+            });
         }
     }
 

@@ -178,7 +178,9 @@ pub(crate) fn skipped(
             }));
         }
         if let Some(entry) = past.hidden() {
+            let about = past.files.iter().find(|(_, authorship)| authorship.gaps.hidden.is_some());
             return Ok(Some(Warning::Hidden {
+                size: about.and_then(|(digest, _)| other_size(new, digest, file)),
                 file: file.into(),
                 index: entry.index,
                 is_erased: entry.is_erased,
@@ -210,7 +212,9 @@ pub(crate) fn forewarnings(reader: &Reader, file: &Path, attestation: &Attestati
 
     let mut warnings = Vec::new();
     if past.retraction.is_none() {
-        warnings.extend(past.gap().map(unchecked));
+        let hidden =
+            past.hidden().map(|entry| Failure::Unreachable(format!("entry {} is erased", entry.index)));
+        warnings.extend(past.gap().or(hidden.as_ref()).map(unchecked));
     }
     if !past.has(attestation) {
         let caption = Plain::of(attestation).and_then(|plain| plain.caption);

@@ -1,6 +1,9 @@
 //! `jurat withdraw`
 
-use std::path::{Path, PathBuf};
+use std::{
+    collections::BTreeSet,
+    path::{Path, PathBuf},
+};
 
 use clap::{Args, builder::NonEmptyStringValueParser};
 use jurat_attest::{Attester, Digest, Target, Vkey, Warning, Withdrawal};
@@ -240,7 +243,13 @@ fn submit(
         ));
     }
     let names_admin = needs_admin && (arguments.colleagues || is_for_person);
-    output.complain_of(standing.iter().map(|warning| match warning {
+    // Each caption of another photo would repeat its line.
+    let mut originals = BTreeSet::new();
+    let lines = standing.iter().filter(|warning| match warning {
+        Warning::OtherPhoto { digest, .. } => originals.insert(*digest),
+        _ => true,
+    });
+    output.complain_of(lines.map(|warning| match warning {
         Warning::StillStands { index, attestor, .. } if names_admin => {
             format!("entry {index} of {} still vouches for the file", shortened(attestor.name().as_str()))
         }
@@ -266,7 +275,10 @@ fn submit(
     }
     submitted?;
     if is_partial && (arguments.colleagues || is_offer_taken) {
-        return Err(Failure::False("the file is not fully withdrawn".into()));
+        return Err(Failure::False(
+            "the file is not fully withdrawn: a statement still vouches for it or for one of its sizes"
+                .into(),
+        ));
     }
     Ok(())
 }

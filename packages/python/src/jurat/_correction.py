@@ -62,7 +62,8 @@ def refuse_unseen(pasts: Sequence[Past], desk: Desk) -> None:
     """Stops a routine run where its author's retraction may be hidden."""
     if hidden := next((past.hidden for past in pasts if past.hidden), None):
         fate = "withheld" if hidden.decision is None else "erased"
-        reason = f"the file may be withdrawn, since entry {hidden.index} of your key or federation is {fate}"
+        what = "the file" if pasts[0].hidden else "another size of the photo"
+        reason = f"{what} may be withdrawn, since entry {hidden.index} of your key or federation is {fate}"
         advice = "to vouch for it anyway, attest it with a new caption and without routine=True"
         raise Failure("withdrawn", f"{reason}, so it was skipped; {advice}")
     outage = next((past.outage for past in pasts if past.outage), None)

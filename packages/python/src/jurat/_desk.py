@@ -5,7 +5,7 @@ only if they were logged during that key's time in the federation.
 """
 
 from collections.abc import Iterable, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from itertools import takewhile
 
 from ._claim import Claim
@@ -128,10 +128,9 @@ class Desk:
 
     def _past_at(self, lookup: Lookup, sha256: str, at_hand: Sequence[Claim]) -> Past:
         try:
-            past = self._read_past(lookup, sha256, at_hand)
+            return self._read_past(lookup, sha256, at_hand)
         except Failure as failure:
-            past = Past(gap=str(failure), outage=str(failure))
-        return replace(past, outage=None) if lookup.lacks_tile else past
+            return Past(gap=str(failure), outage=str(failure))
 
     def _read_past(self, lookup: Lookup, sha256: str, at_hand: Sequence[Claim]) -> Past:
         # One proof settles the usual case, a file's first statement.

@@ -27,6 +27,8 @@ from ._vkey import Vkey
 # A longer list is not read to its end, and so counts as incomplete.
 MAX_LISTED_ENTRIES = 10_000
 PAGE_ENTRIES = 1000
+# Maximum number of pages without a result in one list. Each covers thousands of entries.
+MAX_EMPTY_PAGES = 1000
 RUN_ENTRIES = 65536
 RECORD = struct.Struct(">4sH")
 MAX_SCANNED_BUNDLES = 1024
@@ -85,11 +87,6 @@ class Lookup:
         if tree not in self._last_tiles:
             self._last_tiles = {tree: Tiles(self.source, checkpoint)}
         return self._last_tiles[tree]
-
-    @property
-    def lacks_tile(self) -> bool:
-        """Whether the source has said that it doesn't serve a tile."""
-        return any(tiles.lacks_tile for tiles in self._last_tiles.values())
 
     def records(self, checkpoint: Checkpoint) -> Records:
         if checkpoint.root not in self._last_records:
@@ -181,6 +178,7 @@ class Search:
         if attestor:
             query["attestor"] = attestor.text
         last = -1
+        empty_pages = 0
         has_more = self.proven.entries != 0
         while has_more:
             page = self.source.json(f"api/v1/attestations?{urllib.parse.urlencode(query)}")
@@ -192,6 +190,11 @@ class Search:
                 last = index
                 yield index
             has_more = bool(indexes) and "next" in page
+            # A page covers a limited number of entries, which may all be other keys'.
+            if attestor and not indexes and isinstance(after := page.get("next"), int) and after > last:
+                last = after
+                empty_pages += 1
+                has_more = empty_pages <= MAX_EMPTY_PAGES
             query["after"] = last
 
     def scanned(self) -> Iterator[int]:

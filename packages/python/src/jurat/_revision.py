@@ -6,24 +6,42 @@ names that were signed before.
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
-from itertools import filterfalse
 from typing import NamedTuple
 
 from ._correction import Notice, digest_of, is_renamed
 from ._desk import Desk, Past
 from ._family import Family
+from ._json import fields_of, text_of
 from ._known import Known
 from ._photo import MAX_RENDITIONS, Subject, subject_of, subjects_in
 from ._sizes import photos_among
 from ._text import quoted
 
+# Maximum number of bits, of 256, in which the hashes of related pictures differ.
+RELATED_DISTANCE = 60
+
 
 def without_other_photos(subjects: Sequence[Subject], pasts: Sequence[Past]) -> list[Past]:
-    """Drops the photos that merely share a size with a new statement. Their captions are not about this one."""
+    """Drops the photos that merely share a size with a new statement. Their captions are not about this one.
+
+    An original that was exported again shows the same picture, and keeps its captions.
+    """
     files = list(map(digest_of, subjects))
     earlier = [each.digests for each in photos_among(each for each in pasts[0].statements if each.stands)]
     family = Family(files[0], [files, *earlier])
-    return [replace(past, statements=list(filterfalse(family.is_other_photo, past.statements))) for past in pasts]
+
+    def stays(statement: Known) -> bool:
+        if not family.is_other_photo(statement):
+            return True
+        return bool(photos_among([statement])) and _are_alike(subjects[0], subjects_in(statement.claim.attestation)[0])
+
+    return [replace(past, statements=list(filter(stays, past.statements))) for past in pasts]
+
+
+def _are_alike(*originals: Subject) -> bool:
+    """Whether the hashes of two originals may be those of one picture."""
+    one, other = (text_of(fields_of(each.get("annotations")).get("pdq")) for each in originals)
+    return bool(one and other) and (int(one, 16) ^ int(other, 16)).bit_count() <= RELATED_DISTANCE
 
 
 def pasts_of_originals(of_files: Sequence[Past], known: Mapping[str, Past], desk: Desk) -> list[Past]:

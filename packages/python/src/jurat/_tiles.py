@@ -18,7 +18,6 @@ def _left_size(size: int) -> int:
 class Tiles:
     def __init__(self, source: Source, checkpoint: Checkpoint) -> None:
         self._source = source
-        self.lacks_tile = False
         self._size = checkpoint.size
         self._root = checkpoint.root
         # Each tile is fetched once, so the log can't change a hash between two uses.
@@ -83,6 +82,5 @@ class Tiles:
         if not tile and level == "entries":
             return self._fetch("redacted", number, count)
         if not tile:
-            self.lacks_tile = True
             raise unusable(f"the log has no {path.replace('redacted', 'entries')}")
         return tile
