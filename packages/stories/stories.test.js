@@ -8,13 +8,14 @@ import { digest, fingerprint } from "../js/src/index.js";
 import { skip } from "../js/test/log.js";
 import { drawStory, FORMS, WEIGHTS, WRITERS } from "./draw.js";
 import { isFolder } from "./model.js";
+import { Month, warnings } from "./month.js";
 import { Python } from "./python.js";
 import { Reader, VERIFIERS } from "./readers.js";
 import { PICTURES, SIZES, Stage } from "./stage.js";
 import { Week } from "./week.js";
 
 /** These few stories reach all that is wanted. After a change of draw.js, it may take other seeds. */
-const DEFAULT_SEEDS = [4, 25, 26, 41, 86, 95, 395];
+const DEFAULT_SEEDS = [3, 7, 12, 25, 26, 41, 95];
 /** From this number on, any seed is very likely to reach everything. */
 const MANY_STORIES = 200;
 const MAX_WEEKS = 30;
@@ -187,7 +188,7 @@ describe("generated stories", { skip, concurrency: availableParallelism() + 1 },
   before(() => {
     python = new Python();
     // The stories provoke the writers' warnings on purpose.
-    mock.method(console, "warn", () => {});
+    mock.method(console, "warn", (message) => warnings.getStore()?.push(message));
   });
   after(() => python.stop());
 
@@ -207,6 +208,13 @@ describe("generated stories", { skip, concurrency: availableParallelism() + 1 },
       await week.start();
       t.after(() => week.remove());
       await week.live(seed);
+    });
+
+    test(`the month of seed ${seed}`, async (t) => {
+      const month = new Month(python);
+      await month.start();
+      t.after(() => month.remove());
+      await month.live(t, seed);
     });
   }
 });

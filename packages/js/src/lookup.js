@@ -27,6 +27,8 @@ import { Tiles, WIDTH } from "./tiles.js";
 /** A longer list is not read to its end, and so counts as incomplete. */
 export const MAX_LISTED_ENTRIES = 10_000;
 const PAGE_ENTRIES = 1000;
+/** Maximum number of pages without a result in one list. Each covers thousands of entries. */
+const MAX_EMPTY_PAGES = 1000;
 const RUN_ENTRIES = 65536n;
 const RECORD_BYTES = 6;
 const MAX_SCANNED_BUNDLES = 1024;
@@ -45,6 +47,9 @@ export class Lookup {
     this.records = null;
     /** Each key is asked about once, so the node can't change its word. @type {Map<string, DatedStanding | undefined>} */
     this.standings = new Map();
+    /** A writer collects the passes over lists here, to tell why one is incomplete. @type {Listing[] | null} */
+    this.passes = null;
+    this.hasGarbledList = false;
   }
 
   /**
@@ -93,16 +98,21 @@ export class Lookup {
     const query = new URLSearchParams({ subject: sha256, limit: String(PAGE_ENTRIES) });
     if (attestor) query.set("attestor", attestor.text);
     let last = -1;
+    let emptyPages = 0;
     let hasMore = proven.entries !== 0;
     while (hasMore) {
       const { attestations, redacted, next } = await this.source.json(`api/v1/attestations?${query}`);
+      this.hasGarbledList ||= !Array.isArray(attestations);
       const indexes = indexesIn([...itemsOf(attestations), ...itemsOf(redacted)]);
       for (const index of indexes) {
         if (index <= last || index >= checkpoint.size) return;
         last = index;
         yield BigInt(index);
       }
-      hasMore = indexes.length > 0 && typeof next === "number";
+      // A page covers a limited number of entries, which may all be other keys'.
+      const goesOn = attestor && indexes.length === 0 && Number(next) > last && emptyPages++ < MAX_EMPTY_PAGES;
+      if (goesOn) last = Number(next);
+      hasMore = Boolean(indexes.length > 0 || goesOn) && typeof next === "number";
       query.set("after", String(last));
     }
   }
@@ -188,6 +198,8 @@ export class Listing {
     /** @type {Redacted[]} */
     this.redacted = [];
     this.isCutShort = false;
+    this.isFinished = false;
+    lookup.passes?.push(this);
   }
 
   /** @returns {AsyncGenerator<Entry>} */
@@ -196,7 +208,7 @@ export class Listing {
     const { sha256, tiles, chain, checkpoint } = search;
     for await (const index of chain ? lookup.listed(search, this.attestor) : lookup.scanned(search)) {
       this.isCutShort = this.indexes.length >= MAX_LISTED_ENTRIES;
-      if (this.isCutShort) return;
+      if (this.isCutShort) break;
 
       const bytes = await tiles.entry(index);
       const missing = checkpoint.batch && (await redactionAbout(sha256, index, bytes, tiles));
@@ -207,6 +219,17 @@ export class Listing {
       else continue;
       this.indexes.push(index);
     }
+    this.isFinished = true;
+  }
+
+  /**
+   * Strangers can fill a list, but that must not hide the entries of one key.
+   * @param {Vkey} [signer]
+   * @returns {AsyncGenerator<Entry>}
+   */
+  async *withThoseOf(signer) {
+    yield* this;
+    if (this.isCutShort && signer) yield* new Listing(this.lookup, this.search, signer);
   }
 
   get withheld() {

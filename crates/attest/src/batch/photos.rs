@@ -116,7 +116,7 @@ impl Photos {
         }
         if claim.has_caption()
             && !claim.keeps_photo()
-            && let Some(lineage) = self.earlier.lineage(signer, &selected.file, digest)
+            && let Some(lineage) = self.earlier.lineage(signer, claim, &selected.file, digest)
         {
             let given = described.others.iter().map(|(_, content)| *content).chain([*digest]);
             reporter.warn_of(lineage.left_out(claim, given.collect()));
@@ -144,6 +144,12 @@ impl Photos {
         }
         warnings.retain(|warning| self.is_alone || !matches!(warning, Warning::KeepsSizes { .. }));
         reporter.warn_of(warnings);
-        Ok(Prepared { file, place: place.clone().of_content(digest), attestation, sizes })
+        Ok(Prepared {
+            file,
+            place: place.clone().of_content(digest),
+            attestation,
+            sizes,
+            changed: Vec::new(),
+        })
     }
 }
