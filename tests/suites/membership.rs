@@ -396,14 +396,17 @@ fn operators_change_the_council_with_commands() {
 
     let leave = at("leave.change");
     let leaves = ["council", "leave", "--member", "node-1", "--council", &node, "-o", path(&leave)];
-    jurat(leaves).success();
+    let requested = jurat(leaves);
+    assert!(requested.success().stderr.contains("the federation of node-1 needs an admission"), "{requested:?}");
     // Each signer asks its own node for the epoch.
     (1..4).for_each(|member| until_is(&council, member, "member", 1));
     let members = council.members();
     for dir in [&members[1].dir, &members[2].dir, &members[3].dir, &paper] {
         sign(path(&leave), dir);
     }
-    assert_eq!(submit(path(&leave), &url).success().json()["epoch"], 2);
+    let submitted = submit(path(&leave), &url);
+    assert_eq!(submitted.success().json()["epoch"], 2);
+    assert!(submitted.stderr.contains("--admit FEDERATION"), "{submitted:?}");
     until_true("node-1 to know that it left", || {
         council.status(0).is_some_and(|status| status["role"] == "former member")
     });

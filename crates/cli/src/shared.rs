@@ -20,6 +20,7 @@ pub(crate) mod output;
 pub(crate) mod owner;
 pub(crate) mod registry;
 pub(crate) mod remains;
+pub(crate) mod seats;
 pub(crate) mod signers;
 mod toml_values;
 pub(crate) mod wildcards;

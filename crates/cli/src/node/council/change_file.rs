@@ -183,6 +183,14 @@ pub(super) fn describe(change: &CouncilChange, history: &CouncilHistory) -> Stri
     )
 }
 
+/// Warns that a seat makes a federation known to readers only while it lasts.
+pub(super) fn warn_of_lost_seat(change: &CouncilChange, history: &CouncilHistory, output: Output) {
+    let leaving = change.change().leaves().and_then(|id| history.seat(id));
+    let Some(seat) = leaving.filter(|_| change.kept_name(history).is_none()) else { return };
+    let federation = format!("the federation of {}", seat.member.name);
+    output.complain(&crate::shared::seats::lost_seat_warning(&federation, "FEDERATION"));
+}
+
 /// Warns of a step that an earlier release refuses, along with the whole history.
 pub(super) fn warn_of_older_readers(change: &CouncilChange, history: &CouncilHistory, output: Output) {
     if change.invited_at().is_some() {

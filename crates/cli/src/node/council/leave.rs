@@ -59,6 +59,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         })
     })?;
     change_file::write_request(&arguments.out, &history, &change, output)?;
+    change_file::warn_of_lost_seat(&change, &history, output);
     let requested = Requested {
         change: arguments.out.clone(),
         epoch: epoch.0,

@@ -92,6 +92,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     change.check_request(&history).map_err(|refusal| Failure::False(refusal.to_string()))?;
     output.say(&change_file::describe(&change, &history));
     change_file::warn_of_older_readers(&change, &history, output);
+    change_file::warn_of_lost_seat(&change, &history, output);
     change.sign(id, &vote, genesis.network());
     if further.is_empty() {
         change_file::write(&arguments.change, &history, &change)?;

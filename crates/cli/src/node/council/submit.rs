@@ -111,6 +111,7 @@ async fn review(
     }
 
     change_file::warn_of_older_readers(change, history, output);
+    change_file::warn_of_lost_seat(change, history, output);
     // A solo log waits for its newcomers, however long they take.
     if let Some(newcomer) = change.change().joins().filter(|_| history.council().size() > 1)
         && !answers(newcomer).await

@@ -356,6 +356,9 @@ pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
     if arguments.what.admission().is_some() {
         arguments.ask.require_fourth_rules(context, "an admission")?;
     }
+    if let Some(federation) = &arguments.what.council_remove {
+        output.complain(&crate::shared::seats::lost_seat_warning(federation.as_str(), federation.as_str()));
+    }
     let (action, payload) = if must_reclaim_votes(context, arguments)? {
         (ActionType::new(RECLAIM_VOTES).map_err(Failure::unreachable)?, Vec::new())
     } else if let Some(node) = arguments.ask.node.as_ref().filter(|_| !arguments.what.erase.is_empty()) {

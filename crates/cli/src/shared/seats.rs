@@ -1,0 +1,10 @@
+//! The consequences of losing a seat on the council, for the commands that lead to it.
+
+/// Returns the warning that readers stop trusting a federation, which is named by `description` and `id`.
+pub(crate) fn lost_seat_warning(description: &str, id: &str) -> String {
+    format!(
+        "warning: without a seat, {description} needs an admission. Otherwise its findings stop counting, and nodes' \
+         pages show its files as signed by an unknown key, even the earlier ones. To keep them, pass 'jurat proposal \
+         create --admit {id}' first"
+    )
+}
