@@ -55,13 +55,14 @@ use super::mirror::Mirrors;
 const PAGE_BYTES: usize = 20 << 16;
 
 /// Returns all routes of a node. `openapi.json` describes each of them.
-fn routes() -> [(&'static str, MethodRouter<Arc<Shared>>); 54] {
+fn routes() -> [(&'static str, MethodRouter<Arc<Shared>>); 55] {
     [
         ("/", get(read::front_page)),
         ("/checkpoint", get(read::checkpoint)),
         ("/plain-checkpoint", get(plain_checkpoint::get)),
         ("/tile/{*path}", get(tiles::own)),
         ("/records", get(records::records).post(records::submit)),
+        ("/records/proofs", get(records::proofs::get)),
         ("/consistency-proof", get(records::consistency)),
         ("/logs", get(mirrors::list)),
         ("/logs/{origin}/checkpoint", get(mirrors::checkpoint)),

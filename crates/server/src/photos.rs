@@ -134,6 +134,13 @@ impl PhotoLists {
         self.log.head().size.value().saturating_sub(self.size())
     }
 
+    /// Returns true if two keys are the same, or attestors of one federation.
+    pub(crate) fn are_colleagues(&self, one: KeyBytes, other: KeyBytes) -> bool {
+        let lists = self.read();
+        let federation = |key| lists.attestors.get(&key).map(|attestor| &attestor.federation);
+        one == other || federation(one).is_some_and(|id| federation(other) == Some(id))
+    }
+
     /// Number of rows, including those that are withheld.
     pub(crate) fn count(&self) -> usize {
         self.read().runs.values().map(Run::count).sum()

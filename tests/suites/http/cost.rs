@@ -38,6 +38,8 @@ const ROUTES: &str = "\
     get /plain-checkpoint 200 0
     get /tile/{path} 200 256
     get /records?start=0&count=1024 200 21
+    get /records?start=1000&count=1024&order=newest&words=absent 200 129
+    get /records/proofs?size={size}&entries=100,101,102&subjects={sha256} 200 3
     get /consistency-proof?old_size=1 200 0
     get /logs 200 0
     get /logs/{origin}/checkpoint 200 0
@@ -256,7 +258,9 @@ fn every_route(log: &Log) {
     let (file, key) =
         (Digest::of(b"file").to_string(), HEXLOWER.encode(ana().key().verifying_key().as_bytes()));
     let proposals = log.get("/api/v1/proposals").json();
+    let size = log.get("/status").json()["certified_size"].to_string();
     let values = [
+        ("{size}", size.as_str()),
         ("{path}", "entries/000"),
         ("{origin}", &Digest::of(log.council.origin().as_bytes()).to_string()),
         ("{sha256}", &file),

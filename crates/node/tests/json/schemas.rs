@@ -52,6 +52,7 @@ const SCHEMAS: &[(&str, &str)] = &[
     ("GraphTrust", "trust::GraphTrust"),
     ("TrustGraph", "api::AsOf<trust::TrustGraph>"),
     ("Records", "api::Stretch"),
+    ("RecordProofs", "server::RecordProofs"),
     ("Growth", "api::Growth"),
     ("SubmittedRecords", "api::SubmittedRecords"),
     ("TakenRecords", "server::http::records::Taken"),

@@ -57,6 +57,7 @@ pub(crate) fn router(following: Arc<Following>) -> Router {
         .route("/checkpoint", get(read::checkpoint))
         .route("/tile/{*path}", get(tiles::own))
         .route("/records", get(records::records).post(records::submit))
+        .route("/records/proofs", get(records::proofs::get))
         .route("/consistency-proof", get(records::consistency))
         .route("/logs", get(mirrors::list))
         .route("/logs/{origin}/checkpoint", get(mirrors::checkpoint))

@@ -5,8 +5,11 @@
 //! size that they name. Only a checkpoint shows that a council stands behind that root.
 
 mod newest;
+pub(crate) mod proofs;
+mod selection;
+mod words;
 
-use std::num::NonZeroU32;
+use std::{fmt::Display, num::NonZeroU32, str::FromStr};
 
 use axum::{
     Json,
@@ -17,7 +20,6 @@ use axum::{
 };
 use data_encoding::BASE64;
 use jurat_api::internal::{Growth, Stretch, SubmittedRecords, counts};
-use jurat_crypto::Digest;
 use jurat_http::{
     Answer, Problem,
     internal::{Lane, Reads},
@@ -25,11 +27,10 @@ use jurat_http::{
 use jurat_log::{Entry, LeafIndex, TreeSize};
 use jurat_member::EntryBytes;
 use jurat_store::{LogError, LogReader};
-use jurat_trust::KeyBytes;
 use serde::{Deserialize, Serialize};
 
+use self::selection::{Kind, Selection};
 use super::{PAGE_BYTES, hidden, intake::Intake, read::BRIEF, state::LogView};
-use crate::photos::tags::Filter;
 
 /// Maximum number of records in an answer and in a request.
 const MAX_RECORDS: u64 = 1024;
@@ -42,26 +43,16 @@ pub(crate) struct Span {
     count: u64,
     #[serde(default)]
     order: Order,
+    /// Public keys, with commas.
     key: Option<String>,
-    kind: Option<newest::Kind>,
+    /// The ids by which withdrawals name statements, with commas.
+    statement: Option<String>,
+    kind: Option<Kind>,
+    words: Option<String>,
+    since: Option<String>,
+    until: Option<String>,
     /// Seconds between the sizes in a series of the log's growth.
     interval: Option<NonZeroU32>,
-}
-
-impl Span {
-    fn filter(&self) -> Result<Option<Filter>, Problem> {
-        match (&self.key, self.kind) {
-            (None, None) => Ok(None),
-            (None, Some(newest::Kind::Statements)) => Ok(Some(Filter::Statements)),
-            (None, Some(newest::Kind::Governance)) => Ok(Some(Filter::Governance)),
-            (Some(key), None) => {
-                let key: Digest =
-                    key.parse().map_err(|_| wrong("key", "a key has 64 lower-case hex digits".into()))?;
-                Ok(Some(Filter::Key(KeyBytes(*key.as_bytes()))))
-            }
-            (Some(_), Some(_)) => Err(wrong("kind", "give key or kind, not both".into())),
-        }
-    }
 }
 
 /// The end of the range that comes first.
@@ -198,6 +189,17 @@ fn wrong(field: &str, detail: String) -> Problem {
     Problem::new(StatusCode::BAD_REQUEST, "wrong query", detail).field(field)
 }
 
+/// Parses a field whose values are separated by commas.
+fn list<T: FromStr<Err: Display>>(field: &str, text: Option<&str>, limit: usize) -> Result<Vec<T>, Problem> {
+    let Some(text) = text else { return Ok(Vec::new()) };
+    if text.split(',').count() > limit {
+        return Err(wrong(field, format!("{field} has at most {limit} values")));
+    }
+    text.split(',')
+        .map(|value| value.parse().map_err(|error| wrong(field, format!("{field}: {error}"))))
+        .collect()
+}
+
 fn read_records(log: &LogView, span: &Span) -> Result<Stretch, Problem> {
     let Span { start, count, .. } = *span;
     let reader = &log.reader;
@@ -209,12 +211,13 @@ fn read_records(log: &LogView, span: &Span) -> Result<Stretch, Problem> {
     if start < log.minimum_index.value() {
         return Err(log.pruned());
     }
+    let selection = Selection::of(span)?;
     if span.order == Order::Newest {
-        return newest::read(log, &*log.withheld()?, span, span.filter()?)
+        return newest::read(log, &*log.withheld()?, span, &selection)
             .map_err(|error| Problem::internal(&error));
     }
-    if span.key.is_some() || span.kind.is_some() || span.interval.is_some() {
-        return Err(wrong("order", "key, kind and interval need order=newest".into()));
+    if !selection.is_empty() || span.interval.is_some() {
+        return Err(wrong("order", "filters and interval need order=newest".into()));
     }
     if start > log_size {
         let detail = format!("the log has {}", counts::entries(log_size));

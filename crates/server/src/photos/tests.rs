@@ -135,12 +135,12 @@ fn tags_lead_to_rare_entries_and_a_damaged_file_hides_none() {
         5 => photo(DESK, index),
         _ => index.to_be_bytes().into(),
     });
-    let found = |lists: &PhotoLists, filter| lists.tags.candidates(filter, 0..SIZE).collect::<Vec<_>>();
+    let found = |lists: &PhotoLists, filter| lists.tags.candidates(&[filter], 0..SIZE).collect::<Vec<_>>();
     let (lists, _) = built(&log, data.path());
     assert_eq!(found(&lists, Filter::Governance), [LOOKUP_RUN, 3]);
     assert_eq!(found(&lists, Filter::Statements), [5]);
     assert_eq!(found(&built(&log, data.path()).0, Filter::Key(DESK)), [5]);
-    assert_eq!(lists.tags.candidates(Filter::Governance, 4..LOOKUP_RUN).count(), 0);
+    assert_eq!(lists.tags.candidates(&[Filter::Governance], 4..LOOKUP_RUN).count(), 0);
 
     let file = data.path().join("photos/0.tags");
     let mut content = fs::read(&file).unwrap();
@@ -148,6 +148,35 @@ fn tags_lead_to_rare_entries_and_a_damaged_file_hides_none() {
     fs::write(&file, content).unwrap();
     assert!(found(&lists, Filter::Governance).contains(&3));
     assert_eq!(found(&built(&log, data.path()).0, Filter::Governance), [LOOKUP_RUN, 3]);
+}
+
+#[test]
+fn tags_lead_to_the_statement_that_a_withdrawal_names_even_after_an_upgrade() {
+    let key = SigningKey::from_seed(&[1; 32]);
+    let signed =
+        |text: &str| Attestation::sign(&key, KeyName::new("desk").unwrap(), "type", text.into()).unwrap();
+    let encoded = |text| Entry::Attestation(signed(text)).encode();
+    let data = tempfile::tempdir().unwrap();
+    let log = log_of(SIZE, |index| match index {
+        5 => encoded("named"),
+        6 => encoded("other"),
+        _ => index.to_be_bytes().into(),
+    });
+    let wanted = [Filter::Statement(jurat_log::internal::withdrawal_subject(&signed("named")))];
+    let found = || {
+        let candidates: Vec<_> = built(&log, data.path()).0.tags.candidates(&wanted, 0..SIZE).collect();
+        // Two ids have the same tag once in 65 536 times.
+        assert!(candidates == [5] || candidates == [6, 5], "{} candidates", candidates.len());
+    };
+    found();
+    assert!(Filter::any_includes(&wanted, &encoded("named")));
+    assert!(!Filter::any_includes(&wanted, &encoded("other")));
+
+    // Earlier releases store one tag for each entry, under a valid checksum.
+    let body = vec![0; 8 + 2 * usize::try_from(LOOKUP_RUN).unwrap()];
+    let sum = run::checksum(&body, 0, &log.reader()).unwrap();
+    fs::write(data.path().join("photos/0.tags"), [sum.as_bytes().as_slice(), &body].concat()).unwrap();
+    found();
 }
 
 #[test]

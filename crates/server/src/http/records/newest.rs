@@ -9,69 +9,59 @@ use jurat_api::{
 };
 use jurat_log::{LOOKUP_RUN, LeafIndex, UnixMillis};
 use jurat_store::LogError;
-use serde::Deserialize;
 
-use super::Span;
+use super::{
+    Span,
+    selection::{PublicEntries, Selection},
+};
 use crate::{
     http::{LogView, PAGE_BYTES},
-    photos::tags::Filter,
     redactions::Withheld,
 };
 
 /// Maximum number of entries that are read for one page.
-const MAX_SCANNED: usize = 2048;
+const MAX_SCANNED: usize = 16_384;
+/// Size of the entries at which a search of their text ends, in bytes.
+const SEARCHED_BYTES: usize = 8 << 20;
 /// Maximum number of entries whose tags are searched for one page.
 const MAX_COVERED: u64 = 64 * LOOKUP_RUN;
 /// Number of intervals in a series of sizes.
 const INTERVALS: u64 = 60;
-
-/// The groups of entries that a page can be limited to.
-#[derive(Debug, Clone, Copy, Deserialize)]
-#[serde(rename_all = "lowercase")]
-pub(super) enum Kind {
-    Statements,
-    Governance,
-}
 
 /// Reads the matching records from `span.start` backwards.
 pub(super) fn read(
     log: &LogView,
     withheld: &Withheld,
     span: &Span,
-    filter: Option<Filter>,
+    selection: &Selection,
 ) -> Result<Stretch, LogError> {
     let reader = &log.reader;
     let log_size = reader.public_size().value();
-    let end = log_size.min(span.start.saturating_add(1));
-    let oldest = end.saturating_sub(MAX_COVERED).max(log.minimum_index.value());
+    let period = selection.period(reader)?;
+    let first = period.start.max(log.minimum_index.value());
+    let end = log_size.min(span.start.saturating_add(1)).min(period.end);
+    let oldest = end.saturating_sub(MAX_COVERED).max(first);
     let count = usize::try_from(span.count).unwrap_or(MAX_SCANNED);
-
-    let candidates: Box<dyn Iterator<Item = u64> + '_> = if let Some(filter) = filter {
-        // Entries without a tag are all candidates, so the page is right even if this fails.
-        drop(log.photos.catch_up());
-        Box::new(log.photos.tags.candidates(filter, oldest..end))
-    } else {
-        Box::new((oldest..end).rev())
-    };
+    let max_read = if selection.needs_text() { SEARCHED_BYTES } else { PAGE_BYTES };
 
     let mut records = Vec::new();
-    let next = if oldest > log.minimum_index.value() { Some(oldest - 1) } else { None };
+    let next = if oldest > first { Some(oldest - 1) } else { None };
     let mut newest = NewestRecords { positions: Vec::new(), next, growth: None };
+    let mut entries = PublicEntries::new(log, withheld);
     let mut bytes = 0;
-    for (scanned, index) in candidates.filter_map(|index| LeafIndex::new(index).ok()).enumerate() {
-        if records.len() == count || scanned == MAX_SCANNED || bytes >= PAGE_BYTES {
+    let candidates = selection.candidates(log, oldest..end).filter_map(|index| LeafIndex::new(index).ok());
+    for (scanned, index) in candidates.enumerate() {
+        let is_full = records.len() == count || bytes >= PAGE_BYTES;
+        if is_full || scanned == MAX_SCANNED || entries.bytes_read >= max_read {
             newest.next = Some(index.value());
             break;
         }
-        let entry = reader.entry(index)?;
-        bytes += entry.len();
-        if filter.is_some_and(|filter| !filter.includes(&entry)) {
+        let entry = entries.read(index)?;
+        if !selection.matches(&mut entries, index, &entry)? {
             continue;
         }
-        records.push(match withheld.redaction(reader, index, &entry) {
-            Some(redaction) => BASE64.encode(&redaction.encode()),
-            None => BASE64.encode(&entry),
-        });
+        bytes += entry.len();
+        records.push(BASE64.encode(&entry));
         let batch_time = rfc3339(reader.batch_of(index)?.time.0);
         newest.positions.push(RecordPosition { index: index.value(), batch_time });
     }

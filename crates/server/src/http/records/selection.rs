@@ -1,0 +1,249 @@
+//! The filters of `GET /records?order=newest`. Tags rule most entries out; words and kinds of statements need the entry itself.
+
+use std::{collections::BTreeMap, ops::Range};
+
+use jurat_client::time::parse_rfc3339;
+use jurat_crypto::Digest;
+use jurat_http::Problem;
+use jurat_log::{
+    LeafIndex, SearchTerm, UnixMillis,
+    internal::{WITHDRAWAL_TYPE, key_and_payload},
+};
+use jurat_store::{LogError, LogReader};
+use jurat_trust::KeyBytes;
+use serde::Deserialize;
+use serde_json::Value;
+
+use super::{Span, list, words::Words, wrong};
+use crate::{http::LogView, photos::tags::Filter, redactions::Withheld};
+
+/// Maximum number of keys, and of statement ids, in a query. This many fit into the request line that nginx accepts.
+const MAX_LISTED: usize = 100;
+/// Maximum number of a file's first entries that are searched for a caption that a statement corrects.
+const MAX_EARLIER: usize = 16;
+
+/// The groups of entries that a page can be limited to.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub(super) enum Kind {
+    Statements,
+    Governance,
+    Attestations,
+    Corrections,
+    Withdrawals,
+    Findings,
+}
+
+impl Kind {
+    /// Returns a word that every payload of this kind has.
+    const fn telltale(self) -> &'static str {
+        match self {
+            Self::Corrections => "caption",
+            Self::Withdrawals => "withdrawal",
+            Self::Findings => "finding",
+            Self::Statements | Self::Governance | Self::Attestations => "",
+        }
+    }
+}
+
+/// The conditions of a query. An entry has to meet all of them.
+#[derive(Debug, Default)]
+pub(super) struct Selection {
+    /// An entry has to pass one filter of each list. The narrowest list comes first.
+    groups: Vec<Vec<Filter>>,
+    /// The kind of statement, if tags don't tell it.
+    kind: Option<Kind>,
+    words: Words,
+    since: Option<UnixMillis>,
+    until: Option<UnixMillis>,
+}
+
+impl Selection {
+    pub(super) fn of(span: &Span) -> Result<Self, Problem> {
+        let digests = |field, text| list::<Digest>(field, text, MAX_LISTED).map(Vec::into_iter);
+        let ids = digests("statement", span.statement.as_deref())?.map(Filter::Statement);
+        let keys = digests("key", span.key.as_deref())?.map(|key| Filter::Key(KeyBytes(*key.as_bytes())));
+        let words = Words::parse(span.words.as_deref().unwrap_or_default())?;
+
+        let mut groups = vec![ids.collect(), keys.collect()];
+        match span.kind {
+            Some(Kind::Governance) => groups.push(vec![Filter::Governance]),
+            None if words.is_empty() => {}
+            _ => groups.push(vec![Filter::Statements]),
+        }
+        groups.retain(|filters| !filters.is_empty());
+
+        Ok(Self {
+            groups,
+            kind: span.kind.filter(|kind| !matches!(kind, Kind::Statements | Kind::Governance)),
+            words,
+            since: time("since", span.since.as_deref())?,
+            until: time("until", span.until.as_deref())?,
+        })
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.groups.is_empty() && self.since.is_none() && self.until.is_none()
+    }
+
+    /// Returns true if only an entry's text tells whether it matches.
+    pub(super) fn needs_text(&self) -> bool {
+        self.kind.is_some() || !self.words.is_empty()
+    }
+
+    /// Returns the indexes of the entries that were ordered in the period.
+    pub(super) fn period(&self, reader: &LogReader) -> Result<Range<u64>, LogError> {
+        let size_before = |time| reader.size_before(time).map(jurat_log::TreeSize::value);
+        Ok(self.since.map_or(Ok(0), size_before)?..self.until.map_or(Ok(u64::MAX), size_before)?)
+    }
+
+    /// Returns the indexes in a range that may match, the newest first.
+    pub(super) fn candidates<'a>(
+        &'a self,
+        log: &'a LogView,
+        range: Range<u64>,
+    ) -> Box<dyn Iterator<Item = u64> + 'a> {
+        let Some(narrowest) = self.groups.first() else { return Box::new(range.rev()) };
+        // Entries without a tag are all candidates, so the page is right even if this fails.
+        drop(log.photos.catch_up());
+        Box::new(log.photos.tags.candidates(narrowest, range))
+    }
+
+    /// Returns true if the entry, which is given as the public may see it, meets all conditions but the period.
+    pub(super) fn matches(
+        &self,
+        entries: &mut PublicEntries<'_>,
+        index: LeafIndex,
+        entry: &[u8],
+    ) -> Result<bool, LogError> {
+        if !self.groups.iter().all(|filters| Filter::any_includes(filters, entry)) {
+            return Ok(false);
+        }
+        if !self.needs_text() {
+            return Ok(true);
+        }
+
+        let Some((key, payload)) = key_and_payload(entry) else { return Ok(false) };
+        if self.words.rule_out(payload, self.kind.map_or("", Kind::telltale)) {
+            return Ok(false);
+        }
+        let Ok(statement) = serde_json::from_slice::<Statement>(payload) else { return Ok(false) };
+        if !self.words.match_all(&statement.texts(), statement.digests()) {
+            return Ok(false);
+        }
+        match self.kind {
+            None => Ok(true),
+            Some(Kind::Corrections) => corrects(entries, index, KeyBytes(*key), &statement),
+            Some(kind) => Ok(kind == statement.kind()),
+        }
+    }
+}
+
+fn time(field: &str, text: Option<&str>) -> Result<Option<UnixMillis>, Problem> {
+    let Some(text) = text else { return Ok(None) };
+    // An unescaped plus sign arrives as a space.
+    match parse_rfc3339(&text.replace(' ', "+")) {
+        Some(time) => Ok(Some(UnixMillis(time))),
+        None => Err(wrong(field, format!("{field} is a time such as 2026-11-20T08:00:00Z"))),
+    }
+}
+
+/// Reads entries as the public may see them, so that no filter reveals the text of a withheld one.
+pub(super) struct PublicEntries<'a> {
+    log: &'a LogView,
+    withheld: &'a Withheld,
+    /// Size of the entries that were read so far, in bytes.
+    pub(super) bytes_read: usize,
+}
+
+impl<'a> PublicEntries<'a> {
+    pub(super) const fn new(log: &'a LogView, withheld: &'a Withheld) -> Self {
+        Self { log, withheld, bytes_read: 0 }
+    }
+
+    /// Returns an entry, or its placeholder.
+    pub(super) fn read(&mut self, index: LeafIndex) -> Result<Vec<u8>, LogError> {
+        let entry = self.log.reader.entry(index)?;
+        self.bytes_read += entry.len();
+        let redaction = self.withheld.redaction(&self.log.reader, index, &entry);
+        Ok(redaction.map_or_else(|| entry.to_vec(), |redaction| redaction.encode()))
+    }
+}
+
+/// The parts of a logged statement that filters read. The council has validated it.
+#[derive(Debug, Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct Statement {
+    subject: Vec<Subject>,
+    predicate_type: String,
+    #[serde(default)]
+    predicate: BTreeMap<String, Value>,
+}
+
+#[derive(Debug, Deserialize)]
+struct Subject {
+    name: Option<String>,
+    digest: BTreeMap<String, String>,
+}
+
+impl Statement {
+    fn kind(&self) -> Kind {
+        if self.predicate_type == WITHDRAWAL_TYPE {
+            Kind::Withdrawals
+        } else if self.predicate.contains_key("finding") {
+            Kind::Findings
+        } else {
+            Kind::Attestations
+        }
+    }
+
+    fn caption(&self) -> Option<&str> {
+        let caption = self.predicate.get("caption")?.as_str()?;
+        (self.kind() == Kind::Attestations && !caption.trim().is_empty()).then_some(caption)
+    }
+
+    fn digests(&self) -> impl Iterator<Item = &str> + Clone {
+        self.subject.iter().filter_map(|subject| subject.digest.get("sha256")).map(String::as_str)
+    }
+
+    /// Returns the names of the files, and the strings in the predicate except the signer's key.
+    fn texts(&self) -> Vec<&str> {
+        let mut texts: Vec<_> = self.subject.iter().filter_map(|subject| subject.name.as_deref()).collect();
+        let fields = self.predicate.iter().filter(|(name, _)| *name != "attestor");
+        let mut unread: Vec<_> = fields.map(|(_, value)| value).collect();
+        while let Some(value) = unread.pop() {
+            match value {
+                Value::String(text) => texts.push(text),
+                Value::Array(items) => unread.extend(items),
+                Value::Object(fields) => unread.extend(fields.values()),
+                Value::Null | Value::Bool(_) | Value::Number(_) => {}
+            }
+        }
+        texts
+    }
+}
+
+/// Returns true if the signer or its federation gave the statement's first file another caption before.
+fn corrects(
+    entries: &mut PublicEntries<'_>,
+    index: LeafIndex,
+    signer: KeyBytes,
+    statement: &Statement,
+) -> Result<bool, LogError> {
+    let file = statement.digests().next().and_then(|digest| digest.parse().ok());
+    let (Some(caption), Some(file)) = (statement.caption(), file) else { return Ok(false) };
+    let log = entries.log;
+
+    let about_file = log.reader.find(SearchTerm::Subject(file), LeafIndex::default(), MAX_EARLIER)?;
+    for earlier in about_file.into_iter().take_while(|earlier| *earlier < index) {
+        let entry = entries.read(earlier)?;
+        if let Some((key, payload)) = key_and_payload(&entry)
+            && log.photos.are_colleagues(signer, KeyBytes(*key))
+            && let Ok(earlier) = serde_json::from_slice::<Statement>(payload)
+            && earlier.caption().is_some_and(|other| other != caption)
+        {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
