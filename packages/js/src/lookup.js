@@ -243,7 +243,7 @@ function noteIn(proof) {
   return text.slice(text.indexOf("\n\n") + 2);
 }
 
-/** Such a receipt has the time of the latest checkpoint. @param {Search} search @param {Entry} entry */
+/** Such a receipt has the time of the latest checkpoint. @param {{ note: string }} search @param {Omit<Entry, "attestation">} entry */
 export function receiptFromTiles({ note }, { index, envelope, hashes }) {
   const head = ["c2sp.org/tlog-proof@v1", `extra ${toBase64(envelope)}`, `index ${index}`];
   return [...head, ...hashes.map(toBase64), "", note].join("\n");

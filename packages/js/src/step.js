@@ -19,6 +19,8 @@ import { isIncluded } from "./tree.js";
  * @property {bigint} sequence
  * @property {bigint} size
  * @property {Uint8Array} root
+ * @property {Member[]} [signers] of the change that began it
+ * @property {Uint8Array | null} [proposal] that approved that change instead
  */
 
 /**
@@ -29,6 +31,7 @@ import { isIncluded } from "./tree.js";
  * @property {Member[]} [invited] the three members with which a solo log grows
  * @property {Member} [rejoined] a member with its new voting key
  * @property {boolean} [isDisaster]
+ * @property {Member[]} [signers]
  * @property {Uint8Array | null} [proposal]
  */
 
@@ -65,7 +68,7 @@ const labelled = (label, { network }, ...body) => concat(prefixed(`jurat/v1/${la
 export function followStep(bytes, epoch, used) {
   const step = open(bytes);
   const change = readChange(open(step.block(4)), epoch, used);
-  const { left, joined, invited, rejoined, proposal } = change;
+  const { left, joined, invited, rejoined, signers, proposal } = change;
   const link = open(step.block(4));
   const size = step.u64();
   const root = step.bytes(32);
@@ -90,7 +93,8 @@ export function followStep(bytes, epoch, used) {
   link.end();
 
   const nextId = epoch.nextId + newcomers.length;
-  return { ...change, next: { ...epoch, number: epoch.number + 1n, members, nextId, sequence, size, root } };
+  const next = { ...epoch, number: epoch.number + 1n, members, nextId, sequence, size, root, signers, proposal };
+  return { ...change, next };
 }
 
 /** Returns a change as consensus knows it. @param {Change} change */
@@ -116,9 +120,9 @@ function readChange(change, epoch, used) {
   const message = labelled("council-change", epoch, change.since(start));
   const count = change.number(1);
   const proposal = count === BY_PROPOSAL ? change.bytes(kind === REPLACE ? 64 : 32).subarray(0, 32) : null;
-  if (!proposal) checkQuorum(change, count, epoch, () => message);
+  const signers = proposal ? [] : checkQuorum(change, count, epoch, () => message);
   change.end();
-  return { kind, left, joined, proposal };
+  return { kind, left, joined, signers, proposal };
 }
 
 /**
@@ -135,9 +139,9 @@ function readInvitation(change, start, epoch, used) {
   const invited = [0, 1, 2].map((place) => ({ ...readNewcomer(change, epoch, used), id: epoch.nextId + place }));
 
   const message = labelled("council-change", epoch, change.since(start));
-  checkQuorum(change, change.number(1), epoch, () => message);
+  const signers = checkQuorum(change, change.number(1), epoch, () => message);
   change.end();
-  return { kind: INVITE, invited };
+  return { kind: INVITE, invited, signers };
 }
 
 /**
@@ -166,7 +170,7 @@ function readRejoin(change, start, epoch, used) {
   const message = labelled("council-rejoin", epoch, change.since(start));
   for (const key of [link, vote]) demand(holds(change.bytes(64), message, key), `${name} has not signed its rejoin`);
   change.end();
-  return { kind: REJOIN, rejoined: { ...member, keys, rejoins }, isDisaster: disaster === 1 };
+  return { kind: REJOIN, rejoined: { ...member, keys, rejoins }, signers: [member], isDisaster: disaster === 1 };
 }
 
 /** @param {Reader} change @param {Epoch} epoch @param {Set<string>} used @param {Member} [left] @returns {Member} */
@@ -190,16 +194,17 @@ function memberWith(id, { members, number }) {
   return member;
 }
 
-/** @param {Reader} signatures @param {number} count @param {Epoch} epoch @param {(id: number) => Uint8Array} message */
+/** Returns the signers. @param {Reader} signatures @param {number} count @param {Epoch} epoch @param {(id: number) => Uint8Array} message */
 function checkQuorum(signatures, count, epoch, message) {
   demand(count >= councilQuorum(epoch.members.length), `too few members signed the end of epoch ${epoch.number}`);
   let previous = -1;
-  for (let read = 0; read < count; read += 1) {
+  return Array.from({ length: count }, () => {
     const member = memberWith(signatures.number(2), epoch);
     const isValid = member.id > previous && holds(signatures.bytes(64), message(member.id), voteKey(member));
     demand(isValid, `a signature of ${member.name} is out of order or does not verify`);
     previous = member.id;
-  }
+    return member;
+  });
 }
 
 /**

@@ -3,7 +3,7 @@
 import { fingerprint } from "jurat";
 import { stands } from "../../js/src/outcome.js";
 import { details, element, hint, isolated, localTime, longList, prose, span } from "./dom.js";
-import { backers } from "./explain.js";
+import { backers, withdrawalDate } from "./explain.js";
 import { baseName } from "./files.js";
 import { listOf, say } from "./language.js";
 import { federationName, signerOf } from "./signer.js";
@@ -52,8 +52,9 @@ function nameOf(verdict) {
 }
 
 export class AccountView {
-  /** @param {Ruling} ruling */
-  constructor({ account, statements }) {
+  /** @param {Ruling} ruling @param {Map<number, string>} [withdrawalTimes] */
+  constructor({ account, statements }, withdrawalTimes) {
+    this.withdrawalTimes = withdrawalTimes;
     this.authors = account?.authors ?? [];
     this.doubtful = account?.doubtful_findings ?? [];
     this.byIndex = new Map(statements.map((one) => [one.index, one]));
@@ -195,7 +196,7 @@ export class AccountView {
   };
 
   /** @param {Retraction} retraction @param {Known} [leading] The card's own statement, if that is withdrawn. */
-  retraction({ reason, by, statements }, leading) {
+  retraction({ reason, index, by, statements }, leading) {
     const verdicts = statements.map(this.verdictOf);
     const keys = by.map(fingerprint);
     const signers = keys.flatMap((key) => verdicts.find((verdict) => verdict.fingerprint === key) ?? []);
@@ -210,6 +211,7 @@ export class AccountView {
       { className: "retraction" },
       element("figcaption", {}, say(leading ? title : "withdrawal.other", { name })),
       reason ? folded(reason) : say("withdrawal.noReason"),
+      withdrawalDate(this.withdrawalTimes?.get(index)),
       ...verdicts.slice(0, SHOWN_EARLIER).map((verdict) => styledWords(verdict, say("words.takenBack"), "taken")),
     );
   }

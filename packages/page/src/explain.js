@@ -43,6 +43,8 @@ import { folded, otherName, showStatement, signedName, statementOf } from "./sta
  * @property {string} [photo] The digest of the file, if it is a picture.
  * @property {Partial<Story>} [story] These parts replace those of the statement.
  * @property {Child} [tools]
+ * @property {boolean} [hasNoCopy] Whether only a digest was looked up.
+ * @property {Map<number, string>} [withdrawalTimes]
  */
 
 /** @param {Child[]} children */
@@ -148,9 +150,10 @@ export function storyOf(verdict, reported, title = titleOfWords(verdict)) {
 }
 
 /** @param {Valid} verdict @param {string} path @param {string} sha256 @param {Context} context */
-function confirmation(verdict, path, sha256, { reported, photo, story, tools }) {
+function confirmation(verdict, path, sha256, { reported, photo, story, tools, hasNoCopy, withdrawalTimes }) {
   const { manifest, pinned } = verdict;
-  const { date, fate, words, rest } = { ...storyOf(verdict, reported), ...story };
+  const own = { ...storyOf(verdict, reported), fate: withdrawal(verdict, reported, withdrawalTimes) };
+  const { date, fate, words, rest } = { ...own, ...story };
   const signer = signerOf(verdict);
   const isOtherSize = photo !== undefined && photo !== sha256 && !manifest;
   const formerName = !isOtherSize && otherName(verdict, path);
@@ -173,7 +176,9 @@ function confirmation(verdict, path, sha256, { reported, photo, story, tools }) 
     definitions([
       [
         say("row.content"),
-        !isOtherSize && say(pinned ? "file.unchanged" : "file.unchangedByStranger", { file: named(path) }),
+        !isOtherSize &&
+          !hasNoCopy &&
+          say(pinned ? "file.unchanged" : "file.unchangedByStranger", { file: named(path) }),
       ],
       [
         say("row.list"),
@@ -232,8 +237,11 @@ export function revocation(verdict, { standing }) {
   return element("figure", {}, sentences(describeRevocation(standing), order));
 }
 
-/** @param {Valid} verdict @param {string} [reported] */
-export function withdrawal({ withdrawal, attestor_key: standing }, reported) {
+/** Says by when a withdrawal was logged, if the page has a proof of that. @param {string | undefined} time */
+export const withdrawalDate = (time) => time && hint(say("withdrawal.recorded", { time: localTime(time) }));
+
+/** @param {Valid} verdict @param {string} [reported] @param {Map<number, string>} [times] */
+export function withdrawal({ withdrawal, attestor_key: standing }, reported, times) {
   if (withdrawal?.status === "unknown" && withdrawal.reason !== reported) return notice(say("withdrawal.unknown"));
   if (withdrawal?.status !== "withdrawn") return null;
 
@@ -241,7 +249,13 @@ export function withdrawal({ withdrawal, attestor_key: standing }, reported) {
   const title = id
     ? say("withdrawal.byOrganisation", { name: federationName(standing?.federation ?? { id }) })
     : say("withdrawal.bySigner");
-  return element("figure", {}, element("figcaption", {}, title), reason ? folded(reason) : say("withdrawal.noReason"));
+  return element(
+    "figure",
+    {},
+    element("figcaption", {}, title),
+    reason ? folded(reason) : say("withdrawal.noReason"),
+    withdrawalDate(times?.get(Number(withdrawal.index))),
+  );
 }
 
 /** @param {Valid} verdict */

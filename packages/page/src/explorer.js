@@ -1,13 +1,13 @@
 // The explorer of a node's page. A view is a function from cached data to elements, and runs again when data arrives.
 
-import { byId, element, field, fill, problem } from "./dom.js";
-import { banners } from "./explorer/banners.js";
+import { byId, element, field, problem } from "./dom.js";
+import { banners, contradictionBanner } from "./explorer/banners.js";
 import { Pending } from "./explorer/cache.js";
-import { responses } from "./explorer/data.js";
 import { entriesView } from "./explorer/entries.js";
 import { entryView } from "./explorer/entry.js";
 import { federationView } from "./explorer/federation.js";
 import { chosenFiles, fileView } from "./explorer/file.js";
+import { addressOfForm, filtersIn } from "./explorer/filters.js";
 import { keyView } from "./explorer/key.js";
 import { address } from "./explorer/links.js";
 import { overviewView } from "./explorer/overview.js";
@@ -16,12 +16,13 @@ import { patch } from "./explorer/patch.js";
 import { proposalsView, proposalView } from "./explorer/proposals.js";
 import { askMembers, registryView } from "./explorer/registry.js";
 import { searchView } from "./explorer/search.js";
-import { checks } from "./explorer/verification.js";
+import { enterVisit, visit } from "./explorer/visit.js";
 import { onChoice, Task } from "./files.js";
 import { ask } from "./node/api.js";
 import { currentRoute } from "./node/views.js";
 import { conflict } from "./report.js";
 import { printable } from "./text.js";
+import { council } from "./trust.js";
 
 /** @import { Child } from "./dom.js" */
 /** @import { Context, Problem, Status } from "./explorer/types.js" */
@@ -44,7 +45,6 @@ const VIEWS = {
   proposals: atMembers(proposalsView),
   proposal: atMembers(proposalView),
 };
-const CACHES = [responses, checks];
 
 export class Explorer {
   /** @param {(files: Promise<Picked[]>) => void} check Opens files in the checker. */
@@ -55,13 +55,22 @@ export class Explorer {
     /** @type {Status | undefined} */
     this.status = undefined;
     this.route = currentRoute();
+    this.isDrawDue = false;
 
+    // The browser would restore a position before the view has its height again.
+    history.scrollRestoration = "manual";
+    enterVisit();
     addEventListener("hashchange", () => this.navigate());
+    addEventListener("scroll", () => this.notePosition());
+    this.place.addEventListener("submit", (event) => {
+      event.preventDefault();
+      this.open(addressOfForm(/** @type {HTMLFormElement} */ (event.target), filtersIn(this.route.query)));
+    });
     onChoice(field("search-file"), async (files) => this.searchFile((await files)[0]));
     byId("search").addEventListener("submit", (event) => {
       event.preventDefault();
       const term = field("search-term").value.trim();
-      if (term) location.hash = address("search", term);
+      if (term) this.open(address("search", term));
     });
     this.draw();
   }
@@ -71,7 +80,7 @@ export class Explorer {
     const status = await ask("status").catch(() => undefined);
     byId("lost").hidden = Boolean(status);
     this.place.classList.toggle("outdated", !status);
-    this.status = status ?? this.status;
+    if (status) this.status = { ...status, readAt: Date.now() };
     this.draw();
   }
 
@@ -93,30 +102,62 @@ export class Explorer {
     );
   }
 
-  navigate() {
-    const previous = this.route;
+  /** Goes to an address, or loads the present view again. @param {string} target */
+  open(target) {
+    if (target === location.hash) this.navigate(true);
+    else location.hash = target;
+  }
+
+  notePosition() {
+    // Leaving for another part of the page hides the explorer, which scrolls it.
+    if (!this.place.hidden) visit.scrollY = scrollY;
+  }
+
+  navigate(isFresh = false) {
+    const { place, route: previous } = this;
     this.route = currentRoute();
+    this.notePosition();
+    const isSamePage = previous.view === "overview" && this.route.view === "overview";
+    const left = Object.assign(visit, { nodes: [...place.childNodes], focused: document.activeElement });
+    const isReturn = enterVisit(isFresh);
+
     // Choosing the plot's period is the only move within a page.
-    if (previous.view !== "overview" || this.route.view !== "overview") {
-      for (const cache of CACHES) cache.clear();
-      this.task.cancel();
-      byId("search-failure").replaceChildren();
-      this.place.replaceChildren();
-      if (!document.activeElement?.closest("nav")) this.place.focus({ preventScroll: true });
-      scrollTo(0, 0);
+    if (isSamePage) {
+      Object.assign(visit, { responses: left.responses, checks: left.checks, contradictions: left.contradictions });
+      return this.draw();
     }
+    // A mark must not be older than a checkpoint that the page has seen since.
+    if (visit.prover && visit.prover.head.checkpoint.size < (council.checkpoint?.size ?? 0n)) visit.forgetProofs();
+    this.task.cancel();
+    byId("search-failure").replaceChildren();
+    place.replaceChildren(...visit.nodes);
     this.draw();
+
+    const focused = isReturn && place.contains(visit.focused) ? /** @type {HTMLElement} */ (visit.focused) : place;
+    if (!document.activeElement?.closest("nav")) focused.focus({ preventScroll: true });
+    scrollTo(0, visit.scrollY);
+  }
+
+  /** Draws once for all the values that arrive together. */
+  drawSoon() {
+    if (this.isDrawDue || document.hidden) return;
+    this.isDrawDue = true;
+    setTimeout(() => {
+      this.isDrawDue = false;
+      this.draw();
+    });
   }
 
   draw() {
     const { status, place } = this;
     const { view, id, query } = this.route;
     const show = VIEWS[view];
+    visit.reportedSize = status?.certified_size ?? 0;
     const parts = attempt(() => {
       if (!status) throw new Pending();
       return show?.({ id, query, status }) ?? [];
     });
-    const drawn = element("div", {}, show && conflict(), ...parts);
+    const drawn = element("div", {}, show && conflict(), contradictionBanner(visit.contradictions), ...parts);
     if (show && !drawn.querySelector("h1")) drawn.prepend(heading("", capitalised(view)));
     patch(place, [...drawn.childNodes]);
     if (!status) return;
@@ -124,9 +165,9 @@ export class Explorer {
     const title = (view !== "overview" && place.querySelector("h1")?.textContent) || status.name;
     document.title = printable(`${title} \u2013 ${status.origin}`);
     this.showBanners(status);
-    for (const cache of CACHES)
-      cache.refresh(`${status.log_size} ${status.certified_size}`, () => document.hidden || this.draw());
-    place.setAttribute("aria-busy", String(CACHES.some(({ isWaiting }) => isWaiting)));
+    visit.responses.refresh(`${status.log_size} ${status.certified_size}`, () => this.drawSoon());
+    visit.checks.refresh(visit.prover, () => this.drawSoon());
+    place.setAttribute("aria-busy", String(visit.isWaiting));
   }
 
   /** Readers of files see only alarms, the explorer adds failures, and its overview has everything. @param {Status} status */
@@ -136,10 +177,6 @@ export class Explorer {
     const levels = VIEWS[view] ? ["wrong"] : [];
     if (view === "overview") levels.push("warning", "note");
     const shown = banners(status, levels);
-    fill(
-      byId("alarms"),
-      shown.map(({ textContent }) => textContent),
-      () => shown,
-    );
+    patch(byId("alarms"), shown);
   }
 }

@@ -26,6 +26,9 @@ import { signerOf } from "./signer.js";
  * @property {boolean} [mayLackObjections] Whether the log failed to prove that there are no others.
  * @property {boolean} [mayLackManifests] Whether a manifest that was left out as a stranger's may be a colleague's.
  * @property {Headline} [instead] Why nothing could be checked, if no receipt decides.
+ * @property {boolean} [hasNoCopy] Whether only a digest was looked up, so that no content was compared.
+ * @property {Partial<Headline>} [amendment] These parts replace those of the headline.
+ * @property {Map<number, string>} [withdrawalTimes] The proven times of withdrawals, by their indexes.
  * @property {HTMLElement} [note] What other evidence says about the file or folder, or why it was not used.
  */
 
@@ -80,6 +83,16 @@ const DOUBTS = {
   stale: [null, "doubt.stale.advice"],
   "key-unproven": [null, "doubt.key.advice"],
 };
+
+/**
+ * Returns the bad news that rests on the node's word. Without proofs, the verifier believes a node that calls a key stolen,
+ * or the signer of a withdrawal an admin.
+ * @param {import("../../js/src/account.js").Known} statement
+ */
+export const hearsayIn = ({ isStolen, claim: { verdict, areKeysProven } }) => ({
+  theft: isStolen && !verdict.attestor_key?.proven,
+  withdrawal: Boolean(verdict.withdrawal?.federation) && !areKeysProven,
+});
 
 /** Returns the objection that decides, as it does if no pinned key made a statement. @param {Result} result */
 export const decisiveObjection = ({ ruling, objections }) =>

@@ -69,7 +69,7 @@ export function conflict() {
 /** @param {Result} result @returns {Judged} */
 const withHeadline = (result) => ({
   ...result,
-  headline: headlineOf(result),
+  headline: { ...headlineOf(result), ...result.amendment },
   claims: result.ruling?.claims ?? [],
   objections: result.objections ?? [],
   found: result.ruling?.list,
@@ -91,10 +91,12 @@ function missing({ index, decision, reason, fingerprint }) {
   return notice(sentences(say(isKnown(fingerprint) ? "gap.knownKey" : "gap.anyKey"), fate));
 }
 
-/** A further receipt is green only if the file is. @param {Claim} claim @param {Ruling} ruling */
-function furtherHeadline(claim, { alone, outcome }) {
+/** A further receipt is green only if the file is. @param {Claim} claim @param {Ruling} ruling @param {boolean} [hasNoCopy] */
+function furtherHeadline(claim, { alone, outcome }, hasNoCopy) {
   const own = alone.get(claim) ?? "unchecked";
-  return headlineFor(claim.verdict, own === "trusted" && outcome !== "trusted" ? "unchecked" : own);
+  const headline = headlineFor(claim.verdict, own === "trusted" && outcome !== "trusted" ? "unchecked" : own);
+  // The advice of a green card says that the reader's copy is unchanged.
+  return hasNoCopy && headline.tone === "good" ? { ...headline, advice: null } : headline;
 }
 
 /** Known signers come first, and then the newest statements. @param {Claim} one @param {Claim} other */
@@ -103,11 +105,11 @@ const byInterest = ({ verdict: one }, { verdict: other }) =>
 
 /** @param {Judged} judged @param {Child} [reservation] */
 function inFull(judged, reservation) {
-  const { path, picture, claims, headline, found, ruling, note } = judged;
+  const { path, picture, claims, headline, found, ruling, note, hasNoCopy, withdrawalTimes } = judged;
   const decisive = decisiveObjection(judged) ?? ruling?.decisive;
   const objections = judged.objections.filter((claim) => claim !== decisive);
   const isObjected = judged.objections.length > 0;
-  const account = ruling && new AccountView(ruling);
+  const account = ruling && new AccountView(ruling, withdrawalTimes);
 
   const unseen = blindSpot(judged);
   const search = judged.offerSearch?.();
@@ -125,6 +127,8 @@ function inFull(judged, reservation) {
     ? explain(decisive, top, path, {
         reported: found?.reason,
         photo,
+        hasNoCopy,
+        withdrawalTimes,
         story: account?.leading(decisive),
         tools: judged.offerTools?.(),
       })
@@ -140,25 +144,36 @@ function inFull(judged, reservation) {
   );
   if (picture) showPicture(first, picture, isObjected && headline.tone === "good" ? "disputed" : headline.tone);
 
+  const { open, strangers } = furtherCards(judged, account);
   const further = [
     ...objections.map((claim) => explain(claim, headlineFor(claim.verdict, "disputed"), path, { photo })),
-    ...furtherCards(judged, account),
+    ...open,
   ];
-  if (further.length === 0 && !search) return first;
-  const title = element("h3", {}, say("file.moreReceipts", { count: further.length }));
-  const more = further.length > 0 && element("section", { className: "further" }, title, ...further);
+  const count = further.length + strangers.length;
+  if (count === 0 && !search) return first;
+  const title = element("h3", {}, say("file.moreReceipts", { count }));
+  const folded = strangers.length > 0 && details(say("file.strangers", { count: strangers.length }), ...strangers);
+  const more = count > 0 && element("section", { className: "further" }, title, ...further, folded);
   return element("div", {}, first, search?.section, more);
 }
 
-/** @param {Judged} judged @param {AccountView} [account] */
-function furtherCards({ path, picture, claims, objections, found, ruling }, account) {
-  if (!ruling?.decisive) return [];
+/** Anyone can log words about a known signer's file, so those of strangers are kept apart. @param {Judged} judged @param {AccountView} [account] */
+function furtherCards({ path, picture, claims, objections, found, ruling, hasNoCopy, withdrawalTimes }, account) {
+  if (!ruling?.decisive) return { open: [], strangers: [] };
   const shown = new Set(objections.map(({ signed }) => signed.id));
   const others = claims.slice(1).filter(({ signed }) => !signed || !shown.has(signed.id));
-  return others.sort(byInterest).map((claim) => {
-    const context = { reported: found?.reason, photo: picture?.sha256, story: account?.further(claim) };
-    return explain(claim, furtherHeadline(claim, ruling), path, context);
-  });
+  const context = { reported: found?.reason, photo: picture?.sha256, hasNoCopy, withdrawalTimes };
+  /** @param {Claim} claim */
+  const cardOf = (claim) =>
+    explain(claim, furtherHeadline(claim, ruling, hasNoCopy), path, { ...context, story: account?.further(claim) });
+  /** @param {Claim} claim */
+  const isFolded = ({ signed, verdict }) => ruling.decisive?.verdict.pinned && signed && !verdict.pinned;
+
+  others.sort(byInterest);
+  return {
+    open: others.filter((claim) => !isFolded(claim)).map(cardOf),
+    strangers: others.filter(isFolded).map(cardOf),
+  };
 }
 
 /** Says why a look-up failed. */

@@ -15,6 +15,7 @@ import { embedded, settings } from "./settings.js";
 
 /** @import { Text } from "jurat" */
 /** @import { Anchor } from "../../js/src/anchor.js" */
+/** @import { Checkpoint } from "../../js/src/checkpoint.js" */
 /** @import { Claim } from "../../js/src/claim.js" */
 
 /** A page without a history has a policy for each epoch, and the size and root at which all but the last ended. */
@@ -27,7 +28,7 @@ const epochs = embedded("meta[name=jurat-policy]").map(({ bytes, dataset }) => (
 /** Such a page takes no other policy: a forger could send one along with the receipt. */
 export const hasOwnAnchor = Boolean(settings.history) || epochs.length > 0;
 
-/** @type {{ anchor?: Anchor, conflict?: string, flaw?: string }} */
+/** `checkpoint` is the newest that the page has verified. @type {{ anchor?: Anchor, checkpoint?: Checkpoint, conflict?: string, flaw?: string }} */
 export const council = {};
 
 /** The present anchor. Throws if there is none. */
@@ -95,7 +96,7 @@ export async function refreshHistory(source) {
 }
 
 /** @param {string} log @param {AbortSignal} signal */
-export const lookupAt = (log, signal) => new Lookup(new Source(log, signal), anchor());
+export const lookupAt = (log, signal) => new Lookup(new Source(log, signal), anchor(), council.checkpoint?.size);
 
 /**
  * Runs a check under the anchor for a receipt.

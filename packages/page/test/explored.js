@@ -48,13 +48,17 @@ export async function settled(page) {
   return view.innerText();
 }
 
-/** Moves to an address within the page, and returns the view's text. */
-export async function visit(page, address) {
-  await page.evaluate((hash) => {
+/** Moves to an address within the page. */
+export const moveTo = (page, address) =>
+  page.evaluate((hash) => {
     if (location.hash === hash) return;
     location.hash = hash;
     return new Promise((done) => addEventListener("hashchange", () => done(), { once: true }));
   }, `#${address}`);
+
+/** Moves to an address within the page, and returns the view's text. */
+export async function visit(page, address) {
+  await moveTo(page, address);
   return settled(page);
 }
 

@@ -55,10 +55,14 @@ test("an accusation names the member", async () => {
 });
 
 test("each change has its request in the log, and its result in the council's history", async (t) => {
+  const asMember = (name, line) => council.submit(`${line} --as fed:${name} --key council/${name}`)[0];
+  const { proposal } = asMember("paper", "proposal create --bulletin-price 8 --description Spam");
+  for (const name of ["archive", "lab", "press"]) asMember(name, `proposal approve ${proposal}`);
   council.run(`council leave --member wire --council ${council.url} -o wire.change`);
   decide("wire.change");
   await expectText("epoch 0 was asked to remove wire");
   await expectText("wire left");
+  await expectText(/by \w+ \d+, \d{4}.* signed by paper, archive, lab, press$/);
 
   council.nodes[2].kill();
   await once(council.nodes[2], "exit");
@@ -82,10 +86,15 @@ test("each change has its request in the log, and its result in the council's hi
   assert.match(await settled(page), /remove wire.*History of the council.*wire left/s);
   await picture(page, "explorer-council");
   assert.match(await visit(page, "federation/fed:press"), /the former node press/);
+  assert.match(
+    await visit(page, `proposal/${proposal}`),
+    /in epoch 0: paper, archive, lab, press, wire.*not vote: wire\n/s,
+  );
 });
 
 test("a rejoin with the flag of a disaster says so", async () => {
-  // The flag comes before two signatures.
+  // The flag comes before two signatures. The page would not show an entry that its proof contradicts.
+  await page.route(/records\/proofs/, (route) => route.abort());
   await alterRecords(page, (entry) => (entry[1] === 4 ? entry.fill(1, entry.length - 129) : entry));
   assert.match(await visit(page, "entries"), /let lab rejoin after a disaster/);
 });

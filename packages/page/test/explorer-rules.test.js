@@ -35,8 +35,7 @@ after(async () => {
 test("the page says why a signer is unproven, and whose key the node takes it for", async () => {
   for (const view of [`entry/${attest("plain.txt", "desk")}`, "entries"]) {
     const text = await visit(page, view);
-    assert.match(text, /Signer unproven.*version 4 of the registry's rules/s);
-    assert.match(text, /This node lists the key under fed:paper/);
+    assert.match(text, /which this node lists under fed:paper.*Not confirmed.*version 4 of the registry's rules/s);
   }
 });
 
@@ -47,12 +46,12 @@ test("bad news is a verdict only if it needs no word about a key", async () => {
   council.submit("withdraw c.txt --reason Wrong --key desk.key");
 
   for (const [index, pattern, marks] of [
-    [bySigner, /withdrew entry/, ["Withdrawn"]],
-    [byAdmin, /Withdrawn, says this node.*This node says that an admin withdrew/s, []],
-    [stolen, /Stolen, says this node.*This node says that the key was stolen/s, []],
+    [bySigner, /Withdrawn/, ["Withdrawn", "Not confirmed"]],
+    [byAdmin, /Withdrawn, says this node/, ["Not confirmed"]],
+    [stolen, /Stolen, says this node/, ["Not confirmed"]],
   ]) {
     assert.match(await visit(page, `entry/${index}`), pattern);
-    assert.deepEqual(await page.locator(".timeline .mark").allInnerTexts(), marks);
+    assert.deepEqual(await page.locator("#explorer .mark").allInnerTexts(), marks);
   }
   await picture(page, "explorer-hearsay");
   await visit(page, "entries");

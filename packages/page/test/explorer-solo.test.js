@@ -50,7 +50,7 @@ test("a reader keeps the focus and unfolded details while the log grows", async 
   await visit(page, "entry/0");
   await page.getByText("Signed statement").click();
   council.submit("withdraw first.txt --reason 'Wrong date' --key desk.key");
-  await page.getByText("Wrong date").waitFor();
+  await page.getByText("Wrong date").first().waitFor();
   assert.equal(await page.locator("#explorer details[open]").count(), 1);
 });
 
@@ -58,8 +58,8 @@ test("a page of a long log needs one request for its rows", async () => {
   attest(...Array.from({ length: 300 }, (_, at) => `${at}.txt`));
   await page.goto("about:blank");
   const lists = [];
-  await page.route(/\/(api|tile)\//, (route) => route.abort());
-  await page.route(/\/records/, (route) => lists.push(route.request().url()) && route.continue());
+  await page.route(/\/(api|tile|records)\//, (route) => route.abort());
+  await page.route(/\/records\?/, (route) => lists.push(route.request().url()) && route.continue());
   await page.goto(`${council.url}/#entries?from=265`);
   await page.locator("#entry-246").getByText("attested").waitFor();
   assert.equal(lists.length, 1);

@@ -49,6 +49,10 @@ test("the overview has the council, a verified checkpoint, the writers, a plot a
   assert.match(await panel("Who may write").innerText(), /Reported by this node.*Anyone/s);
   assert.equal(await page.locator(".command code").innerText(), `jurat use ${council.url} --network ${status.network}`);
   assert.match(await visit(page, "overview?period=day"), RegExp(`${status.log_size} entries in the last 24 hours`));
+  assert.ok(
+    (await page.locator(".log > li").first().boundingBox()).y < PHONE.height,
+    "entries begin on the first screen",
+  );
   await picture(page, "explorer-overview");
 });
 
@@ -63,22 +67,21 @@ test("paging reaches entry 0, and each entry is a sentence with the verifier's m
   assert.deepEqual([...rows.keys()], [...Array(at.current + 1).keys()].reverse());
 
   for (const [index, pattern] of [
-    [at.current, /attested the photo harbour.png in 2 sizes.*Tuesday.*A key of fed:paper Verified$/],
+    [at.current, /Correction “paper.example\/desk” of fed:paper attested the photo.*Tuesday by .* Verified$/],
     [at.corrected, /Monday.*Corrected later$/],
-    [at.finding, /a finding against flood.jpg.*another city.*Finding stands$/],
+    [at.finding, /a finding against flood.jpg.*another city.*Disputed$/],
     [at.disputed, /Disputed$/],
     [at.withdrawn, /Withdrawn$/],
-    [at.withdrawal, /withdrawal of entry \d+, about poll.csv Two districts/],
-    [at.stolen, /Stolen key$/],
-    [at.markup, /Unknown signer$/],
-    [at.withheld, /withholds the entry Court order 17/],
+    [at.withdrawal, /withdrawal of entry \d+, about poll.csv Two districts.*Withdrawn$/],
+    [at.stolen, /Revoked key$/],
+    [at.markup, /An unknown key .* calls itself “blog.example”.*An unknown key's words by .*Unknown signer$/],
+    [at.withheld, /withholds the entry Court order 17 Unproven: this node's word$/],
     [at.erased, /erased by decision/],
   ]) {
     assert.match(rows.get(index), pattern);
   }
   const all = [...rows.values()].join("\n");
   for (const sentence of [
-    MARKUP,
     "fed:paper proposed to suspend fed:acme",
     "fed:lab approved the proposal to admit fed:wire",
     "fed:paper enrolled “paper.example/desk”",
@@ -89,18 +92,21 @@ test("paging reaches entry 0, and each entry is a sentence with the verifier's m
   ]) {
     assert.ok(all.includes(sentence), sentence);
   }
-  assert.match(all, /^\d+ Private A private commitment$/m);
+  assert.match(all, /^\d+ Private A private commitment Logged$/m);
+  await visit(page, `entries?start=${at.markup}`);
+  await page.locator(`#entry-${at.markup} summary`).press("Enter");
+  await page.locator(`#entry-${at.markup}`).getByText(MARKUP).waitFor();
   assert.doesNotMatch(all, /unknown format|private address|sealed file/);
 });
 
 test("an entry's page proves its inclusion, and tells the file's history", async () => {
   for (const [index, pattern] of [
     [0, /Batch 1 was dated/],
-    [at.stolen, /Stolen key.*A thief may have signed this/s],
-    [at.withdrawn, /Withdrawn: a statement by paper.*withdrew entry.*Two districts/s],
-    [at.withdrawal, /Statements that it names.*poll.csv.*Withdrawn/s],
+    [at.stolen, /notice.txt.*Revoked key: paper.*A thief may have signed this/s],
+    [at.withdrawn, /poll.csv.*Withdrawn: a statement by paper.*Two districts.*The withdrawal was on record by/s],
+    [at.withdrawal, /^Withdrawal, entry \d+\s+poll.csv.*Withdrawn: a statement by paper/s],
     [at.disputed, /Disputed by lab.*another city/s],
-    [at.corrected, /Signed by paper.*Tuesday.*Corrected later.*Monday.*This entry/s],
+    [at.corrected, /Corrected later.*Monday.*Signed by paper.*Tuesday.*Proven to have all statements/s],
   ]) {
     assert.match(await visit(page, `entry/${index}`), pattern);
     assert.match(await panel("Inclusion proof").innerText(), /Verified in your browser.*cosigned by/s);
@@ -108,33 +114,53 @@ test("an entry's page proves its inclusion, and tells the file's history", async
   await save(page.getByRole("button", { name: "Save the receipt" }), council.path("saved.jurat"));
   assert.equal(council.run("verify harbour.png --receipt saved.jurat --council council.json")[0].index, at.corrected);
 
-  assert.match(await visit(page, `entry/${at.erased}`), /Proof of the erasure\s+Verified.*The decision hashes/s);
-  assert.match(await visit(page, `entry/${at.withheld}`), /Court order 17.*No proof/s);
+  assert.match(await visit(page, `entry/${at.erased}`), /Inclusion proof\s+Verified.*was erased.*The decision hashes/s);
+  assert.match(await visit(page, `entry/${at.withheld}`), /Court order 17.*Not verified: the node withholds/s);
   assert.equal(await page.locator(".proven").count(), 0);
 });
 
-test("invented words get no verdict, even with a genuine receipt", async () => {
-  const receipt = String(council.read("saved.jurat"));
+test("invented words get a warning, and are not shown", async () => {
   await alterRecords(page, (entry) => Buffer.from(entry.toString("latin1").replace("Monday", "Sunday"), "latin1"));
-  await page.route(/v1\/receipts/, (route) => route.fulfill({ json: { receipt } }));
-  assert.match(await visit(page, `entry/${at.corrected}`), /Not checked.*Sunday.*another entry's.*tiles don't match/s);
+  const text = await visit(page, `entry/${at.corrected}`);
+  assert.match(text, /Warning: .* contradict.*other content for entry.*Contradicted/s);
+  assert.doesNotMatch(await page.locator("#explorer").textContent(), /Sunday/);
   assert.equal(await page.locator("#explorer :is(.proven, .good)").count(), 0);
 });
 
+/** Lets the node refuse the proofs about the subjects that begin with some digits. */
+async function refuseSubjects(start) {
+  await page.route(RegExp(`v1/subjects/${start}`), (route) => route.abort());
+  await page.route(/records\/proofs/, async (route) => {
+    const json = await (await get(route.request().url())).json();
+    json.subjects = json.subjects.filter(({ proven }) => !proven.sha256.startsWith(start));
+    await route.fulfill({ json });
+  });
+}
+
 test("a node that proves no history gets no green mark", async () => {
-  await page.route(/v1\/subjects/, (route) => route.abort());
+  await refuseSubjects("");
   await visit(page, "entries");
   for (const index of [at.current, at.withdrawn, at.stolen]) assert.deepEqual(await marksOf(index), ["Not confirmed"]);
 });
 
+test("a stolen key's page counts the statements since the theft, and says if its proof is missing", async () => {
+  const view = `key/${encodeURIComponent(vkeyOf("laptop"))}`;
+  assert.match(await visit(page, view), /lists 1 statement by this key since the theft/);
+  await linkTo("1 statement").click();
+  await page.locator(`#latest > #entry-${at.stolen}:only-child`).waitFor();
+
+  await refuseSubjects(Buffer.from("standing").toString("hex"));
+  assert.match(await visit(page, view), /Not verified: .*Unproven standing\s+Reported by this node/s);
+});
+
 test("a theft that a node invents is shown as its word", async () => {
-  await page.route(RegExp(`subjects/${Buffer.from("standing").toString("hex")}`), (route) => route.abort());
+  await refuseSubjects(Buffer.from("standing").toString("hex"));
   await page.route(/registry\/keys/, async (route) => {
     const json = await (await get(route.request().url())).json();
     const lie = { standing: "revoked", revoked_by: "itself", revoked_at: "2020-01-01T00:00:00Z", proven: true };
     await route.fulfill({ json: { ...json, ...lie } });
   });
-  assert.match(await visit(page, `entry/${at.current}`), /Stolen, says this node.*This node says, without proof/s);
+  assert.match(await visit(page, `entry/${at.current}`), /Stolen, says this node/);
   assert.equal(await page.locator("#explorer :is(.revoked, .good)").count(), 0);
 });
 
@@ -160,6 +186,7 @@ test("a link can't rename an enrolled key unnoticed", async () => {
 });
 
 test("refused and damaged entries keep their rows", async () => {
+  await page.route(/records\/proofs/, (route) => route.abort());
   await alterRecords(page, (entry) => (entry[1] <= 2 ? entry.fill(entry[1] | 0x80, 1, 2) : entry));
   assert.match(await visit(page, `entries?from=${at.current}`), /no effect: .*attested.*no effect: fed:lab approved/s);
   assert.equal(await page.locator(".mark").count(), 0);
@@ -181,17 +208,18 @@ test("refused and damaged entries keep their rows", async () => {
 
 test("one box finds entries, files, keys, federations, proposals and words", async () => {
   for (const [term, view, pattern] of [
-    ["1", "entry", /Entry 1\n/],
+    ["#1", "entry", /Entry 1\n/],
+    ["2", "search", /Entry 2\n.*Statements/s],
     [(await digest("poll.csv")).toUpperCase(), "file", /Withdrawn/],
     [vkeyOf("laptop"), "key", /Verified in your browser.*Reported stolen.*fed:paper.*notice.txt/s],
     ["fed:wire", "federation", /The Wire/],
     [hex(parseVkey(vkeyOf("stranger")).key), "key", /blog.example.*Not enrolled.*withholds.*post.txt/s],
     [proposals.admission, "proposal", /To admit fed:wire/],
     [fingerprint(vkeyOf("facts")), "search", /lab.example\/facts/],
-    ["9999", "entry", /No such entry/],
+    ["entry 9,999", "entry", /No such entry/],
     ["exit poll", "search", /poll.csv/],
     ["0".repeat(64), "file", /nothing about this file/],
-    ["%/?#<b>", "search", /Nothing found/],
+    ["%/?#<xyz>", "search", /Nothing found/],
   ]) {
     const before = await page.locator("#explorer h1").elementHandle();
     await page.getByRole("searchbox").fill(term);
@@ -208,7 +236,7 @@ test("one box finds entries, files, keys, federations, proposals and words", asy
 
 test("links work by keyboard, and survive a reload and the back button", async () => {
   await visit(page, `entry/${at.stolen}`);
-  const titles = [`Entry ${at.stolen}`, "paper.example/laptop", "fed:paper", "Suspend fed:acme"];
+  const titles = ["notice.txt", "paper.example/laptop", "fed:paper", "Suspend fed:acme"];
   const expectTitle = (name) => page.getByRole("heading", { name, level: 1 }).waitFor();
   for (const title of titles.slice(1)) {
     await linkTo(title).press("Enter");
@@ -226,7 +254,8 @@ test("links work by keyboard, and survive a reload and the back button", async (
 test("the registry lists known federations first, with their keys, trust and flags", async () => {
   assert.match(await visit(page, "registry"), /fed:university.*fed:wire.*Admitted.*Other fed.*fed:acme.*Not admitted/s);
   assert.match(await visit(page, "federation/fed:wire"), /collusion with fed:acme.*Team board.*Trusted by.*fed:paper/s);
-  assert.match(await visit(page, "federation/fed:paper"), /desk.*In use.*laptop.*Reported stolen.*Not flagged/s);
+  assert.match(await visit(page, "federation/fed:paper"), /desk.*In use.*laptop.*Reported stolen.*Reputation/s);
+  assert.doesNotMatch(await visit(page, "federation/fed:archive"), /Trust|Reputation|nobody|proposals/);
   assert.match(await visit(page, "proposals"), /Suspend fed:acme.*Waiting for.*Decided.*Erase entry.*Admit fed:wire/s);
 });
 
@@ -262,7 +291,7 @@ test("a follower verifies entries and keys, and links to the members' registry",
   assert.doesNotMatch(await page.locator("main").innerText(), /No quorum|can't be shown/);
   await picture(page, "explorer-follower");
   assert.match(await visit(page, `key/${encodeURIComponent(vkeyOf("laptop"))}`), /Verified.*Reported stolen/s);
-  assert.deepEqual(await marksOf(at.stolen, page), ["Stolen key"]);
+  assert.deepEqual(await marksOf(at.stolen, page), ["Revoked key"]);
   assert.match(await visit(page, `entry/${at.current}`), /Signed by paper.*Inclusion proof\s+Verified/s);
   assert.match(await visit(page, "federation/fed:wire"), /Verified.*Admitted/s);
   await visit(page, "registry");
@@ -274,7 +303,8 @@ test("the overview reports a lost quorum and each problem without a reload", asy
   for (const node of council.nodes.slice(2)) node.kill("SIGKILL");
   const alerts = page.getByRole("alert");
   await alerts.getByText("No quorum").waitFor();
+  await alerts.getByText("For this node's operator").click();
   await alerts.getByText("2 of 4 members connected, 3 needed").waitFor();
-  assert.equal(await panel("Council").getByText("Unreachable").count(), 2);
+  assert.equal((await panel("Council").innerText()).match(/Unreachable\s+since \w+ \d+, \d{4}/g).length, 2);
   await picture(page, "explorer-no-quorum");
 });

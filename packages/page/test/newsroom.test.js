@@ -255,9 +255,9 @@ test("a new colleague enrols from the browser, and pages that are already open r
   await goTo(door, "Explore");
   await goTo(door, "Entries");
   await door.locator("#explorer[aria-busy=false] #latest").waitFor();
-  assert.match(await door.locator("#latest > li").first().innerText(), /A key of fed:paper/);
+  assert.match(await door.locator("#latest > li").first().innerText(), /” of fed:paper/);
   const early = await door.locator("#latest > li", { hasText: "attested" }).nth(1).textContent();
-  assert.match(early, /“Außenbüro_Nord” attested.*did not belong to fed:paper.*Unknown signer/);
+  assert.match(early, /“Außenbüro_Nord”.*did not belong to fed:paper then, attested.*Unknown signer/);
 });
 
 test("a statement is shown as it was signed, with nothing hidden in any field", async () => {

@@ -4,16 +4,19 @@
 const MAX_AGE_MS = 60_000;
 const RETRY_MS = 5000;
 
+/** The minimum age of a value that is never reloaded. */
+export const FOR_EVER = Infinity;
+
 /** Thrown by a read whose value has not arrived yet. */
 export class Pending extends Error {}
 
 /**
  * @typedef {object} Slot
- * @property {(signal: AbortSignal) => Promise<unknown>} load
+ * @property {() => Promise<unknown>} load
  * @property {number} minAge Milliseconds for which a value is kept even if the log grows.
  * @property {{ value: unknown } | { error: unknown }} [result]
  * @property {number} loadedAt
- * @property {string} [version] The state of the log when the last load began.
+ * @property {unknown} [version] The state of the log when the last load began.
  * @property {boolean} [isRead] Whether the current drawing has used it.
  * @property {boolean} [isLoading]
  */
@@ -31,7 +34,7 @@ export class Cache {
    * Returns the last value, or throws the last error or `Pending`.
    * @template T
    * @param {string} key
-   * @param {(signal: AbortSignal) => Promise<T>} load
+   * @param {() => Promise<T>} load
    * @returns {T}
    */
   read(key, load, minAge = 0) {
@@ -51,7 +54,7 @@ export class Cache {
 
   /**
    * Ends a drawing: forgets the values that it didn't read, and loads those that are due, the oldest first.
-   * @param {string} version The state of the log.
+   * @param {unknown} version The state of the log.
    * @param {() => void} onLoad
    */
   refresh(version, onLoad) {
@@ -62,10 +65,15 @@ export class Cache {
     const idle = [...this.slots.values()].filter(({ isLoading }) => !isLoading);
     const free = this.concurrency - (this.slots.size - idle.length);
     const due = idle.filter((slot) => isDue(slot, version)).sort((one, other) => one.loadedAt - other.loadedAt);
-    for (const slot of due.slice(0, free)) fill(slot, version, this.controller.signal).then(onLoad);
+    for (const slot of due.slice(0, free)) fill(slot, version).then(onLoad);
   }
 
-  /** Forgets all values, and aborts the loads that accept a signal. */
+  /** Lets the values count as just loaded. */
+  resetAges() {
+    for (const slot of this.slots.values()) if (slot.result && "value" in slot.result) slot.loadedAt = Date.now();
+  }
+
+  /** Forgets all values, and aborts the loads that use the controller's signal. */
   clear() {
     this.controller.abort();
     this.controller = new AbortController();
@@ -73,22 +81,32 @@ export class Cache {
   }
 }
 
-/** @param {Slot} slot @param {string} current */
+/** @param {Slot} slot @param {unknown} current */
 function isDue({ result, loadedAt, version, minAge }, current) {
   const age = Math.abs(Date.now() - loadedAt);
-  if (result && "error" in result) return age >= RETRY_MS;
-  return age >= (version === current ? MAX_AGE_MS : minAge);
+  if (!result) return true;
+  if ("error" in result) return age >= RETRY_MS;
+  return age >= Math.max(minAge, version === current ? MAX_AGE_MS : 0);
 }
 
-/** @param {Slot} slot @param {string} version @param {AbortSignal} signal */
-async function fill(slot, version, signal) {
+/** @param {Slot} slot @param {unknown} version */
+async function fill(slot, version) {
   Object.assign(slot, { version, isLoading: true });
   try {
-    slot.result = { value: await slot.load(signal) };
+    slot.result = { value: await slot.load() };
   } catch (error) {
     slot.result = { error };
   }
   Object.assign(slot, { loadedAt: Date.now(), isLoading: false });
+}
+
+/** Whether a check has ended without a result. @param {() => unknown} read */
+export function isUnproven(read) {
+  try {
+    return !read();
+  } catch (error) {
+    return !(error instanceof Pending);
+  }
 }
 
 /** Reads a value that a view can do without. @template T @param {() => T} read */

@@ -1,10 +1,12 @@
 // Changes of the council: the requests in the log, and those that its verified history shows to have taken effect.
 
-import { equal } from "../../../js/src/bytes.js";
-import { details, element, hint, isolated, paragraph } from "../dom.js";
-import { address, epochs, link, memberName } from "./links.js";
+import { equal, hex } from "../../../js/src/bytes.js";
+import { details, element, hint, isolated, localTime, paragraph } from "../dom.js";
+import { optional } from "./cache.js";
+import { listAddress } from "./filters.js";
+import { epochs, link, memberName, proposalLink } from "./links.js";
 import { dotted, joined, verifiedPanel, words } from "./parts.js";
-import { epochsUpTo } from "./verification.js";
+import { epochsUpTo, timeOfEntry } from "./verification.js";
 
 /** @import { Member } from "../../../js/src/genesis.js" */
 /** @import { Reader } from "../../../js/src/reader.js" */
@@ -83,12 +85,20 @@ function describeEpoch(epoch, previous) {
   return words`${namesOf(added)} replaced ${namesOf(gone)}`;
 }
 
+/** Says who allowed the change that began an epoch. @param {Epoch} epoch */
+function describeApproval({ signers = [], proposal }) {
+  if (proposal) return words`approved by ${proposalLink(hex(proposal))}`;
+  return signers.length > 0 && words`signed by ${namesOf(signers)}`;
+}
+
 /** Lists epochs, the newest first. @param {Epoch[]} all */
 function showEpochs(all) {
   const items = all.map((epoch, at) => {
-    const from = Number(epoch.size) - 1;
-    const start = at > 0 && link(address("entries", "", { kind: "governance", from }), `After entry ${from}`);
-    return element("li", {}, paragraph(describeEpoch(epoch, all[at - 1])), hint(dotted(`Epoch ${at}`, start)));
+    const last = Number(epoch.size) - 1;
+    const time = at > 0 && optional(() => timeOfEntry(last));
+    const start = at > 0 && link(listAddress({ type: "governance", start: last }), `After entry ${last}`);
+    const facts = dotted(`Epoch ${at}`, start, time && words`by ${localTime(time)}`, describeApproval(epoch));
+    return element("li", {}, paragraph(describeEpoch(epoch, all[at - 1])), hint(facts));
   });
   /** @param {HTMLElement[]} part */
   const timeline = (part) => element("ol", { className: "timeline" }, ...part.reverse());

@@ -1,125 +1,88 @@
-// Lists of entries, the newest first.
+// The list of entries, the newest first, with its filters and its position.
 
-import { hex } from "../../../js/src/bytes.js";
-import { element, hint, localTime, paragraph, prose } from "../dom.js";
-import { brief } from "../statement.js";
-import { optional } from "./cache.js";
-import { entries, PAGE_ROWS, SLOW_MS } from "./data.js";
-import { address, choice, indexIn, keyLink, link, pager } from "./links.js";
-import { marksOfEntry, olderRulesHint, ownerOf } from "./marks.js";
-import { attempt, box, dotted, entryCount, heading, panel, reported } from "./parts.js";
-import { describeEntry, isWithdrawal, targetsOf } from "./sentences.js";
-import { rulingOnEntry } from "./verification.js";
+import { element, hint, localTime } from "../dom.js";
+import { notice } from "../explain.js";
+import { FOR_EVER, optional } from "./cache.js";
+import { entries, PAGE_ROWS } from "./data.js";
+import { filterForm, filtersIn, findEntries, isFiltered, isLive, listAddress, periodOf } from "./filters.js";
+import { link, pager } from "./links.js";
+import { attempt, dotted, entryCount, heading, panel, reported, words } from "./parts.js";
+import { askMembers } from "./registry.js";
+import { entryList } from "./rows.js";
 
 /** @import { Entry } from "./data.js" */
-/** @import { Hints } from "./sentences.js" */
+/** @import { Filters } from "./filters.js" */
 /** @import { Context, Status } from "./types.js" */
 
-const QUOTED_CHARACTERS = 160;
-/** Maximum number of signers whose withdrawn statements a list looks for. Each costs a request. */
-const SEARCHED_SIGNERS = 4;
-/** Number of statements that are searched for each of them. */
-const SEARCHED_STATEMENTS = 100;
-/** @type {[string, string | undefined][]} */
-const KINDS = [
-  ["All", undefined],
-  ["Statements", "statements"],
-  ["Governance", "governance"],
-];
-
-/** @param {string | null | undefined} text */
-export const quotation = (text) => text && element("p", { className: "quote" }, prose(brief(text, QUOTED_CHARACTERS)));
-
-/** @param {Entry} entry */
-const hasMarks = ({ attestation }) => attestation && !isWithdrawal(attestation);
-
-/** @param {Entry} entry @param {Hints} hints */
-function row(entry, hints) {
-  const { index, time, attestation } = entry;
-  const { kind, sentence, quote, isMinor } = describeEntry(entry, hints);
-  const isChecked = hasMarks(entry);
-  const owner = isChecked && optional(() => ownerOf(rulingOnEntry(entry).statement));
-  return element(
-    "li",
-    { id: `entry-${index}`, className: isMinor ? "minor" : "" },
-    element("a", { href: address("entry", index), className: "index", ariaLabel: `Entry ${index}` }, String(index)),
-    box("kind", kind),
-    box(
-      "said",
-      paragraph(sentence),
-      quotation(quote),
-      !isMinor && hint(dotted(localTime(time), attestation && keyLink(attestation.attestor.key), owner)),
-    ),
-    isChecked && box("marks", ...marksOfEntry(entry)),
-  );
-}
-
-/** Adds earlier statements to a list's rows, since a withdrawal names its statement only by a hash. @param {Entry[]} rows */
-function withWithdrawn(rows) {
-  /** The oldest withdrawal of each key that the rows don't explain. @type {Map<string, number>} */
-  const starts = new Map();
-  for (const { index, attestation } of rows) {
-    if (!attestation || !isWithdrawal(attestation)) continue;
-    const isExplained = targetsOf(attestation, rows).length === attestation.statement.subjects.length;
-    if (!isExplained) starts.set(hex(attestation.attestor.key), index);
+/** Says how far back a search has come. Only the node knows whether it left anything out. @param {Filters} filters @param {number | null} next */
+function coverage(filters, next) {
+  if (next === null) {
+    return hint(`This node says that it searched back to the start of ${filters.from ? "the period" : "its log"}.`);
   }
-  const earlier = [...starts]
-    .slice(0, SEARCHED_SIGNERS)
-    .flatMap(([key, start]) => optional(() => entries({ key, start, count: SEARCHED_STATEMENTS }, SLOW_MS).rows) ?? []);
-  return [...rows, ...earlier.filter(({ index }) => !rows.some((row) => row.index === index))];
+  const [last] = optional(() => entries({ start: next + 1 }, 1, FOR_EVER).rows) ?? [];
+  const time = last && words`, of ${localTime(last.time)}`;
+  return hint(words`This node says that it searched back to entry ${next + 1}${time}.`);
 }
 
-/** @param {Entry[]} rows @param {Status} status */
-export function entryList(rows, status, empty = "No entries yet.", id = "") {
-  const hints = { neighbours: withWithdrawn(rows), hasRegistry: !status.following };
-  if (rows.length === 0) return hint(empty);
-  const marked = rows.find(hasMarks);
-  return box(
-    "",
-    element("ol", { id, className: "log" }, ...rows.map((entry) => row(entry, hints))),
-    marked && olderRulesHint(optional(() => rulingOnEntry(marked).ruling)),
-    hint(
-      marked && "Filled marks are your browser's own checks. ",
-      "Open an entry for its proof. Each key chooses its own name.",
+/** Warns of holes in a list without filters. @param {Entry[]} rows @param {number | null} next @param {number} top The first row is at least this. */
+function gapWarning(rows, next, top) {
+  const indexes = [...rows.map(({ index }) => index), next ?? []].flat();
+  const isWhole = (indexes[0] ?? -1) >= top && indexes.every((index, at) => index === indexes[0] - at);
+  const oldest = indexes[indexes.length - 1];
+  if (!isWhole) return notice("This node has left entries out of its list.");
+  return next === null && oldest > 0 && hint(`This node publishes entries from ${oldest} on.`);
+}
+
+/** Returns a page of the list, with links to its other pages. @param {Filters} filters @param {Status} status */
+export function entryPage(filters, status, id = "") {
+  const { rows, next, isRunning } = findEntries(filters);
+  if (isRunning) {
+    return [element("p", { className: "hint", role: "status" }, `Searching, back to entry ${next} so far\u2026`)];
+  }
+
+  const { start } = filters;
+  const isSearch = isFiltered(filters);
+  /** @param {number} [start] */
+  const pageAt = (start) => listAddress({ ...filters, start });
+  const newer =
+    start !== undefined && !isSearch && start + PAGE_ROWS < status.log_size - 1 && pageAt(start + PAGE_ROWS);
+  const isCutShort = isSearch && rows.length < PAGE_ROWS;
+  const empty = next === null ? "Nothing found." : "Nothing found so far.";
+  return [
+    entryList(rows, status, isSearch ? empty : undefined, id),
+    isSearch
+      ? coverage(filters, next)
+      : gapWarning(rows, next, start !== undefined && start < status.log_size ? start : -1),
+    pager(
+      ["Newest", start !== undefined && pageAt()],
+      ["Newer", newer],
+      [isCutShort ? "Search further back" : "Older", next !== null && pageAt(next)],
+      ["Oldest", next !== null && !isSearch && pageAt(PAGE_ROWS - 1)],
     ),
-  );
+  ];
 }
 
-/** Explains a short page that is not the last. @param {Entry[]} rows @param {number | null} next */
-export const coverageHint = (rows, next) =>
-  next !== null &&
-  rows.length < PAGE_ROWS &&
-  hint(`This page covers the log back to entry ${next + 1}. Older pages may have more.`);
+/** @param {Filters} filters */
+function describePeriod(filters) {
+  const { since, until } = optional(() => periodOf(filters)) ?? {};
+  return dotted(since && words`from ${localTime(since)}`, until && words`before ${localTime(until)}`);
+}
 
 /** @param {Context} context */
 export function entriesView({ query, status }) {
-  const start = indexIn(query.get("from"));
-  const kind = query.get("kind") ?? undefined;
-  /** @param {number} [from] */
-  const pageAt = (from) => address("entries", "", { kind, from });
-
-  const list = attempt(() => {
-    const { rows, next, size } = entries({ start, kind, count: PAGE_ROWS });
-    const isLive = start === undefined;
-    const newer = !isLive && !kind && start + PAGE_ROWS < size - 1 && pageAt(start + PAGE_ROWS);
-    const oldest = rows[rows.length - 1]?.index;
-    return [
-      entryList(rows, status, kind && "None.", "latest"),
-      coverageHint(rows, next),
-      !kind && next === null && oldest > 0 && hint(`This node publishes entries from ${oldest} on.`),
-      pager(
-        ["Newest", !isLive && pageAt()],
-        ["Newer", newer],
-        ["Older", next !== null && pageAt(next)],
-        ["Oldest", next !== null && !kind && pageAt(PAGE_ROWS - 1)],
-      ),
-    ];
-  });
-  const pause = status.log_size > 0 && link(pageAt(status.log_size - 1), "Pause");
-  const updates = start === undefined ? dotted("Updating live", pause) : link(pageAt(), "Show the newest");
+  const filters = filtersIn(query);
+  const { start, federation, from, to } = filters;
+  const list =
+    federation && status.following ? askMembers(status) : attempt(() => entryPage(filters, status, "latest"));
+  const pause = status.log_size > 0 && link(listAddress({ ...filters, start: status.log_size - 1 }), "Pause");
+  const about = dotted(
+    `${entryCount(status.log_size)} in the log`,
+    isLive(filters) && dotted("Updating live", pause),
+    (from || to) && describePeriod(filters),
+  );
   return [
-    heading("", "Entries", hint(dotted(entryCount(status.log_size), updates))),
-    choice(KINDS.map(([text, value]) => [text, address("entries", "", { kind: value }), value === kind])),
-    panel(start === undefined ? "Newest first" : `From entry ${start} back`, reported(), ...list),
+    heading("", "Entries", hint(about)),
+    filterForm(filters, status),
+    panel(start === undefined ? "Newest first" : `From entry ${start} back`, reported("Listed by this node"), ...list),
   ];
 }

@@ -2,63 +2,50 @@
 
 import { hex, toBase64 } from "../../../js/src/bytes.js";
 import { fingerprintOf } from "../../../js/src/identity.js";
-import { Reader } from "../../../js/src/reader.js";
-import { readStandIn } from "../../../js/src/redaction.js";
-import {
-  button,
-  code,
-  definitions,
-  details,
-  element,
-  hint,
-  isolated,
-  localTime,
-  paragraph,
-  receiptLink,
-  span,
-} from "../dom.js";
-import { pins } from "../signer.js";
-import { folded } from "../statement.js";
+import { envelopeOf } from "../../../js/src/statement.js";
+import { button, code, definitions, details, element, hint, isolated, paragraph, receiptLink } from "../dom.js";
+import { notice } from "../explain.js";
 import { optional } from "./cache.js";
 import { councilHistory } from "./council.js";
-import { entries, recentStatements, SLOW_MS } from "./data.js";
-import { entryList } from "./entries.js";
-import { fileHistory } from "./file.js";
-import { address, entryLink, fileLink, indexIn, pager, signerLink } from "./links.js";
-import { marksOfEntry, ownerOf } from "./marks.js";
+import { entries, isWithdrawal, SLOW_MS } from "./data.js";
+import { fileEntries, fileReport, nameOfFile } from "./file.js";
+import { listAddress } from "./filters.js";
+import { address, entryLink, fileLink, indexIn, pager } from "./links.js";
+import { receiptOf } from "./lookup.js";
 import {
-  attempt,
   box,
   byteSize,
   columns,
-  dotted,
   entryCount,
   heading,
   joined,
   panel,
   reported,
-  reportedPanel,
   verified,
   verifiedPanel,
   words,
 } from "./parts.js";
-import { describeEntry, isWithdrawal, targetsOf } from "./sentences.js";
-import { erasureOf, inclusionOf, rulingOnEntry } from "./verification.js";
+import { olderRulesHint, present } from "./rows.js";
+import { prover } from "./verification.js";
 
 /** @import { Attestation } from "../../../js/src/statement.js" */
 /** @import { Child } from "../dom.js" */
 /** @import { Entry } from "./data.js" */
 /** @import { Context, Status } from "./types.js" */
+/** @import { CheckedEntry } from "./verification.js" */
 
 const SHOWN_FILES = 5;
-const SCANNED_OF_SIGNER = 256;
+/** Maximum number of a withdrawal's statements that its page names. */
+const NAMED_TARGETS = 100;
 
-/** @param {ReturnType<typeof inclusionOf>} proof */
-function showProof({ leaf, hashes, checkpoint, cosigners, note }, subject = "entry") {
+/** @param {CheckedEntry} checked */
+function showProof({ proof: { leaf, hashes, decision }, head: { checkpoint, cosigners, note } }) {
+  const subject = decision === null ? "entry" : "decision";
   /** @param {string} title @param {Child[]} parts */
   const step = (title, ...parts) => element("li", {}, paragraph(element("strong", {}, title)), ...parts);
   const path = element("ol", { className: "hashes" }, ...hashes.map((one) => element("li", {}, code(hex(one)))));
   return [
+    decision !== null && paragraph(words`The entry was erased. The council's decision is ${entryLink(decision)}.`),
     element(
       "ol",
       { className: "timeline proof" },
@@ -78,34 +65,12 @@ function showProof({ leaf, hashes, checkpoint, cosigners, note }, subject = "ent
 export const showNote = (note) =>
   details("Signed checkpoint", box("raw", ...note.split("\n").map((line) => code(line))));
 
-/** @param {Entry} entry */
-function proofPanel({ index, bytes }) {
-  const standIn = optional(() => readStandIn(bytes));
-  if (!standIn) return verifiedPanel("Inclusion proof", () => showProof(inclusionOf(BigInt(index), bytes)));
-  if (standIn.isWithheld) {
-    return panel(
-      "No proof",
-      null,
-      paragraph("Your browser can't check an entry that it doesn't get. Another node may serve it."),
-    );
-  }
-  return verifiedPanel("Proof of the erasure", () => {
-    if (standIn.index !== BigInt(index)) throw new Error("the decision is about another entry");
-    const cause = new Reader(standIn.cause, "registry");
-    const decision = cause.u64();
-    const proof = erasureOf(decision, cause.bytes(32), standIn.tombstone);
-    return [paragraph(words`The council's decision is ${entryLink(decision)}.`), ...showProof(proof, "decision")];
-  });
-}
-
-/** @param {Attestation} attestation @param {Child} owner @returns {[Child, Child][]} */
-function statementFacts(attestation, owner) {
+/** @param {Attestation} attestation @returns {[Child, Child][]} */
+function statementFacts(attestation) {
   const { attestor, statement } = attestation;
   const files = statement.subjects.map((one) => box("file", fileLink(one), one.sha256 && hint(code(one.sha256))));
   const more = files.length > SHOWN_FILES && details(`${files.length - SHOWN_FILES} more`, ...files.slice(SHOWN_FILES));
-  const caveat = statement.isNamed ? "Each key chooses its own name." : "The signature doesn't cover the name.";
   return [
-    ["Signer", box("", dotted(signerLink(attestor.text), owner), hint(caveat))],
     ["Fingerprint", code(fingerprintOf(attestor.key))],
     [
       files.length === 1 ? "File" : "Files",
@@ -115,79 +80,78 @@ function statementFacts(attestation, owner) {
   ];
 }
 
-/** A withdrawal names only the hash of a statement, which no index covers. @param {number} start @param {Attestation} withdrawal @param {Status} status */
-const targetPanel = (start, withdrawal, status) =>
-  reportedPanel("Statements that it names", () => {
-    const own = targetsOf(
-      withdrawal,
-      entries({ start, count: SCANNED_OF_SIGNER, key: hex(withdrawal.attestor.key) }, SLOW_MS).rows,
-    );
-    const targets =
-      own.length === withdrawal.statement.subjects.length ? own : targetsOf(withdrawal, recentStatements(start).rows);
-    return [
-      entryList(
-        targets,
-        status,
-        "None is among the statements shortly before it. Search for the file to see its withdrawals.",
-      ),
-      hint(
-        "A withdrawal counts only if it comes from the statement's signer, or from an admin of the signer's federation.",
-      ),
-    ];
-  });
+/** @param {Entry} entry @param {CheckedEntry} checked */
+function receiptButton({ index, bytes, attestation }, { proof }) {
+  const envelope = attestation && envelopeOf(bytes);
+  if (!envelope) return null;
+  const name = attestation.statement.subjects[0].name ?? `entry-${index}`;
+  return button("Save the receipt", () => receiptLink(receiptOf(BigInt(index), envelope, proof.first), name).click());
+}
 
 /** @param {Entry} entry @param {Status} status */
 function showEntry(entry, status) {
-  const { index, time, bytes, attestation } = entry;
-  const { kind, sentence, quote, facts = [] } = describeEntry(entry);
-  const { limit } = pins(true);
-  const proof = proofPanel(entry);
-  const isProven = optional(() => !readStandIn(bytes) && inclusionOf(BigInt(index), bytes));
-  const isAboutFiles = attestation && !isWithdrawal(attestation);
-  const checked = isAboutFiles && optional(() => rulingOnEntry(entry, limit));
-  const name = attestation?.statement.subjects[0].name ?? `entry-${index}`;
+  const { index, bytes, attestation } = entry;
+  const {
+    kind,
+    sentence,
+    words: quote,
+    date,
+    marks,
+    facts = [],
+    checked,
+    failure,
+  } = present(entry, status, NAMED_TARGETS);
+  const source = checked ? verified("Proven to be in the log") : reported();
+  const { file, statement } = checked?.judged ?? checked?.targets[0] ?? {};
+  const { title = `Entry ${index}`, caveat = false } = file ? nameOfFile(file.sha256, file.ruling) : {};
+  // The report begins with the words of the statement that decides.
+  const isLeading = checked?.judged && statement !== undefined && statement.claim === file?.ruling.decisive;
+  const hasOthers = file && attestation && attestation.statement.subjects.length > 1;
 
+  const summary = panel(
+    "This entry",
+    source,
+    box("line", element("p", { className: "sentence" }, sentence), box("marks", ...marks)),
+    !isLeading && quote,
+    date && hint(words`On record ${date}`),
+    attestation &&
+      isWithdrawal(attestation) &&
+      hint(
+        "A withdrawal counts only if it comes from the statement's signer, or from an admin of the signer's federation.",
+      ),
+  );
   const content = panel(
-    "Content",
-    isProven ? verified("Proven to be in the log") : reported(),
-    box(
-      "line",
-      element("p", { className: "sentence" }, sentence),
-      isAboutFiles && box("marks", ...marksOfEntry(entry, limit)),
-    ),
-    quote && box("quote", folded(quote)),
-    definitions(attestation ? statementFacts(attestation, checked && ownerOf(checked.statement)) : facts),
+    "Details",
+    source,
+    definitions(attestation ? statementFacts(attestation) : facts),
     attestation && details("Signed statement", box("raw", code(new TextDecoder().decode(attestation.payload)))),
     details(`Raw entry, ${byteSize(bytes.length)}`, box("raw", code(toBase64(bytes)))),
-    checked && button("Save the receipt", () => receiptLink(checked.receipt, name).click()),
+    checked && receiptButton(entry, checked),
   );
-  const history = isAboutFiles
-    ? attempt(() => [fileHistory(rulingOnEntry(entry, limit).ruling, index)], "The file's history is not verified")
-    : [];
-  const hasOthers = isAboutFiles && attestation.statement.subjects.length > 1;
+  const proof = verifiedPanel("Inclusion proof", () => {
+    if (!checked) throw failure;
+    return showProof(checked);
+  });
   return [
     box(
       "line",
-      heading(
-        kind,
-        `Entry ${index}`,
-        hint(span(status.following ? "Logged by " : "Logged ", localTime(time), ", on this node's word")),
-      ),
+      heading(file ? `${kind}, entry ${index}` : kind, title, caveat && hint(caveat)),
       pager(
         ["Previous", index > 0 && address("entry", index - 1)],
-        ["In the list", address("entries", "", { from: index })],
+        ["In the list", listAddress({ start: index })],
         ["Next", index + 1 < status.log_size && address("entry", index + 1)],
       ),
     ),
     columns(
       [
-        content,
-        ...history,
+        summary,
+        hasOthers && hint("This report is about the first file. Each file's link leads to its own."),
+        file && fileReport(file),
+        file?.ruling.doubt === "key-unproven" && olderRulesHint(status),
         kind === "Council" && councilHistory(status),
-        hasOthers && hint("This is the history of the first file. Each file's link leads to its own."),
-        attestation && !isAboutFiles && targetPanel(index, attestation, status),
+        !file && kind && content,
       ],
-      [proof],
+      [file && fileEntries(file, index), file && content, proof],
     ),
   ];
 }
@@ -195,7 +159,18 @@ function showEntry(entry, status) {
 /** @param {Context} context */
 export function entryView({ id, status }) {
   const start = indexIn(id);
-  const [entry] = start === undefined ? [] : entries({ start, count: 1 }).rows;
+  const [entry] = start === undefined ? [] : entries({ start }, 1, start < status.log_size ? SLOW_MS : 0).rows;
   if (entry && entry.index === start) return showEntry(entry, status);
-  return [heading("Entry", "No such entry"), hint(`This node has ${entryCount(status.log_size)}, numbered from 0.`)];
+
+  const size = optional(prover)?.head.checkpoint.size ?? 0n;
+  if (start !== undefined && start < size) {
+    return [
+      heading("", `Entry ${start}`),
+      notice("The log's checkpoint has this entry, but this node didn't serve it."),
+    ];
+  }
+  return [
+    heading("Entry", "No such entry"),
+    hint(`This node reports ${entryCount(status.log_size)}, numbered from 0.`),
+  ];
 }

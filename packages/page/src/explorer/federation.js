@@ -2,8 +2,9 @@
 
 import { definitions, hint, isolated, localTime, paragraph } from "../dom.js";
 import { notice } from "../explain.js";
-import { optional } from "./cache.js";
-import { attestors, get, PAGE_ROWS, recentStatements, rings } from "./data.js";
+import { isUnproven, optional } from "./cache.js";
+import { attestors, entries, get, MAX_LISTED, PAGE_ROWS, federation as registered, rings, SLOW_MS } from "./data.js";
+import { listAddress } from "./filters.js";
 import { keyState, vkeysOf } from "./key.js";
 import { address, federationLink, indexIn, keyLink, nodeWith, pager, signerLink } from "./links.js";
 import {
@@ -27,6 +28,16 @@ import { standingOfFederation } from "./verification.js";
 
 /** @import { Context, Federation, ProposalPage, Trust, Voucher } from "./types.js" */
 
+/** Number of recent statements that are searched for the names of keys. */
+const NAMING_STATEMENTS = 200;
+/** The federation's lists of entries, with their types. @type {[string, string | undefined][]} */
+const LISTS = [
+  ["All statements", undefined],
+  ["Corrections", "correction"],
+  ["Withdrawals", "withdrawal"],
+  ["Findings", "finding"],
+];
+
 /** @param {Voucher} federation */
 const standing = (federation) => [
   box("tags", ...standingTags(federation)),
@@ -45,8 +56,12 @@ function provenStanding(id) {
 /** @param {string} id @param {number} skip */
 function attestorTable(id, skip) {
   const { attestors: keys, next } = attestors(id, skip);
+  // A key that was enrolled without a name has one in its statements.
+  const unnamed = keys.flatMap(({ key, name }) => (name ? [] : key)).slice(0, MAX_LISTED);
+  const signed =
+    unnamed.length > 0 ? optional(() => entries({ key: unnamed.join() }, NAMING_STATEMENTS, SLOW_MS).rows) : [];
   const rows = keys.map((key) => {
-    const [vkey] = vkeysOf(key.key, key.name, key.name ? [] : optional(recentStatements)?.rows);
+    const [vkey] = vkeysOf(key.key, key.name, signed);
     return [box("", vkey && signerLink(vkey), " ", keyLink(key.key)), keyState(key)];
   });
   return [
@@ -75,7 +90,7 @@ function groupTable({ admin_keys: admins, threshold, teams, retired_keys: retire
   );
 }
 
-/** @param {string} id @param {"source" | "target"} side The federation's own side of the relations. */
+/** Returns nothing if there is no such relation. @param {string} id @param {"source" | "target"} side The federation's own side. */
 function trustTable(id, side) {
   /** @type {{ trust: Trust[], next: number | null }} */
   const { trust, next } = get(`trust?${side}=${encodeURIComponent(id)}`);
@@ -87,8 +102,9 @@ function trustTable(id, side) {
       capitalised(one.relationship),
       percent(one.score),
     ]);
+  if (rows.length === 0) return [];
   return [
-    table(title, [title, "Relationship", "Score"], rows, `${title} nobody.`),
+    table(title, [title, "Relationship", "Score"], rows),
     next !== null && hint("The command jurat trust show lists the rest."),
   ];
 }
@@ -100,10 +116,14 @@ const partnersOf = (id) =>
     .map(([one, other]) => (one === id ? other : one));
 
 /** @param {string} id */
-function proposals(id) {
+function proposalPanel(id) {
   /** @type {ProposalPage} */
-  const page = get(`proposals?by=${encodeURIComponent(id)}&limit=${PAGE_ROWS}`);
-  return [proposalList(page.proposals), page.next !== null && hint("Only the newest are shown.")];
+  const { proposals, next } = get(`proposals?by=${encodeURIComponent(id)}&limit=${PAGE_ROWS}`);
+  if (proposals.length === 0) return null;
+  return reportedPanel("Its proposals", () => [
+    proposalList(proposals),
+    next !== null && hint("Only the newest are shown."),
+  ]);
 }
 
 /** @param {Context} context */
@@ -113,36 +133,39 @@ export function federationView({ id, query, status }) {
   if (status.following) return [title, proven, ...askMembers(status)];
 
   const body = attempt(() => {
-    /** @type {Federation} */
-    const federation = get(`federations/${encodeURIComponent(id)}`);
+    const federation = registered(id);
     const skip = indexIn(query.get("skip")) ?? 0;
-    const partners = optional(() => partnersOf(id));
+    const partners = optional(() => partnersOf(id)) ?? [];
+    // Trust and reputation are about deals between federations, which most newsrooms never make.
+    const trust = [optional(() => trustTable(id, "source")), optional(() => trustTable(id, "target"))]
+      .flat()
+      .filter(Boolean);
+    const hasDeals = partners.length > 0 || trust.length > 0;
     const facts = definitions([
       ["Registered", Date.parse(federation.created_at) > 0 ? localTime(federation.created_at) : "With the log"],
-      ["Reputation", percent(federation.reputation)],
-      ["Collusion", partners ? (partners.length > 0 ? "Flagged" : "Not flagged") : "Unknown"],
+      ["Reputation", hasDeals && percent(federation.reputation)],
       ["Key recovery", federation.recoverable ? "By a vote of the council" : "None"],
     ]);
     return [
-      partners?.[0] &&
+      partners[0] &&
         notice(
           words`This node flags it for collusion with ${few(partners, federationLink)}: they mostly approve each other's deals.`,
         ),
       columns(
         [
-          optional(() => standingOfFederation(id))
-            ? proven
-            : reportedPanel("Standing", () => standing(attestors(id, skip).federation)),
+          proven,
+          isUnproven(() => standingOfFederation(id)) &&
+            reportedPanel("Unproven standing", () => standing(attestors(id, skip).federation)),
           reportedPanel("Keys that sign files", () => attestorTable(id, skip)),
           reportedPanel("Admins and teams", () => [groupTable(federation)]),
-          reportedPanel("Its proposals", () => proposals(id)),
+          ...attempt(() => [proposalPanel(id)]),
         ],
-        [
-          reportedPanel("Details", () => [facts]),
-          reportedPanel("Trust", () => [...trustTable(id, "source"), ...trustTable(id, "target")]),
-        ],
+        [reportedPanel("Details", () => [facts]), trust.length > 0 && reportedPanel("Trust", () => trust)],
       ),
     ];
   });
-  return [title, ...body];
+  const lists = pager(
+    ...LISTS.map(([text, type]) => /** @type {[string, string]} */ ([text, listAddress({ federation: id, type })])),
+  );
+  return [box("line", title, lists), ...body];
 }

@@ -1,61 +1,50 @@
-// A file's verdict and history, from the ordinary verifier.
+// A file's page: the reader's report on its digest, and links to the entries behind it.
 
 import { parseHexHash } from "../../../js/src/bytes.js";
-import { button, code, element, hint, isolated, localTime, paragraph, prose } from "../dom.js";
-import { asOf, card, notice, revocation, whoseDates } from "../explain.js";
-import { headlineOf, signed } from "../headline.js";
-import { signerOf } from "../signer.js";
-import { quotation } from "./entries.js";
-import { entryLink, link, shortHex, signerLink } from "./links.js";
-import { hearsayIn, marksOf, olderRulesHint, ownerOf } from "./marks.js";
-import { attempt, box, dotted, entryCount, heading, panel, verified, words } from "./parts.js";
-import { describeAttestation } from "./sentences.js";
-import { rulingOnFile } from "./verification.js";
+import { button, code, element, hint, isolated, localTime, paragraph } from "../dom.js";
+import { headlineOf, hearsayIn } from "../headline.js";
+import { report } from "../report.js";
+import { brief } from "../statement.js";
+import { optional } from "./cache.js";
+import { entryLink, link, signerLink } from "./links.js";
+import { attempt, columns, dotted, heading, panel, verified, words } from "./parts.js";
+import { kept } from "./patch.js";
+import { olderRulesHint } from "./rows.js";
+import { checkFile } from "./verification.js";
 
-/** @import { Known } from "../../../js/src/account.js" */
 /** @import { Ruling } from "../../../js/src/inquiry.js" */
 /** @import { Child } from "../dom.js" */
+/** @import { Headline } from "../headline.js" */
 /** @import { Context } from "./types.js" */
-/** @typedef {{ index: number, parts: Child[], note?: Child }} Step */
+/** @import { JudgedFile } from "./verification.js" */
 
-const MAX_STEPS = 100;
+const TITLE_CHARACTERS = 120;
+/** Maximum number of entries that a file's page links to. */
+const MAX_LINKS = 100;
 
 /** The files that the reader has searched for, by digest. @type {Map<string, { name: string, check: () => void }>} */
 export const chosenFiles = new Map();
 
-/** Returns a statement and its withdrawals. @param {Known} statement @param {Ruling} ruling @returns {Step[]} */
-function stepsOf(statement, ruling) {
-  const { index, claim } = statement;
-  const verdict = signed(claim.verdict);
-  const { sentence, quote } = describeAttestation(claim.signed.attestation);
-  const { no_later_than: time, withdrawal } = claim.verdict;
-  const end = verdict && revocation(verdict, signerOf(verdict));
-  const verb = hearsayIn(statement).withdrawal ? "signed a withdrawal of" : "withdrew";
-  const own = {
-    index,
-    parts: [
-      box("line", paragraph(sentence), box("marks", ...marksOf(statement, ruling))),
-      quotation(quote),
-      end && !verdict.attestor_key?.proven ? hint("This node says, without proof: ", ...end.childNodes) : end,
-    ],
-    note: dotted(time ? words`On record by ${localTime(time)}` : "No proven time", ownerOf(statement)),
+/** Returns a file's name. A stranger names only a file about which no trusted key has spoken. @param {string} sha256 @param {Ruling} [ruling] */
+export function nameOfFile(sha256, ruling) {
+  const all = ruling?.statements.filter(({ claim }) => claim.sha256 === sha256) ?? [];
+  const trusted = all
+    .filter(({ isTheirs }) => isTheirs)
+    .sort((one, other) => Number(one.isFinding) - Number(other.isFinding));
+  const signed = (trusted.length > 0 ? trusted : all)
+    .map(({ claim }) => claim.verdict.subject_name)
+    .find((name) => name?.trim());
+  const chosen = chosenFiles.get(sha256)?.name;
+  const name = chosen ?? signed ?? `${sha256.slice(0, 12)}\u2026`;
+  return {
+    name,
+    title: isolated(brief(name, TITLE_CHARACTERS)),
+    caveat: !chosen && signed && trusted.length === 0 && "The name comes from an unknown key",
   };
-  const first = withdrawal?.status === "withdrawn" ? [withdrawal] : [];
-  const withdrawals = (claim.withdrawals?.length ? claim.withdrawals : first).map((one) => ({
-    index: Number(one.index),
-    parts: [paragraph(words`${signerLink(String(one.by))} ${verb} ${entryLink(index)}`), quotation(one.reason)],
-  }));
-  return [own, ...withdrawals];
 }
 
-/** @param {import("jurat").Redacted} gap @returns {Step} */
-const stepOfGap = ({ index, decision, reason }) => ({
-  index,
-  parts: [paragraph(decision === null ? "This node says that a statement is " : "A statement was ", prose(reason))],
-});
-
-/** @param {Ruling} ruling @returns {import("../headline.js").Headline} */
-function headlineOfDigest(ruling) {
+/** Returns the parts of the reader's headline that don't hold on this page. @param {Ruling} ruling @returns {Partial<Headline>} */
+function amendment(ruling) {
   const decisive = ruling.statements.find(({ claim }) => claim === ruling.decisive);
   const hearsay = decisive && hearsayIn(decisive);
   if (hearsay && (decisive.withdrawn === "no" ? hearsay.theft : hearsay.withdrawal)) {
@@ -65,50 +54,68 @@ function headlineOfDigest(ruling) {
       advice: "It gave no proof. Ask the signer before you rely on the file.",
     };
   }
-  const headline = headlineOf({ path: "", ruling });
-  // The usual advice says that the reader's copy is unchanged, but only a digest was checked here.
-  if (headline.tone === "good") headline.advice = "This holds for the file with exactly this digest.";
-  return headline;
+  const isGood = headlineOf({ path: "", ruling }).tone === "good";
+  return isGood ? { advice: "This holds for the file with exactly this digest." } : {};
 }
 
-/** @param {Ruling} ruling @param {number} [current] The index of the entry whose page this is. */
-export function fileHistory(ruling, current) {
-  const { list, statements, decisive } = ruling;
-  const steps = [...statements.flatMap((one) => stepsOf(one, ruling)), ...(list?.redacted ?? []).map(stepOfGap)];
-  const shown = steps.sort((one, other) => other.index - one.index).slice(0, MAX_STEPS);
-  const items = shown.map(({ index, parts, note }) => {
-    const place = index === current ? element("strong", {}, "This entry") : entryLink(index, `Entry ${index}`);
-    return element("li", { className: index === current ? "current" : "" }, ...parts, hint(dotted(place, note)));
-  });
+/** @param {JudgedFile} file */
+export function fileReport(file) {
+  const { sha256, ruling, withdrawalTimes } = file;
+  const path = nameOfFile(sha256, ruling).name;
+  return kept(file, () => report([{ path, ruling, withdrawalTimes, hasNoCopy: true, amendment: amendment(ruling) }]));
+}
 
-  const verdict = decisive && signed(decisive.verdict);
-  const total = list?.entries ?? 0;
-  const isAbridged = steps.length > shown.length || statements.length + (list?.redacted.length ?? 0) < total;
+/** Links to the entries that a report rests on, the newest first. @param {JudgedFile} file @param {number} [current] */
+export function fileEntries({ ruling, withdrawalTimes }, current) {
+  /** @type {Map<number, Child[]>} */
+  const steps = new Map();
+  /** @param {string | null | undefined} time */
+  const by = (time) => time && words`by ${localTime(time)}`;
+  for (const { index, claim, isTheirs, isFinding } of ruling.statements) {
+    const { attestor, no_later_than: time, withdrawal } = claim.verdict;
+    const signer = isTheirs ? signerLink(String(attestor)) : "an unknown key";
+    steps.set(index, [words`${isFinding ? "Finding" : "Statement"} of ${signer}`, by(time)]);
+    for (const at of [withdrawal, ...(claim.withdrawals ?? [])].flatMap((one) => one?.index ?? [])) {
+      steps.set(at, [
+        `${isTheirs ? "Withdrawal" : "An unknown key's withdrawal"} of entry ${index}`,
+        by(withdrawalTimes.get(at)),
+      ]);
+    }
+  }
+  if (steps.size === 0) return null;
+
+  const newest = [...steps].sort(([one], [other]) => other - one);
+  const items = newest.slice(0, MAX_LINKS).map(([index, [what, time]]) => {
+    const place = index === current ? element("strong", {}, "This entry") : entryLink(index, `Entry ${index}`);
+    return element("li", { className: index === current ? "current" : "" }, paragraph(what), hint(dotted(place, time)));
+  });
+  const { list, statements } = ruling;
+  const listed = statements.filter(({ claim }) => claim.sha256 === list?.sha256).length;
+  const isWhole = list?.complete && listed === list.entries && newest.length <= MAX_LINKS;
   return panel(
     "History of the file",
-    list?.complete && verified("Proven complete"),
-    card(headlineOfDigest(ruling)),
-    olderRulesHint(ruling),
-    items.length > 0 && element("ol", { className: "timeline" }, ...items),
-    list?.complete
-      ? hint(words`The log proves ${entryCount(total)} about this digest ${asOf(list.as_of)}`)
-      : notice("The node did not prove that this history is complete", list?.reason ? `: ${list.reason}` : "."),
-    isAbridged && hint("Some entries are counted but not shown. The command jurat find lists them."),
-    total === 0 && hint("Files inside a signed folder are found only with the folder's manifest."),
-    ...(verdict ? whoseDates(verdict) : []),
+    isWhole && verified("Proven to have all statements"),
+    element("ol", { className: "timeline" }, ...items),
+    !isWhole && hint("The log may have further entries about it. The command jurat find lists them."),
   );
 }
 
 /** @param {Context} context */
-export function fileView({ id }) {
+export function fileView({ id, status }) {
   if (!parseHexHash(id))
     return [heading("File", "Not a digest"), hint("A SHA-256 digest has 64 lower-case hex digits.")];
   const chosen = chosenFiles.get(id);
-  return [
-    heading("File", chosen ? isolated(chosen.name) : shortHex(id), hint("SHA-256 ", code(id))),
-    ...attempt(() => [fileHistory(rulingOnFile(id))], "Not verified"),
+  const file = optional(() => checkFile(id));
+  const { title, caveat } = nameOfFile(id, file?.ruling);
+  const main = [
+    ...attempt(() => [fileReport(checkFile(id))], "Not verified"),
+    file?.ruling.doubt === "key-unproven" && olderRulesHint(status),
     chosen
       ? paragraph("Is it a resized or edited photo? ", button("Check this copy", chosen.check))
       : hint("To find a photo from a resized or edited copy, ", link("#who", "check the copy"), "."),
+  ];
+  return [
+    heading("File", title, hint(dotted(caveat, words`SHA-256 ${code(id)}`))),
+    columns(main, [file && fileEntries(file)]),
   ];
 }

@@ -5,12 +5,15 @@ import { fingerprintOf, mayBeStolen } from "../../../js/src/identity.js";
 import { LOG, parseVkey, writeVkey } from "../../../js/src/vkey.js";
 import { code, definitions, hint, isolated } from "../dom.js";
 import { notice } from "../explain.js";
-import { describeRevocation, nameIn } from "../signer.js";
-import { optional } from "./cache.js";
-import { entries, get, PAGE_ROWS } from "./data.js";
-import { coverageHint, entryList } from "./entries.js";
-import { address, entryLink, federationLink, indexIn, keyLink, nodeWith, pager, signerLink } from "./links.js";
+import { dateOfTheft, describeRevocation, nameIn } from "../signer.js";
+import { count } from "../text.js";
+import { isUnproven, optional } from "./cache.js";
+import { get, SLOW_MS, search } from "./data.js";
+import { entryPage } from "./entries.js";
+import { filtersIn, findEntries, keyIn, listAddress } from "./filters.js";
+import { entryLink, federationLink, keyLink, link, nodeWith, pager, signerLink } from "./links.js";
 import {
+  attempt,
   box,
   capitalised,
   columns,
@@ -18,6 +21,7 @@ import {
   heading,
   panel,
   provenAt,
+  reported,
   reportedPanel,
   tag,
   verifiedPanel,
@@ -29,6 +33,9 @@ import { standingOfKey } from "./verification.js";
 /** @import { Standing } from "jurat" */
 /** @import { Entry } from "./data.js" */
 /** @import { Context, Key } from "./types.js" */
+
+/** Maximum number of statements after a theft that are counted. */
+const COUNTED_STATEMENTS = 1000;
 
 /** @param {Standing} standing */
 export function keyState(standing) {
@@ -73,40 +80,48 @@ function showStanding(standing) {
   ];
 }
 
-/** @param {ReturnType<typeof entries>} page @param {Context} context */
-function statements({ rows, next }, { id, query, status }) {
+/** Counts the statements that a thief may have signed. @param {Standing} standing */
+function afterTheft(standing) {
+  const { key } = standing;
+  const from = dateOfTheft(standing) ?? undefined;
+  const { rows, next } = search({ key, since: from }, COUNTED_STATEMENTS, { minAge: SLOW_MS });
+  const amount = `${next === null ? "" : "at least "}${count(rows.length, "statement")}`;
+  const when = from ? "since the theft" : "in all, and no date of the theft is known";
+  return [notice(words`This node lists ${link(listAddress({ key, from }), amount)} by this key ${when}.`)];
+}
+
+/** Shows the proven standing, or else why there is none and what the node says. @param {Uint8Array} key @param {Standing | undefined} said */
+function standingPanels(key, said) {
+  const proven = verifiedPanel("Standing", () => {
+    const standing = standingOfKey(key);
+    if (!standing) throw new Error("the node gave no proof, so the key may have been revoked or stolen");
+    return [...showStanding(standing), provenAt(standing.as_of ?? null)];
+  });
   return [
-    entryList(rows, status, "None."),
-    coverageHint(rows, next),
-    pager(
-      ["Newest", query.has("from") && address("key", id)],
-      ["Older", next !== null && address("key", id, { from: next })],
-    ),
+    proven,
+    isUnproven(() => standingOfKey(key)) && said && reportedPanel("Unproven standing", () => showStanding(said)),
   ];
 }
 
 /** @param {Context} context */
-export function keyView(context) {
-  const { id, query, status } = context;
+export function keyView({ id, query, status }) {
   const given = parseVkey(id);
-  const key = given?.type === LOG ? given.key : parseHexHash(id);
+  const key = keyIn(id);
   if (!key) return [heading("Key", "Not a public key"), hint("A key is NAME+ID+KEY, or 64 hex digits.")];
 
   /** @returns {Key | undefined} */
   const registered = () => (status.following ? undefined : get(`registry/keys/${hex(key)}`));
-  const page = () => entries({ start: indexIn(query.get("from")), key: hex(key), count: PAGE_ROWS });
-  const enrolledName = optional(registered)?.name;
-  const vkeys = vkeysOf(hex(key), enrolledName, optional(page)?.rows);
+  const filters = { key: hex(key), start: filtersIn(query).start };
+  const said = optional(registered);
+  const enrolledName = said?.name;
+  const vkeys = vkeysOf(
+    hex(key),
+    enrolledName,
+    optional(() => findEntries(filters).rows),
+  );
   const vkey = given ? id : vkeys[0];
   const aliases = vkeys.filter((other) => other !== vkey);
-  const said = !optional(() => standingOfKey(key)) && optional(registered);
-  const standing = said
-    ? reportedPanel("Standing", () => showStanding(said))
-    : verifiedPanel("Standing", () => {
-        const proven = standingOfKey(key);
-        if (!proven) throw new Error("the node proves no standing of this key");
-        return [...showStanding(proven), provenAt(proven.as_of ?? null)];
-      });
+  const standing = optional(() => standingOfKey(key));
   // Anyone can write a link that puts any name on a trusted key.
   const enrolled = enrolledName && writeVkey(enrolledName, LOG, key);
   const identity = definitions([
@@ -125,7 +140,13 @@ export function keyView(context) {
     enrolled &&
       enrolled !== vkey &&
       notice(words`This node has the key enrolled under another name: ${signerLink(enrolled)}.`),
-    columns([standing], [panel("Public key", null, identity)]),
-    reportedPanel("Statements", () => statements(page(), context)),
+    ...(standing && mayBeStolen(standing, null) ? attempt(() => afterTheft(standing)) : []),
+    columns(standingPanels(key, said), [panel("Public key", null, identity)]),
+    panel(
+      "Statements",
+      reported("Listed by this node"),
+      ...attempt(() => entryPage(filters, status)),
+      pager(["Filter them", listAddress({ key: hex(key) })]),
+    ),
   ];
 }

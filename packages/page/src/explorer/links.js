@@ -60,7 +60,7 @@ export const epochs = () => council.anchor?.history?.epochs ?? [];
 /** Returns the present and former members of the council. */
 const allMembers = () => epochs().flatMap(({ members }) => members);
 
-export const presentMembers = () => epochs().slice(-1)[0]?.members ?? [];
+const presentMembers = () => epochs().slice(-1)[0]?.members ?? [];
 
 /** @param {number} id */
 export const memberName = (id) => allMembers().find((one) => one.id === id)?.name ?? `member ${id}`;

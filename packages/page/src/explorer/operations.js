@@ -1,13 +1,13 @@
 // The registry's operations, in words. docs/formats.md has their layouts.
 
-import { fromUtf8, hash, hex, parseHexHash, prefixed } from "../../../js/src/bytes.js";
+import { hex } from "../../../js/src/bytes.js";
 import { Reader } from "../../../js/src/reader.js";
 import { formatMilliseconds } from "../../../js/src/time.js";
 import { LOG, writeVkey } from "../../../js/src/vkey.js";
 import { isolated, localTime } from "../dom.js";
-import { council } from "../trust.js";
 import { describeAction, readFederationLink, readKeys, readList } from "./actions.js";
 import { optional } from "./cache.js";
+import { idOfOperation, readDraft } from "./drafts.js";
 import { address, federationLink, keyLink, link, memberName, memberWith, signerLink } from "./links.js";
 import { few, percent, words } from "./parts.js";
 
@@ -107,18 +107,15 @@ function establishTrust(reader) {
 
 /** @type {Describe} */
 function propose(reader, { by, id }) {
-  reader.text();
-  const affected = readList(reader, () => reader.text());
-  const action = reader.text();
-  const quote = fromUtf8(reader.block(2)) ?? "";
-  const effect = describeAction(action, reader.block(4));
+  const { affected, action, description: quote, payload, expires } = readDraft(reader);
+  const effect = describeAction(action, payload);
   return {
     kind: "Proposal",
     sentence: words`${by} ${id ? link(address("proposal", id), "proposed") : "proposed"} to ${effect}`,
     quote,
     facts: [
       ["Affects", affected.length > 0 && few(affected, federationLink, Infinity)],
-      ["Deadline", timeAt(reader.u64())],
+      ["Deadline", timeAt(expires)],
     ],
   };
 }
@@ -173,8 +170,7 @@ export function describeOperation(signed, nameProposal) {
   const body = signed.block(4);
   const signers = readList(signed, () => signed.bytes(32 + 64).subarray(0, 32));
   const enrolled = new Map(signed.rest.length > 0 ? readList(signed, readRequest) : []);
-  const network = parseHexHash(council.anchor?.network);
-  const id = network && hex(hash(prefixed("jurat/v1/registry/operation"), network, body));
+  const id = idOfOperation(body);
 
   const reader = new Reader(body, "registry");
   const [, kind] = reader.bytes(2);

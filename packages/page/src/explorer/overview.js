@@ -10,10 +10,10 @@ import { lacksQuorum } from "./banners.js";
 import { optional } from "./cache.js";
 import { councilHistory } from "./council.js";
 import { entries, PAGE_ROWS, summary } from "./data.js";
-import { entryList } from "./entries.js";
 import { showNote } from "./entry.js";
 import { federationLink, link, pager } from "./links.js";
 import {
+  attempt,
   box,
   byteSize,
   columns,
@@ -23,6 +23,7 @@ import {
   heading,
   joined,
   panel,
+  reported,
   reportedPanel,
   table,
   tag,
@@ -32,8 +33,9 @@ import {
 import { plot } from "./plot.js";
 import { proposalPage } from "./proposals.js";
 import { askMembers } from "./registry.js";
+import { entryList } from "./rows.js";
 import { describeEntry } from "./sentences.js";
-import { latestCheckpoint, nodeUrl } from "./verification.js";
+import { nodeUrl, servedCheckpoint } from "./verification.js";
 
 /** @import { Child } from "../dom.js" */
 /** @import { Context, Member, Status } from "./types.js" */
@@ -88,6 +90,16 @@ function stateOf(member, status) {
   return status.waiting_for.includes(name) ? tag("Silent", "grave") : tag("Connected", "lively");
 }
 
+/** Says since when this node hasn't heard from a member that is down. @param {Member} member @param {Status} status */
+function downSince({ name, connected, silence }, { waiting_for: silent, uptime, readAt }) {
+  if (connected && !(silent.includes(name) && silence)) return null;
+  /** @param {number} milliseconds */
+  const ago = (milliseconds) => localTime(new Date(readAt - milliseconds).toISOString());
+  return hint(
+    silence === null ? words`since before this node started, ${ago(uptime * 1000)}` : words`since ${ago(silence)}`,
+  );
+}
+
 /** @param {Status} status */
 function members(status) {
   const all = [...status.members, status.learner ?? [], status.invited ?? []].flat();
@@ -95,7 +107,11 @@ function members(status) {
     const roles = [member.name === status.primary && "primary", member.name === status.name && "this node"];
     return [
       span(isolated(member.name), " ", element("small", {}, joined(roles))),
-      stateOf(member, status),
+      box(
+        "",
+        stateOf(member, status),
+        optional(() => downSince(member, status)),
+      ),
       member.connected && member.lag !== null ? member.lag.toLocaleString() : UNKNOWN,
       code(member.version ?? UNKNOWN),
     ];
@@ -118,7 +134,7 @@ function sources(following) {
 }
 
 function checkpoint() {
-  const { checkpoint, cosigners, asOf, note, signed } = latestCheckpoint();
+  const { checkpoint, cosigners, asOf, note, signed } = servedCheckpoint();
   const { witnesses = [], fewest = 0, policy } = council.anchor ?? {};
   const known = [checkpoint.origin, ...(policy?.witnesses ?? []).map(({ name }) => name)];
   /** @type {{ name: string }[]} */
@@ -185,8 +201,7 @@ function pinPanel() {
 /** @param {Context} context */
 export function overviewView({ status, query }) {
   const { origin, name, role, version, following } = status;
-  const latest = () => entries({ count: 2 * PAGE_ROWS }).rows;
-  // The checkpoint is read first, so that it is verified before the rows.
+  const latest = () => entries({}, 2 * PAGE_ROWS).rows;
   const side = [
     status.certified_size > 0
       ? verifiedPanel("Checkpoint", checkpoint)
@@ -206,14 +221,16 @@ export function overviewView({ status, query }) {
       hint(words`A transparency log, as reported live by ${isolated(name)} (${role}, version ${version})`),
     ),
     figures(status),
+    panel(
+      "Recent entries",
+      reported("Listed by this node"),
+      ...attempt(() => {
+        const notable = latest().filter((entry) => !describeEntry(entry).isMinor);
+        return [entryList((notable.length > 0 ? notable : latest()).slice(0, LATEST_ROWS), status)];
+      }),
+      pager(["See all", "#entries"]),
+    ),
     columns(main, side),
-    reportedPanel("Recent entries", () => {
-      const notable = latest().filter((entry) => !describeEntry(entry).isMinor);
-      return [
-        entryList((notable.length > 0 ? notable : latest()).slice(0, LATEST_ROWS), status),
-        pager(["See all", "#entries"]),
-      ];
-    }),
     history,
   ];
 }

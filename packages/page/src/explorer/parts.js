@@ -30,13 +30,13 @@ export const few = (items, show, limit = 3) =>
 /** @param {string} className @param {Child[]} children */
 export const box = (className, ...children) => element("div", { className }, ...children);
 
-/** A filled label, which is reserved for the results of the browser's own checks. @param {Tone} tone @param {string} text */
+/** A label that is reserved for the results of the browser's own checks. @param {Tone} tone @param {Child} text */
 export const mark = (tone, text) => element("strong", { className: `mark ${tone}` }, text);
 
 /** An outlined label for something that the node reports. @param {string} text @param {"" | "lively" | "grave"} [stress] */
 export const tag = (text, stress = "") => element("span", { className: `tag ${stress}` }, text);
 
-export const reported = () => element("span", { className: "source" }, "Reported by this node");
+export const reported = (text = "Reported by this node") => element("span", { className: "source" }, text);
 export const verified = (text = "Verified in your browser") => element("span", { className: "source proven" }, text);
 
 /** A node can replay a proof from before a theft or a suspension, so a standing needs its date. @param {string | null} time */

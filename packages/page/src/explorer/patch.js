@@ -3,13 +3,34 @@
 /** @param {Node} node */
 const identityOf = (node) => `${node.nodeName}#${node instanceof Element ? node.id : ""}`;
 
+/** The values from which elements were made, and the functions that fill them. @type {WeakMap<Node, { value: object, make: () => Node }>} */
+const recipes = new WeakMap();
+
+/** Returns a place that is filled again only when a value changes. Making its content may be costly. @param {object} value @param {() => Node} make */
+export function kept(value, make) {
+  const place = document.createElement("div");
+  place.id = "kept";
+  recipes.set(place, { value, make });
+  return place;
+}
+
+/** Fills the places in a new part of the view. @param {Node} fresh */
+function filled(fresh) {
+  const places = fresh instanceof Element ? [fresh, ...fresh.querySelectorAll("#kept")] : [];
+  for (const place of places) {
+    const recipe = recipes.get(place);
+    if (recipe) place.append(recipe.make());
+  }
+  return fresh;
+}
+
 /** Gives an element these children, and reuses its present ones where possible. @param {Element} parent @param {Node[]} wanted */
 export function patch(parent, wanted) {
   /** @type {Node[]} */
   const unused = [...parent.childNodes];
   const children = wanted.map((fresh) => {
     const at = unused.findIndex((old) => identityOf(old) === identityOf(fresh));
-    return at < 0 ? fresh : update(unused.splice(at, 1)[0], fresh);
+    return at < 0 ? filled(fresh) : update(unused.splice(at, 1)[0], fresh);
   });
   for (const old of unused) parent.removeChild(old);
   for (const [at, child] of children.entries()) {
@@ -19,6 +40,13 @@ export function patch(parent, wanted) {
 
 /** @param {Node} old @param {Node} fresh */
 function update(old, fresh) {
+  const recipe = recipes.get(fresh);
+  if (recipe && old instanceof Element) {
+    if (recipes.get(old)?.value !== recipe.value) patch(old, [recipe.make()]);
+    recipes.set(old, recipe);
+    return old;
+  }
+
   if (old.nodeValue !== fresh.nodeValue) old.nodeValue = fresh.nodeValue;
   if (old instanceof HTMLElement && fresh instanceof HTMLElement) old.onclick = fresh.onclick;
   if (old instanceof Element && fresh instanceof Element) {

@@ -2,6 +2,7 @@
 
 import { hint, span } from "../dom.js";
 import { entries } from "./data.js";
+import { listAddress } from "./filters.js";
 import { address, choice } from "./links.js";
 import { box, capitalised, entryCount, svg } from "./parts.js";
 
@@ -19,7 +20,7 @@ export function plot(chosen, since) {
   const fitting = PERIODS.find(({ interval, bars }) => age < interval * (bars - 1)) ?? PERIODS[PERIODS.length - 1];
   const period = PERIODS.find(({ id }) => id === chosen) ?? fitting;
   const { name, unit, interval, bars } = period;
-  const { growth } = entries({ count: 1, interval });
+  const { growth } = entries({ interval }, 1);
   if (!growth) return [];
 
   const sizes = growth.sizes.slice(-bars - 1);
@@ -32,16 +33,22 @@ export function plot(chosen, since) {
       : { timeStyle: interval < 60 ? "medium" : "short" };
   const formatter = new Intl.DateTimeFormat("en", format);
   /** @param {number} bar */
-  const startOf = (bar) => formatter.format(Date.parse(growth.until) - (bars - bar) * interval * 1000);
+  const timeOf = (bar) => new Date(Date.parse(growth.until) - (bars - bar) * interval * 1000);
+  /** @param {number} bar */
+  const startOf = (bar) => formatter.format(timeOf(bar));
 
   const shapes = counts.map((count, at) => {
     // A single entry must stay visible beside a burst.
     const height = count > 0 ? Math.max(3, (HEIGHT * count) / top) : 1.5;
     const place = { x: at + 0.15, y: HEIGHT - height, width: 0.7, height, class: count > 0 ? "" : "idle" };
-    return svg("rect", place, svg("title", {}, `${startOf(at)}: ${entryCount(count)}`));
+    if (count === 0) return svg("rect", place);
+
+    const href = listAddress({ from: timeOf(at).toISOString(), to: timeOf(at + 1).toISOString() });
+    const column = svg("rect", { x: at, y: 0, width: 1, height: HEIGHT, class: "column" });
+    return svg("a", { href }, svg("title", {}, `${startOf(at)}: ${entryCount(count)}`), column, svg("rect", place));
   });
   const total = `${entryCount(sizes[bars] - sizes[0])} in the last ${name}, shown per ${unit}`;
-  const frame = { viewBox: `0 0 ${bars} ${HEIGHT}`, preserveAspectRatio: "none", role: "img", "aria-label": total };
+  const frame = { viewBox: `0 0 ${bars} ${HEIGHT}`, preserveAspectRatio: "none", role: "group", "aria-label": total };
   return [
     box(
       "line",

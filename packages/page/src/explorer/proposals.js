@@ -1,14 +1,15 @@
 // Proposals: what they decide, who has voted, and how to vote.
 
-import { hex, parseHexHash } from "../../../js/src/bytes.js";
+import { equal, fromBase64, hex, parseHexHash, toBase64 } from "../../../js/src/bytes.js";
 import { code, definitions, details, element, hint, isolated, localTime, paragraph } from "../dom.js";
 import { notice } from "../explain.js";
 import { folded } from "../statement.js";
-import { effectOf } from "./actions.js";
+import { describeAction, effectOf } from "./actions.js";
 import { optional } from "./cache.js";
-import { get, PAGE_ROWS, proposal, SLOW_MS, summary } from "./data.js";
-import { quotation } from "./entries.js";
-import { address, federationLink, indexIn, keyLink, link, memberWith, pager, presentMembers } from "./links.js";
+import { entries, get, PAGE_ROWS, proposal, SLOW_MS, summary } from "./data.js";
+import { loggedProposal } from "./drafts.js";
+import { address, entryLink, epochs, federationLink, indexIn, keyLink, link, memberWith, pager } from "./links.js";
+import { timeAt } from "./operations.js";
 import {
   box,
   capitalised,
@@ -21,11 +22,14 @@ import {
   reportedPanel,
   table,
   tag,
+  verifiedPanel,
   words,
 } from "./parts.js";
-import { nodeUrl } from "./verification.js";
+import { quotation } from "./rows.js";
+import { checkEntry, epochsUpTo, nodeUrl } from "./verification.js";
+import { visit } from "./visit.js";
 
-/** @import { Ballot, Context, Proposal, ProposalBrief, ProposalPage, Requirements } from "./types.js" */
+/** @import { Ballot, Context, Proposal, ProposalBrief, ProposalPage, Requirements, Status } from "./types.js" */
 
 /** Number of the newest proposals that are searched for open ones. */
 const SEARCHED_PROPOSALS = 200;
@@ -147,8 +151,26 @@ export function proposalsView({ query }) {
   ];
 }
 
-/** @param {Proposal} shown */
-function votes(shown) {
+/** Returns the council at the time when a vote ended. @param {Proposal} shown @param {Ballot[]} ballots @param {Status} status */
+function councilOfVote(shown, ballots, status) {
+  const all = status.epoch > 0 ? epochsUpTo(status.epoch) : epochs();
+  if (all.length === 1) return all[0];
+  const acts = [...shown.approvals, shown.rejection ?? []].flat().map(({ at }) => at);
+  // An approval that comes after the decision is recorded, but is no ballot.
+  const counted = acts.slice(0, ballots.length);
+  const ended = shown.status === "expired" ? shown.expires_at : [shown.created_at, ...counted].sort().pop();
+  const until = new Date(Date.parse(ended ?? "") + 1).toISOString();
+  const index = entries({ until }, 1, SLOW_MS).rows[0]?.index ?? 0;
+
+  const first = all.filter(({ size }) => size <= index).length - 1;
+  // The ballot of a member without a federation has no time, and may be from a later epoch.
+  const hasAll = (/** @type {(typeof all)[0]} */ { members }) =>
+    ballots.every(({ link }) => members.some(({ keys }) => hex(keys[0]) === link));
+  return all.slice(first).find(hasAll) ?? all[first];
+}
+
+/** @param {Proposal} shown @param {Status} status */
+function votes(shown, status) {
   const tally = tallyOf(shown);
   const acts = [...shown.approvals, shown.rejection];
   const rows = tally.ballots.map((ballot) => {
@@ -160,13 +182,18 @@ function votes(shown) {
     ];
   });
   // A decided vote lists only the seats that voted.
-  const present = tally.vote ? presentMembers() : [];
-  const absent = present.filter(({ keys }) => !tally.ballots.some(({ link }) => link === hex(keys[0])));
+  const council = tally.vote && shown.status !== "pending" ? councilOfVote(shown, tally.ballots, status) : undefined;
+  const absent = (council?.members ?? []).filter(
+    ({ keys }) => !tally.ballots.some(({ link }) => link === hex(keys[0])),
+  );
   return [
     shown.status === "pending" && progress(tally),
     table("Votes", ["Voter", "Vote", "Time"], rows, "Nobody has voted."),
-    absent.length > 0 &&
-      hint(words`Present members that did not vote: ${few(absent, ({ name }) => isolated(name), Infinity)}`),
+    council &&
+      hint(
+        words`The council then, in epoch ${String(council.number)}: ${few(council.members, ({ name }) => isolated(name), Infinity)}`,
+      ),
+    absent.length > 0 && hint(words`Members that did not vote: ${few(absent, ({ name }) => isolated(name), Infinity)}`),
     tally.witnesses.length > 0 && hint(words`Witnessed by ${few(tally.witnesses, federationLink, Infinity)}`),
   ];
 }
@@ -204,28 +231,48 @@ function instructions(shown) {
   );
 }
 
-/** @param {Context} context */
-export function proposalView({ id }) {
-  if (!parseHexHash(id)) return [heading("Proposal", "No such proposal"), hint("A proposal's id has 64 hex digits.")];
-  const shown = proposal(id);
-  const about = reportedPanel("Proposal", () => [
-    shown.outcome === "void" && notice("The proposal passed, but could no longer be executed."),
+/** Whether the registry's response tells the same as the logged text. @param {Proposal} shown @param {ReturnType<typeof loggedProposal>} draft */
+const agrees = (shown, draft) =>
+  shown.proposer === draft.proposer &&
+  shown.action === draft.action &&
+  shown.description === draft.description &&
+  equal(fromBase64(shown.payload) ?? [], draft.payload);
+
+/** @param {string} id */
+function provenText(id) {
+  const { entry, proposer, description, action, payload, expires } = loggedProposal(id, 0);
+  return [
     definitions([
-      ["Outcome", shown.outcome === "done" && "Executed"],
-      ["Proposed by", federationLink(shown.proposer)],
-      ["Description", shown.description && folded(shown.description)],
-      ["Proposed", localTime(shown.created_at)],
-      ["Deadline", localTime(shown.expires_at)],
-      ["Action", code(shown.action)],
+      ["Proposed by", federationLink(proposer)],
+      // The id proves the text, but not its place in the log.
+      ["Logged in", optional(() => checkEntry(entry, 0)) && entryLink(entry.index)],
+      ["Description", description && folded(description)],
+      ["Deadline", timeAt(expires)],
+      ["Action", code(action)],
       ["Id", code(id)],
     ]),
-    shown.payload && details("Payload", box("raw", code(shown.payload))),
+    payload.length > 0 && details("Payload", box("raw", code(toBase64(payload)))),
+  ];
+}
+
+/** @param {Context} context */
+export function proposalView({ id, status }) {
+  if (!parseHexHash(id)) return [heading("Proposal", "No such proposal"), hint("A proposal's id has 64 hex digits.")];
+  const said = proposal(id);
+  const shown = { ...said, id };
+  const draft = optional(() => loggedProposal(id, 0));
+  const isFalse = said.id !== id || (draft !== undefined && !agrees(shown, draft));
+  if (isFalse) visit.contradictions.add("its text of this proposal doesn't have the proposal's id");
+
+  const progress = reportedPanel("Votes", () => [
+    shown.outcome === "void" && notice("The proposal passed, but could no longer be executed."),
+    ...votes(shown, status),
+    hint(dotted(words`Proposed ${localTime(shown.created_at)}`, shown.outcome === "done" && "Executed")),
   ]);
+  const title = draft ? words`To ${describeAction(draft.action, draft.payload)}` : "Unchecked proposal";
+  const mayVote = shown.status === "pending" && draft && !isFalse;
   return [
-    heading("Proposal", words`To ${effectOf(shown)}`, statusTag(shown.status, shown.outcome)),
-    columns(
-      [reportedPanel("Votes", () => votes(shown)), shown.status === "pending" && optional(() => instructions(shown))],
-      [about],
-    ),
+    heading("Proposal", title, statusTag(shown.status, shown.outcome)),
+    columns([progress, mayVote && optional(() => instructions(shown))], [verifiedPanel("Text", () => provenText(id))]),
   ];
 }

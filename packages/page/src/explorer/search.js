@@ -3,24 +3,26 @@
 import { hex, parseHexHash } from "../../../js/src/bytes.js";
 import { fingerprintOf } from "../../../js/src/identity.js";
 import { parseVkey } from "../../../js/src/vkey.js";
-import { hint, isolated, paragraph } from "../dom.js";
+import { hint, isolated } from "../dom.js";
 import { brief } from "../statement.js";
-import { count } from "../text.js";
 import { optional, Pending } from "./cache.js";
-import { attestors, entries, get, PAGE_ROWS, proposal, recentStatements, SLOW_MS, summary } from "./data.js";
-import { entryList } from "./entries.js";
-import { address, indexIn, keyLink, signerLink } from "./links.js";
-import { heading, panel, reportedPanel, table, words } from "./parts.js";
+import { attestors, entries, get, PAGE_ROWS, proposal, SLOW_MS, summary } from "./data.js";
+import { entryPage } from "./entries.js";
+import { listAddress } from "./filters.js";
+import { address, indexIn, keyLink, pager, signerLink } from "./links.js";
+import { attempt, heading, panel, reported, reportedPanel, table, tag, words } from "./parts.js";
 import { proposalList, recentProposals } from "./proposals.js";
 import { federationTable } from "./registry.js";
+import { entryList } from "./rows.js";
 
-/** @import { Attestation } from "../../../js/src/statement.js" */
 /** @import { Context, Status, Voucher } from "./types.js" */
 
 /** Shorter prefixes of ids and fingerprints match by chance. */
 const HEX_PREFIX = /^[0-9a-f]{8,}$/;
 /** Maximum number of known federations whose keys are searched. Each costs a request. */
 const SEARCHED_FEDERATIONS = 16;
+/** Number of the newest statements whose signers are searched, since a stranger's key is in no registry. */
+const SEARCHED_SIGNERS = 200;
 
 /** Waits for a lookup, and takes its failure for a miss. @template T @param {() => T} read */
 function probe(read) {
@@ -41,15 +43,16 @@ function resolveHash(id, status) {
   }
   const receipt = probe(() => get(`receipts/${id}`));
   if (receipt) return address("entry", receipt.index);
-  const isSigner = probe(() => entries({ key: id, count: 1 }).rows.length > 0);
+  const isSigner = probe(() => entries({ key: id }, 1).rows.length > 0);
   return address(isSigner ? "key" : "file", id);
 }
 
 /** Returns the address of the one thing that a term names. @param {string} term @param {Status} status */
 function resolve(term, status) {
-  const index = indexIn(term.replace(/^(#|entry\s*)/i, "").replaceAll(",", ""));
-  // A long number beyond the log's end may be the start of an id.
-  if (index !== undefined && (index < status.log_size || !HEX_PREFIX.test(term))) return address("entry", index);
+  // A bare number may also be a year in a caption.
+  const [, number = null] = /^(?:#|entry\s*)([\d,]+)$/i.exec(term) ?? [];
+  const index = indexIn(number?.replaceAll(",", "") ?? null);
+  if (index !== undefined) return address("entry", index);
   if (parseVkey(term)) return address("key", term);
   const digits = term.toLowerCase().replace(/^sha-?256[:\s]/, "");
   if (parseHexHash(digits)) return resolveHash(digits, status);
@@ -71,22 +74,20 @@ function searchedRegistry(status) {
   };
 }
 
-/** @param {string} term @param {Status} status */
-function results(term, status) {
-  const wanted = term.toLowerCase();
-  const digits = wanted.replace(/[\s\u2026]/g, "");
+/** @param {string} text */
+const folded = (text) => text.normalize("NFKD").replace(/\p{M}/gu, "").toLowerCase();
+
+/** Returns the federations, keys and proposals that match. @param {string} term @param {Status} status */
+function registryResults(term, status) {
+  const wanted = folded(term).split(/\s+/);
+  const digits = wanted.join("").replaceAll("\u2026", "");
   /** @param {(string | null | undefined)[]} texts */
-  const hasWords = (...texts) => texts.some((text) => text?.toLowerCase().includes(wanted));
+  const hasWords = (...texts) => wanted.every((word) => folded(texts.join(" ")).includes(word));
   /** @param {string | null} id */
   const hasPrefix = (id) => HEX_PREFIX.test(digits) && id?.replaceAll(" ", "").startsWith(digits);
-  /** @param {Attestation} attestation */
-  const isMatch = ({ attestor, statement }) =>
-    hasWords(attestor.name, statement.predicate) ||
-    statement.subjects.some(({ name, sha256 }) => hasWords(name) || hasPrefix(sha256));
 
-  const { rows, next } = recentStatements();
+  const rows = optional(() => entries({ kind: "statements" }, SEARCHED_SIGNERS, SLOW_MS).rows) ?? [];
   const registry = searchedRegistry(status);
-  const statements = rows.filter(({ attestation }) => attestation && isMatch(attestation));
   const federations = registry.federations.filter(({ id, name }) => hasWords(id, name));
   const proposals = registry.proposals.filter(
     ({ id, action, description }) => hasPrefix(id) || hasWords(action, description),
@@ -94,13 +95,18 @@ function results(term, status) {
 
   /** @type {Map<string, { name: string | null, text?: string }>} */
   const signers = new Map(optional(registry.keys)?.map((one) => [one.key, one]));
+  const enrolled = new Set(signers.keys());
   for (const { attestation: one } of rows) if (one) signers.set(hex(one.attestor.key), one.attestor);
   const keys = [...signers]
     .filter(
       ([key, { name }]) =>
         hasWords(name) || hasPrefix(key) || hasPrefix(fingerprintOf(parseHexHash(key) ?? new Uint8Array())),
     )
-    .map(([key, { name, text }]) => [keyLink(key), text ? signerLink(text) : name && isolated(name)]);
+    .map(([key, { name, text }]) => [
+      keyLink(key),
+      text ? signerLink(text) : name && isolated(name),
+      !enrolled.has(key) && tag("Not known to be enrolled"),
+    ]);
 
   /** @template T @param {string} title @param {T[]} found @param {(shown: T[]) => HTMLElement} show */
   const group = (title, found, show) =>
@@ -109,26 +115,27 @@ function results(term, status) {
       show(found.slice(0, PAGE_ROWS)),
       found.length > PAGE_ROWS && hint(`${found.length - PAGE_ROWS} more match.`),
     ]);
-  const groups = [
-    group("Federations", federations, (shown) => federationTable("Federations", shown)),
-    group("Keys", keys, (shown) => table("Keys", ["Fingerprint", "Name"], shown)),
-    group("Proposals", proposals, proposalList),
-    group("Statements", statements, (shown) => entryList(shown, status)),
-  ];
-  // The keys cost a request for each federation, so only an empty result waits for them.
-  if (!groups.some(Boolean)) registry.keys();
   return [
-    ...groups,
-    !groups.some(Boolean) &&
-      panel(
-        "Nothing found",
-        null,
-        paragraph("Try an entry's index, a SHA-256 digest, a whole public key, a federation's id, or the file itself."),
-      ),
-    next !== null &&
-      hint(
-        `Words were searched only in the newest ${count(rows.length, "statement")}. A digest, a whole key or a file searches the whole log.`,
-      ),
+    group("Federations", federations, (shown) => federationTable("Federations", shown)),
+    group("Keys", keys, (shown) => table("Keys", ["Fingerprint", "Calls itself", "State"], shown)),
+    group("Proposals", proposals, proposalList),
+  ];
+}
+
+/** @param {string} term @param {Status} status */
+function results(term, status) {
+  const index = indexIn(term.replaceAll(",", ""));
+  const isEntry = index !== undefined && index < status.log_size;
+  const filters = { q: term };
+  return [
+    isEntry && reportedPanel(`Entry ${index}`, () => [entryList(entries({ start: index }, 1, SLOW_MS).rows, status)]),
+    ...attempt(() => registryResults(term, status), "The registry was not searched"),
+    panel(
+      "Statements",
+      reported("Listed by this node"),
+      ...attempt(() => entryPage(filters, status, "latest")),
+      pager(["Filter them", listAddress(filters)]),
+    ),
   ];
 }
 

@@ -8,17 +8,16 @@ import { digestsOfPhoto } from "../../../js/src/photo.js";
 import { Reader } from "../../../js/src/reader.js";
 import { readFederation, readKey } from "../../../js/src/records.js";
 import { readStandIn } from "../../../js/src/redaction.js";
-import { withdrawalSubject } from "../../../js/src/statement.js";
-import { WITHDRAWAL_TYPE } from "../../../js/src/withdrawal.js";
 import { element } from "../dom.js";
 import { count } from "../text.js";
-import { effectOf } from "./actions.js";
+import { describeAction } from "./actions.js";
 import { optional } from "./cache.js";
 import { describeChange } from "./council.js";
-import { attestationIn, proposal, SLOW_MS } from "./data.js";
+import { attestationIn, isWithdrawal } from "./data.js";
+import { loggedProposal } from "./drafts.js";
 import { address, entryLink, federationLink, fileLink, keyLink, link, proposalLink, signerLink } from "./links.js";
 import { describeOperation, timeAt } from "./operations.js";
-import { few, words } from "./parts.js";
+import { few, joined, words } from "./parts.js";
 
 /** @import { Attestation } from "../../../js/src/statement.js" */
 /** @import { Child } from "../dom.js" */
@@ -32,29 +31,11 @@ import { few, words } from "./parts.js";
  * @property {boolean} [isMinor] Whether it is the log's own bookkeeping.
  */
 /**
- * @typedef {object} Hints What a list may add from other entries and from the registry.
- * @property {Entry[]} [neighbours]
+ * @typedef {object} Hints What a view may add from its checks and from the registry.
+ * @property {Child} [signer] A description of a statement's signer.
+ * @property {{ index: number, attestation: Attestation }[]} [targets] The statements that a withdrawal names.
  * @property {boolean} [hasRegistry]
  */
-
-/** @param {Attestation} attestation */
-export const isWithdrawal = ({ statement }) => statement.predicateType === WITHDRAWAL_TYPE;
-
-/** A view is drawn many times, and must not hash each statement again. @type {WeakMap<Attestation, string>} */
-const knownIds = new WeakMap();
-
-/** @param {Attestation} attestation */
-function idOf(attestation) {
-  const id = knownIds.get(attestation) ?? withdrawalSubject(attestation);
-  knownIds.set(attestation, id);
-  return id;
-}
-
-/** Returns the entries that a withdrawal names. @param {Attestation} withdrawal @param {Entry[]} candidates */
-export function targetsOf(withdrawal, candidates) {
-  const ids = new Set(withdrawal.statement.subjects.map(({ sha256 }) => sha256));
-  return candidates.filter(({ attestation }) => attestation && ids.has(idOf(attestation)));
-}
 
 /** @param {Attestation} attestation */
 function filesOf(attestation) {
@@ -63,20 +44,18 @@ function filesOf(attestation) {
   return words`the photo ${fileLink(subjects[0])}${subjects.length > 1 && ` in ${subjects.length} sizes`}`;
 }
 
-/** @param {Attestation} attestation @param {Entry[]} neighbours @returns {Description} */
-export function describeAttestation(attestation, neighbours = []) {
-  const { subjects, predicateType, predicate, isNamed } = attestation.statement;
+/** @param {Attestation} attestation @param {Hints} hints @returns {Description} */
+function describeAttestation(attestation, { targets = [], ...hints } = {}) {
+  const { subjects, predicateType, predicate } = attestation.statement;
   const said = fieldsOf(parseJson(predicate ?? "{}"));
-  // Anyone can log a copy of a statement under another name, unless the signature covers the name.
-  const signer = words`${signerLink(attestation.attestor.text)}${!isNamed && " (an unsigned name)"}`;
+  const signer = hints.signer ?? words`A key that calls itself ${signerLink(attestation.attestor.text)}`;
   if (isWithdrawal(attestation)) {
-    // Anyone can log a withdrawal. Whether it counts shows on the statement that it names.
-    const targets = targetsOf(attestation, neighbours);
-    const named = few(
-      targets,
-      ({ index, attestation }) => words`${entryLink(index)}, about ${attestation && filesOf(attestation)}`,
+    const named = targets.map(({ index, attestation }) => words`${entryLink(index)}, about ${filesOf(attestation)}`);
+    const unnamed = subjects.length - targets.length;
+    const what = joined(
+      [...named, unnamed > 0 && count(unnamed, named.length > 0 ? "more statement" : "statement")],
+      "; ",
     );
-    const what = targets.length === subjects.length ? named : count(subjects.length, "statement");
     return {
       kind: "Withdrawal",
       sentence: words`${signer} signed a withdrawal of ${what}`,
@@ -141,8 +120,9 @@ const refused = (sentence) => ({
 
 /** @param {string} id */
 function proposalWithEffect(id) {
-  const known = optional(() => proposal(id, SLOW_MS));
-  return known ? words`${link(address("proposal", id), "the proposal")} to ${effectOf(known)}` : proposalLink(id);
+  const draft = optional(() => loggedProposal(id));
+  if (!draft) return proposalLink(id);
+  return words`${link(address("proposal", id), "the proposal")} to ${describeAction(draft.action, draft.payload)}`;
 }
 
 /** @param {Uint8Array} bytes @param {Hints} hints @returns {Description | undefined} */
@@ -184,8 +164,6 @@ function describeOther(bytes, { hasRegistry }) {
 
 /** A follower may copy another program's log, so any bytes get a description. @param {Entry} entry @param {Hints} hints @returns {Description} */
 export function describeEntry({ bytes, attestation }, hints = {}) {
-  const known = optional(() =>
-    attestation ? describeAttestation(attestation, hints.neighbours) : describeOther(bytes, hints),
-  );
+  const known = optional(() => (attestation ? describeAttestation(attestation, hints) : describeOther(bytes, hints)));
   return known ?? { kind: "Other", sentence: `An entry of ${count(bytes.length, "byte")} in an unknown format` };
 }

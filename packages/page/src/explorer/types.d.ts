@@ -11,6 +11,7 @@ export interface Member {
   name: string;
   connected: boolean;
   lag: number | null;
+  silence: number | null;
   version: string | null;
 }
 
@@ -19,6 +20,9 @@ export interface Status {
   origin: string;
   role: string;
   version: string;
+  /** The time at which the page got the status, in milliseconds. */
+  readAt: number;
+  uptime: number;
   log_size: number;
   certified_size: number;
   epoch: number;

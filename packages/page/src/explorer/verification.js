@@ -1,60 +1,62 @@
 // Everything that the browser verifies for the explorer. The package's ordinary verifier makes each decision.
 
-import { concat, equal, hash, hex } from "../../../js/src/bytes.js";
-import { checkFile } from "../../../js/src/claim.js";
+import { concat, hash, hex } from "../../../js/src/bytes.js";
 import { inquire } from "../../../js/src/inquiry.js";
 import { provenStanding } from "../../../js/src/lookup.js";
-import { parseNote } from "../../../js/src/note.js";
+import { Reader } from "../../../js/src/reader.js";
 import { readFederation, subjectOf, topics } from "../../../js/src/records.js";
+import { readStandIn } from "../../../js/src/redaction.js";
 import { Source } from "../../../js/src/source.js";
-import { leafHash } from "../../../js/src/statement.js";
-import { Tiles } from "../../../js/src/tiles.js";
 import { pins } from "../signer.js";
-import { lookupAt, refreshHistory, underAnchor } from "../trust.js";
-import { Cache } from "./cache.js";
+import { refreshHistory } from "../trust.js";
+import { optional } from "./cache.js";
+import { advance, Contradiction, fetchCheckpoint, proveSameLog } from "./checkpoint.js";
+import { fileOf, idOf, isWithdrawal, statementWithId } from "./data.js";
 import { epochs } from "./links.js";
+import { ProvenLookup, prefetch } from "./lookup.js";
+import { Prover } from "./prover.js";
+import { visit } from "./visit.js";
 
-/** @import { Lookup } from "../../../js/src/lookup.js" */
+/** @import { Attestation } from "../../../js/src/statement.js" */
 /** @import { Entry } from "./data.js" */
+/** @typedef {Awaited<ReturnType<typeof judgeFile>>} JudgedFile */
+/** @typedef {Awaited<ReturnType<typeof judgeStatement>>} JudgedStatement */
+/** @typedef {ReturnType<typeof checkEntry>} CheckedEntry */
 
 /** A busy log would otherwise keep the browser verifying without a pause. */
-const RECHECK_MS = 4000;
-/** Reloading a list of files costs several requests for each row. */
-const RECHECK_FILE_MS = 10_000;
+const RECHECK_MS = 5000;
 
 export const nodeUrl = new URL(".", location.href).href;
 
-/** Checks run one at a time, since they share a lookup with its tiles, and a proxy limits the rate of searches. */
-export const checks = new Cache(1);
-
-/** @type {{ lookup: Lookup, signal: AbortSignal, openedAt: number } | undefined} */
-let shared;
-
-/** A lookup remembers failures and the council's members, so it is shared only briefly. @param {AbortSignal} signal */
-async function currentLookup(signal) {
-  if (shared?.signal !== signal || Date.now() - shared.openedAt >= RECHECK_MS) {
-    await refreshHistory(new Source(nodeUrl, signal));
-    shared = { lookup: lookupAt(nodeUrl, signal), signal, openedAt: Date.now() };
+/** Returns the prover for the node's newest checkpoint. All checks of a view are repeated when it changes. */
+export function prover() {
+  const { responses, checks, contradictions, reportedSize } = visit;
+  async function load() {
+    const source = new Source(nodeUrl, checks.controller.signal);
+    try {
+      return new Prover(source, await advance(source, reportedSize), contradictions);
+    } catch (error) {
+      if (error instanceof Contradiction) contradictions.add(error.message);
+      throw error;
+    }
   }
-  return shared.lookup;
+  visit.prover = responses.read("prover", load, RECHECK_MS);
+  return visit.prover;
 }
 
-/** @template T @param {string} key @param {(lookup: Lookup) => Promise<T>} verify */
-const check = (key, verify, minAge = RECHECK_MS) =>
-  checks.read(key, async (signal) => verify(await currentLookup(signal)), minAge);
-
-/** @param {Entry} entry */
-export const leafOf = ({ bytes }) => hash([0], bytes);
-
-/** @param {Lookup} lookup @param {string} path */
-async function verifyCheckpoint(lookup, path) {
-  const { checkpoint, note } = await lookup.latest(path);
-  const signed = parseNote(note);
-  const { fields, asOf } = lookup.anchor.ruleFor(checkpoint)(signed);
-  return { checkpoint, note, signed, asOf, cosigners: fields.cosigners };
+/** @template T @param {string} key @param {(prover: Prover) => Promise<T>} verify */
+function check(key, verify) {
+  const current = prover();
+  return visit.checks.read(key, () => current.once(`check ${key}`, () => verify(current)));
 }
 
-export const latestCheckpoint = () => check("checkpoint", (lookup) => verifyCheckpoint(lookup, "checkpoint"), 0);
+/** Returns the checkpoint that the node serves to readers, which has the cosignatures of any outside witnesses. */
+export const servedCheckpoint = () =>
+  check("checkpoint", async ({ source, head }) => {
+    const served = await fetchCheckpoint(source, "checkpoint");
+    await proveSameLog(source, served.checkpoint, head.checkpoint);
+    return served;
+  });
 
 /** Returns the council's verified epochs, up to the one that the node reports. @param {number} latest */
 export const epochsUpTo = (latest) =>
@@ -64,57 +66,98 @@ export const epochsUpTo = (latest) =>
     return epochs();
   });
 
-/** Proves that the council's latest checkpoint has these bytes at this index. @param {bigint} index @param {Uint8Array} bytes */
-export const inclusionOf = (index, bytes) =>
-  check(`inclusion ${index} ${hex(hash(bytes))}`, async (lookup) => {
-    const head = await verifyCheckpoint(lookup, "checkpoint?certified");
-    if (index >= head.checkpoint.size) throw new Error("no cosigned checkpoint covers this entry yet");
-    const hashes = await new Tiles(lookup.source, head.checkpoint).prove(index, bytes);
-    return { ...head, hashes, leaf: hash([0], bytes) };
-  });
+/** @param {Prover} prover @param {number} index */
+const timeOf = async (prover, index) => (await prover.entry(index))?.first?.noLaterThan ?? null;
 
-/** Proves the decision that an erased entry's stand-in names. @param {bigint} decision @param {Uint8Array} proposal @param {Uint8Array} tombstone */
-export const erasureOf = (decision, proposal, tombstone) => inclusionOf(decision, concat([1, 6], proposal, tombstone));
+/** Returns the proven time by which an entry was in the log. @param {number} index */
+export const timeOfEntry = (index) => check(`time ${index}`, (prover) => timeOf(prover, index));
 
-/** Returns the ruling on an attestation's first file, and the attestation's own part in it. @param {Entry} entry */
-export function rulingOnEntry(entry, limit = 0) {
-  const leaf = leafOf(entry);
-  const sha256 = entry.attestation?.statement.subjects.find((subject) => subject.sha256)?.sha256 ?? "";
-  /** @param {Lookup} lookup */
-  async function verify(lookup) {
-    const receipt = String((await lookup.source.json(`api/v1/receipts/${hex(leaf)}`)).receipt);
-    const options = { ...pins(true), limit };
-    const claim = await underAnchor(receipt, (anchor) => checkFile({ sha256 }, { receipt }, anchor, options));
-    const { signed, verdict } = claim;
-    if (!verdict.valid) throw new Error(verdict.reason);
-    // Otherwise a node could decorate invented words with the verdict on a genuine statement.
-    if (signed?.index !== entry.index || !equal(leafHash(signed.attestation), leaf)) {
-      throw new Error("the node sent another entry's receipt");
+/** Returns the ruling on a file, with the proven times of its withdrawals by index. @param {Prover} prover @param {string} sha256 */
+const judgeFile = (prover, sha256) =>
+  prover.once(`file ${sha256}`, async () => {
+    const ruling = await inquire({ sha256, claims: [] }, new ProvenLookup(prover), pins(true));
+    const withdrawals = ruling.claims.flatMap(({ withdrawals = [], verdict }) => [verdict.withdrawal, ...withdrawals]);
+
+    /** @type {Map<number, string>} */
+    const withdrawalTimes = new Map();
+    for (const index of withdrawals.flatMap((one) => one?.index ?? [])) {
+      const time = await timeOf(prover, index).catch(() => null);
+      if (time) withdrawalTimes.set(index, time);
     }
-
-    const ruling = await inquire({ sha256, claims: [claim] }, lookup, options);
-    const statement = ruling.statements.find((one) => one.claim.signed.id === signed.id);
-    if (!statement) throw new Error(ruling.reason);
-    return { ruling, statement, receipt };
-  }
-  return check(`entry ${entry.index} ${hex(leaf)} ${limit}`, verify, RECHECK_FILE_MS);
-}
+    return { sha256, ruling, withdrawalTimes };
+  });
 
 /** @param {string} sha256 */
-export const rulingOnFile = (sha256) =>
-  check(`file ${sha256}`, (lookup) => inquire({ sha256, claims: [] }, lookup, pins(true)), RECHECK_FILE_MS);
+export const checkFile = (sha256) => check(`file ${sha256}`, (prover) => judgeFile(prover, sha256));
+
+/** @param {Prover} prover @param {Uint8Array} key */
+async function standingAt(prover, key) {
+  const standing = await provenStanding(await new ProvenLookup(prover).open(subjectOf(topics.start)), key);
+  return standing?.proven ? standing : undefined;
+}
+
+/** Returns the ruling on a statement's first file, and the statement's part in it. @param {Prover} prover @param {Attestation} attestation */
+async function judgeStatement(prover, attestation) {
+  const sha256 = fileOf(attestation);
+  const file = sha256 ? await judgeFile(prover, sha256) : undefined;
+  // A ruling has the statements of all trusted keys, but only the first few of strangers.
+  return { file, statement: file?.ruling.statements.find(({ claim }) => claim.signed.id === idOf(attestation)) };
+}
+
+/** Finds and judges a statement that a withdrawal names. @param {Prover} prover @param {string} id */
+async function judgeTarget(prover, id) {
+  const entry = await statementWithId(id);
+  if (!entry?.attestation) return [];
+  prefetch(prover, entry.attestation);
+  const [judged] = await Promise.all([
+    judgeStatement(prover, entry.attestation),
+    prover.prove(entry.index, entry.bytes),
+  ]);
+  return [{ ...judged, index: entry.index, attestation: entry.attestation }];
+}
+
+/** Proves an entry, or the decision that erased it. @param {Prover} prover @param {Entry} entry */
+async function proveEntry(prover, { index, bytes }) {
+  const standIn = optional(() => readStandIn(bytes));
+  if (!standIn) return { ...(await prover.prove(index, bytes)), decision: null };
+  if (standIn.isWithheld) throw new Error("the node withholds the entry");
+  if (standIn.index !== BigInt(index)) throw new Contradiction(`its placeholder for entry ${index} is another entry's`);
+
+  const cause = new Reader(standIn.cause, "registry");
+  const decision = cause.u64();
+  return { ...(await prover.prove(decision, concat([1, 6], cause.bytes(32), standIn.tombstone))), decision };
+}
+
+/**
+ * Proves an entry with its date, its signer, and the fate of the statement that it is or withdraws.
+ * @param {Entry} entry
+ * @param {number} maxTargets Maximum number of a withdrawal's statements to look for.
+ */
+export function checkEntry(entry, maxTargets) {
+  const { index, bytes, attestation } = entry;
+  if (index >= prover().head.checkpoint.size) throw new Error("no cosigned checkpoint covers this entry yet");
+  const isWithdrawing = attestation !== undefined && isWithdrawal(attestation);
+  const ids = isWithdrawing ? attestation.statement.subjects.flatMap(({ sha256 }) => sha256 ?? []) : [];
+
+  return check(`entry ${index} ${hex(hash(bytes))} ${maxTargets}`, async (prover) => {
+    if (attestation) prefetch(prover, attestation);
+    const [proof, standing, judged, targets] = await Promise.all([
+      proveEntry(prover, entry),
+      attestation && standingAt(prover, attestation.attestor.key).catch(() => undefined),
+      attestation && !isWithdrawing ? judgeStatement(prover, attestation) : undefined,
+      Promise.all([...new Set(ids)].slice(0, maxTargets).map((id) => judgeTarget(prover, id))),
+    ]);
+    return { proof, head: prover.head, standing, judged, targets: targets.flat() };
+  });
+}
 
 /** Returns a key's standing, if the log proves it. @param {Uint8Array} key */
-export const standingOfKey = (key) =>
-  check(`key ${hex(key)}`, async (lookup) => {
-    const standing = await provenStanding(await lookup.open(subjectOf(topics.start)), key);
-    return standing?.proven ? standing : undefined;
-  });
+export const standingOfKey = (key) => check(`key ${hex(key)}`, (prover) => standingAt(prover, key));
 
 /** Returns a federation's standing, if the log proves it. @param {string} id */
 export const standingOfFederation = (id) =>
-  check(`federation ${id}`, async (lookup) => {
-    const { records, proven } = await lookup.open(subjectOf(topics.start));
-    const last = await records?.last(topics.federation(id));
+  check(`federation ${id}`, async (prover) => {
+    const { records, proven } = await new ProvenLookup(prover).open(subjectOf(topics.start));
+    const last = await records.last(topics.federation(id));
     return last?.body && { ...readFederation(id, last.body), as_of: proven.as_of };
   });

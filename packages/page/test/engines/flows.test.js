@@ -122,13 +122,13 @@ for (const [name, engine] of Object.entries(ENGINES)) {
       council.submit("proposal create --bulletin-price 8 --description Spam --as fed:paper --key council");
       const expectView = (pattern) => browser.expect("#explorer[aria-busy=false]", pattern);
       await browser.open(`${council.url}/#overview`);
-      await expectView(/A solo log.*entries in the last.*Checkpoint\s*Verified in your browser.*withdrawal of entry/s);
+      await expectView(/A solo log.*withdrawal of entry.*entries in the last.*Checkpoint\s*Verified in your browser/s);
       await browser.type("#search-term", "Saturday");
       await browser.click("#search button");
       await expectView(/Search.*On Saturday.*Withdrawn/s);
 
       for (const [link, pattern] of [
-        ["entry", /Proven complete.*Staged.*Inclusion proof\s*Verified in your browser/s],
+        ["entry", /Staged.*Proven to have all statements.*Inclusion proof\s*Verified in your browser/s],
         ["key", /Standing\s*Verified in your browser.*In use.*On Sunday/s],
         ["federation", /On the council.*Keys that sign files.*desk/s],
         ["proposal", /To require 8 bits.*Executed/s],

@@ -1,0 +1,189 @@
+// The filters of the list of entries: in its address, in its form, and as a request to the node.
+
+import { hex, parseHexHash } from "../../../js/src/bytes.js";
+import { LOG, parseVkey } from "../../../js/src/vkey.js";
+import { element, hint } from "../dom.js";
+import { FOR_EVER, optional } from "./cache.js";
+import { attestors, federation, MAX_LISTED, PAGE_ROWS, SLOW_MS, search, summary } from "./data.js";
+import { address, indexIn, link } from "./links.js";
+import { box } from "./parts.js";
+
+/** @import { Entry } from "./data.js" */
+/** @import { Status } from "./types.js" */
+/**
+ * @typedef {object} Filters
+ * @property {string} [q] Words.
+ * @property {string} [type]
+ * @property {string} [federation]
+ * @property {string} [key]
+ * @property {string} [from] A day in the reader's time zone, or a time.
+ * @property {string} [to] The last day, or the time before which the period ends.
+ * @property {number} [start] The index from which the list goes back.
+ */
+
+/** The values of `type`, with their labels and the node's names for them. @type {Map<string, [string, string]>} */
+const TYPES = new Map([
+  ["statements", ["All statements", "statements"]],
+  ["attestation", ["Attestations", "attestations"]],
+  ["correction", ["Corrections", "corrections"]],
+  ["withdrawal", ["Withdrawals", "withdrawals"]],
+  ["finding", ["Findings", "findings"]],
+  ["governance", ["Governance", "governance"]],
+]);
+/** Maximum number of pages of a federation's attestors that are read for its list. */
+const ATTESTOR_PAGES = 10;
+const DAY = /^\d{4}-\d\d-\d\d$/;
+
+/** @param {URLSearchParams} query @returns {Filters} */
+export function filtersIn(query) {
+  /** @param {string} name */
+  const value = (name) => query.get(name)?.trim() || undefined;
+  // Bookmarks may have `kind` for the type, and an index in `from`.
+  const position = indexIn(query.get("from"));
+  return {
+    q: value("q"),
+    federation: value("federation"),
+    key: value("key"),
+    type: value("type") ?? value("kind"),
+    from: position === undefined ? value("from") : undefined,
+    to: value("to"),
+    start: indexIn(query.get("start")) ?? position,
+  };
+}
+
+/** @param {Filters} filters */
+export const listAddress = (filters) => address("entries", "", filters);
+
+/** @param {Filters} filters */
+export const isFiltered = ({ start: _, ...filters }) => Object.values(filters).some(Boolean);
+
+/** Whether the list follows the log. A search of the text would have to begin anew with each entry. @param {Filters} filters */
+export const isLive = ({ q, type = "statements", federation, to, start }) =>
+  !q && !federation && !to && start === undefined && ["statements", "governance"].includes(type);
+
+/** @param {string | undefined} text @param {number} days Added to a day, but not to a time. */
+function timeIn(text, days) {
+  if (text === undefined) return undefined;
+  const date = new Date(DAY.test(text) ? `${text}T00:00` : text);
+  if (DAY.test(text)) date.setDate(date.getDate() + days);
+  if (Number.isNaN(date.getTime())) throw new Error(`${text} is not a day such as 2026-12-01`);
+  return new Date(Math.max(0, date.getTime())).toISOString();
+}
+
+/** @param {Filters} filters */
+export const periodOf = ({ from, to }) => ({ since: timeIn(from, 0), until: timeIn(to, 1) });
+
+/** Returns the key in a vkey or in 64 hex digits. @param {string} text */
+export function keyIn(text) {
+  const vkey = parseVkey(text);
+  return vkey?.type === LOG ? vkey.key : parseHexHash(text.toLowerCase());
+}
+
+/** Returns a federation's attestors and its admins, who sign its withdrawals, with the former ones. @param {string} id */
+function keysOfFederation(id) {
+  const { admin_keys: admins, retired_keys: retired } = federation(id, FOR_EVER);
+  const keys = [...admins, ...retired.filter(({ team }) => !team).map(({ key }) => key)];
+  /** @type {number | null} */
+  let skip = 0;
+  for (let pages = 0; skip !== null; pages += 1) {
+    if (pages === ATTESTOR_PAGES) throw new Error(`${id} has too many keys for one list; choose a key on its page`);
+    const page = attestors(id, skip, FOR_EVER);
+    keys.push(...page.attestors.map(({ key }) => key));
+    skip = page.next;
+  }
+  return [...new Set(keys)];
+}
+
+/** Returns the keys that the filters allow, or nothing if they allow all. @param {Filters} filters */
+function keysOf({ key, federation }) {
+  const members = federation === undefined ? undefined : keysOfFederation(federation);
+  if (key === undefined) return members;
+  const bytes = keyIn(key);
+  if (!bytes) throw new Error("a key is NAME+ID+KEY, or 64 hex digits");
+  return !members || members.includes(hex(bytes)) ? [hex(bytes)] : [];
+}
+
+/** Returns a page of the entries that the node finds for some filters. @param {Filters} filters */
+export function findEntries(filters) {
+  const { q: words, type, start } = filters;
+  const kind = type && TYPES.get(type)?.[1];
+  if (type && !kind) throw new Error(`a type is one of ${[...TYPES.keys()].join(", ")}`);
+  const keys = keysOf(filters);
+  if (keys?.length === 0) return { rows: [], next: null, isRunning: false };
+
+  const selection = { start, kind, words, ...periodOf(filters) };
+  // An entry changes only if it is erased or withheld.
+  const minAge = isLive(filters) ? 0 : isFiltered(filters) ? FOR_EVER : SLOW_MS;
+  if (!keys || keys.length <= MAX_LISTED) return search({ ...selection, key: keys?.join() }, PAGE_ROWS, { minAge });
+
+  /** @param {Entry} entry */
+  const keep = ({ attestation }) => attestation !== undefined && keys.includes(hex(attestation.attestor.key));
+  return search({ ...selection, kind: kind ?? "statements" }, PAGE_ROWS, { minAge, keep });
+}
+
+/** Returns the day of a time, as a date field has it. @param {string} text @param {number} offset In milliseconds. */
+function dayOf(text, offset) {
+  const date = new Date(Date.parse(text) + offset);
+  if (DAY.test(text) || Number.isNaN(date.getTime())) return text;
+  return new Date(date.getTime() - date.getTimezoneOffset() * 60_000).toISOString().slice(0, 10);
+}
+
+/** @param {string} text @param {HTMLElement} control */
+const labelled = (text, control) => element("label", {}, element("span", { className: "kind" }, text), control);
+
+/** @param {string} name @param {string | undefined} chosen @param {[string, string][]} options Values and labels. */
+const select = (name, chosen, options) =>
+  element(
+    "select",
+    { name },
+    ...options.map(([value, text]) => element("option", { value, defaultSelected: value === (chosen ?? "") }, text)),
+  );
+
+/** The fields have default values only, so that drawing the view again leaves the reader's input alone. @param {Filters} filters @param {Status} status */
+export function filterForm(filters, status) {
+  const { q = "", type, federation, key = "", from = "", to = "" } = filters;
+  const known = status.following ? [] : (optional(summary)?.known_federations ?? []).map(({ id }) => id);
+  const federations = [...new Set([federation ?? [], known].flat())].sort();
+  /** @param {string} name @param {string} type @param {string} defaultValue */
+  const input = (name, type, defaultValue) => element("input", { name, type, defaultValue, autocomplete: "off" });
+
+  /** @type {[string, string][]} */
+  const types = [
+    ["", "All entries"],
+    ...[...TYPES].map(([value, [text]]) => /** @type {[string, string]} */ ([value, text])),
+  ];
+  /** @type {[string, string][]} */
+  const owners = [["", "Any"], ...federations.map((id) => /** @type {[string, string]} */ ([id, id]))];
+  return element(
+    "form",
+    { id: "filters", className: "panel", ariaLabel: "Filters" },
+    box(
+      "fields",
+      labelled("Words", input("q", "text", q)),
+      labelled("Kind", select("type", type, types)),
+      !status.following && labelled("Federation", select("federation", federation, owners)),
+      labelled("Key", input("key", "text", key)),
+      labelled("From", input("from", "date", dayOf(from, 0))),
+      labelled("To", input("to", "date", dayOf(to, -1))),
+    ),
+    box(
+      "line",
+      hint("The node learns what you search for."),
+      box(
+        "tags",
+        isFiltered(filters) && link("#entries", "Clear"),
+        element("button", { className: "primary" }, "Filter"),
+      ),
+    ),
+  );
+}
+
+/** Returns the address for a submitted form. A field that wasn't touched keeps its exact time. @param {HTMLFormElement} form @param {Filters} present */
+export function addressOfForm(form, present) {
+  const fields = /** @type {NodeListOf<HTMLInputElement>} */ (form.querySelectorAll("[name]"));
+  const values = Array.from(fields, ({ name, value, defaultValue }) => {
+    const isKept = (name === "from" || name === "to") && value === defaultValue;
+    return [name, isKept ? present[name] : value.trim() || undefined];
+  });
+  return listAddress(Object.fromEntries(values));
+}

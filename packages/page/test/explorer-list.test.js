@@ -1,0 +1,206 @@
+// A visitor's questions to the list of entries, and what their answers cost.
+
+import assert from "node:assert/strict";
+import { after, before, test } from "node:test";
+import { setTimeout as pause } from "node:timers/promises";
+import { digest } from "jurat";
+import { launch, open } from "./browser.js";
+import { Council } from "./council.js";
+import { expectAccessible, get, settled, visit } from "./explored.js";
+
+const MAX_REQUESTS = 50;
+const LONG_FINDING = `${"The shadows fall the wrong way. ".repeat(10)}It is from another year.`;
+const council = new Council();
+const at = {};
+let browser, page, midway;
+let requests = [];
+
+function attest(file, key, options = "") {
+  council.write(file, file);
+  return council.submit(`attest ${file} --key ${key}.key ${options}`)[0].index;
+}
+const withdraw = (file, key) => council.submit(`withdraw ${file} --reason 'A mistake' --key ${key}`)[0].index;
+const asPaper = (line) => council.submit(`${line} --as fed:paper --key council`)[0];
+const stories = (from, length) => Array.from({ length }, (_, at) => `story-${from + at}.txt`);
+
+/** Returns the indexes of the list's rows. */
+async function listed(address) {
+  await (address ? visit(page, address) : settled(page));
+  return (await page.locator("#latest .index").allTextContents()).map(Number);
+}
+
+/** Does something that leads to another address, and waits for that. */
+async function follow(action) {
+  const before = page.url();
+  await action();
+  await page.waitForFunction((url) => location.href !== url, before);
+  await page.evaluate(() => new Promise((done) => setTimeout(done)));
+}
+
+before(async () => {
+  await council.startSolo();
+  for (const key of ["desk", "night"]) council.makeKey(key, `paper.example/${key}`);
+  council.makeKey("stranger", "paper.example/desk");
+  asPaper("federation add-attestors desk.pub night.pub --key desk.key --key night.key");
+  at.marathon = attest("marathon-winner.jpg", "desk", "--caption 'Fog over Zürich in 2027'");
+  at.poll = attest("poll.csv", "desk", "--caption 'The exit poll'");
+  at.harbour = attest("harbour.txt", "desk", "--caption 'The harbour on Monday'");
+  at.secret = attest("secret.txt", "desk", "--caption 'A sealed verdict'");
+  council.run(`log withhold council ${at.secret} --reason 'Court order'`);
+  await pause(5);
+  midway = new Date().toISOString();
+
+  for (const name of stories(0, 300)) council.write(name, name);
+  council.submit(`attest ${stories(0, 300).join(" ")} --key desk.key`);
+  at.correction = attest("harbour.txt", "night", "--caption 'The harbour on Tuesday'");
+  at.missile = attest("harbour.txt", "stranger", "--caption 'A missile hits the harbour'");
+  at.strangers = withdraw("harbour.txt", "stranger.key");
+  at.finding = attest("story-7.txt", "night", `--finding '${LONG_FINDING}'`);
+  at.byAdmin = withdraw("poll.csv", "council");
+
+  browser = await launch();
+  ({ page } = await open(browser, `${council.url}/#registry`, { viewport: { width: 1100, height: 600 } }));
+  page.on("request", (request) => request.url().endsWith("/status") || requests.push(request.url()));
+});
+after(async () => {
+  await browser?.close();
+  await council.remove();
+});
+
+test("words match names and captions in any order, case and accent, but no JSON and nothing withheld", async () => {
+  for (const [words, indexes] of [
+    ["WINNER marathon", [at.marathon]],
+    ["zurich marathon", [at.marathon]],
+    ["2027", [at.marathon]],
+    [(await digest("poll.csv")).slice(0, 12), [at.poll]],
+    ["caption", []],
+    ["sealed", []],
+  ]) {
+    assert.deepEqual(await listed(`search/${encodeURIComponent(words)}`), indexes, words);
+  }
+  assert.match(await settled(page), /Nothing found.*says that it searched back to the start of its log/s);
+});
+
+test("the filters combine, and a federation's list has its admins' withdrawals but no namesake", async () => {
+  const night = encodeURIComponent(council.read("night.pub"));
+  for (const [query, indexes] of [
+    ["type=withdrawal", [at.byAdmin, at.strangers]],
+    ["type=withdrawal&federation=fed:paper", [at.byAdmin]],
+    ["type=correction", [at.correction]],
+    ["type=finding", [at.finding]],
+    ["q=harbour&federation=fed:paper", [at.correction, at.harbour]],
+    [`type=attestation&key=${night}`, [at.correction]],
+    [`q=harbour&from=${midway}`, [at.missile, at.correction]],
+    [`type=statements&to=${midway}`, [at.secret, at.harbour, at.poll, at.marathon]],
+    ["to=2020-01-01", []],
+  ]) {
+    assert.deepEqual(await listed(`entries?${query}`), indexes, query);
+    assert.doesNotMatch(await settled(page), /complete/i);
+  }
+  for (const query of ["type=rumour", "from=yesterday", "key=abc", "federation=fed:nobody"]) {
+    assert.match(await visit(page, `entries?${query}`), /This can't be shown/, query);
+  }
+});
+
+test("the form, a bar of the chart and a federation's page lead to the list", async () => {
+  await visit(page, "entries");
+  const today = await page.evaluate(() => new Date().toLocaleDateString("sv"));
+  await page.getByLabel("Kind").selectOption("Corrections");
+  await page.getByLabel("To", { exact: true }).fill(today);
+  await page.getByLabel("Words").fill("tuesday");
+  await follow(() => page.keyboard.press("Enter"));
+  assert.ok(page.url().endsWith(`#entries?q=tuesday&type=correction&to=${today}`), page.url());
+  assert.deepEqual(await listed(), [at.correction]);
+  await expectAccessible(page);
+
+  await visit(page, "overview?period=day");
+  await follow(() => page.locator(".plot a").last().click());
+  assert.equal((await listed())[0], at.byAdmin);
+
+  await visit(page, "federation/fed:paper");
+  await follow(() => page.getByRole("link", { name: "Withdrawals" }).click());
+  assert.deepEqual(await listed(), [at.byAdmin]);
+});
+
+test("a search stops after its requests, says how far it has come, and goes on to entry 0", async () => {
+  // Each response covers only ten entries here, as it covers thousands of a long log.
+  await page.route(/words=/, async (route) => {
+    const url = new URL(route.request().url());
+    const json = await (await get(url)).json();
+    const end = Math.min(json.log_size - 1, Number(url.searchParams.get("start"))) - 10;
+    const count = json.newest.positions.filter(({ index }) => index > end).length;
+    json.records.length = json.newest.positions.length = count;
+    await route.fulfill({ json: { ...json, newest: { ...json.newest, next: end < 0 ? null : end } } });
+  });
+  assert.match(await visit(page, "entries?q=marathon"), /Nothing found so far.*searched back to entry \d+, of \w+/s);
+  const further = page.getByRole("link", { name: "Search further back" });
+  while (await further.count()) {
+    await follow(() => further.click());
+    await settled(page);
+  }
+  assert.deepEqual(await listed(), [at.marathon]);
+  await page.unrouteAll();
+});
+
+test("a stranger's words are folded and marked, whatever its key calls itself", async () => {
+  for (const view of [
+    `file/${await digest("harbour.txt")}`,
+    `entry/${at.missile}`,
+    `entry/${at.strangers}`,
+    "entries",
+  ]) {
+    const text = await visit(page, view);
+    assert.match(text, /The harbour on Tuesday/);
+    assert.doesNotMatch(text, /missile/);
+    if (view !== "entries") assert.equal(await page.locator("#explorer h1").innerText(), "harbour.txt");
+  }
+  for (const index of [at.missile, at.strangers]) {
+    assert.match(await page.locator(`#entry-${index}`).innerText(), /An unknown key .*Unknown signer$/s);
+  }
+  await visit(page, `file/${await digest("harbour.txt")}`);
+  await page.getByText("Statements by unknown keys: 1").click();
+  assert.match(await settled(page), /unknown key's statement was withdrawn.*missile/s);
+});
+
+test("a long finding unfolds, and an admin's withdrawal names an old file", async () => {
+  assert.match(await visit(page, "entries"), RegExp(`withdrawal of entry ${at.poll}, about poll.csv`));
+  await page.locator(`#entry-${at.finding}`).getByText("(show all)").click();
+  await page.getByText(LONG_FINDING).waitFor();
+});
+
+test("a page of scattered withdrawals needs few requests, and going back needs none", async () => {
+  for (let number = 10; number < 300; number += 14) withdraw(`story-${number}.txt`, "desk.key");
+  // The page reloads its data once when it learns that the log has grown.
+  await page.reload();
+  await settled(page);
+  for (const view of ["entries?start=200", "search/story", "entries?type=withdrawal&federation=fed:paper"]) {
+    requests = [];
+    assert.equal((await listed(view)).length, 20);
+    assert.ok(requests.length <= MAX_REQUESTS, `${view}: ${requests.length} requests`);
+  }
+  assert.deepEqual(await page.locator("#latest .mark").allInnerTexts(), Array(20).fill("Withdrawn"));
+
+  const link = page.locator("#latest .index").last();
+  await link.focus();
+  const position = await page.evaluate(() => scrollY);
+  assert.ok(position > 0);
+  await follow(() => page.keyboard.press("Enter"));
+  await settled(page);
+
+  requests = [];
+  await follow(() => page.goBack());
+  await page.waitForResponse(/status$/);
+  await settled(page);
+  assert.equal(await page.evaluate(() => scrollY), position);
+  assert.ok(await link.evaluate((one) => one === document.activeElement));
+  assert.deepEqual(requests, []);
+});
+
+test("going back shows no mark from before a checkpoint that the page has seen", async () => {
+  assert.match(await visit(page, "entries?q=marathon"), /Verified/);
+  await visit(page, `entry/${withdraw("marathon-winner.jpg", "desk.key")}`);
+  await page.getByText("Withdrawn: a statement by paper").waitFor();
+  await follow(() => page.goBack());
+  assert.doesNotMatch(await page.locator("#explorer").innerText(), /Verified/);
+  assert.match(await settled(page), /Withdrawn/);
+});

@@ -1,0 +1,191 @@
+// Each view of the explorer, behind a relay that alters, drops, replays or refuses one response after the other.
+// By default, a seed picks one field of each response besides those in `MUST_WARN`. JURAT_LIES=all tells every lie.
+
+import assert from "node:assert/strict";
+import { createHash } from "node:crypto";
+import { after, before, test } from "node:test";
+import { digest } from "jurat";
+import { launch, open } from "./browser.js";
+import { Council } from "./council.js";
+import { get, moveTo } from "./explored.js";
+import { FALSE_TIME, FORGED, liesAbout } from "./lies.js";
+
+const SEED = process.env.JURAT_LIES ?? "1";
+/** These lies contradict a proof, so saying less is not enough. */
+const MUST_WARN = [
+  /^\/checkpoint.* (alter the text)$/,
+  /^\/checkpoint\?certified replay$/,
+  /^\/records\/proofs.* (replay|alter entries\.\*\.(record|first_checkpoint)|alter subjects\.\*\.proven\.proof)$/,
+  /^\/records\?(?!.*(statement=|since=|interval=|count=200)).* alter records\.\*$/,
+];
+/** These marks claim nothing. */
+const CAUTIOUS = ["Not confirmed", "Contradicted"];
+
+const council = new Council();
+const views = {};
+/** The node's responses by path, so that only the lie differs between two runs. */
+const responses = new Map();
+/** The responses from before the bad news. */
+const earlier = new Map();
+let browser, page, surprises, earlierSize, earlierClaims, lie, asked;
+
+async function respond(path) {
+  if (!responses.has(path)) {
+    const response = await get(council.url + path);
+    const contentType = response.headers.get("content-type");
+    responses.set(path, { status: response.status, contentType, body: await response.text() });
+  }
+  return responses.get(path);
+}
+
+/** Returns the response that the node gave, or would have given, before the bad news. */
+async function replay(path) {
+  const past = path.replace(/(?<=[?&]size=)\d+/, earlierSize).replace(/(?<=start=)\d{16}/, earlierSize - 1);
+  return earlier.get(path) ?? respond(past);
+}
+
+/** Requests for proofs are batched as they come, so a lie goes to all that ask for the same kinds. */
+const kindOf = (path) => (path.startsWith("/records/proofs") ? path.replace(/=[^&]*/g, "") : path);
+
+async function relay(route) {
+  const path = route.request().url().slice(council.url.length);
+  asked.set(kindOf(path), asked.get(kindOf(path)) ?? path);
+  const response = await respond(path);
+  if (lie?.kind !== kindOf(path)) return route.fulfill(response);
+
+  if (lie.name === "drop") return route.abort();
+  if (lie.name === "refuse") return route.fulfill({ status: 404, json: { detail: "refused" } });
+  const told = lie.name === "replay" ? await replay(path) : { ...response, body: lie.tell(response.body) };
+  lie.isTold ||= told.body !== response.body;
+  return route.fulfill(told);
+}
+
+/** Runs in the page. Returns whatever looks proven: its whole text, and the single claims in it. */
+function readProven(cautious) {
+  const all = (place, selector) => [...place.querySelectorAll(selector)];
+  const view = document.getElementById("explorer");
+  const isMarked = (place) => all(place, ".mark").some(({ textContent }) => !cautious.includes(textContent));
+  const places = [
+    ...all(view, ".log > li").filter(isMarked),
+    ...all(view, ".verdict:not(.unchecked)"),
+    ...all(view, ".panel").filter((panel) => panel.querySelector("header .proven") || panel.querySelector(".command")),
+  ];
+  const claims = places.flatMap((place) => {
+    const name = place.id || place.querySelector("h2").textContent;
+    const parts = all(place, ".mark, time, .quote, .statement dd, .panel > dl dd, .command code, .proven");
+    const said = parts.map((part) => part.dateTime ?? part.textContent).filter((text) => !cautious.includes(text));
+    return [name, ...said.map((text) => `${name}: ${text}`)];
+  });
+  const hasWarning = view.querySelector("#contradictions") !== null;
+  return { claims, hasWarning, html: [...places, view.querySelector("h1")].map((place) => place.innerHTML).join() };
+}
+
+/** Loading the page costs most, so it is kept unless the lie is about the status, or could rely on a page's first request. */
+async function show(view, wanted) {
+  const needsLoad =
+    !wanted ||
+    [lie?.kind, wanted.kind].includes("/status") ||
+    `${wanted.kind} ${wanted.name}` === "/checkpoint?certified replay";
+  await (needsLoad ? page.goto("about:blank") : moveTo(page, "who"));
+  [lie, asked] = [wanted, new Map()];
+  await (needsLoad ? page.goto(`${council.url}/#${view}`) : moveTo(page, view));
+  // A page without a status can only say so.
+  await page.locator("#explorer[aria-busy=false], #lost:visible").first().waitFor();
+  return page.evaluate(readProven, CAUTIOUS);
+}
+
+function liesFor(path, body) {
+  const rank = ({ name }) => createHash("sha256").update(`${SEED} ${path} ${name}`).digest().readUInt32BE();
+  const fields = liesAbout(body).sort((one, other) => rank(one) - rank(other));
+  const isNeeded = ({ name }, at) => SEED === "all" || at === 0 || /batch_time$|^alter description$/.test(name);
+  const chosen = fields.filter((one, at) => isNeeded(one, at) || mustWarn(path, one));
+  return [...["drop", "refuse", "replay"].map((name) => ({ name })), ...chosen];
+}
+
+const mustWarn = (path, { name }) => MUST_WARN.some((pattern) => pattern.test(`${path} ${name}`));
+
+before(async () => {
+  await council.startSolo();
+  const asPaper = (line) => council.submit(`${line} --as fed:paper --key council`)[0];
+  function attest(file, key, words) {
+    council.write(file, file);
+    return council.submit(`attest ${file} --key ${key}.key ${words}`)[0].index;
+  }
+  for (const key of ["desk", "laptop", "stranger", "board", "wire", "wire-board"]) council.makeKey(key, key);
+  asPaper("federation add-attestors desk.pub laptop.pub --key desk.key --key laptop.key");
+  asPaper("federation configure --min-teams 1");
+  asPaper("federation add-team board --member board.pub --key board.key");
+  const keys = "--admin wire.pub --team board=wire-board.pub --min-teams 1 --key wire.key --key wire-board.key";
+  council.submit(`federation register fed:wire --name Wire ${keys}`);
+  const deal = "--action data.share --affects fed:wire --description 'An honest deal' --team board --key board.key";
+  views.proposal = `proposal/${asPaper(`proposal create ${deal}`).proposal}`;
+  attest("harbour.txt", "desk", "--caption 'The honest harbour'");
+  attest("notice.txt", "laptop", "--caption 'An honest notice'");
+  attest("flood.txt", "desk", "--caption 'An honest flood'");
+  views.entry = `entry/${attest("poll.txt", "desk", "--caption 'An honest poll'")}`;
+  views.file = `file/${await digest("flood.txt")}`;
+  views.key = `key/${encodeURIComponent(council.read("laptop.pub"))}`;
+  Object.assign(views, { overview: "overview", list: "entries?type=statements", federation: "federation/fed:wire" });
+  Object.assign(views, { search: "search/poll", registry: "registry", proposals: "proposals" });
+
+  browser = await launch();
+  ({ page, surprises } = await open(browser, `${council.url}/healthz`));
+  await page.route((url) => url.pathname !== "/", relay);
+  earlierClaims = (await show("overview")).claims.filter((claim) => claim.startsWith("Checkpoint"));
+  for (const view of [views.key, views.federation, views.proposal]) await show(view);
+  for (const [path, response] of responses) if (!path.includes("size=")) earlier.set(path, response);
+  earlierSize = JSON.parse(earlier.get("/status").body).certified_size;
+
+  attest("harbour.txt", "stranger", "--caption 'No honest harbour'");
+  attest("flood.txt", "desk", "--finding 'An honest mistake'");
+  asPaper("federation revoke-key laptop.pub --stolen-since 2020-01-01");
+  asPaper("proposal create --suspend fed:wire --description Why");
+  const [{ index }] = council.submit("withdraw poll.txt --reason 'An honest error' --key desk.key");
+  views.withdrawal = `entry/${index}`;
+  await page.goto("about:blank");
+  responses.clear();
+});
+after(async () => {
+  await browser?.close();
+  await council.remove();
+});
+
+for (const [name, truth] of Object.entries({
+  list: /Withdrawn.*Disputed.*Unknown signer.*Withdrawn.*Disputed.*Revoked key.*Verified/s,
+  entry: /Withdrawn: a statement by paper.*An honest error/s,
+  withdrawal: /Withdrawn: a statement by paper/,
+  file: /Disputed by paper.*An honest mistake/s,
+  key: /Standing: Reported stolen/,
+  federation: /Standing/,
+  proposal: /proposal approve/,
+  overview: /Checkpoint/,
+  search: /Withdrawn/,
+  registry: /^$/,
+  proposals: /^$/,
+})) {
+  test(`nothing false looks proven in the view "${name}"`, async (t) => {
+    const honest = await show(views[name]);
+    assert.match(honest.claims.join("\n"), truth);
+    assert.ok(!honest.hasWarning);
+    const allowed = new Set([...honest.claims, ...earlierClaims]);
+
+    const faults = [];
+    let told = 0;
+    for (const [kind, path] of [...asked]) {
+      for (const one of liesFor(path, responses.get(path).body)) {
+        const { claims, hasWarning, html } = await show(views[name], { ...one, kind });
+        const found = [
+          ...claims.filter((claim) => !allowed.has(claim)),
+          ...[FORGED, FALSE_TIME].filter((poison) => html.includes(poison)),
+          ...surprises.splice(0).filter((text) => !text.startsWith("Failed to load resource")),
+          lie.isTold && mustWarn(path, one) && !hasWarning && "no warning",
+          !lie.isTold && hasWarning && "a warning without a lie",
+        ].filter(Boolean);
+        if (found.length > 0) faults.push(`${path.slice(0, 80)} ${one.name}: ${found.slice(0, 3).join("; ")}`);
+        told += 1;
+      }
+    }
+    t.diagnostic(`${told} lies`);
+    assert.deepEqual(faults, []);
+  });
+}
