@@ -397,7 +397,10 @@ fn operators_change_the_council_with_commands() {
     let leave = at("leave.change");
     let leaves = ["council", "leave", "--member", "node-1", "--council", &node, "-o", path(&leave)];
     let requested = jurat(leaves);
-    assert!(requested.success().stderr.contains("the federation of node-1 needs an admission"), "{requested:?}");
+    assert!(
+        requested.success().stderr.contains("the federation of node-1 needs an admission"),
+        "{requested:?}"
+    );
     // Each signer asks its own node for the epoch.
     (1..4).for_each(|member| until_is(&council, member, "member", 1));
     let members = council.members();

@@ -97,7 +97,9 @@ test("the filters combine, and a federation's list has its admins' withdrawals b
     assert.deepEqual(await listed(`entries?${query}`), indexes, query);
     assert.doesNotMatch(await settled(page), /complete/i);
   }
-  for (const query of ["type=rumour", "from=yesterday", "key=abc", "federation=fed:nobody"]) {
+  assert.match(await visit(page, "entries?type=governance&federation=fed:paper"), /fed:paper enrolled/);
+  assert.match(await visit(page, "entries?type=withdrawal&q=poll"), /Only the reasons were searched/);
+  for (const query of ["type=governance&q=a", "type=rumour", "from=yesterday", "key=abc", "federation=fed:nobody"]) {
     assert.match(await visit(page, `entries?${query}`), /This can't be shown/, query);
   }
 });
@@ -176,6 +178,7 @@ test("a page of scattered withdrawals needs few requests, and going back needs n
   for (const view of ["entries?start=200", "search/story", "entries?type=withdrawal&federation=fed:paper"]) {
     requests = [];
     assert.equal((await listed(view)).length, 20);
+    assert.doesNotMatch(await settled(page), /maybe much earlier/);
     assert.ok(requests.length <= MAX_REQUESTS, `${view}: ${requests.length} requests`);
   }
   assert.deepEqual(await page.locator("#latest .mark").allInnerTexts(), Array(20).fill("Withdrawn"));
@@ -203,4 +206,42 @@ test("going back shows no mark from before a checkpoint that the page has seen",
   await follow(() => page.goBack());
   assert.doesNotMatch(await page.locator("#explorer").innerText(), /Verified/);
   assert.match(await settled(page), /Withdrawn/);
+});
+
+test("a stranger's flood neither hides a correction nor multiplies the requests", async () => {
+  const caption = (number) => `--caption 'Noise ${number}'`;
+  for (let number = 0; number < 33; number += 1) attest("busy.txt", "stranger", caption(number));
+  attest("busy.txt", "desk", "--caption First");
+  const correction = attest("busy.txt", "desk", "--caption Second");
+  await page.reload();
+  await settled(page);
+
+  requests = [];
+  assert.deepEqual(await listed("entries?q=busy&type=correction&federation=fed:paper"), [correction]);
+  assert.match(await settled(page), /Correction.*Verified/s);
+  assert.ok(requests.length <= MAX_REQUESTS / 2, `${requests.length} requests`);
+});
+
+test("a later checkpoint can't pass for an entry's date, or move a correction behind a theft", async () => {
+  const first = attest("bridge.txt", "desk", "--caption 'Forty dead'");
+  const correction = attest("bridge.txt", "night", "--caption 'Four injured'");
+  // Proven times are whole seconds, and are rounded up.
+  await pause(2100);
+  asPaper(`federation revoke-key night.pub --stolen-since ${new Date().toISOString().replace(/\.\d+/, "")}`);
+  const marksOf = (index) => page.locator(`#entry-${index} .mark`).allInnerTexts();
+  assert.doesNotMatch(await visit(page, "entries?q=bridge"), /maybe much earlier/);
+  assert.deepEqual([await marksOf(first), await marksOf(correction)], [["Corrected later"], ["Verified"]]);
+
+  const latest = await (await get(`${council.url}/checkpoint?certified`)).text();
+  await page.route(/records\/proofs/, async (route) => {
+    const json = await (await get(route.request().url())).json();
+    for (const entry of json.entries.filter(({ index }) => index === correction)) {
+      Object.assign(entry, { first_checkpoint: latest, first_hashes: entry.hashes, consistency: [] });
+    }
+    await route.fulfill({ json });
+  });
+  assert.match(await visit(page, "entries?q=bridge.txt"), /maybe much earlier/);
+  assert.deepEqual(await marksOf(first), ["Not confirmed"]);
+  assert.match(await visit(page, `entry/${first}`), /Can't check what else was said.*didn't prove that these dates/s);
+  await page.unrouteAll();
 });

@@ -72,7 +72,10 @@ function readProven(cautious) {
   ];
   const claims = places.flatMap((place) => {
     const name = place.id || place.querySelector("h2").textContent;
-    const parts = all(place, ".mark, time, .quote, .statement dd, .panel > dl dd, .command code, .proven");
+    const parts = all(
+      place,
+      ".mark, time, .quote, .statement dd, .retraction > .lines, .panel > dl dd, .command code, .proven",
+    );
     const said = parts.map((part) => part.dateTime ?? part.textContent).filter((text) => !cautious.includes(text));
     return [name, ...said.map((text) => `${name}: ${text}`)];
   });

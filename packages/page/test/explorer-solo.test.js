@@ -35,7 +35,7 @@ const indexesIn = ({ newest }) => newest.positions.map(({ index }) => index);
 
 test("an empty log has an overview", async () => {
   const text = await settled(page);
-  assert.match(text, /A solo log.*0 entries in the last.*Nothing is cosigned yet.*No entries yet/s);
+  assert.match(text, /A solo log.*No entries yet.*0 entries in the last.*Nothing is cosigned yet/s);
   assert.doesNotMatch(text, /can't be shown|Not verified/);
 });
 

@@ -75,7 +75,7 @@ test("paging reaches entry 0, and each entry is a sentence with the verifier's m
     [at.withdrawal, /withdrawal of entry \d+, about poll.csv Two districts.*Withdrawn$/],
     [at.stolen, /Revoked key$/],
     [at.markup, /An unknown key .* calls itself “blog.example”.*An unknown key's words by .*Unknown signer$/],
-    [at.withheld, /withholds the entry Court order 17 Unproven: this node's word$/],
+    [at.withheld, /withholds the entry Court order 17 Unproven: node's word$/],
     [at.erased, /erased by decision/],
   ]) {
     assert.match(rows.get(index), pattern);
@@ -87,6 +87,7 @@ test("paging reaches entry 0, and each entry is a sentence with the verifier's m
     "fed:paper enrolled “paper.example/desk”",
     "fed:wire registered as “The Wire”",
     "fed:paper now trusts fed:lab",
+    "fed:acme proposed to agree on data.share The federation's words",
     `The council erased entry ${at.erased}`,
     "of fed:paper was recorded as stolen",
   ]) {
@@ -96,6 +97,7 @@ test("paging reaches entry 0, and each entry is a sentence with the verifier's m
   await visit(page, `entries?start=${at.markup}`);
   await page.locator(`#entry-${at.markup} summary`).press("Enter");
   await page.locator(`#entry-${at.markup}`).getByText(MARKUP).waitFor();
+  assert.match(all, /fed:acme registered as .* Not admitted$/m);
   assert.doesNotMatch(all, /unknown format|private address|sealed file/);
 });
 

@@ -122,8 +122,8 @@ fn a_placeholder_passes_the_filters_of_its_entry() {
     ] {
         let cause = Cause::Erased { decision: index, proposal: Digest::of(b"proposal") };
         let placeholder = Redaction { tombstone: Tombstone::of(index, &entry).unwrap(), cause }.encode();
-        assert_eq!(filters.map(|filter| filter.includes(&entry)), passed);
-        assert_eq!(filters.map(|filter| filter.includes(&placeholder)), passed);
+        assert_eq!(filters.map(|filter| Filter::any_includes(&[filter], &entry)), passed);
+        assert_eq!(filters.map(|filter| Filter::any_includes(&[filter], &placeholder)), passed);
     }
 }
 

@@ -41,7 +41,15 @@ export function verifyNote(note) {
   const signed = parseNote(note);
   const checkpoint = parseCheckpoint(signed.text);
   const { fields, asOf, noLaterThan } = anchor().ruleFor(checkpoint)(signed);
-  return { checkpoint, note, signed, asOf, noLaterThan, cosigners: fields.cosigners, datedBy: fields.dated_by };
+  return {
+    checkpoint,
+    note,
+    signed,
+    asOf,
+    noLaterThan,
+    cosigners: fields.cosigners,
+    batchTime: Date.parse(fields.batch_time ?? ""),
+  };
 }
 
 /** Gets a checkpoint, and the council's history if the checkpoint needs a newer one. @param {Source} source @param {string} path */

@@ -17,6 +17,16 @@ export function idOfOperation(body) {
   return network && hex(hash(prefixed("jurat/v1/registry/operation"), network, body));
 }
 
+/** Returns the federation that made an entry, if that is an accepted operation. @param {Uint8Array} entry */
+export function actorOf(entry) {
+  const signed = new Reader(entry, "registry");
+  if (signed.number(2) !== 0x0102) return undefined;
+  const reader = new Reader(signed.block(4).subarray(2), "registry");
+  const federation = reader.text();
+  // Only a key that acts for itself uses sequence 0.
+  return reader.u64() === 0n ? undefined : federation;
+}
+
 /** Reads the fields of an operation that proposes. @param {Reader} reader */
 export function readDraft(reader) {
   const _team = reader.text();

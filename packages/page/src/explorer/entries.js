@@ -33,6 +33,14 @@ function gapWarning(rows, next, top) {
   return next === null && oldest > 0 && hint(`This node publishes entries from ${oldest} on.`);
 }
 
+/** A withdrawal names its statement only by a hash. @param {Filters} filters */
+function reasonsHint({ q, federation, key }) {
+  const statements = link(listAddress({ q, federation, key }), "all statements");
+  return hint(
+    words`Only the reasons were searched. For a file's name or caption, search ${statements}: withdrawn ones are marked.`,
+  );
+}
+
 /** Returns a page of the list, with links to its other pages. @param {Filters} filters @param {Status} status */
 export function entryPage(filters, status, id = "") {
   const { rows, next, isRunning } = findEntries(filters);
@@ -53,6 +61,7 @@ export function entryPage(filters, status, id = "") {
     isSearch
       ? coverage(filters, next)
       : gapWarning(rows, next, start !== undefined && start < status.log_size ? start : -1),
+    filters.q && filters.type === "withdrawal" && reasonsHint(filters),
     pager(
       ["Newest", start !== undefined && pageAt()],
       ["Newer", newer],

@@ -101,7 +101,7 @@ function showEntry(entry, status) {
     checked,
     failure,
   } = present(entry, status, NAMED_TARGETS);
-  const source = checked ? verified("Proven to be in the log") : reported();
+  const source = () => (checked ? verified("Proven to be in the log") : reported());
   const { file, statement } = checked?.judged ?? checked?.targets[0] ?? {};
   const { title = `Entry ${index}`, caveat = false } = file ? nameOfFile(file.sha256, file.ruling) : {};
   // The report begins with the words of the statement that decides.
@@ -110,7 +110,7 @@ function showEntry(entry, status) {
 
   const summary = panel(
     "This entry",
-    source,
+    source(),
     box("line", element("p", { className: "sentence" }, sentence), box("marks", ...marks)),
     !isLeading && quote,
     date && hint(words`On record ${date}`),
@@ -122,7 +122,7 @@ function showEntry(entry, status) {
   );
   const content = panel(
     "Details",
-    source,
+    source(),
     definitions(attestation ? statementFacts(attestation) : facts),
     attestation && details("Signed statement", box("raw", code(new TextDecoder().decode(attestation.payload)))),
     details(`Raw entry, ${byteSize(bytes.length)}`, box("raw", code(toBase64(bytes)))),
@@ -145,6 +145,7 @@ function showEntry(entry, status) {
     columns(
       [
         summary,
+        file && checked?.judged && !isLeading && element("h2", {}, "The verdict on the file, from all its statements"),
         hasOthers && hint("This report is about the first file. Each file's link leads to its own."),
         file && fileReport(file),
         file?.ruling.doubt === "key-unproven" && olderRulesHint(status),

@@ -3,6 +3,7 @@
 import { parseHexHash } from "../../../js/src/bytes.js";
 import { button, code, element, hint, isolated, localTime, paragraph } from "../dom.js";
 import { headlineOf, hearsayIn } from "../headline.js";
+import { reservationNote } from "../notes.js";
 import { report } from "../report.js";
 import { brief } from "../statement.js";
 import { optional } from "./cache.js";
@@ -60,9 +61,11 @@ function amendment(ruling) {
 
 /** @param {JudgedFile} file */
 export function fileReport(file) {
-  const { sha256, ruling, withdrawalTimes } = file;
+  const { sha256, ruling, withdrawalTimes, hasLooseDates } = file;
   const path = nameOfFile(sha256, ruling).name;
-  return kept(file, () => report([{ path, ruling, withdrawalTimes, hasNoCopy: true, amendment: amendment(ruling) }]));
+  const result = { path, ruling, withdrawalTimes, hasNoCopy: true, amendment: amendment(ruling) };
+  const dates = "This node didn't prove that these dates are the earliest. A statement may be much older.";
+  return kept(file, () => report([result], [], hasLooseDates && reservationNote(paragraph(dates))));
 }
 
 /** Links to the entries that a report rests on, the newest first. @param {JudgedFile} file @param {number} [current] */

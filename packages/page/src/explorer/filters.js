@@ -5,6 +5,7 @@ import { LOG, parseVkey } from "../../../js/src/vkey.js";
 import { element, hint } from "../dom.js";
 import { FOR_EVER, optional } from "./cache.js";
 import { attestors, federation, MAX_LISTED, PAGE_ROWS, SLOW_MS, search, summary } from "./data.js";
+import { actorOf } from "./drafts.js";
 import { address, indexIn, link } from "./links.js";
 import { box } from "./parts.js";
 
@@ -32,7 +33,7 @@ const TYPES = new Map([
 ]);
 /** Maximum number of pages of a federation's attestors that are read for its list. */
 const ATTESTOR_PAGES = 10;
-const DAY = /^\d{4}-\d\d-\d\d$/;
+export const DAY = /^\d{4}-\d\d-\d\d$/;
 
 /** @param {URLSearchParams} query @returns {Filters} */
 export function filtersIn(query) {
@@ -108,6 +109,13 @@ export function findEntries(filters) {
   const { q: words, type, start } = filters;
   const kind = type && TYPES.get(type)?.[1];
   if (type && !kind) throw new Error(`a type is one of ${[...TYPES.keys()].join(", ")}`);
+  if (kind === "governance" && (words || filters.key)) throw new Error("words and keys select only statements");
+  if (kind === "governance" && filters.federation) {
+    /** @param {Entry} entry */
+    const keep = ({ bytes }) => optional(() => actorOf(bytes)) === filters.federation;
+    return search({ start, kind, ...periodOf(filters) }, PAGE_ROWS, { keep });
+  }
+
   const keys = keysOf(filters);
   if (keys?.length === 0) return { rows: [], next: null, isRunning: false };
 

@@ -14,6 +14,9 @@ import { attestationIn } from "./data.js";
 /** @import { Vkey } from "../../../js/src/vkey.js" */
 /** @import { Prover } from "./prover.js" */
 
+/** Maximum number of entries about one subject that are proven one by one. */
+const MAX_BATCHED = 200;
+
 /** Asks early for the subjects that a verdict on a statement will need, so that they share a request. @param {Prover} prover @param {Attestation} attestation */
 export function prefetch(prover, attestation) {
   if (!prover.hasSubjects) return;
@@ -105,13 +108,13 @@ export class ProvenLookup extends Lookup {
 
   /** @param {Search} search @param {Vkey} [attestor] */
   async *listed(search, attestor) {
-    const { indexes } = await this.prover.subject(search.sha256);
-    if (!indexes) {
-      for await (const index of super.listed(search, attestor)) {
+    const { indexes: known, proven } = await this.prover.subject(search.sha256);
+    const indexes = [...(known ?? [])];
+    for await (const index of known ? [] : super.listed(search, attestor)) {
+      if (proven.entries > MAX_BATCHED) {
         this.provenTiles.inBulk.add(index);
         yield index;
-      }
-      return;
+      } else if (indexes.push(index) > MAX_BATCHED) break;
     }
 
     const entries = await Promise.all(indexes.map((index) => this.prover.entry(index)));
@@ -125,6 +128,7 @@ export class ProvenLookup extends Lookup {
 
   /** @param {Entry} entry */
   async receipt(entry) {
+    prefetch(this.prover, entry.attestation);
     const first = (await this.prover.entry(entry.index))?.first;
     if (!first) throw unusable(`the node gives no proof of entry ${entry.index}`);
     return receiptOf(entry.index, entry.envelope, first);

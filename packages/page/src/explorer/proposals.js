@@ -19,13 +19,14 @@ import {
   few,
   heading,
   panel,
+  reported,
   reportedPanel,
   table,
   tag,
   verifiedPanel,
   words,
 } from "./parts.js";
-import { quotation } from "./rows.js";
+import { foldedWords, quotation } from "./rows.js";
 import { checkEntry, epochsUpTo, nodeUrl } from "./verification.js";
 import { visit } from "./visit.js";
 
@@ -106,13 +107,14 @@ function statusTag(status, outcome) {
 function row(brief) {
   const { id, proposer, description, status, created_at: created, expires_at: expires } = brief;
   const whole = optional(() => proposal(id, SLOW_MS));
+  const isKnown = optional(summary)?.known_federations.some((one) => one.id === proposer);
   const isOpen = status === "pending";
   const title = capitalised(effectOf(whole ?? brief).textContent ?? "");
   return element(
     "li",
     { id: `proposal-${id}` },
     box("line", element("h3", {}, link(address("proposal", id), title)), statusTag(status, whole?.outcome)),
-    quotation(description),
+    description && (isKnown ? quotation(description) : foldedWords("The federation's words", description)),
     isOpen && whole && optional(() => progress(tallyOf(whole))),
     hint(
       dotted(
@@ -272,7 +274,7 @@ export function proposalView({ id, status }) {
   const title = draft ? words`To ${describeAction(draft.action, draft.payload)}` : "Unchecked proposal";
   const mayVote = shown.status === "pending" && draft && !isFalse;
   return [
-    heading("Proposal", title, statusTag(shown.status, shown.outcome)),
+    heading("Proposal", title, box("tags", statusTag(shown.status, shown.outcome), reported())),
     columns([progress, mayVote && optional(() => instructions(shown))], [verifiedPanel("Text", () => provenText(id))]),
   ];
 }

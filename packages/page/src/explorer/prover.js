@@ -21,6 +21,8 @@ import { isPrefix } from "./consistency.js";
 const MAX_ENTRIES = 20;
 const MAX_SUBJECTS = 64;
 const MAX_INDEXES = 32;
+/** A date that is proven to within this time needs no reservation. */
+const DATE_SLACK_MS = 10 * 60_000;
 
 /** @param {string} key An entry's index, or a subject. */
 const isSubject = (key) => key.length === 64;
@@ -120,7 +122,7 @@ export class Prover {
     const verify = () => mustHold(`its date of entry ${index}`, () => verifyNote(note));
     // A policy knows only the present council, so a follower that has one can't verify the checkpoints of earlier ones.
     const first = anchor().history ? verify() : optional(verify);
-    if (!first) return { ...this.head, hashes: hashesIn(fields.hashes) };
+    if (!first) return { ...this.head, hashes: hashesIn(fields.hashes), notBefore: 0 };
 
     const { checkpoint } = first;
     const hashes = hashesIn(fields.first_hashes);
@@ -129,7 +131,7 @@ export class Prover {
       throw new Contradiction(`its date of entry ${index} comes from a checkpoint that doesn't prove the entry`);
     }
     this.roots.set(checkpoint.size, checkpoint.root);
-    return { ...first, hashes };
+    return { ...first, hashes, notBefore: earliestTime(index, first, textOf(fields.previous_checkpoint)) };
   }
 
   /** Returns the proof of the entries about a digest. @param {string} sha256 */
@@ -168,6 +170,24 @@ export class Prover {
     return this.head.checkpoint.extensions.some((line) => line.startsWith("jurat.subjects "));
   }
 }
+
+/**
+ * Returns the time before which an entry was not ordered, or 0. Any later checkpoint also covers the entry, so without
+ * this bound a node could choose its date.
+ * @param {bigint} index
+ * @param {Head} first
+ * @param {string} note The checkpoint before the first one.
+ */
+function earliestTime(index, { checkpoint: { size, batch }, batchTime }, note) {
+  if (index === size - 1n || batch?.sequence === 1n) return batchTime || 0;
+  const previous = optional(() => verifyNote(note));
+  if (!previous || previous.checkpoint.size > index) return 0;
+  const isAdjacent = batch && previous.checkpoint.batch?.sequence === batch.sequence - 1n;
+  return (isAdjacent ? batchTime : previous.batchTime) || 0;
+}
+
+/** Whether an entry may be much older than its proven date. @param {{ noLaterThan: string | null, notBefore: number }} first */
+export const isLooselyDated = ({ noLaterThan, notBefore }) => Date.parse(noLaterThan ?? "") - notBefore > DATE_SLACK_MS;
 
 /** @param {unknown} value @returns {value is number} */
 const isIndex = (value) => Number.isSafeInteger(value) && Number(value) >= 0;

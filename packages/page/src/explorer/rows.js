@@ -1,5 +1,6 @@
 // An entry as a row of a list. Its date, its signer and its mark come from proofs alone.
 
+import { wordsIn } from "../../../js/src/account.js";
 import { mayBeStolen } from "../../../js/src/identity.js";
 import { stands } from "../../../js/src/outcome.js";
 import { digestsOfPhoto } from "../../../js/src/photo.js";
@@ -11,8 +12,10 @@ import { brief } from "../statement.js";
 import { optional, Pending } from "./cache.js";
 import { Contradiction } from "./checkpoint.js";
 import { summary } from "./data.js";
+import { actorOf } from "./drafts.js";
 import { address, federationLink, keyLink, signerLink } from "./links.js";
 import { box, entryCount, mark, tag, words } from "./parts.js";
+import { isLooselyDated } from "./prover.js";
 import { describeEntry } from "./sentences.js";
 import { checkEntry, prover } from "./verification.js";
 
@@ -40,6 +43,9 @@ export function quotation(text) {
   return box("quote", details(span(prose(start), " ", say("words.showAll")), lines(text)));
 }
 
+/** Words that only a reader who asks for them gets to see. @param {string} title @param {string} text */
+export const foldedWords = (title, text) => box("folded", details(title, lines(text)));
+
 /** A row has the colour and the word that the reader's page stamps on a picture. @param {Tone} tone */
 function stamp(tone) {
   const { stamp } = TONES[tone];
@@ -59,23 +65,14 @@ function hearsayTag(statement) {
   return withdrawal && tag("Withdrawn, says this node", "grave");
 }
 
-/** @param {Ruling} ruling @param {Known} statement */
-const authorOf = ({ account }, { index }) =>
-  account?.authors.find(({ current, replaced, withdrawals }) =>
-    [current, ...replaced, ...withdrawals.flatMap(({ statements }) => statements)].some((one) => one?.index === index),
-  );
-
-/** Whether a statement replaces other words of its author. @param {JudgedStatement} judged */
+/** Whether a statement gives its file another caption than its author did before. @param {JudgedStatement} judged */
 function isCorrection({ file, statement }) {
-  const author = file && statement && authorOf(file.ruling, statement);
-  if (!author) return false;
-  const said = [
-    author.current ?? [],
-    author.replaced,
-    author.withdrawals.flatMap(({ statements }) => statements),
-  ].flat();
-  const own = said.find(({ index }) => index === statement.index)?.caption;
-  return Boolean(own) && said.some(({ index, caption }) => index < statement.index && caption && caption !== own);
+  const caption = statement && wordsIn(statement.claim.verdict).caption;
+  if (!file || !caption) return false;
+  const earlier = file.ruling.statements.filter(
+    ({ author, index }) => author === statement.author && index < statement.index,
+  );
+  return earlier.some(({ claim }) => ![null, caption].includes(wordsIn(claim.verdict).caption));
 }
 
 /** @param {Entry} entry @param {Attestation} attestation @param {JudgedStatement} judged @returns {Child[]} */
@@ -90,7 +87,9 @@ function marksOfStatement({ index }, attestation, { file, statement }) {
   // A statement that stands shares the fate of its file.
   const alone = ruling.alone.get(statement.claim) ?? "unchecked";
   const { tone } = headlineFor(statement.claim.verdict, alone === "trusted" ? ruling.outcome : alone);
-  const isReplaced = authorOf(ruling, statement)?.replaced.some((one) => one.index === statement.index);
+  const isReplaced = ruling.account?.authors.some(({ replaced }) =>
+    replaced.some((one) => one.index === statement.index),
+  );
   // A ruling covers one file, or all sizes of one photo. The statement's other files may be disputed.
   const isCovered = attestation.statement.subjects.length === 1 || digestsOfPhoto(attestation).length > 0;
   const reservations = [
@@ -112,13 +111,14 @@ function effectOn({ attestation }, { file, statement }) {
 }
 
 /** @param {Entry} entry @param {CheckedEntry} checked @returns {Child[]} */
-function marksOf(entry, { proof, standing, judged, targets }) {
+function marksOf(entry, { proof, standing, judged, targets, federation }) {
+  if (federation && !federation.admitted) return [mark("unsure", "Not admitted")];
   if (!entry.attestation) return [mark("good", proof.decision === null ? "Logged" : "Decided")];
   if (judged) return marksOfStatement(entry, entry.attestation, judged);
 
   const effects = new Map(targets.map((target) => effectOn(entry, target)).map((one) => [one.textContent, one]));
   const isStolen = mayBeStolen(standing, proof.first.noLaterThan);
-  return [...effects.values(), targets.length === 0 && tag("Statement not found"), isStolen && stamp("revoked")];
+  return [...effects.values(), targets.length === 0 && stamp("unchecked"), isStolen && stamp("revoked")];
 }
 
 /** Names a statement's signer. Any key can call itself anything, so only a proven federation makes it known. @param {Entry} entry @param {Attestation} attestation @param {CheckedEntry} checked */
@@ -160,20 +160,26 @@ export function present(entry, status, maxTargets = NAMED_TARGETS) {
   }
 
   const { isKnown, signer } =
-    checked && attestation ? signerOf(entry, attestation, checked) : { isKnown: !attestation, signer: undefined };
+    checked && attestation
+      ? signerOf(entry, attestation, checked)
+      : {
+          isKnown: !attestation && (checked?.federation?.admitted || !optional(() => actorOf(entry.bytes))),
+          signer: undefined,
+        };
   const described = describeEntry(entry, { hasRegistry: !status.following, signer, targets: checked?.targets });
   const time = checked?.proof.decision === null && checked.proof.first.noLaterThan;
   const unchecked =
     failure instanceof Pending
       ? element("span", { className: "source" }, "Checking\u2026")
-      : tag("Unproven: this node's word");
-  const title = checked ? "An unknown key's words" : "Unchecked words";
+      : tag("Unproven: node's word");
+  const stranger = attestation ? "An unknown key's words" : "The federation's words";
+  const title = checked ? stranger : "Unchecked words";
+  const isLoose = checked !== undefined && isLooselyDated(checked.proof.first);
   return {
     ...described,
     kind: checked?.judged && isCorrection(checked.judged) ? "Correction" : described.kind,
-    words:
-      described.quote && (isKnown ? quotation(described.quote) : box("folded", details(title, lines(described.quote)))),
-    date: time && words`by ${localTime(time)}`,
+    words: described.quote && (isKnown ? quotation(described.quote) : foldedWords(title, described.quote)),
+    date: time && words`by ${localTime(time)}${isLoose && ", maybe much earlier"}`,
     marks: checked ? marksOf(entry, checked) : [unchecked],
     checked,
     failure,

@@ -8,7 +8,7 @@ import { brief } from "../statement.js";
 import { optional, Pending } from "./cache.js";
 import { attestors, entries, get, PAGE_ROWS, proposal, SLOW_MS, summary } from "./data.js";
 import { entryPage } from "./entries.js";
-import { listAddress } from "./filters.js";
+import { DAY, listAddress } from "./filters.js";
 import { address, indexIn, keyLink, pager, signerLink } from "./links.js";
 import { attempt, heading, panel, reported, reportedPanel, table, tag, words } from "./parts.js";
 import { proposalList, recentProposals } from "./proposals.js";
@@ -53,6 +53,7 @@ function resolve(term, status) {
   const [, number = null] = /^(?:#|entry\s*)([\d,]+)$/i.exec(term) ?? [];
   const index = indexIn(number?.replaceAll(",", "") ?? null);
   if (index !== undefined) return address("entry", index);
+  if (DAY.test(term)) return listAddress({ from: term, to: term });
   if (parseVkey(term)) return address("key", term);
   const digits = term.toLowerCase().replace(/^sha-?256[:\s]/, "");
   if (parseHexHash(digits)) return resolveHash(digits, status);

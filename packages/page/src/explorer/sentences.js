@@ -50,6 +50,7 @@ function describeAttestation(attestation, { targets = [], ...hints } = {}) {
   const said = fieldsOf(parseJson(predicate ?? "{}"));
   const signer = hints.signer ?? words`A key that calls itself ${signerLink(attestation.attestor.text)}`;
   if (isWithdrawal(attestation)) {
+    const isMissing = hints.signer !== undefined && targets.length === 0;
     const named = targets.map(({ index, attestation }) => words`${entryLink(index)}, about ${filesOf(attestation)}`);
     const unnamed = subjects.length - targets.length;
     const what = joined(
@@ -58,7 +59,7 @@ function describeAttestation(attestation, { targets = [], ...hints } = {}) {
     );
     return {
       kind: "Withdrawal",
-      sentence: words`${signer} signed a withdrawal of ${what}`,
+      sentence: words`${signer} signed a withdrawal of ${what}${isMissing && " that this node didn't supply"}`,
       quote: textOf(said.reason),
     };
   }

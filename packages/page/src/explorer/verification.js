@@ -7,16 +7,19 @@ import { Reader } from "../../../js/src/reader.js";
 import { readFederation, subjectOf, topics } from "../../../js/src/records.js";
 import { readStandIn } from "../../../js/src/redaction.js";
 import { Source } from "../../../js/src/source.js";
-import { pins } from "../signer.js";
+import { dateOfTheft, pins } from "../signer.js";
 import { refreshHistory } from "../trust.js";
 import { optional } from "./cache.js";
 import { advance, Contradiction, fetchCheckpoint, proveSameLog } from "./checkpoint.js";
 import { fileOf, idOf, isWithdrawal, statementWithId } from "./data.js";
+import { actorOf } from "./drafts.js";
 import { epochs } from "./links.js";
 import { ProvenLookup, prefetch } from "./lookup.js";
-import { Prover } from "./prover.js";
+import { isLooselyDated, Prover } from "./prover.js";
 import { visit } from "./visit.js";
 
+/** @import { Known } from "../../../js/src/account.js" */
+/** @import { Ruling } from "../../../js/src/inquiry.js" */
 /** @import { Attestation } from "../../../js/src/statement.js" */
 /** @import { Entry } from "./data.js" */
 /** @typedef {Awaited<ReturnType<typeof judgeFile>>} JudgedFile */
@@ -84,8 +87,26 @@ const judgeFile = (prover, sha256) =>
       const time = await timeOf(prover, index).catch(() => null);
       if (time) withdrawalTimes.set(index, time);
     }
-    return { sha256, ruling, withdrawalTimes };
+
+    const dates = await Promise.all(
+      ruling.statements.filter(({ isTheirs }) => isTheirs).map((one) => doubtsOnDate(prover, one)),
+    );
+    // A late date can move a correction behind a theft, and so revive the words that it replaced.
+    const mayLackCorrection = ruling.outcome === "trusted" && dates.some(({ mayPrecedeTheft }) => mayPrecedeTheft);
+    /** @type {Ruling} */
+    const cautious = mayLackCorrection ? { ...ruling, outcome: "unchecked", doubt: "incomplete" } : ruling;
+    return { sha256, ruling: cautious, withdrawalTimes, hasLooseDates: dates.some(({ isLoose }) => isLoose) };
   });
+
+/** @param {Prover} prover @param {Known} statement */
+async function doubtsOnDate(prover, { index, isStolen, claim }) {
+  const first = (await prover.entry(index).catch(() => null))?.first;
+  const theft = claim.verdict.attestor_key && dateOfTheft(claim.verdict.attestor_key);
+  return {
+    isLoose: !first || isLooselyDated(first),
+    mayPrecedeTheft: isStolen && (first?.notBefore ?? 0) < Date.parse(theft ?? ""),
+  };
+}
 
 /** @param {string} sha256 */
 export const checkFile = (sha256) => check(`file ${sha256}`, (prover) => judgeFile(prover, sha256));
@@ -141,23 +162,27 @@ export function checkEntry(entry, maxTargets) {
 
   return check(`entry ${index} ${hex(hash(bytes))} ${maxTargets}`, async (prover) => {
     if (attestation) prefetch(prover, attestation);
-    const [proof, standing, judged, targets] = await Promise.all([
+    const actor = optional(() => actorOf(bytes));
+    const [proof, standing, judged, targets, federation] = await Promise.all([
       proveEntry(prover, entry),
       attestation && standingAt(prover, attestation.attestor.key).catch(() => undefined),
       attestation && !isWithdrawing ? judgeStatement(prover, attestation) : undefined,
       Promise.all([...new Set(ids)].slice(0, maxTargets).map((id) => judgeTarget(prover, id))),
+      actor ? federationAt(prover, actor).catch(() => undefined) : undefined,
     ]);
-    return { proof, head: prover.head, standing, judged, targets: targets.flat() };
+    return { proof, head: prover.head, actor, federation, standing, judged, targets: targets.flat() };
   });
 }
 
 /** Returns a key's standing, if the log proves it. @param {Uint8Array} key */
 export const standingOfKey = (key) => check(`key ${hex(key)}`, (prover) => standingAt(prover, key));
 
+/** @param {Prover} prover @param {string} id */
+async function federationAt(prover, id) {
+  const { records, proven } = await new ProvenLookup(prover).open(subjectOf(topics.start));
+  const last = await records.last(topics.federation(id));
+  return last?.body && { ...readFederation(id, last.body), as_of: proven.as_of };
+}
+
 /** Returns a federation's standing, if the log proves it. @param {string} id */
-export const standingOfFederation = (id) =>
-  check(`federation ${id}`, async (prover) => {
-    const { records, proven } = await new ProvenLookup(prover).open(subjectOf(topics.start));
-    const last = await records.last(topics.federation(id));
-    return last?.body && { ...readFederation(id, last.body), as_of: proven.as_of };
-  });
+export const standingOfFederation = (id) => check(`federation ${id}`, (prover) => federationAt(prover, id));

@@ -13,7 +13,7 @@ use jurat_http::{
     internal::{Lane, Reads},
 };
 use jurat_log::{LeafIndex, SearchTerm, TreeSize};
-use jurat_store::LogError;
+use jurat_store::{LogError, LogReader};
 use serde::{Deserialize, Serialize};
 
 use super::{brief, for_simple_peers, list, selection::PublicEntries, wrong_query};
@@ -28,6 +28,8 @@ const MAX_ENTRIES: usize = 20;
 const MAX_SUBJECTS: usize = 64;
 /// Maximum number of indexes that are listed for a subject.
 const MAX_INDEXES: usize = 32;
+/// Maximum number of batches without a checkpoint that are passed in the search for an earlier one.
+const MAX_UNCERTIFIED: usize = 16;
 /// Maximum work for one subject, in rows of the subject map. Costlier proofs have a route with lanes of its own.
 const MAX_ROWS: u64 = 1 << 13;
 
@@ -64,6 +66,9 @@ struct EntryProof {
     first_hashes: Vec<String>,
     /// The hashes of the consistency proof from that checkpoint to the requested size, as 64 hex digits.
     consistency: Vec<String>,
+    /// The checkpoint before that one, which shows that no earlier one dates the entry; null if this node lacks it, or
+    /// if the entry is the last that the first checkpoint covers.
+    previous_checkpoint: Option<String>,
 }
 
 /// A subject's proof, with the entries that it commits to.
@@ -127,6 +132,7 @@ fn prove_entry(
 ) -> Result<Option<EntryProof>, LogError> {
     let reader = &log.reader;
     let Some((first, note)) = reader.checkpoint_covering(index)? else { return Ok(None) };
+    let previous = if first == index.size_through() { None } else { checkpoint_before(reader, index)? };
     let in_hex = |hashes: &[Digest]| hashes.iter().map(ToString::to_string).collect();
     Ok(Some(EntryProof {
         index: index.value(),
@@ -135,7 +141,24 @@ fn prove_entry(
         first_checkpoint: note.to_string(),
         first_hashes: in_hex(reader.inclusion_proof(index, first)?.hashes()),
         consistency: in_hex(reader.consistency_proof(first, size)?.hashes()),
+        previous_checkpoint: previous,
     }))
+}
+
+/// Returns the last certified checkpoint that doesn't cover an entry, if it is one of the batches shortly before.
+fn checkpoint_before(reader: &LogReader, index: LeafIndex) -> Result<Option<String>, LogError> {
+    let mut later = index;
+    for _ in 0..MAX_UNCERTIFIED {
+        let start = reader.batch_of(later)?.first.value();
+        let Some(last) = start.checked_sub(1).and_then(|last| LeafIndex::new(last).ok()) else { break };
+        if let Some((size, note)) = reader.checkpoint_covering(last)?
+            && !size.contains(index)
+        {
+            return Ok(Some(note.to_string()));
+        }
+        later = last;
+    }
+    Ok(None)
 }
 
 fn prove_subject(log: &LogView, digest: &Digest, size: TreeSize) -> Result<Option<ListedSubject>, Problem> {

@@ -20,7 +20,9 @@ use crate::{http::LogView, photos::tags::Filter, redactions::Withheld};
 /// Maximum number of keys, and of statement ids, in a query. This many fit into the request line that nginx accepts.
 const MAX_LISTED: usize = 100;
 /// Maximum number of a file's first entries that are searched for a caption that a statement corrects.
-const MAX_EARLIER: usize = 16;
+const MAX_EARLIER: usize = 1000;
+/// Maximum number of those entries that are read whole, because the same author signed them.
+const MAX_COMPARED: usize = 16;
 
 /// The groups of entries that a page can be limited to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
@@ -128,7 +130,7 @@ impl Selection {
             return Ok(false);
         }
         let Ok(statement) = serde_json::from_slice::<Statement>(payload) else { return Ok(false) };
-        if !self.words.match_all(&statement.texts(), statement.digests()) {
+        if !self.words.match_all(&statement.texts(), &statement.digests()) {
             return Ok(false);
         }
         match self.kind {
@@ -202,8 +204,8 @@ impl Statement {
         (self.kind() == Kind::Attestations && !caption.trim().is_empty()).then_some(caption)
     }
 
-    fn digests(&self) -> impl Iterator<Item = &str> + Clone {
-        self.subject.iter().filter_map(|subject| subject.digest.get("sha256")).map(String::as_str)
+    fn digests(&self) -> Vec<&str> {
+        self.subject.iter().filter_map(|subject| subject.digest.get("sha256")).map(String::as_str).collect()
     }
 
     /// Returns the names of the files, and the strings in the predicate except the signer's key.
@@ -230,15 +232,24 @@ fn corrects(
     signer: KeyBytes,
     statement: &Statement,
 ) -> Result<bool, LogError> {
-    let file = statement.digests().next().and_then(|digest| digest.parse().ok());
+    let file = statement.digests().first().and_then(|digest| digest.parse().ok());
     let (Some(caption), Some(file)) = (statement.caption(), file) else { return Ok(false) };
     let log = entries.log;
 
     let about_file = log.reader.find(SearchTerm::Subject(file), LeafIndex::default(), MAX_EARLIER)?;
+    let mut own = Vec::new();
     for earlier in about_file.into_iter().take_while(|earlier| *earlier < index) {
+        // Strangers can log many long statements about a file, and the start of each names its key.
+        let start = log.reader.entry_start(earlier)?;
+        entries.bytes_read += start.len();
+        if key_and_payload(&start).is_some_and(|(key, _)| log.photos.are_colleagues(signer, KeyBytes(*key))) {
+            own.push(earlier);
+        }
+    }
+
+    for earlier in own.into_iter().take(MAX_COMPARED) {
         let entry = entries.read(earlier)?;
-        if let Some((key, payload)) = key_and_payload(&entry)
-            && log.photos.are_colleagues(signer, KeyBytes(*key))
+        if let Some((_, payload)) = key_and_payload(&entry)
             && let Ok(earlier) = serde_json::from_slice::<Statement>(payload)
             && earlier.caption().is_some_and(|other| other != caption)
         {

@@ -44,15 +44,11 @@ impl Words {
     }
 
     /// Returns true if each word is in one of the texts, or begins one of the digests.
-    pub(super) fn match_all<'a>(
-        &self,
-        texts: &[&str],
-        digests: impl Iterator<Item = &'a str> + Clone,
-    ) -> bool {
+    pub(super) fn match_all(&self, texts: &[&str], digests: &[&str]) -> bool {
         let text = fold(&texts.join("\n"));
         self.0.iter().map(String::as_str).all(|word| {
             text.contains(word)
-                || (word.len() >= MIN_DIGEST_DIGITS && digests.clone().any(|digest| digest.starts_with(word)))
+                || (word.len() >= MIN_DIGEST_DIGITS && digests.iter().any(|digest| digest.starts_with(word)))
         })
     }
 }
@@ -88,7 +84,7 @@ mod tests {
 
     fn finds(query: &str, text: &str) -> bool {
         let words = Words::parse(query).unwrap();
-        let is_match = words.match_all(&[text], [DIGEST].into_iter());
+        let is_match = words.match_all(&[text], &[DIGEST]);
 
         let escaped: Vec<_> = text.encode_utf16().map(|unit| format!("\\u{unit:04x}")).collect();
         for spelling in [serde_json::to_string(text).unwrap(), escaped.concat()] {
