@@ -6,7 +6,7 @@ import { setTimeout as pause } from "node:timers/promises";
 import { digest } from "jurat";
 import { launch, open } from "./browser.js";
 import { Council } from "./council.js";
-import { expectAccessible, get, settled, visit } from "./explored.js";
+import { expectAccessible, get, runNode, settled, visit } from "./explored.js";
 
 const MAX_REQUESTS = 50;
 const LONG_FINDING = `${"The shadows fall the wrong way. ".repeat(10)}It is from another year.`;
@@ -244,4 +244,22 @@ test("a later checkpoint can't pass for an entry's date, or move a correction be
   assert.deepEqual(await marksOf(first), ["Not confirmed"]);
   assert.match(await visit(page, `entry/${first}`), /Can't check what else was said.*didn't prove that these dates/s);
   await page.unrouteAll();
+});
+
+test("a node that stalls its proofs keeps no mark from before a withdrawal", async () => {
+  assert.match(await visit(page, "entries?q=story-299"), /Verified/);
+  await page.route(/records\/proofs/, () => {});
+  withdraw("story-299.txt", "desk.key");
+  await page.locator("#latest").getByText("Checking\u2026").waitFor();
+  assert.equal(await page.locator("#latest .mark").count(), 0);
+  await page.unrouteAll({ behavior: "ignoreErrors" });
+});
+
+test("a node that publishes only its later entries contradicts nothing", async (t) => {
+  const index = attest("late.txt", "desk");
+  const [{ http }] = council.run(`init copy --name copy --follow ${council.url} --council council.json`);
+  await runNode(t, council.path("copy"), `${http}/readyz`, "--http-minimum-index", "256");
+  await page.goto(`${http}/#entries?q=late.txt`);
+  await page.locator(`#entry-${index}`).getByText("Verified").waitFor();
+  assert.doesNotMatch(await settled(page), /contradict/);
 });

@@ -41,7 +41,7 @@ export class Cache {
     // A new value goes first, but the new rows of a busy log must not starve one that has expired.
     /** @type {Slot} */
     const slot = this.slots.get(key) ?? { load, minAge, loadedAt: Date.now() - MAX_AGE_MS };
-    this.slots.set(key, Object.assign(slot, { load, isRead: true }));
+    this.slots.set(key, Object.assign(slot, { load, minAge, isRead: true }));
     if (!slot.result) throw new Pending();
     if ("error" in slot.result) throw slot.result.error;
     return /** @type {T} */ (slot.result.value);
@@ -50,6 +50,10 @@ export class Cache {
   /** Whether a value that the view needs has not arrived yet. */
   get isWaiting() {
     return [...this.slots.values()].some(({ result }) => !result);
+  }
+
+  get isLoading() {
+    return [...this.slots.values()].some(({ isLoading }) => isLoading);
   }
 
   /**

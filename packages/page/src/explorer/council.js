@@ -6,7 +6,7 @@ import { optional } from "./cache.js";
 import { listAddress } from "./filters.js";
 import { epochs, link, memberName, proposalLink } from "./links.js";
 import { dotted, joined, verifiedPanel, words } from "./parts.js";
-import { epochsUpTo, timeOfEntry } from "./verification.js";
+import { dateOfEntry, epochsUpTo } from "./verification.js";
 
 /** @import { Member } from "../../../js/src/genesis.js" */
 /** @import { Reader } from "../../../js/src/reader.js" */
@@ -95,9 +95,14 @@ function describeApproval({ signers = [], proposal }) {
 function showEpochs(all) {
   const items = all.map((epoch, at) => {
     const last = Number(epoch.size) - 1;
-    const time = at > 0 && optional(() => timeOfEntry(last));
+    const { time, isLoose } = (at > 0 && optional(() => dateOfEntry(last))) || {};
     const start = at > 0 && link(listAddress({ type: "governance", start: last }), `After entry ${last}`);
-    const facts = dotted(`Epoch ${at}`, start, time && words`by ${localTime(time)}`, describeApproval(epoch));
+    const facts = dotted(
+      `Epoch ${at}`,
+      start,
+      time && words`by ${localTime(time)}${isLoose && ", maybe much earlier"}`,
+      describeApproval(epoch),
+    );
     return element("li", {}, paragraph(describeEpoch(epoch, all[at - 1])), hint(facts));
   });
   /** @param {HTMLElement[]} part */

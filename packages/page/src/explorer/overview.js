@@ -50,10 +50,10 @@ const figure = (name, value, note, style = "") =>
 /** @param {Status} status */
 function health(status) {
   const open = status.problems.filter(({ level }) => level !== "note");
-  const note = `${open.length > 0 ? count(open.length, "problem") : "No problems"} reported`;
+  const note = open.length > 0 ? `${count(open.length, "message")} for its operator` : "No problems reported";
   if (lacksQuorum(status)) return figure("This node", "No quorum", note, "grave");
   if (open.some(({ level }) => level === "wrong")) return figure("This node", "Failing", note, "grave");
-  return figure("This node", open.length > 0 ? "Needs attention" : "Running", note);
+  return figure("This node", "Running", note);
 }
 
 /** @param {Status} status */

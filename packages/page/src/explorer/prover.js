@@ -32,6 +32,7 @@ export class Prover {
   constructor(source, head, contradictions) {
     this.source = source;
     this.head = head;
+    this.createdAt = Date.now();
     this.contradictions = contradictions;
     /** @type {Batch<Fields | undefined>} */
     this.batch = new Batch((keys) => this.fetch(keys));

@@ -111,8 +111,8 @@ function effectOn({ attestation }, { file, statement }) {
 }
 
 /** @param {Entry} entry @param {CheckedEntry} checked @returns {Child[]} */
-function marksOf(entry, { proof, standing, judged, targets, federation }) {
-  if (federation && !federation.admitted) return [mark("unsure", "Not admitted")];
+function marksOf(entry, { proof, standing, judged, targets, actor, federation }) {
+  if (actor && !federation?.admitted) return [federation ? mark("unsure", "Not admitted") : stamp("unchecked")];
   if (!entry.attestation) return [mark("good", proof.decision === null ? "Logged" : "Decided")];
   if (judged) return marksOfStatement(entry, entry.attestation, judged);
 

@@ -9,7 +9,7 @@ import { readStandIn } from "../../../js/src/redaction.js";
 import { Source } from "../../../js/src/source.js";
 import { dateOfTheft, pins } from "../signer.js";
 import { refreshHistory } from "../trust.js";
-import { optional } from "./cache.js";
+import { FOR_EVER, optional, Pending } from "./cache.js";
 import { advance, Contradiction, fetchCheckpoint, proveSameLog } from "./checkpoint.js";
 import { fileOf, idOf, isWithdrawal, statementWithId } from "./data.js";
 import { actorOf } from "./drafts.js";
@@ -18,7 +18,6 @@ import { ProvenLookup, prefetch } from "./lookup.js";
 import { isLooselyDated, Prover } from "./prover.js";
 import { visit } from "./visit.js";
 
-/** @import { Known } from "../../../js/src/account.js" */
 /** @import { Ruling } from "../../../js/src/inquiry.js" */
 /** @import { Attestation } from "../../../js/src/statement.js" */
 /** @import { Entry } from "./data.js" */
@@ -28,6 +27,8 @@ import { visit } from "./visit.js";
 
 /** A busy log would otherwise keep the browser verifying without a pause. */
 const RECHECK_MS = 5000;
+/** A result stays for this long while it is checked against a newer checkpoint, so that a live list doesn't flicker. */
+const GRACE_MS = 2000;
 
 export const nodeUrl = new URL(".", location.href).href;
 
@@ -43,14 +44,20 @@ export function prover() {
       throw error;
     }
   }
-  visit.prover = responses.read("prover", load, RECHECK_MS);
+  // The checkpoint waits for the checks, or a slow browser would never catch up with a busy log.
+  visit.prover = responses.read("prover", load, checks.isLoading ? FOR_EVER : RECHECK_MS);
   return visit.prover;
 }
 
 /** @template T @param {string} key @param {(prover: Prover) => Promise<T>} verify */
 function check(key, verify) {
   const current = prover();
-  return visit.checks.read(key, () => current.once(`check ${key}`, () => verify(current)));
+  const { size } = current.head.checkpoint;
+  const load = async () => ({ size, value: await current.once(`check ${key}`, () => verify(current)) });
+  const result = visit.checks.read(key, load);
+  // A node could stall the repeated check, to keep a mark from before a withdrawal on the page.
+  if (result.size < size && Math.abs(Date.now() - current.createdAt) > GRACE_MS) throw new Pending();
+  return result.value;
 }
 
 /** Returns the checkpoint that the node serves to readers, which has the cosignatures of any outside witnesses. */
@@ -69,11 +76,14 @@ export const epochsUpTo = (latest) =>
     return epochs();
   });
 
-/** @param {Prover} prover @param {number} index */
-const timeOf = async (prover, index) => (await prover.entry(index))?.first?.noLaterThan ?? null;
+/** Returns the proven time by which an entry was in the log. @param {Prover} prover @param {number} index */
+async function dateOf(prover, index) {
+  const first = (await prover.entry(index).catch(() => null))?.first;
+  return { time: first?.noLaterThan, isLoose: !first || isLooselyDated(first), notBefore: first?.notBefore ?? 0 };
+}
 
-/** Returns the proven time by which an entry was in the log. @param {number} index */
-export const timeOfEntry = (index) => check(`time ${index}`, (prover) => timeOf(prover, index));
+/** @param {number} index */
+export const dateOfEntry = (index) => check(`date ${index}`, (prover) => dateOf(prover, index));
 
 /** Returns the ruling on a file, with the proven times of its withdrawals by index. @param {Prover} prover @param {string} sha256 */
 const judgeFile = (prover, sha256) =>
@@ -81,32 +91,27 @@ const judgeFile = (prover, sha256) =>
     const ruling = await inquire({ sha256, claims: [] }, new ProvenLookup(prover), pins(true));
     const withdrawals = ruling.claims.flatMap(({ withdrawals = [], verdict }) => [verdict.withdrawal, ...withdrawals]);
 
-    /** @type {Map<number, string>} */
-    const withdrawalTimes = new Map();
-    for (const index of withdrawals.flatMap((one) => one?.index ?? [])) {
-      const time = await timeOf(prover, index).catch(() => null);
-      if (time) withdrawalTimes.set(index, time);
-    }
-
-    const dates = await Promise.all(
-      ruling.statements.filter(({ isTheirs }) => isTheirs).map((one) => doubtsOnDate(prover, one)),
+    const theirs = ruling.statements.filter(({ isTheirs }) => isTheirs);
+    const withdrawn = withdrawals.flatMap((one) => one?.index ?? []);
+    const indexes = [...theirs.map(({ index }) => index), ...withdrawn];
+    const dates = new Map(
+      await Promise.all(indexes.map(async (index) => /** @type {const} */ ([index, await dateOf(prover, index)]))),
     );
-    // A late date can move a correction behind a theft, and so revive the words that it replaced.
-    const mayLackCorrection = ruling.outcome === "trusted" && dates.some(({ mayPrecedeTheft }) => mayPrecedeTheft);
-    /** @type {Ruling} */
-    const cautious = mayLackCorrection ? { ...ruling, outcome: "unchecked", doubt: "incomplete" } : ruling;
-    return { sha256, ruling: cautious, withdrawalTimes, hasLooseDates: dates.some(({ isLoose }) => isLoose) };
-  });
 
-/** @param {Prover} prover @param {Known} statement */
-async function doubtsOnDate(prover, { index, isStolen, claim }) {
-  const first = (await prover.entry(index).catch(() => null))?.first;
-  const theft = claim.verdict.attestor_key && dateOfTheft(claim.verdict.attestor_key);
-  return {
-    isLoose: !first || isLooselyDated(first),
-    mayPrecedeTheft: isStolen && (first?.notBefore ?? 0) < Date.parse(theft ?? ""),
-  };
-}
+    // A late date can move a correction behind a theft, and so revive the words that it replaced.
+    const mayPrecedeTheft = theirs.some(({ index, isStolen, claim: { verdict } }) => {
+      const theft = isStolen && verdict.attestor_key && dateOfTheft(verdict.attestor_key);
+      return theft && Number(dates.get(index)?.notBefore) < Date.parse(theft);
+    });
+    /** @type {Ruling} */
+    const cautious = { ...ruling, outcome: "unchecked", doubt: "incomplete" };
+    return {
+      sha256,
+      ruling: mayPrecedeTheft && ruling.outcome === "trusted" ? cautious : ruling,
+      withdrawalTimes: new Map(withdrawn.map((index) => [index, dates.get(index)?.time ?? ""])),
+      hasLooseDates: [...dates.values()].some(({ isLoose }) => isLoose),
+    };
+  });
 
 /** @param {string} sha256 */
 export const checkFile = (sha256) => check(`file ${sha256}`, (prover) => judgeFile(prover, sha256));

@@ -171,6 +171,6 @@ fn prove_subject(log: &LogView, digest: &Digest, size: TreeSize) -> Result<Optio
 
     let found = log.reader.find(SearchTerm::Subject(*digest), LeafIndex::default(), MAX_INDEXES);
     let mut found = found.map_err(|error| Problem::internal(&error))?;
-    found.retain(|index| size.contains(*index) && !log.minimum_index.contains(*index));
+    found.retain(|index| size.contains(*index));
     Ok(Some(ListedSubject { proven, indexes: found.into_iter().map(LeafIndex::value).collect() }))
 }
