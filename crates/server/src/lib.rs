@@ -108,7 +108,9 @@ pub mod internal {
     pub use crate::problems::{
         Upkeep, problem_of_disk, problems_of_registry, problems_of_status, registration_of,
     };
-    pub use crate::publisher::{BucketReader, BucketTrial};
+    pub use crate::publisher::{
+        BETTER_STORES, BucketReader, BucketTrial, CopyReport, WITHOUT_CONDITIONS, audit_copy, has_other_date,
+    };
     pub use crate::redactions::Withheld;
     pub use crate::salvage::{
         KeptData, LogCopy, LogEnd, Salvage, Survey, VerifiedBatches, certified_checkpoint,

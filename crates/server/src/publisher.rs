@@ -5,22 +5,36 @@
 //! of the copy: after a failure or a restart, the publisher continues from there and needs no list of stored
 //! files. During long copies, such as the first one, the file `stored` records the size after each run of 65
 //! 536 entries.
+//!
+//! The synchronous copy of a solo log has one rightful writer, whose receipts depend on it. Its rounds follow a
+//! [commit protocol](commit) instead, and a second thread does its [upkeep].
 
+mod audit;
 mod bucket;
 mod bucket_reader;
+mod commit;
 mod comparison;
 mod conditions;
 mod decisions;
 mod directory;
+mod inspection;
 mod keys;
+mod offline;
 mod photos;
 mod place;
 mod progress;
 mod redactions;
 mod rollback;
+mod s3;
+mod scrubber;
+#[cfg(test)]
+mod simulation;
 mod solo;
 mod source;
+mod store;
+mod tip;
 mod transport;
+mod upkeep;
 mod withholdings;
 
 use std::{
@@ -30,30 +44,27 @@ use std::{
     time::{Duration, Instant},
 };
 
-use jurat_engine::{Cosigners, internal::Unreplicated};
+use jurat_engine::Cosigners;
 use jurat_gossip::Backoff;
-use jurat_log::{Checkpoint, LOOKUP_RUN, Note, TreeSize};
-use jurat_member::CouncilHistory;
+use jurat_log::{Checkpoint, Note, TreeSize};
 use jurat_store::LogReader;
 use tokio::{runtime::Handle, sync::watch, time::sleep};
-use tracing::{debug, info, warn};
+use tracing::{info, warn};
 
+pub use audit::{CopyReport, audit_copy};
 pub use bucket_reader::{BucketReader, BucketTrial};
+pub use conditions::{BETTER_STORES, WITHOUT_CONDITIONS};
 pub(crate) use place::{Place, PlaceError};
 pub(crate) use progress::Progress;
 pub(crate) use rollback::RollbackCheck;
+pub use tip::has_other_date;
 
-use crate::{
-    Config,
-    outside_witnesses::Witnessed,
-    photos::PhotoLists,
-    redactions::{Withheld, WithheldFile},
-};
-use decisions::OpenFile;
-use photos::PhotoFiles;
+use crate::{Config, outside_witnesses::Witnessed, photos::PhotoLists};
+use commit::{Committed, Committer};
 use place::{PublishError, Writer};
 use solo::Comparison;
-use source::{Page, Source, There};
+use source::{Source, There, end_of_run};
+use upkeep::Upkeep;
 
 /// Longest delay after failures, in milliseconds.
 const LONGEST_REST: u64 = 5 * 60 * 1_000;
@@ -73,6 +84,8 @@ const STORED: &str = "stored";
 const CHECKPOINT: &str = "checkpoint";
 /// File with the council's history.
 const HISTORY: &str = "api/v1/council";
+/// File with the page that checks receipts.
+const PAGE: &str = "verify.html";
 /// Maximum number of times that a round begins again because another node was faster.
 const MAX_RESTARTS: u32 = 8;
 
@@ -87,9 +100,12 @@ pub(crate) struct Publisher {
     shown: Option<Arc<str>>,
     /// Rounds since the node last looked at the place.
     idle_rounds: u32,
-    /// Number of epochs covered by the published pages.
-    epochs: Option<usize>,
     comparison: Comparison,
+    committer: Committer,
+    /// The upkeep of a synchronous copy, until its thread starts.
+    upkeep: Option<Upkeep>,
+    /// The last round for the upkeep to follow; `None` while the copy is down or not synchronous.
+    rounds: watch::Sender<Option<Committed>>,
 }
 
 impl Publisher {
@@ -102,30 +118,20 @@ impl Publisher {
         witnessed: Witnessed,
         photos: Arc<PhotoLists>,
     ) -> Self {
-        let minimum = TreeSize::new(config.http.minimum_index).unwrap_or(TreeSize::MAX);
         let interval = config.publish.as_ref().map_or(1, |publish| publish.interval.max(1));
         let comparison = Comparison::new(config, &log);
         Self {
-            source: Source {
-                log,
-                minimum,
-                cosigners,
-                replication: None,
-                unreplicated: Unreplicated::default(),
-                open_decisions: OpenFile::default(),
-                own_list: WithheldFile::of(config),
-                withheld: Withheld::default(),
-                applied: None,
-                photos: PhotoFiles::new(photos),
-            },
+            source: Source::new(config, log, cosigners, photos),
             progress: Progress::new(place.to_string()),
             witnessed,
             place,
             interval: crate::config::duration(interval),
             shown: None,
             idle_rounds: 0,
-            epochs: None,
             comparison,
+            committer: Committer::default(),
+            upkeep: None,
+            rounds: watch::Sender::new(None),
         }
     }
 
@@ -145,13 +151,22 @@ impl Publisher {
             cut_off.send_replace(true);
         });
 
+        let upkeep = self.upkeep.take();
+        let upkeep =
+            upkeep.map(|upkeep| upkeep.start(self.place.clone(), self.rounds.subscribe(), deadline.clone()));
+        let upkeep = upkeep.transpose()?;
         thread::Builder::new().name("publish".into()).spawn(move || {
             match self.run(&tasks, stop, &deadline).and_then(|()| self.round(&tasks, &deadline)) {
-                // A node that is behind reports that as the reason for its stop.
-                Ok(()) | Err(PublishError::Behind(_)) => {}
-                Err(error) => {
+                // A node that has lost its copy to another reports that as the reason for its stop.
+                Err(error) if !error.is_fatal() => {
                     warn!(to = %self.place, %error, "the published copy may be behind until the next start");
                 }
+                _ => {}
+            }
+            // The upkeep finishes the last round's work, and then ends.
+            drop(self);
+            if let Some(Err(panic)) = upkeep.map(JoinHandle::join) {
+                std::panic::resume_unwind(panic);
             }
         })
     }
@@ -170,7 +185,9 @@ impl Publisher {
                     backoff.succeeded();
                     self.interval
                 }
-                Err(error @ (PublishError::Stopped | PublishError::Behind(_))) => return Err(error),
+                Err(error) if error.is_fatal() || matches!(error, PublishError::Stopped) => {
+                    return Err(error);
+                }
                 Err(error) => {
                     warn!(to = %self.place, %error, "the log can't be published");
                     self.progress.failed(error.to_string());
@@ -199,7 +216,7 @@ impl Publisher {
                     }
                 });
                 let Some(has_news) = has_news else { return Ok(()) };
-                if has_news || (may_wake && self.source.has_new_redactions()) {
+                if has_news || (may_wake && self.has_work()) {
                     break;
                 }
             }
@@ -222,14 +239,19 @@ impl Publisher {
 
     /// Returns true if the pages are out of date. An epoch may end after its last checkpoint was published.
     fn has_new_epoch(&self) -> bool {
-        self.epochs.is_some_and(|epochs| epochs < self.source.epochs())
+        self.source.published_epochs.is_some_and(|epochs| epochs < self.source.epochs())
+    }
+
+    /// Returns true if a round is needed although the log may be idle.
+    fn has_work(&self) -> bool {
+        self.source.has_new_redactions() || (self.is_synchronous() && self.progress.has_request())
     }
 
     /// Copies everything that is certified and not published yet.
     fn publish(&mut self, tasks: &Handle, stop: &watch::Receiver<bool>) -> Result<(), PublishError> {
         let Some((size, text)) = self.latest()? else { return Ok(()) };
         let is_known = self.shown.as_ref() == Some(&text) && !self.has_new_epoch();
-        let is_idle = is_known && !self.source.has_new_redactions() && !self.source.photos.is_behind;
+        let is_idle = is_known && !self.has_work() && !self.source.photos.is_behind;
         if is_idle && self.idle_rounds < IDLE_ROUNDS && !self.has_vanished() {
             self.idle_rounds += 1;
             return Ok(());
@@ -238,16 +260,56 @@ impl Publisher {
         self.progress.fall_behind();
         let note = Note::parse(text.as_bytes()).map_err(|_| PublishError::Damaged(size))?;
         let checkpoint = Checkpoint::parse(note.text()).map_err(|_| PublishError::Damaged(size))?;
-        let must_exist = self.must_exist();
-        let is_synchronous = self.is_synchronous();
-        let mut writer = self.place.open(must_exist, &self.progress, tasks, stop)?;
-        let there = self.source.there(&mut *writer, checkpoint.origin())?;
-        if must_exist && (there.shown == TreeSize::EMPTY || there.shown < self.comparison.reached) {
+        let mut writer = self.place.open(self.must_exist(), &self.progress, tasks, stop)?;
+        let reached = if self.source.is_exclusive {
+            self.commit(&mut *writer, &text, &checkpoint, stop)?
+        } else {
+            self.overwrite(&mut *writer, &text, &checkpoint, is_known, stop)?
+        };
+        // A successor needs the directory's lock as soon as it learns of this checkpoint.
+        drop(writer);
+        self.progress.reached(reached);
+        self.confirm(size);
+        self.shown = Some(text);
+        self.idle_rounds = 0;
+        Ok(())
+    }
+
+    /// Makes a round of a synchronous copy, and returns the copy's size.
+    fn commit(
+        &mut self,
+        writer: &mut dyn Writer,
+        note: &str,
+        checkpoint: &Checkpoint,
+        stop: &watch::Receiver<bool>,
+    ) -> Result<TreeSize, PublishError> {
+        if let Some(flawed) = self.progress.take_request() {
+            self.committer.recheck(flawed);
+        }
+        let least = self.least_size();
+        let round = self.committer.commit(&mut self.source, writer, note, checkpoint, least, stop)?;
+        let size = round.size;
+        self.rounds.send_replace(Some(round));
+        Ok(size)
+    }
+
+    /// Makes a round of a copy that other nodes may share, and returns the copy's size.
+    fn overwrite(
+        &mut self,
+        writer: &mut dyn Writer,
+        note: &str,
+        checkpoint: &Checkpoint,
+        is_known: bool,
+        stop: &watch::Receiver<bool>,
+    ) -> Result<TreeSize, PublishError> {
+        let size = checkpoint.size();
+        let there = self.source.there(writer, checkpoint.origin())?;
+        if there.shown < self.least_size() {
             return Err(PublishError::Missing);
         }
-        self.source.redact(&mut *writer, &there)?;
+        self.source.redact(writer, &there)?;
         let There { shown, stored } = there;
-        match self.source.add_photos(&mut *writer, shown, size) {
+        match self.source.add_photos(writer, shown, size) {
             Ok(()) => {}
             Err(error @ (PublishError::Stopped | PublishError::Overtaken(_))) => return Err(error),
             // The checkpoint must not wait for the lists.
@@ -261,52 +323,26 @@ impl Publisher {
             // Tiles that another node stored beyond this size don't include the partial tiles of this size.
             let mut at = if stored <= size { stored } else { shown };
             while at < size {
-                let run_end = TreeSize::new((at.value() / LOOKUP_RUN + 1) * LOOKUP_RUN);
-                let end = run_end.unwrap_or(TreeSize::MAX).min(size);
-                self.source.copy(&mut *writer, at, end, stop)?;
+                let end = end_of_run(at).min(size);
+                self.source.copy(writer, at, end, stop)?;
                 if end < size {
-                    let root = self.source.log.root_at(end)?;
-                    let reached = Checkpoint::new(checkpoint.origin().clone(), end, root).to_text();
-                    writer.put_page(STORED, reached.as_str().into())?;
+                    self.source.mark_stored(writer, checkpoint.origin(), end)?;
                 }
                 at = end;
             }
             if self.source.replication.as_ref().is_some_and(|replication| replication.needs_decisions(size)) {
-                self.source.add_decisions(&mut *writer, shown, size, stop)?;
+                self.source.add_decisions(writer, shown, size, stop)?;
             }
             // Publish the pages before the first checkpoint of a new epoch, and where somebody has emptied the place.
-            if self.epochs != Some(self.source.epochs()) || shown == TreeSize::EMPTY {
-                let (epochs, pages) = self.source.pages();
-                put_pages(&mut *writer, epochs, pages)?;
-                self.epochs = Some(epochs);
+            if shown == TreeSize::EMPTY {
+                self.source.published_epochs = None;
             }
-            writer.publish(&note, shown, size)?;
-            self.source.remove_partials(&mut *writer, shown, size)?;
-            if is_synchronous {
-                debug!(old = %shown, new = %size, "published");
-            } else {
-                info!(old = %shown, new = %size, "published");
-            }
+            self.source.put_pages(writer)?;
+            writer.put_page(CHECKPOINT, note.into())?;
+            writer.remove_partials(shown, size)?;
+            self.source.remove_partials(writer, shown, size)?;
+            info!(old = %shown, new = %size, "published");
         }
-        // A successor needs the directory's lock as soon as it learns of this checkpoint.
-        drop(writer);
-        self.progress.reached(shown.max(size));
-        self.confirm(size);
-        self.shown = Some(text);
-        self.idle_rounds = 0;
-        Ok(())
+        Ok(shown.max(size))
     }
-}
-
-/// Replaces the pages, unless those of another node cover more epochs.
-fn put_pages(writer: &mut dyn Writer, epochs: usize, pages: Vec<Page>) -> Result<(), PublishError> {
-    // The history is written first and read last, so no page that was read is newer than the history that was read.
-    for (name, _) in pages.iter().rev() {
-        let history = writer.page(name)?.filter(|_| *name == HISTORY);
-        let history = history.and_then(|json| CouncilHistory::from_json(&json).ok());
-        if history.is_some_and(|history| history.steps().len() > epochs) {
-            return Ok(());
-        }
-    }
-    pages.into_iter().try_for_each(|(name, content)| writer.put_page(name, content))
 }

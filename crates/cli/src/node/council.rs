@@ -31,6 +31,7 @@ use clap::Subcommand;
 pub(crate) use change_file::read_request;
 pub(crate) use invitation::invited;
 pub(crate) use new::{Founded, FoundedMember, found_alone, found_at, ports};
+pub(crate) use rejoin::rehearsal::{Rehearsal, rehearse};
 
 use crate::{
     Failure,

@@ -23,7 +23,9 @@ use crate::{
     Changes nothing, and works on a running or stopped node. It briefly tests connections and ports.\n\
     Exit code 1 for errors, but not for warnings.\n\n\
     Example: jurat doctor --strict /var/lib/jurat/press > /dev/null\n\
-    is for cron: it is silent unless an operator must act.")]
+    is for cron: it is silent unless an operator must act.\n\n\
+    Example: jurat doctor /mnt/jurat/paper-backups/first\n\
+    rehearses a restore: it reads a backup and a solo log's published copy, and writes to neither.")]
 pub(crate) struct Arguments {
     /// The node's directory, with its node.toml, or a backup
     dir: PathBuf,
@@ -58,7 +60,7 @@ struct Finding {
     /// for each mirrored log, `recovery`, `evidence`, `federation`, `succession`, `mail` if a member or a guest is
     /// running, `unread mail` if it has any, `guests` if a solo log holds mail for them,
     /// `solo log` for each safeguard that one lacks, `backup` if it lacks one. A
-    /// backup has only `backup`, `key` and `log`.
+    /// backup has only `backup`, `key`, `log`, and `restore` if it is a solo log's with a published copy.
     check: String,
     /// `ok`, `warning` (worth knowing; the node works) or `wrong`.
     verdict: Verdict,
@@ -123,7 +125,7 @@ pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     let written = NodeDir::as_written(&arguments.dir)?.config;
     let findings = match Restored::of(&written) {
         Some(mark) => {
-            backup::all(&arguments.dir, &mark, arguments.passphrase.read_for(&written.key)?.as_ref())
+            backup::all(&arguments.dir, &mark, arguments.passphrase.read_for(&written.key)?.as_ref(), output)
         }
         None => of_node(arguments)?,
     };

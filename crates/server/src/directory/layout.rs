@@ -24,6 +24,8 @@ pub const BACKUP_LOG: &str = "backup-log";
 pub const VARIABLES: &str = "node.env";
 /// Name of the mark of a restore that the inbox has yet to record.
 pub(crate) const MAIL_GAP: &str = "mail-gap";
+/// Name of the mark of a solo log whose bucket has no conditional writes.
+pub const UNCONDITIONAL: &str = "unconditional-copy";
 /// The files of a mirror that its sources can't supply.
 pub const MIRROR_SETTINGS: [&str; 5] = ["policy", "sources", "peers", "api", "forks"];
 
@@ -90,6 +92,7 @@ pub const FILES: &[NodeFile] = &[
     file("data-of-*", Beside(Setting::Data), "data of another genesis"),
     file("log", InData, "the checkpoint and the tiles"),
     file("index*", InData, "the index, with dates and decisions"),
+    file(UNCONDITIONAL, InData, "the mark of a bucket without conditional writes"),
     file("photos", InData, "the lists of photos"),
     file("journal", InData, "votes and waiting entries"),
     file("synced", InData, "the journal's length"),

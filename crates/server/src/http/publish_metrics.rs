@@ -35,6 +35,9 @@ impl Collector for PublishMetrics {
             ("published_bytes", "Bytes of these files", report.bytes),
             ("publish_retries", "Requests to the store that were made again", report.retries),
             ("publish_failures", "Times that publishing was given up until later", report.failures),
+            ("publish_scrubbed_files", "Files of a synchronous copy that were read back", report.scrubbed),
+            ("publish_flaws", "Missing, damaged or outdated files among them", report.flaws),
+            ("publish_unwatched", "Doubtful files that were too many to read back early", report.unwatched),
         ];
         plain_counters(&mut encoder, counters)
     }

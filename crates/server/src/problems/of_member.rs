@@ -132,6 +132,11 @@ impl Shared {
             problems
                 .extend(read::why_not_ready(self).map(|reason| Urgency::Warning.of("ready", reason, advice)));
         }
+        if let Some(damage) = self.publishing.as_ref().and_then(|publishing| publishing.report().damage) {
+            let found = format!("the node can't repair its synchronous copy: {damage}");
+            let advice = "a restore may fail, or a withheld entry be public: correct the cause, and make a backup meanwhile";
+            problems.push(Urgency::Wrong.of("publishing", found, advice));
+        }
         problems.extend(self.member.entrance.look().1.and_then(problem_of_disk));
         problems.extend(of_mirrors(&self.mirrors, &status.origin));
         problems.extend(self.problems.succession.not_carried_over());

@@ -1,243 +1,201 @@
-//! A folder of a bucket in a store that speaks S3.
+//! A bucket as the place of a published log.
 //!
-//! Several nodes may write there at once. Tiles are the same whoever writes them. Any other file is replaced only on the
-//! condition that it is still the one that this round has read, so a slow request can't undo a later one.
+//! Several nodes may write there at once. A council's tiles are the same whoever writes them. Any other file is replaced
+//! only on the condition that it is still the one that was read, so a slow request can't undo a later one.
 
 use std::{
-    collections::{BTreeMap, BTreeSet},
-    fmt,
-    time::Duration,
+    collections::BTreeMap,
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    time::{Duration, Instant},
 };
 
-use hyper::header;
-use jurat_client::{internal::Servers, outgoing::Outgoing};
-use jurat_log::{Note, TileCoord, TileKind, TreeSize};
-use object_store::{
-    Attribute, Error, ObjectStore as _, ObjectStoreExt as _, PutMode, PutOptions, RetryConfig, UpdateVersion,
-    aws::{AmazonS3, Checksum},
-};
-use tokio::{runtime::Handle, sync::watch, task::JoinSet};
+use jurat_log::{TileCoord, TileKind, TreeSize};
+use object_store::PutMode;
 use tracing::warn;
 
 use super::{
     conditions::Conditions,
-    keys::Keys,
-    place::{File, PublishError, Writer},
-    progress::Progress,
-    transport::{StoreError, Transport},
-};
-use crate::{
-    config::PublishConfig,
-    http::{BRIEF, FOR_EVER, HTML, JSON, OCTETS, TEXT},
+    place::{Fetched, File, PublishError, Writer, tile_at},
+    store::{Request, Store},
 };
 
-/// Maximum number of concurrent requests.
-const AT_ONCE: usize = 16;
+/// Minimum time between two writes of one name in a store without conditions. Backblaze B2 may swap writes that are less
+/// than a second apart, and Google Cloud Storage refuses them.
+const WRITE_GAP: Duration = Duration::from_millis(1_100);
 
+/// A node's knowledge of its bucket, which its threads share.
+#[derive(Clone, Default)]
 pub(crate) struct Bucket {
-    folder: Servers,
-    config: PublishConfig,
-    outgoing: Outgoing,
-    patience: Duration,
-    /// The client of the last round with its keys. It holds on to the temporary keys of a role.
-    last: Option<(Keys, AmazonS3)>,
-    partial: PartialTiles,
-    /// The conditions that the store honours, once they have been tried.
-    honoured: Option<Conditions>,
+    /// True if receipts wait for this bucket, so that its writes must take effect in their order.
+    pub(super) is_synchronous: bool,
+    state: Arc<Mutex<State>>,
 }
 
-/// Partial tiles in the bucket. They are removed once the full tiles are stored.
 #[derive(Default)]
-struct PartialTiles {
-    tiles: BTreeSet<TileCoord>,
-    /// True if partial tiles from earlier runs of the node are included.
+struct State {
+    /// The partial tiles in the bucket, by path. They are removed once the full tiles are stored.
+    partial: BTreeMap<String, TileCoord>,
+    /// True if `partial` includes the tiles from earlier runs of the node.
     has_earlier: bool,
+    /// The conditions that the store honours, with the start of their trial.
+    honoured: Option<(Conditions, Instant)>,
+    /// The end of each write within the last [`WRITE_GAP`].
+    written: BTreeMap<String, Instant>,
 }
 
 impl Bucket {
-    pub(super) fn new(
-        config: PublishConfig,
-        folder: Servers,
-        outgoing: Outgoing,
-        patience: Duration,
-    ) -> Self {
-        Self {
-            folder,
-            config,
-            outgoing,
-            patience,
-            last: None,
-            partial: PartialTiles::default(),
-            honoured: None,
-        }
+    /// Opens the bucket for a round.
+    pub(super) fn open<S: Store>(&self, store: S) -> Session<S> {
+        Session { store, bucket: self.clone(), versions: BTreeMap::new() }
     }
 
-    /// Opens the bucket for a round, with the present keys.
-    pub(super) fn open(
-        &mut self,
-        progress: &Progress,
-        tasks: &Handle,
-        stop: &watch::Receiver<bool>,
-    ) -> Result<Session<'_>, PublishError> {
-        let client = self.client(progress)?;
-        Ok(Session {
-            client,
-            bucket: self,
-            conditions: BTreeMap::new(),
-            tasks: tasks.clone(),
-            stop: stop.clone(),
-        })
+    /// Returns the conditions that the store honours, once they have been tried.
+    pub(super) fn honoured(&self) -> Option<Conditions> {
+        self.state().honoured.map(|(conditions, _)| conditions)
     }
 
-    /// Returns a client with the present keys.
-    pub(super) fn client(&mut self, progress: &Progress) -> Result<Client, PublishError> {
-        let keys = Keys::read(self.config.keys.as_deref())?;
-        let store = match self.last.take() {
-            Some((known, store)) if known == keys => store,
-            _ => self.connect(&keys, progress).map_err(|error| failed("publish.to", &error))?,
-        };
-        self.last = Some((keys, store.clone()));
-        Ok(Client { store, progress: progress.clone() })
-    }
-
-    fn connect(&self, keys: &Keys, progress: &Progress) -> Result<AmazonS3, Error> {
-        let transport = Transport {
-            outgoing: self.outgoing.clone(),
-            store: self.folder.clone(),
-            patience: self.patience,
-            progress: progress.clone(),
-        };
-        keys.builder()
-            // In this style the library appends names to the endpoint, which may have the bucket in its host or its path.
-            .with_virtual_hosted_style_request(true)
-            .with_endpoint(self.folder.preferred())
-            .with_bucket_name("")
-            .with_disable_bulk_delete(true)
-            .with_region(&self.config.region)
-            .with_checksum_algorithm(Checksum::SHA256)
-            .with_retry(RetryConfig { max_retries: 0, ..RetryConfig::default() })
-            .with_http_connector(transport)
-            .build()
-    }
-}
-
-impl fmt::Display for Bucket {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(self.folder.preferred())
+    fn state(&self) -> MutexGuard<'_, State> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
 /// The requests of one round.
-pub(super) struct Session<'a> {
-    client: Client,
-    bucket: &'a mut Bucket,
+pub(super) struct Session<S> {
+    store: S,
+    bucket: Bucket,
     /// The condition for replacing each page that this round has read.
-    conditions: BTreeMap<String, PutMode>,
-    tasks: Handle,
-    stop: watch::Receiver<bool>,
+    versions: BTreeMap<String, PutMode>,
 }
 
-impl Session<'_> {
-    /// Returns the conditions that the store honours. The first call tries them.
-    fn honoured(&mut self) -> Result<Conditions, PublishError> {
-        if let Some(known) = self.bucket.honoured {
+impl<S: Store> Session<S> {
+    /// Returns the conditions that the store honours, and the time of their trial. The first call tries them.
+    fn honoured(&mut self) -> Result<(Conditions, Instant), PublishError> {
+        if let Some(known) = self.bucket.state().honoured {
             return Ok(known);
         }
 
-        let name = format!("probe-{:016x}", rand::random::<u64>());
-        let found = self.wait(async {
-            let found = Conditions::probe(&self.client, &name).await;
-            if let Err(error) = self.client.clone().delete(name.clone()).await {
-                warn!(%error, "the file for trying conditional writes can't be removed");
-            }
-            found.map_err(|error| failed(&name, &error))
-        })?;
+        let began = self.store.now();
+        let (found, removal) = Conditions::probe(&mut self.store);
+        if let Err(error) = removal {
+            warn!(%error, "the file for trying conditional writes can't be removed");
+        }
+        let found = found?;
         if !found.are_complete() {
             warn!("the store refuses or ignores conditional writes: let only one node publish there");
         }
-        Ok(*self.bucket.honoured.insert(found))
+        Ok(*self.bucket.state().honoured.insert((found, began)))
     }
 
-    /// Waits for requests. Fails if the node stops.
-    fn wait<T>(&self, requests: impl Future<Output = Result<T, PublishError>>) -> Result<T, PublishError> {
-        let mut stop = self.stop.clone();
-        self.tasks.block_on(async {
-            tokio::select! {
-                done = requests => done,
-                _ = stop.changed() => Err(PublishError::Stopped),
+    /// Sends requests that may write, with the conditions that the store understands.
+    fn write(&mut self, mut requests: Vec<(String, Request)>) -> Result<Vec<Option<Fetched>>, PublishError> {
+        if requests.is_empty() {
+            return Ok(Vec::new());
+        }
+        let (honoured, probed) = self.honoured()?;
+        for (name, request) in &mut requests {
+            if let Request::Put(_, mode) = request {
+                *mode = honoured.adapt(mode.clone());
+                let partial = tile_at(name).filter(|tile| !tile.is_full());
+                self.bucket.state().partial.extend(partial.map(|tile| (name.clone(), tile)));
             }
-        })
-    }
+        }
+        if honoured.are_complete() || !self.bucket.is_synchronous {
+            return self.store.send(requests);
+        }
 
-    /// Makes requests, several at a time, until all have succeeded or one has failed.
-    fn all<F>(&self, mut requests: impl Iterator<Item = F>) -> Result<(), PublishError>
-    where
-        F: Future<Output = Result<(), PublishError>> + Send + 'static,
-    {
-        self.wait(async {
-            let mut running = JoinSet::new();
-            loop {
-                for request in requests.by_ref().take(AT_ONCE - running.len()) {
-                    running.spawn(request);
-                }
-                match running.join_next().await {
-                    None => return Ok(()),
-                    Some(Ok(done)) => done?,
-                    // A task ends without an answer only if the node stops.
-                    Some(Err(_)) => return Err(PublishError::Stopped),
-                }
-            }
-        })
+        let names: Vec<String> = requests.iter().map(|(name, _)| name.clone()).collect();
+        let last = names.iter().filter_map(|name| self.bucket.state().written.get(name).copied()).max();
+        // An earlier run of the node may have written any name until the probe.
+        let due = last.unwrap_or(probed) + WRITE_GAP;
+        if let Some(time) = due.checked_duration_since(self.store.now()) {
+            self.store.sleep(time)?;
+        }
+        let responses = self.store.send(requests);
+
+        let now = self.store.now();
+        let written = &mut self.bucket.state().written;
+        written.retain(|_, time| *time + WRITE_GAP > now);
+        written.extend(names.into_iter().map(|name| (name, now)));
+        responses
     }
 }
 
-impl Writer for Session<'_> {
+impl<S: Store> Writer for Session<S> {
+    fn fetch(&mut self, names: &[String]) -> Result<Vec<Fetched>, PublishError> {
+        let responses = self.store.send(names.iter().map(|name| (name.clone(), Request::Get)).collect())?;
+        let found = |(response, name): (Option<Fetched>, &String)| {
+            response.ok_or_else(|| PublishError::Overtaken(name.clone()))
+        };
+        responses.into_iter().zip(names).map(found).collect()
+    }
+
     fn page(&mut self, name: &str) -> Result<Option<Vec<u8>>, PublishError> {
-        let (content, condition) =
-            self.wait(async { self.client.get(name).await.map_err(|error| failed(name, &error)) })?;
-        self.conditions.insert(name.into(), condition);
-        Ok(content)
+        let file = self.fetch_one(name)?;
+        self.versions.insert(file.name, file.version);
+        Ok(file.content)
     }
 
     fn put(&mut self, files: Vec<File>) -> Result<(), PublishError> {
-        let tiles = files.iter().filter_map(|(name, _)| name.parse::<TileCoord>().ok());
-        self.bucket.partial.tiles.extend(tiles.filter(|tile| !tile.is_full()));
-        self.all(files.into_iter().map(|file| self.client.clone().put_final(file)))
+        let put = |(name, content)| (name, Request::Put(content, PutMode::Overwrite));
+        self.write(files.into_iter().map(put).collect()).map(drop)
+    }
+
+    fn create(&mut self, files: &[File], unwanted: &[String]) -> Result<Vec<Fetched>, PublishError> {
+        let puts = files
+            .iter()
+            .map(|(name, content)| (name.clone(), Request::Put(content.clone(), PutMode::Create)));
+        let gets = unwanted.iter().map(|name| (name.clone(), Request::Get));
+        let responses = self.write(puts.chain(gets).collect())?;
+
+        let refused = files.iter().zip(&responses).filter(|(_, response)| response.is_none());
+        let (names, contents): (Vec<_>, Vec<_>) =
+            refused.map(|((name, content), _)| (name.clone(), content)).unzip();
+        let existing = self.fetch(&names)?.into_iter().zip(contents);
+        let differing =
+            existing.filter(|(file, own)| file.content.as_ref() != Some(own)).map(|(file, _)| file);
+        Ok(responses.into_iter().flatten().filter(|file| file.content.is_some()).chain(differing).collect())
+    }
+
+    fn swap(&mut self, file: &mut Fetched, content: Vec<u8>) -> Result<(), PublishError> {
+        let request = (file.name.clone(), Request::Put(content.clone(), file.version.clone()));
+        let stored = self.write(vec![request])?.pop().flatten();
+        file.version = stored.ok_or_else(|| PublishError::Overtaken(file.name.clone()))?.version;
+        file.content = Some(content);
+        Ok(())
     }
 
     fn remove(&mut self, names: Vec<String>) -> Result<(), PublishError> {
-        self.all(names.into_iter().map(|name| self.client.clone().delete(name)))
+        self.write(names.into_iter().map(|name| (name, Request::Delete)).collect()).map(drop)
     }
 
     fn put_page(&mut self, name: &str, content: Vec<u8>) -> Result<(), PublishError> {
-        let condition = self.honoured()?.adapt(self.conditions.remove(name).unwrap_or_default());
-        match self.wait(async { Ok(self.client.put(name, content, condition).await) })? {
-            Ok(next) => {
-                self.conditions.insert(name.into(), next);
-                Ok(())
-            }
-            Err(Error::Precondition { .. } | Error::AlreadyExists { .. }) => {
-                Err(PublishError::Overtaken(name.into()))
-            }
-            Err(error) => Err(failed(name, &error)),
-        }
+        let version = self.versions.remove(name).unwrap_or_default();
+        let mut file = Fetched { name: name.into(), content: None, version };
+        self.swap(&mut file, content)?;
+        self.versions.insert(file.name, file.version);
+        Ok(())
     }
 
-    fn publish(&mut self, note: &Note, old: TreeSize, new: TreeSize) -> Result<(), PublishError> {
-        self.put_page("checkpoint", note.to_string().into_bytes())?;
-        if !self.bucket.partial.has_earlier {
-            self.bucket.partial.tiles.extend(partial_tiles(old));
-            self.bucket.partial.has_earlier = true;
+    fn remove_partials(&mut self, old: TreeSize, new: TreeSize) -> Result<(), PublishError> {
+        let mut state = self.bucket.state();
+        if !std::mem::replace(&mut state.has_earlier, true) {
+            state.partial.extend(partial_tiles(old).map(|tile| (tile.path(), tile)));
         }
-        let superfluous = |tile: &TileCoord| tile.full().is_within(new);
-        let gone = self.bucket.partial.tiles.iter().filter(|tile| superfluous(tile));
-        match self.all(gone.map(|tile| self.client.clone().delete(tile.path()))) {
-            Ok(()) => self.bucket.partial.tiles.retain(|tile| !superfluous(tile)),
+        let superfluous = state.partial.iter().filter(|(_, tile)| tile.full().is_within(new));
+        let names: Vec<String> = superfluous.map(|(name, _)| name.clone()).collect();
+        drop(state);
+
+        match self.remove(names.clone()) {
+            Ok(()) => self.bucket.state().partial.retain(|name, _| names.binary_search(name).is_err()),
             Err(PublishError::Stopped) => return Err(PublishError::Stopped),
             // Readers don't miss anything. Removal is tried again after the next checkpoint.
             Err(error) => warn!(%error, "partial tiles that are full by now can't be removed"),
         }
         Ok(())
+    }
+
+    fn has_conditions(&self) -> bool {
+        self.bucket.honoured().is_some_and(Conditions::are_complete)
     }
 }
 
@@ -249,69 +207,6 @@ fn partial_tiles(size: TreeSize) -> impl Iterator<Item = TileCoord> {
     widest.flat_map(|tile| {
         (1..=tile.width()).filter_map(move |width| TileCoord::new(tile.kind(), tile.index(), width).ok())
     })
-}
-
-#[derive(Clone)]
-pub(super) struct Client {
-    store: AmazonS3,
-    progress: Progress,
-}
-
-impl Client {
-    /// Returns a file's content if it exists, and the condition that the file is still the same.
-    pub(super) async fn get(&self, name: &str) -> Result<(Option<Vec<u8>>, PutMode), Error> {
-        let found = match self.store.get(&name.into()).await {
-            Err(Error::NotFound { .. }) => return Ok((None, PutMode::Create)),
-            found => found?,
-        };
-        let version = UpdateVersion { e_tag: found.meta.e_tag.clone(), version: None };
-        Ok((Some(found.bytes().await?.into()), PutMode::Update(version)))
-    }
-
-    /// Stores a file, and returns the condition that it is still the same.
-    pub(super) async fn put(&self, name: &str, content: Vec<u8>, mode: PutMode) -> Result<PutMode, Error> {
-        let lasts = if is_binary(name) && !name.starts_with("tile/redacted/") { FOR_EVER } else { BRIEF };
-        let headers = [(Attribute::CacheControl, lasts), (Attribute::ContentType, kind_of(name))];
-        let attributes = headers
-            .into_iter()
-            .filter_map(|(name, value)| Some((name, value.to_str().ok()?.to_owned())))
-            .collect();
-        let options = PutOptions { mode, attributes, ..PutOptions::default() };
-
-        let length = content.len();
-        let stored = self.store.put_opts(&name.into(), content.into(), options).await?;
-        self.progress.stored(length);
-        Ok(PutMode::Update(stored.into()))
-    }
-
-    pub(super) async fn put_final(self, (name, content): File) -> Result<(), PublishError> {
-        self.put(&name, content, PutMode::Overwrite).await.map(drop).map_err(|error| failed(&name, &error))
-    }
-
-    pub(super) async fn delete(self, name: String) -> Result<(), PublishError> {
-        match self.store.delete(&name.as_str().into()).await {
-            Ok(()) | Err(Error::NotFound { .. }) => Ok(()),
-            Err(error) => Err(failed(&name, &error)),
-        }
-    }
-}
-
-pub(super) fn failed(name: &str, error: &Error) -> PublishError {
-    PublishError::Store(name.into(), StoreError::of(error))
-}
-
-/// Returns true for tiles and look-up files. Of these, only redacted bundles ever change.
-fn is_binary(name: &str) -> bool {
-    name.starts_with("tile/") || name.starts_with("find/")
-}
-
-fn kind_of(name: &str) -> header::HeaderValue {
-    match name {
-        "api/v1/council" | super::redactions::LIST | "photos/signers" => JSON,
-        "verify.html" => HTML,
-        name if is_binary(name) || (name.starts_with("photos/") && !name.ends_with("/runs")) => OCTETS,
-        _ => TEXT,
-    }
 }
 
 #[cfg(test)]

@@ -1,21 +1,22 @@
 //! Reading a node's bucket with the node's keys, for a restoration or a trial. The bucket needn't be public.
 
 use hyper::StatusCode;
-use jurat_client::outgoing::Outgoing;
-use tokio::runtime::{Builder, Runtime};
 
 use super::{
-    CHECKPOINT, Place, Progress,
-    bucket::{Client, failed},
+    CHECKPOINT, Place,
+    conditions::Conditions,
+    offline::Offline,
     place::PublishError,
+    s3::Connection,
+    store::{Request, Store as _},
     transport::StoreError,
 };
 use crate::{Config, RunError};
 
 /// Reads the files that a node has published to a bucket.
 pub struct BucketReader {
-    client: Client,
-    runtime: Runtime,
+    connection: Connection,
+    _offline: Offline,
 }
 
 /// The result of trying a bucket as the place for a new log.
@@ -23,6 +24,8 @@ pub struct BucketReader {
 pub enum BucketTrial {
     /// The keys can read and write there.
     Passed,
+    /// The keys can read and write there, but the store refuses or ignores conditional writes.
+    Unconditional,
     /// The place has a log already.
     Occupied,
     /// The store refuses the keys, the region or the bucket, for this reason.
@@ -34,25 +37,23 @@ pub enum BucketTrial {
 impl BucketReader {
     /// Returns `None` unless the node publishes to a bucket.
     pub fn of(config: &Config) -> Result<Option<Self>, RunError> {
-        let outgoing = Outgoing::new(&config.outgoing, config.mirror.timeout())?;
-        let Some(Place::Bucket(mut bucket)) = Place::of(config, &outgoing)? else { return Ok(None) };
-        let progress = Progress::new(bucket.to_string());
-        let client = bucket.client(&progress).map_err(|error| RunError::Stopped(error.to_string()))?;
-        Ok(Some(Self { client, runtime: Builder::new_current_thread().enable_all().build()? }))
+        let Some((Place::Bucket(mut folder, _), offline)) = Offline::of(config)? else { return Ok(None) };
+        let connection = folder.connect(&offline.progress, offline.tasks(), &offline.stop);
+        let connection = connection.map_err(|error| RunError::Stopped(error.to_string()))?;
+        Ok(Some(Self { connection, _offline: offline }))
     }
 
-    /// Looks for a checkpoint, and writes and removes a file.
+    /// Looks for a checkpoint, and tries conditional writes on a file that it then removes.
     #[must_use]
     pub fn trial(&self) -> BucketTrial {
-        let tried = self.runtime.block_on(async {
-            let (checkpoint, _) =
-                self.client.get(CHECKPOINT).await.map_err(|error| failed(CHECKPOINT, &error))?;
+        let tried = self.read(CHECKPOINT).and_then(|checkpoint| {
             if checkpoint.is_some() {
                 return Ok(BucketTrial::Occupied);
             }
-            let name = format!("probe-{:016x}", rand::random::<u64>());
-            self.client.clone().put_final((name.clone(), b"This file can be removed.\n".into())).await?;
-            self.client.clone().delete(name).await.map(|()| BucketTrial::Passed)
+            let (conditions, removal) = Conditions::probe(&mut self.connection.clone());
+            let trial =
+                if conditions?.are_complete() { BucketTrial::Passed } else { BucketTrial::Unconditional };
+            removal.map(|()| trial)
         });
         tried.unwrap_or_else(|error| match &error {
             PublishError::Store(_, StoreError::Refused { status, .. })
@@ -66,12 +67,13 @@ impl BucketReader {
 
     /// Returns a file of at most `limit` bytes, or `None` if it doesn't exist.
     pub fn get(&self, name: &str, limit: usize) -> Result<Option<Vec<u8>>, String> {
-        match self.runtime.block_on(self.client.get(name)) {
-            Ok((Some(content), _)) if content.len() > limit => {
-                Err(format!("{name} has more than {limit} bytes"))
-            }
-            Ok((content, _)) => Ok(content),
-            Err(error) => Err(failed(name, &error).to_string()),
+        match self.read(name) {
+            Ok(Some(content)) if content.len() > limit => Err(format!("{name} has more than {limit} bytes")),
+            content => content.map_err(|error| error.to_string()),
         }
+    }
+
+    fn read(&self, name: &str) -> Result<Option<Vec<u8>>, PublishError> {
+        Ok(self.connection.clone().send_one(name, Request::Get)?.and_then(|file| file.content))
     }
 }

@@ -3,9 +3,20 @@
 //! Ceph sends entity tags in quotes and matches them only without. Other stores answer 501, or ignore every condition.
 
 use hyper::StatusCode;
-use object_store::{Error, PutMode, UpdateVersion};
+use object_store::{PutMode, UpdateVersion};
 
-use super::{bucket::Client, transport::StoreError};
+use super::{
+    place::PublishError,
+    store::{Request, Store},
+    transport::StoreError,
+};
+
+/// The guarantees that a synchronous copy lacks in a store without conditional writes.
+pub const WITHOUT_CONDITIONS: &str = "the copy's store has no conditional writes, so a clone of this node can destroy the \
+    copy, and a late request can take acknowledged entries or their dates out of it until the node repairs that";
+/// The advice for such a store.
+pub const BETTER_STORES: &str = "a directory, Amazon S3, Cloudflare R2 and SeaweedFS are safe from both: \
+    docs/mirrors.md, \"Stores\"";
 
 /// The content of the trial's file. It never changes, so a request that is repeated finds the same tag.
 const CONTENT: &[u8] = b"A Jurat node tries conditional writes with this file. It can be removed.\n";
@@ -40,19 +51,26 @@ impl Spelling {
 }
 
 impl Conditions {
-    /// Tries true and false conditions on a file that nobody else writes.
-    pub(super) async fn probe(client: &Client, name: &str) -> Result<Self, Error> {
+    /// Tries true and false conditions on a file that nobody else writes. Also returns the result of removing it.
+    pub(super) fn probe(store: &mut impl Store) -> (Result<Self, PublishError>, Result<(), PublishError>) {
+        let name = format!("probe-{:016x}", rand::random::<u64>());
+        (Self::try_on(store, &name), store.send_one(&name, Request::Delete).map(drop))
+    }
+
+    fn try_on(store: &mut impl Store, name: &str) -> Result<Self, PublishError> {
         // The file exists already if the answer to an earlier attempt was lost.
-        let exists = is_stored(client, name, PutMode::Create).await? || client.get(name).await?.0.is_some();
+        let exists = is_stored(store, name, PutMode::Create)?
+            || store.send_one(name, Request::Get)?.is_some_and(|file| file.content.is_some());
         if !exists {
-            client.put(name, CONTENT.into(), PutMode::Overwrite).await?;
+            store.send_one(name, Request::Put(CONTENT.into(), PutMode::Overwrite))?;
         }
-        let creates = exists && !is_stored(client, name, PutMode::Create).await?;
+        let creates = exists && !is_stored(store, name, PutMode::Create)?;
 
         for spelling in [Spelling::AsSent, Spelling::Unquoted] {
-            if let (_, PutMode::Update(UpdateVersion { e_tag: Some(tag), .. })) = client.get(name).await?
-                && is_stored(client, name, spelling.condition(&tag)).await?
-                && !is_stored(client, name, spelling.condition(OTHER_TAG)).await?
+            if let Some(file) = store.send_one(name, Request::Get)?
+                && let PutMode::Update(UpdateVersion { e_tag: Some(tag), .. }) = file.version
+                && is_stored(store, name, spelling.condition(&tag))?
+                && !is_stored(store, name, spelling.condition(OTHER_TAG))?
             {
                 return Ok(Self { creates, tags: Some(spelling) });
             }
@@ -78,19 +96,17 @@ impl Conditions {
 }
 
 /// Returns false if the store finds a condition false, or doesn't know it.
-async fn is_stored(client: &Client, name: &str, condition: PutMode) -> Result<bool, Error> {
-    match client.put(name, CONTENT.into(), condition).await {
-        Ok(_) => Ok(true),
-        Err(Error::Precondition { .. } | Error::AlreadyExists { .. }) => Ok(false),
-        Err(error) => match StoreError::of(&error) {
-            StoreError::Refused { status: StatusCode::NOT_IMPLEMENTED, .. } => Ok(false),
-            // An expired token and a broken upload have this status too, and say nothing about the condition.
-            StoreError::Refused { status: StatusCode::BAD_REQUEST, reason, .. }
-                if UNKNOWN_CONDITION.iter().any(|code| reason.contains(code)) =>
-            {
-                Ok(false)
-            }
-            _ => Err(error),
-        },
+fn is_stored(store: &mut impl Store, name: &str, condition: PutMode) -> Result<bool, PublishError> {
+    match store.send_one(name, Request::Put(CONTENT.into(), condition)) {
+        Err(PublishError::Store(_, StoreError::Refused { status: StatusCode::NOT_IMPLEMENTED, .. })) => {
+            Ok(false)
+        }
+        // An expired token and a broken upload have this status too, and say nothing about the condition.
+        Err(PublishError::Store(_, StoreError::Refused { status: StatusCode::BAD_REQUEST, reason, .. }))
+            if UNKNOWN_CONDITION.iter().any(|code| reason.contains(code)) =>
+        {
+            Ok(false)
+        }
+        response => Ok(response?.is_some()),
     }
 }

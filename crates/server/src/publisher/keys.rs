@@ -30,7 +30,7 @@ const ROLE_OPTIONS: [(&str, Setting); 2] =
     [("AWS_ROLE_SESSION_NAME", Setting::RoleSessionName), ("AWS_ENDPOINT_URL_STS", Setting::StsEndpoint)];
 
 /// The keys for signing requests to a store, or the way to a role's keys.
-#[derive(PartialEq, Eq)]
+#[derive(Clone, PartialEq, Eq)]
 pub(super) struct Keys(Vec<(Setting, Zeroizing<String>)>);
 
 /// An error reading the keys.

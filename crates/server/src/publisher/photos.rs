@@ -24,7 +24,7 @@ const LISTS_AT_ONCE: usize = 32;
 
 /// A node's progress in publishing its lists.
 pub(super) struct PhotoFiles {
-    lists: Arc<PhotoLists>,
+    pub(super) lists: Arc<PhotoLists>,
     /// The signers that the place is known to have, with the size up to which it has all rows.
     there: Option<PhotoSigners>,
     /// True if the last round left rows for the next.

@@ -8,9 +8,10 @@ use std::{
 
 use hyper::Uri;
 use jurat_client::{internal::Servers, outgoing::Outgoing};
-use jurat_log::{Note, Origin, TreeSize};
+use jurat_log::{MAX_ENTRY_BYTES, Origin, TILE_WIDTH, TileCoord, TreeSize};
 use jurat_member::MAX_HISTORY_BYTES;
-use jurat_store::{DiskError, LogError, MirrorDirError, StdFs, Vfs as _};
+use jurat_store::{DiskError, LogError, MirrorDirError};
+use object_store::PutMode;
 use tokio::{runtime::Handle, sync::watch};
 
 use super::{
@@ -18,20 +19,76 @@ use super::{
     directory::Directory,
     keys::{Keys, KeysError},
     progress::Progress,
-    transport::StoreError,
+    s3::Folder,
+    transport::{Endpoint, StoreError},
 };
 use crate::Config;
 
-/// Maximum size of a file that is read back, in bytes. The council's history is the largest.
-pub(super) const MAX_PAGE_BYTES: usize = MAX_HISTORY_BYTES;
+/// Maximum size of a file that is read back, in bytes: that of a bundle.
+pub(super) const MAX_FILE_BYTES: usize = TILE_WIDTH * (2 + MAX_ENTRY_BYTES);
+const _: () = assert!(MAX_HISTORY_BYTES <= MAX_FILE_BYTES);
 
 /// A file, with its path below the place.
 pub(super) type File = (String, Vec<u8>);
 
+/// A file as it was at the place when it was read.
+#[derive(Clone, Debug)]
+pub(super) struct Fetched {
+    pub(super) name: String,
+    /// The content, or `None` if the file didn't exist.
+    pub(super) content: Option<Vec<u8>>,
+    /// The condition that the file is still the same.
+    pub(super) version: PutMode,
+}
+
+impl Fetched {
+    pub(super) const fn absent(name: String) -> Self {
+        Self { name, content: None, version: PutMode::Create }
+    }
+
+    /// Returns the content, which is empty if the file didn't exist.
+    pub(super) fn bytes(&self) -> &[u8] {
+        self.content.as_deref().unwrap_or_default()
+    }
+}
+
+/// Returns the tile or bundle at a path, with or without stand-ins.
+pub(super) fn tile_at(name: &str) -> Option<TileCoord> {
+    name.replacen("tile/redacted/", "tile/entries/", 1).parse().ok()
+}
+
 /// Stores a log's files in the order in which readers may see them.
 pub(super) trait Writer {
-    /// Reads a file of at most [`MAX_PAGE_BYTES`]. Returns `None` if it doesn't exist.
-    fn page(&mut self, name: &str) -> Result<Option<Vec<u8>>, PublishError>;
+    /// Reads files of at most [`MAX_FILE_BYTES`] concurrently, and returns them in the same order.
+    fn fetch(&mut self, names: &[String]) -> Result<Vec<Fetched>, PublishError>;
+
+    /// Like [`fetch`](Self::fetch), for one file.
+    fn fetch_one(&mut self, name: &str) -> Result<Fetched, PublishError> {
+        Ok(self.fetch(&[name.into()])?.pop().unwrap_or_else(|| Fetched::absent(name.into())))
+    }
+
+    /// Reads a file that [`put_page`](Self::put_page) may replace. Returns `None` if it doesn't exist.
+    fn page(&mut self, name: &str) -> Result<Option<Vec<u8>>, PublishError> {
+        Ok(self.fetch_one(name)?.content)
+    }
+
+    /// Like [`put`](Self::put), but replaces nothing that another node may be about to commit. Returns the files that
+    /// are in the way: those with other content, and the `unwanted` ones that exist.
+    fn create(&mut self, files: &[File], unwanted: &[String]) -> Result<Vec<Fetched>, PublishError>;
+
+    /// Replaces a file after everything before it. Fails if it has changed since it was read. The write may wait for
+    /// [`flush`](Self::flush).
+    fn swap(&mut self, file: &mut Fetched, content: Vec<u8>) -> Result<(), PublishError>;
+
+    /// Makes all writes so far durable.
+    fn flush(&mut self) -> Result<(), PublishError> {
+        Ok(())
+    }
+
+    /// Returns true if conditions are known to keep writers apart. A directory has a lock instead.
+    fn has_conditions(&self) -> bool {
+        false
+    }
 
     /// Stores files that never change, in any order. They may wait for the next page or removal.
     fn put(&mut self, files: Vec<File>) -> Result<(), PublishError>;
@@ -47,9 +104,9 @@ pub(super) trait Writer {
         self.put_page(name, content)
     }
 
-    /// Replaces the checkpoint, and then removes partial tiles of the `old` size that are full at the `new`
-    /// one.
-    fn publish(&mut self, note: &Note, old: TreeSize, new: TreeSize) -> Result<(), PublishError>;
+    /// Removes the partial tiles that were stored since the checkpoint of size `old`, and are full at the published size
+    /// `new`.
+    fn remove_partials(&mut self, old: TreeSize, new: TreeSize) -> Result<(), PublishError>;
 }
 
 /// An error publishing the log.
@@ -85,9 +142,16 @@ pub(super) enum PublishError {
     Unsigned,
     #[error(
         "this node is behind its published copy, which has a signed checkpoint of {0} entries that the node lacks. \
-         Signing would fork the log: run 'jurat council rejoin'; docs/recovery.md, \"A solo log\""
+         Signing would fork the log. If a clone of this node is running, leave this one stopped; otherwise run \
+         'jurat council rejoin'; docs/recovery.md, \"A solo log\""
     )]
     Behind(TreeSize),
+    #[error(
+        "another node with this log's key has taken over the published copy, and has replaced this node's {0}, for \
+         which no receipt was issued. If that clone is running, leave this node stopped; otherwise restore a backup: \
+         docs/recovery.md, \"A solo log\""
+    )]
+    Evicted(String),
     #[error("the node stops")]
     Stopped,
 }
@@ -99,6 +163,11 @@ impl From<DiskError> for PublishError {
 }
 
 impl PublishError {
+    /// Returns true if another node has the copy, so that this one must sign nothing more.
+    pub(super) const fn is_fatal(&self) -> bool {
+        matches!(self, Self::Behind(_) | Self::Evicted(_))
+    }
+
     /// Returns the delay that the place requests before the next attempt.
     pub(super) fn retry_after(&self) -> Duration {
         match self {
@@ -142,11 +211,12 @@ fn real_path(path: &Path) -> PathBuf {
     real
 }
 
-/// The place where a node publishes its log.
-#[expect(clippy::large_enum_variant, reason = "a node has one")]
+/// The place where a node publishes its log. Each thread that writes there has a clone.
+#[derive(Clone)]
+#[expect(clippy::large_enum_variant, reason = "a node has two")]
 pub(crate) enum Place {
-    Directory(PathBuf),
-    Bucket(Bucket),
+    Directory(Directory),
+    Bucket(Folder, Bucket),
 }
 
 impl Place {
@@ -159,22 +229,41 @@ impl Place {
             if key.starts_with(&to) || data.starts_with(&to) || to.starts_with(&data) {
                 return Err(PlaceError::NotItsOwn(publish.to.clone()));
             }
-            return Ok(Some(Self::Directory(publish.to.clone())));
+            return Ok(Some(Self::Directory(Directory::at(publish.to.clone()))));
         };
-        let folder = read_url(url).ok_or(PlaceError::Url)?;
+        let url = read_url(url).ok_or(PlaceError::Url)?;
         if !publish.region.bytes().all(|byte| byte.is_ascii_graphic()) {
             return Err(PlaceError::Region);
         }
         Keys::read(publish.keys.as_deref())?;
-        Ok(Some(Self::Bucket(Bucket::new(
-            publish.clone(),
-            folder,
-            outgoing.clone(),
-            config.mirror.timeout(),
-        ))))
+        let patience = config.mirror.timeout();
+        let endpoint = Endpoint { outgoing: outgoing.clone(), url, patience, is_synchronous: false };
+        Ok(Some(Self::Bucket(Folder::new(publish.clone(), endpoint), Bucket::default())))
     }
 
-    /// Reads a file, even if the place is locked or can't be written.
+    /// Declares that receipts wait for this place.
+    pub(super) const fn make_synchronous(&mut self) {
+        if let Self::Bucket(folder, bucket) = self {
+            folder.endpoint.is_synchronous = true;
+            bucket.is_synchronous = true;
+        }
+    }
+
+    /// Reads files, even if the place is locked or can't be written.
+    pub(super) fn fetch(
+        &mut self,
+        names: &[String],
+        progress: &Progress,
+        tasks: &Handle,
+        stop: &watch::Receiver<bool>,
+    ) -> Result<Vec<Fetched>, PublishError> {
+        match self {
+            Self::Directory(directory) => directory.fetch(names),
+            Self::Bucket(..) => self.open(true, progress, tasks, stop)?.fetch(names),
+        }
+    }
+
+    /// Like [`fetch`](Self::fetch), for the content of one file.
     pub(super) fn read(
         &mut self,
         name: &str,
@@ -182,13 +271,7 @@ impl Place {
         tasks: &Handle,
         stop: &watch::Receiver<bool>,
     ) -> Result<Option<Vec<u8>>, PublishError> {
-        match self {
-            Self::Directory(path) => match StdFs.read(&path.join(name), MAX_PAGE_BYTES as u64) {
-                Err(error) if error.is_not_found() => Ok(None),
-                content => Ok(Some(content?)),
-            },
-            Self::Bucket(bucket) => bucket.open(progress, tasks, stop)?.page(name),
-        }
+        Ok(self.fetch(&[name.into()], progress, tasks, stop)?.pop().and_then(|file| file.content))
     }
 
     /// Opens the place for a round. A missing directory is created, unless it `must_exist`.
@@ -198,10 +281,10 @@ impl Place {
         progress: &Progress,
         tasks: &Handle,
         stop: &watch::Receiver<bool>,
-    ) -> Result<Box<dyn Writer + '_>, PublishError> {
+    ) -> Result<Box<dyn Writer>, PublishError> {
         Ok(match self {
-            Self::Directory(path) => Box::new(Directory::open(path, must_exist, progress)?),
-            Self::Bucket(bucket) => Box::new(bucket.open(progress, tasks, stop)?),
+            Self::Directory(directory) => Box::new(directory.lock(must_exist, progress)?),
+            Self::Bucket(folder, bucket) => Box::new(bucket.open(folder.connect(progress, tasks, stop)?)),
         })
     }
 }
@@ -209,8 +292,8 @@ impl Place {
 impl fmt::Display for Place {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Directory(path) => path.display().fmt(f),
-            Self::Bucket(bucket) => bucket.fmt(f),
+            Self::Directory(directory) => directory.path.display().fmt(f),
+            Self::Bucket(folder, _) => folder.fmt(f),
         }
     }
 }

@@ -1,6 +1,8 @@
 //! Progress of publishing, for the node's status and metrics.
 
 use std::{
+    collections::BTreeSet,
+    mem::take,
     sync::{Arc, Mutex, MutexGuard, PoisonError},
     time::{Duration, Instant},
 };
@@ -13,10 +15,21 @@ use jurat_log::TreeSize;
 const ALARM_AFTER: Duration = Duration::from_mins(1);
 /// Number of failed rounds in a row after which a lag raises the alarm sooner.
 const ALARM_FAILURES: u8 = 3;
+/// Maximum number of files that one of the publisher's threads leaves for the other. The scrubber finds the rest.
+const MAX_NOTED: usize = 256;
 
-/// A handle to the progress. The publisher updates it, and request handlers read it.
+/// A handle to the progress. The publisher's threads update it, and request handlers read it.
 #[derive(Clone, Debug)]
-pub(crate) struct Progress(Arc<Mutex<Report>>);
+pub(crate) struct Progress(Arc<Mutex<Report>>, Arc<Mutex<Notes>>);
+
+/// The files that one of the publisher's threads leaves for the other.
+#[derive(Default, Debug)]
+struct Notes {
+    /// The files that a write without a response may yet change.
+    unanswered: BTreeSet<String>,
+    /// The flawed files for the next round, if the upkeep has asked for one.
+    request: Option<BTreeSet<String>>,
+}
 
 /// Progress and counters of publishing since the start of the node.
 #[derive(Clone, Debug)]
@@ -28,6 +41,13 @@ pub(crate) struct Report {
     pub(crate) bytes: u64,
     pub(crate) retries: u64,
     pub(crate) failures: u64,
+    /// Number of files that the scrubber has read, and of the flaws in them.
+    pub(crate) scrubbed: u64,
+    pub(crate) flaws: u64,
+    /// Number of doubtful files that were left to the scrubber's passes, because there were too many.
+    pub(crate) unwatched: u64,
+    /// The damage to a synchronous copy that the node can't repair.
+    pub(crate) damage: Option<String>,
     /// Start of the first round whose news are not published yet.
     behind_since: Option<Instant>,
 }
@@ -50,9 +70,13 @@ impl Progress {
             bytes: 0,
             retries: 0,
             failures: 0,
+            scrubbed: 0,
+            flaws: 0,
+            unwatched: 0,
+            damage: None,
             behind_since: None,
         };
-        Self(Arc::new(Mutex::new(report)))
+        Self(Arc::new(Mutex::new(report)), Arc::default())
     }
 
     /// Returns the current progress.
@@ -104,6 +128,65 @@ impl Progress {
         report.failures += 1;
         report.status.failures += 1;
         report.status.last_error = Some(error);
+    }
+
+    /// Records that the scrubber has read some files.
+    pub(super) fn scrubbed(&self, files: usize, flaws: usize) {
+        let mut report = self.lock();
+        report.scrubbed += files as u64;
+        report.flaws += flaws as u64;
+    }
+
+    /// Records a doubtful file that is not read again before the scrubber's pass reaches it.
+    pub(super) fn unwatched(&self) {
+        self.lock().unwatched += 1;
+    }
+
+    /// Records the damage that the node can't repair, or that there is none.
+    pub(super) fn set_damage(&self, damage: Option<String>) {
+        self.lock().damage = damage;
+    }
+
+    /// Records a write that got no response, and so may take effect at any time.
+    pub(super) fn unanswered(&self, name: String) {
+        let mut notes = self.notes();
+        if notes.unanswered.len() < MAX_NOTED {
+            notes.unanswered.insert(name);
+        } else {
+            self.unwatched();
+        }
+    }
+
+    /// Returns the files of such writes since the last call.
+    pub(super) fn take_unanswered(&self) -> BTreeSet<String> {
+        take(&mut self.notes().unanswered)
+    }
+
+    /// Asks for a round even if the log is idle, and leaves flawed files to it.
+    pub(super) fn ask_for_round(&self, flawed: Vec<String>) {
+        let mut notes = self.notes();
+        let request = notes.request.get_or_insert_default();
+        for name in flawed {
+            if request.len() < MAX_NOTED {
+                request.insert(name);
+            } else {
+                self.unwatched();
+            }
+        }
+    }
+
+    /// Returns true if the upkeep has asked for a round.
+    pub(super) fn has_request(&self) -> bool {
+        self.notes().request.is_some()
+    }
+
+    /// Returns the flawed files if the upkeep has asked for a round since the last call.
+    pub(super) fn take_request(&self) -> Option<BTreeSet<String>> {
+        self.notes().request.take()
+    }
+
+    fn notes(&self) -> MutexGuard<'_, Notes> {
+        self.1.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn lock(&self) -> MutexGuard<'_, Report> {

@@ -12,7 +12,7 @@ use jurat_log::{
 };
 
 use super::{
-    place::{PublishError, Writer},
+    place::{Fetched, PublishError, Writer},
     source::{Source, There},
 };
 use crate::redactions::Withheld;
@@ -20,12 +20,13 @@ use crate::redactions::Withheld;
 /// File with the list of redacted entries.
 pub(super) const LIST: &str = "api/v1/redactions";
 
-type Rows = BTreeMap<u64, RedactedEntry>;
+pub(super) type Rows = BTreeMap<u64, RedactedEntry>;
 
 /// The rows with which this node last brought the place up to date.
+#[derive(Clone, PartialEq, Eq)]
 pub(super) struct Applied {
     own: Rows,
-    all: Rows,
+    pub(super) all: Rows,
 }
 
 impl Source {
@@ -35,9 +36,8 @@ impl Source {
         self.applied.as_ref().is_some_and(|applied| own.as_ref() != Some(&applied.own))
     }
 
-    /// Replaces the published bundles whose redactions have changed.
-    pub(super) fn redact(&mut self, writer: &mut dyn Writer, there: &There) -> Result<(), PublishError> {
-        let listed = read_list(writer)?;
+    /// Returns this node's rows, and those of all nodes, given the rows that the place lists.
+    pub(super) fn merge_rows(&self, listed: &Rows) -> Result<Applied, PublishError> {
         let own = self.own_list.redacted(&self.log)?;
         let mut all = listed.clone();
         all.retain(|_, row| row.by.as_ref() != Some(&self.own_list.node));
@@ -46,9 +46,29 @@ impl Source {
                 all.insert(*index, row.clone());
             }
         }
+        Ok(Applied { own, all })
+    }
+
+    /// Like [`merge_rows`](Self::merge_rows), for a synchronous copy, whose list may have the rows of a clone.
+    pub(super) fn rows_for(&self, list: &Fetched) -> Result<Applied, PublishError> {
+        self.recall_withholdings(list.bytes())?;
+        self.merge_rows(&rows_in(list.bytes()))
+    }
+
+    /// Keeps the entries in some rows out of all files that are created from now on.
+    pub(super) fn obey(&mut self, rows: &Applied) {
         let reasons =
-            all.values().filter_map(|row| Some((LeafIndex::new(row.index).ok()?, row.reason.clone())));
+            rows.all.values().filter_map(|row| Some((LeafIndex::new(row.index).ok()?, row.reason.clone())));
         self.withheld = Withheld(reasons.collect());
+        self.once_withheld.extend(rows.all.keys());
+    }
+
+    /// Replaces the published bundles whose redactions have changed.
+    pub(super) fn redact(&mut self, writer: &mut dyn Writer, there: &There) -> Result<(), PublishError> {
+        let listed = rows_in(&writer.page(LIST)?.unwrap_or_default());
+        let rows = self.merge_rows(&listed)?;
+        self.obey(&rows);
+        let Applied { own, all } = rows;
 
         let mut changed: BTreeSet<u64> = changed_entries(&listed, &all).collect();
         if let Some(applied) = &self.applied {
@@ -65,8 +85,7 @@ impl Source {
         self.redact_photos(writer, &changed)?;
 
         if listed != all {
-            let list = RedactionList { redacted: all.values().cloned().collect() };
-            writer.put_page(LIST, serde_json::json!(list).to_string().into_bytes())?;
+            writer.put_page(LIST, list_of(&all))?;
         }
         self.applied = Some(Applied { own, all });
         Ok(())
@@ -107,13 +126,17 @@ impl Source {
     }
 }
 
-/// Reads the list at the place. A damaged one counts as empty, so each node puts its own rows back.
-fn read_list(writer: &mut dyn Writer) -> Result<Rows, PublishError> {
-    let list: RedactionList =
-        writer.page(LIST)?.and_then(|json| serde_json::from_slice(&json).ok()).unwrap_or_default();
-    Ok(list.redacted.into_iter().filter(|row| is_reason(&row.reason)).map(|row| (row.index, row)).collect())
+/// Parses the list at a place. A damaged one counts as empty, so each node puts its own rows back.
+pub(super) fn rows_in(json: &[u8]) -> Rows {
+    let list: RedactionList = serde_json::from_slice(json).unwrap_or_default();
+    list.redacted.into_iter().filter(|row| is_reason(&row.reason)).map(|row| (row.index, row)).collect()
 }
 
-fn changed_entries<'a>(old: &'a Rows, new: &'a Rows) -> impl Iterator<Item = u64> + 'a {
+/// Returns the content of a list.
+pub(super) fn list_of(rows: &Rows) -> Vec<u8> {
+    serde_json::json!(RedactionList { redacted: rows.values().cloned().collect() }).to_string().into_bytes()
+}
+
+pub(super) fn changed_entries<'a>(old: &'a Rows, new: &'a Rows) -> impl Iterator<Item = u64> + 'a {
     old.keys().chain(new.keys()).filter(|index| old.get(index) != new.get(index)).copied()
 }

@@ -3,7 +3,12 @@
 //!
 //! A round takes all checkpoints that were signed during the one before, so many receipts share its writes.
 
-use std::{io, sync::Arc, thread::JoinHandle, time::Duration};
+use std::{
+    fs, io,
+    sync::Arc,
+    thread::JoinHandle,
+    time::{Duration, Instant},
+};
 
 use jurat_engine::{
     Cosigners, Stopped,
@@ -18,28 +23,34 @@ use tokio::{
 };
 
 use super::{
-    CHECKPOINT, Place, Publisher, RollbackCheck, comparison::Found, decisions::OpenFile, place::PublishError,
+    CHECKPOINT, Place, Publisher, RollbackCheck, comparison::Found, conditions::Conditions,
+    decisions::OpenFile, place::PublishError, source::Source, upkeep::Upkeep,
 };
-use crate::{Config, config::later::LaterSettings, directory::new_copy::NewCopy};
+use crate::{
+    Config,
+    config::later::LaterSettings,
+    directory::{layout::UNCONDITIONAL, new_copy::NewCopy},
+};
 
 /// Time for which a node's start waits for its copy.
 const START_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The publisher's knowledge of a solo log's copy.
 pub(super) struct Comparison {
-    config: Config,
     new_copy: NewCopy,
     /// True if the settings have `publish.synchronous`. A node that has it off during an outage must not build a second copy
     /// under the mount point, which could later pass for the real one.
     is_strict: bool,
     /// The size that the copy has reached since the start. A shorter one is another copy.
-    pub(super) reached: TreeSize,
+    reached: TreeSize,
     /// True if this node was alone with an empty log at the start, which has not been published since.
     is_new_log: bool,
     /// The state of the copy; `None` at the start and after a failure.
     found: Option<Found>,
     /// The check for a rollback; `None` once this run may have written its own dates to the copy.
     rollback: Option<RollbackCheck>,
+    /// True once the result of the bucket's trial is on disk.
+    has_noted_trial: bool,
     /// Lets the node start when it is dropped, or receives the reason why it must not.
     start: Option<oneshot::Sender<String>>,
 }
@@ -47,13 +58,13 @@ pub(super) struct Comparison {
 impl Comparison {
     pub(super) fn new(config: &Config, log: &LogReader) -> Self {
         Self {
-            config: config.clone(),
             new_copy: NewCopy::of(config),
             is_strict: false,
             reached: TreeSize::EMPTY,
             is_new_log: log.head().size == TreeSize::EMPTY,
             found: None,
             rollback: None,
+            has_noted_trial: false,
             start: None,
         }
     }
@@ -69,6 +80,14 @@ impl Publisher {
     ) -> Self {
         self.comparison.rollback = rollback;
         self.comparison.is_strict = later.synchronous.is_some();
+        if replication.as_ref().is_some_and(|replication| replication.mode() == ReplicationMode::Synchronous)
+        {
+            self.place.make_synchronous();
+            let Source { config, log, cosigners, photos, .. } = &self.source;
+            let source =
+                Source::new(config, log.clone(), cosigners.clone(), photos.lists.clone()).exclusive();
+            self.upkeep = Some(Upkeep::new(source, self.progress.clone(), Instant::now(), rand::random()));
+        }
         self.source.replication = replication;
         // A successor starts empty too, but its predecessor has used the copy.
         self.comparison.is_new_log &= self.source.is_solo();
@@ -101,6 +120,10 @@ impl Publisher {
         let outcome = self.replicate(&replication, tasks, stop);
         replication.set_failure(outcome.as_ref().err().map(ToString::to_string));
         let start = self.comparison.start.take();
+        if outcome.is_err() || !self.is_synchronous() {
+            self.rounds.send_replace(None);
+        }
+        self.note_trial();
         if outcome.is_err() {
             // Only a checkpoint that was written shows that the copy works again.
             self.shown = None;
@@ -108,12 +131,29 @@ impl Publisher {
             self.source.open_decisions = OpenFile::default();
             self.progress.fall_behind();
         }
-        if let Err(behind @ PublishError::Behind(_)) = &outcome {
-            replication.stop(behind.to_string());
+        if let Err(error) = &outcome
+            && error.is_fatal()
+        {
+            replication.stop(error.to_string());
             // The start may have stopped waiting.
-            let _ = start.map(|start| start.send(behind.to_string()));
+            let _ = start.map(|start| start.send(error.to_string()));
         }
         outcome
+    }
+
+    /// Leaves a mark for `jurat doctor` if the copy's store has no conditional writes, and removes it otherwise.
+    fn note_trial(&mut self) {
+        let has_conditions = match &self.place {
+            Place::Bucket(_, bucket) => bucket.honoured().map(Conditions::are_complete),
+            Place::Directory(_) => Some(true),
+        };
+        if let Some(has_conditions) = has_conditions
+            && !std::mem::replace(&mut self.comparison.has_noted_trial, true)
+        {
+            let mark = self.source.config.data.join(UNCONDITIONAL);
+            // The node's log has the warning in any case.
+            let _ = if has_conditions { fs::remove_file(mark) } else { fs::write(mark, "") };
+        }
     }
 
     fn replicate(
@@ -156,6 +196,7 @@ impl Publisher {
         if !replication.is_alone() && !replication.is_synchronous() {
             return Ok(());
         }
+        self.source.is_exclusive = replication.is_synchronous();
         let found = self.source.compare(|name| self.place.read(name, &self.progress, tasks, stop))?;
         if let Found::Checkpoint(size, note) = &found {
             if let Some(rollback) = &self.comparison.rollback
@@ -166,7 +207,7 @@ impl Publisher {
             if self.comparison.is_strict
                 && let Some(list) = self.place.read(super::redactions::LIST, &self.progress, tasks, stop)?
             {
-                self.source.recall_withholdings(&self.comparison.config, &list)?;
+                self.source.recall_withholdings(&list)?;
             }
             let log = &self.source.log;
             replication.confirm(log.head().size.min(*size));
@@ -200,15 +241,27 @@ impl Publisher {
             && !new_copy.is_allowed()
     }
 
+    /// Returns the size below which a place is not this node's copy.
+    pub(super) fn least_size(&self) -> TreeSize {
+        let one = TreeSize::new(1).unwrap_or_default();
+        match self.place {
+            _ if !self.must_exist() => TreeSize::EMPTY,
+            Place::Directory(_) => self.comparison.reached.max(one),
+            // A late request can take a bucket's checkpoint back.
+            Place::Bucket(..) => one,
+        }
+    }
+
     /// Returns true if a synchronous copy's disk is gone. Unlike a request to a bucket, this check costs nothing.
     pub(super) fn has_vanished(&self) -> bool {
-        matches!(&self.place, Place::Directory(path) if self.is_synchronous() && !path.join(CHECKPOINT).exists())
+        matches!(&self.place, Place::Directory(directory) if self.is_synchronous() && directory.is_missing())
     }
 
     /// Returns the checkpoint to publish, which may be one that waits for the copy.
     pub(super) fn latest(&mut self) -> Result<Option<(TreeSize, Arc<str>)>, LogError> {
         if let Some(replication) = &self.source.replication {
             self.source.unreplicated = replication.unreplicated();
+            self.source.is_exclusive = replication.is_synchronous();
         }
         match self.source.unreplicated.checkpoints.last_key_value() {
             Some((size, note)) => Ok(Some((*size, note.clone()))),

@@ -1,6 +1,6 @@
 //! The published files of a log: its tiles, look-up files, the council's history and a page for readers.
 
-use std::sync::Arc;
+use std::{collections::BTreeSet, sync::Arc};
 
 use jurat_engine::{
     Cosigners,
@@ -15,15 +15,19 @@ use jurat_store::{LogError, LogReader};
 use tokio::sync::watch;
 
 use super::{
-    CHECKPOINT, HISTORY, STORED,
+    CHECKPOINT, HISTORY, PAGE, STORED,
     decisions::OpenFile,
     photos::PhotoFiles,
     place::{File, PublishError, Writer},
     redactions::Applied,
+    tip::has_other_date,
 };
 use crate::{
+    Config,
     pages::PageSettings,
+    photos::PhotoLists,
     redactions::{Withheld, WithheldFile},
+    salvage::certified_checkpoint,
 };
 
 /// Path and content of a file.
@@ -35,20 +39,29 @@ const FILES_AT_ONCE: usize = 64;
 const BYTES_AT_ONCE: usize = 16 << 20;
 
 pub(super) struct Source {
+    pub(super) config: Config,
     pub(super) log: LogReader,
     /// Index of the first published entry.
     pub(super) minimum: TreeSize,
     pub(super) cosigners: Cosigners,
     /// The replication of a solo log; `None` on a follower, and in a council.
     pub(super) replication: Option<Arc<Replication>>,
+    /// True while receipts wait for the copy, so that nobody else may have written to it.
+    pub(super) is_exclusive: bool,
     /// The signed data that waits for the present round.
     pub(super) unreplicated: Unreplicated,
     pub(super) open_decisions: OpenFile,
     pub(super) own_list: Arc<WithheldFile>,
     /// The entries that any node keeps from the place.
     pub(super) withheld: Withheld,
+    /// The entries that were kept from the place at any time since the start.
+    pub(super) once_withheld: BTreeSet<u64>,
     pub(super) applied: Option<Applied>,
     pub(super) photos: PhotoFiles,
+    /// Number of epochs covered by the published pages.
+    pub(super) published_epochs: Option<usize>,
+    /// The look-up files that were last inspected, with their run.
+    pub(super) last_lookup: Option<(u64, Vec<File>)>,
 }
 
 /// The state of a published log.
@@ -59,42 +72,101 @@ pub(super) struct There {
     pub(super) stored: TreeSize,
 }
 
+/// Returns the size at which the run of the next entry is complete.
+pub(super) fn end_of_run(size: TreeSize) -> TreeSize {
+    TreeSize::new((size.value() / LOOKUP_RUN + 1) * LOOKUP_RUN).unwrap_or(TreeSize::MAX)
+}
+
 impl Source {
+    /// Creates the source of the part of a log that is configured to be public.
+    pub(super) fn new(
+        config: &Config,
+        log: LogReader,
+        cosigners: Cosigners,
+        photos: Arc<PhotoLists>,
+    ) -> Self {
+        Self {
+            config: config.clone(),
+            log,
+            minimum: TreeSize::new(config.http.minimum_index).unwrap_or(TreeSize::MAX),
+            cosigners,
+            replication: None,
+            is_exclusive: false,
+            unreplicated: Unreplicated::default(),
+            open_decisions: OpenFile::default(),
+            own_list: WithheldFile::of(config),
+            withheld: Withheld::default(),
+            once_withheld: BTreeSet::new(),
+            applied: None,
+            photos: PhotoFiles::new(photos),
+            published_epochs: None,
+            last_lookup: None,
+        }
+    }
+
+    /// Makes this the source of a synchronous copy.
+    pub(super) fn exclusive(self) -> Self {
+        Self { is_exclusive: true, ..self }
+    }
+
     /// Reads the state of the log at a place. Fails if another log is published there, which is left
     /// unchanged.
     pub(super) fn there(&self, writer: &mut dyn Writer, origin: &Origin) -> Result<There, PublishError> {
-        let note = writer.page(CHECKPOINT)?.map(|note| Note::parse(&note));
-        let note = note.transpose().map_err(|_| PublishError::NotALog)?;
-        let shown = match &note {
-            None => TreeSize::EMPTY,
-            Some(note) => {
-                let checkpoint = Checkpoint::parse(note.text()).map_err(|_| PublishError::NotALog)?;
-                if checkpoint.origin() != origin {
-                    return Err(PublishError::OtherLog(checkpoint.origin().clone()));
-                }
-                if !self.has(&checkpoint)? {
-                    return Err(PublishError::OtherHistory(checkpoint.size()));
-                }
-                checkpoint.size()
-            }
-        };
-        let stored = writer.page(STORED)?.and_then(|text| {
+        let shown = self.shown(writer.page(CHECKPOINT)?.as_deref(), origin)?;
+        Ok(There { shown, stored: self.stored(writer, origin)?.unwrap_or_default().max(shown) })
+    }
+
+    /// Returns the size of a place's checkpoint, if it belongs to this log.
+    pub(super) fn shown(&self, note: Option<&[u8]>, origin: &Origin) -> Result<TreeSize, PublishError> {
+        let Some(note) = note else { return Ok(TreeSize::EMPTY) };
+        let note = Note::parse(note).map_err(|_| PublishError::NotALog)?;
+        let checkpoint = Checkpoint::parse(note.text()).map_err(|_| PublishError::NotALog)?;
+        if checkpoint.origin() != origin {
+            return Err(PublishError::OtherLog(checkpoint.origin().clone()));
+        }
+        if !self.has(&checkpoint)? {
+            return Err(PublishError::OtherHistory(checkpoint.size()));
+        }
+        Ok(checkpoint.size())
+    }
+
+    /// Reads the size up to which a long copy of this log has stored its tiles.
+    pub(super) fn stored(
+        &self,
+        writer: &mut dyn Writer,
+        origin: &Origin,
+    ) -> Result<Option<TreeSize>, PublishError> {
+        Ok(writer.page(STORED)?.and_then(|text| {
             let checkpoint = Checkpoint::parse(&NoteText::new(String::from_utf8(text).ok()?).ok()?).ok()?;
             let is_ours = checkpoint.origin() == origin && self.has(&checkpoint).ok()?;
             is_ours.then_some(checkpoint.size())
-        });
-        Ok(There { shown, stored: stored.unwrap_or_default().max(shown) })
+        }))
+    }
+
+    /// Records the size up to which a long copy has stored its tiles.
+    pub(super) fn mark_stored(
+        &self,
+        writer: &mut dyn Writer,
+        origin: &Origin,
+        size: TreeSize,
+    ) -> Result<(), PublishError> {
+        let reached = Checkpoint::new(origin.clone(), size, self.log.root_at(size)?).to_text();
+        writer.put_page(STORED, reached.as_str().into())
     }
 
     /// Returns false if a checkpoint is known not to belong to this log.
     pub(super) fn has(&self, checkpoint: &Checkpoint) -> Result<bool, LogError> {
         if checkpoint.size() > self.log.head().size {
             // Nobody is ahead of a solo node, unless it has lost entries.
-            let is_waiting =
-                self.replication.as_ref().is_some_and(|replication| replication.is_synchronous());
-            return Ok(!self.is_solo() && !is_waiting);
+            return Ok(!self.is_solo() && !self.is_exclusive);
         }
-        Ok(self.log.root_at(checkpoint.size())? == *checkpoint.root())
+        Ok(self.log.root_at(checkpoint.size())? == *checkpoint.root()
+            && !(self.is_exclusive && has_other_date(&self.log, checkpoint)?))
+    }
+
+    /// Returns the checkpoint in a note, if this log's council has certified it.
+    pub(super) fn certified(&self, note: &[u8]) -> Option<Checkpoint> {
+        certified_checkpoint(&Note::parse(note).ok()?, &*self.history()?)
     }
 
     /// Copies the files that the log has at size `new` but not at size `old`. Both are in the same run.
@@ -105,8 +177,22 @@ impl Source {
         new: TreeSize,
         stop: &watch::Receiver<bool>,
     ) -> Result<(), PublishError> {
-        let (mut files, mut bytes) = (Vec::new(), 0);
         let tiles = TileCoord::new_entry_tiles(old, new).chain(TileCoord::new_tree_tiles(old, new));
+        self.in_groups(tiles, stop, |files| writer.put(files))?;
+        if new.value().is_multiple_of(LOOKUP_RUN) && new > self.minimum {
+            writer.put(self.lookup_files(new.value() / LOOKUP_RUN - 1)?)?;
+        }
+        Ok(())
+    }
+
+    /// Passes the public ones among some tiles to `store`, in groups that fit into memory.
+    pub(super) fn in_groups(
+        &self,
+        tiles: impl Iterator<Item = TileCoord>,
+        stop: &watch::Receiver<bool>,
+        mut store: impl FnMut(Vec<File>) -> Result<(), PublishError>,
+    ) -> Result<(), PublishError> {
+        let (mut files, mut bytes) = (Vec::new(), 0);
         for coord in tiles.filter(|coord| !coord.may_be_pruned(self.minimum)) {
             let (path, content) = self.file(coord)?;
             bytes += content.len();
@@ -115,14 +201,11 @@ impl Source {
                 if stop.has_changed().unwrap_or(true) {
                     return Err(PublishError::Stopped);
                 }
-                writer.put(std::mem::take(&mut files))?;
+                store(std::mem::take(&mut files))?;
                 bytes = 0;
             }
         }
-        if new.value().is_multiple_of(LOOKUP_RUN) && new > self.minimum {
-            files.extend(self.lookup_files(new.value() / LOOKUP_RUN - 1)?);
-        }
-        writer.put(files)
+        store(files)
     }
 
     /// Returns a tile or bundle as it is published.
@@ -135,7 +218,7 @@ impl Source {
     }
 
     /// Creates the look-up files of a run. The log has all of its entries.
-    fn lookup_files(&self, run: u64) -> Result<Vec<File>, LogError> {
+    pub(super) fn lookup_files(&self, run: u64) -> Result<Vec<File>, LogError> {
         let (mut next, end) = (run * LOOKUP_RUN, (run + 1) * LOOKUP_RUN);
         let mut lookup = LookupRun::default();
         while next < end {
@@ -170,7 +253,27 @@ impl Source {
             Cosigners::Policy(policy) => (0, PageSettings::of_policy(policy), None),
         };
         let history = history.map(|history| (HISTORY, history.into_bytes()));
-        let page = ("verify.html", settings.with_log(".").verify_page().into_bytes());
+        let page = (PAGE, settings.with_log(".").verify_page().into_bytes());
         (epochs, history.into_iter().chain([page]).collect())
+    }
+
+    /// Replaces the pages if an epoch has begun, unless those of another node cover more epochs.
+    pub(super) fn put_pages(&mut self, writer: &mut dyn Writer) -> Result<(), PublishError> {
+        if self.published_epochs == Some(self.epochs()) {
+            return Ok(());
+        }
+        let (epochs, pages) = self.pages();
+        // The history is written first and read last, so no page that was read is newer than the history that was read.
+        let mut is_newest = true;
+        for (name, _) in pages.iter().rev() {
+            let history = writer.page(name)?.filter(|_| *name == HISTORY);
+            let history = history.and_then(|json| CouncilHistory::from_json(&json).ok());
+            is_newest &= history.is_none_or(|history| history.steps().len() <= epochs);
+        }
+        if is_newest {
+            pages.into_iter().try_for_each(|(name, content)| writer.put_page(name, content))?;
+        }
+        self.published_epochs = Some(epochs);
+        Ok(())
     }
 }

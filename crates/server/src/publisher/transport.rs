@@ -14,7 +14,7 @@ use object_store::{
     ClientOptions,
     client::{HttpClient, HttpConnector, HttpError, HttpErrorKind, HttpRequest, HttpResponse, HttpService},
 };
-use tokio::time::timeout;
+use tokio::time::{sleep, timeout};
 
 use super::progress::Progress;
 
@@ -22,6 +22,11 @@ use super::progress::Progress;
 const MAX_ANSWER_BYTES: usize = TILE_WIDTH * (2 + MAX_ENTRY_BYTES);
 /// Minimum speed in bytes per second. A large file gets additional time at this speed.
 const LEAST_BYTES_PER_SECOND: usize = 16 * 1024;
+/// Times after which a request without a response is sent again, if receipts wait for it. Both are well below the time
+/// after which the engine reports an outage.
+const HEDGE_AFTER: [Duration; 2] = [Duration::from_secs(2), Duration::from_secs(5)];
+/// Speed in bytes per second at which an upload is not overdue yet. A second one would only compete for a slow link.
+const USUAL_BYTES_PER_SECOND: usize = 128 * 1024;
 /// Maximum length of a store's error message in characters.
 const MAX_REASON: usize = 200;
 
@@ -43,21 +48,43 @@ impl StoreError {
     }
 }
 
+/// The way to a folder of a store.
+#[derive(Clone, Debug)]
+pub(super) struct Endpoint {
+    pub(super) outgoing: Outgoing,
+    pub(super) url: Servers,
+    pub(super) patience: Duration,
+    /// True if receipts wait for the requests.
+    pub(super) is_synchronous: bool,
+}
+
 /// Sends the requests of one store. It follows no redirects, because a signature covers the host and the path.
 #[derive(Clone, Debug)]
 pub(super) struct Transport {
-    pub(super) outgoing: Outgoing,
-    pub(super) store: Servers,
-    pub(super) patience: Duration,
+    pub(super) endpoint: Endpoint,
     pub(super) progress: Progress,
+}
+
+/// A write that may still take effect. It is reported if it is dropped before the store has responded.
+struct Unanswered<'a> {
+    name: Option<String>,
+    progress: &'a Progress,
+}
+
+impl Drop for Unanswered<'_> {
+    fn drop(&mut self) {
+        if let Some(name) = self.name.take() {
+            self.progress.unanswered(name);
+        }
+    }
 }
 
 impl Transport {
     async fn attempt(&self, request: &Request<Bytes>) -> (Result<Response<Bytes>, StoreError>, Next) {
-        let patience =
-            self.patience + Duration::from_secs((request.body().len() / LEAST_BYTES_PER_SECOND) as u64);
+        let patience = self.endpoint.patience
+            + Duration::from_secs((request.body().len() / LEAST_BYTES_PER_SECOND) as u64);
         let late = |_| Err(format!("no answer within {} s", patience.as_secs()));
-        let answer = match timeout(patience, self.exchange(request)).await.unwrap_or_else(late) {
+        let answer = match timeout(patience, self.hedged(request)).await.unwrap_or_else(late) {
             Ok(answer) => answer,
             Err(reason) => return (Err(StoreError::Other(reason)), Next::Again),
         };
@@ -80,13 +107,46 @@ impl Transport {
             Next::Elsewhere if status == StatusCode::INTERNAL_SERVER_ERROR => Next::Again,
             next => next,
         };
-        let reason = explanation(&String::from_utf8_lossy(answer.body()));
+        let mut reason = explanation(&String::from_utf8_lossy(answer.body()));
+        // A wrong key or signature has this status too, with another code.
+        if status == StatusCode::FORBIDDEN && (reason.is_empty() || reason.starts_with(": AccessDenied")) {
+            reason += &format!("; the credentials need {}", permission_for(request.method()));
+        }
         (Err(StoreError::Refused { status, reason, retry_after: retry_after(answer.headers()) }), next)
     }
 
+    /// Returns the first result of a request and its repetitions. An overdue request stays open, since it may only be slow.
+    async fn hedged(&self, request: &Request<Bytes>) -> Result<Response<Bytes>, String> {
+        let upload = Duration::from_secs((request.body().len() / USUAL_BYTES_PER_SECOND) as u64);
+        let again = async |delay: Duration| {
+            sleep(delay + upload).await;
+            self.progress.retried();
+            self.exchange(request).await
+        };
+        tokio::select! {
+            answer = self.exchange(request) => answer,
+            answer = again(HEDGE_AFTER[0]), if self.endpoint.is_synchronous => answer,
+            answer = again(HEDGE_AFTER[1]), if self.endpoint.is_synchronous => answer,
+        }
+    }
+
+    /// Returns the file that a request changes, if a synchronous copy depends on it.
+    fn changed_by(&self, request: &Request<Bytes>) -> Option<String> {
+        if !self.endpoint.is_synchronous || request.method() == Method::GET {
+            return None;
+        }
+        let url = request.uri().to_string();
+        Some(url.strip_prefix(self.endpoint.url.preferred())?.trim_start_matches('/').to_owned())
+    }
+
     async fn exchange(&self, request: &Request<Bytes>) -> Result<Response<Bytes>, String> {
-        let answer = self.outgoing.request(request.clone().map(Full::new)).await;
+        let mut write = Unanswered { name: self.changed_by(request), progress: &self.progress };
+        let answer = self.endpoint.outgoing.request(request.clone().map(Full::new)).await;
         let (mut head, body) = answer.map_err(|error| root_cause(&error))?.into_parts();
+        // A gateway that gives up does not cancel the request behind it.
+        if !head.status.is_server_error() {
+            write.name = None;
+        }
         let body = Limited::new(body, MAX_ANSWER_BYTES)
             .collect()
             .await
@@ -111,7 +171,7 @@ impl HttpService for Transport {
             }
             self.attempt(&request)
         };
-        let answer = self.store.ask(self.patience, attempt).await;
+        let answer = self.endpoint.url.ask(self.endpoint.patience, attempt).await;
         Ok(answer.map_err(|error| HttpError::new(HttpErrorKind::Unknown, error))?.map(Into::into))
     }
 }
@@ -119,6 +179,15 @@ impl HttpService for Transport {
 impl HttpConnector for Transport {
     fn connect(&self, _: &ClientOptions) -> object_store::Result<HttpClient> {
         Ok(HttpClient::new(self.clone()))
+    }
+}
+
+/// Returns the permissions that a request needs, by their names in S3.
+fn permission_for(method: &Method) -> &'static str {
+    match *method {
+        Method::PUT => "s3:PutObject, and s3:GetObject for conditional writes",
+        Method::DELETE => "s3:DeleteObject",
+        _ => "s3:GetObject, and s3:ListBucket to learn that a file is missing",
     }
 }
 

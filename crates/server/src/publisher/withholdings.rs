@@ -2,46 +2,52 @@
 
 use std::fs::{self, File};
 
-use jurat_api::internal::RedactionList;
-use jurat_log::{LeafIndex, internal::is_reason};
+use jurat_log::LeafIndex;
 use jurat_store::DiskError;
 use tracing::warn;
 
-use super::source::Source;
+use super::{redactions::rows_in, source::Source};
 use crate::{
-    Config,
     directory::{council_files::replace, layout},
     redactions::Withheld,
 };
 
 impl Source {
     /// Withholds the entries that a copy's list has under this node's name, unless the operator has released them.
-    pub(super) fn recall_withholdings(&self, config: &Config, list: &[u8]) -> Result<(), DiskError> {
-        let list: RedactionList = serde_json::from_slice(list).unwrap_or_default();
-        let known = self.own_list.current()?;
-        // A release is recorded before the list changes, so it is read afterwards.
-        let released = fs::read_to_string(layout::RELEASED.path(config)).unwrap_or_default();
+    pub(super) fn recall_withholdings(&self, list: &[u8]) -> Result<(), DiskError> {
+        let own = rows_in(list).into_values().filter(|row| row.by.as_ref() == Some(&self.own_list.node));
+        let listed = own.filter_map(|row| Some((LeafIndex::new(row.index).ok()?, row.reason)));
+        self.adopt(self.forgotten(Withheld(listed.collect()))?)
+    }
 
-        let mut forgotten = Withheld::default();
-        for row in list.redacted {
-            if let Ok(index) = LeafIndex::new(row.index)
-                && row.by.as_ref() == Some(&self.own_list.node)
-                && is_reason(&row.reason)
-                && self.log.head().size.contains(index)
-                && !known.0.contains_key(&index)
-                && !released.lines().any(|line| line.parse() == Ok(row.index))
-            {
-                warn!(%index, "the copy withholds an entry that this node's list lacked: it stays withheld");
-                forgotten.0.insert(index, row.reason);
-            }
+    /// Returns those of a copy's withheld entries that this node neither withholds nor has released.
+    pub(super) fn forgotten(&self, mut entries: Withheld) -> Result<Withheld, DiskError> {
+        let known = self.own_list.current()?;
+        entries.0.retain(|index, _| {
+            self.log.head().size.contains(*index)
+                && !known.0.contains_key(index)
+                && !self.once_withheld.contains(&index.value())
+        });
+        if !entries.0.is_empty() {
+            // A release is recorded before the list changes, so it is read afterwards.
+            let released = fs::read_to_string(layout::RELEASED.path(&self.config)).unwrap_or_default();
+            entries.0.retain(|index, _| !released.lines().any(|line| line.parse() == Ok(index.value())));
         }
+        Ok(entries)
+    }
+
+    /// Adds entries to this node's list.
+    pub(super) fn adopt(&self, mut forgotten: Withheld) -> Result<(), DiskError> {
         if forgotten.0.is_empty() {
             return Ok(());
         }
+        for index in forgotten.0.keys() {
+            warn!(%index, "the copy withholds an entry that this node's list lacked: it stays withheld");
+        }
 
-        let path = Withheld::path(config);
+        let path = Withheld::path(&self.config);
         let failed = |error| DiskError::new("write", &path, error);
-        let lock = File::create(layout::WITHHELD_LOCK.path(config)).map_err(failed)?;
+        let lock = File::create(layout::WITHHELD_LOCK.path(&self.config)).map_err(failed)?;
         lock.lock().map_err(failed)?;
         forgotten.0.extend(self.own_list.current()?.0.clone());
         replace(&path, forgotten.to_text().as_bytes()).map_err(failed)

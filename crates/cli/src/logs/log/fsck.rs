@@ -10,7 +10,10 @@ use jurat_client::internal::without_passwords;
 use jurat_crypto::Digest;
 use jurat_log::{LeafIndex, Note, TreeSize};
 use jurat_member::{CouncilHistory, Genesis, State};
-use jurat_server::{Loss, internal::is_unused};
+use jurat_server::{
+    Config, Loss,
+    internal::{audit_copy, is_unused},
+};
 use jurat_store::{DataDir, FsckReport, LogError, LogReader, LogStore, RepairReport, ScratchFs, StdFs, Vfs};
 use serde::Serialize;
 
@@ -24,7 +27,10 @@ use crate::{
     },
 };
 
-/// Check a stopped node's log for corruption: entries, hashes, tiles, index, root, checkpoints
+/// Maximum number of findings about a copy that are listed.
+const MAX_FINDINGS: usize = 1000;
+
+/// Check a stopped node's log for corruption: entries, hashes, tiles, index, root, checkpoints, synchronous copy
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat log fsck council/node-1\n\
     Exit code 1 if anything is wrong, or still wrong after --repair; each error names its file.\n\
@@ -32,7 +38,8 @@ use crate::{
 pub(crate) struct Arguments {
     /// The node's directory
     dir: PathBuf,
-    /// Replace missing and damaged tiles, bundles and index; the old files are kept in data/damaged and data/lost-N
+    /// Replace missing and damaged tiles, bundles and index, and then the files of a synchronous copy; the node's old
+    /// files are kept in data/damaged and data/lost-N
     #[arg(long)]
     repair: bool,
     /// Another copy of the log: a member, a mirror or a backup; several are tried in order. Without one, the node
@@ -61,6 +68,9 @@ struct Report {
     repaired: u64,
     /// A text for each `--from` that failed, lacked a file or had a wrong one.
     source_problems: Vec<String>,
+    /// The number of files that were checked in a solo log's synchronous copy; null if it has none, or if the log is
+    /// damaged or the copy can't be read.
+    copy_files: Option<u64>,
 }
 
 #[derive(Debug, Serialize)]
@@ -73,7 +83,7 @@ struct Finding {
 }
 
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
-    let config = NodeDir::in_force(&arguments.dir)?.config;
+    let NodeDir { config, later, .. } = NodeDir::in_force(&arguments.dir)?;
     let genesis = config.read_genesis().map_err(Failure::unreachable)?;
     let open = |vfs: Arc<dyn Vfs>| {
         DataDir::open_existing(vfs, &config.data, genesis.network())
@@ -140,6 +150,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     let finding = |finding: jurat_store::Finding| Finding { path: finding.path, problem: finding.problem };
     let mut findings: Vec<Finding> = checked.findings.into_iter().map(finding).collect();
     let mut checkpoints = 0;
+    let mut copy = None;
     // Roots can only be compared with an undamaged log.
     if findings.is_empty() {
         if old_index.is_some() || !arguments.repair {
@@ -153,8 +164,34 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         (checkpoints, problems) =
             check_checkpoints(&store.reader(), &history).map_err(Failure::unreachable)?;
         findings.extend(problems.into_iter().map(|problem| Finding { path: index.clone(), problem }));
+        if findings.is_empty() && later.is_synchronous(&config) && keeps_alone(&config, &history) {
+            copy = Some(audit_copy(&config, &store.reader(), &history, arguments.repair));
+        }
     }
-    let advice = if findings.iter().any(|finding| finding.path == index) {
+    let mut copy_files = None;
+    let mut more = checked.more;
+    if let (Some(Ok(copy)), Some(publish)) = (&copy, &config.publish) {
+        copy_files = Some(copy.files);
+        repaired += copy.repaired;
+        let listed = copy.findings.iter().take(MAX_FINDINGS);
+        findings.extend(
+            listed.map(|(name, problem)| Finding { path: publish.to.join(name), problem: problem.clone() }),
+        );
+        more = copy.findings.len().saturating_sub(MAX_FINDINGS) as u64;
+        if let Some(size) = copy.ahead {
+            output.complain(&format!(
+                "warning: the copy has {}, more than the stored log, so its end was not compared, and nothing there is \
+                 repaired: start and stop the node, and repeat this",
+                counts::entries(size)
+            ));
+        }
+    }
+    let subject = if copy.is_some() { "the synchronous copy" } else { "the log" };
+    let advice = if copy.is_some() && arguments.repair {
+        "the log itself is sound: docs/recovery.md, \"A solo log\""
+    } else if copy.is_some() {
+        "'jurat log fsck DIR --repair' repairs it from the log, which is sound"
+    } else if findings.iter().any(|finding| finding.path == index) {
         "move index.redb away, and 'jurat log fsck DIR --repair' rebuilds it: docs/recovery.md"
     } else if !arguments.repair
         && findings.iter().any(|finding| finding.path.starts_with(config.data.join("index")))
@@ -172,21 +209,34 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         root: checked.head.root.to_string(),
         checkpoints,
         findings,
-        more: checked.more,
+        more,
+        copy_files,
         repaired,
         source_problems: sources
             .filter_map(|(from, problem)| Some(format!("{}: {}", without_passwords(from), problem?)))
             .collect(),
     };
     output.result(&report, || describe(&report));
+    if let Some(Err(error)) = copy {
+        return Err(Failure::Unreachable(format!(
+            "the log is sound, but its synchronous copy can't be used: {error}"
+        )));
+    }
     match report.findings.len() {
         0 => Ok(()),
-        1 => Err(Failure::False(format!("the log is damaged, 1 finding; {advice}"))),
+        1 => Err(Failure::False(format!("{subject} is damaged, 1 finding; {advice}"))),
         found => Err(Failure::False(format!(
-            "the log is damaged, {}; {advice}",
+            "{subject} is damaged, {}; {advice}",
             counts::counted(found as u64 + report.more, "finding", "findings")
         ))),
     }
+}
+
+/// Returns true if a node publishes a log of which it is the only member.
+fn keeps_alone(config: &Config, history: &CouncilHistory) -> bool {
+    let owner = DataDir::owner(&StdFs, &config.data);
+    let seat = owner.and_then(|owner| history.seat_with_link(owner.key()));
+    config.publish.is_some() && history.council().size() == 1 && seat.is_some_and(|seat| seat.left.is_none())
 }
 
 /// Returns the council's history that is stored with the log.
@@ -239,6 +289,9 @@ fn describe(report: &Report) -> String {
         report.root,
         report.checkpoints
     );
+    if let Some(files) = report.copy_files {
+        text += &format!("\n  copy         {} checked", counts::counted(files, "file", "files"));
+    }
     if report.repaired > 0 {
         text += &format!("\n  repaired     {} of its files", report.repaired);
     }

@@ -1,5 +1,6 @@
 //! `jurat council rejoin`
 
+pub(super) mod rehearsal;
 mod solo;
 
 use std::{
@@ -67,7 +68,7 @@ pub(crate) struct Arguments {
     /// Confirm disaster recovery, which the log records; without this flag, only print the risk
     #[arg(long)]
     accept_risk: bool,
-    /// Continue even if the member is running elsewhere; that node then loses its seat
+    /// Continue even if the member is running elsewhere; that node then loses its seat, and a solo log may fork
     #[arg(long)]
     evict: bool,
     #[command(flatten)]
@@ -123,34 +124,29 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     let files = config.read_files(passphrase.as_ref().map(|p| p.as_slice())).map_err(Failure::unreachable)?;
 
     let lost = lost_members(arguments, &files, &history)?;
-    if !arguments.evict {
-        check_stopped(arguments, &config, &history, output)?;
-    }
+    check_stopped(arguments, &config, &history, output)?;
     let mut remains = Remains::open(&arguments.reach, &history)?;
     let tiles =
         Some(arguments.dir.join(layout::BACKUP_LOG)).filter(|tiles| restored.is_some() && tiles.exists());
-    let node = SoloNode {
-        dir: &arguments.dir,
-        config: &config,
-        files: &files,
-        restored: restored.as_ref(),
-        is_synchronous,
-    };
+    let node = SoloNode { dir: &arguments.dir, config: &config, restored: restored.as_ref(), is_synchronous };
     let hands_over =
-        node.was_lost_while_growing(&history, published.as_deref(), &remains, arguments.source())?;
+        node.was_lost_while_growing(&files, &history, published.as_deref(), &remains, arguments.source())?;
     if hands_over {
         output.complain(LOST_WHILE_GROWING);
     }
     let mut solo = None;
     if history.council().size() == 1 || hands_over {
-        solo = Some(Restoration::announce(
+        let restoration = Restoration::survey(
             &node,
+            Some(&files),
             &history,
             tiles.as_deref(),
             published.as_ref(),
             &mut remains,
             output,
-        )?);
+        )?;
+        restoration.announce(output);
+        solo = Some(restoration);
     } else if let Some(restored) = &restored {
         losses::tell(restored, &arguments.dir, &config, output)?;
         output.complain(&losses::of_withholdings(&arguments.dir));
@@ -184,18 +180,27 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     Ok(())
 }
 
-/// Refuses to take the seat of a running node. A solo log has no seat to lose, and needs `--accept-risk` in any case.
+/// Refuses to take the seat or the copy of a running node, unless the operator evicts it.
 fn check_stopped(
     arguments: &Arguments,
     config: &Config,
     history: &CouncilHistory,
     output: Output,
 ) -> Result<(), Failure> {
+    let is_solo = history.council().size() == 1;
+    if arguments.evict && !is_solo {
+        return Ok(());
+    }
     let Some(url) = presence::seen_by(config, history, arguments.source())? else { return Ok(()) };
     let running = format!("{} is running, as {url} reports", config.name);
     let advice = "To test a backup, run 'jurat doctor' on it";
-    if history.council().size() == 1 {
-        output.complain(&format!("warning: {running}: starting this copy too would fork the log. {advice}"));
+    if is_solo {
+        let risk = format!("{running}: starting this copy too would fork the log, or stop that node");
+        // Without --accept-risk, the command only reports.
+        if arguments.accept_risk && !arguments.evict {
+            return Err(Failure::False(format!("{risk}. Stop it first, or give --evict. {advice}")));
+        }
+        output.complain(&format!("warning: {risk}. {advice}"));
         return Ok(());
     }
     Err(Failure::False(format!(

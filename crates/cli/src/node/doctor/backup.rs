@@ -8,8 +8,12 @@ use zeroize::Zeroizing;
 
 use super::Finding;
 use crate::{
-    node::backup::{self, Examined, KeyState},
-    shared::node_dir::NodeDir,
+    Failure,
+    node::{
+        backup::{self, Examined, KeyState},
+        council::{Rehearsal, rehearse},
+    },
+    shared::{node_dir::NodeDir, output::Output},
 };
 
 /// Checks the backups of a solo log, unless the node has reported on them among the `earlier` findings.
@@ -34,7 +38,12 @@ pub(super) fn of_node(node: &NodeDir, earlier: &[Finding]) -> Option<Finding> {
 }
 
 /// Checks that a backup can restore its node, without asking any node.
-pub(super) fn all(dir: &Path, mark: &Restored, passphrase: Option<&Zeroizing<Vec<u8>>>) -> Vec<Finding> {
+pub(super) fn all(
+    dir: &Path,
+    mark: &Restored,
+    passphrase: Option<&Zeroizing<Vec<u8>>>,
+    output: Output,
+) -> Vec<Finding> {
     let time = &mark.time;
     let examined = match backup::examine(dir, passphrase.map(|passphrase| passphrase.as_slice()), None) {
         Ok(examined) => examined,
@@ -82,5 +91,25 @@ pub(super) fn all(dir: &Path, mark: &Restored, passphrase: Option<&Zeroizing<Vec
     }));
     let doubts = examined.doubts().into_iter();
     findings.extend(doubts.map(|(check, found)| Finding::warning(check, found, "make a new backup")));
+    findings.extend(of_restore(rehearse(dir, mark, examined.link.as_ref(), output)));
     findings
+}
+
+/// Returns the finding about a solo log's restoration from the backup and its published copy.
+fn of_restore(rehearsal: Result<Option<Rehearsal>, Failure>) -> Option<Finding> {
+    let unknown = |reason: &str| {
+        let found = format!("the entries since this backup were not checked: {reason}");
+        Finding::warning("restore", found, "repeat this where the copy can be read, with --passphrase-file")
+    };
+    Some(match rehearsal {
+        Ok(None) => return None,
+        Ok(Some(Rehearsal::Whole(found))) => Finding::ok("restore", found),
+        Ok(Some(Rehearsal::Lossy(reason))) => Finding::wrong(
+            "restore",
+            format!("not every entry would return: {reason}"),
+            "make a new backup while the node has its data; 'jurat log fsck DIR --repair' repairs a synchronous copy",
+        ),
+        Ok(Some(Rehearsal::Unknown(reason))) => unknown(&reason),
+        Err(failure) => unknown(failure.message()),
+    })
 }

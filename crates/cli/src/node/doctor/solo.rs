@@ -5,6 +5,7 @@ use jurat_client::{
     key_file,
     registry_json::{FederationShown, Query},
 };
+use jurat_server::internal::{BETTER_STORES, WITHOUT_CONDITIONS, layout::UNCONDITIONAL};
 use jurat_trust::{FederationId, internal::WriterMode};
 
 use super::{Finding, checks::PATIENCE};
@@ -58,6 +59,9 @@ pub(super) fn notes(node: &NodeDir) -> Vec<Finding> {
             notes.push(note("its published copy is on the node's own disk", advice));
         }
         Some(_) => {}
+    }
+    if node.later.is_synchronous(config) && config.data.join(UNCONDITIONAL).exists() {
+        notes.push(note(WITHOUT_CONDITIONS, BETTER_STORES));
     }
     let is_wanted = node.later.synchronous == Some(true);
     if is_wanted && !node.later.is_synchronous(config) {

@@ -2,7 +2,9 @@
 
 use jurat_server::{
     Config, NodeFiles,
-    internal::{BucketReader, BucketTrial, LaterSettings, NewCopy, run_with},
+    internal::{
+        BETTER_STORES, BucketReader, BucketTrial, LaterSettings, NewCopy, WITHOUT_CONDITIONS, run_with,
+    },
 };
 use tokio::sync::watch;
 
@@ -17,6 +19,10 @@ pub(super) fn try_place(config: &Config, output: Output) -> Result<bool, Failure
     let Some(bucket) = BucketReader::of(config).map_err(Failure::unreachable)? else { return Ok(true) };
     match bucket.trial() {
         BucketTrial::Passed => Ok(true),
+        BucketTrial::Unconditional => {
+            output.complain(&format!("warning: {WITHOUT_CONDITIONS}; {BETTER_STORES}"));
+            Ok(true)
+        }
         BucketTrial::Occupied => Err(Failure::Usage(
             "that folder of the bucket has a log already: give --copy an empty one".into(),
         )),

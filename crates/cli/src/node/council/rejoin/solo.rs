@@ -6,11 +6,11 @@ use jurat_api::{
     internal::{RedactedEntry, RedactionList, counts},
     time::rfc3339,
 };
-use jurat_log::{BatchStamp, LeafIndex, TreeSize, internal::is_reason};
+use jurat_log::{BatchStamp, Checkpoint, LeafIndex, TreeSize, internal::is_reason};
 use jurat_member::{CouncilHistory, internal::Absence};
 use jurat_server::{
-    Config, NodeFiles,
-    internal::{LastBackup, NewCopy, Restored, Salvage, Withheld},
+    Config, NodeFiles, RunError,
+    internal::{LastBackup, NewCopy, Restored, Salvage, Withheld, has_other_date},
 };
 use jurat_verify::Source;
 
@@ -45,7 +45,6 @@ const GROWTH_IS_INCOMPLETE: &str = "the copy lacks entries of the solo period: n
 pub(super) struct SoloNode<'a> {
     pub(super) dir: &'a Path,
     pub(super) config: &'a Config,
-    pub(super) files: &'a NodeFiles,
     /// The mark of its backup, if it comes from one.
     pub(super) restored: Option<&'a Restored>,
     /// True if its settings make receipts wait for the copy.
@@ -58,6 +57,7 @@ impl SoloNode<'_> {
     /// partners are asked, and so is `source`.
     pub(super) fn was_lost_while_growing(
         &self,
+        files: &NodeFiles,
         history: &CouncilHistory,
         published: Option<&Published>,
         remains: &Remains,
@@ -65,7 +65,7 @@ impl SoloNode<'_> {
     ) -> Result<bool, Failure> {
         let (Some(growth), Some(copy)) = (history.growth(), published) else { return Ok(false) };
         let is_founder =
-            history.sole_operator(growth.size).is_some_and(|seat| seat.member.link == self.files.member.link);
+            history.sole_operator(growth.size).is_some_and(|seat| seat.member.link == files.member.link);
         let has_gone_on = history.steps().iter().any(|step| step.size > growth.size)
             || remains.checkpoints.iter().any(|known| known.size() > growth.size);
         if !is_founder || has_gone_on {
@@ -94,21 +94,25 @@ impl SoloNode<'_> {
     }
 }
 
-/// A restoration whose losses the operator has been told.
+/// A restoration that is planned, and has changed nothing yet.
 pub(super) struct Restoration {
     pub(super) plan: Plan,
     /// The entries that the copies withhold.
     withheld: Withheld,
     /// Number of the restored entries that a backup has.
     backed_up: u64,
-    /// True if a better copy would bring more back.
-    is_lossy: bool,
+    /// The lines about what is found, and about what every restoration loses.
+    summary: Vec<String>,
+    /// The lines about what a better copy would bring back.
+    pub(super) losses: Vec<String>,
 }
 
 impl Restoration {
-    /// Reads and verifies all copies, and says what comes back and what is lost. `backup` is a folder of tiles.
-    pub(super) fn announce(
+    /// Reads and verifies all copies. `backup` is a folder of tiles. The node's own data is compared with the published
+    /// copy only if its `files` are given.
+    pub(super) fn survey(
         node: &SoloNode<'_>,
+        files: Option<&NodeFiles>,
         history: &CouncilHistory,
         backup: Option<&Path>,
         published: Option<&Arc<Published>>,
@@ -145,7 +149,16 @@ impl Restoration {
             {
                 Ok(Some((log, withheld))) => {
                     copied = log.size();
-                    if let Some(branch) = Divergence::find(config, node.files, log, &withheld)? {
+                    let branch = files.map(|files| Divergence::find(config, files, log, &withheld));
+                    let branch = branch.transpose()?.flatten();
+                    let is_redated = match files {
+                        Some(files) if branch.is_none() && node.is_synchronous => {
+                            has_redated(config, files, &log.checkpoint).map_err(Failure::unreachable)?
+                        }
+                        _ => false,
+                    };
+                    remains.abandons_own_log |= is_redated;
+                    if let Some(branch) = branch {
                         if branch.was_served || !node.is_synchronous {
                             losses.push(FORKED.into());
                         }
@@ -190,27 +203,42 @@ impl Restoration {
         let mut found = describe_found(node, copy, &plan, &withheld, remains);
         let minimum = TreeSize::new(config.http.minimum_index).unwrap_or(TreeSize::MAX);
         if published.is_some_and(|copy| copy.is_incomplete(copied, minimum)) {
-            found += "; the copy lacks files, so start a new one: docs/recovery.md, \"A new copy\"";
+            found += if node.is_synchronous {
+                "; the copy lacks files, which the node will put back"
+            } else {
+                "; the copy lacks files, so start a new one: docs/recovery.md, \"A new copy\""
+            };
         }
-        output.complain(&found);
-        output.complain_of(describe_lost(node, copy.is_some(), is_alone));
+        let mut summary = vec![found];
+        summary.extend(describe_lost(node, copy.is_some(), is_alone));
         // Only a synchronous copy is sure to show a growth.
         if is_alone && !(copy.is_some() && node.is_synchronous) {
-            output.complain(MAY_HAVE_GROWN);
+            summary.push(MAY_HAVE_GROWN.into());
         }
-        let is_lossy = !losses.is_empty();
-        output.complain_of(losses);
-        Ok(Self { backed_up: backed_up.min(plan.size()), plan, withheld, is_lossy })
+        Ok(Self { backed_up: backed_up.min(plan.size()), plan, withheld, summary, losses })
+    }
+
+    /// Says what comes back and what is lost.
+    pub(super) fn announce(&self, output: Output) {
+        output.complain_of(self.summary.iter().chain(&self.losses).cloned());
     }
 
     /// Writes the files beside the data. They come first, so that the node never starts without its withholdings.
     pub(super) fn begin(&self, config: &Config) -> Result<(), Failure> {
-        if self.is_lossy {
+        if !self.losses.is_empty() {
             confirm("The log is restored with the losses above.")?;
         }
         withhold_also(self.withheld.clone(), config)?;
         record_backup(config, self.backed_up)
     }
+}
+
+/// Returns true if a node has its copy's last entries from a batch of its own, as a clone may, and has served nothing
+/// later. Its roots are the copy's, but its dates are not, so it must follow the copy.
+fn has_redated(config: &Config, files: &NodeFiles, copied: &Checkpoint) -> Result<bool, RunError> {
+    let Some(own) = Salvage::replayed_log(config, files)? else { return Ok(false) };
+    let served = own.latest_checkpoint()?.map_or(TreeSize::EMPTY, |(size, _)| size);
+    Ok(served <= copied.size() && copied.size() <= own.head().size && has_other_date(&own, copied)?)
 }
 
 /// Returns the line about a copy that is missing. Fails unless the operator has asked for a new one.

@@ -1,0 +1,154 @@
+//! Single situations in the simulation, and the planted bugs that its invariants must find.
+
+use std::{panic::catch_unwind, time::Duration};
+
+use jurat_log::LeafIndex;
+use object_store::PutMode;
+
+use super::{
+    World,
+    node::Bug,
+    play,
+    store::{Client, Provider},
+};
+use crate::publisher::{
+    Progress,
+    store::{Request, Store as _},
+};
+
+fn index(value: u64) -> LeafIndex {
+    LeafIndex::new(value).unwrap()
+}
+
+impl World {
+    /// Returns the number of round trips until the first node's waiting batches have their receipts.
+    fn round_trips(&mut self) -> usize {
+        let before = self.cloud.state().round_trips;
+        self.run(|_, is_upkeep| !is_upkeep);
+        assert_eq!(self.nodes[0].released, self.nodes[0].batches.len());
+        self.cloud.state().round_trips - before
+    }
+
+    fn rest(&mut self, steps: usize, seconds: u64) {
+        (0..steps).for_each(|_| self.idle(seconds));
+    }
+}
+
+#[test]
+fn a_receipt_waits_for_four_round_trips() {
+    let mut world = World::new(Provider::Conditional, 0, None, 61, 4);
+    world.attest(0, 1);
+    assert_eq!(world.round_trips(), 4);
+
+    world.withhold(0, index(244));
+    world.attest(0, 1);
+    assert_eq!(world.round_trips(), 4, "after a withholding");
+    (0..3).for_each(|_| world.attest(0, 1));
+    assert_eq!(world.round_trips(), 4, "with two files of decisions");
+    world.attest(0, 20);
+    assert_eq!(world.round_trips(), 4, "with a full bundle");
+
+    assert!(world.exposure().is_some());
+    world.idle(0);
+    assert_eq!((world.exposure(), world.loss()), (None, None));
+    assert!(!world.cloud.state().files.keys().any(|name| name.contains("/0/000.p/")));
+}
+
+#[test]
+fn a_file_that_cannot_be_repaired_is_a_problem_until_it_is() {
+    let mut world = World::new(Provider::Conditional, 0, None, 1, 3);
+    let name = "tile/entries/000.p/3";
+    world.cloud.state().files.remove(name).unwrap();
+    world.cloud.state().read_only.insert(name.into());
+    world.rest(12, 4);
+    let problem = world.nodes[0].problem().unwrap();
+    assert!(problem.starts_with("tile/entries/000.p/3 is missing") && problem.contains("403"), "{problem}");
+
+    world.cloud.state().read_only.clear();
+    world.rest(8, 4);
+    assert_eq!((world.nodes[0].problem(), world.loss()), (None, None));
+}
+
+#[test]
+fn a_scrubber_leaves_a_copy_alone_that_another_node_has_extended() {
+    let mut world = World::new(Provider::Conditional, 0, None, 1, 3);
+    world.nodes.push(world.nodes[0].cloned(1));
+    world.attest(1, 1);
+    world.run(|node, is_upkeep| node.id == 1 && !is_upkeep);
+    world.nodes.pop();
+    world.cloud.state().files.remove("tile/entries/000.p/3").unwrap();
+
+    let before = world.cloud.state().files.clone();
+    world.rest(4, 16);
+    assert!(world.nodes.is_empty() && world.cloud.state().files == before);
+}
+
+#[test]
+fn a_scrubber_keeps_a_withholding_that_only_a_bundle_shows() {
+    let mut world = World::new(Provider::Conditional, 0, None, 1, 3);
+    let snapshot = world.nodes[0].cloned(1);
+    world.withhold(0, index(1));
+    world.idle(0);
+    world.cloud.state().files.remove("api/v1/redactions").unwrap();
+
+    world.nodes = vec![snapshot];
+    for _ in 0..4 {
+        world.idle(16);
+        assert_eq!(world.exposure(), None);
+    }
+    assert!(world.nodes[0].withheld().0.contains_key(&index(1)));
+}
+
+#[test]
+fn a_late_write_without_a_condition_is_undone_before_the_next_pass() {
+    for name in ["checkpoint", "decisions/0"] {
+        let mut world = World::new(Provider::Refusing, 0, None, 1, 1);
+        let late = Request::Put(world.cloud.state().files[name].clone(), PutMode::Overwrite);
+        world.attest(0, 1);
+        world.run(|_, is_upkeep| !is_upkeep);
+        world.rest(4, 0);
+        let sound = world.cloud.state().files.clone();
+
+        world.nodes[0].progress().unanswered(name.into());
+        world.cloud.state().now += Duration::from_secs(2);
+        let mut network =
+            Client { cloud: world.cloud.clone(), node: 0, progress: Progress::new(String::new()) };
+        network.send_one(name, late).unwrap();
+        assert!(world.cloud.state().files != sound);
+        world.rest(3, 2);
+        assert!(world.cloud.state().files == sound, "{name}");
+    }
+}
+
+#[test]
+fn the_invariants_find_planted_bugs() {
+    for (bug, seed, finding) in [
+        (Bug::Overwrites, 0, "an acknowledged entry is lost"),
+        (Bug::SharesAnyStore, 0, "has two receipts"),
+        (Bug::Hurries, 0, "an acknowledged entry is lost"),
+        (Bug::Trusts, 0, "the copy stays damaged"),
+    ] {
+        let panic = catch_unwind(|| play(seed, Some(bug))).unwrap_err();
+        let message = panic.downcast_ref::<String>().unwrap();
+        assert!(message.contains(finding), "{bug:?}: {message}");
+    }
+}
+
+#[test]
+fn survey() {
+    let seeds = std::env::var("JURAT_COPY_SEEDS").unwrap();
+    let bug = std::env::var("BUG").ok().map(|n| {
+        [Bug::Overwrites, Bug::SharesAnyStore, Bug::Hurries, Bug::Trusts][n.parse::<usize>().unwrap()]
+    });
+    let (first, end) = seeds.split_once("..").unwrap();
+    for seed in first.parse().unwrap()..end.parse().unwrap() {
+        let began = std::time::Instant::now();
+        if let Err(panic) = catch_unwind(|| play(seed, bug)) {
+            eprintln!(
+                "SEED {seed} {:?} {:?}",
+                began.elapsed(),
+                panic.downcast_ref::<String>().map(|m| m.replace('\n', " "))
+            );
+        }
+    }
+}
