@@ -7,6 +7,7 @@ use crate::{
     fuzzing::{SHORT_FUZZING, fuzz_runs},
     platforms::{platforms, windows},
     releases::compare_items,
+    selection::SAME_FEATURES,
     steps::Step,
     tasks::{
         DIST, build_program, chaos, install, install_packages, interop, package, package_dir, peers, sim,
@@ -23,7 +24,7 @@ use crate::{
 type Part = fn() -> Result<Vec<Step>, String>;
 
 /// The parts in their order. Each installs what it needs.
-const PARTS: [(&str, Part); 17] = [
+const PARTS: [(&str, Part); 18] = [
     ("documentation", || Ok(documentation())),
     ("items", || Ok(compare_items())),
     ("upgrade", || upgrade(&[])),
@@ -31,6 +32,7 @@ const PARTS: [(&str, Part); 17] = [
     ("properties", || Ok(vec![Step::new("properties", tests_of("quick,sweeps"))])),
     ("interop", slow_interop),
     ("lifecycle", || Ok(lifecycle())),
+    ("copy", || Ok(attacks_on_the_copy())),
     ("release", release),
     ("platforms", || platforms(&[])),
     ("browsers", || Ok(browsers())),
@@ -77,6 +79,15 @@ fn lifecycle() -> Vec<Step> {
     let lives = tests("generated_lives").env("JURAT_LIFECYCLE_SEEDS", format!("{first}..{}", first + 100));
     let losses = tests("disks_lost_under_load").env("JURAT_DISK_LOSSES", "20").env("PATH", path_with_peers());
     [peers(), vec![Step::new("lives of a solo log", lives), Step::new("lost disks", losses)]].concat()
+}
+
+/// Plays 2 000 fresh attacks on the writers of a synchronous copy.
+fn attacks_on_the_copy() -> Vec<Step> {
+    let first = RandomState::new().hash_one(()) % 1_000_000_000;
+    let line = CommandLine::new(&format!(
+        "cargo test {SAME_FEATURES} --package jurat-server --lib generated_attacks"
+    ));
+    vec![Step::new("attacks on a copy", line.env("JURAT_COPY_SEEDS", format!("{first}..{}", first + 2_000)))]
 }
 
 /// Returns the steps that compile each crate alone, and run its README's examples outside the workspace.

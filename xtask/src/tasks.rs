@@ -61,7 +61,7 @@ pub(crate) const TASKS: &[Task] = &[
     Task {
         name: "full",
         arguments: "[PART]...",
-        about: "the long checks: documentation, items, upgrade, crates, properties, interop, lifecycle, release, platforms, browsers, windows, fuzz, stories, histories, sim, scenarios, chaos",
+        about: "the long checks: documentation, items, upgrade, crates, properties, interop, lifecycle, copy, release, platforms, browsers, windows, fuzz, stories, histories, sim, scenarios, chaos",
         run: Run::Steps(full),
     },
     Task {

@@ -130,6 +130,20 @@ fn disks_lost_under_load_lose_nothing_with_a_bucket() {
 }
 
 #[test]
+fn a_clone_loses_no_receipt_with_a_bucket() {
+    let ports = Ports::reserve();
+    let dir = tempfile::tempdir().unwrap();
+    let Some(_store) = Store::start(dir.path(), &ports) else { return crate::interop::skipped("weed") };
+    let store = Http::new(([127, 0, 0, 1], ports.base()).into());
+    until_true("the store to answer", || store.get("/healthz").is_ok());
+
+    let keys = dir.path().join("keys");
+    fs::write(&keys, "aws_access_key_id = id\naws_secret_access_key = example\n").unwrap();
+    let copy = format!("http://127.0.0.1:{}/private/log --copy-keys {}", ports.base(), path(&keys));
+    crate::lifecycle::copies::clone_under_load(&copy);
+}
+
+#[test]
 fn a_solo_log_comes_back_from_a_private_bucket_and_grows() {
     let ports = Ports::reserve();
     let dir = tempfile::tempdir().unwrap();

@@ -10,6 +10,7 @@
     reason = "a test fails by panicking, and prints its steps"
 )]
 
+pub(crate) mod copies;
 mod handovers;
 mod last_release;
 mod mail;

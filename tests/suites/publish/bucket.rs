@@ -32,6 +32,8 @@ pub(crate) enum Trick {
     Busy,
     /// 507 for this file.
     FullAt(&'static str),
+    /// 403 to every upload.
+    ReadOnly,
     /// No answer at all.
     Silent,
     /// The next upload of a checkpoint waits for as long as `holds` is true.
@@ -181,7 +183,7 @@ fn answer(asked: &Asked, state: &mut State) -> Answer {
                 None => denied("AccessDenied"),
             }
         }
-        "PUT" if is_owner => {
+        "PUT" if is_owner && state.trick != Trick::ReadOnly => {
             let writes = state.writes.entry(name.to_owned()).or_default();
             *writes += 1;
             match state.trick {

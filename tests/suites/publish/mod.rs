@@ -2,7 +2,7 @@
 
 #![expect(clippy::unwrap_used, reason = "a suite fails by panicking")]
 
-mod bucket;
+pub(crate) mod bucket;
 mod erasure;
 mod withholding;
 

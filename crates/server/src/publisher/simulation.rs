@@ -278,7 +278,13 @@ impl World {
 
     fn damage(&mut self) {
         let mut state = self.cloud.state();
-        let names = state.files.keys().filter(|name| !name.starts_with("probe-"));
+        // Most files are partial tiles of earlier sizes, which nobody would miss.
+        let size = restore(&state.files).map(|log| log.checkpoint.size()).unwrap_or_default();
+        let is_needed = |tile: TileCoord| TileCoord::in_tree(tile.kind(), tile.index(), size) == Some(tile);
+        let names = state
+            .files
+            .keys()
+            .filter(|name| !name.starts_with("probe-") && tile_at(name).is_none_or(is_needed));
         let name = names.choose(&mut self.rng).unwrap().clone();
         let mut content = state.files.remove(&name).unwrap();
         // A checkpoint that can't be read halts writes, since it may be anybody's.
@@ -405,7 +411,7 @@ impl Drop for World {
 fn play(seed: u64, bug: Option<Bug>) {
     let mut rng = StdRng::seed_from_u64(seed);
     // Half of the seeds have clones on a store like S3. Some logs soon fill a bundle, or a file of decisions, or both.
-    let provider = Provider::ALL[[0, 0, 0, 1, 2, 3][rng.random_range(0..6)]];
+    let provider = Provider::ALL[[0, 3, 0, 1, 0, 2][usize::try_from(seed % 6).unwrap()]];
     let (batches, width) = [(1, 1), (1, 1), (1, 247), (58, 1), (61, 4)][rng.random_range(0..5)];
     let mut world = World::new(provider, seed, bug, batches, width);
     world.cloud.state().faults = [0.0, 0.05, 0.2][rng.random_range(0..3)];
