@@ -305,7 +305,7 @@ impl Publisher {
         let size = checkpoint.size();
         let there = self.source.there(writer, checkpoint.origin())?;
         if there.shown < self.least_size() {
-            return Err(PublishError::Missing);
+            return Err(PublishError::too_short(there.shown, self.least_size()));
         }
         self.source.redact(writer, &there)?;
         let There { shown, stored } = there;

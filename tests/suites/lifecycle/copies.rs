@@ -197,7 +197,10 @@ fn doctor_rehearses_a_restore_and_rejoin_spares_a_running_node() {
 
     play(&mut world, &["withhold"]);
     let lossy = world.run("doctor backup");
-    assert!(lossy.code == Some(1) && lossy.stdout.contains("not every entry would return"), "{lossy:?}");
+    assert!(
+        lossy.code == Some(1) && lossy.stdout.contains("is withheld, and this backup lacks it"),
+        "{lossy:?}"
+    );
     play(&mut world, &["back up"]);
     world.run("doctor backup").success();
     world.set_disk(Disk::Unmounted);

@@ -3,7 +3,9 @@
 use std::{sync::Arc, time::Instant};
 
 use jurat_engine::Cosigners;
-use jurat_log::{Checkpoint, Note, TileCoord, TreeSize, internal::redacted_path};
+use jurat_log::{
+    Checkpoint, LeafIndex, Note, TILE_WIDTH, TileCoord, TileKind, TreeSize, internal::redacted_path,
+};
 use jurat_member::CouncilHistory;
 use jurat_store::LogReader;
 use tokio::sync::watch;
@@ -18,10 +20,14 @@ use super::{
     source::Source,
     upkeep::Upkeep,
 };
-use crate::{Config, RunError, directory::new_copy::NewCopy, photos::PhotoLists};
+use crate::{Config, RunError, batches::published_path, directory::new_copy::NewCopy, photos::PhotoLists};
 
 /// Number of rounds in a repair: one for the copy's end, and one each for what the files around it have shown.
 const REPAIR_ROUNDS: u32 = 3;
+
+const LOST_CHECKPOINT: &str =
+    "is missing: start the node, which puts it back if the decisions there are its own";
+const FORKED: &str = "contradicts this node's log, so a clone has the copy: leave this node stopped, or run 'jurat council rejoin'";
 
 /// The state of a synchronous copy.
 #[derive(Debug, Default)]
@@ -34,6 +40,8 @@ pub struct CopyReport {
     pub findings: Vec<(String, String)>,
     /// The size of the copy, if it is ahead of the stored log. Its last bundles are then only known to exist.
     pub ahead: Option<u64>,
+    /// True if the checkpoint is missing, damaged or another writer's, so that nothing was compared or may be written.
+    pub is_unusable: bool,
 }
 
 /// Reads a stopped solo node's copy whole, and compares it with the node's log. Only a `repair` writes to it.
@@ -57,10 +65,7 @@ pub fn audit_copy(
     };
     let mut audit = Audit { place, offline, note, latest };
     let mut report = audit.check(source(), NewCopy::of(config).is_allowed()).map_err(failed)?;
-    // An empty place may be a disk that is not mounted, and a foreign checkpoint is another writer's.
-    let is_own =
-        |(name, fault): &(String, String)| name != CHECKPOINT || *fault == Fault::Outdated.to_string();
-    if repair && !report.findings.is_empty() && report.ahead.is_none() && report.findings.iter().all(is_own) {
+    if repair && !report.findings.is_empty() && report.ahead.is_none() && !report.is_unusable {
         audit.repair(source(), source()).map_err(failed)?;
         report = audit.check(source(), false).map_err(failed)?;
         report.repaired = audit.offline.progress.report().files;
@@ -81,6 +86,28 @@ impl Audit {
         self.place.fetch(names, &self.offline.progress, self.offline.tasks(), &self.offline.stop)
     }
 
+    fn has(&mut self, name: &str) -> Result<bool, PublishError> {
+        Ok(self.fetch(&[name.into()])?.iter().any(|file| file.content.is_some()))
+    }
+
+    /// Returns true if a longer copy has another leaf in the place of the log's last one.
+    fn contradicts(&mut self, log: &LogReader, shown: TreeSize) -> Result<bool, PublishError> {
+        let Ok(last) = LeafIndex::new(log.head().size.value().saturating_sub(1)) else { return Ok(false) };
+        let width = TILE_WIDTH as u64;
+        let Some(tile) = TileCoord::in_tree(TileKind::Hashes(0), last.value() / width, shown) else {
+            return Ok(false);
+        };
+        let own = log.leaf_hash(last)?;
+        let place = usize::try_from(last.value() % width).unwrap_or(usize::MAX);
+        let differs = |file: &Fetched| {
+            file.bytes()
+                .chunks_exact(own.as_bytes().len())
+                .nth(place)
+                .is_some_and(|leaf| leaf != own.as_bytes())
+        };
+        Ok(self.fetch(&[tile.path()])?.iter().any(differs))
+    }
+
     fn check(&mut self, mut source: Source, may_be_empty: bool) -> Result<CopyReport, PublishError> {
         let own = self.latest.clone();
         let mut report = CopyReport::default();
@@ -89,16 +116,24 @@ impl Audit {
 
         // A node that was killed has its last batches only in its journal.
         let certified = checkpoint.as_ref().and_then(|note| source.certified(note));
+        let is_certified = certified.is_some();
         let ahead = certified.map(|shown| shown.size()).filter(|shown| *shown > source.log.head().size);
         let shown = match ahead.map_or_else(|| source.shown(checkpoint.as_deref(), own.origin()), Ok) {
             Ok(TreeSize::EMPTY) if may_be_empty => return Ok(report),
-            Ok(TreeSize::EMPTY) => Err(PublishError::Missing),
-            shown => shown,
+            Ok(TreeSize::EMPTY) if self.has(&published_path(0))? => Err(LOST_CHECKPOINT.into()),
+            Ok(TreeSize::EMPTY) => Err(PublishError::Missing.to_string()),
+            Ok(shown) if ahead.is_some() && self.contradicts(&source.log, shown)? => Err(FORKED.into()),
+            Err(PublishError::OtherHistory(_)) if is_certified => Err(FORKED.into()),
+            shown => shown.map_err(|error| error.to_string()),
         };
         let shown = match shown {
             Ok(shown) => shown,
-            Err(error) => {
-                return Ok(CopyReport { findings: vec![(CHECKPOINT.into(), error.to_string())], ..report });
+            Err(fault) => {
+                return Ok(CopyReport {
+                    findings: vec![(CHECKPOINT.into(), fault)],
+                    is_unusable: true,
+                    ..report
+                });
             }
         };
         report.ahead = ahead.map(TreeSize::value);

@@ -1,6 +1,10 @@
 //! Reading a node's bucket with the node's keys, for a restoration or a trial. The bucket needn't be public.
 
 use hyper::StatusCode;
+use jurat_log::{
+    TileCoord, TileKind,
+    internal::{bundle_items, item_hash, redacted_path},
+};
 
 use super::{
     CHECKPOINT, Place,
@@ -67,7 +71,7 @@ impl BucketReader {
 
     /// Returns a file of at most `limit` bytes, or `None` if it doesn't exist.
     pub fn get(&self, name: &str, limit: usize) -> Result<Option<Vec<u8>>, String> {
-        match self.read(name) {
+        match unless_shadow(name, |name| self.read(name)) {
             Ok(Some(content)) if content.len() > limit => Err(format!("{name} has more than {limit} bytes")),
             content => content.map_err(|error| error.to_string()),
         }
@@ -76,4 +80,25 @@ impl BucketReader {
     fn read(&self, name: &str) -> Result<Option<Vec<u8>>, PublishError> {
         Ok(self.connection.clone().send_one(name, Request::Get)?.and_then(|file| file.content))
     }
+}
+
+/// Reads a file, but not a losing clone's bundle that lies beside the committed one with stand-ins. No condition covers
+/// both names, but the tile of their hashes has only one.
+pub(super) fn unless_shadow<E>(
+    name: &str,
+    read: impl Fn(&str) -> Result<Option<Vec<u8>>, E>,
+) -> Result<Option<Vec<u8>>, E> {
+    let content = read(name)?;
+    if let (Some(bundle), Ok(coord)) = (&content, name.parse::<TileCoord>())
+        && coord.kind() == TileKind::Entries
+        && read(&redacted_path(coord))?.is_some()
+        && let Ok(hashes) = TileCoord::new(TileKind::Hashes(0), coord.index(), coord.width())
+        && let Some(hashes) = read(&hashes.path())?
+    {
+        let items = bundle_items(coord, bundle).unwrap_or_default();
+        if !items.iter().flat_map(|(_, item)| *item_hash(item).as_bytes()).eq(hashes) {
+            return Ok(None);
+        }
+    }
+    Ok(content)
 }

@@ -87,7 +87,7 @@ impl Committer {
         };
         let shown = tip.shown;
         if shown < least {
-            return Err(PublishError::Missing);
+            return Err(PublishError::too_short(shown, least));
         }
         let rows = source.rows_for(&tip.list)?;
         let is_listed = rows.all == rows_in(tip.list.bytes());
@@ -207,6 +207,8 @@ fn create(
     for mut obstacle in obstacles {
         match own_for(&obstacle) {
             Some((name, own)) if *name == obstacle.name => writer.swap(&mut obstacle, own.clone())?,
+            // It hides nothing from a restore, and a clone may have committed it. The upkeep removes it.
+            Some((_, own)) if has_same_entries(&obstacle, own) => {}
             _ => writer.remove(vec![obstacle.name])?,
         }
     }

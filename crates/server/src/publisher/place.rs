@@ -131,13 +131,21 @@ pub(super) enum PublishError {
          place in publish.to"
     )]
     OtherHistory(TreeSize),
-    #[error("the file 'checkpoint' there does not belong to a log: name another place in publish.to")]
+    #[error(
+        "the file 'checkpoint' there does not belong to a log: name another place in publish.to, or delete that file if \
+         it is damaged"
+    )]
     NotALog,
     #[error(
         "the copy is missing: mount its disk, or correct publish.to. To start a new one, create the file new-copy in \
          the node's directory"
     )]
     Missing,
+    #[error(
+        "the copy has gone back from {1} to {0} entries: mount the right disk. If it is mounted, restart the node, which \
+         fills the copy again"
+    )]
+    Shorter(TreeSize, TreeSize),
     #[error("this log has not signed the checkpoint there: mount the right disk, or correct publish.to")]
     Unsigned,
     #[error(
@@ -163,6 +171,11 @@ impl From<DiskError> for PublishError {
 }
 
 impl PublishError {
+    /// Returns the error for a copy that shows less than it must.
+    pub(super) fn too_short(shown: TreeSize, least: TreeSize) -> Self {
+        if shown == TreeSize::EMPTY { Self::Missing } else { Self::Shorter(shown, least) }
+    }
+
     /// Returns true if another node has the copy, so that this one must sign nothing more.
     pub(super) const fn is_fatal(&self) -> bool {
         matches!(self, Self::Behind(_) | Self::Evicted(_))

@@ -52,7 +52,9 @@ impl Source {
     /// Like [`merge_rows`](Self::merge_rows), for a synchronous copy, whose list may have the rows of a clone.
     pub(super) fn rows_for(&self, list: &Fetched) -> Result<Applied, PublishError> {
         self.recall_withholdings(list.bytes())?;
-        self.merge_rows(&rows_in(list.bytes()))
+        // A lost or damaged list releases nothing.
+        let is_sound = serde_json::from_slice::<RedactionList>(list.bytes()).is_ok();
+        self.merge_rows(&if is_sound { rows_in(list.bytes()) } else { self.obeyed.clone() })
     }
 
     /// Keeps the entries in some rows out of all files that are created from now on.
@@ -60,7 +62,8 @@ impl Source {
         let reasons =
             rows.all.values().filter_map(|row| Some((LeafIndex::new(row.index).ok()?, row.reason.clone())));
         self.withheld = Withheld(reasons.collect());
-        self.once_withheld.extend(rows.all.keys());
+        self.once_withheld.extend(rows.own.keys());
+        self.obeyed.clone_from(&rows.all);
     }
 
     /// Replaces the published bundles whose redactions have changed.

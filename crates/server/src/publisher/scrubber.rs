@@ -10,6 +10,7 @@ use jurat_log::{TILE_WIDTH, TileCoord, TileKind, TreeSize};
 use jurat_store::LogError;
 
 use super::{
+    PAGE,
     inspection::{PAGES, with_twin},
     source::Source,
 };
@@ -24,10 +25,12 @@ const BYTES_PER_SECOND: u64 = 8 * 1024;
 const FIRST_STEPS: u32 = 8;
 /// Number of earlier or later widths of a redacted bundle that each pass looks for.
 const WIDTHS_PER_PASS: usize = 4;
+/// Number of passes for each read of the readers' page, which is larger than a small log. Each start rewrites it.
+const PASSES_PER_PAGE: u64 = 64;
 /// Time for which a write without a response may still take effect. S3 refuses older signatures.
 const LATE_FOR: Duration = Duration::from_mins(15);
 /// Minimum and maximum time between two reads of a doubtful file. It grows with the age of the doubt.
-const REVISIT_AFTER: [Duration; 2] = [Duration::from_secs(2), Duration::from_mins(1)];
+const REVISIT_AFTER: [Duration; 2] = [Duration::from_secs(2), Duration::from_hours(1)];
 /// Minimum time between two reads of any doubtful files.
 const REVISIT_INTERVAL: Duration = Duration::from_millis(250);
 /// Maximum number of doubtful files. A pass finds the others.
@@ -48,6 +51,8 @@ pub(super) struct Scrubber {
     due: Instant,
     doubts: BTreeMap<String, Doubt>,
     revisit_due: Instant,
+    /// True if the last files were doubtful ones, and not those of the pass.
+    is_revisit: bool,
 }
 
 /// A file that was flawed or unreadable, or that a late request may yet change.
@@ -71,6 +76,7 @@ impl Scrubber {
             due: now,
             doubts: BTreeMap::new(),
             revisit_due: now,
+            is_revisit: false,
         }
     }
 
@@ -88,12 +94,14 @@ impl Scrubber {
             && now < self.due
         {
             self.revisit_due = now + REVISIT_INTERVAL;
+            self.is_revisit = true;
             return Ok(with_twin(name));
         }
         if now < self.due {
             return Ok(Vec::new());
         }
 
+        self.is_revisit = false;
         self.steps = self.steps.saturating_add(1);
         self.due = if self.steps < FIRST_STEPS { now } else { now + STEP_INTERVAL };
         if self.queue.is_empty() && self.sections.is_empty() {
@@ -120,7 +128,8 @@ impl Scrubber {
 
     fn begin_pass(&mut self, source: &Source, size: TreeSize) -> Result<(), LogError> {
         self.pass += 1;
-        self.queue.extend(PAGES.map(String::from));
+        let has_page = self.pass.is_multiple_of(PASSES_PER_PAGE);
+        self.queue.extend(PAGES.into_iter().filter(|name| has_page || *name != PAGE).map(String::from));
         let count = source.sections(size)?;
         let first = self.pass % count.max(1);
         self.sections = first..first + count;
@@ -141,10 +150,21 @@ impl Scrubber {
         Ok(())
     }
 
-    /// Delays the pass by the time that a download takes at its rate.
+    /// Delays the next read of the same kind by the time that a download takes at the maximum rate.
     pub(super) fn count_bytes(&mut self, bytes: usize, now: Instant) {
-        if self.steps >= FIRST_STEPS {
-            self.due = self.due.max(now + Duration::from_secs(bytes as u64 / BYTES_PER_SECOND));
+        let done = now + Duration::from_secs(bytes as u64 / BYTES_PER_SECOND);
+        if self.is_revisit {
+            self.revisit_due = self.revisit_due.max(done);
+        } else if self.steps >= FIRST_STEPS {
+            self.due = self.due.max(done);
+        }
+    }
+
+    /// Continues the pass at once after a repair, since damage seldom hits one file alone.
+    pub(super) fn hurry(&mut self, now: Instant) {
+        if !self.is_revisit && (!self.queue.is_empty() || !self.sections.is_empty()) {
+            self.steps = 0;
+            self.due = now;
         }
     }
 

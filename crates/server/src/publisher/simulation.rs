@@ -27,14 +27,14 @@ use std::{
 use jurat_crypto::Digest;
 use jurat_log::{
     Entry, LeafIndex, PrivateCommitment, TileCoord,
-    internal::{Erasure, Tombstone, redacted_path},
+    internal::{Erasure, Tombstone},
     leaf_hash,
 };
 use rand::{RngExt as _, SeedableRng as _, rngs::StdRng, seq::IteratorRandom as _};
 
 use self::{
     node::{Batch, Bug, Identity, Node},
-    restore::{leaves_in, restore},
+    restore::restore,
     store::{Cloud, Provider},
 };
 use super::{
@@ -197,21 +197,10 @@ impl World {
         state.files.iter().filter(|_| !leaves.is_empty()).find(is_exposing).map(|(name, _)| name.clone())
     }
 
-    /// Returns true if a bundle with stand-ins is beside a loser's bundle without them. No condition covers two names.
-    fn has_shadow(&self) -> bool {
-        let state = self.cloud.state();
-        state.files.iter().any(|(name, plain)| {
-            let coord = name.parse::<TileCoord>().ok().filter(|coord| redacted_path(*coord) != *name);
-            let twin = coord.and_then(|coord| Some((coord, state.files.get(&redacted_path(coord))?)));
-            twin.is_some_and(|(coord, redacted)| leaves_in(coord, plain) != leaves_in(coord, redacted))
-        })
-    }
-
     fn check(&self) {
         let is_hurt = self.cloud.state().is_hurt;
         if !is_hurt && let Some(loss) = self.loss() {
-            assert!(self.has_shadow(), "an acknowledged entry is lost: {loss}");
-            self.cloud.state().is_hurt = true;
+            panic!("an acknowledged entry is lost: {loss}");
         }
     }
 
@@ -265,7 +254,7 @@ impl World {
 
         let is_sound = (0..MAX_SCRUB_STEPS).any(|_| {
             self.idle(16);
-            self.exposure().is_none() && !self.has_shadow() && self.loss().is_none()
+            self.exposure().is_none() && self.loss().is_none()
         });
         assert_eq!(self.loss(), None, "the copy stays damaged");
         assert_eq!(self.exposure(), None, "a redacted entry stays in the copy");

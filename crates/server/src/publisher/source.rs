@@ -19,7 +19,7 @@ use super::{
     decisions::OpenFile,
     photos::PhotoFiles,
     place::{File, PublishError, Writer},
-    redactions::Applied,
+    redactions::{Applied, Rows},
     tip::has_other_date,
 };
 use crate::{
@@ -54,7 +54,9 @@ pub(super) struct Source {
     pub(super) own_list: Arc<WithheldFile>,
     /// The entries that any node keeps from the place.
     pub(super) withheld: Withheld,
-    /// The entries that were kept from the place at any time since the start.
+    /// The rows of those entries.
+    pub(super) obeyed: Rows,
+    /// The entries that this node itself has kept from the place at any time since the start.
     pub(super) once_withheld: BTreeSet<u64>,
     pub(super) applied: Option<Applied>,
     pub(super) photos: PhotoFiles,
@@ -96,6 +98,7 @@ impl Source {
             open_decisions: OpenFile::default(),
             own_list: WithheldFile::of(config),
             withheld: Withheld::default(),
+            obeyed: Rows::new(),
             once_withheld: BTreeSet::new(),
             applied: None,
             photos: PhotoFiles::new(photos),

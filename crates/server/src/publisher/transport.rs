@@ -110,7 +110,11 @@ impl Transport {
         let mut reason = explanation(&String::from_utf8_lossy(answer.body()));
         // A wrong key or signature has this status too, with another code.
         if status == StatusCode::FORBIDDEN && (reason.is_empty() || reason.starts_with(": AccessDenied")) {
-            reason += &format!("; the credentials need {}", permission_for(request.method()));
+            reason = format!(
+                "{}; the credentials need {}",
+                reason.trim_end_matches('.'),
+                permission_for(request.method())
+            );
         }
         (Err(StoreError::Refused { status, reason, retry_after: retry_after(answer.headers()) }), next)
     }
@@ -123,10 +127,19 @@ impl Transport {
             self.progress.retried();
             self.exchange(request).await
         };
+        let name = self.changed_by(request).unwrap_or_default();
+        // Two attempts of the probe could refuse each other, and so deny the store's conditions.
+        let may_repeat = self.endpoint.is_synchronous && !name.starts_with("probe-");
+        // Without a condition, the slower attempt may undo a later write, so only a long silence is worth that risk.
+        let is_harmless = name.is_empty()
+            || (request.method() == Method::PUT && name.starts_with("tile/"))
+            || [header::IF_MATCH, header::IF_NONE_MATCH]
+                .iter()
+                .any(|name| request.headers().contains_key(name));
         tokio::select! {
             answer = self.exchange(request) => answer,
-            answer = again(HEDGE_AFTER[0]), if self.endpoint.is_synchronous => answer,
-            answer = again(HEDGE_AFTER[1]), if self.endpoint.is_synchronous => answer,
+            answer = again(HEDGE_AFTER[0]), if may_repeat && is_harmless => answer,
+            answer = again(HEDGE_AFTER[1]), if may_repeat => answer,
         }
     }
 

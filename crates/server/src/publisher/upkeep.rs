@@ -10,7 +10,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use jurat_log::{LOOKUP_RUN, TILE_WIDTH, TreeSize};
+use jurat_log::{LOOKUP_RUN, TILE_WIDTH, TileCoord, TreeSize, internal::bundle_widths};
 use tokio::{runtime::Handle, sync::watch, time::timeout};
 use tracing::warn;
 
@@ -151,6 +151,14 @@ impl Upkeep {
         writer.flush()?;
         writer.remove_partials(old, round.size)?;
         self.source.remove_partials(writer, old, round.size)?;
+        // A losing clone may have left a redacted entry at any width of a bundle that is full by now.
+        for bundle in old.value() / TILE_WIDTH as u64..round.size.value() / TILE_WIDTH as u64 {
+            if self.source.withheld.touches(bundle) {
+                writer.remove(
+                    bundle_widths(bundle).filter(|tile| !tile.is_full()).map(TileCoord::path).collect(),
+                )?;
+            }
+        }
         self.reached = Some((round.start, round.size));
         Ok(())
     }
@@ -221,6 +229,7 @@ impl Upkeep {
             self.repair(&mut *writer, flaws, round)
         });
         match outcome {
+            Ok(true) if !failures.is_empty() => self.scrubber.hurry(now),
             Ok(_) => {}
             Err(PublishError::Stopped) => return,
             Err(error) => {

@@ -187,8 +187,9 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         }
     }
     let subject = if copy.is_some() { "the synchronous copy" } else { "the log" };
+    let is_unusable = matches!(&copy, Some(Ok(copy)) if copy.is_unusable);
     let advice = if copy.is_some() && arguments.repair {
-        "the log itself is sound: docs/recovery.md, \"A solo log\""
+        "this command can't repair that: docs/recovery.md, \"A solo log\""
     } else if copy.is_some() {
         "'jurat log fsck DIR --repair' repairs it from the log, which is sound"
     } else if findings.iter().any(|finding| finding.path == index) {
@@ -217,6 +218,12 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
             .collect(),
     };
     output.result(&report, || describe(&report));
+    if let (true, [finding]) = (is_unusable, &report.findings[..]) {
+        return Err(Failure::False(format!(
+            "the synchronous copy was not compared: checkpoint: {}",
+            finding.problem
+        )));
+    }
     if let Some(Err(error)) = copy {
         return Err(Failure::Unreachable(format!(
             "the log is sound, but its synchronous copy can't be used: {error}"

@@ -28,14 +28,32 @@ pub(super) fn seen_by(
     history: &CouncilHistory,
     source: Option<&str>,
 ) -> Result<Option<String>, Failure> {
+    let urls = known_urls(config, history, source);
+    let network = history.genesis().network();
+    ask_all(config, &urls, 1, |client| keeps_seeing(client, network.to_string(), config.name.to_string()))
+}
+
+/// Returns the number of entries that a running solo node has acknowledged, if it can be reached.
+pub(super) fn acknowledged(config: &Config, history: &CouncilHistory) -> Result<Option<u64>, Failure> {
+    let size = |client| {
+        let network = history.genesis().network().to_string();
+        async move {
+            let status = status::fetch(&client).await.ok()?;
+            (status.network == Some(network) && status.role == "solo").then_some(status.certified_size)
+        }
+    };
+    ask_all(config, &known_urls(config, history, None), 1, size)
+}
+
+/// Returns the URLs at which this member or its partners may run.
+fn known_urls(config: &Config, history: &CouncilHistory, source: Option<&str>) -> BTreeSet<String> {
     let mut urls = seat_urls(history);
     urls.extend(source.map(Into::into));
     urls.insert(local_url(config));
     if let Ok(policy) = files::read_policy(&layout::POLICY.path(config)) {
         urls.extend(member_urls(&policy, history.genesis().origin()));
     }
-    let network = history.genesis().network();
-    ask_all(config, &urls, 1, |client| keeps_seeing(client, network.to_string(), config.name.to_string()))
+    urls
 }
 
 /// Returns true if an honest partner is a member of the council. That takes more reports than there may be faulty
@@ -67,12 +85,12 @@ fn seat_urls(history: &CouncilHistory) -> BTreeSet<String> {
 }
 
 /// Asks the nodes at once, and returns the answer that completes the `needed` number.
-fn ask_all<F: Future<Output = Option<String>> + Send + 'static>(
+fn ask_all<T: Send + 'static, F: Future<Output = Option<T>> + Send + 'static>(
     config: &Config,
     urls: &BTreeSet<String>,
     needed: usize,
     ask: impl Fn(Client) -> F,
-) -> Result<Option<String>, Failure> {
+) -> Result<Option<T>, Failure> {
     Ok(crate::runtime()?.block_on(async {
         let mut asked = JoinSet::new();
         // The source may be a path, which no client accepts.

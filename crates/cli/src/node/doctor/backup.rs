@@ -37,7 +37,7 @@ pub(super) fn of_node(node: &NodeDir, earlier: &[Finding]) -> Option<Finding> {
     lacks_key.or_else(lacks_entry).map(Finding::from)
 }
 
-/// Checks that a backup can restore its node, without asking any node.
+/// Checks that a backup can restore its node.
 pub(super) fn all(
     dir: &Path,
     mark: &Restored,
@@ -91,7 +91,7 @@ pub(super) fn all(
     }));
     let doubts = examined.doubts().into_iter();
     findings.extend(doubts.map(|(check, found)| Finding::warning(check, found, "make a new backup")));
-    findings.extend(of_restore(rehearse(dir, mark, examined.link.as_ref(), output)));
+    findings.extend(of_restore(rehearse(dir, mark, &examined, output)));
     findings
 }
 
@@ -99,7 +99,11 @@ pub(super) fn all(
 fn of_restore(rehearsal: Result<Option<Rehearsal>, Failure>) -> Option<Finding> {
     let unknown = |reason: &str| {
         let found = format!("the entries since this backup were not checked: {reason}");
-        Finding::warning("restore", found, "repeat this where the copy can be read, with --passphrase-file")
+        Finding::warning(
+            "restore",
+            found,
+            "repeat this once that has changed, on a machine that can read the copy",
+        )
     };
     Some(match rehearsal {
         Ok(None) => return None,
@@ -107,7 +111,7 @@ fn of_restore(rehearsal: Result<Option<Rehearsal>, Failure>) -> Option<Finding> 
         Ok(Some(Rehearsal::Lossy(reason))) => Finding::wrong(
             "restore",
             format!("not every entry would return: {reason}"),
-            "make a new backup while the node has its data; 'jurat log fsck DIR --repair' repairs a synchronous copy",
+            "make a new backup while the node has its data, and check its copy with 'jurat log fsck'",
         ),
         Ok(Some(Rehearsal::Unknown(reason))) => unknown(&reason),
         Err(failure) => unknown(failure.message()),

@@ -8,7 +8,7 @@ use jurat_log::{
 };
 
 use super::store::Files;
-use crate::batches::published_batches;
+use crate::{batches::published_batches, publisher::bucket_reader::unless_shadow};
 
 /// The log that a copy restores.
 pub(super) struct Restored {
@@ -30,17 +30,15 @@ fn root_of(hashes: &[Digest]) -> Digest {
 }
 
 /// Returns the leaf hashes in a bundle's file, or `None` if it is malformed.
-pub(super) fn leaves_in(coord: TileCoord, bundle: &[u8]) -> Option<Vec<Digest>> {
+fn leaves_in(coord: TileCoord, bundle: &[u8]) -> Option<Vec<Digest>> {
     Some(split_bundle(coord, bundle).ok()?.into_iter().map(item_hash).collect())
 }
 
-/// Returns the file that a reader takes for a tile, with its coordinates.
-fn read(files: &Files, wanted: TileCoord) -> Result<(TileCoord, &[u8]), String> {
-    let names = [wanted, wanted.full()]
-        .into_iter()
-        .flat_map(|coord| [(coord, coord.path()), (coord, redacted_path(coord))]);
-    let mut found = names.filter_map(|(coord, name)| Some((coord, files.get(&name)?.as_slice())));
-    found.next().ok_or_else(|| format!("{} is missing", wanted.path()))
+/// Returns the file that a restore takes for a tile, with its coordinates.
+fn read(files: &Files, wanted: TileCoord) -> Result<(TileCoord, Vec<u8>), String> {
+    let get = |name: &str| unless_shadow(name, |name| Ok::<_, ()>(files.get(name).cloned())).unwrap();
+    let find = |coord: TileCoord| Some((coord, get(&coord.path()).or_else(|| get(&redacted_path(coord)))?));
+    find(wanted).or_else(|| find(wanted.full())).ok_or_else(|| format!("{} is missing", wanted.path()))
 }
 
 /// Returns the log at the last checkpoint of a copy, or the reason why it can't be restored with all dates.
@@ -55,7 +53,7 @@ pub(super) fn restore(files: &Files) -> Result<Restored, String> {
     let mut leaves = Vec::new();
     for wanted in TileCoord::entry_tiles(size) {
         let (coord, bundle) = read(files, wanted)?;
-        let found = leaves_in(coord, bundle).ok_or_else(|| format!("{} is malformed", coord.path()))?;
+        let found = leaves_in(coord, &bundle).ok_or_else(|| format!("{} is malformed", coord.path()))?;
         leaves.extend(&found[..wanted.width()]);
     }
     if root_of(&leaves) != *checkpoint.root() {

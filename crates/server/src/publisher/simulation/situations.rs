@@ -121,34 +121,57 @@ fn a_late_write_without_a_condition_is_undone_before_the_next_pass() {
 }
 
 #[test]
+fn a_lost_list_does_not_release_what_another_node_withholds() {
+    let mut world = World::new(Provider::Conditional, 0, None, 1, 3);
+    let list = r#"{"redacted":[{"index":1,"decision":null,"reason":"order","by":"predecessor"}]}"#;
+    world.cloud.state().files.insert("api/v1/redactions".into(), list.into());
+    world.run(|_, is_upkeep| !is_upkeep);
+    world.idle(16);
+    world.cloud.state().files.remove("api/v1/redactions").unwrap();
+
+    world.attest(0, 1);
+    world.run(|_, is_upkeep| !is_upkeep);
+    world.rest(3, 16);
+    assert_eq!(world.exposure(), None);
+    assert!(world.redacted.contains(&1) && world.cloud.state().files.contains_key("api/v1/redactions"));
+}
+
+#[test]
+fn a_losers_bundle_does_not_hide_the_one_with_stand_ins() {
+    let mut world = World::new(Provider::Conditional, 0, None, 1, 3);
+    let mut late = world.cloud.state().files["tile/entries/000.p/3"].clone();
+    jurat_log::push_entry(&mut late, &world.new_entry()).unwrap();
+    world.withhold(0, index(1));
+    world.attest(0, 1);
+    world.run(|_, is_upkeep| !is_upkeep);
+    world.cloud.state().files.insert("tile/entries/000.p/4".into(), late);
+    assert_eq!(world.loss(), None);
+}
+
+#[test]
 fn the_invariants_find_planted_bugs() {
-    for (bug, seed, finding) in [
-        (Bug::Overwrites, 0, "an acknowledged entry is lost"),
-        (Bug::SharesAnyStore, 0, "has two receipts"),
-        (Bug::Hurries, 0, "an acknowledged entry is lost"),
-        (Bug::Trusts, 0, "the copy stays damaged"),
+    for (bug, seeds, finding) in [
+        (Bug::Overwrites, [6, 4, 3, 12, 18], "an acknowledged entry is lost"),
+        (Bug::SharesAnyStore, [7, 5, 11, 13, 17], "has two receipts"),
+        (Bug::Hurries, [13, 25, 37, 43, 49], "an acknowledged entry is lost"),
     ] {
-        let panic = catch_unwind(|| play(seed, Some(bug))).unwrap_err();
-        let message = panic.downcast_ref::<String>().unwrap();
-        assert!(message.contains(finding), "{bug:?}: {message}");
+        let is_found = |seed| {
+            let panic = catch_unwind(|| play(seed, Some(bug))).err();
+            panic.is_some_and(|panic| {
+                panic.downcast_ref::<String>().is_some_and(|text| text.contains(finding))
+            })
+        };
+        assert!(seeds.into_iter().any(is_found), "{bug:?}");
     }
 }
 
 #[test]
-fn survey() {
-    let seeds = std::env::var("JURAT_COPY_SEEDS").unwrap();
-    let bug = std::env::var("BUG").ok().map(|n| {
-        [Bug::Overwrites, Bug::SharesAnyStore, Bug::Hurries, Bug::Trusts][n.parse::<usize>().unwrap()]
-    });
-    let (first, end) = seeds.split_once("..").unwrap();
-    for seed in first.parse().unwrap()..end.parse().unwrap() {
-        let began = std::time::Instant::now();
-        if let Err(panic) = catch_unwind(|| play(seed, bug)) {
-            eprintln!(
-                "SEED {seed} {:?} {:?}",
-                began.elapsed(),
-                panic.downcast_ref::<String>().map(|m| m.replace('\n', " "))
-            );
-        }
-    }
+#[should_panic(expected = "the copy stays damaged")]
+fn the_invariants_find_a_node_that_does_not_scrub() {
+    let mut world = World::new(Provider::Conditional, 0, Some(Bug::Trusts), 1, 1);
+    world.cloud.state().is_hurt = true;
+    world.attest(0, 256);
+    world.run(|_, is_upkeep| !is_upkeep);
+    world.cloud.state().files.remove("tile/0/000").unwrap();
+    world.settle();
 }

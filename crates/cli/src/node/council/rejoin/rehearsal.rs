@@ -2,16 +2,17 @@
 
 use std::path::Path;
 
-use jurat_api::internal::counts;
+use jurat_api::internal::{RedactionList, counts};
 use jurat_crypto::VerifyingKey;
-use jurat_log::MAX_NOTE_BYTES;
+use jurat_log::{MAX_NOTE_BYTES, Note};
 use jurat_member::CouncilHistory;
 use jurat_server::internal::{Restored, Succession, layout::BACKUP_LOG};
 use jurat_verify::Source as _;
 
-use super::solo::{Restoration, SoloNode};
+use super::solo::{MAX_LIST_BYTES, Restoration, SoloNode};
 use crate::{
     Failure,
+    node::{backup::Examined, council::presence},
     shared::{
         node_dir::NodeDir,
         output::Output,
@@ -29,12 +30,11 @@ pub(crate) enum Rehearsal {
     Unknown(String),
 }
 
-/// Rehearses the restoration from a backup, whose public link key is `link` if its key was opened. Returns `None` unless
-/// it is the backup of a solo log with a published copy.
+/// Rehearses the restoration from a backup. Returns `None` unless it is that of a solo log with a published copy.
 pub(crate) fn rehearse(
     dir: &Path,
     mark: &Restored,
-    link: Option<&VerifyingKey>,
+    examined: &Examined,
     output: Output,
 ) -> Result<Option<Rehearsal>, Failure> {
     let NodeDir { mut config, later, .. } = NodeDir::as_written(dir)?;
@@ -43,8 +43,11 @@ pub(crate) fn rehearse(
     if kept.council().size() > 1 {
         return Ok(None);
     }
+    // The node is asked first, since its copy only grows.
+    let acknowledged = presence::acknowledged(&config, &kept)?;
     let published = copy.history();
-    let is_missing = published.is_none() && matches!(copy.get("checkpoint", MAX_NOTE_BYTES), Ok(None));
+    let checkpoint = copy.get("checkpoint", MAX_NOTE_BYTES).unwrap_or_default();
+    let is_missing = published.is_none() && checkpoint.is_none();
     if let Err(failure) = copy.check() {
         return Ok(Some(Rehearsal::Unknown(copy.unusable(&failure))));
     }
@@ -57,8 +60,11 @@ pub(crate) fn rehearse(
     if history.council().size() > 1 {
         return Ok(None);
     }
-    let has_key = match link {
-        Some(link) => key_of(&history) == Some(*link),
+    let has_key = match examined.link {
+        Some(link) if history.seat_with_link(&link).is_none() => {
+            return Ok(Some(Rehearsal::Unknown("this node has no seat yet".into())));
+        }
+        Some(link) => key_of(&history) == Some(link),
         None if key_of(&history) == key_of(&kept) => true,
         // A successor's backup may be older than its seat.
         None if Succession::of(&config).has_begun() => {
@@ -88,19 +94,44 @@ pub(crate) fn rehearse(
         output,
     );
 
-    Ok(Some(match surveyed {
-        Ok(restoration) if restoration.losses.is_empty() => {
-            let entries = counts::entries(restoration.plan.size());
-            let rest =
-                if is_synchronous { "" } else { "; the copy is asynchronous, and may lack the latest" };
-            Rehearsal::Whole(format!(
-                "with the copy in {}, every entry would return: {entries}{rest}",
-                copy.name
-            ))
+    let restoration = match surveyed {
+        Ok(restoration) if restoration.losses.is_empty() => restoration,
+        Ok(restoration) => return Ok(Some(Rehearsal::Lossy(restoration.losses.join("; ")))),
+        Err(failure) => {
+            let withheld = first_withheld(&copy, examined.log.map_or(0, |log| log.size));
+            let reason = withheld.map(|index| format!("entry {index} is withheld, and this backup lacks it"));
+            return Ok(Some(Rehearsal::Lossy(reason.unwrap_or_else(|| failure.message().into()))));
         }
-        Ok(restoration) => Rehearsal::Lossy(restoration.losses.join("; ")),
-        Err(failure) => Rehearsal::Lossy(failure.message().into()),
+    };
+
+    let size = restoration.plan.size();
+    let entries = counts::entries(size);
+    Ok(Some(match acknowledged {
+        Some(acknowledged) if acknowledged > size && is_synchronous => Rehearsal::Lossy(format!(
+            "the copy has {entries}, and the running node has acknowledged {acknowledged}"
+        )),
+        _ if checkpoint.is_none_or(|note| Note::parse(&note).is_err()) => Rehearsal::Unknown(format!(
+            "the copy's checkpoint is missing or damaged, so it may have had more than {entries}"
+        )),
+        Some(acknowledged) if acknowledged <= size => {
+            Rehearsal::Whole(format!("with the copy in {}, every entry would return: {entries}", copy.name))
+        }
+        _ => Rehearsal::Whole(format!(
+            "every entry that has reached the copy in {} would return: {entries}",
+            copy.name
+        )),
     }))
+}
+
+/// Returns the first entry from an index on that a copy withholds.
+fn first_withheld(copy: &Published, from: u64) -> Option<u64> {
+    let list: RedactionList =
+        serde_json::from_slice(&copy.get("api/v1/redactions", MAX_LIST_BYTES).ok()??).ok()?;
+    list.redacted
+        .iter()
+        .filter(|row| row.decision.is_none())
+        .map(|row| row.index)
+        .find(|index| *index >= from)
 }
 
 /// Returns the link key of a solo log's operator.

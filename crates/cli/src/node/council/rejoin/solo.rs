@@ -29,7 +29,7 @@ use crate::{
 };
 
 /// Maximum size of a copy's list of redactions, in bytes.
-const MAX_LIST_BYTES: usize = 16 << 20;
+pub(super) const MAX_LIST_BYTES: usize = 16 << 20;
 
 const FORKED: &str = "lost: the entries that this node took after it fell behind its copy. A receipt for one proves that \
     the log forked";
