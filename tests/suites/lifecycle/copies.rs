@@ -36,7 +36,9 @@ pub(crate) fn clone_under_load(copy: &str) {
             clients.into_iter().flat_map(|client| client.join().unwrap()).collect()
         });
         assert!(responses.len() >= 10, "the winner goes on");
-        responses.iter().for_each(|response| world.promises.add(response));
+        for response in &responses {
+            world.promises.add(response);
+        }
         let reason = |dir: &str| fs::read_to_string(world.path(dir).join("last-stop")).unwrap_or_default();
         until_true("the loser to stop", || (reason("HOME") + &reason("clone")).contains("clone"));
 
@@ -124,7 +126,9 @@ fn fsck_and_the_scrubber_find_and_repair_a_damaged_copy() {
     let copy = world.path(COPY);
     let damage = || {
         fs::remove_file(copy.join(names[0])).unwrap();
-        names[1..].iter().for_each(|name| fs::write(copy.join(name), "damage").unwrap());
+        for name in &names[1..] {
+            fs::write(copy.join(name), "damage").unwrap();
+        }
     };
     damage();
     let found = world.run("log fsck HOME");
