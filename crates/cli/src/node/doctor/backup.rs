@@ -8,8 +8,12 @@ use zeroize::Zeroizing;
 
 use super::Finding;
 use crate::{
-    node::backup::{self, Examined, KeyState},
-    shared::node_dir::NodeDir,
+    Failure,
+    node::{
+        backup::{self, Examined, KeyState},
+        council::{Rehearsal, rehearse},
+    },
+    shared::{node_dir::NodeDir, output::Output},
 };
 
 /// Checks the backups of a solo log, unless the node has reported on them among the `earlier` findings.
@@ -33,8 +37,13 @@ pub(super) fn of_node(node: &NodeDir, earlier: &[Finding]) -> Option<Finding> {
     lacks_key.or_else(lacks_entry).map(Finding::from)
 }
 
-/// Checks that a backup can restore its node, without asking any node.
-pub(super) fn all(dir: &Path, mark: &Restored, passphrase: Option<&Zeroizing<Vec<u8>>>) -> Vec<Finding> {
+/// Checks that a backup can restore its node.
+pub(super) fn all(
+    dir: &Path,
+    mark: &Restored,
+    passphrase: Option<&Zeroizing<Vec<u8>>>,
+    output: Output,
+) -> Vec<Finding> {
     let time = &mark.time;
     let examined = match backup::examine(dir, passphrase.map(|passphrase| passphrase.as_slice()), None) {
         Ok(examined) => examined,
@@ -82,5 +91,29 @@ pub(super) fn all(dir: &Path, mark: &Restored, passphrase: Option<&Zeroizing<Vec
     }));
     let doubts = examined.doubts().into_iter();
     findings.extend(doubts.map(|(check, found)| Finding::warning(check, found, "make a new backup")));
+    findings.extend(of_restore(rehearse(dir, mark, &examined, output)));
     findings
+}
+
+/// Returns the finding about a solo log's restoration from the backup and its published copy.
+fn of_restore(rehearsal: Result<Option<Rehearsal>, Failure>) -> Option<Finding> {
+    let unknown = |reason: &str| {
+        let found = format!("the entries since this backup were not checked: {reason}");
+        Finding::warning(
+            "restore",
+            found,
+            "repeat this once that has changed, on a machine that can read the copy",
+        )
+    };
+    Some(match rehearsal {
+        Ok(None) => return None,
+        Ok(Some(Rehearsal::Whole(found))) => Finding::ok("restore", found),
+        Ok(Some(Rehearsal::Lossy(reason))) => Finding::wrong(
+            "restore",
+            format!("not every entry would return: {reason}"),
+            "make a new backup while the node has its data, and check its copy with 'jurat log fsck'",
+        ),
+        Ok(Some(Rehearsal::Unknown(reason))) => unknown(&reason),
+        Err(failure) => unknown(failure.message()),
+    })
 }
