@@ -320,7 +320,7 @@ export class Month extends Stage {
     this.expect(`${withdrawn}` === `${taken.toSorted((a, b) => a - b)}`, `[${withdrawn}] go, and not [${taken}]`, said);
     for (const number of others) {
       const original = await digest(PICTURES[this.model.statements[number].files[0]]);
-      const isNamed = said.includes(`(entry ${this.evidence[number].index}`) && said.includes(`sha256:${original}`);
+      const isNamed = said.split("\n").some((line) => line.includes("another photo") && line.includes(original));
       this.expect(isNamed, `statement ${number} must be named as another photo`, said);
     }
     this.model.apply({ kind: "retract", chapter: 0, key, reason: "staged", taken });
