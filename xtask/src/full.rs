@@ -24,7 +24,7 @@ use crate::{
 type Part = fn() -> Result<Vec<Step>, String>;
 
 /// The parts in their order. Each installs what it needs.
-const PARTS: [(&str, Part); 18] = [
+const PARTS: [(&str, Part); 19] = [
     ("documentation", || Ok(documentation())),
     ("items", || Ok(compare_items())),
     ("upgrade", || upgrade(&[])),
