@@ -15,7 +15,9 @@ const SEED = process.env.JURAT_LIES ?? "1";
 const MUST_WARN = [
   /^\/checkpoint.* (alter the text)$/,
   /^\/checkpoint\?certified replay$/,
-  /^\/records\/proofs.* (replay|alter entries\.\*\.(record|first_checkpoint)|alter subjects\.\*\.proven\.proof)$/,
+  // An earlier response about entries alone may merely lack them.
+  /^\/records\/proofs.*subjects=.* replay$/,
+  /^\/records\/proofs.* (alter entries\.\*\.(record|first_checkpoint)|alter subjects\.\*\.proven\.proof)$/,
   /^\/records\?(?!.*(statement=|since=|interval=|count=200)).* alter records\.\*$/,
 ];
 /** These marks claim nothing. */
