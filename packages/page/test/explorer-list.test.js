@@ -257,9 +257,11 @@ test("a node that stalls its proofs keeps no mark from before a withdrawal", asy
 
 test("a node that publishes only its later entries contradicts nothing", async (t) => {
   const index = attest("late.txt", "desk");
-  const [{ http }] = council.run(`init copy --name copy --follow ${council.url} --council council.json`);
-  await runNode(t, council.path("copy"), `${http}/readyz`, "--http-minimum-index", "256");
-  await page.goto(`${http}/#entries?q=late.txt`);
+  await page.goto("about:blank");
+  council.nodes[0].kill();
+  await council.ended;
+  await runNode(t, council.path("council"), `${council.url}/readyz`, "--http-minimum-index", "256");
+  await page.goto(`${council.url}/#entries`);
   await page.locator(`#entry-${index}`).getByText("Verified").waitFor();
   assert.doesNotMatch(await settled(page), /contradict/);
 });

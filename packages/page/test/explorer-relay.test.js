@@ -29,7 +29,7 @@ const views = {};
 const responses = new Map();
 /** The responses from before the bad news. */
 const earlier = new Map();
-let browser, page, surprises, earlierSize, earlierClaims, lie, asked;
+let browser, page, surprises, earlierSize, trueClaims, lie, asked;
 
 async function respond(path) {
   if (!responses.has(path)) {
@@ -136,7 +136,7 @@ before(async () => {
   browser = await launch();
   ({ page, surprises } = await open(browser, `${council.url}/healthz`));
   await page.route((url) => url.pathname !== "/", relay);
-  earlierClaims = (await show("overview")).claims.filter((claim) => claim.startsWith("Checkpoint"));
+  trueClaims = (await show("overview")).claims.filter((claim) => claim.startsWith("Checkpoint"));
   for (const view of [views.key, views.federation, views.proposal]) await show(view);
   for (const [path, response] of responses) if (!path.includes("size=")) earlier.set(path, response);
   earlierSize = JSON.parse(earlier.get("/status").body).certified_size;
@@ -149,6 +149,8 @@ before(async () => {
   views.withdrawal = `entry/${index}`;
   await page.goto("about:blank");
   responses.clear();
+  // A false list may have other rows than the honest one, and their marks may still be true.
+  for (let start = index; start >= 0; start -= 20) trueClaims.push(...(await show(`entries?start=${start}`)).claims);
 });
 after(async () => {
   await browser?.close();
@@ -172,7 +174,7 @@ for (const [name, truth] of Object.entries({
     const honest = await show(views[name]);
     assert.match(honest.claims.join("\n"), truth);
     assert.ok(!honest.hasWarning);
-    const allowed = new Set([...honest.claims, ...earlierClaims]);
+    const allowed = new Set([...honest.claims, ...trueClaims]);
 
     const faults = [];
     let told = 0;
