@@ -100,7 +100,9 @@ async function show(view, wanted) {
 }
 
 function liesFor(path, body) {
-  const rank = ({ name }) => createHash("sha256").update(`${SEED} ${path} ${name}`).digest().readUInt32BE();
+  // Ids, keys and times differ in each run, and one seed must always tell the same lies.
+  const route = path.replace(/=[^&]*|[0-9a-f]{64}/g, "");
+  const rank = ({ name }) => createHash("sha256").update(`${SEED} ${route} ${name}`).digest().readUInt32BE();
   const fields = liesAbout(body).sort((one, other) => rank(one) - rank(other));
   const isNeeded = ({ name }, at) => SEED === "all" || at === 0 || /batch_time$|^alter description$/.test(name);
   const chosen = fields.filter((one, at) => isNeeded(one, at) || mustWarn(path, one));

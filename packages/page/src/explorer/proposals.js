@@ -204,12 +204,11 @@ function votes(shown, status) {
 function instructions(shown) {
   const { vote, having, needed, lacksWitness } = tallyOf(shown);
   const node = ["--node", nodeUrl.slice(0, -1)];
-  const missing = having("missing");
-  /** @param {string | null | false} federation */
-  const admin = (federation) => [`--as=${federation || "FEDERATION"}`, "--key", "ADMIN_KEY", ...node];
+  // The list of missing voters is only the node's word, so the command names none.
+  const admin = ["--as=FEDERATION", "--key", "ADMIN_KEY", ...node];
   const team = ["--team", "TEAM", "--key", "TEAM_KEY"];
-  const voterOptions = vote ? ["--key", "NODE_DIR"] : admin(missing.length === 1 && missing[0].federation);
-  const witness = command("proposal", "witness", shown.id, ...admin(null), ...team);
+  const voterOptions = vote ? ["--key", "NODE_DIR"] : admin;
+  const witness = command("proposal", "witness", shown.id, ...admin, ...team);
   if (lacksWitness && having("approved").length >= needed) {
     return panel(
       "How to witness",
