@@ -33,7 +33,7 @@ pub(crate) struct NodeLog {
     pub(crate) lookup: Lookup,
     /// The anchor under which the log proves keys and dates.
     anchor: Option<Anchor>,
-    /// Whether the node has a registry, once a key has needed it.
+    /// True if the node has a registry. It is looked up when a key first needs it.
     serves_keys: OnceCell<bool>,
 }
 

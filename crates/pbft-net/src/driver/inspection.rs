@@ -46,7 +46,7 @@ impl Driver {
     }
 }
 
-/// What liars know about their victims.
+/// Parts of a driver's state that simulated liars read to forge their messages.
 #[cfg(test)]
 impl Driver {
     pub(crate) const fn replica(&self) -> &jurat_pbft::Replica {

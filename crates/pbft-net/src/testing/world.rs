@@ -27,7 +27,7 @@ pub(super) const PATIENCE: u64 = 300_000;
 pub(super) struct World {
     /// Time since the beginning, in milliseconds.
     pub(super) now: u64,
-    /// The same time, for the hosts' clocks.
+    /// The simulation's virtual time, shared with the hosts' clocks.
     pub(super) clock: Arc<AtomicU64>,
     next_round: u64,
     pub(super) random: Random,

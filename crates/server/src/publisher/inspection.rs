@@ -28,7 +28,7 @@ pub(super) const PAGES: [&str; 4] = [CHECKPOINT, LIST, HISTORY, PAGE];
 /// Maximum number of files that are read at once. Each may be a bundle of the largest size.
 pub(super) const FILES_AT_ONCE: usize = 16;
 
-/// What is wrong with a file.
+/// A fault in one file of the copy.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
 pub(super) enum Fault {
     #[error("is missing")]
