@@ -86,6 +86,10 @@ test("the filters combine, and a federation's list has its admins' withdrawals b
   for (const [query, indexes] of [
     ["type=withdrawal", [at.byAdmin, at.strangers]],
     ["type=withdrawal&federation=fed:paper", [at.byAdmin]],
+    ["type=withdrawal&q=poll", [at.byAdmin]],
+    ["type=withdrawal&q=missile harbour", [at.strangers]],
+    ["type=withdrawal&q=mistake&federation=fed:paper", [at.byAdmin]],
+    ["type=withdrawal&q=marathon", []],
     ["type=correction", [at.correction]],
     ["type=finding", [at.finding]],
     ["q=harbour&federation=fed:paper", [at.correction, at.harbour]],
@@ -95,13 +99,25 @@ test("the filters combine, and a federation's list has its admins' withdrawals b
     ["to=2020-01-01", []],
   ]) {
     assert.deepEqual(await listed(`entries?${query}`), indexes, query);
-    assert.doesNotMatch(await settled(page), /complete/i);
+    assert.doesNotMatch(await settled(page), /complete|exclude/i);
   }
   assert.match(await visit(page, "entries?type=governance&federation=fed:paper"), /fed:paper enrolled/);
-  assert.match(await visit(page, "entries?type=withdrawal&q=poll"), /Only the reasons were searched/);
-  for (const query of ["type=governance&q=a", "type=rumour", "from=yesterday", "key=abc", "federation=fed:nobody"]) {
+  const periods = ["from=yesterday", "from=2027-02-30", "to=2027-04-31T10:00Z", "from=2027-01-02&to=2027-01-01"];
+  for (const query of ["type=governance&q=a", "type=rumour", "key=abc", "federation=fed:nobody", ...periods]) {
     assert.match(await visit(page, `entries?${query}`), /This can't be shown/, query);
   }
+});
+
+test("a node that ignores a filter is noticed", async () => {
+  await page.route(/\/records\?/, async (route) => {
+    const url = new URL(route.request().url());
+    for (const name of ["kind", "key", "since", "until"]) url.searchParams.delete(name);
+    await route.fulfill({ json: await (await get(url)).json() });
+  });
+  for (const query of ["type=finding", "type=governance", "federation=fed:paper", "to=2020-01-01", "from=2999-01-01"]) {
+    assert.match(await visit(page, `entries?${query}`), /listed entries that the filters exclude/, query);
+  }
+  await page.unrouteAll();
 });
 
 test("the form, a bar of the chart and a federation's page lead to the list", async () => {
@@ -241,7 +257,8 @@ test("a later checkpoint can't pass for an entry's date, or move a correction be
     await route.fulfill({ json });
   });
   assert.match(await visit(page, "entries?q=bridge.txt"), /maybe much earlier/);
-  assert.deepEqual(await marksOf(first), ["Not confirmed"]);
+  assert.deepEqual([await marksOf(first), await marksOf(correction)], [["Not confirmed"], []]);
+  assert.match(await page.locator(`#entry-${correction}`).innerText(), /After a theft, says this node/);
   assert.match(await visit(page, `entry/${first}`), /Can't check what else was said.*didn't prove that these dates/s);
   await page.unrouteAll();
 });

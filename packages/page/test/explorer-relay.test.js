@@ -4,11 +4,12 @@
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { after, before, test } from "node:test";
+import { setTimeout as pause } from "node:timers/promises";
 import { digest } from "jurat";
 import { launch, open } from "./browser.js";
 import { Council } from "./council.js";
 import { get, moveTo } from "./explored.js";
-import { FALSE_TIME, FORGED, liesAbout } from "./lies.js";
+import { FALSE_TIME, FORGED, liesAbout, postdating } from "./lies.js";
 
 const SEED = process.env.JURAT_LIES ?? "1";
 /** These lies contradict a proof, so saying less is not enough. */
@@ -29,7 +30,7 @@ const views = {};
 const responses = new Map();
 /** The responses from before the bad news. */
 const earlier = new Map();
-let browser, page, surprises, earlierSize, trueClaims, lie, asked;
+let browser, page, surprises, earlierSize, trueClaims, lie, asked, postdate;
 
 async function respond(path) {
   if (!responses.has(path)) {
@@ -73,12 +74,21 @@ function readProven(cautious) {
     ...all(view, ".panel").filter((panel) => panel.querySelector("header .proven") || panel.querySelector(".command")),
   ];
   const claims = places.flatMap((place) => {
+    // The node says which command is due. The proposal and the federation in it must be the true ones.
+    if (place.querySelector("header .source:not(.proven)") && place.querySelector(".command")) {
+      return all(place, ".command code").flatMap(({ textContent }) => textContent.match(/[0-9a-f]{64}|fed:\S+/g));
+    }
     const name = place.id || place.querySelector("h2").textContent;
     const parts = all(
       place,
       ".mark, time, .quote, .statement dd, .retraction > .lines, .panel > dl dd, .command code, .proven",
     );
-    const said = parts.map((part) => part.dateTime ?? part.textContent).filter((text) => !cautious.includes(text));
+    // A date that is labelled as an upper bound may be any later one.
+    const isLoose = /much (earlier|older)/.test((place.closest("li") ?? view).textContent);
+    const said = parts
+      .filter((part) => !(isLoose && (part.dateTime || part.querySelector("time"))))
+      .map((part) => part.dateTime ?? part.textContent)
+      .filter((text) => !cautious.includes(text));
     return [name, ...said.map((text) => `${name}: ${text}`)];
   });
   const hasWarning = view.querySelector("#contradictions") !== null;
@@ -106,7 +116,8 @@ function liesFor(path, body) {
   const fields = liesAbout(body).sort((one, other) => rank(one) - rank(other));
   const isNeeded = ({ name }, at) => SEED === "all" || at === 0 || /batch_time$|^alter description$/.test(name);
   const chosen = fields.filter((one, at) => isNeeded(one, at) || mustWarn(path, one));
-  return [...["drop", "refuse", "replay"].map((name) => ({ name })), ...chosen];
+  const late = body.includes("first_checkpoint") ? [postdate] : [];
+  return [...["drop", "refuse", "replay"].map((name) => ({ name })), ...late, ...chosen];
 }
 
 const mustWarn = (path, { name }) => MUST_WARN.some((pattern) => pattern.test(`${path} ${name}`));
@@ -118,8 +129,8 @@ before(async () => {
     council.write(file, file);
     return council.submit(`attest ${file} --key ${key}.key ${words}`)[0].index;
   }
-  for (const key of ["desk", "laptop", "stranger", "board", "wire", "wire-board"]) council.makeKey(key, key);
-  asPaper("federation add-attestors desk.pub laptop.pub --key desk.key --key laptop.key");
+  for (const key of ["desk", "laptop", "phone", "stranger", "board", "wire", "wire-board"]) council.makeKey(key, key);
+  asPaper("federation add-attestors desk.pub laptop.pub phone.pub --key desk.key --key laptop.key --key phone.key");
   asPaper("federation configure --min-teams 1");
   asPaper("federation add-team board --member board.pub --key board.key");
   const keys = "--admin wire.pub --team board=wire-board.pub --min-teams 1 --key wire.key --key wire-board.key";
@@ -129,6 +140,10 @@ before(async () => {
   attest("harbour.txt", "desk", "--caption 'The honest harbour'");
   attest("notice.txt", "laptop", "--caption 'An honest notice'");
   attest("flood.txt", "desk", "--caption 'An honest flood'");
+  views.early = `entry/${attest("early.txt", "phone", "--caption 'An honest early word'")}`;
+  // Proven times are whole seconds, and are rounded up.
+  await pause(2100);
+  const theft = new Date().toISOString().replace(/\.\d+/, "");
   views.entry = `entry/${attest("poll.txt", "desk", "--caption 'An honest poll'")}`;
   views.file = `file/${await digest("flood.txt")}`;
   views.key = `key/${encodeURIComponent(council.read("laptop.pub"))}`;
@@ -146,11 +161,13 @@ before(async () => {
   attest("harbour.txt", "stranger", "--caption 'No honest harbour'");
   attest("flood.txt", "desk", "--finding 'An honest mistake'");
   asPaper("federation revoke-key laptop.pub --stolen-since 2020-01-01");
+  asPaper(`federation revoke-key phone.pub --stolen-since ${theft}`);
   asPaper("proposal create --suspend fed:wire --description Why");
   const [{ index }] = council.submit("withdraw poll.txt --reason 'An honest error' --key desk.key");
   views.withdrawal = `entry/${index}`;
   await page.goto("about:blank");
   responses.clear();
+  postdate = postdating((await respond("/checkpoint?certified")).body);
   // A false list may have other rows than the honest one, and their marks may still be true.
   for (let start = index; start >= 0; start -= 20) trueClaims.push(...(await show(`entries?start=${start}`)).claims);
 });
@@ -162,11 +179,12 @@ after(async () => {
 for (const [name, truth] of Object.entries({
   list: /Withdrawn.*Disputed.*Unknown signer.*Withdrawn.*Disputed.*Revoked key.*Verified/s,
   entry: /Withdrawn: a statement by paper.*An honest error/s,
+  early: /Signed by paper.*An honest early word/s,
   withdrawal: /Withdrawn: a statement by paper/,
   file: /Disputed by paper.*An honest mistake/s,
   key: /Standing: Reported stolen/,
   federation: /Standing/,
-  proposal: /proposal approve/,
+  proposal: /[0-9a-f]{64}\nfed:wire/,
   overview: /Checkpoint/,
   search: /Withdrawn/,
   registry: /^$/,

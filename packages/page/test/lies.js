@@ -53,3 +53,15 @@ export function liesAbout(body) {
     })),
   );
 }
+
+/** Returns the lie that dates each entry by a later checkpoint. All its proofs hold. */
+export const postdating = (checkpoint) => ({
+  name: "postdate",
+  tell(text) {
+    const json = JSON.parse(text);
+    for (const entry of json.entries) {
+      Object.assign(entry, { first_checkpoint: checkpoint, first_hashes: entry.hashes, consistency: [] });
+    }
+    return JSON.stringify(json);
+  },
+});

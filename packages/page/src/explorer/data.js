@@ -71,22 +71,22 @@ export function entries(selection, count, minAge = 0) {
  * Follows a node's pages until it has enough entries, or has sent too many requests. `next` says where to go on.
  * @param {Selection} selection
  * @param {number} count
- * @param {{ minAge?: number, keep?: (entry: Entry) => boolean }} options `keep` is a filter that the node doesn't apply.
+ * @param {{ minAge?: number, sift?: (rows: Entry[]) => Entry[] }} options `sift` is a filter that the node doesn't apply.
  * @returns {{ rows: Entry[], next: number | null, isRunning: boolean }}
  */
-export function search(selection, count, { minAge = FOR_EVER, keep } = {}) {
+export function search(selection, count, { minAge = FOR_EVER, sift } = {}) {
   /** @type {Entry[]} */
   const rows = [];
   let { start } = selection;
   for (let requests = 1; ; requests += 1) {
     let page;
     try {
-      page = entries({ ...selection, start }, keep ? SIFTED_ROWS : Math.min(SIFTED_ROWS, count - rows.length), minAge);
+      page = entries({ ...selection, start }, sift ? SIFTED_ROWS : Math.min(SIFTED_ROWS, count - rows.length), minAge);
+      rows.push(...(sift?.(page.rows) ?? page.rows));
     } catch (error) {
       if (error instanceof Pending && requests > 1) return { rows, next: start ?? null, isRunning: true };
       throw error;
     }
-    rows.push(...page.rows.filter(keep ?? Boolean));
     if (rows.length > count) return { rows: rows.slice(0, count), next: rows[count].index, isRunning: false };
     if (rows.length === count || page.next === null || requests === SEARCH_REQUESTS) {
       return { rows, next: page.next, isRunning: false };
@@ -109,8 +109,8 @@ function decodePage({ log_size: size, records, newest }) {
   return { size, rows, next: newest.next, growth: newest.growth };
 }
 
-/** Asks for the statements with some ids, until all are found. A statement's id proves itself. @param {string[]} wanted */
-async function findStatements(wanted) {
+/** Asks for the statements with some ids, until all are found. A statement's id proves itself. @param {string[]} wanted @param {string} [words] */
+async function findStatements(wanted, words) {
   /** @type {Map<string, Entry | undefined>} */
   const found = new Map(wanted.slice(0, MAX_LISTED).map((id) => [id, undefined]));
   /** @type {number | null | undefined} */
@@ -118,7 +118,7 @@ async function findStatements(wanted) {
   for (let requests = 0; requests < SEARCH_REQUESTS && start !== null; requests += 1) {
     const missing = [...found.keys()].filter((id) => !found.get(id));
     if (missing.length === 0) break;
-    const page = decodePage(await ask(pathOf({ start, statement: missing.join() }, missing.length)));
+    const page = decodePage(await ask(pathOf({ start, words, statement: missing.join() }, missing.length)));
     for (const entry of page.rows) {
       if (entry.attestation && found.has(idOf(entry.attestation))) found.set(idOf(entry.attestation), entry);
     }
@@ -138,6 +138,21 @@ export function statementWithId(id) {
   return batch.get(id);
 }
 
+/** Returns the withdrawals that have the words in their reason, or in a statement that they name. @param {string} words @param {Entry[]} rows */
+export function withdrawalsWith(words, rows) {
+  async function load() {
+    const batch = new Batch((ids) => findStatements(ids, words));
+    /** @param {Entry} entry */
+    function search({ attestation }) {
+      const ids = attestation ? [idOf(attestation), ...targetsOf(attestation)] : [];
+      return Promise.all(ids.slice(0, MAX_LISTED).map((id) => batch.get(id)));
+    }
+    const found = await Promise.all(rows.map(search));
+    return rows.filter((_, at) => found[at].some(Boolean));
+  }
+  return visit.responses.read(`withdrawals ${rows.map(({ index }) => index)} ${words}`, load, FOR_EVER);
+}
+
 /** @param {Uint8Array} entry */
 export const attestationIn = (entry) =>
   optional(() => {
@@ -147,6 +162,10 @@ export const attestationIn = (entry) =>
 
 /** @param {Attestation} attestation */
 export const isWithdrawal = ({ statement }) => statement.predicateType === WITHDRAWAL_TYPE;
+
+/** Returns the ids of the statements that a withdrawal names. @param {Attestation} attestation */
+export const targetsOf = (attestation) =>
+  isWithdrawal(attestation) ? [...new Set(attestation.statement.subjects.flatMap(({ sha256 }) => sha256 ?? []))] : [];
 
 /** Returns the digest of a statement's first file. @param {Attestation} attestation */
 export const fileOf = ({ statement }) => statement.subjects.find(({ sha256 }) => sha256)?.sha256;

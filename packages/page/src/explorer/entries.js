@@ -4,7 +4,16 @@ import { element, hint, localTime } from "../dom.js";
 import { notice } from "../explain.js";
 import { FOR_EVER, optional } from "./cache.js";
 import { entries, PAGE_ROWS } from "./data.js";
-import { filterForm, filtersIn, findEntries, isFiltered, isLive, listAddress, periodOf } from "./filters.js";
+import {
+  filterForm,
+  filtersIn,
+  findEntries,
+  isExcluded,
+  isFiltered,
+  isLive,
+  listAddress,
+  periodOf,
+} from "./filters.js";
 import { link, pager } from "./links.js";
 import { attempt, dotted, entryCount, heading, panel, reported, words } from "./parts.js";
 import { askMembers } from "./registry.js";
@@ -33,14 +42,6 @@ function gapWarning(rows, next, top) {
   return next === null && oldest > 0 && hint(`This node publishes entries from ${oldest} on.`);
 }
 
-/** A withdrawal names its statement only by a hash. @param {Filters} filters */
-function reasonsHint({ q, federation, key }) {
-  const statements = link(listAddress({ q, federation, key }), "all statements");
-  return hint(
-    words`Only the reasons were searched. For a file's name or caption, search ${statements}: withdrawn ones are marked.`,
-  );
-}
-
 /** Returns a page of the list, with links to its other pages. @param {Filters} filters @param {Status} status */
 export function entryPage(filters, status, id = "") {
   const { rows, next, isRunning } = findEntries(filters);
@@ -57,11 +58,11 @@ export function entryPage(filters, status, id = "") {
   const isCutShort = isSearch && rows.length < PAGE_ROWS;
   const empty = next === null ? "Nothing found." : "Nothing found so far.";
   return [
+    rows.some((row) => isExcluded(row, filters)) && notice("This node has listed entries that the filters exclude."),
     entryList(rows, status, isSearch ? empty : undefined, id),
     isSearch
       ? coverage(filters, next)
       : gapWarning(rows, next, start !== undefined && start < status.log_size ? start : -1),
-    filters.q && filters.type === "withdrawal" && reasonsHint(filters),
     pager(
       ["Newest", start !== undefined && pageAt()],
       ["Newer", newer],

@@ -13,6 +13,7 @@ import { kept } from "./patch.js";
 import { olderRulesHint } from "./rows.js";
 import { checkFile } from "./verification.js";
 
+/** @import { Known } from "../../../js/src/account.js" */
 /** @import { Ruling } from "../../../js/src/inquiry.js" */
 /** @import { Child } from "../dom.js" */
 /** @import { Headline } from "../headline.js" */
@@ -44,16 +45,22 @@ export function nameOfFile(sha256, ruling) {
   };
 }
 
-/** Returns the parts of the reader's headline that don't hold on this page. @param {Ruling} ruling @returns {Partial<Headline>} */
-function amendment(ruling) {
+/** Returns the bad news about a statement, if it rests on the node's word. @param {Known} statement @param {Known[]} misdated */
+function unprovenNews(statement, misdated) {
+  const { theft, withdrawal } = hearsayIn(statement);
+  if (statement.withdrawn !== "no") return withdrawal && "an admin withdrew the statement";
+  return theft
+    ? "the key was stolen"
+    : misdated.includes(statement) && "the statement was logged after its key's theft";
+}
+
+/** Returns the parts of the reader's headline that don't hold on this page. @param {JudgedFile} file @returns {Partial<Headline>} */
+function amendment({ ruling, misdated }) {
   const decisive = ruling.statements.find(({ claim }) => claim === ruling.decisive);
-  const hearsay = decisive && hearsayIn(decisive);
-  if (hearsay && (decisive.withdrawn === "no" ? hearsay.theft : hearsay.withdrawal)) {
-    return {
-      tone: "unchecked",
-      title: `This node says that ${hearsay.withdrawal ? "an admin withdrew the statement" : "the key was stolen"}`,
-      advice: "It gave no proof. Ask the signer before you rely on the file.",
-    };
+  const said = decisive && unprovenNews(decisive, misdated);
+  if (said) {
+    const advice = "It gave no proof. Ask the signer before you rely on the file.";
+    return { tone: "unchecked", title: `This node says that ${said}`, advice };
   }
   const isGood = headlineOf({ path: "", ruling }).tone === "good";
   return isGood ? { advice: "This holds for the file with exactly this digest." } : {};
@@ -63,7 +70,7 @@ function amendment(ruling) {
 export function fileReport(file) {
   const { sha256, ruling, withdrawalTimes, hasLooseDates } = file;
   const path = nameOfFile(sha256, ruling).name;
-  const result = { path, ruling, withdrawalTimes, hasNoCopy: true, amendment: amendment(ruling) };
+  const result = { path, ruling, withdrawalTimes, hasNoCopy: true, amendment: amendment(file) };
   const dates = "This node didn't prove that these dates are the earliest. A statement may be much older.";
   return kept(file, () => report([result], [], hasLooseDates && reservationNote(paragraph(dates))));
 }

@@ -1,10 +1,21 @@
 // The filters of the list of entries: in its address, in its form, and as a request to the node.
 
 import { hex, parseHexHash } from "../../../js/src/bytes.js";
+import { natureOf } from "../../../js/src/nature.js";
 import { LOG, parseVkey } from "../../../js/src/vkey.js";
 import { element, hint } from "../dom.js";
 import { FOR_EVER, optional } from "./cache.js";
-import { attestors, federation, MAX_LISTED, PAGE_ROWS, SLOW_MS, search, summary } from "./data.js";
+import {
+  attestors,
+  federation,
+  isWithdrawal,
+  MAX_LISTED,
+  PAGE_ROWS,
+  SLOW_MS,
+  search,
+  summary,
+  withdrawalsWith,
+} from "./data.js";
 import { actorOf } from "./drafts.js";
 import { address, indexIn, link } from "./links.js";
 import { box } from "./parts.js";
@@ -66,13 +77,21 @@ export const isLive = ({ q, type = "statements", federation, to, start }) =>
 function timeIn(text, days) {
   if (text === undefined) return undefined;
   const date = new Date(DAY.test(text) ? `${text}T00:00` : text);
+  // Browsers take 30 February for a day in March.
+  const day = text.slice(0, 10);
+  if (Number.isNaN(date.getTime()) || !new Date(day).toJSON()?.startsWith(day)) {
+    throw new Error(`${text} is not a day such as 2026-12-01`);
+  }
   if (DAY.test(text)) date.setDate(date.getDate() + days);
-  if (Number.isNaN(date.getTime())) throw new Error(`${text} is not a day such as 2026-12-01`);
   return new Date(Math.max(0, date.getTime())).toISOString();
 }
 
 /** @param {Filters} filters */
-export const periodOf = ({ from, to }) => ({ since: timeIn(from, 0), until: timeIn(to, 1) });
+export function periodOf({ from, to }) {
+  const [since, until] = [timeIn(from, 0), timeIn(to, 1)];
+  if (since && until && until <= since) throw new Error("the period ends before it begins");
+  return { since, until };
+}
 
 /** Returns the key in a vkey or in 64 hex digits. @param {string} text */
 export function keyIn(text) {
@@ -111,22 +130,45 @@ export function findEntries(filters) {
   if (type && !kind) throw new Error(`a type is one of ${[...TYPES.keys()].join(", ")}`);
   if (kind === "governance" && (words || filters.key)) throw new Error("words and keys select only statements");
   if (kind === "governance" && filters.federation) {
-    /** @param {Entry} entry */
-    const keep = ({ bytes }) => optional(() => actorOf(bytes)) === filters.federation;
-    return search({ start, kind, ...periodOf(filters) }, PAGE_ROWS, { keep });
+    /** @param {Entry[]} rows */
+    const sift = (rows) => rows.filter(({ bytes }) => optional(() => actorOf(bytes)) === filters.federation);
+    return search({ start, kind, ...periodOf(filters) }, PAGE_ROWS, { sift });
   }
 
   const keys = keysOf(filters);
   if (keys?.length === 0) return { rows: [], next: null, isRunning: false };
 
-  const selection = { start, kind, words, ...periodOf(filters) };
+  // A withdrawal names its statement only by a hash, so the node can't match that statement's words.
+  const sought = kind === "withdrawals" ? words : undefined;
+  const selection = { start, kind, words: sought ? undefined : words, ...periodOf(filters) };
   // An entry changes only if it is erased or withheld.
   const minAge = isLive(filters) ? 0 : isFiltered(filters) ? FOR_EVER : SLOW_MS;
-  if (!keys || keys.length <= MAX_LISTED) return search({ ...selection, key: keys?.join() }, PAGE_ROWS, { minAge });
+  const isListed = !keys || keys.length <= MAX_LISTED;
+  /** @param {Entry[]} rows */
+  function sift(rows) {
+    const signed = rows.filter((entry) => isListed || isSignedBy(entry, keys));
+    return sought ? withdrawalsWith(sought, signed) : signed;
+  }
+  const signers = isListed ? { key: keys?.join() } : { kind: kind ?? "statements" };
+  return search({ ...selection, ...signers }, PAGE_ROWS, { minAge, sift: sought || !isListed ? sift : undefined });
+}
 
-  /** @param {Entry} entry */
-  const keep = ({ attestation }) => attestation !== undefined && keys.includes(hex(attestation.attestor.key));
-  return search({ ...selection, kind: kind ?? "statements" }, PAGE_ROWS, { minAge, keep });
+/** @param {Entry} entry @param {string[]} keys */
+const isSignedBy = ({ attestation }, keys) => attestation !== undefined && keys.includes(hex(attestation.attestor.key));
+
+/** Whether a statement's key, kind or listed time rules it out. Only the node matches words. @param {Entry} entry @param {Filters} filters */
+export function isExcluded(entry, filters) {
+  const { attestation, time } = entry;
+  const { since = "", until = "" } = periodOf(filters);
+  if (Date.parse(time) < Date.parse(since) || Date.parse(time) >= Date.parse(until)) return true;
+  if (!attestation) return false;
+
+  const { predicateType, predicate } = attestation.statement;
+  const plain = natureOf(predicateType, predicate).finding ? ["finding"] : ["attestation", "correction"];
+  const types = [undefined, "statements", ...(isWithdrawal(attestation) ? ["withdrawal"] : plain)];
+  if (!types.includes(filters.type)) return true;
+  const keys = keysOf(filters);
+  return keys !== undefined && !isSignedBy(entry, keys);
 }
 
 /** Returns the day of a time, as a date field has it. @param {string} text @param {number} offset In milliseconds. */

@@ -31,9 +31,11 @@ import { checkEntry, epochsUpTo, nodeUrl } from "./verification.js";
 import { visit } from "./visit.js";
 
 /** @import { Ballot, Context, Proposal, ProposalBrief, ProposalPage, Requirements, Status } from "./types.js" */
+/** @typedef {ReturnType<typeof loggedProposal>} Draft */
 
 /** Number of the newest proposals that are searched for open ones. */
 const SEARCHED_PROPOSALS = 200;
+const STAGE = "Due, says this node";
 const STANCES = { approved: "Approved", rejected: "Rejected", missing: "Not voted", excluded: "Can't vote on itself" };
 
 /** @returns {ProposalPage} */
@@ -200,26 +202,26 @@ function votes(shown, status) {
   ];
 }
 
-/** @param {Proposal} shown */
-function instructions(shown) {
+/** The commands name only what the logged text proves. Which of them is due rests on the node's word. @param {Proposal} shown @param {Draft} draft */
+function instructions(shown, { proposer, affected }) {
   const { vote, having, needed, lacksWitness } = tallyOf(shown);
   const node = ["--node", nodeUrl.slice(0, -1)];
-  // The list of missing voters is only the node's word, so the command names none.
-  const admin = ["--as=FEDERATION", "--key", "ADMIN_KEY", ...node];
+  const partners = affected.filter((id) => id !== proposer);
+  const admin = (federation = "FEDERATION") => [`--as=${federation}`, "--key", "ADMIN_KEY", ...node];
   const team = ["--team", "TEAM", "--key", "TEAM_KEY"];
-  const voterOptions = vote ? ["--key", "NODE_DIR"] : admin;
-  const witness = command("proposal", "witness", shown.id, ...admin, ...team);
+  const voterOptions = vote ? ["--key", "NODE_DIR"] : admin(partners.length === 1 ? partners[0] : undefined);
+  const witness = command("proposal", "witness", shown.id, ...admin(), ...team);
   if (lacksWitness && having("approved").length >= needed) {
     return panel(
       "How to witness",
-      null,
+      reported(STAGE),
       paragraph("It has all its approvals, and waits for an outside federation:"),
       witness,
     );
   }
   return panel(
     "How to vote",
-    null,
+    reported(STAGE),
     paragraph(
       vote
         ? "A member's operator approves with the node's directory:"
@@ -232,7 +234,7 @@ function instructions(shown) {
   );
 }
 
-/** Whether the registry's response tells the same as the logged text. @param {Proposal} shown @param {ReturnType<typeof loggedProposal>} draft */
+/** Whether the registry's response tells the same as the logged text. @param {Proposal} shown @param {Draft} draft */
 const agrees = (shown, draft) =>
   shown.proposer === draft.proposer &&
   shown.action === draft.action &&
@@ -274,6 +276,9 @@ export function proposalView({ id, status }) {
   const mayVote = shown.status === "pending" && draft && !isFalse;
   return [
     heading("Proposal", title, box("tags", statusTag(shown.status, shown.outcome), reported())),
-    columns([progress, mayVote && optional(() => instructions(shown))], [verifiedPanel("Text", () => provenText(id))]),
+    columns(
+      [progress, mayVote && optional(() => instructions(shown, draft))],
+      [verifiedPanel("Text", () => provenText(id))],
+    ),
   ];
 }

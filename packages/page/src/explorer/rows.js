@@ -17,7 +17,7 @@ import { address, federationLink, keyLink, signerLink } from "./links.js";
 import { box, entryCount, mark, tag, words } from "./parts.js";
 import { isLooselyDated } from "./prover.js";
 import { describeEntry } from "./sentences.js";
-import { checkEntry, prover } from "./verification.js";
+import { checkEntry, mayPrecedeTheft, prover } from "./verification.js";
 
 /** @import { Known } from "../../../js/src/account.js" */
 /** @import { Ruling } from "../../../js/src/inquiry.js" */
@@ -27,7 +27,7 @@ import { checkEntry, prover } from "./verification.js";
 /** @import { Entry } from "./data.js" */
 /** @import { Description } from "./sentences.js" */
 /** @import { Status } from "./types.js" */
-/** @import { CheckedEntry, JudgedStatement } from "./verification.js" */
+/** @import { CheckedEntry, JudgedFile, JudgedStatement } from "./verification.js" */
 
 const QUOTED_CHARACTERS = 160;
 /** Maximum number of a withdrawal's statements that its row names. */
@@ -58,11 +58,13 @@ function stampOfStranger(ruling) {
   return stamp(isSure ? "unsure" : "unchecked");
 }
 
-/** Returns bad news that rests on the node's word as that. @param {Known} statement */
-function hearsayTag(statement) {
+const lateTag = () => tag("After a theft, says this node", "grave");
+
+/** Returns bad news that rests on the node's word as that. @param {Known} statement @param {JudgedFile} file */
+function hearsayTag(statement, { misdated }) {
   const { theft, withdrawal } = hearsayIn(statement);
-  if (statement.withdrawn === "no") return theft && tag("Stolen, says this node", "grave");
-  return withdrawal && tag("Withdrawn, says this node", "grave");
+  if (statement.withdrawn !== "no") return withdrawal && tag("Withdrawn, says this node", "grave");
+  return theft ? tag("Stolen, says this node", "grave") : misdated.includes(statement) && lateTag();
 }
 
 /** Whether a statement gives its file another caption than its author did before. @param {JudgedStatement} judged */
@@ -81,7 +83,7 @@ function marksOfStatement({ index }, attestation, { file, statement }) {
   const { ruling } = file;
   if (!statement?.isTheirs) {
     const end = statement && !stands(statement) && (statement.withdrawn === "no" ? "revoked" : "withdrawn");
-    return [end && (hearsayTag(statement) || stamp(end)), stampOfStranger(ruling)];
+    return [end && (hearsayTag(statement, file) || stamp(end)), stampOfStranger(ruling)];
   }
 
   // A statement that stands shares the fate of its file.
@@ -97,16 +99,20 @@ function marksOfStatement({ index }, attestation, { file, statement }) {
     statement.index !== index && mark("unchecked", "Copy"),
     !isCovered && tone === "good" && mark("stated", "Known signer"),
   ].filter(Boolean);
-  return [(tone !== "good" || reservations.length === 0) && (hearsayTag(statement) || stamp(tone)), ...reservations];
+  return [
+    (tone !== "good" || reservations.length === 0) && (hearsayTag(statement, file) || stamp(tone)),
+    ...reservations,
+  ];
 }
 
 /** Says whether a withdrawal counts for one of the statements that it names. @param {Entry} entry @param {JudgedStatement} target */
 function effectOn({ attestation }, { file, statement }) {
   // A stranger who withdraws its own statement must not seem to withdraw the file.
-  if (!statement?.isTheirs) return stampOfStranger(file?.ruling);
+  if (!file || !statement?.isTheirs) return stampOfStranger(file?.ruling);
   const { withdrawals = [], verdict, areKeysProven } = statement.claim;
   const counts = [verdict.withdrawal, ...withdrawals].some((one) => one?.by === attestation?.attestor.text);
-  if (counts) return statement.withdrawn === "yes" ? hearsayTag(statement) || stamp("withdrawn") : stamp("unchecked");
+  if (counts)
+    return statement.withdrawn === "yes" ? hearsayTag(statement, file) || stamp("withdrawn") : stamp("unchecked");
   return areKeysProven && verdict.withdrawal?.status !== "unknown" ? mark("unsure", "No effect") : stamp("unchecked");
 }
 
@@ -118,7 +124,8 @@ function marksOf(entry, { proof, standing, judged, targets, actor, federation })
 
   const effects = new Map(targets.map((target) => effectOn(entry, target)).map((one) => [one.textContent, one]));
   const isStolen = mayBeStolen(standing, proof.first.noLaterThan);
-  return [...effects.values(), targets.length === 0 && stamp("unchecked"), isStolen && stamp("revoked")];
+  const theft = isStolen && (mayPrecedeTheft(standing, proof.first.notBefore) ? lateTag() : stamp("revoked"));
+  return [...effects.values(), targets.length === 0 && stamp("unchecked"), theft];
 }
 
 /** Names a statement's signer. Any key can call itself anything, so only a proven federation makes it known. @param {Entry} entry @param {Attestation} attestation @param {CheckedEntry} checked */

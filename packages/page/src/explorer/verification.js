@@ -11,13 +11,14 @@ import { dateOfTheft, pins } from "../signer.js";
 import { refreshHistory } from "../trust.js";
 import { FOR_EVER, optional, Pending } from "./cache.js";
 import { advance, Contradiction, fetchCheckpoint, proveSameLog } from "./checkpoint.js";
-import { fileOf, idOf, isWithdrawal, statementWithId } from "./data.js";
+import { fileOf, idOf, isWithdrawal, statementWithId, targetsOf } from "./data.js";
 import { actorOf } from "./drafts.js";
 import { epochs } from "./links.js";
 import { ProvenLookup, prefetch } from "./lookup.js";
 import { isLooselyDated, Prover } from "./prover.js";
 import { visit } from "./visit.js";
 
+/** @import { Standing } from "jurat" */
 /** @import { Ruling } from "../../../js/src/inquiry.js" */
 /** @import { Attestation } from "../../../js/src/statement.js" */
 /** @import { Entry } from "./data.js" */
@@ -82,6 +83,14 @@ async function dateOf(prover, index) {
   return { time: first?.noLaterThan, isLoose: !first || isLooselyDated(first), notBefore: first?.notBefore ?? 0 };
 }
 
+/**
+ * Whether only the node's choice of a checkpoint may have put an entry after its key's theft.
+ * @param {Standing | undefined} standing
+ * @param {number} notBefore The proven time before which the entry was not ordered.
+ */
+export const mayPrecedeTheft = (standing, notBefore) =>
+  notBefore < Date.parse((standing && dateOfTheft(standing)) ?? "");
+
 /** @param {number} index */
 export const dateOfEntry = (index) => check(`date ${index}`, (prover) => dateOf(prover, index));
 
@@ -93,21 +102,24 @@ const judgeFile = (prover, sha256) =>
 
     const theirs = ruling.statements.filter(({ isTheirs }) => isTheirs);
     const withdrawn = withdrawals.flatMap((one) => one?.index ?? []);
-    const indexes = [...theirs.map(({ index }) => index), ...withdrawn];
+    const stolen = ruling.statements.filter(({ isStolen }) => isStolen);
+    const indexes = [...[...theirs, ...stolen].map(({ index }) => index), ...withdrawn];
     const dates = new Map(
       await Promise.all(indexes.map(async (index) => /** @type {const} */ ([index, await dateOf(prover, index)]))),
     );
 
+    const misdated = stolen.filter(({ index, claim }) =>
+      mayPrecedeTheft(claim.verdict.attestor_key, dates.get(index)?.notBefore ?? 0),
+    );
     // A late date can move a correction behind a theft, and so revive the words that it replaced.
-    const mayPrecedeTheft = theirs.some(({ index, isStolen, claim: { verdict } }) => {
-      const theft = isStolen && verdict.attestor_key && dateOfTheft(verdict.attestor_key);
-      return theft && Number(dates.get(index)?.notBefore) < Date.parse(theft);
-    });
+    const mayBeRevived = ruling.outcome === "trusted" && misdated.some(({ isTheirs }) => isTheirs);
     /** @type {Ruling} */
     const cautious = { ...ruling, outcome: "unchecked", doubt: "incomplete" };
     return {
       sha256,
-      ruling: mayPrecedeTheft && ruling.outcome === "trusted" ? cautious : ruling,
+      ruling: mayBeRevived ? cautious : ruling,
+      /** The statements that may be from before their key's theft. */
+      misdated,
       withdrawalTimes: new Map(withdrawn.map((index) => [index, dates.get(index)?.time ?? ""])),
       hasLooseDates: [...dates.values()].some(({ isLoose }) => isLoose),
     };
@@ -163,7 +175,7 @@ export function checkEntry(entry, maxTargets) {
   const { index, bytes, attestation } = entry;
   if (index >= prover().head.checkpoint.size) throw new Error("no cosigned checkpoint covers this entry yet");
   const isWithdrawing = attestation !== undefined && isWithdrawal(attestation);
-  const ids = isWithdrawing ? attestation.statement.subjects.flatMap(({ sha256 }) => sha256 ?? []) : [];
+  const ids = attestation ? targetsOf(attestation) : [];
 
   return check(`entry ${index} ${hex(hash(bytes))} ${maxTargets}`, async (prover) => {
     if (attestation) prefetch(prover, attestation);
@@ -172,7 +184,7 @@ export function checkEntry(entry, maxTargets) {
       proveEntry(prover, entry),
       attestation && standingAt(prover, attestation.attestor.key).catch(() => undefined),
       attestation && !isWithdrawing ? judgeStatement(prover, attestation) : undefined,
-      Promise.all([...new Set(ids)].slice(0, maxTargets).map((id) => judgeTarget(prover, id))),
+      Promise.all(ids.slice(0, maxTargets).map((id) => judgeTarget(prover, id))),
       actor ? federationAt(prover, actor).catch(() => undefined) : undefined,
     ]);
     return { proof, head: prover.head, actor, federation, standing, judged, targets: targets.flat() };
