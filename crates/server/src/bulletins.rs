@@ -56,6 +56,7 @@ pub use gate_requests::{
     GateAnswer, GateJson, GateRequest, NoteJson, OutcomeJson, PlacedNoteJson, PostedJson,
 };
 pub use letters::{LetterJson, OrderedJson, SentJson};
+pub(crate) use owner::TEMPORARY_REFUSALS;
 pub use owner::{OwnerAnswer, OwnerRequest, socket};
 pub(crate) use owner_access::OwnerAccess;
 use queue::{Job, Queue};

@@ -44,7 +44,7 @@ use super::{
     on_disk::tell_conversion,
     outside_witnesses::{OutsideWitnesses, Witnessed},
     photos::PhotoLists,
-    problems::{self, problem_of_disk, problems_of_status},
+    problems::{self, Alarm, problem_of_disk, problems_of_status},
     publisher::{Place, Progress, Publisher},
     sockets::{listen, local_address, reach_proxy},
     version,
@@ -329,23 +329,26 @@ impl Following {
     }
 
     /// Returns alarms that need the operator's attention.
-    pub(crate) fn alarms(&self) -> Vec<String> {
-        let mut alarms = http::fork_alarms(&self.mirrors, &self.witness);
-        alarms.extend(self.lacks_room().then(|| http::writers::DISK_ALARM.into()));
+    pub(crate) fn alarms(&self) -> Vec<Alarm> {
+        let mut alarms: Vec<_> =
+            http::fork_alarms(&self.mirrors, &self.witness).into_iter().map(Alarm::other).collect();
+        alarms.extend(self.lacks_room().then(|| Alarm::other(http::writers::DISK_ALARM.into())));
         alarms.extend(self.contacts.alarm());
         alarms.extend(self.log.alarms());
-        alarms.extend(self.publishing.as_ref().and_then(Progress::alarm));
-        alarms.extend(self.waits_for.borrow().clone());
-        alarms.extend(
+        let of_copies = [
+            self.publishing.as_ref().and_then(Progress::alarm),
+            self.waits_for.borrow().clone(),
             self.shown().and_then(|log| log.error).map(|error| format!("the log is not mirrored: {error}")),
-        );
+        ];
+        alarms.extend(of_copies.into_iter().flatten().map(Alarm::other));
         alarms
     }
 
     /// Returns the answer to `GET /status`.
     pub(crate) fn whole_status(&self) -> NodeStatus {
-        let (status, recovery) = (self.status(), RecoveryStatus::default());
-        let mut found = problems_of_status(&status, &recovery);
+        let alarms = self.alarms();
+        let (status, recovery) = (self.status(&alarms), RecoveryStatus::default());
+        let mut found = problems_of_status(&status, &recovery, &alarms);
         found.extend(self.disk.problem());
         found.extend(DiskSpace::of(&self.data).and_then(problem_of_disk));
         found.extend(problems::of_mirrors(&self.mirrors, &status.origin));
@@ -353,7 +356,7 @@ impl Following {
     }
 
     /// Returns the status without the list of problems. Fields that only members have are 0 or empty.
-    pub(crate) fn status(&self) -> Status {
+    pub(crate) fn status(&self, alarms: &[Alarm]) -> Status {
         let head = self.log.reader.head();
         let shown = self.shown();
         let largest = shown.iter().flat_map(|log| &log.sources).filter_map(|source| source.log_size).max();
@@ -386,7 +389,7 @@ impl Following {
             view_changes: 0,
             last_view_change: None,
             clock: None,
-            alarms: self.alarms(),
+            alarms: Alarm::texts(alarms),
             following: Some(following),
             publishing: self.publishing.as_ref().map(|publishing| publishing.report().status),
             learner: None,

@@ -33,6 +33,7 @@ mod startup;
 mod subjects;
 mod succession;
 mod witness;
+mod wording;
 
 pub use addresses::addresses_of_members;
 pub use bulletins::{
@@ -102,7 +103,7 @@ pub mod internal {
     pub use crate::on_disk::is_unused;
     pub use crate::pages::{PageSettings, PinnedAttestor, PinnedFederation, PinnedKey};
     pub use crate::problems::{
-        Upkeep, problem_of_disk, problems_of_registry, problems_of_status, registration_of,
+        Upkeep, problem_of_disk, problems_of_older_node, problems_of_registry, registration_of,
     };
     pub use crate::publisher::{
         BETTER_STORES, BucketReader, BucketTrial, CopyReport, WITHOUT_CONDITIONS, audit_copy, has_other_date,

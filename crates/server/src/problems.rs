@@ -13,10 +13,14 @@ use jurat_engine::{SourceShown, internal::DiskSpace};
 use tokio::{sync::watch, time::sleep};
 use tracing::{info, warn};
 
-pub(crate) use self::{hung_disk::DiskWatch, of_member::MemberProblems};
+pub(crate) use self::{
+    hung_disk::DiskWatch,
+    of_member::MemberProblems,
+    of_status::{Alarm, AlarmKind, problems_of_status},
+};
 pub use self::{
     of_registry::{Upkeep, problems_of_registry, registration_of},
-    of_status::problems_of_status,
+    of_status::problems_of_older_node,
 };
 use crate::mirror::{EMPTY_LOG, Mirrors};
 

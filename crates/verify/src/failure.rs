@@ -19,6 +19,10 @@ pub enum Failure {
     /// Something can't be reached, read or written. Another attempt may succeed.
     #[error("{0}")]
     Unreachable(String),
+    /// Like `Unreachable`, if the user's own node is down or stuck. Only the commands make this variant.
+    #[doc(hidden)]
+    #[error("{0}")]
+    NodeAbsent(String),
     /// A server has refused a request. Only a caller who asks for it gets this variant, with
     /// [`Location::with_refusals`](crate::Location::with_refusals). Any other gets the `failure` in it.
     #[cfg(feature = "online")]
@@ -41,7 +45,7 @@ impl Failure {
     /// Returns true if another attempt may succeed.
     #[must_use]
     pub fn may_pass(&self) -> bool {
-        matches!(self.plain(), Self::Unreachable(_))
+        matches!(self.plain(), Self::Unreachable(_) | Self::NodeAbsent(_))
     }
 
     /// Returns the server's refusal, if this is [`Refused`](Self::Refused).
@@ -56,7 +60,10 @@ impl Failure {
 impl Failure {
     pub fn message(&self) -> &str {
         match self {
-            Self::False(message) | Self::Usage(message) | Self::Unreachable(message) => message,
+            Self::False(message)
+            | Self::Usage(message)
+            | Self::Unreachable(message)
+            | Self::NodeAbsent(message) => message,
             #[cfg(feature = "online")]
             Self::Refused { failure, .. } => failure.message(),
         }
@@ -102,6 +109,7 @@ impl Failure {
             Self::False(message) => Self::False(change(message)),
             Self::Usage(message) => Self::Usage(change(message)),
             Self::Unreachable(message) => Self::Unreachable(change(message)),
+            Self::NodeAbsent(message) => Self::NodeAbsent(change(message)),
             #[cfg(feature = "online")]
             Self::Refused { refusal, failure } => failure.map(change).caused_by(*refusal),
         }

@@ -90,7 +90,7 @@ fn aside(dir: &Path, gate: &str) -> Result<Vec<u64>, Failure> {
 
 /// Sets whether a post stays unread when later ones are marked as read.
 fn set_aside(dir: &Path, gate: &str, number: u64, is_aside: bool) -> Result<(), Failure> {
-    ask_reader(dir, &ReaderRequest::SetAside(gate.into(), number, is_aside)).map(drop)
+    ask_reader(dir, &ReaderRequest::SetAside(gate.into(), number, is_aside)).map(drop).map_err(Into::into)
 }
 
 /// Formats a gate in one line.

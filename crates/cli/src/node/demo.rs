@@ -180,8 +180,8 @@ async fn until_caught_up(nodes: &mut Nodes, late: &Client, other: &Client) -> Re
     nodes.until(PATIENCE, "the killed node to catch up", caught_up).await
 }
 
-/// Founds the council and starts its nodes. If another program has taken a port that was free a moment ago, a
-/// new council is founded.
+/// Founds the council and starts its nodes. If one of them ends, another program has probably taken a port that was
+/// free a moment ago, so a new council is founded.
 async fn ready(
     dir: &TempDir,
     base_port: Option<u16>,
@@ -203,7 +203,7 @@ async fn ready(
         let council = council::found_at(&council_dir, 4, base_port)?;
         nodes.start_all(&council)?;
         match until_ready(&council, nodes).await {
-            Err(_) if attempt < ATTEMPTS && nodes::lacked_a_port(dir.path()) => {
+            Err(_) if attempt < ATTEMPTS && nodes.check().is_err() => {
                 nodes.stop().await;
                 fs::remove_dir_all(&council_dir).map_err(Failure::unreachable)?;
             }

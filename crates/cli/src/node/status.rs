@@ -8,7 +8,7 @@ use std::{
 use clap::Args;
 use jurat_api::internal::{NodeStatus, Trouble, Urgency, counts};
 use jurat_server::{
-    FollowingStatus, MemberStatus, ProtocolStatus, PublishingStatus, Status, internal::problems_of_status,
+    FollowingStatus, MemberStatus, ProtocolStatus, PublishingStatus, Status, internal::problems_of_older_node,
 };
 
 use crate::{
@@ -86,7 +86,7 @@ pub(crate) async fn problems(client: &Client, whole: &NodeStatus) -> Vec<Trouble
     if let Some(problems) = &whole.problems {
         return problems.clone();
     }
-    let mut problems = problems_of_status(&whole.status, &whole.recovery);
+    let mut problems = problems_of_older_node(&whole.status, &whole.recovery);
     problems.extend(crate::shared::registry::upkeep(client).await);
     problems
 }

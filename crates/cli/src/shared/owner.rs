@@ -26,36 +26,56 @@ pub(crate) use health::{health, last_contact, warnings, with_warnings};
 const TIMEOUT: Duration = Duration::from_secs(15);
 /// Time between two attempts to reach a node that has stopped.
 const RECONNECT: Duration = Duration::from_millis(500);
-/// The beginnings of the failures that pass when the node is back.
-const NO_ANSWER: &str = "no answer from the node of";
-const NO_CONNECTION: &str = "can't reach the node of";
-/// The end of the failure of a request that the node does not know.
-const OLDER: &str = "runs an older version than this command; restart it with this program";
+
+/// The reason why the node has not served a request.
+#[derive(Debug)]
+pub(crate) enum Unserved {
+    /// It runs, but can't serve requests at present.
+    Unavailable(String),
+    /// It doesn't know the request, for which this is the failure.
+    UnknownRequest(Failure),
+    Failed(Failure),
+}
+
+impl From<Failure> for Unserved {
+    fn from(failure: Failure) -> Self {
+        Self::Failed(failure)
+    }
+}
+
+impl From<Unserved> for Failure {
+    fn from(unserved: Unserved) -> Self {
+        match unserved {
+            Unserved::Unavailable(reason) => Self::NodeAbsent(reason),
+            Unserved::UnknownRequest(failure) | Unserved::Failed(failure) => failure,
+        }
+    }
+}
 
 /// Sends a request to the running node of a directory.
 pub(crate) fn ask(dir: &Path, request: &OwnerRequest) -> Result<OwnerAnswer, Failure> {
     let (stream, unreachable) = request_of(dir, request)?;
-    answer_on(stream, &unreachable)
+    Ok(answer_on(stream, &unreachable)?)
 }
 
 /// Sends one of the requests that only commands make.
-pub(crate) fn ask_reader(dir: &Path, request: &ReaderRequest) -> Result<ReaderAnswer, Failure> {
-    let (stream, unreachable) = request_of(dir, request)?;
-    reader_answer_on(stream, &unreachable)
+pub(crate) fn ask_reader(dir: &Path, request: &ReaderRequest) -> Result<ReaderAnswer, Unserved> {
+    ask_reader_with(&NodeDir::in_force(dir)?, request)
 }
 
 /// Like [`ask_reader`], for a node whose settings differ from those in its directory.
-pub(crate) fn ask_reader_with(node: &NodeDir, request: &ReaderRequest) -> Result<ReaderAnswer, Failure> {
+pub(crate) fn ask_reader_with(node: &NodeDir, request: &ReaderRequest) -> Result<ReaderAnswer, Unserved> {
     let (stream, unreachable) = request_with(node, request)?;
     reader_answer_on(stream, &unreachable)
 }
 
-fn reader_answer_on(stream: impl BufRead, unreachable: &Unreachable) -> Result<ReaderAnswer, Failure> {
-    answer_on(stream, unreachable).map_err(|failure| match failure {
-        Failure::False(reason) if reason.starts_with("not a request") => {
-            Failure::Unreachable(format!("the node of {} {OLDER}", unreachable.0))
-        }
-        failure => failure,
+fn reader_answer_on(stream: impl BufRead, unreachable: &Unreachable) -> Result<ReaderAnswer, Unserved> {
+    answer_on(stream, unreachable).map_err(|unserved| match unserved {
+        Unserved::UnknownRequest(_) => Unserved::UnknownRequest(Failure::Unreachable(format!(
+            "the node of {} runs an older version than this command; restart it with this program",
+            unreachable.0
+        ))),
+        unserved => unserved,
     })
 }
 
@@ -73,39 +93,28 @@ pub(crate) fn ask_with(
             stream.get_mut().write_all(&[&length.to_be_bytes()[..], &piece[..length.into()]].concat());
         // A node that refuses the content stops reading, and its answer says why.
         if length == 0 || written.is_err() {
-            return answer_on(stream, &unreachable);
+            return Ok(answer_on(stream, &unreachable)?);
         }
     }
 }
 
-fn answer_on<T: DeserializeOwned>(mut stream: impl BufRead, unreachable: &Unreachable) -> Result<T, Failure> {
+fn answer_on<T: DeserializeOwned>(
+    mut stream: impl BufRead,
+    unreachable: &Unreachable,
+) -> Result<T, Unserved> {
     let mut line = String::new();
     stream.read_line(&mut line).map_err(|error| unreachable.no_answer(&error))?;
     if line.trim_start().starts_with(r#"{"refused""#)
-        && let Ok(OwnerAnswer::Refused(reason)) = serde_json::from_str(&line)
+        && let Ok(answer @ OwnerAnswer::Refused(reason)) = &serde_json::from_str(&line)
     {
-        return Err(if is_unavailable(&reason) {
-            Failure::Unreachable(reason)
-        } else {
-            Failure::False(reason)
+        let failure = Failure::False(reason.clone());
+        return Err(match answer.unavailable() {
+            Some(reason) => Unserved::Unavailable(reason.into()),
+            None if answer.is_of_unknown_request() => Unserved::UnknownRequest(failure),
+            None => failure.into(),
         });
     }
-    serde_json::from_str(&line).map_err(|error| unreachable.no_answer(&error.into()))
-}
-
-pub(crate) fn is_unavailable(reason: &str) -> bool {
-    OwnerAnswer::Refused(reason.into()).unavailable().is_some()
-}
-
-/// Returns true if the node is down or stuck.
-fn is_absent(failure: &Failure) -> bool {
-    let reason = failure.message();
-    reason.starts_with(NO_ANSWER) || reason.starts_with(NO_CONNECTION) || is_unavailable(reason)
-}
-
-/// Returns true if the node does not know the request.
-pub(crate) fn is_older(failure: &Failure) -> bool {
-    failure.message().ends_with(OLDER)
+    Ok(serde_json::from_str(&line).map_err(|error| unreachable.no_answer(&error.into()))?)
 }
 
 /// Returns what a sender should know, also about a gate.
@@ -135,10 +144,7 @@ pub(crate) fn watch(
             warned = lines;
             Ok(())
         });
-        let reason = failure.message();
-        if !is_absent(&failure) {
-            return Err(failure);
-        }
+        let Failure::NodeAbsent(reason) = failure else { return Err(failure) };
         if !std::mem::replace(&mut is_away, true) {
             output.complain(&format!("waiting for the node: {reason}"));
         }
@@ -171,14 +177,14 @@ impl Unreachable {
         } else {
             error.to_string()
         };
-        Failure::Unreachable(format!(
-            "{NO_ANSWER} {}: {reason}; the request may take effect all the same",
+        Failure::NodeAbsent(format!(
+            "no answer from the node of {}: {reason}; the request may take effect all the same",
             self.0
         ))
     }
 
     fn because(&self, error: &dyn std::fmt::Display) -> Failure {
-        Failure::Unreachable(format!("{NO_CONNECTION} {}: {error}; is it running?", self.0))
+        Failure::NodeAbsent(format!("can't reach the node of {}: {error}; is it running?", self.0))
     }
 }
 
@@ -208,7 +214,7 @@ fn request_with<R: Serialize>(
         Ok::<_, std::io::Error>(BufReader::new(stream))
     };
     let stream = ask().map_err(|error| match error.kind() {
-        std::io::ErrorKind::PermissionDenied => Failure::Unreachable(format!(
+        std::io::ErrorKind::PermissionDenied => Failure::NodeAbsent(format!(
             "can't reach the node of {}: {error}; run this as the node's user",
             unreachable.0
         )),
@@ -237,12 +243,14 @@ pub(crate) fn other_answer() -> Failure {
 
 #[cfg(test)]
 mod tests {
-    use super::{Failure, OwnerAnswer, Unreachable, reader_answer_on};
+    use super::{Failure, OwnerAnswer, Unreachable, Unserved, reader_answer_on};
 
     #[test]
     fn a_node_that_does_not_know_a_request_is_to_be_restarted() {
         let line = serde_json::to_vec(&OwnerAnswer::Refused("not a request: missing field".into())).unwrap();
         let answer = reader_answer_on(line.as_slice(), &Unreachable("node-1".into()));
-        assert!(matches!(answer, Err(Failure::Unreachable(reason)) if reason.contains("restart it")));
+        assert!(
+            matches!(answer, Err(Unserved::UnknownRequest(Failure::Unreachable(reason))) if reason.contains("restart it"))
+        );
     }
 }

@@ -11,6 +11,7 @@ use jurat_pbft::Now;
 use serde::{Deserialize, Serialize};
 
 use super::{ExchangeThread, SentJson, Standing, gaps, seconds};
+use crate::problems::Alarm;
 
 /// The state of a node's mail.
 #[derive(Debug, Default, Serialize, Deserialize)]
@@ -129,11 +130,14 @@ impl ExchangeThread {
 
     fn alarms(&self, exchange: &BulletinExchange) -> Vec<String> {
         let mut alarms = match &self.standing {
-            Standing::Guest(guest) => guest.following.alarms().into_iter().chain(guest.stall()).collect(),
+            Standing::Guest(guest) => {
+                Alarm::texts(&guest.following.alarms()).into_iter().chain(guest.stall()).collect()
+            }
             Standing::Member(member) => {
                 let services = self.bulletins.services.get().and_then(Weak::upgrade);
-                let mut alarms =
-                    services.map(|services| crate::http::own_alarms(&services)).unwrap_or_default();
+                let mut alarms = services
+                    .map(|services| Alarm::texts(&crate::http::own_alarms(&services)))
+                    .unwrap_or_default();
                 // Changes of gates and ordered messages wait for a synchronous copy. No other copy concerns mail.
                 alarms.extend(member.copy_outage());
                 alarms.extend(member.detail().status.clock.clone());

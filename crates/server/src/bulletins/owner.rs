@@ -33,7 +33,7 @@ use super::{
     owner_streams::Inflow,
     reader_requests::{ReaderAnswer, ReaderRequest},
 };
-use crate::{batches::stored_batches, http::private_metrics};
+use crate::{batches::stored_batches, http::private_metrics, wording::NOT_A_REQUEST};
 #[cfg(not(unix))]
 pub(crate) use unsupported::{
     UnixListener, UnixStream, listen, make_private as make_private_dir, make_private as make_private_file,
@@ -76,6 +76,8 @@ const DISK_FULL: &str = "the node's disk is full, so it neither sends nor receiv
     a request that it has begun takes effect then";
 const STUCK: &str = "the node's mail is stuck, probably on its disk: see `jurat doctor`; \
     a request that it has begun may still take effect";
+/// The reasons for which a request may succeed later.
+pub(crate) const TEMPORARY_REFUSALS: [&str; 4] = [TOO_MANY, STOPPING, DISK_FULL, STUCK];
 /// Number of intervals of [`STILL_BUSY`] for which a request waits.
 const MAX_WAITS: u32 = 15;
 /// Interval at which a command is told that its request is still under way.
@@ -200,19 +202,6 @@ impl OwnerRequest {
                 | Self::Gate { request: GateRequest::Erase { .. } | GateRequest::Forget { .. } }
         )
     }
-}
-
-impl OwnerAnswer {
-    /// Returns the reason if the node can't serve the request at present, so that it may succeed later.
-    #[must_use]
-    pub fn unavailable(&self) -> Option<&str> {
-        let Self::Refused(reason) = self else { return None };
-        is_temporary(reason).then_some(reason)
-    }
-}
-
-pub(super) fn is_temporary(reason: &str) -> bool {
-    [TOO_MANY, STOPPING, DISK_FULL, STUCK].contains(&reason)
 }
 
 /// The answer to a request of the node's owner.
@@ -355,7 +344,7 @@ async fn answer(stream: UnixStream, bulletins: Option<Arc<Bulletins>>) -> io::Re
             let answer = answer.unwrap_or_else(|| OwnerAnswer::Refused(STOPPING.into()));
             timeout(PATIENCE, write(&mut stream, &answer)).await?
         }
-        Err(error) => write(&mut stream, &OwnerAnswer::Refused(format!("not a request: {error}"))).await,
+        Err(error) => write(&mut stream, &OwnerAnswer::Refused(format!("{NOT_A_REQUEST}: {error}"))).await,
     }
 }
 

@@ -26,11 +26,12 @@ use tokio::io::{AsyncRead, AsyncWrite};
 
 use super::{
     Bulletins, GateAnswer, GateRequest, LetterJson, NoteJson, OwnerAnswer, OwnerRequest,
-    owner::{TOO_MANY, is_temporary},
+    owner::TOO_MANY,
     owner_events::events,
     owner_streams::{Inflow, body_of},
     reader_requests::{HeldFile, ReaderAnswer, ReaderRequest, Selection},
 };
+use crate::wording::is_temporary;
 
 /// Maximum time for the header of a request.
 const HEADER_TIMEOUT: Duration = Duration::from_secs(10);

@@ -153,7 +153,7 @@ async fn front_page(State(following): State<Arc<Following>>, headers: HeaderMap)
     if pages::is_browser(&headers) {
         return pages::html(page_settings(&following).node_page());
     }
-    let status = following.status();
+    let status = following.status(&following.alarms());
     let alarms: String = status.alarms.iter().map(|alarm| format!("ALARM: {alarm}\n\n")).collect();
     let sources = status.following.iter().flat_map(|following| &following.sources);
     let sources: String = sources.map(|source| format!("source     {}\n", source.source)).collect();

@@ -10,12 +10,17 @@ use jurat_client::internal::without_passwords;
 use jurat_engine::unix_millis;
 use tracing::{info, warn};
 
+use crate::problems::{Alarm, AlarmKind};
+
 /// The reason why a visit failed.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(super) enum Trouble {
     /// The member does not take this node as a guest.
     #[error("{0}")]
     Refused(String),
+    /// The member would take it, once a federation vouches for its key.
+    #[error("{0}")]
+    Unvouched(String),
     #[error("{0}")]
     Failed(String),
 }
@@ -69,23 +74,29 @@ impl Contacts {
 
     /// Returns the reason why nothing that this node sends could arrive. Being offline is none, since that passes.
     pub(crate) fn refusal(&self) -> Option<String> {
-        let is_refused = self.lock().visits.values().any(|visit| matches!(visit, Err(Trouble::Refused(_))));
-        self.alarm().filter(|_| is_refused && !self.has_host())
+        let is_refused = self
+            .lock()
+            .visits
+            .values()
+            .any(|visit| matches!(visit, Err(Trouble::Refused(_) | Trouble::Unvouched(_))));
+        self.alarm().filter(|_| is_refused && !self.has_host()).map(|alarm| alarm.text)
     }
 
-    pub(crate) fn alarm(&self) -> Option<String> {
+    pub(crate) fn alarm(&self) -> Option<Alarm> {
         let state = self.lock();
         let troubles =
             state.visits.iter().map(|(url, visit)| Some(format!("{url}: {}", visit.as_ref().err()?)));
         match troubles.collect::<Option<Vec<_>>>() {
             Some(all) if !all.is_empty() => {
-                Some(format!("no member carries this node's mail ({})", all.join("; ")))
+                let is_new = state.visits.values().any(|visit| matches!(visit, Err(Trouble::Unvouched(_))));
+                let kind = if is_new { AlarmKind::Unvouched } else { AlarmKind::Other };
+                Some(kind.of(format!("no member carries this node's mail ({})", all.join("; "))))
             }
             _ if state.silent.is_empty() => None,
-            _ => Some(format!(
+            _ => Some(Alarm::other(format!(
                 "there is no recent word from {}: they are down or not upgraded, or mail is withheld; name more members with 'jurat peer add'",
                 state.silent.join(", ")
-            )),
+            ))),
         }
     }
 

@@ -24,6 +24,7 @@ use super::{Guest, contacts::Trouble, files::Transfers};
 use crate::{
     bulletins::{Bulletins, fresh_entropy, seconds},
     http::{OCTETS, guests::MAX_VISIT_BYTES},
+    wording::is_unvouched,
 };
 
 const PATH: &str = "/api/v1/guests";
@@ -193,8 +194,10 @@ impl Courier {
             return Ok(body);
         }
         let reason = Answer { status, body }.problem().to_string();
-        let reason = reason.chars().filter(|letter| !letter.is_control()).take(REASON_CHARS).collect();
+        let reason: String =
+            reason.chars().filter(|letter| !letter.is_control()).take(REASON_CHARS).collect();
         Err(match status {
+            StatusCode::FORBIDDEN if is_unvouched(&reason) => Trouble::Unvouched(reason),
             StatusCode::FORBIDDEN => Trouble::Refused(reason),
             StatusCode::NOT_FOUND => {
                 failed("it takes no guests: it is not a member, or runs an older program")

@@ -20,7 +20,10 @@ use jurat_http::{
 };
 
 use super::{OCTETS, state::Shared};
-use crate::bulletins::{fresh_entropy, guest_standing, seconds};
+use crate::{
+    bulletins::{fresh_entropy, guest_standing, seconds},
+    wording::UNVOUCHED,
+};
 
 /// Maximum size of a request or a reply, in bytes.
 pub(crate) const MAX_VISIT_BYTES: usize = 1 << 20;
@@ -90,7 +93,7 @@ fn voucher(shared: &Shared, guest: &VerifyingKey) -> Result<String, Problem> {
         Some(GuestStanding::Dismissed) => {
             "the node's key is revoked, or its federation is not active and seated or admitted"
         }
-        None => "no federation vouches for the node's key: see 'jurat federation add-attestors'",
+        None => &format!("{UNVOUCHED}: see 'jurat federation add-attestors'"),
     };
     Err(Problem::new(StatusCode::FORBIDDEN, "not a guest", detail))
 }

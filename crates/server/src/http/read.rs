@@ -18,7 +18,12 @@ use super::{
     pages,
     state::{LogView, Shared},
 };
-use crate::{mirror::Mirrors, publisher::Progress, witness::NodeWitness};
+use crate::{
+    mirror::Mirrors,
+    problems::{Alarm, AlarmKind},
+    publisher::Progress,
+    witness::NodeWitness,
+};
 
 pub(crate) const TEXT: HeaderValue = HeaderValue::from_static("text/plain; charset=utf-8");
 pub(crate) const OCTETS: HeaderValue = HeaderValue::from_static("application/octet-stream");
@@ -68,15 +73,17 @@ pub(crate) async fn status(State(shared): State<Arc<Shared>>) -> Response {
 }
 
 /// Returns alarms about evidence that is stored here. They persist as long as the files exist.
-pub(crate) fn alarms(shared: &Shared) -> Vec<String> {
+pub(crate) fn alarms(shared: &Shared) -> Vec<Alarm> {
     let mut alarms = own_alarms(shared);
-    alarms.extend(shared.publishing.as_ref().and_then(Progress::alarm));
+    alarms.extend(shared.publishing.as_ref().and_then(Progress::alarm).map(Alarm::other));
     alarms
 }
 
 /// Returns the alarms about the node itself, without that about its published copy.
-pub(crate) fn own_alarms(shared: &Shared) -> Vec<String> {
-    let mut alarms = shared.member.detail().status.alarms.clone();
+pub(crate) fn own_alarms(shared: &Shared) -> Vec<Alarm> {
+    // The engine's only alarm is the member's absence.
+    let absence = shared.member.detail().status.alarms.clone();
+    let mut alarms = Vec::new();
     let against = shared.member.evidence_stats.files.load(Ordering::Relaxed);
     if against > 0 {
         alarms.push(format!(
@@ -86,8 +93,8 @@ pub(crate) fn own_alarms(shared: &Shared) -> Vec<String> {
     }
     alarms.extend(shared.member.entrance.is_paused().then(|| super::writers::DISK_ALARM.into()));
     alarms.extend(fork_alarms(&shared.mirrors, &shared.witness));
-    alarms.extend(shared.log.alarms());
-    alarms
+    let absence = absence.into_iter().map(|text| AlarmKind::Rejoining.of(text));
+    absence.chain(alarms.into_iter().map(Alarm::other)).chain(shared.log.alarms()).collect()
 }
 
 /// Returns alarms about forks of logs that are mirrored or witnessed here.
@@ -179,7 +186,7 @@ pub(crate) async fn front_page(State(shared): State<Arc<Shared>>, headers: Heade
         return pages::html(pages::settings(&shared).node_page());
     }
     let status = &shared.member.detail().status;
-    let alarms: String = alarms(&shared).iter().map(|alarm| format!("ALARM: {alarm}\n\n")).collect();
+    let alarms: String = alarms(&shared).iter().map(|alarm| format!("ALARM: {}\n\n", alarm.text)).collect();
     let text = format!(
         "{alarms}Jurat node {}, {} of the log {}\n\nentries    {}\ncertified  {}\nroot       {}\n\n\
          /checkpoint  /tile/  /status  /readyz  /metrics  /openapi.json\n",

@@ -15,6 +15,7 @@ use crate::{
     outside_witnesses::{PlainSigner, Witnessed},
     photos::PhotoLists,
     problems::MemberProblems,
+    problems::{Alarm, AlarmKind},
     publisher::Progress,
     redactions::WithheldFile,
     witness::NodeWitness,
@@ -62,10 +63,11 @@ pub(crate) struct LogView {
 
 impl LogView {
     /// Returns alarms about whatever keeps entries from readers.
-    pub(crate) fn alarms(&self) -> impl Iterator<Item = String> {
+    pub(crate) fn alarms(&self) -> impl Iterator<Item = Alarm> {
         let damage =
             self.reader.first_damage().map(|damage| format!("a read of the stored log has failed: {damage}"));
-        [self.witnessed.alarm(), self.withheld.alarm(), damage].into_iter().flatten()
+        let others = [self.withheld.alarm(), damage].into_iter().flatten().map(Alarm::other);
+        self.witnessed.alarm().map(|text| AlarmKind::Witnesses.of(text)).into_iter().chain(others)
     }
 }
 

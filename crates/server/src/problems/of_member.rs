@@ -11,7 +11,7 @@ use jurat_store::DataDir;
 use tokio::{task::spawn_blocking, time::timeout};
 
 use super::{
-    DiskWatch, of_mirrors, of_registry::of_federation, problem_of_disk, problems_of_registry,
+    Alarm, DiskWatch, of_mirrors, of_registry::of_federation, problem_of_disk, problems_of_registry,
     problems_of_status,
 };
 use crate::{
@@ -107,10 +107,11 @@ impl Shared {
         // The rest of the status may be older. Update the size, so that whoever has a receipt finds the entry counted.
         let head = self.member.reader.head();
         (status.log_size, status.root) = (head.size.value(), head.root.to_string());
-        status.alarms = read::alarms(self);
+        let alarms = read::alarms(self);
+        status.alarms = Alarm::texts(&alarms);
         status.publishing = self.publishing.as_ref().map(|publishing| publishing.report().status);
 
-        let mut problems = problems_of_status(&status, &detail.recovery);
+        let mut problems = problems_of_status(&status, &detail.recovery, &alarms);
         if let Some(hung) = self.problems.disk.problem() {
             problems.insert(0, hung);
         } else if let Some(jump) = self.member.clock_jump() {

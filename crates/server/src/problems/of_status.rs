@@ -12,13 +12,74 @@ use jurat_engine::{FollowingStatus, OTHER_NETWORK_ADVICE, SourceShown, Status, u
 use jurat_trust::MILLIS_PER_DAY;
 
 use super::error_of;
+use crate::wording::older_alarm;
 
 /// Time for which another member's rejoin needs a person, in milliseconds. It outlasts a weekend.
 const REJOIN_IS_NEWS: u64 = 3 * MILLIS_PER_DAY;
 
-/// Returns the problems in a status, the likely causes first.
+/// One of a node's alarms. A status has only its text.
+pub(crate) struct Alarm {
+    kind: AlarmKind,
+    pub(crate) text: String,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum AlarmKind {
+    /// Missing cosignatures keep new entries from readers.
+    Witnesses,
+    /// The node is a new guest, whose federation has not acted yet.
+    Unvouched,
+    /// The member has lost its journal.
+    Rejoining,
+    Other,
+}
+
+impl AlarmKind {
+    pub(crate) const fn of(self, text: String) -> Alarm {
+        Alarm { kind: self, text }
+    }
+}
+
+impl Alarm {
+    pub(crate) const fn other(text: String) -> Self {
+        AlarmKind::Other.of(text)
+    }
+
+    pub(crate) fn texts(alarms: &[Self]) -> Vec<String> {
+        alarms.iter().map(|alarm| alarm.text.clone()).collect()
+    }
+
+    fn problem(&self) -> Trouble {
+        let text = &self.text;
+        match self.kind {
+            AlarmKind::Witnesses => {
+                let advice =
+                    "bring the witnesses back, or restart the node with a policy that can be satisfied";
+                Wrong.of("witnesses", text, advice)
+            }
+            AlarmKind::Unvouched => {
+                Warning.of("alarm", text, "ask a federation's admin to vouch for this node: docs/guests.md")
+            }
+            AlarmKind::Rejoining | AlarmKind::Other => {
+                Wrong.of("alarm", text, "'jurat doctor' and the node's log have the details")
+            }
+        }
+    }
+}
+
+/// Returns the problems of a node that is too old to list them.
 #[must_use]
-pub fn problems_of_status(status: &Status, recovery: &RecoveryStatus) -> Vec<Trouble> {
+pub fn problems_of_older_node(status: &Status, recovery: &RecoveryStatus) -> Vec<Trouble> {
+    let alarms: Vec<_> = status.alarms.iter().map(|text| older_alarm(text)).collect();
+    problems_of_status(status, recovery, &alarms)
+}
+
+/// Returns the problems in a status and its alarms, the likely causes first.
+pub(crate) fn problems_of_status(
+    status: &Status,
+    recovery: &RecoveryStatus,
+    alarms: &[Alarm],
+) -> Vec<Trouble> {
     let mut problems = Vec::new();
     if let Some(following) = &status.following {
         problems.extend(sources(following, status.log_size));
@@ -26,7 +87,7 @@ pub fn problems_of_status(status: &Status, recovery: &RecoveryStatus) -> Vec<Tro
         let level = if status.has_quorum { Warning } else { Wrong };
         problems
             .extend(status.other_networks().map(|found| level.of("network", found, OTHER_NETWORK_ADVICE)));
-        problems.extend(council(status));
+        problems.extend(council(status, alarms));
     }
 
     for name in &recovery.not_cosigning {
@@ -62,24 +123,12 @@ pub fn problems_of_status(status: &Status, recovery: &RecoveryStatus) -> Vec<Tro
         let advice = "the node tries again by itself; readers there see the last checkpoint meanwhile";
         problems.push(Note.of("publishing", found, advice));
     }
-    problems.extend(status.alarms.iter().map(|text| alarm(text)));
+    problems.extend(alarms.iter().map(Alarm::problem));
     problems.extend(recoveries(recovery, &status.name));
     problems
 }
 
-fn alarm(text: &str) -> Trouble {
-    if text.contains("http.checkpoint_policy") {
-        let advice = "bring the witnesses back, or restart the node with a policy that can be satisfied";
-        return Wrong.of("witnesses", text, advice);
-    }
-    // Every new guest is in this state until its federation has acted.
-    if text.contains("no federation vouches for the node's key") {
-        return Warning.of("alarm", text, "ask a federation's admin to vouch for this node: docs/guests.md");
-    }
-    Wrong.of("alarm", text, "'jurat doctor' and the node's log have the details")
-}
-
-fn council(status: &Status) -> Option<Trouble> {
+fn council(status: &Status, alarms: &[Alarm]) -> Option<Trouble> {
     let absent = status.members.iter().filter(|member| !member.connected);
     let absent: Vec<&str> = absent.map(|member| member.name.as_str()).collect();
     let connected = status.members.len() - absent.len();
@@ -88,7 +137,7 @@ fn council(status: &Status) -> Option<Trouble> {
 
     Some(match status.role.as_str() {
         // A member that rejoins has a newcomer's role. Only the alarm about its journal tells them apart.
-        "newcomer" if status.alarms.iter().any(|alarm| alarm.contains("journal")) => Warning.of(
+        "newcomer" if alarms.iter().any(|alarm| alarm.kind == AlarmKind::Rejoining) => Warning.of(
             "council",
             "this member has no vote until it has rejoined",
             "its alarm says what it waits for: docs/recovery.md",

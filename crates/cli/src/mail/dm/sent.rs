@@ -12,7 +12,7 @@ use crate::{
     Failure,
     shared::{
         output::Output,
-        owner::{ask, ask_reader, is_older, other_answer},
+        owner::{Unserved, ask, ask_reader, other_answer},
     },
 };
 
@@ -38,11 +38,11 @@ fn reports(dir: &Path) -> Result<Vec<SentReport>, Failure> {
     match ask_reader(dir, &ReaderRequest::Sent) {
         Ok(ReaderAnswer::Sent(reports)) => Ok(reports),
         Ok(_) => Err(other_answer()),
-        Err(failure) if is_older(&failure) => {
+        Err(Unserved::UnknownRequest(failure)) => {
             let OwnerAnswer::SentMessages(sent) = ask(dir, &OwnerRequest::Sent)? else { return Err(failure) };
             Ok(sent.into_iter().map(|sent| SentReport { sent, reason: None, unsent: false }).collect())
         }
-        Err(failure) => Err(failure),
+        Err(unserved) => Err(unserved.into()),
     }
 }
 

@@ -114,11 +114,6 @@ fn log_path(dir: &Path) -> PathBuf {
     dir.join("node.log")
 }
 
-/// Returns true if a node could not get its port.
-pub(super) fn lacked_a_port(dir: &Path) -> bool {
-    last_words(dir).is_some_and(|words| words.contains("can't listen for"))
-}
-
 /// Returns the last lines of each node's log after a failure, since the directory is about to be removed.
 pub(super) fn last_words(dir: &Path) -> Option<String> {
     let mut text = String::new();

@@ -44,8 +44,8 @@ pub(super) fn of_status(status: &Status, problems: &[Trouble]) -> Vec<Finding> {
 pub(super) fn mail(dir: &Path, earlier: &[Finding]) -> Vec<Finding> {
     let health = match owner::health(dir) {
         Ok(Some(health)) => health,
-        Err(failure) if owner::is_unavailable(failure.message()) => {
-            return vec![Finding::warning("mail", failure.message(), "the node's log has the details")];
+        Err(owner::Unserved::Unavailable(reason)) => {
+            return vec![Finding::warning("mail", reason, "the node's log has the details")];
         }
         // The node has no mail, or is not running, as another finding says.
         _ => return Vec::new(),

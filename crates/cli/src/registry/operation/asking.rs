@@ -470,7 +470,7 @@ fn remedy(file: &OperationFile, node: &Client) -> &'static str {
 fn describe_refusal(file: &OperationFile, node: &Client, refusal: &Refusal) -> String {
     let mut text = refusal.to_string();
     if file.operation().as_ballot().is_some() {
-        text = text.replace("federation - ", "this member ");
+        text = format!("the vote of this member, which has no federation ('-'): {text}");
     }
     if refusal.title() == "refused by the registry" {
         text += remedy(file, node);

@@ -5,30 +5,30 @@ use std::path::Path;
 use jurat_api::internal::counts;
 use jurat_server::internal::{Health, ReaderAnswer, ReaderRequest};
 
-use super::{ask_reader, is_absent, is_older, other_answer};
+use super::{Unserved, ask_reader, other_answer};
 use crate::{Failure, shared::output::Output};
 
 /// Returns the health of a node, unless its version reports none.
-pub(crate) fn health(dir: &Path) -> Result<Option<Health>, Failure> {
+pub(crate) fn health(dir: &Path) -> Result<Option<Health>, Unserved> {
     match ask_reader(dir, &ReaderRequest::Health) {
         Ok(ReaderAnswer::Health(health)) => Ok(Some(health)),
-        Ok(_) => Err(other_answer()),
-        Err(failure) if is_older(&failure) => Ok(None),
-        Err(failure) => Err(failure),
+        Ok(_) => Err(other_answer().into()),
+        Err(Unserved::UnknownRequest(_)) => Ok(None),
+        Err(unserved) => Err(unserved),
     }
 }
 
 /// Prints the warnings of a node after a command, whose result stays as it is.
 pub(crate) fn with_warnings(dir: &Path, result: Result<(), Failure>, output: Output) -> Result<(), Failure> {
     let failure = result.as_ref().err();
-    if failure.is_some_and(is_absent) {
+    if matches!(failure, Some(Failure::NodeAbsent(_))) {
         return result;
     }
 
     let mut lines = match health(dir) {
         Ok(health) => health.iter().flat_map(warnings).collect(),
         Err(_) if failure.is_some() => Vec::new(),
-        Err(trouble) => vec![trouble.message().to_owned()],
+        Err(trouble) => vec![Failure::from(trouble).to_string()],
     };
     lines.retain(|line| failure.is_none_or(|failure| !failure.message().contains(line.as_str())));
     output.complain_of(lines);
