@@ -1,7 +1,7 @@
 //! The log to which statements go: its nodes, and the signatures that its receipts must have.
 
 pub(crate) mod checked_log;
-mod checks;
+pub(crate) mod checks;
 
 use std::{
     sync::{Arc, Mutex, MutexGuard, PoisonError},

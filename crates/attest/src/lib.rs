@@ -43,7 +43,7 @@ pub use jurat_verify::{Anchor, Digest, Failure, FederationId, Refusal, Vkey};
 #[doc(hidden)]
 pub mod internal {
     pub use crate::{
-        council::{checked_log::CheckedLog, first_node_in, nodes_in, with_spares},
+        council::{checked_log::CheckedLog, checks::fetch_history, first_node_in, nodes_in, with_spares},
         photo::format_of,
         place::named::{add_signatures, check_receipt_place, write_receipt},
         secrets::{PASSPHRASE_VARIABLE, embedded::pieces_of_secrets},

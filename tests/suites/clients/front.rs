@@ -38,7 +38,8 @@ pub(super) enum Conduct {
 
 pub(super) struct Front {
     pub(super) url: String,
-    requests: Arc<Mutex<Vec<String>>>,
+    /// The path of each request, and whether it had a body.
+    requests: Arc<Mutex<Vec<(String, bool)>>>,
 }
 
 impl Front {
@@ -58,7 +59,17 @@ impl Front {
 
     /// Returns the requests that reveal something about a file or a key.
     pub(super) fn questions(&self) -> Vec<String> {
-        self.requests.lock().unwrap().iter().filter(|path| is_question(path)).cloned().collect()
+        self.requests
+            .lock()
+            .unwrap()
+            .iter()
+            .map(|(path, _)| path.clone())
+            .filter(|path| is_question(path))
+            .collect()
+    }
+
+    pub(super) fn submissions(&self) -> usize {
+        self.requests.lock().unwrap().iter().filter(|(_, has_body)| *has_body).count()
     }
 }
 
@@ -70,7 +81,7 @@ fn serve(
     mut client: &TcpStream,
     node: Http,
     conduct: Conduct,
-    requests: &Mutex<Vec<String>>,
+    requests: &Mutex<Vec<(String, bool)>>,
 ) -> io::Result<()> {
     let mut reader = BufReader::new(client);
     let head: Vec<_> =
@@ -79,7 +90,7 @@ fn serve(
     let field = |name: &str| head.iter().find_map(|line| line.strip_prefix(name));
     let mut body = vec![0; field("content-length: ").map_or(0, |length| length.parse().unwrap())];
     reader.read_exact(&mut body)?;
-    requests.lock().unwrap().push(path.into());
+    requests.lock().unwrap().push((path.into(), !body.is_empty()));
 
     if matches!(conduct, Conduct::FalteringAt(part) if path.contains(part)) {
         client.write_all(b"HTTP/1.1 200 -\r\nContent-Length: 32\r\n\r\n{")?;

@@ -1,6 +1,6 @@
 //! Commands crossed with the ways to name a node, and with the logs that the node may have. Only the log decides.
 
-use std::{fs, thread};
+use std::{fs, process::Command, thread};
 
 use jurat_tests::finish;
 use serde_json::Value;
@@ -21,13 +21,14 @@ enum Use {
 }
 
 /// One command for each piece of code that reaches a node. `OUT` is a new path.
-const COMMANDS: [(&str, Use); 22] = [
+const COMMANDS: [(&str, Use); 23] = [
     ("attest kept --key desk.key", Use::Writes),
     ("withdraw early --reason draft --key desk.key", Use::Writes),
     ("federation configure --min-teams 1 --as fed:lab --key lab", Use::Writes),
     ("operation submit operation.json --receipt OUT", Use::Writes),
     ("revoke --key desk.key --sign-only OUT", Use::Writes),
     ("topic post weather --text OUT", Use::Writes),
+    ("log import --log source -c pinned.json --leave-out", Use::Writes),
     ("log entry 0", Use::Reads),
     ("log prove 0 -o OUT", Use::Reads),
     ("log consistency 1", Use::Reads),
@@ -54,6 +55,27 @@ enum Naming {
     Respelt,
     Variable,
     Directory,
+}
+
+impl Naming {
+    const fn is_typed(self) -> bool {
+        !matches!(self, Self::Remembered | Self::Variable)
+    }
+
+    /// An import is permanent, and takes no default node.
+    fn is_possible_in(self, line: &str) -> bool {
+        self.is_typed() || !line.starts_with("log import")
+    }
+
+    fn name(self, url: &str, command: &mut Command) {
+        match self {
+            Self::Remembered => command,
+            Self::Typed => command.args(["--node", url]),
+            Self::Respelt => command.arg(format!("--node={}/", url.replace("127.0.0.1", "me:x@LOCALHOST"))),
+            Self::Variable => command.env("JURAT_NODE", url),
+            Self::Directory => command.args(["--node", "lab"]),
+        };
+    }
 }
 
 /// The log at the node, as compared with the default pin. All logs have one origin.
@@ -108,16 +130,16 @@ impl Case {
         }
         // The log commands read a directory's files, which a running node stores only now and then.
         cases.retain(|case| case.naming != Naming::Directory || !case.reads_files());
+        cases.retain(|case| case.naming.is_possible_in(case.line));
         // Unless a node is typed, `verify` asks a further pinned log at that log's own URL.
-        let is_typed = |naming| !matches!(naming, Naming::Remembered | Naming::Variable);
         cases.retain(|case| {
-            case.log != Log::OtherPinned || is_typed(case.naming) || !case.line.starts_with("verify")
+            case.log != Log::OtherPinned || case.naming.is_typed() || !case.line.starts_with("verify")
         });
         cases
     }
 
     fn reads_files(self) -> bool {
-        self.line.starts_with("log ") && !self.line.starts_with("log tail")
+        self.line.starts_with("log ") && !self.line.starts_with("log tail") && self.usage != Use::Writes
     }
 
     fn expected(self) -> Observed {
@@ -158,13 +180,7 @@ impl Case {
         fs::write(home.join("config.toml"), settings).unwrap();
 
         let mut command = scene.command(&user, &self.line.replace("OUT", &user));
-        match self.naming {
-            Naming::Remembered => &mut command,
-            Naming::Typed => command.args(["--node", &url]),
-            Naming::Respelt => command.arg(format!("--node={}/", url.replace("127.0.0.1", "me:x@LOCALHOST"))),
-            Naming::Variable => command.env("JURAT_NODE", &url),
-            Naming::Directory => command.args(["--node", "lab"]),
-        };
+        self.naming.name(&url, &mut command);
         let finished = finish(command);
         let history: Value = serde_json::from_slice(&fs::read(home.join("default.json")).unwrap()).unwrap();
         let observed = Observed {
@@ -185,6 +201,7 @@ impl Scene {
         scene
             .run("desk", "federation configure --min-teams 1 --key lab --sign-only operation.json")
             .success();
+        scene.run("desk", "log export source").success();
         scene.run("desk", "operation submit operation.json").success();
 
         scene.run("desk", "init witness --name ben --origin ben.example").success();
@@ -222,6 +239,31 @@ impl Scene {
 fn a_pin_and_its_witnesses_bind_its_log_at_any_url() {
     let scene = Scene::for_pins();
     scene.play_pins(&scene, &[(Log::Same, true, true), (Log::Same, false, true)]);
+    the_variable_replaces_only_the_policy_of_its_council(&scene);
+}
+
+fn the_variable_replaces_only_the_policy_of_its_council(scene: &Scene) {
+    scene.run("desk", "init foreign --name lab --origin log.example/foreign").success();
+    let home = scene.dir.path().join("reader.home/jurat");
+    fs::create_dir_all(&home).unwrap();
+    let witnessed = "policy = '../../witness.policy'";
+    let rows = [
+        (witnessed, "foreign/policy", 1),
+        (witnessed, "missing", 1),
+        (witnessed, "lab/policy", 0),
+        ("", "witness.policy", 1),
+        ("", "foreign/policy", 0),
+    ];
+    for (row, (pinned, variable, code)) in rows.into_iter().enumerate() {
+        let settings = format!("council = '../../pinned.json'\nnode = '{}'\n{pinned}", scene.url(FOUNDER));
+        fs::write(home.join("config.toml"), settings).unwrap();
+        for (line, _) in COMMANDS.iter().filter(|(_, usage)| *usage == Use::ReadsWitnessed) {
+            let mut command = scene.command("reader", &line.replace("OUT", &format!("reader-{row}")));
+            command.env("JURAT_POLICY", variable);
+            let finished = finish(command);
+            assert_eq!(finished.code, Some(code), "{pinned}, {variable}: {line}: {finished:?}");
+        }
+    }
 }
 
 #[test]
@@ -244,6 +286,29 @@ fn another_log_is_noticed_only_at_a_pinned_url() {
         ],
     );
     nothing_is_sent_astray(&scene, &default);
+    no_writer_sends_to_a_log_that_hides_its_history(&scene, &default);
+}
+
+fn no_writer_sends_to_a_log_that_hides_its_history(other: &Scene, pinned: &Scene) {
+    let front = Front::start(other.http(FOUNDER), Conduct::Responding("/council", "404 -\r\n\r\n"));
+    let home = other.dir.path().join("hidden.home/jurat");
+    fs::create_dir_all(&home).unwrap();
+    fs::copy(pinned.dir.path().join("pinned.json"), home.join("default.json")).unwrap();
+    fs::write(home.join("config.toml"), format!("council = 'default.json'\nnode = '{}'\n", front.url))
+        .unwrap();
+
+    // A node's directory as the key names that node, and --sign-only sends nothing.
+    let goes_elsewhere = |line: &str| line.contains("--key lab") || line.contains("--sign-only");
+    let writers = COMMANDS.iter().filter(|(line, usage)| *usage == Use::Writes && !goes_elsewhere(line));
+    for (line, _) in writers {
+        let namings = [Naming::Remembered, Naming::Typed, Naming::Respelt, Naming::Variable];
+        for naming in namings.into_iter().filter(|naming| naming.is_possible_in(line)) {
+            let mut command = other.command("hidden", &line.replace("OUT", "hidden"));
+            naming.name(&front.url, &mut command);
+            let refused = finish(command);
+            assert!(refused.code == Some(1) && front.submissions() == 0, "{line}, {naming:?}: {refused:?}");
+        }
+    }
 }
 
 /// Neither an anchor that is about something else, nor a further pin or node, opens a pinned URL to another log's entries.

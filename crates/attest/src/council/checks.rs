@@ -83,7 +83,8 @@ async fn size_of_log(client: &Client, node: &Candidate) -> Result<u64, Failure> 
     }
 }
 
-pub(super) async fn fetch_history(client: &Client) -> Result<CouncilHistory, Failure> {
+/// Fetches the history from a node. Each step is verified; the genesis is taken on the node's word.
+pub async fn fetch_history(client: &Client) -> Result<CouncilHistory, Failure> {
     let body = client.get_reply("/api/v1/council").await?.success()?;
     CouncilHistory::from_json(&body)
         .map_err(|error| Failure::False(format!("the node's council history is not valid: {error}")))

@@ -63,6 +63,7 @@ impl Context {
     }
 
     /// Returns a client of some nodes and their spares. It asks those last that have lagged, failed or been silent.
+    /// Anything that is to be published goes through [`council`](Self::council) or [`writer`](Self::writer) instead.
     pub(crate) fn client(&self, nodes: &str, timeout: Duration) -> Result<Client, Failure> {
         let client = Client::new(nodes, timeout)?;
         Ok(client.among(client.servers().clone().with_known(nodes, &self.known, tell)))

@@ -5,6 +5,7 @@ pub(crate) mod spoken_id;
 
 use std::{ffi::OsStr, path::Path, time::Duration};
 
+pub(crate) use jurat_attest::internal::fetch_history;
 use jurat_client::internal::without_passwords;
 use jurat_member::{CouncilHistory, MAX_HISTORY_BYTES};
 use jurat_verify::internal::parse_history;
@@ -12,7 +13,7 @@ use jurat_verify::internal::parse_history;
 pub(crate) use self::spoken_id::TypedNetwork;
 use crate::{
     Failure, names,
-    shared::{client::Client, context::Context, files, node_dir::NodeDir},
+    shared::{context::Context, files, node_dir::NodeDir},
 };
 
 const TIMEOUT: Duration = Duration::from_secs(10);
@@ -76,13 +77,6 @@ pub(crate) fn check_network(
         ))),
         _ => Ok(()),
     }
-}
-
-/// Fetches the history from a node. Each step is verified; the genesis is taken on the node's word.
-pub(crate) async fn fetch_history(client: &Client) -> Result<CouncilHistory, Failure> {
-    let body = client.get("/api/v1/council").await?.success()?;
-    CouncilHistory::from_json(&body)
-        .map_err(|error| Failure::False(format!("the node's council history is not valid: {error}")))
 }
 
 fn of_file(path: &Path) -> Result<CouncilHistory, Failure> {

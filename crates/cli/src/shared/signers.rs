@@ -85,11 +85,6 @@ pub(crate) fn read(
     both.map(Some).map_err(|failure| failure.about(&"--policy with --council"))
 }
 
-/// Returns a history with a policy's witnesses, or the policy alone if it describes another council.
-pub(crate) fn beside(history: &Anchor, policy: Anchor) -> Anchor {
-    history.require_witnesses(&policy).unwrap_or(policy)
-}
-
 /// Reads a file with a history or a policy.
 pub(crate) fn read_file(path: &Path) -> Result<Anchor, Failure> {
     parse_file(path, Failure::Unreachable)

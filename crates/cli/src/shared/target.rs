@@ -1,9 +1,12 @@
 //! The one rule for the log that a command trusts. A pin applies by the log's identity, however its node was named.
 
-use std::{ffi::OsStr, path::Path};
+use std::{ffi::OsStr, path::Path, time::Duration};
 
 use jurat_attest::Council;
-use jurat_client::internal::{Lapse, Servers, without_passwords};
+use jurat_client::{
+    Client,
+    internal::{Lapse, Servers, without_passwords},
+};
 use jurat_member::CouncilHistory;
 use jurat_verify::{Anchor, internal::View};
 
@@ -20,9 +23,6 @@ use crate::{
     },
 };
 
-const NO_ANCHOR: &str =
-    "say which log you trust: give --council FILE or --policy FILE, or pin one with 'jurat use URL'";
-
 /// The part of a pin that binds a command. Each demand includes those before it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Demand {
@@ -38,7 +38,7 @@ pub(crate) enum Demand {
 
 /// The result of comparing a source with the pins.
 #[derive(Debug, Clone, Copy, Default)]
-pub(super) struct Sighting {
+pub(crate) struct Sighting {
     /// The position of the pin that applies.
     pin: Option<usize>,
     /// False if the source is down, or hides its history.
@@ -48,7 +48,8 @@ pub(super) struct Sighting {
 impl Context {
     /// Returns the anchor for the log at a source: a URL, several of them, or a directory.
     ///
-    /// 1. A `typed` anchor wins, and so does `JURAT_POLICY` in a command that takes any policy.
+    /// 1. A `typed` anchor wins, and so does `JURAT_POLICY` in a command that takes any policy. In one that takes only
+    ///    witnesses, it replaces the policy of a pin whose council it describes.
     /// 2. A pinned URL that shows another network stops a writer, and any command that remembered it. A reader who named it
     ///    is warned.
     /// 3. The pin whose network the source shows applies. A source that shows none is held to the pin of its URL.
@@ -64,11 +65,12 @@ impl Context {
         if typed.is_some() {
             return Ok(typed);
         }
-        let demand = match &self.settings().policy_of_environment {
-            Some(policy) if demand >= Demand::Policy => return signers::read_file(policy).map(Some),
-            Some(_) => Demand::History,
-            None => demand,
-        };
+        let variable = self.settings().policy_of_environment.as_deref().filter(|_| demand > Demand::History);
+        if demand >= Demand::Policy
+            && let Some(policy) = variable
+        {
+            return signers::read_file(policy).map(Some);
+        }
 
         let falls_back = |default: &&Pin| {
             source.is_none()
@@ -79,7 +81,11 @@ impl Context {
             Some(place) => pins.get(place),
             None => pins.first().filter(falls_back),
         };
-        pin.map_or(Ok(None), |pin| pin.anchor(demand))
+        let Some(pin) = pin else { return Ok(None) };
+        match variable.and_then(|policy| pin.witnessed_by(policy)) {
+            Some(anchor) => Ok(Some(anchor)),
+            None => pin.anchor(demand),
+        }
     }
 
     /// Like [`target`](Self::target), for a command that can't work without an anchor.
@@ -89,13 +95,26 @@ impl Context {
 
     /// Returns the council to which a command writes.
     pub(crate) fn council(&self, nodes: &str, typed: Option<Anchor>) -> Result<Council, Failure> {
+        let anchor = self.writers_anchor(nodes, typed)?;
+        Ok(Council::at(self.location(nodes)?, anchor))
+    }
+
+    /// Returns a client for a writer that makes its own requests. A node that hides its history must satisfy its pin too.
+    pub(crate) fn writer(&self, nodes: &str, timeout: Duration) -> Result<Client, Failure> {
+        if self.writers_anchor(nodes, None)?.is_none() {
+            return self.client(nodes, timeout);
+        }
+        Ok(self.council(nodes, None)?.check(None)?.node()?.with_timeout(timeout))
+    }
+
+    fn writers_anchor(&self, nodes: &str, typed: Option<Anchor>) -> Result<Option<Anchor>, Failure> {
         let mut anchor = self.target(Some(nodes.as_ref()), typed, Demand::History)?;
         // The founder of a grown log can still sign receipts alone, and could escape the pin by hiding its history.
         if anchor.is_none() && !self.sight(nodes.as_ref())?.shows_history {
             let mut histories = self.settings().pins.iter().filter_map(|pin| pin.history().ok()?);
             anchor = histories.find(|history| history.growth().is_some()).map(Anchor::from);
         }
-        Ok(Council::at(self.location(nodes)?, anchor))
+        Ok(anchor)
     }
 
     /// Returns the file with the default log's history, after an update from its nodes.
@@ -106,7 +125,7 @@ impl Context {
             )
         })?;
         if let Some(nodes) = &self.settings().node {
-            self.compare(nodes.as_ref(), self.settings().pins.first())?;
+            self.check_source(nodes.as_ref(), self.settings().pins.first())?;
         }
         Ok(file)
     }
@@ -116,25 +135,25 @@ impl Context {
         self.invocation().nodes.as_ref().map_or(Ok(()), |nodes| self.sight(nodes.as_ref()).map(drop))
     }
 
-    /// Like [`compare`](Self::compare), but asks each source once.
+    /// Like [`check_source`](Self::check_source), but asks each source once.
     fn sight(&self, source: &OsStr) -> Result<Sighting, Failure> {
         if let Some(known) = self.sightings().get(source) {
             return Ok(*known);
         }
         let is_remembered =
             self.invocation().naming == Naming::Remembered && self.invocation().goes_to(source);
-        let sighting = self.compare(source, self.settings().pins.first().filter(|_| is_remembered))?;
+        let sighting = self.check_source(source, self.settings().pins.first().filter(|_| is_remembered))?;
         self.sightings().insert(source.into(), sighting);
         Ok(sighting)
     }
 
-    /// Like [`check_nodes`](Self::check_nodes), for any source. `remembered_by` is the pin from which its URLs came.
-    pub(crate) fn check_source(&self, source: &OsStr, remembered_by: Option<&Pin>) -> Result<(), Failure> {
-        self.compare(source, remembered_by).map(drop)
-    }
-
-    /// Finds the pin of a source, and teaches it the council's later epochs.
-    fn compare(&self, source: &OsStr, remembered_by: Option<&Pin>) -> Result<Sighting, Failure> {
+    /// Applies the rules for pinned URLs to a source, finds its pin, and teaches that the council's later epochs.
+    /// `remembered_by` is the pin from which its URLs came.
+    pub(crate) fn check_source(
+        &self,
+        source: &OsStr,
+        remembered_by: Option<&Pin>,
+    ) -> Result<Sighting, Failure> {
         let invocation = self.invocation();
         // The status helps to find out what is wrong with a node.
         let must_agree = remembered_by.is_some() && !invocation.needs.only_warns;
@@ -174,7 +193,7 @@ impl Context {
         if remembered_by.is_none()
             && let Some(first) = self.foreign_first_node(source, &likeliest.history, &shown)
         {
-            return self.compare(first.as_ref(), None);
+            return self.check_source(first.as_ref(), None);
         }
 
         let found = pins.iter().find(|known| known.history.genesis() == shown.genesis());
@@ -283,7 +302,10 @@ impl Pin {
 }
 
 pub(crate) fn no_anchor() -> Failure {
-    Failure::Usage(NO_ANCHOR.into())
+    Failure::Usage(
+        "say which log you trust: give --council FILE or --policy FILE, or pin one with 'jurat use URL'"
+            .into(),
+    )
 }
 
 fn other_network(pinned: &CouncilHistory, shown: &CouncilHistory, note: &str) -> String {

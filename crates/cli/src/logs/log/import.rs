@@ -75,7 +75,7 @@ struct Imported {
 }
 
 pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> Result<(), Failure> {
-    let client = context.client(&arguments.node, TIMEOUT)?;
+    let client = context.writer(&arguments.node, TIMEOUT)?;
     let (mut log, anchor) = arguments.source.open(context)?;
     let plan = Plan::of(&mut log, |log| arguments.source.replay(context, log, &anchor))?;
     let obstacles = plan.obstacles();

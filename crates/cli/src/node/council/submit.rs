@@ -48,7 +48,7 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 
 pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> Result<(), Failure> {
     let timeout = Duration::from_secs(arguments.timeout);
-    let client = context.client(&arguments.node, timeout.max(REQUEST_TIMEOUT))?;
+    let client = context.writer(&arguments.node, timeout.max(REQUEST_TIMEOUT))?;
     let proposals = arguments.proposal.iter().map(|proposal| proposal.find_at(Some(client.clone())));
     let proposals: Vec<_> = proposals.collect::<Result<_, _>>()?;
     let runtime = crate::runtime()?;

@@ -135,8 +135,6 @@ mod tests {
     fn completed(line: &str) -> String {
         let defaults = Defaults {
             node: Some("NODE".into()),
-            policy: Some("POLICY".into()),
-            council: Some("COUNCIL".into()),
             attestor_key: Some("KEY".into()),
             federation: Some("FED".into()),
             team: Some("TEAM".into()),
@@ -159,11 +157,9 @@ mod tests {
             ("jurat status --node=X", ""),
             ("jurat verify a.pdf", ""),
             ("jurat registry show --at 5", ""),
-            ("jurat log prove 3 -p X", " --node NODE"),
             ("jurat attest a.pdf -k X", " --node NODE"),
             ("jurat attest -rk X reports", " --node NODE"),
             ("jurat attest a.pdf -okept", " --node NODE --key KEY"),
-            ("jurat registry show --log copy -c council.json", ""),
             ("jurat attest a.pdf", " --node NODE --key KEY"),
             ("jurat attest --dsse a.dsse", " --node NODE"),
             ("jurat federation enrol fed:x", " --node NODE --key KEY"),
@@ -173,7 +169,6 @@ mod tests {
             ("jurat log prove 3", " --node NODE"),
             ("jurat registry show", " --node NODE"),
             ("jurat registry show --log copy", ""),
-            ("jurat registry show --log copy --council council.json", ""),
             ("jurat registry replay --log copy", ""),
             ("jurat proposal approve 3a5f", " --node NODE --as FED --team TEAM"),
             ("jurat proposal approve 3a5f --as X --team Y", " --node NODE"),

@@ -50,8 +50,16 @@ impl Pin {
 
     /// Returns the history with the policy's witnesses, if both are pinned and describe one council.
     pub(crate) fn witnessed(&self) -> Option<Anchor> {
+        self.witnessed_by(self.policy.as_deref()?)
+    }
+
+    /// Like [`witnessed`](Self::witnessed), with the policy in another file.
+    pub(crate) fn witnessed_by(&self, file: &Path) -> Option<Anchor> {
         // A pipe can be read only once.
-        let policy = signers::read_file(self.policy.as_deref().filter(|file| file.is_file())?).ok()?;
+        if !file.is_file() {
+            return None;
+        }
+        let policy = signers::read_file(file).ok()?;
         Anchor::from(self.history().ok()??).require_witnesses(&policy).ok()
     }
 

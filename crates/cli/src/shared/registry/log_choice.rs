@@ -55,8 +55,9 @@ impl LogChoice {
             *(if is_history_alone { &mut council } else { &mut policy }) = Some(pinned);
         }
         council.iter_mut().chain(&mut policy).try_for_each(|anchor| signers::update(context, anchor, log))?;
-        if let Some((council, policy)) = council.as_ref().zip(policy.as_mut()) {
-            *policy = signers::beside(council, policy.clone());
+        // A policy that describes another council stands alone.
+        if let (Some(council), Some(typed)) = (&council, &policy) {
+            policy = council.require_witnesses(typed).ok().or(policy);
         }
         let anchor = policy.as_ref().or(council.as_ref()).ok_or_else(no_anchor)?;
         let history = history_for(context, council.as_ref().unwrap_or(anchor), log, self.network)?;
