@@ -8,6 +8,7 @@ use crate::{
     Account, Statement,
     account::{captioned, links::Links},
     statement::Nature,
+    withdrawal::Withdrawal,
 };
 
 /// The answer about a file: the first of these that applies.
@@ -93,6 +94,8 @@ pub(crate) struct Facts {
     pub(crate) has_pins: bool,
     /// Their statements, oldest first.
     pub(crate) theirs: Vec<(Statement, Fate)>,
+    /// Their plain statements, if the reader asks for another type. These decide no outcome.
+    pub(crate) unwanted_plain: Vec<(Statement, Option<Withdrawal>)>,
     pub(crate) links: Links,
     /// Their findings about sizes that only a withdrawn statement links to the file, oldest first.
     pub(crate) loose_findings: Vec<Statement>,

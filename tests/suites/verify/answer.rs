@@ -132,6 +132,11 @@ fn a_yanked_download_is_called_withdrawn_although_its_provenance_stands() {
         room.command(&format!("verify {line} {signers} --council council.json --node {{node}}"))
     };
 
+    for line in ["app --type urn:sbom", "app --strict --type urn:sbom"] {
+        let Some(shown) = on_terminal(&verify(line)) else { return };
+        assert!(shown.stdout.starts_with("app: WITHDRAWN (") && shown.code == Some(1), "{line}: {shown:?}");
+        assert!(shown.stdout.contains("corrupt") && !shown.stdout.contains("--attestor"), "{shown:?}");
+    }
     for line in ["app", "app --strict", "renamed --strict"] {
         let Some(shown) = on_terminal(&verify(line)) else { return };
         let first = format!("{}: WITHDRAWN (", line.split(' ').next().unwrap());
@@ -147,5 +152,6 @@ fn a_yanked_download_is_called_withdrawn_although_its_provenance_stands() {
     let provenance = on_terminal(&verify("app --strict --receipt provenance --type urn:provenance")).unwrap();
     assert!(provenance.success().stdout.starts_with("app: trusted"), "{provenance:?}");
     room.submit("attest app --key namesake.key");
+    assert!(!on_terminal(&verify("app --type urn:sbom")).unwrap().stdout.starts_with("app: WITHDRAWN"));
     assert!(on_terminal(&verify("app --strict")).unwrap().success().stdout.starts_with("app: trusted"));
 }

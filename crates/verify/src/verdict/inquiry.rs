@@ -256,6 +256,11 @@ impl Inquiry<'_> {
                 ));
             } else if is_other_type {
                 self.facts.near_miss = Some(format!("entry {index} is not of the type that you asked for"));
+                if statement.is_plain() {
+                    let withdrawal =
+                        withdrawal.or_else(|| Some(self.answers?.withdrawal(&statement.attestation)));
+                    self.facts.unwanted_plain.push((statement, withdrawal));
+                }
             } else {
                 let fate = self.fate(&mut statement, withdrawal);
                 if !self.loose.contains(&id) {

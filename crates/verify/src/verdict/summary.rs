@@ -14,6 +14,7 @@ use crate::{
     report::Report,
     statement::{claim_in_words, shortened},
     withdrawal::Status,
+    withdrawal::Withdrawal,
 };
 
 impl Verdict {
@@ -95,6 +96,22 @@ impl Verdict {
             return None;
         }
         plain.next_back().map(|(statement, _)| statement)
+    }
+
+    /// Like [`yanked`](Self::yanked), for a reader who asks for a type that no statement of a trusted key has. It also says
+    /// for people who withdrew the statement, and why.
+    #[doc(hidden)]
+    pub fn yanked_without_type(&self) -> Option<(&Statement, String)> {
+        let is_withdrawn = |withdrawal: &Withdrawal| withdrawal.status == Status::Withdrawn;
+        let plain = &self.facts.unwanted_plain;
+        let are_all_withdrawn =
+            plain.iter().all(|(_, withdrawal)| withdrawal.as_ref().is_some_and(is_withdrawn));
+        let lacks_type = self.facts.theirs.is_empty() && self.outcome() != Outcome::Invalid;
+        if !self.facts.has_pins || !lacks_type || !are_all_withdrawn {
+            return None;
+        }
+        let (statement, withdrawal) = plain.iter().max_by_key(|(statement, _)| statement.index)?;
+        Some((statement, withdrawal.as_ref()?.describe()))
     }
 
     /// The facts that a reader should know beside the outcome, for people.

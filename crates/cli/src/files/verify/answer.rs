@@ -37,6 +37,12 @@ pub(super) fn describe(verdict: &Verdict, context: &Context<'_>) -> String {
         return format!("{file}: CAN'T CHECK\n{}", line("reason", explanation).trim_end());
     }
 
+    if let Some((statement, withdrawal)) = verdict.yanked_without_type() {
+        let text = format!("{file}: WITHDRAWN (and no statement is of the type that you asked for)\n")
+            + &line("signed by", &signer(statement, true))
+            + &line("status", &withdrawal);
+        return text.trim_end().into();
+    }
     let yanked = verdict.yanked().filter(|_| is_refused(verdict, context.is_strict));
     let mut text = match verdict.outcome() {
         outcome if yanked.is_some() => {
