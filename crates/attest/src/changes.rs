@@ -58,17 +58,20 @@ impl Before {
         };
 
         let signer = prepared.attestation.attestor();
+        let mut damaged = Vec::new();
         let sizes = prepared.sizes.iter().map(|(file, place)| (file, place));
         for (file, place) in once((&prepared.file, &prepared.place)).chain(sizes) {
             let content = place.content().unwrap_or(*digest);
             let has_changed = place
                 .has_other_content(file, &content, Some(signer))
                 .or_else(|| differs(lines.get(file)?, Content::File(content)));
-            if has_changed == Some(true) {
-                prepared.changed.push(file.clone());
+            match has_changed {
+                Some(true) => prepared.changed.push(file.clone()),
+                Some(false) => {}
+                None => damaged.extend(place.damaged_receipt().map(PathBuf::from)),
             }
         }
-        judge(&prepared.changed, refuses_changes)
+        judge(&prepared.changed, damaged, refuses_changes)
     }
 }
 
@@ -125,6 +128,21 @@ impl Lines {
         folders
     }
 
+    /// Returns the unreadable ones among some manifests and their receipts, unless one of the manifests is intact and logged.
+    pub(crate) fn damaged(&mut self, manifests: &[Rc<Loaded>]) -> Vec<PathBuf> {
+        let mut damaged = Vec::new();
+        for manifest in manifests {
+            if manifest.parsed.is_err() {
+                damaged.push(manifest.path.clone());
+            } else if self.evidence.positions_of(manifest).is_empty() {
+                damaged.extend(Place::beside(&manifest.path).damaged_receipt().map(PathBuf::from));
+            } else {
+                return Vec::new();
+            }
+        }
+        damaged
+    }
+
     /// Sorts manifests by their entries, and drops those without a receipt, which may never have been signed.
     pub(crate) fn latest_first(&mut self, manifests: Vec<Rc<Loaded>>) -> Vec<Rc<Loaded>> {
         let mut logged = Vec::new();
@@ -147,15 +165,21 @@ pub(crate) fn differs(attested: &[Content], present: Content) -> Option<bool> {
     (!attested.is_empty()).then(|| !attested.contains(&present))
 }
 
-/// Returns the warning about some changed files, or the failure of a batch that [refuses](crate::Files::refuses_changes) them.
-pub(crate) fn judge(files: &[PathBuf], refuses_changes: bool) -> Result<Option<Warning>, Failure> {
-    if files.is_empty() {
-        return Ok(None);
-    }
-    let warning = Warning::Changed { files: files.into() };
+/// Returns the warning about some changed files, or else about `damaged` evidence, which may hide a change. A batch that
+/// [refuses](crate::Files::refuses_changes) changes fails instead.
+pub(crate) fn judge(
+    files: &[PathBuf],
+    damaged: Vec<PathBuf>,
+    refuses_changes: bool,
+) -> Result<Option<Warning>, Failure> {
+    let (warning, remedy) = match (files.is_empty(), damaged.is_empty()) {
+        (true, true) => return Ok(None),
+        (true, false) => (Warning::DamagedEvidence { evidence: damaged }, "it"),
+        (false, _) => (Warning::Changed { files: files.into() }, "the earlier content"),
+    };
     if refuses_changes {
         return Err(Failure::False(format!(
-            "{warning}; not attested: restore the earlier content, or leave out --refuse-changed to accept the change"
+            "{warning}; not attested: restore {remedy}, or leave out --refuse-changed to accept the change"
         )));
     }
     Ok(Some(warning))

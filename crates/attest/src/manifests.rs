@@ -64,8 +64,8 @@ impl Writer<'_> {
 
         let known = self.evidence.named_in(parent(base), file).manifests;
         let known: Vec<_> = known.iter().filter_map(|path| self.evidence.manifest(path).ok()).collect();
-        let changed = self.changed_files(&manifest, &known, &selected.file, base);
-        self.reporter.warn_of(changes::judge(&changed, self.refuses_changes)?);
+        let (changed, damaged) = self.changed_files(&manifest, &known, &selected.file, base);
+        self.reporter.warn_of(changes::judge(&changed, damaged, self.refuses_changes)?);
         self.identify(&mut manifest, &known, file)?;
         let bytes =
             manifest.to_bytes().map_err(|reason| Failure::Usage(reason).about(&names::shown(file)))?;
@@ -81,14 +81,15 @@ impl Writer<'_> {
         Ok(Some((Selected { file: path, below: PathBuf::new(), digest: Some(digest) }, changed)))
     }
 
-    /// Returns the files in the manifest of `root` that were attested with other content before.
+    /// Returns the files in the manifest of `root` that were attested with other content before, and the damaged evidence
+    /// that might have shown more.
     fn changed_files(
         &mut self,
         manifest: &Manifest<'_>,
         known: &[Rc<Loaded>],
         root: &Path,
         base: &Path,
-    ) -> Vec<PathBuf> {
+    ) -> (Vec<PathBuf>, Vec<PathBuf>) {
         let is_folder = manifest.exclusions.is_some();
         let is_state = |other: &&Rc<Loaded>| {
             is_folder && other.parsed.as_ref().is_ok_and(|other| other.is_of_same_folder(manifest))
@@ -96,6 +97,7 @@ impl Writer<'_> {
         let states = self.lines.latest_first(known.iter().filter(is_state).cloned().collect());
 
         let mut changed = Vec::new();
+        let mut damaged = self.lines.damaged(known);
         for item in &manifest.subjects {
             let file = if is_folder { root.join(item.name()) } else { root.into() };
             let stored = if is_folder { &file } else { base };
@@ -105,18 +107,22 @@ impl Writer<'_> {
                 Some(content) => vec![content],
                 None => self.lines.of(&file, parent(stored)),
             };
+            let places = || in_store.as_deref().into_iter().chain([stored]).map(Place::beside);
             let has_changed = changes::differs(&listed, item.content).or_else(|| match &item.content {
                 Content::File(digest) => {
-                    let mut places = in_store.as_deref().into_iter().chain([stored]).map(Place::beside);
-                    places.find_map(|place| place.has_other_content(&file, digest, None))
+                    places().find_map(|place| place.has_other_content(&file, digest, None))
                 }
                 Content::Link(_) => None,
             });
-            if has_changed == Some(true) {
-                changed.push(file);
+            match has_changed {
+                Some(true) => changed.push(file),
+                Some(false) => {}
+                None => {
+                    damaged.extend(places().filter_map(|place| place.damaged_receipt().map(PathBuf::from)));
+                }
             }
         }
-        changed
+        (changed, damaged)
     }
 
     /// Describes a folder whose manifest goes into `dir`.

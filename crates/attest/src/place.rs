@@ -168,6 +168,13 @@ impl Place {
         (!known.is_empty()).then(|| !known.iter().any(has_content))
     }
 
+    /// Returns the path that is tried first, if the file there is not a readable receipt. A place that the user named may
+    /// hold anything.
+    pub(crate) fn damaged_receipt(&self) -> Option<&Path> {
+        let may_have_receipt = !self.is_vacant && !self.is_named && self.first.is_file();
+        (may_have_receipt && attestation_at(&self.first).is_none()).then_some(&self.first)
+    }
+
     /// Returns the path that is tried first.
     pub(crate) fn path(&self) -> &Path {
         &self.first

@@ -153,6 +153,13 @@ pub enum Warning {
         /// The files of one statement or manifest.
         files: Vec<PathBuf>,
     },
+    /// These receipts or manifests can't be read, and nothing else shows the earlier content of their files.
+    #[error("damaged, so a change of the attested content would go unnoticed: {}", first_of(evidence))]
+    #[non_exhaustive]
+    DamagedEvidence {
+        /// The receipts and manifests.
+        evidence: Vec<PathBuf>,
+    },
 
     /// A private manifest was written, which can't be made again.
     #[error(

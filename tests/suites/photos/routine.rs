@@ -214,6 +214,33 @@ fn a_changed_file_is_reported_until_it_is_signed_and_can_be_refused() {
 }
 
 #[test]
+fn damaged_evidence_does_not_let_a_change_pass() {
+    let desk = Desk::with_key();
+    let rows = [
+        ("-r DIR", "DIR/a.jurat", "-r DIR"),
+        ("-r DIR", "DIR/a.jurat", "--manifest DIR"),
+        ("--manifest DIR", "DIR.jurat.json", "--manifest DIR"),
+        ("--manifest DIR", "DIR.jurat.json.jurat", "--manifest DIR"),
+    ];
+    for (number, row) in rows.into_iter().enumerate() {
+        let dir = format!("scans{number}");
+        let [first, evidence, later] = <[_; 3]>::from(row).map(|text| text.replace("DIR", &dir));
+        desk.write(&format!("{dir}/a"), format!("scan {number}"));
+        desk.run(&format!("attest {first}")).success();
+        desk.write(&format!("{dir}/a"), format!("rotten {number}"));
+        desk.write(&evidence, &fs::read(desk.at(&evidence)).unwrap()[..100]);
+
+        let size = desk.size();
+        let named =
+            format!("would go unnoticed: {}", path(&Path::new(&evidence).components().collect::<PathBuf>()));
+        desk.refuses(&format!("attest {later} --refuse-changed"), 1, &named);
+        assert_eq!(desk.size(), size);
+        desk.refuses(&format!("attest {later}"), 0, &named);
+        desk.run(&format!("attest {later} --refuse-changed")).success();
+    }
+}
+
+#[test]
 fn a_changed_size_is_reported_under_its_own_name() {
     let desk = Desk::with_key();
     desk.draw("a", 1);
