@@ -60,16 +60,27 @@ export class Desk {
   }
 
   /** Whether a routine run leaves a file out: it is retracted, or a hidden entry may have been. @param {Size} file */
-  skips(file) {
+  skips = (file) => this.isRetracted(file) || this.hides(file);
+
+  /** @param {Size} file */
+  isRetracted(file) {
     const all = this.about([file]);
-    const isRetracted = [all, all.filter(this.isVouched)].some(
+    return [all, all.filter(this.isVouched)].some(
       (some) => some.some(this.isWithdrawn) && !some.filter(this.counts).some(this.stands),
     );
-    return isRetracted || this.hides(file);
   }
 
   /** @param {Size} file */
   hides = (file) => this.hidden.some(({ files }) => files.includes(file));
+
+  /** Like `hides`, for a size. A hidden photo doesn't count if the size stands in one with another original. @param {Size} size */
+  hidesSize(size) {
+    const standing = this.about([size]).filter((one) => this.stands(one) && !one.isWithheld);
+    /** @param {Statement} one */
+    const isShared = ({ files, isWithdrawalWithheld }) =>
+      !isWithdrawalWithheld && files.length > 1 && photosIn(standing).some(([original]) => !files.includes(original));
+    return this.hidden.some((one) => one.files.includes(size) && !isShared(one));
+  }
 
   get skipsOriginal() {
     return this.skips("photo");
@@ -92,12 +103,25 @@ export class Desk {
     return first.key !== this.key && statements.some(({ at, words }) => at < first.at && words !== current.words);
   }
 
+  /** Returns this key's copies of a colleague's correction that was withdrawn afterwards. @param {Statement[]} statements */
+  voidCopies(statements) {
+    const standing = statements.filter((one) => one.says === "caption" && this.stands(one));
+    const corrections = statements
+      .filter((one) => one.key !== this.key && one.says === "caption" && this.isWithdrawn(one))
+      .filter(({ at, words }) => standing.some((one) => one.at < at && one.words !== words));
+    /** @param {Statement} copy @param {Statement} one */
+    const repeats = (copy, one) =>
+      copy.words === one.words && one.at < copy.at && copy.at < this.model.withdrawalsOf(one)[0].at;
+    return standing.filter((copy) => copy.key === this.key && corrections.some((one) => repeats(copy, one)));
+  }
+
   /**
-   * Returns what a routine run does with a photo. Another photo's captions count if it shows the same picture.
+   * Returns what a routine run does with a photo, and the captions that it may keep. Another photo's captions count if it
+   * shows the same picture.
    * @param {Size[]} files
    * @param {string} caption
    * @param {Statement["picture"]} picture
-   * @returns {"skip" | "keep" | "sign"}
+   * @returns {{ action: "skip" | "keep" | "sign", current?: unknown[] }}
    */
   routine(files, caption, picture) {
     const family = familyOf(files[0], [files, ...photosIn(this.about([files[0]]).filter(this.stands))]);
@@ -107,9 +131,13 @@ export class Desk {
     const originals = photosIn(pasts.flat().filter(this.stands))
       .map(([original]) => original)
       .filter((original) => !files.includes(original));
-    if (files.some((file) => this.skips(file)) || originals.some(this.hides)) return "skip";
+    const isHidden = [files[0], ...originals].some(this.hides) || files.some((size) => this.hidesSize(size));
+    if (isHidden || files.some((file) => this.isRetracted(file))) return { action: "skip" };
     pasts.push(...originals.map((original) => this.about([original])));
-    return pasts.some((statements) => this.givesWay(caption, statements)) ? "keep" : "sign";
+    const copies = pasts.flatMap((past) => this.voidCopies(past)).filter(({ words }) => words !== caption);
+    const counting = pasts.map((past) => past.filter((one) => !copies.includes(one)));
+    const current = counting.map((past) => this.lastWord(past)?.words);
+    return { action: counting.some((past) => this.givesWay(caption, past)) ? "keep" : "sign", current };
   }
 
   /**

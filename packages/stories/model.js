@@ -26,6 +26,7 @@ import { firmSizesIn, Knowledge, sizesIn } from "./account.js";
  * @property {number} [copiedAt]
  * @property {boolean} isErased
  * @property {boolean} [isWithheld] Whether the node withholds it or its withdrawal. Only writers meet that.
+ * @property {boolean} [isWithdrawalWithheld]
  *
  * @typedef {object} Key
  * @property {string} [federation]

@@ -18,7 +18,7 @@ import { Model } from "./model.js";
 import { PATHS, PICTURES, SIZES, Stage } from "./stage.js";
 
 /** @import { TestContext } from "node:test" */
-/** @import { Size } from "./model.js" */
+/** @import { Size, Statement } from "./model.js" */
 /** @typedef {{ result: "done" | "skipped" | "failed", receipt?: string, said: string }} Told */
 
 /** The warnings of the JavaScript package in the present call. @type {AsyncLocalStorage<string[]>} */
@@ -76,11 +76,11 @@ export class Month extends Stage {
       publish: () => this.publish(dice.pick(STAFF), this.anyPhoto()),
       lone: () => this.attestAlone(dice.pick([...STAFF, "stranger"]), dice.pick(Object.keys(PICTURES))),
       routine: () => this.routine(dice.pick(WRITERS), dice.pick(["healthy", ...SURROUNDINGS])),
+      regret: () => this.regret(dice.pick(this.model.statements)),
       retract: () => this.takeBack(dice.pick(WRITERS), dice.pick(Object.keys(PICTURES))),
     };
 
-    await this.happen({ kind: "register", federation: PAPER, key: "admin" });
-    for (const key of STAFF) await this.happen({ kind: "enrol", federation: PAPER, key });
+    await this.hire();
     await this.publish("cms", ["photo", "small"], "command");
     await this.startLaggingMember();
     await this.attestAlone("stranger", "small");
@@ -92,7 +92,7 @@ export class Month extends Stage {
     await this.routine(client, "healthy", "night", ["photo", "small"], "its-own");
 
     for (let left = DRAWN_STEPS; left > 0; left -= 1) {
-      await steps[dice.weighted({ publish: 2, lone: 2, routine: 3, retract: 1 })]();
+      await steps[dice.weighted({ publish: 2, lone: 2, routine: 3, regret: 1, retract: 1 })]();
     }
     await this.eraseOne(({ key }) => key === "stranger");
     await this.takeBack(client, dice.pick(ORIGINALS));
@@ -100,6 +100,54 @@ export class Month extends Stage {
     await this.eraseOne(({ key }) => key !== "stranger");
     for (const original of ORIGINALS) await this.routine(client, "healthy", "archive", [original, "tiny"]);
     await steps.retract();
+  }
+
+  /** Plays the situations that drawn steps seldom reach. @param {TestContext} t @param {string} client */
+  async liveRareNights(t, client) {
+    Object.assign(this, { t, dice: new Dice(1) });
+    await this.hire();
+    const night = (files, caption, surroundings = "healthy") =>
+      this.routine(client, surroundings, "cms", files, caption);
+
+    // The caption of a size that was added after a correction must not outlive that correction.
+    await this.publish("cms", ["photo", "small"], "command");
+    await this.publish("night", ["photo", "small"], "command");
+    await night(["photo", "small", "tiny"], "words-0");
+    await this.regret(this.model.statements[1]);
+    this.expect((await night(["photo", "small", "tiny"], "words-0")) === "sign", "the first caption must return", "");
+
+    // The proof names the only entry about a file, so a node that refuses searches can't hide its withdrawal.
+    await this.attestAlone("night", "next");
+    await this.attemptWithdrawal("stranger", this.model.statements.at(-1));
+    await this.regret(this.model.statements.at(-1));
+    this.expect((await night(["next"], "new", "searchless")) === "skip", "the file must stay withdrawn", "");
+
+    // An erased photo stops no other that shares a size.
+    await this.publish("night", ["next", "tiny"], "Python");
+    await this.eraseOne(({ files }) => `${files}` === "next,tiny");
+    this.expect((await night(["photo", "tiny"], "newer")) === "sign", "the other photo must be signed", "");
+    for (const files of [["next", "small"], ["tiny"]]) {
+      this.expect((await night(files, "newest")) === "skip", "the erased entry's files must be skipped", "");
+    }
+  }
+
+  async hire() {
+    await this.happen({ kind: "register", federation: PAPER, key: "admin" });
+    for (const key of STAFF) await this.happen({ kind: "enrol", federation: PAPER, key });
+  }
+
+  /** Has a signer withdraw one statement, and leave the others about its files. @param {Statement} statement */
+  async regret(statement) {
+    const evidence = this.evidence[statement.number];
+    if (evidence.withdrawal || statement.isErased) return;
+    await this.attemptWithdrawal(statement.key, statement);
+    evidence.withdrawal = Math.max(...this.entries.keys());
+  }
+
+  /** @param {string} key @param {Statement} statement */
+  async attemptWithdrawal(key, { number }) {
+    this.told.push(`${key} logs a withdrawal of statement ${number}`);
+    await this.happen({ kind: "withdraw", statement: number, key, reason: "staged" });
   }
 
   /** @returns {Size[]} */
@@ -159,7 +207,7 @@ export class Month extends Stage {
     if (isNew) {
       const files = [...new Set(attestation.statement.subjects.map(({ sha256 }) => SIZES[sha256]))];
       const says = words ? "caption" : "nothing";
-      const number = this.evidence.push({ id, index: await this.note(told.receipt) }) - 1;
+      const number = this.evidence.push({ id, receipt: told.receipt, index: await this.note(told.receipt) }) - 1;
       const statement = { number, key: call.key, form: "entry", says, words, files, isPhoto: Boolean(pdq) };
       this.model.apply({ kind: "attest", chapter: 0, ...statement, picture: pdq === OTHER_HASH ? "other" : "same" });
       this.told.push(`  statement ${number} is entry ${this.evidence[number].index}: [${files}] "${words ?? ""}"`);
@@ -217,7 +265,7 @@ export class Month extends Stage {
     this.expect(isNew, "a single call must sign", said);
   }
 
-  /** @param {(statement: import("./model.js").Statement) => boolean} isWanted */
+  /** @param {(statement: Statement) => boolean} isWanted */
   async eraseOne(isWanted) {
     const { number } = this.dice.pick(this.model.statements.filter(isWanted));
     this.told.push(`statement ${number} is erased`);
@@ -231,7 +279,7 @@ export class Month extends Stage {
     return this.dice.pick([words, `${words}.${this.texts}`, `${words}.${this.texts}`, `words-${this.texts}`]);
   }
 
-  /** Makes a routine run, whose result must be the model's, or a failure that the surroundings explain. */
+  /** Makes a routine run, whose result must be the model's, or a failure that the surroundings explain. Returns the model's. */
   async routine(writer, surroundings, key = this.dice.pick(STAFF), files = this.anyPhoto(), given = "") {
     this.texts += 1;
     // A log refuses the very statement that it has erased, so a run that can't know of it gets new words.
@@ -239,14 +287,21 @@ export class Month extends Stage {
     this.told.push(`${key} makes a routine run over [${files}] with ${caption} by ${writer}: ${surroundings}`);
     const { url, undo } = await this.surround(surroundings, writer);
 
-    const desk = new Desk(this.model, key);
-    const expected = desk.routine(files, caption, pictureOf(writer, files[0]));
-    const current = [...files, "photo", "next"].map((file) => desk.lastWord(desk.about([file]))?.words);
+    const { action: expected, current } = new Desk(this.model, key).routine(
+      files,
+      caption,
+      pictureOf(writer, files[0]),
+    );
     const size = await this.size();
-    const { result, isNew, words, said } = await this.sign({ writer, key, files, caption, routine: true }, url);
+    const told = await this.sign({ writer, key, files, caption, routine: true }, url);
     await undo?.();
 
-    if (result !== "done") this.expect((await this.size()) === size, "nothing may be logged", said);
+    if (told.result !== "done") this.expect((await this.size()) === size, "nothing may be logged", told.said);
+    this.judge(told, { expected, current, caption, surroundings });
+    return expected;
+  }
+
+  judge({ result, isNew, words, said }, { expected, current, caption, surroundings }) {
     const mayFail = surroundings === "outage" || surroundings === "garbage";
     if (result === "failed") return this.expect(mayFail && said.includes("skipped"), "the run fails", said);
     if (surroundings === "closed" && result === "done") return undefined;
@@ -267,6 +322,7 @@ export class Month extends Stage {
     const { dice, t } = this;
     if (kind === "healthy") return {};
     if (kind === "lagging") return { url: this.lagging };
+    if (kind === "searchless") return { url: await this.proxy(t, /subject=/, () => 403) };
     if (kind === "withheld") return { undo: await this.withholdOne() };
 
     const route = dice.pick(kind === "closed" ? ROUTES.slice(0, 2) : ROUTES);
@@ -291,7 +347,7 @@ export class Month extends Stage {
       assert.equal(code, 0, said);
       const isListed = async () => (await get(`${this.url}/api/v1/redactions`)).includes(`"index":${entry},`);
       await until(async () => (await isListed()) === isWithheld);
-      statement.isWithheld = isWithheld;
+      Object.assign(statement, { isWithheld, isWithdrawalWithheld: isWithheld && entry !== index });
     };
     await change("--reason order", true);
     return () => change("--undo", false);

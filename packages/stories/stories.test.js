@@ -201,6 +201,15 @@ describe("generated stories", { skip, concurrency: availableParallelism() + 1 },
     });
   }
 
+  for (const client of WRITERS) {
+    test(`rare nights of ${client}`, async (t) => {
+      const month = new Month(python);
+      await month.start();
+      t.after(() => month.remove());
+      await month.liveRareNights(t, client);
+    });
+  }
+
   // Consecutive seeds give each client its turn.
   for (const seed of isDefault ? WRITERS.keys() : seeds.slice(0, MAX_WEEKS)) {
     test(`the week of seed ${seed}`, async (t) => {

@@ -137,7 +137,7 @@ impl Attester {
                 warnings.extend(inherited.warnings);
             }
             let past = Past::of(&reader, &attestation);
-            if is_routine && let Some(skipped) = skipped(file, &attestation, &past, &reader)? {
+            if is_routine && let Some(skipped) = skipped(file, Some(*digest), &attestation, &past, &reader)? {
                 return Err(Failure::False(skipped.to_string()));
             }
             if let Ok(past) = past {

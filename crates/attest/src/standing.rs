@@ -144,7 +144,7 @@ impl NodeLog {
         }
     }
 
-    /// Reads the entries about a digest. Those of `preferred` are found even in a list that is too long to read.
+    /// Reads the entries about a digest. Those of `preferred` are also searched for by themselves if the list has gaps.
     fn statements(&self, digest: &Digest, preferred: &Vkey) -> Listed {
         let mut listed = Listed::default();
         let EntryList { indexes, shortfall } = self.list(digest, Some(preferred)).unwrap_or_else(|failure| {

@@ -172,6 +172,14 @@ impl Lookup {
         Self { target, ..self }
     }
 
+    /// Reads each list to its end. A reader can answer that it doesn't know, but a writer would sign over a retraction that
+    /// strangers have buried.
+    #[must_use]
+    pub const fn with_whole_lists(mut self) -> Self {
+        self.node.reads_whole_lists = true;
+        self
+    }
+
     /// Returns the reason why no answer is complete, if another node has shown a larger checkpoint.
     pub fn lag(&self) -> Option<Failure> {
         (self.size() < self.target).then(|| {

@@ -124,7 +124,7 @@ export async function attest(file, key, node, anchor, options = {}) {
   const pasts = [...known.values()];
   const retraction = retractionIn(pasts, desk);
   if (retraction && options.routine) throw new Failure("withdrawn", `${retraction}, so it was skipped`);
-  if (options.routine) await refuseUnseen([...pasts, ...ofOriginals], desk);
+  if (options.routine) await refuseUnseen(pasts, [known.get(subjects[0].digest.sha256) ?? past, ...ofOriginals], desk);
   notices.unshift(...notChecked([...pasts, ...ofOriginals]));
   for (const { message } of notices) warn(message);
 

@@ -28,16 +28,23 @@ export function retractionIn(pasts, desk) {
   return `${what} was withdrawn in entry ${newest.index}${newest.reason ? ` as "${quoted(newest.reason)}"` : ""}`;
 }
 
-/** Stops a routine run where its author's retraction may be hidden. @param {Past[]} pasts @param {Desk} desk */
-export async function refuseUnseen(pasts, desk) {
-  const hidden = pasts.find((past) => past.hidden)?.hidden;
+/**
+ * Stops a routine run where its author's retraction may be hidden.
+ * @param {Past[]} pasts That of the writer's own file comes first.
+ * @param {Past[]} ofOriginals Those in which even another photo's entry counts, as it does for the own file.
+ * @param {Desk} desk
+ */
+export async function refuseUnseen(pasts, ofOriginals, desk) {
+  const [own] = pasts[0].hidden ?? [];
+  const ofSizes = pasts.flatMap((past) => past.hidden ?? []).filter(({ onlySharesSize }) => !onlySharesSize);
+  const hidden = own ?? ofSizes[0] ?? ofOriginals.flatMap((past) => past.hidden ?? [])[0];
   if (hidden) {
     const entry = `entry ${hidden.index} of your key or federation is ${hidden.decision === null ? "withheld" : "erased"}`;
     const advice = "to vouch for it anyway, attest it with a new caption and without the option routine";
-    const what = pasts[0].hidden ? "the file" : "another size of the photo";
+    const what = own ? "the file" : "another size of the photo";
     throw new Failure("withdrawn", `${what} may be withdrawn, since ${entry}, so it was skipped; ${advice}`);
   }
-  const outage = pasts.find((past) => past.outage)?.outage;
+  const outage = [...pasts, ...ofOriginals].find((past) => past.outage)?.outage;
   if (outage && (await desk.offersLookups())) {
     throw unusable(`can't look up whether the file was withdrawn, so it was skipped: ${outage}; try again`);
   }

@@ -14,10 +14,10 @@ import { provenStanding } from "./lookup.js";
 import { stands } from "./outcome.js";
 import { NO_SUBJECT } from "./photo-lists.js";
 import { unusable } from "./source.js";
-import { parseVkey } from "./vkey.js";
 
 /** @import { Known } from "./account.js" */
 /** @import { Claim } from "./claim.js" */
+/** @import { Hidden } from "./gaps.js" */
 /** @import * as api from "./index.js" */
 /** @import { Ruling } from "./inquiry.js" */
 /** @import { Lookup } from "./lookup.js" */
@@ -29,7 +29,7 @@ import { parseVkey } from "./vkey.js";
  * @property {api.Standing} [standing] That of the key, if it was needed and is proven.
  * @property {string} [gap] Why a statement may be missing.
  * @property {string} [outage] A failure that a later attempt may not have.
- * @property {api.Redacted} [hidden] The author's first entry that is erased or withheld.
+ * @property {Hidden[]} [hidden] The author's entries that are erased or withheld.
  */
 
 /** Maximum number of strangers' statements that are read, to tell a key outside any federation whose file it is. */
@@ -115,6 +115,23 @@ export class Desk {
     return isCorrection && !this.isOwn(first) ? first : undefined;
   }
 
+  /**
+   * Returns the key's own statements that repeated a colleague's correction, which was then withdrawn. A routine run signs
+   * such a copy for a new size, and the colleague can't withdraw it.
+   * @param {Past} past
+   */
+  copiesOfWithdrawnCorrections({ statements }) {
+    const standing = captioned(statements.filter(this.counts));
+    return statements.flatMap((taken) => {
+      const caption = captionIn(taken);
+      const isCorrection = caption && standing.some((one) => one.index < taken.index && captionIn(one) !== caption);
+      if (!isCorrection || this.isOwn(taken)) return [];
+      const withdrawal = taken.claim.verdict.withdrawal?.index ?? 0;
+      const inForce = standing.filter(({ index }) => taken.index < index && index < withdrawal);
+      return inForce.filter((one) => this.isOwn(one) && captionIn(one) === caption);
+    });
+  }
+
   /** Whether any node serves look-ups, or would but for an outage. */
   offersLookups() {
     return this.nodes.ask(offersLookups, (offers) => (offers ? FINAL : OPEN));
@@ -154,7 +171,7 @@ export class Desk {
 
       const standing = await provenStanding(search, publicKey(vkey));
       const others = standing?.federation ? { federations: [standing.federation.id] } : { limit: MAX_STRANGERS };
-      const options = { attestors: [vkey], writer: parseVkey(vkey) ?? undefined, ...others };
+      const options = { attestors: [vkey], ...others };
       lookup.passes = [];
       const ruling = await inquire({ sha256, claims }, lookup, options, "all-keys");
       const statements = ruling.statements.filter(({ isTheirs, isFinding }) => isTheirs && !isFinding);

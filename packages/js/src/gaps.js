@@ -1,16 +1,19 @@
 // The parts of an author's statements that a writer can't see. Their cause decides whether a routine run may sign.
 //
 // It skips a file if an entry of the author is erased or withheld, and fails if a later attempt may see more. Strangers'
-// entries, pruning and a log without look-ups stop nothing.
+// hidden entries, pruning and a log without look-ups stop nothing.
 
 import { equal } from "./bytes.js";
 import { Keys } from "./lookup.js";
+import { stands } from "./outcome.js";
 import { NO_SUBJECT } from "./photo-lists.js";
-import { signerIn } from "./redaction.js";
+import { readStandIn, signerIn } from "./redaction.js";
+import { photosAmong } from "./sizes.js";
 
 /** @import { Known } from "./account.js" */
 /** @import { Redacted } from "./index.js" */
 /** @import { Listing, Lookup } from "./lookup.js" */
+/** @typedef {Redacted & { onlySharesSize: boolean }} Hidden A size that stands in another photo is trusted anyway. */
 
 /** Statuses with which a server says that it doesn't serve a route at all. */
 const NOT_SERVED = [401, 403, 404, 405, 410, 501];
@@ -32,10 +35,12 @@ export async function offersLookups({ source }) {
  * @param {Known[]} statements The author's.
  * @param {Listing[]} passes All that the inquiry has begun.
  * @param {Uint8Array} key The writer's.
- * @returns {Promise<{ hidden?: Redacted, hasFailed: boolean }>}
+ * @returns {Promise<{ hidden: Hidden[], hasFailed: boolean }>}
  */
 export async function gapsIn(sha256, statements, passes, key) {
   const open = statements.filter(({ claim }) => claim.verdict.withdrawal?.status === "unknown");
+  const photos = photosAmong(statements.filter((one) => one.isPlain && stands(one) && one.claim.verdict.valid));
+  const hidden = [];
   let hasFailed = passes.some(({ search }) => search.records?.failures);
   for (const subject of [sha256, ...open.map(({ claim }) => claim.signed.id)]) {
     const isFile = subject === sha256;
@@ -43,29 +48,36 @@ export async function gapsIn(sha256, statements, passes, key) {
     hasFailed ||= about.length === 0 || about.some((pass) => isFaulty(pass, isFile));
     for (const pass of about) {
       // A council never erases a withdrawal.
-      for (const hidden of pass.redacted.filter(({ decision }) => isFile || decision === null)) {
-        if (await isByAuthor(hidden, pass, key)) return { hidden, hasFailed };
+      for (const entry of pass.redacted.filter(({ decision }) => isFile || decision === null)) {
+        const item = await pass.search.tiles.entry(BigInt(entry.index));
+        const onlySharesSize = photos.some(({ original }) => isOtherPhoto(item, original));
+        if (await isByAuthor(signerIn(item), pass, key)) hidden.push({ ...entry, onlySharesSize });
       }
     }
   }
-  return { hasFailed };
+  return { hidden, hasFailed };
+}
+
+/** Whether a stand-in has several files, but not this original. @param {Uint8Array} item @param {string} original */
+function isOtherPhoto(item, original) {
+  const standIn = readStandIn(item);
+  return standIn !== null && standIn.files > 1 && !standIn.isAbout(original);
 }
 
 /**
- * Whether a pass has missed entries for another reason than a flood or pruning.
+ * Whether a pass has missed entries for another reason than pruning.
  * @param {Listing} pass
  * @param {boolean} mayBePruned A withdrawal is later than its statement, so no node has pruned the one and kept the other.
  */
 function isFaulty(pass, mayBePruned) {
-  const { isFinished, isCutShort, attestor, indexes, search, lookup } = pass;
+  const { isFinished, indexes, search, lookup } = pass;
   if (!isFinished || lookup.hasGarbledList) return true;
   const isPruned = mayBePruned && Number(indexes[0]) !== search.proven.first_index;
-  return pass.lacksIndexes && !isCutShort && !attestor && !isPruned;
+  return pass.lacksIndexes && !isPruned;
 }
 
-/** A decision proves the signer of an erased entry. That of a withheld one is the node's word. @param {Redacted} entry @param {Listing} pass @param {Uint8Array} key */
-async function isByAuthor({ index }, { lookup, search }, key) {
-  const signer = signerIn(await search.tiles.entry(BigInt(index)));
+/** A decision proves the signer of an erased entry. That of a withheld one is the node's word. @param {Uint8Array} signer @param {Listing} pass @param {Uint8Array} key */
+async function isByAuthor(signer, { lookup, search }, key) {
   if (equal(signer, key)) return true;
   const keys = new Keys(lookup, search);
   const federation = (await keys.role({ key }))?.federation?.id;

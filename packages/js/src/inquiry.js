@@ -24,7 +24,6 @@ import { checkHistory, consult } from "./withdrawal.js";
 /** @import { Statement } from "./outcome.js" */
 /** @import { Pack } from "./packed.js" */
 /** @import { Attestation } from "./statement.js" */
-/** @import { Vkey } from "./vkey.js" */
 
 /**
  * @typedef {object} Evidence What the reader has.
@@ -36,7 +35,6 @@ import { checkHistory, consult } from "./withdrawal.js";
 /**
  * @typedef {object} Extras
  * @property {number} [limit] The number of strangers' statements to fetch.
- * @property {Vkey} [writer] The key whose statements are read even from a list that is too long.
  * @property {boolean} [arePinsProven] Whether the standings of the pinned keys come from a replay of the log.
  */
 /** @typedef {api.Demands & Extras} Options */
@@ -227,8 +225,7 @@ class Inquiry {
       if (listing !== "part")
         for (const { attestation } of atHand) await this.identify(search, attestation.attestor.key);
       const entries = new Listing(lookup, search);
-      for await (const entry of entries.withThoseOf(this.options.writer))
-        await this.add(lookup, search, entry, listing);
+      for await (const entry of entries) await this.add(lookup, search, entry, listing);
       // An answer from before a receipt would hide what was logged in between.
       for (const { checkpoint } of atHand) await checkHistory(search, checkpoint);
 

@@ -24,7 +24,7 @@ import { Tiles, WIDTH } from "./tiles.js";
 /** @typedef {{ index: bigint, envelope: Uint8Array, attestation: Attestation, hashes: Uint8Array[] }} Entry */
 /** @typedef {Awaited<ReturnType<Lookup["open"]>>} Search */
 
-/** A longer list is not read to its end, and so counts as incomplete. */
+/** A reader does not read a longer list to its end, so it counts as incomplete. */
 export const MAX_LISTED_ENTRIES = 10_000;
 const PAGE_ENTRIES = 1000;
 /** Maximum number of pages without a result in one list. Each covers thousands of entries. */
@@ -50,6 +50,11 @@ export class Lookup {
     /** A writer collects the passes over lists here, to tell why one is incomplete. @type {Listing[] | null} */
     this.passes = null;
     this.hasGarbledList = false;
+  }
+
+  /** A reader can answer that it doesn't know. A writer would sign, so it makes every effort to read a list whole. */
+  get isForWriter() {
+    return this.passes !== null;
   }
 
   /**
@@ -114,6 +119,17 @@ export class Lookup {
       if (goesOn) last = Number(next);
       hasMore = Boolean(indexes.length > 0 || goesOn) && typeof next === "number";
       query.set("after", String(last));
+    }
+  }
+
+  /** Like `listed`, but a writer does without the search if the proof names the only entry. @param {Search} search @param {Vkey} [attestor] */
+  async *listedOrProven(search, attestor) {
+    const { entries, first_index } = search.proven;
+    try {
+      yield* this.listed(search, attestor);
+    } catch (error) {
+      if (!(error instanceof Failure) || !this.isForWriter || entries !== 1) throw error;
+      yield BigInt(Number(first_index));
     }
   }
 
@@ -206,8 +222,8 @@ export class Listing {
   async *[Symbol.asyncIterator]() {
     const { lookup, search } = this;
     const { sha256, tiles, chain, checkpoint } = search;
-    for await (const index of chain ? lookup.listed(search, this.attestor) : lookup.scanned(search)) {
-      this.isCutShort = this.indexes.length >= MAX_LISTED_ENTRIES;
+    for await (const index of chain ? lookup.listedOrProven(search, this.attestor) : lookup.scanned(search)) {
+      this.isCutShort = !lookup.isForWriter && this.indexes.length >= MAX_LISTED_ENTRIES;
       if (this.isCutShort) break;
 
       const bytes = await tiles.entry(index);
@@ -223,13 +239,21 @@ export class Listing {
   }
 
   /**
-   * Strangers can fill a list, but that must not hide the entries of one key.
-   * @param {Vkey} [signer]
+   * Strangers can fill a list, but that must not hide the entries of one key. If the search fails, a writer
+   * still looks for bad news in the tiles.
+   * @param {Vkey} signer
    * @returns {AsyncGenerator<Entry>}
    */
   async *withThoseOf(signer) {
-    yield* this;
-    if (this.isCutShort && signer) yield* new Listing(this.lookup, this.search, signer);
+    const { lookup, search } = this;
+    try {
+      yield* this;
+    } catch (error) {
+      const mayScan = error instanceof Failure && lookup.isForWriter && search.chain;
+      if (mayScan) yield* new Listing(lookup, withoutProof(search));
+      throw error;
+    }
+    if (this.isCutShort) yield* new Listing(lookup, search, signer);
   }
 
   get withheld() {
@@ -258,6 +282,12 @@ export class Listing {
     const hasGap = this.redacted.some(({ index, decision }) => decision === null && !atHand.includes(index));
     return this.search.chain !== null && !this.lacksIndexes && !hasGap;
   }
+}
+
+/** Returns a search that scans the tiles, as that of a published log does. @param {Search} search */
+function withoutProof(search) {
+  const { log_size, as_of, dated_by } = search.proven;
+  return { ...search, chain: null, proven: { ...UNPROVEN, log_size, as_of, dated_by } };
 }
 
 /** Returns the signed checkpoint at the end of a verified proof. @param {string} proof */

@@ -63,6 +63,7 @@ export function readStandIn(item) {
     fingerprint: fingerprint(hex(signer)),
     tombstone: reader.since(start),
     cause: reader.rest,
+    files: keys.length,
     /** @param {string} sha256 */
     isAbout: (sha256) => keys.includes(hex(hash([0x13], parseHexHash(sha256) ?? []))),
   };

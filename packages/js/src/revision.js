@@ -74,14 +74,30 @@ export async function pastsOfOriginals(ofFiles, known, desk) {
 }
 
 /**
+ * Drops the key's copies of corrections that were withdrawn, so that its own caption can return. A copy that has this very
+ * caption stays, since the writer has made those words its own.
+ * @param {unknown} caption
+ * @param {Past[]} pasts
+ * @param {Desk} desk
+ */
+function withoutWithdrawnCorrections(caption, pasts, desk) {
+  const copies = pasts.flatMap((past) => desk.copiesOfWithdrawnCorrections(past)).map(({ index }) => index);
+  /** @param {Known} one */
+  const stays = (one) => !caption || captionIn(one) === caption || !copies.includes(one.index);
+  return pasts.map((past) => ({ ...past, statements: past.statements.filter(stays) }));
+}
+
+/**
  * Returns the statement to log.
  * @param {Draft} draft
  * @param {Call} call
- * @param {Past[]} pasts Those of the draft's files in their order, and then those of their originals.
+ * @param {Past[]} known The pasts of the draft's files in their order, and then those of their originals.
  * @param {Desk} desk
  * @returns {Draft & { notice?: Notice }}
  */
-export function revise(draft, { isRoutine, hasNames, wanted, payloadOf }, pasts, desk) {
+export function revise(draft, { isRoutine, hasNames, wanted, payloadOf }, known, desk) {
+  const { caption } = draft.predicate;
+  const pasts = withoutWithdrawnCorrections(caption, known, desk);
   const own = pasts.flatMap(({ statements }) => statements).filter(desk.isOwn);
   /** @param {Draft} one */
   function isLogged(one) {
@@ -92,7 +108,6 @@ export function revise(draft, { isRoutine, hasNames, wanted, payloadOf }, pasts,
   const completed = (one) => (hasNames && one.predicate.caption ? withEarlierNames(one, pasts, desk) : one);
   if (isLogged(draft)) return draft;
 
-  const { caption } = draft.predicate;
   const isOutdated = desk.isOutdated(caption, pasts);
   const lastWords = pasts.flatMap((past) => desk.lastWord(past) ?? []).filter(isProvenToStand);
   const current = lastWords

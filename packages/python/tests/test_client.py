@@ -139,6 +139,18 @@ class Client(unittest.TestCase):
             jurat.withdraw(self.receipt, "mistaken", DESK, self.log.url, self.log.anchor)
             self.assert_has(self.online(), failed="withdrawn")
 
+    def test_strangers_cannot_hide_a_colleagues_retraction_from_a_routine_run(self):
+        colleague = jurat.generate_key("paper.example/night")
+        self.log.write("night.key", colleague.export())
+        self.run_online(
+            f"federation add-attestors {DESK.vkey} {colleague.vkey} --key log --key desk.key --key night.key"
+        )
+        for n in range(3):
+            self.attest(b"buried", NAMESAKE, predicate={"n": n})
+        jurat.withdraw(self.attest(b"buried", colleague), "staged", colleague, self.log.url, self.log.anchor)
+        with mock.patch("jurat._lookup.MAX_LISTED_ENTRIES", 2):
+            self.assertRaisesRegex(jurat.Failure, "was withdrawn", self.attest, b"buried", routine=True)
+
     def test_a_federation_is_pinned_its_key_is_revoked_and_its_admin_withdraws(self):
         admin = jurat.generate_key("admin")
         self.log.write("admin.key", admin.export())

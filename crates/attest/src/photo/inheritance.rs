@@ -81,7 +81,7 @@ impl<'a> Lineage<'a> {
         let mut authorship = log.authorship(about, signer);
         self.has_gap |= authorship.gaps.reason.is_some();
         if self.is_routine && *about == self.digest {
-            let is_skipped = authorship.is_retracted() || authorship.gaps.hidden.is_some();
+            let is_skipped = authorship.is_retracted() || !authorship.gaps.hidden.is_empty();
             let is_settled = authorship.gaps.outage.is_none() && authorship.all.iter().any(|it| it.is_own);
             self.is_excused = is_skipped || is_settled;
             // A stranger's withheld or countless withdrawals must not part a photo from its sizes.

@@ -7,7 +7,7 @@ use jurat_crypto::VerifyingKey;
 use jurat_log::{Attestation, internal::withdrawal_subject};
 use jurat_verify::{
     FederationId,
-    internal::{KeyRole, Need, Status, statement::Nature},
+    internal::{KeyRole, Need, PhotoStatement, Status, statement::Nature},
 };
 
 use super::{
@@ -107,6 +107,35 @@ impl Authorship {
         (is_correction && !first.is_own).then_some(&first.found)
     }
 
+    /// Returns the places of the key's own statements that repeated a colleague's correction, which was then withdrawn. A
+    /// routine run signs such a copy for a new size, and the colleague can't withdraw it.
+    pub(super) fn copies_of_withdrawn_corrections(&self, log: &NodeLog) -> Vec<u64> {
+        let captioned = || self.standing().filter(|it| it.has_words());
+        let mut copies = Vec::new();
+        for Authored { found: taken, .. } in self.all.iter().filter(|it| it.is_withdrawn() && !it.is_own) {
+            if !taken.has_words()
+                || !captioned().any(|it| it.index < taken.index && it.caption != taken.caption)
+            {
+                continue;
+            }
+            let time_in_force = taken.index..log.withdrawn_by(&taken.attestation).unwrap_or(0);
+            let own = self.all.iter().filter(|it| it.is_own && it.stands()).map(|it| &it.found);
+            let repeating = own.filter(|it| it.caption == taken.caption && time_in_force.contains(&it.index));
+            copies.extend(repeating.map(|it| it.index));
+        }
+        copies
+    }
+
+    /// Marks the hidden entries that merely share this size with a standing photo.
+    pub(super) fn mark_hidden_photos(&mut self) {
+        let standing = self.all.iter().filter(|it| it.is_plain && it.state == State::Stands);
+        for photo in standing.filter_map(|it| PhotoStatement::parse(it.found.attestation.payload())) {
+            for entry in &mut self.gaps.hidden {
+                entry.only_shares_size |= entry.is_other_photo_than(&photo.original.digest);
+            }
+        }
+    }
+
     pub(crate) fn withdrawn(&self) -> impl Iterator<Item = &Found> {
         self.all.iter().filter(|it| it.state == State::Withdrawn).map(|it| &it.found)
     }
@@ -175,16 +204,13 @@ impl NodeLog {
         authorship
     }
 
-    /// Notes the first of some hidden entries that a key's author has signed.
+    /// Notes the hidden entries that a key's author has signed.
     fn note_hidden(&self, entries: impl IntoIterator<Item = Hidden>, key: &Vkey, gaps: &mut Gaps) {
         for entry in entries {
             let is_authors =
                 if entry.signer == *key.key() { Ok(true) } else { self.are_colleagues(key, &entry.signer) };
             match is_authors {
-                Ok(true) => {
-                    gaps.hidden.get_or_insert(entry);
-                    return;
-                }
+                Ok(true) => gaps.hidden.push(entry),
                 Err(failure) if self.may_know_keys() => drop(gaps.outage.get_or_insert(failure)),
                 _ => {}
             }

@@ -4,10 +4,10 @@
 //! |---|---|
 //! | an entry of the author is erased or withheld | skips the file |
 //! | a request fails, or its response is stale or false | skips the file and fails, so that it is repeated |
-//! | strangers' entries, pruning, or a log without look-ups | signs, since no later run would see more |
+//! | strangers' hidden entries, pruning, or a log without look-ups | signs, since no later run would see more |
 
 use jurat_crypto::VerifyingKey;
-use jurat_log::internal::Redaction;
+use jurat_log::internal::{Redaction, Tombstone};
 use jurat_verify::{Source, internal::Candidate};
 
 use crate::{Digest, Failure};
@@ -21,8 +21,8 @@ pub(crate) struct Gaps {
     pub(crate) reason: Option<Failure>,
     /// The first failure that a later attempt may not have.
     pub(crate) outage: Option<Failure>,
-    /// The first entry of the author that can't be read. It may have been retracted, or be a retraction.
-    pub(crate) hidden: Option<Hidden>,
+    /// The entries of the author that can't be read. Each may have been retracted, or be a retraction.
+    pub(crate) hidden: Vec<Hidden>,
 }
 
 /// An erased or withheld attestation. Its placeholder doesn't show the statement's type.
@@ -32,6 +32,10 @@ pub(crate) struct Hidden {
     pub(crate) is_erased: bool,
     /// The decision proves the signer of an erased entry. That of a withheld one is the node's word.
     pub(crate) signer: VerifyingKey,
+    /// The keys of its files in the subject map.
+    files: Vec<Digest>,
+    /// True if it merely shares a size with a standing photo. That size is trusted whatever became of this entry.
+    pub(crate) only_shares_size: bool,
 }
 
 impl Hidden {
@@ -40,7 +44,19 @@ impl Hidden {
             return None;
         }
         let signer = VerifyingKey::from_bytes(redaction.tombstone.signer).ok()?;
-        Some(Self { index, is_erased: redaction.decision().is_some(), signer })
+        let files = redaction.tombstone.keys().to_vec();
+        Some(Self {
+            index,
+            is_erased: redaction.decision().is_some(),
+            signer,
+            files,
+            only_shares_size: false,
+        })
+    }
+
+    /// Returns true if the entry has several files, but not this original.
+    pub(super) fn is_other_photo_than(&self, original: &Digest) -> bool {
+        self.files.len() > 1 && !self.files.contains(&Tombstone::key_of(original))
     }
 }
 

@@ -49,15 +49,31 @@ impl Past {
                 return Err(outage.clone());
             }
         }
+        for (_, size) in past.files.iter_mut().skip(1) {
+            size.mark_hidden_photos();
+        }
         past.drop_other_photos(new);
 
-        if Plain::of(new).is_some_and(|plain| plain.caption.is_some()) {
+        if let Some(caption) = Plain::of(new).and_then(|plain| plain.caption) {
             let standing = past.files.iter().flat_map(|(_, authorship)| authorship.standing());
             let photos = standing.filter_map(|it| PhotoStatement::parse(it.attestation.payload()));
             let originals = photos.map(|photo| photo.original.digest).filter(|digest| seen.insert(*digest));
             past.originals = originals.map(|digest| log.authorship(&digest, new.attestor())).collect();
+            past.drop_withdrawn_corrections(log, &caption);
         }
         Ok(past)
+    }
+
+    /// Forgets the key's copies of corrections that were withdrawn, so that its own caption can return. A copy that has
+    /// this very caption stays, since the writer has made those words its own.
+    fn drop_withdrawn_corrections(&mut self, log: &NodeLog, caption: &str) {
+        let copies: Vec<_> =
+            self.with_originals().flat_map(|it| it.copies_of_withdrawn_corrections(log)).collect();
+        for authorship in self.files.iter_mut().map(|(_, authorship)| authorship).chain(&mut self.originals) {
+            authorship.all.retain(|it| {
+                !copies.contains(&it.found.index) || it.found.caption.as_deref() == Some(caption)
+            });
+        }
     }
 
     /// Forgets the photos that merely share a size with the new statement. Their captions are not about this one. An
@@ -91,9 +107,15 @@ impl Past {
         self.with_originals().find_map(|authorship| authorship.gaps.outage.as_ref())
     }
 
-    /// The first entry of the author that is erased or withheld.
-    pub(crate) fn hidden(&self) -> Option<&Hidden> {
-        self.with_originals().find_map(|authorship| authorship.gaps.hidden.as_ref())
+    /// The first entry of the author that is erased or withheld, with the new statement's file that it is about, if any.
+    /// Another photo's entry counts only if it names the writer's `own` file.
+    pub(crate) fn hidden(&self, own: Option<Digest>) -> Option<(&Hidden, Option<Digest>)> {
+        let of_files = self.files.iter().find_map(|(file, authorship)| {
+            let entry =
+                authorship.gaps.hidden.iter().find(|it| !it.only_shares_size || Some(*file) == own)?;
+            Some((entry, Some(*file)))
+        });
+        of_files.or_else(|| Some((self.originals.iter().find_map(|it| it.gaps.hidden.first())?, None)))
     }
 
     pub(crate) fn statements(&self) -> impl Iterator<Item = &Authored> {

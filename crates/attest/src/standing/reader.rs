@@ -84,6 +84,6 @@ fn open(view: &View, node: &Candidate) -> Result<NodeLog, Failure> {
         None => under_offered()?,
     };
     // The receipts of a running batch are often ahead of a follower, and its own entries withdraw nothing.
-    let lookup = lookup.with_target(view.polled_size());
+    let lookup = lookup.with_target(view.polled_size()).with_whole_lists();
     Ok(NodeLog { source: node.source.clone(), lookup, anchor, serves_keys: OnceCell::new() })
 }

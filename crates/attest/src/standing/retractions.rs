@@ -139,7 +139,9 @@ impl<'a> Sieve<'a> {
         reader: &Reader,
         reporter: &Reporter<'_>,
     ) -> Result<bool, Failure> {
-        if let Some(skipped) = skipped(&prepared.file, &prepared.attestation, past, reader)? {
+        if let Some(skipped) =
+            skipped(&prepared.file, prepared.place.content(), &prepared.attestation, past, reader)?
+        {
             reporter.warn(skipped);
             return Ok(false);
         }
@@ -162,9 +164,10 @@ impl<'a> Sieve<'a> {
 }
 
 /// Returns the warning with which a routine run skips a file, if its author has retracted it or may have. Fails if only a
-/// later run can tell.
+/// later run can tell. `own` is the file's digest, if the statement has several.
 pub(crate) fn skipped(
     file: &Path,
+    own: Option<Digest>,
     new: &Attestation,
     past: &Result<Past, Failure>,
     reader: &Reader,
@@ -177,10 +180,9 @@ pub(crate) fn skipped(
                 reason,
             }));
         }
-        if let Some(entry) = past.hidden() {
-            let about = past.files.iter().find(|(_, authorship)| authorship.gaps.hidden.is_some());
+        if let Some((entry, about)) = past.hidden(own) {
             return Ok(Some(Warning::Hidden {
-                size: about.and_then(|(digest, _)| other_size(new, digest, file)),
+                size: about.and_then(|digest| other_size(new, &digest, file)),
                 file: file.into(),
                 index: entry.index,
                 is_erased: entry.is_erased,
@@ -212,8 +214,9 @@ pub(crate) fn forewarnings(reader: &Reader, file: &Path, attestation: &Attestati
 
     let mut warnings = Vec::new();
     if past.retraction.is_none() {
-        let hidden =
-            past.hidden().map(|entry| Failure::Unreachable(format!("entry {} is erased", entry.index)));
+        let hidden = past
+            .hidden(None)
+            .map(|(entry, _)| Failure::Unreachable(format!("entry {} is erased", entry.index)));
         warnings.extend(past.gap().or(hidden.as_ref()).map(unchecked));
     }
     if !past.has(attestation) {

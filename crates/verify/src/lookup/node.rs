@@ -23,6 +23,8 @@ const MAX_EMPTY_PAGES: usize = 1000;
 pub struct Node {
     source: SharedSource,
     keeps_refusals: bool,
+    /// True if the list about a subject is read past [`MAX_LISTED`], up to the size of the log.
+    pub(super) reads_whole_lists: bool,
 }
 
 /// One result of a search at a node.
@@ -64,13 +66,13 @@ pub fn by_attestor(attestor: &Vkey) -> String {
 
 impl Node {
     pub fn new(source: SharedSource) -> Self {
-        Self { source, keeps_refusals: false }
+        Self { source, keeps_refusals: false, reads_whole_lists: false }
     }
 
     /// Returns a client whose failures have their [refusals](Failure::refusal), whatever the application has asked for.
     #[must_use]
     pub fn with_refusals(&self) -> Self {
-        Self { source: self.source.clone(), keeps_refusals: true }
+        Self { keeps_refusals: true, ..self.clone() }
     }
 
     pub fn get<T: DeserializeOwned>(&self, path: &str) -> Result<T, Failure> {
@@ -81,6 +83,11 @@ impl Node {
 
     /// Returns the first `limit` results of a query.
     pub fn search(&self, query: &str, limit: usize) -> Result<Vec<Hit>, Failure> {
+        self.search_keeping(query, limit, |hit| hit)
+    }
+
+    /// Like [`search`](Self::search), but keeps only a part of each result.
+    fn search_keeping<T>(&self, query: &str, limit: usize, part: fn(Hit) -> T) -> Result<Vec<T>, Failure> {
         let mut results = Vec::new();
         let mut after = None;
         let mut empty_pages = 0;
@@ -93,7 +100,7 @@ impl Node {
             hits.extend(redacted.into_iter().map(Hit::Redacted));
             hits.sort_by_key(Hit::index);
             empty_pages += usize::from(hits.is_empty());
-            results.extend(hits.into_iter().take(wanted));
+            results.extend(hits.into_iter().take(wanted).map(part));
 
             if page.next.is_none() {
                 break;
@@ -142,9 +149,14 @@ impl Node {
             });
         };
 
+        let mut limit = MAX_LISTED;
+        if self.reads_whole_lists {
+            limit = limit.max(usize::try_from(size).unwrap_or(usize::MAX));
+        }
         let covered = |query: String| -> Result<Vec<u64>, Failure> {
-            let found = self.search(&query, MAX_LISTED)?;
-            Ok(found.iter().map(Hit::index).filter(|index| *index < size).collect())
+            let mut indexes = self.search_keeping(&query, limit, |hit| hit.index())?;
+            indexes.retain(|index| *index < size);
+            Ok(indexes)
         };
         let mut indexes = covered(format!("subject={subject}"))?;
         let leaves: Vec<LeafIndex> = indexes.iter().filter_map(|index| LeafIndex::new(*index).ok()).collect();
@@ -152,7 +164,7 @@ impl Node {
             return Ok(EntryList { indexes, shortfall: None });
         }
 
-        let mut shortfall = if indexes.len() >= MAX_LISTED {
+        let mut shortfall = if indexes.len() >= limit && !self.reads_whole_lists {
             Shortfall::End
         } else if leaves.contains(&entries.first) {
             Shortfall::Other

@@ -43,7 +43,7 @@ from ._proof import Proven
 from ._receipt import MAX_RECEIPT_BYTES, read_receipt
 from ._redaction import Redacted
 from ._retraction import other_photos_in, retraction_of
-from ._revision import Draft, Reviser, pasts_of_originals, without_other_photos
+from ._revision import Draft, Reviser, pasts_of_originals, without_other_photos, without_withdrawn_corrections
 from ._secrets import contains_secret
 from ._source import unusable
 from ._stamp import submit_and_pay
@@ -194,7 +194,7 @@ def attest(
     if type == PLAIN_TYPE and words.keys() <= {"caption"}:
         reviser = Reviser(
             desk=desk,
-            pasts=of_files + of_originals,
+            pasts=without_withdrawn_corrections(words.get("caption"), of_files + of_originals, desk),
             is_routine=routine,
             has_names=has_names,
             payload_of=lambda draft: _payload_of(draft.subjects, key, type, draft.predicate),
@@ -211,7 +211,7 @@ def attest(
     if retraction and routine:
         raise Failure("withdrawn", f"{retraction}, so it was skipped")
     if routine:
-        refuse_unseen(pasts + of_originals, desk)
+        refuse_unseen(pasts, [known.get(digest_of(subjects[0]), past), *of_originals], desk)
     notices = not_checked(pasts + of_originals) + notices
     for notice in notices:
         warnings.warn(notice.message, stacklevel=2)

@@ -58,15 +58,21 @@ def retraction_in(pasts: Sequence[Past], desk: Desk) -> str | None:
     return f"{what} was withdrawn in entry {newest.index}{reason}"
 
 
-def refuse_unseen(pasts: Sequence[Past], desk: Desk) -> None:
-    """Stops a routine run where its author's retraction may be hidden."""
-    if hidden := next((past.hidden for past in pasts if past.hidden), None):
+def refuse_unseen(pasts: Sequence[Past], of_originals: Sequence[Past], desk: Desk) -> None:
+    """Stops a routine run where its author's retraction may be hidden.
+
+    Another photo's entry counts only for the originals, and for the writer's own file, whose past comes first.
+    """
+    entries = [each.entry for past in (pasts[0], *of_originals) for each in past.hidden]
+    entries += (each.entry for past in pasts for each in past.hidden if not each.only_shares_size)
+    if entries:
+        hidden = entries[0]
         fate = "withheld" if hidden.decision is None else "erased"
         what = "the file" if pasts[0].hidden else "another size of the photo"
         reason = f"{what} may be withdrawn, since entry {hidden.index} of your key or federation is {fate}"
         advice = "to vouch for it anyway, attest it with a new caption and without routine=True"
         raise Failure("withdrawn", f"{reason}, so it was skipped; {advice}")
-    outage = next((past.outage for past in pasts if past.outage), None)
+    outage = next((past.outage for past in (*pasts, *of_originals) if past.outage), None)
     if outage and desk.offers_lookups():
         raise unusable(f"can't look up whether the file was withdrawn, so it was skipped: {outage}; try again")
 

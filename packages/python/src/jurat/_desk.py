@@ -4,22 +4,20 @@ Each of them can bring bad news: that it was withdrawn, or outlives a withdrawal
 only if they were logged during that key's time in the federation.
 """
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from itertools import takewhile
 
 from ._claim import Claim
-from ._gaps import NO_SUBJECT, gaps_in, offers_lookups
+from ._gaps import NO_SUBJECT, Hidden, gaps_in, offers_lookups
 from ._identity import Pins, Standing, is_in_term, public_key
 from ._inquiry import Conclusion, Inquiry
 from ._known import Known, newest_first
 from ._last_word import captioned
 from ._lookup import Listing, Lookup, Search
 from ._nodes import Grade, Nodes
-from ._redaction import Redacted
 from ._source import unusable
 from ._text import Failure
-from ._vkey import parse_vkey
 
 # Maximum number of strangers' statements that are read, to tell a key outside any federation whose file it is.
 MAX_STRANGERS = 10
@@ -38,15 +36,14 @@ class Past:
     """Why a statement may be missing."""
     outage: str | None = None
     """A failure that a later attempt may not have."""
-    hidden: Redacted | None = None
-    """The author's first entry that is erased or withheld."""
+    hidden: Sequence[Hidden] = ()
+    """The author's entries that are erased or withheld."""
 
 
 class Desk:
     def __init__(self, vkey: str, nodes: Nodes) -> None:
         self.nodes = nodes
         self._key = public_key(vkey)
-        self._vkey = parse_vkey(vkey)
 
     def is_own(self, statement: Known) -> bool:
         return statement.claim.attestation.attestor.key == self._key
@@ -103,6 +100,20 @@ class Desk:
         is_correction = any(each.index < first.index and each.said.caption != caption for each in past.statements)
         return first if is_correction and not self.is_own(first) else None
 
+    def copies_of_withdrawn_corrections(self, past: Past) -> Iterator[Known]:
+        """The key's own statements that repeated a colleague's correction, which was then withdrawn.
+
+        A routine run signs such a copy for a new size, and the colleague can't withdraw it.
+        """
+        standing = captioned([each for each in past.statements if self.counts(each)])
+        for taken in past.statements:
+            caption = taken.said.caption
+            withdrawal = taken.claim.verdict.withdrawal
+            is_correction = any(each.index < taken.index and each.said.caption != caption for each in standing)
+            if is_correction and withdrawal and withdrawal.index and not self.is_own(taken):
+                in_force = (each for each in standing if taken.index < each.index < withdrawal.index)
+                yield from (each for each in in_force if self.is_own(each) and each.said.caption == caption)
+
     def offers_lookups(self) -> bool:
         """Whether any node serves look-ups, or would but for an outage."""
         return self.nodes.ask(offers_lookups, lambda offers: Grade(is_proven=offers))
@@ -143,7 +154,7 @@ class Desk:
 
         federations = [standing.federation.id] if standing and standing.federation else []
         pins = Pins([self._key.hex()], federations, all_keys=True)
-        inquiry = Inquiry(at_hand, pins, None, 0 if federations else MAX_STRANGERS, self._vkey)
+        inquiry = Inquiry(at_hand, pins, None, 0 if federations else MAX_STRANGERS)
         lookup.passes = []
         inquiry.ask(lookup, sha256, None)
         conclusion = inquiry.conclude()

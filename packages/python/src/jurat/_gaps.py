@@ -1,15 +1,17 @@
 """The parts of an author's statements that a writer can't see. Their cause decides whether a routine run may sign.
 
 It skips a file if an entry of the author is erased or withheld, and fails if a later attempt may see more. Strangers'
-entries, pruning and a log without look-ups stop nothing.
+hidden entries, pruning and a log without look-ups stop nothing.
 """
 
 import contextlib
 from collections.abc import Sequence
+from typing import NamedTuple
 
 from ._known import Known
 from ._lookup import Keys, Listing, Lookup
-from ._redaction import Redacted, signer_in
+from ._redaction import Redacted, is_other_photo, signer_in
+from ._sizes import photos_among
 from ._text import Failure
 
 # Any proof comes with a checkpoint, and this subject tells the source nothing.
@@ -18,6 +20,12 @@ NO_SUBJECT = "0" * 64
 NOT_SERVED = (401, 403, 404, 405, 410, 501)
 # Every look-up needs these routes.
 ROUTES = (f"api/v1/subjects/{NO_SUBJECT}/proof", f"api/v1/attestations?subject={NO_SUBJECT}&limit=1")
+
+
+class Hidden(NamedTuple):
+    entry: Redacted
+    only_shares_size: bool
+    """A size that stands in another photo is trusted anyway."""
 
 
 def offers_lookups(lookup: Lookup) -> bool:
@@ -31,36 +39,39 @@ def offers_lookups(lookup: Lookup) -> bool:
 
 def gaps_in(
     sha256: str, statements: Sequence[Known], passes: Sequence[Listing], key: bytes
-) -> tuple[Redacted | None, bool]:
-    """The first hidden entry of a key's author, and whether an inquiry with these passes over lists has failed."""
+) -> tuple[list[Hidden], bool]:
+    """The hidden entries of a key's author, and whether an inquiry with these passes over lists has failed."""
     fates = ((each.id, each.claim.verdict.withdrawal) for each in statements)
+    photos = photos_among(each for each in statements if each.is_plain and each.stands and each.claim.verdict.valid)
+    hidden = []
     has_failed = any(each.search.has_missed_records for each in passes)
     for subject in (sha256, *(id for id, fate in fates if fate and fate.status == "unknown")):
         is_file = subject == sha256
         about = [each for each in passes if each.search.sha256 == subject]
         has_failed |= not about or any(_is_faulty(each, may_be_pruned=is_file) for each in about)
         for each in about:
-            for hidden in each.redacted:
+            for entry in each.redacted:
+                item = each.search.tiles.entry(entry.index)
                 # A council never erases a withdrawal.
-                if (is_file or hidden.decision is None) and _is_by_author(hidden, each, key):
-                    return hidden, has_failed
-    return None, has_failed
+                if (is_file or entry.decision is None) and _is_by_author(signer_in(item), each, key):
+                    is_shared = any(is_other_photo(item, entry.index, photo.digests[0]) for photo in photos)
+                    hidden.append(Hidden(entry, is_shared))
+    return hidden, has_failed
 
 
 def _is_faulty(listing: Listing, *, may_be_pruned: bool) -> bool:
-    """Whether a pass has missed entries for another reason than a flood or pruning.
+    """Whether a pass has missed entries for another reason than pruning.
 
     A withdrawal is later than its statement, so no node has pruned the one and kept the other.
     """
     if not listing.is_finished or listing.search.lookup.has_garbled_list:
         return True
     is_pruned = may_be_pruned and listing.indexes[:1] != [listing.search.proven.first_index]
-    return listing.lacks_indexes and not (listing.is_cut_short or listing.attestor or is_pruned)
+    return listing.lacks_indexes and not is_pruned
 
 
-def _is_by_author(entry: Redacted, listing: Listing, key: bytes) -> bool:
+def _is_by_author(signer: bytes, listing: Listing, key: bytes) -> bool:
     """A decision proves the signer of an erased entry. That of a withheld one is the node's word."""
-    signer = signer_in(listing.search.tiles.entry(entry.index))
     if signer == key:
         return True
     keys = Keys(listing.search)

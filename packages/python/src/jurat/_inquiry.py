@@ -20,7 +20,6 @@ from ._statement import Attestation, withdrawal_subject
 from ._text import Failure
 from ._time import is_before, is_stale
 from ._verdict import Judgement
-from ._vkey import Vkey
 from ._withdrawal import check_history, consult
 
 # A digest is that of the file, of a file of the folder or photo, or of the manifest with this claim.
@@ -40,10 +39,8 @@ class Conclusion:
 
 
 class Inquiry:
-    def __init__(
-        self, claims: Sequence[Claim], pins: Pins, wanted_type: str | None, limit: int = 0, writer: Vkey | None = None
-    ) -> None:
-        """`limit` is the number of strangers' statements to fetch. A `writer`'s are read however long the list is."""
+    def __init__(self, claims: Sequence[Claim], pins: Pins, wanted_type: str | None, limit: int = 0) -> None:
+        """`limit` is the number of strangers' statements to fetch."""
         self.at_hand = list(claims)
         # The log's answer about the file's own digest.
         self.answer: Listing | Failure | None = None
@@ -51,7 +48,6 @@ class Inquiry:
         self._pins = pins
         self._type = wanted_type
         self._limit = limit
-        self._writer = writer
         self._held = [claim for claim in claims if isinstance(claim, Genuine)]
         # The signers of all statements that may count.
         self._signers = {claim.verdict.fingerprint for claim in self._held}
@@ -176,7 +172,7 @@ class Inquiry:
             for claim in () if about == "part" else self._held:
                 self._identify(search, claim.attestation.attestor.key)
             listing = Listing(search)
-            for entry in listing.with_those_of(self._writer):
+            for entry in listing:
                 self._add(search, entry, name, about)
             for gap in listing.redacted:
                 if gap.decision is not None and self._pins.asks_about(gap.fingerprint):

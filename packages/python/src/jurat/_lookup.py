@@ -1,6 +1,7 @@
 """The entries of a log about a digest. A node or a look-up file says where to look; each entry is then proven."""
 
 import contextlib
+import copy
 import struct
 import urllib.parse
 from collections.abc import Collection, Iterable, Iterator
@@ -60,6 +61,11 @@ class Lookup:
         self._standings: dict[bytes, Standing | None] = {}
         self._last_tiles: dict[tuple[int, bytes], Tiles] = {}
         self._last_records: dict[bytes, Records] = {}
+
+    @property
+    def is_for_writer(self) -> bool:
+        """A reader can answer that it doesn't know. A writer would sign, so it does all to read a list whole."""
+        return self.passes is not None
 
     def check_taken_over(self, receipt: bytes) -> None:
         """Refuses a new receipt that only the founder has signed, unless the council's log extends its checkpoint."""
@@ -197,6 +203,15 @@ class Search:
                 has_more = empty_pages <= MAX_EMPTY_PAGES
             query["after"] = last
 
+    def listed_or_proven(self, attestor: Vkey | None) -> Iterator[int]:
+        """Like `listed`, but a writer does without the search if the proof names the only entry."""
+        try:
+            yield from self.listed(attestor)
+        except Failure:
+            if not self.lookup.is_for_writer or self.proven.entries != 1 or self.proven.first_index is None:
+                raise
+            yield self.proven.first_index
+
     def scanned(self) -> Iterator[int]:
         """Yields the indexes that look-up files lead to, and all indexes of runs that have none."""
         bundles = set()
@@ -254,8 +269,8 @@ class Listing:
         search = self.search
         tiles = search.tiles
         is_of_council = search.checkpoint.batch_time is not None
-        for index in search.listed(self.attestor) if search.proof else search.scanned():
-            self.is_cut_short = len(self.indexes) >= MAX_LISTED_ENTRIES
+        for index in search.listed_or_proven(self.attestor) if search.proof else search.scanned():
+            self.is_cut_short = not search.lookup.is_for_writer and len(self.indexes) >= MAX_LISTED_ENTRIES
             if self.is_cut_short:
                 break
 
@@ -271,10 +286,20 @@ class Listing:
             self.indexes.append(index)
         self.is_finished = True
 
-    def with_those_of(self, signer: Vkey | None) -> Iterator[Entry]:
-        """Strangers can fill a list, but that must not hide the entries of one key."""
-        yield from self
-        if self.is_cut_short and signer:
+    def with_those_of(self, signer: Vkey) -> Iterator[Entry]:
+        """Strangers can fill a list, but that must not hide the entries of one key.
+
+        If the search fails, a writer still looks for bad news in the tiles.
+        """
+        try:
+            yield from self
+        except Failure:
+            if self.search.lookup.is_for_writer and self.search.proof:
+                unlisted = copy.copy(self.search)
+                unlisted.proof = unlisted.chain = None
+                yield from Listing(unlisted)
+            raise
+        if self.is_cut_short:
             yield from Listing(self.search, signer)
 
     @property

@@ -34,7 +34,7 @@ def redaction_about(digest: str, index: int, item: bytes, tiles: Tiles, size: in
     reader = Reader(item[2:], "registry")
     signer, keys = _read_tombstone(reader, index)
     tombstone = reader.since(0)
-    if sha256(b"\x13", bytes.fromhex(digest)) not in keys:
+    if _key_of(digest) not in keys:
         return None
     if item.startswith(WITHHELD):
         return _withheld(index, from_utf8(reader.rest()) or "")
@@ -46,6 +46,16 @@ def redaction_about(digest: str, index: int, item: bytes, tiles: Tiles, size: in
 
     reason = f"erased by decision {decision}"
     return Redacted(index=index, reason=reason, decision=decision, fingerprint=fingerprint(signer.hex()))
+
+
+def is_other_photo(stand_in: bytes, index: int, original: str) -> bool:
+    """Whether a stand-in has several files, but not this original."""
+    _, keys = _read_tombstone(Reader(stand_in[2:], "registry"), index)
+    return len(keys) > 1 and _key_of(original) not in keys
+
+
+def _key_of(digest: str) -> bytes:
+    return sha256(b"\x13", bytes.fromhex(digest))
 
 
 def _withheld(index: int, text: str) -> Redacted:

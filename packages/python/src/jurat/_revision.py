@@ -51,6 +51,16 @@ def pasts_of_originals(of_files: Sequence[Past], known: Mapping[str, Past], desk
     return [desk.past_of(original) for original in originals if original not in known]
 
 
+def without_withdrawn_corrections(caption: object, pasts: Sequence[Past], desk: Desk) -> list[Past]:
+    """Drops the key's copies of corrections that were withdrawn, so that its own caption can return.
+
+    A copy that has this very caption stays, since the writer has made those words its own.
+    """
+    copies = (each for past in pasts for each in desk.copies_of_withdrawn_corrections(past))
+    void = {each.index for each in copies if caption and each.said.caption != caption}
+    return [replace(past, statements=[each for each in past.statements if each.index not in void]) for past in pasts]
+
+
 class Draft(NamedTuple):
     subjects: list[Subject]
     predicate: dict[str, object]

@@ -6,7 +6,7 @@ use jurat_trust::{ActionType, Description, Draft, KeySet, Name, NewTeam, Setting
 use serde_json::Value;
 
 use super::*;
-use crate::lookup::MAX_LISTED;
+use crate::lookup::{Lookup, MAX_LISTED};
 
 impl Story {
     fn adopt_fifth_rules(&mut self) {
@@ -129,4 +129,11 @@ fn a_list_is_read_up_to_its_limit_and_a_longer_one_is_incomplete() {
 
     assert!(story.take(Debunk(Desk)));
     assert_eq!(story.at_node().doubt(), Some(Doubt::Incomplete));
+
+    // The log in memory serves only requests for full pages, so it must have room for another.
+    let other = Entry::Attestation(Stranger.sign(&Digest::of(b"other"), PLAIN_TYPE, "{}")).encode();
+    story.log.certify(vec![other; 1000]);
+    let lookup = Lookup::of_log(std::sync::Arc::new(story.node(None)), None).unwrap().with_whole_lists();
+    let list = lookup.node.entries_about(&photo(), None, &lookup.log.checkpoint).unwrap();
+    assert_eq!((list.indexes.len(), list.shortfall), (MAX_LISTED + 1, None));
 }
