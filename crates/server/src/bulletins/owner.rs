@@ -434,6 +434,7 @@ pub(super) async fn metrics(bulletins: Arc<Bulletins>) -> OwnerAnswer {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::wording::is_temporary;
 
     #[tokio::test]
     async fn a_request_that_is_never_answered_ends_with_a_reason() {
