@@ -299,6 +299,12 @@ pub const TARGETS: &[Target] = &[
     Target { name: "replica", body: replica::replica, seeds: replica::replica_seeds, memory: MACHINE },
     Target { name: "replicated", body: replicated::decoders, seeds: replicated::seeds, memory: DECODER },
     Target {
+        name: "output_receipt",
+        body: replicated::receipts,
+        seeds: replicated::receipt_seeds,
+        memory: DECODER,
+    },
+    Target {
         name: "exchange",
         body: exchange::exchange_of_bulletins,
         seeds: exchange::exchange_seeds,

@@ -1,6 +1,7 @@
 //! Configures and starts a node.
 
 use std::{
+    any::TypeId,
     io,
     path::{self, PathBuf},
     sync::{Arc, atomic::AtomicU64, mpsc},
@@ -10,6 +11,7 @@ use std::{
 
 use jurat_link::Identity;
 use jurat_store::{StdFs, Vfs};
+use serde::Serialize;
 use tokio::{
     net::TcpListener,
     sync::{oneshot, watch},
@@ -25,6 +27,7 @@ use crate::{
     machine::Machine,
     network::{self, Addresses},
     node::Handle,
+    output_tree::Encoder,
     state::MAX_PERIOD,
     writer::Writer,
 };
@@ -59,8 +62,10 @@ pub struct Builder {
     pub(crate) view_timeout: Duration,
     pub(crate) journal_bytes: u64,
     pub(crate) recovery: Option<Recovery>,
+    pub(crate) receipts: Option<Encoder>,
     listen: Option<String>,
     timeout: Duration,
+    explains_timeouts: bool,
 }
 
 impl Builder {
@@ -74,8 +79,10 @@ impl Builder {
             view_timeout: Duration::from_secs(1),
             journal_bytes: 16 << 20,
             recovery: None,
+            receipts: None,
             listen: None,
             timeout: Duration::from_secs(30),
+            explains_timeouts: false,
         }
     }
 
@@ -95,6 +102,20 @@ impl Builder {
     /// Sets the time after which a call to the node fails. The default is 30 s.
     pub const fn timeout(mut self, timeout: Duration) -> Self {
         self.timeout = timeout;
+        self
+    }
+
+    /// Makes [`Node::commit`] and [`Node::replace`] time out with [`Error::Stalled`](crate::Error::Stalled), which has the
+    /// reason, instead of [`Error::Timeout`](crate::Error::Timeout).
+    pub const fn explain_timeouts(mut self) -> Self {
+        self.explains_timeouts = true;
+        self
+    }
+
+    /// Makes this member sign the outputs of its state machine `S`, which [`Node::commit_certified`] needs of a quorum. Call
+    /// it on every member, at every start. Outputs are encoded like updates, and equal ones must give equal bytes.
+    pub fn receipts<S: StateMachine<Output: Serialize>>(mut self) -> Self {
+        self.receipts = Some(Encoder::of::<S::Output>());
         self
     }
 
@@ -129,19 +150,26 @@ impl Builder {
     /// Never call this for a key that has run before, not even as a fallback for [`open`](Self::open). A member that has
     /// forgotten its votes may contradict them.
     pub async fn create<S: StateMachine>(self, initial: S) -> Result<Node<S>, StartError> {
-        Box::pin(self.start(Mode::Create, Box::new(Some(initial)))).await.map(Node::new)
+        self.start_node(Mode::Create, Some(initial)).await
     }
 
     /// Restarts a member from its directory. If only its snapshot is damaged, this succeeds, and commits and reads wait
     /// until the member has downloaded one.
     pub async fn open<S: StateMachine>(self) -> Result<Node<S>, StartError> {
-        Box::pin(self.start(Mode::Open, Box::new(None::<S>))).await.map(Node::new)
+        self.start_node(Mode::Open, None).await
     }
 
     /// Starts a replacement for the first time, with a key that has never run. This returns at once. Commits and reads
     /// wait until a quorum has called [`Node::replace`], and the state has arrived.
     pub async fn join<S: StateMachine>(self) -> Result<Node<S>, StartError> {
-        Box::pin(self.start(Mode::Join, Box::new(None::<S>))).await.map(Node::new)
+        self.start_node(Mode::Join, None).await
+    }
+
+    async fn start_node<S: StateMachine>(self, mode: Mode, state: Option<S>) -> Result<Node<S>, StartError> {
+        if self.receipts.is_some_and(|encoder| encoder.output != TypeId::of::<S::Output>()) {
+            return Err(StartError::OtherMachine);
+        }
+        Box::pin(self.start(mode, Box::new(state))).await.map(Node::new)
     }
 
     async fn start(mut self, mode: Mode, machine: Box<dyn Machine>) -> Result<Handle, StartError> {
@@ -155,7 +183,7 @@ impl Builder {
         let events = Events(sender);
         let (publish_stop, stopped) = watch::channel(None);
         // Dropping the handle stops the node, also if this future is cancelled.
-        let handle = Handle::new(events.clone(), stopped, self.timeout);
+        let mut handle = Handle::new(events.clone(), stopped, self.timeout, self.explains_timeouts);
 
         let mut new_id = DirectoryId([0; 16]);
         getrandom::fill(&mut new_id.0).map_err(|error| io::Error::other(error.to_string()))?;
@@ -173,6 +201,7 @@ impl Builder {
             counters: driver.counters.clone(),
             next_link: AtomicU64::new(0),
         };
+        handle.diagnosis = driver.diagnosis();
         let contacts = driver.contacts();
         let ready = driver.ready();
         let (report_end, ended) = oneshot::channel();

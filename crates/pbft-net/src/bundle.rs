@@ -98,7 +98,8 @@ impl BundleId {
 #[derive(Clone, Debug)]
 pub struct Bundle {
     pub(crate) id: BundleId,
-    signature: Signature,
+    /// This seeds the salts of receipts, so it must reach nobody but members.
+    pub(crate) signature: Signature,
     bytes: Arc<[u8]>,
 }
 

@@ -3,7 +3,7 @@
 use jurat_crypto::{Digest, NetworkId};
 use jurat_pbft::{Council, Epoch, EpochChain, EpochLink, LinkError};
 
-use crate::{ClusterError, Proof, ProofError, VerifyingKey, layout::push_part};
+use crate::{ClusterError, Proof, ProofError, Receipt, ReceiptError, VerifyingKey, layout::push_part};
 
 const MAX_ADDRESS_BYTES: usize = 255;
 
@@ -68,6 +68,14 @@ impl Cluster {
     /// earlier council signed for a position after its end.
     pub fn learn(&mut self, proof: &Proof) -> Result<(), ProofError> {
         Ok(extend_chain(&mut self.known, proof.links())?)
+    }
+
+    /// Verifies and remembers the replacements that precede a receipt, as [`learn`](Self::learn) does for a proof.
+    ///
+    /// After either, [`Receipt::verify`] rejects anything that the replaced keys could forge together with f faulty members.
+    /// That includes a genuine receipt of whose signers only f or fewer are still members.
+    pub fn learn_from_receipt(&mut self, receipt: &Receipt) -> Result<(), ReceiptError> {
+        Ok(extend_chain(&mut self.known, &receipt.bundle.links)?)
     }
 }
 

@@ -5,6 +5,8 @@ mod calls;
 mod cancellation;
 mod compaction;
 mod consensus;
+mod diagnosis;
+mod feed;
 mod fetches;
 mod health;
 #[cfg(any(test, feature = "testing"))]
@@ -12,7 +14,10 @@ mod inspection;
 mod laggards;
 mod pace;
 mod peers;
+mod reads;
+mod receipts;
 mod recovery;
+mod signing;
 mod succession;
 mod timeouts;
 mod transfer;
@@ -25,11 +30,15 @@ use std::{
 };
 
 use jurat_pbft::{BatchTime, EpochChain, Evidence, Input, Now, Replica, ReplicaId};
-use tokio::sync::{OwnedSemaphorePermit, oneshot};
+use tokio::sync::{OwnedSemaphorePermit, oneshot, watch};
 
-pub(crate) use self::calls::{Call, Read};
+pub(crate) use self::{
+    calls::{Call, Read},
+    feed::Pull,
+    receipts::ReceiptReply,
+};
 use crate::{
-    Builder, Counter, Role, Status, StopReason, VerifyingKey,
+    Builder, Counter, Missing, Role, Status, StopReason, VerifyingKey,
     clock::{Clock, millis},
     disk::DirectoryId,
     divergence::Divergence,
@@ -56,6 +65,9 @@ pub(crate) enum Event {
     Frame(LinkId, Frame, OwnedSemaphorePermit),
     Call(Call, OwnedSemaphorePermit),
     Read(Read),
+    /// A read that must include every update that has returned anywhere.
+    CurrentRead(Read),
+    Pull(Pull),
     Status(oneshot::Sender<Status>, OwnedSemaphorePermit),
     /// A snapshot's file is durable.
     Stored(Snapshot),
@@ -89,6 +101,9 @@ pub(crate) struct Driver {
     pool: Pool,
     history: History,
     calls: calls::Calls,
+    receipts: receipts::Receipts,
+    signing: signing::Signing,
+    diagnosis: watch::Sender<Option<Missing>>,
     snapshots: compaction::Snapshots,
     transfer: transfer::Transfer,
     peers: peers::Peers,
@@ -136,7 +151,9 @@ impl Driver {
             self.maintain()?;
             self.next_maintenance = self.elapsed() + MAINTENANCE_INTERVAL;
         }
+        self.serve_receipts();
         self.serve_calls()?;
+        self.serve_pulls();
         self.send_fetches();
         self.store_snapshot_if_due();
         self.writer.flush();
@@ -148,8 +165,11 @@ impl Driver {
             Event::Connected(link, _permit) => self.on_connected(*link)?,
             Event::Disconnected(link) => self.on_disconnected(link)?,
             Event::Frame(link, frame, _permit) => self.on_frame(link, frame)?,
+            Event::Call(call, permit) if call.wants_receipt() => self.receipts.held.push((call, permit)),
             Event::Call(call, permit) => self.calls.queue.push_back((call, permit)),
             Event::Read(read) => self.calls.reads.push(read),
+            Event::CurrentRead(read) => self.on_current_read(read),
+            Event::Pull(pull) => self.calls.pulls.push(pull),
             Event::Status(reply, _permit) => drop(reply.send(self.status())),
             Event::Stored(snapshot) => self.on_stored(snapshot)?,
             Event::JournalFull => self.rewrite_journal(),
@@ -159,6 +179,7 @@ impl Driver {
     }
 
     fn on_frame(&mut self, link: LinkId, frame: Frame) -> Result<(), StopReason> {
+        self.note_frame(link, &frame);
         let Some(peer) = self.peers.linked.get(&link) else { return Ok(()) };
         let is_former = peer.id.is_some_and(|id| is_former(&self.chain, id));
         match (frame, peer.id) {
@@ -180,7 +201,8 @@ impl Driver {
             }
             (Frame::FetchBundles(digests), _) => self.on_fetch_bundles(link, &digests),
             (Frame::Fetched, _) => self.on_fetched(link)?,
-            (_, None) => {}
+            (_, None) | (Frame::SignsOutputs(_) | Frame::FetchSignature(_), _) => {}
+            (Frame::Signature(counter, signature), Some(from)) => self.on_signature(from, counter, signature),
             (Frame::Consensus(message), Some(from)) => self.on_message(from, *message)?,
             (Frame::Bundle(bundle), Some(from)) => self.on_bundle(from, bundle)?,
             (Frame::Waiting(announced), Some(from)) => self.on_waiting(from, &announced)?,
@@ -198,12 +220,14 @@ impl Driver {
             return Err(StopReason::NotDeterministic(sequence.0));
         }
         self.calls.drop_abandoned();
+        self.sweep_receipts();
         self.sweep_pool();
         self.announce_overdue()?;
         self.probe_overdue();
         self.maintain_laggards();
         self.maintain_transfer();
         self.review_health();
+        self.diagnosis.send_replace(self.missing());
         self.introduce_peers()
     }
 
@@ -234,6 +258,9 @@ impl Driver {
             evidence: self.evidence.clone().into_iter().collect(),
             counters,
             problems: self.problems(),
+            lag: self.lag(),
+            queued: self.queued(),
+            missing: self.missing(),
         }
     }
 

@@ -9,7 +9,7 @@ use std::{
 use jurat_pbft::{CertificateError, CouncilError, Halt, LinkError};
 use jurat_store::{DiskError, JournalError};
 
-use crate::MAX_UPDATE_BYTES;
+use crate::{MAX_UPDATE_BYTES, Missing, Position};
 
 /// Any error of the application.
 pub type BoxError = Box<dyn std::error::Error + Send + Sync>;
@@ -65,6 +65,9 @@ pub enum StartError {
     /// The node stopped while it was loading its data.
     #[error(transparent)]
     Stopped(#[from] StopReason),
+    /// [`Builder::receipts`](crate::Builder::receipts) was given a state machine with another output.
+    #[error("`receipts` names another state machine than the one that is started")]
+    OtherMachine,
 }
 
 /// An error of a call to a running node.
@@ -85,7 +88,8 @@ pub enum Error {
     /// The node's queue stayed full until the timeout. The update was not submitted.
     #[error("the node's queue is full, and nothing was submitted: try again later")]
     Busy,
-    /// The timeout passed. The update may have been applied, or may be applied later.
+    /// The timeout passed. The update may have been applied, or may be applied later. For the reason, see
+    /// [`Builder::explain_timeouts`](crate::Builder::explain_timeouts).
     #[error("timed out with an unknown outcome: an update may have been applied, or may be applied later")]
     Timeout,
     /// The node fell behind, and skipped the update's position by installing a snapshot.
@@ -103,12 +107,38 @@ pub enum Error {
     /// Too many other members reject the update, as during an upgrade that changes `validate`. It was not applied.
     #[error("other members reject the update, and it was not applied: they may run another version")]
     Refused,
+    /// The timeout passed for this reason. An update may have been applied, or may be applied later.
+    #[error("timed out with an unknown outcome, because {0}")]
+    Stalled(Missing),
+    /// This node, or too many other members, sign no receipts. The update was not submitted.
+    #[error(
+        "too few members sign receipts, and nothing was submitted: upgrade all of them, and start each with \
+         `Builder::receipts`"
+    )]
+    NoReceipts,
+    /// The update was applied, but no quorum has signed its output.
+    #[error(
+        "the update was applied, but no quorum has signed its output: members are down or have skipped it, or the \
+         output can't be encoded or differs between them"
+    )]
+    Uncertified,
+    /// The node no longer has the updates at a subscription's cursor. Those that it has begin at this position.
+    #[error("the subscriber has fallen behind: this node has only the updates from batch {} on", .0.sequence)]
+    FellBehind(Position),
 }
 
 impl Error {
     /// Returns true if the update may take effect despite this error, so that a retry could apply it twice.
     pub const fn is_outcome_unknown(&self) -> bool {
-        matches!(self, Self::Timeout | Self::Skipped | Self::Replaced | Self::Stopped(_))
+        matches!(
+            self,
+            Self::Timeout
+                | Self::Stalled(_)
+                | Self::Uncertified
+                | Self::Skipped
+                | Self::Replaced
+                | Self::Stopped(_)
+        )
     }
 }
 
@@ -214,4 +244,27 @@ pub enum ProofError {
     /// A quorum of this cluster has not signed the batch.
     #[error("the proof is not signed by this cluster: {0}")]
     Signatures(#[from] CertificateError),
+}
+
+/// An error decoding or verifying a [`Receipt`](crate::Receipt).
+#[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum ReceiptError {
+    /// The bytes are not a receipt.
+    #[error("the bytes are not a receipt")]
+    Malformed,
+    /// A replacement in the receipt was not certified by this cluster.
+    #[error("the receipt's council does not follow from this cluster: {0}")]
+    Council(#[from] LinkError),
+    /// A quorum of this cluster has not signed this update and output at this position and time.
+    #[error("the receipt was changed, or is not signed by this cluster: {0}")]
+    Signatures(#[from] CertificateError),
+    /// So many signers are known to be replaced that their keys and f faulty members could have forged the receipt.
+    #[error(
+        "too many of the receipt's signers were replaced: it is genuine only if their keys have not leaked"
+    )]
+    ReplacedSigners,
+    /// The receipt is valid, but its update or output can't be decoded as the given type.
+    #[error("the receipt's update or output has another type, or one that needs a self-describing format")]
+    OtherType,
 }

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use jurat_codec::EntryBytes;
+use jurat_crypto::Signature;
 use jurat_pbft::{Batch, CommitProof, Message, RequestDigest, Sequence};
 use serde::{Deserialize, Serialize};
 
@@ -39,6 +40,12 @@ pub enum Frame {
     Chunk(Sequence, u64, EntryBytes),
     /// The sender knows the receiver's key with another directory, and ignores it.
     KeyReused,
+    /// The sender knows the following frames, and whether it signs outputs. Release 9474618 closes the link at any of them.
+    SignsOutputs(bool),
+    /// A request for a signature on the outputs of the sender's bundle with this counter. It precedes that bundle.
+    FetchSignature(u128),
+    /// The signature on the outputs of the receiver's bundle with this counter, unless the sender lacks them.
+    Signature(u128, Option<Signature>),
 }
 
 impl Frame {

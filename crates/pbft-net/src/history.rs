@@ -13,6 +13,8 @@ pub(crate) struct Decided {
     pub(crate) batch: Batch,
     pub(crate) proof: CommitProof,
     pub(crate) bundles: Vec<Bundle>,
+    /// Indexes of the bundles that were ordered, but not applied.
+    pub(crate) skipped: Vec<usize>,
     /// Value of `History::weight` before this batch.
     offset: u64,
     /// Value of `History::bytes` before this batch.
@@ -32,7 +34,7 @@ pub(crate) struct History {
 }
 
 impl History {
-    pub(crate) fn push(&mut self, decision: Decision, bundles: Vec<Bundle>) {
+    pub(crate) fn push(&mut self, decision: Decision, bundles: Vec<Bundle>, skipped: Vec<usize>) {
         let Decision { sequence, batch, proof, .. } = decision;
         let offset = self.weight;
         self.weight += weight(&bundles);
@@ -41,7 +43,7 @@ impl History {
         self.bytes += (overhead + bundles.iter().map(Bundle::size).sum::<usize>()) as u64;
         self.places
             .extend(bundles.iter().enumerate().map(|(index, bundle)| (bundle.id.digest, (sequence, index))));
-        self.batches.insert(sequence, Decided { batch, proof, bundles, offset, bytes_before });
+        self.batches.insert(sequence, Decided { batch, proof, bundles, skipped, offset, bytes_before });
     }
 
     pub(crate) fn get(&self, sequence: Sequence) -> Option<&Decided> {

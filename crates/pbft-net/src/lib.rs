@@ -18,14 +18,17 @@ mod machine;
 mod nesting;
 mod network;
 mod node;
+mod output_tree;
 mod pool;
 mod promises;
 mod proof;
+mod receipt;
 mod request;
 mod roster;
 mod snapshot;
 mod state;
 mod status;
+mod subscription;
 #[cfg(any(test, feature = "testing"))]
 pub mod testing;
 mod writer;
@@ -33,14 +36,18 @@ mod writer;
 pub use builder::{Builder, Recovery};
 pub use bundle::MAX_UPDATE_BYTES;
 pub use cluster::{Cluster, Member};
-pub use error::{BoxError, ClusterError, Error, ProofError, ReplaceError, StartError, StopReason};
+pub use error::{
+    BoxError, ClusterError, Error, ProofError, ReceiptError, ReplaceError, StartError, StopReason,
+};
 pub use machine::{Context, StateMachine};
-pub use node::{Committed, Node};
-pub use proof::{Position, Proof};
+pub use node::{Certified, Committed, Node};
+pub use proof::{Position, Proof, ProofDetails};
+pub use receipt::{Receipt, Verified};
 pub use roster::Replacement;
-pub use status::{Counter, Problem, Role, Status};
+pub use status::{Counter, Missing, Problem, Role, Status};
+pub use subscription::{AppliedUpdate, Subscription};
 
-pub use jurat_crypto::{SigningKey, VerifyingKey};
+pub use jurat_crypto::{Signature, SigningKey, VerifyingKey};
 pub use jurat_pbft::{CouncilError, Evidence};
 
 /// Items for the tests of this workspace. They may change in any version.

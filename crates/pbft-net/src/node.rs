@@ -2,14 +2,16 @@
 
 use std::{any::Any, fmt, marker::PhantomData, panic::resume_unwind, pin::pin, sync::Arc, time::Duration};
 
+use jurat_pbft::Sequence;
 use tokio::{
     sync::{OwnedSemaphorePermit, Semaphore, oneshot, watch},
     time::sleep,
 };
 
 use crate::{
-    Error, Member, Proof, ReplaceError, Replacement, StateMachine, Status, StopReason, VerifyingKey,
-    driver::{Call, Event, Events, Read},
+    Error, Member, Missing, Position, Proof, Receipt, ReplaceError, Replacement, StateMachine, Status,
+    StopReason, Subscription, VerifyingKey,
+    driver::{Call, Event, Events, Read, ReceiptReply},
     machine::AnyOutput,
     request::Request,
 };
@@ -18,7 +20,7 @@ use crate::{
 const QUEUE_BYTES: usize = 16 << 20;
 /// Minimum charge for a waiting update, in bytes. It limits their number to 4096.
 const MIN_CHARGE: usize = 4 << 10;
-/// Maximum number of local reads that wait for the driver, and likewise of requests for the status.
+/// Maximum number of local reads that wait for the driver, and likewise of linearizable reads, of subscribers, and of requests for the status.
 const MAX_READS: usize = 1024;
 
 /// The result of a committed update.
@@ -31,6 +33,18 @@ pub struct Committed<T> {
     pub sequence: u64,
     /// Proof that a quorum ordered the update.
     pub proof: Proof,
+}
+
+/// The result of a committed update, with a receipt for it.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Certified<T> {
+    /// The value that [`StateMachine::apply`] returned, on this node and on a quorum.
+    pub output: T,
+    /// Sequence number of the update's batch. Several updates may share one.
+    pub sequence: u64,
+    /// The quorum's statement that the update was applied with this output.
+    pub receipt: Receipt,
 }
 
 /// A running member, started by a [`Builder`](crate::Builder). Clones share it, and dropping the last one stops it.
@@ -59,15 +73,63 @@ impl<S: StateMachine> Node<S> {
         Ok(Committed { output: downcast(output)?, sequence, proof })
     }
 
+    /// Commits an update like [`commit`](Self::commit), and waits until a quorum has signed its output. The members must have
+    /// turned on [`Builder::receipts`](crate::Builder::receipts).
+    ///
+    /// A timeout is [`Error::Uncertified`] if the update is applied by then, and otherwise [`Error::Stalled`].
+    pub async fn commit_certified(&self, update: S::Update) -> Result<Certified<S::Output>, Error> {
+        let request = Request::update::<S>(&update)?;
+        drop(update);
+        let Certified { output, sequence, receipt } = self.handle.commit_certified(request).await?;
+        Ok(Certified { output: downcast(output)?, sequence, receipt })
+    }
+
+    /// Reads a state that includes every commit that any node has returned before this call. That takes a round of consensus,
+    /// which concurrent reads and commits share. The node pauses while `read` runs. A timeout is [`Error::Stalled`].
+    pub async fn read<T: Send + 'static>(
+        &self,
+        read: impl FnOnce(&S) -> T + Send + 'static,
+    ) -> Result<T, Error> {
+        let result = self.query(&self.handle.current_reads, Event::CurrentRead, |state, _| read(state)).await;
+        result.map_err(|error| self.handle.explain(error))
+    }
+
     /// Reads this node's state without contacting others. It includes every commit that this node has returned, but may
     /// lack those of other nodes. The node pauses while `read` runs.
     pub async fn read_stale<T: Send + 'static>(
         &self,
         read: impl FnOnce(&S) -> T + Send + 'static,
     ) -> Result<T, Error> {
-        let query = Box::new(|state: &dyn Any| -> AnyOutput { Box::new(state.downcast_ref().map(read)) });
-        let event = |reply, permit| Event::Read(Read { query, reply, permit });
-        match self.handle.request(&self.handle.reads, 1, event).await? {
+        self.query(&self.handle.reads, Event::Read, |state, _| read(state)).await
+    }
+
+    /// Streams the applied updates in their order, from a position on. That is [`Position::FIRST`], or the
+    /// [cursor](Subscription::cursor) of an earlier subscription. Positions are the same on all members.
+    pub fn subscribe(&self, from: Position) -> Subscription<S::Update> {
+        Subscription::new(self.handle.feed.clone(), from)
+    }
+
+    /// Reads like [`read_stale`](Self::read_stale), and subscribes to exactly those updates that the state lacks.
+    pub async fn read_and_subscribe<T: Send + 'static>(
+        &self,
+        read: impl FnOnce(&S) -> T + Send + 'static,
+    ) -> Result<(T, Subscription<S::Update>), Error> {
+        let (value, last) =
+            self.query(&self.handle.reads, Event::Read, |state, last| (read(state), last)).await?;
+        Ok((value, self.subscribe(Position::new(last.next().0, 0, 0))))
+    }
+
+    async fn query<T: Send + 'static>(
+        &self,
+        capacity: &Arc<Semaphore>,
+        event: fn(Read) -> Event,
+        read: impl FnOnce(&S, Sequence) -> T + Send + 'static,
+    ) -> Result<T, Error> {
+        let query = Box::new(|state: &dyn Any, last| -> AnyOutput {
+            Box::new(state.downcast_ref().map(|state| read(state, last)))
+        });
+        let event = |reply, permit| event(Read { query, reply, permit });
+        match self.handle.request(capacity, 1, event).await?? {
             Ok(output) => downcast::<Option<T>>(output)?.ok_or(WRONG_TYPE),
             Err(panic) => resume_unwind(panic),
         }
@@ -87,7 +149,7 @@ impl<S: StateMachine> Node<S> {
 
     /// Waits until the node has stopped, and has released its directory and its port.
     pub async fn stopped(&self) -> StopReason {
-        self.handle.stopped().await
+        self.handle.feed.stopped().await
     }
 
     /// Stops the node, and waits like [`stopped`](Self::stopped). Killing the process is just as safe.
@@ -116,14 +178,37 @@ fn downcast<T: 'static>(output: AnyOutput) -> Result<T, Error> {
     output.downcast().map(|output| *output).map_err(|_| WRONG_TYPE)
 }
 
+/// The part of a node that a subscription needs. It does not keep the node running.
+#[derive(Clone)]
+pub(crate) struct Feed {
+    pub(crate) events: Events,
+    stopped: watch::Receiver<Option<StopReason>>,
+    pub(crate) pulls: Arc<Semaphore>,
+}
+
+impl Feed {
+    pub(crate) fn new(events: Events, stopped: watch::Receiver<Option<StopReason>>) -> Self {
+        Self { events, stopped, pulls: Arc::new(Semaphore::new(MAX_READS)) }
+    }
+
+    pub(crate) async fn stopped(&self) -> StopReason {
+        let mut stopped = self.stopped.clone();
+        let reason = stopped.wait_for(Option::is_some).await;
+        reason.ok().and_then(|reason| reason.clone()).unwrap_or(StopReason::Shutdown)
+    }
+}
+
 /// The part of a node that does not depend on the state machine's types.
 pub(crate) struct Handle {
     events: Events,
-    stopped: watch::Receiver<Option<StopReason>>,
+    feed: Feed,
+    pub(crate) diagnosis: watch::Receiver<Option<Missing>>,
     timeout: Duration,
+    explains_timeouts: bool,
     // The queues are separate, so that a node without a quorum still serves reads and its status.
     updates: Arc<Semaphore>,
     reads: Arc<Semaphore>,
+    current_reads: Arc<Semaphore>,
     statuses: Arc<Semaphore>,
 }
 
@@ -132,15 +217,48 @@ impl Handle {
         events: Events,
         stopped: watch::Receiver<Option<StopReason>>,
         timeout: Duration,
+        explains_timeouts: bool,
     ) -> Self {
-        let [updates, reads, statuses] =
-            [QUEUE_BYTES, MAX_READS, MAX_READS].map(Semaphore::new).map(Arc::new);
-        Self { events, stopped, timeout, updates, reads, statuses }
+        let updates = Arc::new(Semaphore::new(QUEUE_BYTES));
+        let [reads, current_reads, statuses] = [MAX_READS; 3].map(Semaphore::new).map(Arc::new);
+        let feed = Feed::new(events.clone(), stopped);
+        let diagnosis = watch::channel(None).1;
+        Self { events, feed, diagnosis, timeout, explains_timeouts, updates, reads, current_reads, statuses }
     }
 
     async fn commit(&self, request: Request) -> Result<Committed<AnyOutput>, Error> {
+        let result = self.submit(request, None).await;
+        result.map_err(|error| if self.explains_timeouts { self.explain(error) } else { error })
+    }
+
+    async fn commit_certified(&self, request: Request) -> Result<Certified<AnyOutput>, Error> {
+        let deadline = sleep(self.timeout);
+        let (reply, response) = oneshot::channel();
+        let Committed { output, sequence, .. } =
+            self.submit(request, Some(reply)).await.map_err(|error| self.explain(error))?;
+        tokio::select! {
+            biased;
+            // The update is applied, even if the node stops now.
+            receipt = response => Ok(Certified { output, sequence, receipt: receipt.map_err(|_| Error::Uncertified)? }),
+            () = deadline => Err(Error::Uncertified),
+        }
+    }
+
+    /// Adds the reason to a timeout.
+    fn explain(&self, error: Error) -> Error {
+        match error {
+            Error::Timeout => Error::Stalled(self.diagnosis.borrow().unwrap_or(Missing::Votes)),
+            other => other,
+        }
+    }
+
+    async fn submit(
+        &self,
+        request: Request,
+        receipt: Option<ReceiptReply>,
+    ) -> Result<Committed<AnyOutput>, Error> {
         let charge = u32::try_from(request.operation.len().max(MIN_CHARGE)).unwrap_or(u32::MAX);
-        let event = |reply, permit| Event::Call(Call::new(request, reply), permit);
+        let event = |reply, permit| Event::Call(Call::new(request, reply).with_receipt(receipt), permit);
         self.request(&self.updates, charge, event).await?
     }
 
@@ -163,16 +281,13 @@ impl Handle {
             biased;
             response = response => match response {
                 Ok(value) => Ok(value),
-                Err(_) => Err(Error::Stopped(self.stopped().await)),
+                Err(_) => Err(Error::Stopped(self.feed.stopped().await)),
             },
-            () = deadline => Err(Error::Timeout),
+            () = deadline => {
+                tracing::warn!("a call has {}", self.explain(Error::Timeout));
+                Err(Error::Timeout)
+            }
         }
-    }
-
-    async fn stopped(&self) -> StopReason {
-        let mut stopped = self.stopped.clone();
-        let reason = stopped.wait_for(Option::is_some).await;
-        reason.ok().and_then(|reason| reason.clone()).unwrap_or(StopReason::Shutdown)
     }
 }
 

@@ -3,11 +3,14 @@
 use std::sync::Arc;
 
 use jurat_crypto::{ByteReader, Digest, Signature};
-use jurat_pbft::{Batch, BatchTime, CommitProof, EpochLink, ReplicaId, RequestDigest, Sequence, View};
-use serde::de::DeserializeOwned;
+use jurat_pbft::{
+    Batch, BatchTime, CertificateError, CommitProof, EpochChain, EpochLink, ReplicaId, RequestDigest,
+    Sequence, StatementError, View,
+};
+use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
 use crate::{
-    Cluster, ProofError,
+    Cluster, ProofError, VerifyingKey,
     bundle::{Operation, Summary},
     cluster::extend_chain,
     layout::{push_count, push_part, read_digest, read_list},
@@ -17,7 +20,7 @@ use crate::{
 const LABEL: &[u8] = b"jurat/v1/pbft-net/proof\n";
 
 /// The place of an update in the total order. Positions compare in that order.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Position {
     /// Sequence number of the batch, from 1.
@@ -26,6 +29,30 @@ pub struct Position {
     pub bundle: usize,
     /// Index of the update in its bundle.
     pub index: usize,
+}
+
+impl Position {
+    /// The lowest position that an update can have.
+    pub const FIRST: Self = Self::new(1, 0, 0);
+
+    /// Creates a position, for example from a stored cursor.
+    pub const fn new(sequence: u64, bundle: usize, index: usize) -> Self {
+        Self { sequence, bundle, index }
+    }
+}
+
+/// The facts that a verified [`Proof`] shows about its update.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct ProofDetails {
+    /// The update's place in the total order.
+    pub position: Position,
+    /// Time of the update's batch, in milliseconds since the Unix epoch.
+    pub unix_millis: u64,
+    /// Key of the member that submitted the update.
+    pub submitter: VerifyingKey,
+    /// Keys of the members whose votes the proof has.
+    pub signers: Vec<VerifyingKey>,
 }
 
 /// Proof that a quorum ordered an update at a position. It contains the update, in the bytes that were ordered.
@@ -68,6 +95,34 @@ impl Proof {
         &self,
         cluster: &Cluster,
     ) -> Result<(U, Position), ProofError> {
+        let (position, _) = self.verify_order(cluster)?;
+        // Only bytes that a quorum has signed reach the application's decoder.
+        let Some(Operation::Update(bytes)) = Operation::decode(&self.operation) else {
+            return Err(ProofError::OtherUpdate);
+        };
+        let update = nesting::decode_update(bytes).map_err(|_| ProofError::OtherUpdate)?;
+        Ok((update, position))
+    }
+
+    /// Verifies the proof for whichever update it contains, and returns that update's time, submitter and signers.
+    pub fn verified_details(&self, cluster: &Cluster) -> Result<ProofDetails, ProofError> {
+        let (position, chain) = self.verify_order(cluster)?;
+        let BundleProof { batch, commit, summary, .. } = &*self.bundle;
+        // A faulty primary can order the bundle of a former member.
+        let key = |member| {
+            let key = chain.councils().find_map(|council| council.key(member));
+            key.copied().ok_or(CertificateError::from(StatementError::Stranger(member)))
+        };
+        Ok(ProofDetails {
+            position,
+            unix_millis: batch.time.0,
+            submitter: key(summary.origin)?,
+            signers: commit.commits.iter().map(|(signer, _)| key(*signer)).collect::<Result<_, _>>()?,
+        })
+    }
+
+    /// Verifies that the operation was ordered, and returns its position with all known councils.
+    fn verify_order(&self, cluster: &Cluster) -> Result<(Position, EpochChain), ProofError> {
         let BundleProof { links, batch, commit, summary } = &*self.bundle;
         if summary.operations.get(self.index) != Some(&Digest::of(&self.operation)) {
             return Err(ProofError::OtherUpdate);
@@ -78,13 +133,7 @@ impl Proof {
         let mut chain = cluster.known.clone();
         extend_chain(&mut chain, links)?;
         commit.verify(chain.council_at(commit.sequence))?;
-
-        // Only bytes that a quorum has signed reach the application's decoder.
-        let Some(Operation::Update(bytes)) = Operation::decode(&self.operation) else {
-            return Err(ProofError::OtherUpdate);
-        };
-        let update = nesting::decode_update(bytes).map_err(|_| ProofError::OtherUpdate)?;
-        Ok((update, Position { sequence: commit.sequence.0, bundle, index: self.index }))
+        Ok((Position { sequence: commit.sequence.0, bundle, index: self.index }, chain))
     }
 
     pub(crate) fn links(&self) -> &[EpochLink] {

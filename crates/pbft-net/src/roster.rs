@@ -103,6 +103,15 @@ impl Roster {
         self.is_member(id.origin) && !self.0[usize::from(id.origin.0)].counters.contains(id.counter)
     }
 
+    pub(crate) fn is_used(&self, member: ReplicaId, counter: u128) -> bool {
+        self.0.get(usize::from(member.0)).is_some_and(|seat| seat.counters.contains(counter))
+    }
+
+    /// Returns the highest counter among a member's applied bundles, or 0 if there is none.
+    pub(crate) fn highest_counter(&self, member: ReplicaId) -> u128 {
+        self.0.get(usize::from(member.0)).map_or(0, |seat| seat.counters.highest)
+    }
+
     /// Uses up a bundle's counter, and returns its origin's key. Returns `None` if the bundle must be skipped.
     pub(crate) fn spend(&mut self, bundle: &Bundle) -> Option<VerifyingKey> {
         if !self.is_fresh(&bundle.id) {

@@ -39,8 +39,10 @@ pub(crate) struct State {
 /// The results of a batch.
 #[derive(Default)]
 pub(crate) struct Applied {
-    /// The outputs of each bundle whose caller waits here.
+    /// The outputs of each bundle that is awaited.
     pub(crate) outputs: Vec<(Bundle, Vec<AnyOutput>)>,
+    /// Indexes of the bundles that were not applied.
+    pub(crate) skipped: Vec<usize>,
     pub(crate) change: Option<Change>,
     /// True if the caller must [take a snapshot](State::take_snapshot) before it uses the state's digest.
     pub(crate) needs_snapshot: bool,
@@ -84,8 +86,11 @@ impl State {
         let Decision { sequence, time, .. } = *decision;
         debug_assert_eq!(sequence, self.executed.sequence.next());
         let mut applied = Applied::default();
-        for bundle in bundles {
-            let Some(submitter) = self.roster.spend(bundle) else { continue };
+        for (index, bundle) in bundles.iter().enumerate() {
+            let Some(submitter) = self.roster.spend(bundle) else {
+                applied.skipped.push(index);
+                continue;
+            };
             let context = Context::new(sequence.0, time.0, submitter);
             let is_awaited = is_awaited(bundle);
             let mut outputs = Vec::new();

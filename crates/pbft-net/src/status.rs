@@ -29,6 +29,39 @@ pub struct Status {
     pub counters: BTreeMap<Counter, u64>,
     /// The conditions that need an operator's attention now. Each is also logged as a warning when it begins.
     pub problems: Vec<Problem>,
+    /// Number of batches that f + 1 members have reported as applied, and this node has not applied yet.
+    pub lag: u64,
+    /// Number of commits and linearizable reads that wait for the cluster, queued or already sent.
+    pub queued: usize,
+    /// The reason for which calls would time out now, if one is known.
+    pub missing: Option<Missing>,
+}
+
+/// The thing that a node's calls wait for.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum Missing {
+    /// The connected members are fewer than a quorum.
+    #[error("too few members are connected: {connected} with this one, and a quorum is {needed}")]
+    #[non_exhaustive]
+    Members {
+        /// Number of connected members, including this one.
+        connected: usize,
+        /// Number of members in a quorum.
+        needed: usize,
+    },
+    /// The members are changing their primary, or this node has no link to it.
+    #[error("this node has no primary: the members are choosing one, or it is not connected")]
+    Primary,
+    /// A quorum and the primary are connected, but have not ordered this node's bundle in time.
+    #[error("too few members have voted in time: they are slow or faulty, or reject the update")]
+    Votes,
+    /// The node waits to be admitted, or is catching up.
+    #[error("this node lacks the current state: it waits to be admitted, or is catching up")]
+    State,
+    /// The connected members that sign receipts are fewer than a quorum.
+    #[error("too few connected members sign receipts: start each with `Builder::receipts`")]
+    Signers,
 }
 
 /// A condition that needs an operator's attention, although the node keeps running.
@@ -114,6 +147,8 @@ pub enum Counter {
     RefusedBundles,
     /// This node cancelled a bundle that too few members accept, or that was left from an earlier start.
     CancelledBundles,
+    /// This node gave up collecting signatures for the receipts of a bundle.
+    UncertifiedBundles,
 }
 
 /// Counters that the driver and the links share.

@@ -8,8 +8,14 @@
 
 mod audit;
 mod clients;
+#[cfg(test)]
+mod customer_tests;
+#[cfg(test)]
+mod customers;
 mod failure;
 mod faults;
+#[cfg(test)]
+mod forgers;
 mod host;
 mod ledger;
 #[cfg(test)]

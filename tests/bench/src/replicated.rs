@@ -32,8 +32,11 @@ use crate::{
 /// The first argument with which this binary runs as a member.
 pub const MEMBER: &str = "--replicated-member";
 const MEMBERS: usize = 4;
-const SMALL: Shape = Shape { keys: 1_000, value_bytes: 256 };
-const LARGE: Shape = Shape { keys: 100_000, value_bytes: 1_000 };
+/// The beginning of a request for a receipt.
+const CERTIFY: &str = "!";
+const SMALL: Shape = Shape { keys: 1_000, value_bytes: 256, is_certified: false };
+const CERTIFIED: Shape = Shape { is_certified: true, ..SMALL };
+const LARGE: Shape = Shape { keys: 100_000, value_bytes: 1_000, is_certified: false };
 const LONG_RUN: usize = 1_000_000;
 /// Number of times that memory and disk are sampled in each quarter of the long run.
 const SAMPLES: usize = 25;
@@ -43,6 +46,8 @@ const START_TIMEOUT: Duration = Duration::from_secs(120);
 struct Shape {
     keys: usize,
     value_bytes: usize,
+    /// True if each response has a receipt.
+    is_certified: bool,
 }
 
 pub fn run(report: &mut Report) -> Result<(), String> {
@@ -58,6 +63,7 @@ fn beside_etcd(report: &mut Report) -> Result<(), BoxError> {
     for (clients, count) in [(1, 500), (CLIENTS, 100 * CLIENTS)] {
         let mut ours = Vec::new();
         let mut theirs = Vec::new();
+        let mut certified = Vec::new();
         let figures = |outcome: Outcome, cpu: f64| {
             [outcome.rate, outcome.percentile(50.0), outcome.percentile(99.0), 1e6 * cpu / outcome.done]
         };
@@ -68,6 +74,9 @@ fn beside_etcd(report: &mut Report) -> Result<(), BoxError> {
             let before = store.cpu_seconds();
             let outcome = store.write(0, clients, count, SMALL)?;
             ours.push(figures(outcome, store.cpu_seconds() - before));
+            let before = store.cpu_seconds();
+            let outcome = store.write(0, clients, count, CERTIFIED)?;
+            certified.push(figures(outcome, store.cpu_seconds() - before));
         }
         let rows =
             [("writes", "/s"), ("median latency", "ms"), ("99th percentile", "ms"), ("CPU time", "µs")];
@@ -75,6 +84,15 @@ fn beside_etcd(report: &mut Report) -> Result<(), BoxError> {
             let mean = |all: &[[f64; 4]]| all.iter().map(|turn| turn[index]).sum::<f64>() / f64::from(turns);
             report.figure(format!("{clients} at once, {what}: etcd"), mean(&theirs), unit);
             report.ratio(format!("{clients} at once, {what}"), mean(&ours), unit, &peer, mean(&theirs));
+            let name = format!("{clients} at once, certified, {what}");
+            report.ratio(
+                format!("{name}: beside plain"),
+                mean(&certified),
+                unit,
+                "plain commits",
+                mean(&ours),
+            );
+            report.ratio(name, mean(&certified), unit, &peer, mean(&theirs));
         }
     }
     Ok(())
@@ -227,17 +245,20 @@ fn bytes_below(path: &Path) -> u64 {
 
 /// Makes one write for each number, and returns their latencies in milliseconds.
 async fn client(
-    mut stream: TcpStream,
+    stream: TcpStream,
     numbers: impl Iterator<Item = usize>,
     shape: Shape,
 ) -> io::Result<Vec<f64>> {
     stream.set_nodelay(true)?;
     let value = "x".repeat(shape.value_bytes);
+    let mark = if shape.is_certified { CERTIFY } else { "" };
+    let mut stream = BufReader::new(stream);
     let mut latencies = Vec::new();
     for number in numbers {
         let start = Instant::now();
-        stream.write_all(format!("{} {value}\n", number % shape.keys).as_bytes()).await?;
-        stream.read_u8().await?;
+        stream.write_all(format!("{mark}{} {value}\n", number % shape.keys).as_bytes()).await?;
+        let length = stream.read_u16().await?;
+        stream.read_exact(&mut vec![0; length.into()]).await?;
         latencies.push(start.elapsed().as_secs_f64() * 1e3);
     }
     Ok(latencies)
@@ -290,6 +311,7 @@ async fn run_member(arguments: &[String]) -> Result<(), BoxError> {
     let members = (0..MEMBERS).map(|index| Member::new(key(index).verifying_key(), &addresses[index]));
     let builder =
         Builder::new(name, key(index), &Cluster::new("bench", members.collect::<Result<Vec<_>, _>>()?)?);
+    let builder = builder.receipts::<Store>();
     let node =
         if mode == "create" { builder.create(Store::default()).await? } else { builder.open().await? };
     let clients = TcpListener::bind(&addresses[MEMBERS + index]).await?;
@@ -305,14 +327,23 @@ async fn serve(node: Node<Store>, stream: TcpStream) -> Result<(), BoxError> {
     stream.set_nodelay(true)?;
     let mut lines = BufReader::new(stream).lines();
     while let Some(line) = lines.next_line().await? {
-        let (key, value) = line.split_once(' ').ok_or("a request has no value")?;
-        while let Err(error) = node.commit((key.into(), value.into())).await {
-            if error != Error::Skipped {
-                eprintln!("a write has failed: {error}");
-                return Err(error.into());
+        let (key, value) =
+            line.trim_start_matches(CERTIFY).split_once(' ').ok_or("a request has no value")?;
+        let receipt = loop {
+            let update = (key.into(), value.into());
+            let result = if line.starts_with(CERTIFY) {
+                node.commit_certified(update).await.map(|certified| certified.receipt.to_bytes())
+            } else {
+                node.commit(update).await.map(|_| Vec::new())
+            };
+            if result != Err(Error::Skipped) {
+                break result.inspect_err(|error| eprintln!("a write has failed: {error}"))?;
             }
-        }
-        lines.get_mut().write_u8(b'\n').await?;
+        };
+        lines
+            .get_mut()
+            .write_all(&[&u16::try_from(receipt.len())?.to_be_bytes()[..], &receipt].concat())
+            .await?;
     }
     Ok(())
 }

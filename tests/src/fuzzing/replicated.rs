@@ -1,12 +1,12 @@
-//! The decoders of `jurat-pbft-net`: frames with their bundles and offers, rosters, and proofs.
+//! The decoders of `jurat-pbft-net`: frames with their bundles and offers, rosters, proofs and receipts.
 
-use jurat_crypto::{Digest, SigningKey};
+use jurat_crypto::{Digest, Domain, SigningKey};
 use jurat_pbft::{
     Batch, BatchTime, Checkpoint, CheckpointCertificate, EpochChain, Phase, ReplicaId, RequestDigest,
     Sequence, StateDigest, Statement, View, Vote,
 };
 use jurat_pbft_net::{
-    Cluster, Member, Proof,
+    Cluster, Member, Position, Proof, Receipt,
     internal::{Bundle, Frame, Head, Offer, Operation, Roster},
 };
 
@@ -14,6 +14,7 @@ use super::{Seed, seed};
 
 /// The only update that the cluster has ordered.
 const UPDATE: u8 = 7;
+const OUTPUT: u8 = 8;
 
 fn key() -> SigningKey {
     SigningKey::from_seed(&[1; 32])
@@ -35,6 +36,7 @@ pub(super) fn decoders(input: &[u8]) -> Option<()> {
         assert_eq!(proof.to_bytes(), input);
         let position = proof.verify(&cluster(), &UPDATE).ok()?;
         assert_eq!((position.sequence, position.bundle, position.index), (1, 0, 0), "a forged proof");
+        assert_eq!(proof.verified_details(&cluster()).map(|details| details.unix_millis), Ok(9));
     } else if let Some(roster) = Roster::decode(input) {
         assert_eq!(roster.encode(), input);
     } else {
@@ -46,6 +48,43 @@ pub(super) fn decoders(input: &[u8]) -> Option<()> {
         }
     }
     Some(())
+}
+
+pub(super) fn receipts(input: &[u8]) -> Option<()> {
+    let receipt = Receipt::from_bytes(input).ok()?;
+    assert_eq!(receipt.to_bytes(), input);
+    let mut learnt = cluster();
+    let _ = learnt.learn_from_receipt(&receipt);
+    let verified = receipt.verify::<u8, u8>(&learnt).ok()?;
+    let content = (verified.update, verified.output, verified.position, verified.unix_millis);
+    assert_eq!(content, (UPDATE, OUTPUT, Position::new(1, 2, 5), 9), "a forged receipt");
+    Some(())
+}
+
+/// Builds a receipt from the description in `docs/formats.md`.
+pub(super) fn receipt_seeds() -> Vec<Seed> {
+    let [zero, one] = [0, 1].map(u32::to_be_bytes);
+    let index = 5;
+    let salt = [0xaa; 32];
+    let siblings = [0, 1, 2, 3, 4, 5, 6, 7].map(|level| [level; 32]);
+    let mut node = Digest::of_parts(&[&[0], &salt, &1_u64.to_be_bytes(), &[UPDATE, OUTPUT]]);
+    for (level, sibling) in siblings.iter().enumerate() {
+        let pair = if index & (1 << level) == 0 {
+            [*node.as_bytes(), *sibling]
+        } else {
+            [*sibling, *node.as_bytes()]
+        };
+        node = Digest::of_parts(&[&[1], pair.as_flattened()]);
+    }
+    let place = [&1_u64.to_be_bytes()[..], &2_u32.to_be_bytes(), &9_u64.to_be_bytes()].concat();
+    let council = cluster().first_council().clone();
+    let body = [council.digest().as_bytes(), &place[..], node.as_bytes()].concat();
+    let signature = Domain::new("jurat/v1/pbft-net/outputs").sign(&key(), council.network(), &body);
+    let sections: [&[&[u8]]; 2] = [
+        &[b"jurat/v1/pbft-net/receipt\n", &zero, &place, &one, &[0; 2], &signature.to_bytes()],
+        &[&[index], &salt, siblings.as_flattened(), &one, &[UPDATE], &one, &[OUTPUT]],
+    ];
+    vec![seed("receipt", sections.concat().concat())]
 }
 
 pub(super) fn seeds() -> Vec<Seed> {

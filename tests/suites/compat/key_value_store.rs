@@ -187,6 +187,35 @@ async fn beside_the_last_release_members_commit_upgrade_and_roll_back() {
 }
 
 #[tokio::test]
+async fn beside_the_last_release_receipts_wait_for_a_quorum_of_upgraded_members() {
+    let Some(release) = env::var_os("JURAT_LAST_KV") else {
+        return skip("only `cargo xtask upgrade` builds the release that this test needs");
+    };
+    let deployment = Deployment::new();
+    let [_first, mut second] = [0, 1].map(|index| deployment.spawn(Path::new(&release), "create", index));
+    let builder = |index| deployment.builder(index).receipts::<Store>();
+    let mut nodes: Vec<Node<Store>> = Vec::new();
+    for index in [2, 3] {
+        nodes.push(builder(index).create(Store::default()).await.unwrap());
+    }
+    let update = || ("colour".into(), Some("green".into()));
+    assert_eq!(nodes[0].commit_certified(update()).await.unwrap_err(), Error::NoReceipts);
+    assert_eq!(commit(&nodes[0], "colour", Some("red")).await, None);
+    // The old members order the empty bundle of a read.
+    assert_eq!(nodes[1].read(|store| store.0["colour"].clone()).await.unwrap(), "red");
+    assert_eq!(deployment.get(1, "colour").await, "red");
+
+    second.kill().await.unwrap();
+    let upgraded: Node<Store> = builder(1).open().await.unwrap();
+    let receipt = upgraded.commit_certified(update()).await.unwrap().receipt;
+    assert_eq!(
+        receipt.verify::<Update, Option<String>>(&deployment.cluster()).unwrap().output.unwrap(),
+        "red"
+    );
+    assert_eq!(deployment.get(0, "colour").await, "green");
+}
+
+#[tokio::test]
 async fn beside_the_last_release_an_update_that_it_cannot_decode_fails_no_other() {
     let Some(release) = env::var_os("JURAT_LAST_KV") else {
         return skip("only `cargo xtask upgrade` builds the release that this test needs");

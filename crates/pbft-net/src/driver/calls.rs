@@ -12,9 +12,10 @@ use jurat_pbft::{Decision, Sequence};
 use tokio::sync::{OwnedSemaphorePermit, oneshot};
 
 use super::{
-    Driver,
+    Driver, Pull,
     cancellation::{Probes, Retry},
     millis,
+    receipts::ReceiptReply,
 };
 use crate::{
     Committed, Error, Proof, Role, StopReason,
@@ -37,7 +38,8 @@ const MAX_PIPELINED: usize = 4;
 const MAX_RETRIES: usize = 64;
 
 type Reply = oneshot::Sender<Result<Committed<AnyOutput>, Error>>;
-type Query = Box<dyn FnOnce(&dyn Any) -> AnyOutput + Send>;
+/// A function of the state, and of the sequence of its last batch.
+type Query = Box<dyn FnOnce(&dyn Any, Sequence) -> AnyOutput + Send>;
 
 /// An operation to commit.
 pub(crate) struct Call {
@@ -49,14 +51,24 @@ impl Call {
     pub(crate) fn new(request: Request, reply: Reply) -> Self {
         Self {
             operation: request.operation,
-            caller: Caller { reply, elements: request.elements, refusals: 0 },
+            caller: Caller { reply, receipt: None, elements: request.elements, refusals: 0 },
         }
+    }
+
+    pub(crate) fn with_receipt(mut self, reply: Option<ReceiptReply>) -> Self {
+        self.caller.receipt = reply;
+        self
+    }
+
+    pub(super) const fn wants_receipt(&self) -> bool {
+        self.caller.receipt.is_some()
     }
 }
 
 /// The part of a call that is not in its bundle.
 pub(super) struct Caller {
     pub(super) reply: Reply,
+    pub(super) receipt: Option<ReceiptReply>,
     elements: usize,
     /// Number of times that other members have refused a bundle with this call alone.
     pub(super) refusals: u8,
@@ -74,20 +86,23 @@ pub(super) struct Flight {
 /// A read of the local state.
 pub(crate) struct Read {
     pub(crate) query: Query,
-    pub(crate) reply: oneshot::Sender<thread::Result<AnyOutput>>,
+    pub(crate) reply: oneshot::Sender<Result<thread::Result<AnyOutput>, Error>>,
     pub(crate) permit: OwnedSemaphorePermit,
 }
 
 pub(super) struct Calls {
     pub(super) queue: VecDeque<(Call, OwnedSemaphorePermit)>,
     pub(super) reads: Vec<Read>,
+    /// The linearizable reads, oldest first. Each waits for a bundle with at least this counter.
+    pub(super) current_reads: VecDeque<(u128, Read)>,
+    pub(super) pulls: Vec<Pull>,
     /// This member's waiting bundles by counter.
     pub(super) in_flight: BTreeMap<u128, Flight>,
     /// The calls of cancelled bundles, oldest first.
     pub(super) retries: VecDeque<Retry>,
     /// The lowest counter of this start.
     pub(super) first_counter: u128,
-    next_counter: u128,
+    pub(super) next_counter: u128,
 }
 
 impl Calls {
@@ -97,6 +112,8 @@ impl Calls {
         Self {
             queue: VecDeque::new(),
             reads: Vec::new(),
+            current_reads: VecDeque::new(),
+            pulls: Vec::new(),
             in_flight: BTreeMap::new(),
             retries: VecDeque::new(),
             first_counter,
@@ -124,9 +141,11 @@ impl Calls {
         self.queue.retain(|(call, _)| !call.caller.reply.is_closed());
         self.retries.retain(|retry| retry.calls.iter().any(|call| !call.caller.reply.is_closed()));
         self.reads.retain(|read| !read.reply.is_closed());
+        self.current_reads.retain(|(_, read)| !read.reply.is_closed());
+        self.pulls.retain(|pull| !pull.reply.is_closed());
     }
 
-    fn has_capacity(&self) -> bool {
+    pub(super) fn has_capacity(&self) -> bool {
         // A counter beyond the window would make the oldest bundle count as used.
         let is_in_window =
             self.in_flight.keys().next().is_none_or(|oldest| self.next_counter - oldest < WINDOW);
@@ -165,6 +184,7 @@ impl Calls {
 
 impl Driver {
     pub(super) fn serve_calls(&mut self) -> Result<(), StopReason> {
+        self.release_reads();
         self.serve_reads();
         if self.role() == Role::Joining {
             return Ok(());
@@ -186,7 +206,7 @@ impl Driver {
             } else if let Some(calls) = self.calls.take_retry(now) {
                 self.send_calls(calls, false)?;
             } else {
-                return Ok(());
+                return self.order_reads();
             }
         }
     }
@@ -194,10 +214,10 @@ impl Driver {
     fn serve_reads(&mut self) {
         let Some(state) = self.state.machine.state() else { return };
         for Read { query, reply, permit } in self.calls.reads.drain(..) {
-            let result = catch_unwind(AssertUnwindSafe(|| query(state)));
+            let result = catch_unwind(AssertUnwindSafe(|| query(state, self.state.executed.sequence)));
             // The state may include a batch whose quorum depends on a vote that a crash would erase.
             self.writer.when_durable(move || {
-                let _ = reply.send(result);
+                let _ = reply.send(Ok(result));
                 drop(permit);
             });
         }
@@ -211,11 +231,14 @@ impl Driver {
         }
     }
 
-    fn send_calls(&mut self, calls: Vec<Call>, is_pipelined: bool) -> Result<(), StopReason> {
+    pub(super) fn send_calls(&mut self, calls: Vec<Call>, is_pipelined: bool) -> Result<(), StopReason> {
         let (operations, callers): (Vec<_>, Vec<_>) =
             calls.into_iter().map(|call| (call.operation, call.caller)).unzip();
         let counter = self.calls.next_counter;
         self.calls.next_counter += 1;
+        if callers.iter().any(|caller| caller.receipt.is_some()) {
+            self.request_signatures(counter);
+        }
         let bundle = self.sign_bundle(counter, &operations);
         let probes = Probes::new(self.elapsed(), millis(self.settings.view_timeout));
         self.calls

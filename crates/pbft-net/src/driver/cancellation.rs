@@ -40,7 +40,7 @@ pub(super) struct Probes {
     /// The members that have asked for the bundle. A member does that if it has dropped a bundle unchecked, but not if it
     /// has refused it. Only release 9474618 asks in both cases.
     requesters: BTreeSet<ReplicaId>,
-    sent_at: u64,
+    pub(super) sent_at: u64,
     next_at: u64,
     /// Digest of the empty bundle, once that was sent.
     pub(super) cancellation: Option<RequestDigest>,
@@ -164,7 +164,8 @@ impl Driver {
         };
         let lacks_quorum = council.members().filter(may_accept).count() + 1 < council.quorum();
         let is_overdue = self.elapsed() > flight.probes.sent_at + 2 * self.replica.term_length();
-        self.replica.has_quorum() && (lacks_quorum || is_overdue)
+        // The empty bundle of a read is its own cancellation.
+        !flight.callers.is_empty() && self.replica.has_quorum() && (lacks_quorum || is_overdue)
     }
 
     /// Cancels an overdue bundle from an earlier start. No caller waits for it, and others may refuse it for ever.

@@ -98,7 +98,14 @@ impl Driver {
         let bundles: Option<Vec<_>> =
             decision.batch.requests.iter().map(|digest| self.pool.get(digest).cloned()).collect();
         let bundles = bundles.ok_or_else(|| StopReason::Damaged(format!("a bundle of batch {sequence}")))?;
-        let applied = self.state.apply(&decision, &bundles, |bundle| self.calls.awaits(bundle))?;
+        let is_awaited = |bundle: &Bundle| {
+            if bundle.id.origin == self.replica.id() {
+                self.calls.awaits(bundle)
+            } else {
+                self.settings.receipts.is_some() && self.peers.may_request(bundle)
+            }
+        };
+        let applied = self.state.apply(&decision, &bundles, is_awaited)?;
         if applied.needs_snapshot {
             // Others may need this member's vote for the batch. Without it, they would begin their pause after this one.
             self.writer.flush();
@@ -119,11 +126,14 @@ impl Driver {
         }
 
         for (bundle, outputs) in applied.outputs {
-            self.respond(&decision, bundle, outputs);
+            self.note_outputs(&decision, &bundle, &outputs);
+            if self.calls.awaits(&bundle) {
+                self.respond(&decision, bundle, outputs);
+            }
         }
         self.note_execution(decision.time);
         self.transfer.executed_at = self.elapsed();
-        self.history.push(decision, bundles);
+        self.history.push(decision, bundles, applied.skipped);
         // Other members drop bundles that can't be applied any more, so waiting for those would end the view.
         let spent = self.pool.withdraw(|bundle| !self.state.roster.is_fresh(&bundle.id));
         self.replica.withdraw_all(&spent);

@@ -25,7 +25,7 @@ impl Driver {
             + 6 * weight(&[]) * batches
             + 2 * self.history.weight_after(stored)
             + self.state.period();
-        let calls = self.calls.in_flight.len() + self.calls.retries.len() + self.calls.queue.len();
+        let calls = self.calls.in_flight.len() + self.queued() + self.receipts.open_counters().count();
         let limits = [
             ("batches in its journal", count_after(stored), batches),
             (

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use jurat_pbft::{Council, Input, Recipient, ReplicaId, Sequence};
 use tokio::sync::watch;
 
-use super::{Driver, fetches::Fetches, laggards::Laggard};
+use super::{Driver, fetches::Fetches, laggards::Laggard, signing::Exchange};
 use crate::{
     Counter, Role, StopReason, VerifyingKey,
     disk::{DirectoryId, Entry},
@@ -24,6 +24,7 @@ pub(super) struct Peer {
     /// The id under which the replica knows the peer. Until there is one, its votes are ignored.
     pub(super) id: Option<ReplicaId>,
     pub(super) fetches: Fetches,
+    pub(super) exchange: Exchange,
     /// The last executed sequence when the peer began to get the live traffic.
     pub(super) live_after: Sequence,
     /// Number of rounds of maintenance since the link came up, until the peer's first status.
@@ -113,6 +114,7 @@ impl Driver {
                 link,
                 id: None,
                 fetches: Fetches::default(),
+                exchange: Exchange::default(),
                 live_after: Sequence(0),
                 silent_rounds: Some(0),
             },
@@ -155,6 +157,7 @@ impl Driver {
     pub(super) fn on_disconnected(&mut self, link: LinkId) -> Result<(), StopReason> {
         self.peers.ignored.remove(&link);
         self.transfer.forget(link);
+        self.note_end_of(link);
         match self.peers.linked.remove(&link).and_then(|peer| peer.id) {
             Some(id) => self.step(Input::Disconnected(id)),
             None => Ok(()),

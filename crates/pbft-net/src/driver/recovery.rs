@@ -4,6 +4,7 @@ use std::{collections::BTreeMap, io};
 
 use jurat_pbft::{Config, EpochChain, Executed, Record, Replica};
 use jurat_store::Journal;
+use tokio::sync::watch;
 
 use super::{
     Driver,
@@ -14,6 +15,8 @@ use super::{
     millis,
     pace::Pace,
     peers::Peers,
+    receipts::Receipts,
+    signing::Signing,
     transfer::Transfer,
 };
 use crate::{
@@ -63,6 +66,9 @@ impl Driver {
             pool: Pool::default(),
             history: History::default(),
             calls: Calls::new(0),
+            receipts: Receipts::default(),
+            signing: Signing::default(),
+            diagnosis: watch::Sender::default(),
             snapshots: Snapshots::default(),
             transfer: Transfer::default(),
             peers: Peers::default(),

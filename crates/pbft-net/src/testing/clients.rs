@@ -2,7 +2,7 @@
 
 use tokio::sync::oneshot::{self, error::TryRecvError};
 
-use super::{FailureKind, Random, failure::Finding, recorder::Place, world::World};
+use super::{FailureKind, Random, failure::Finding, recorder::Recorded, world::World};
 use crate::{
     Committed, Error, Proof, StopReason,
     bundle::Operation,
@@ -106,12 +106,12 @@ impl World {
     ) -> Result<(), Finding> {
         match result {
             Ok(Committed { output, proof, .. }) => {
-                let place = output
-                    .downcast::<Place>()
+                let recorded = output
+                    .downcast::<Recorded>()
                     .map_err(|_| FailureKind::Cluster.because("it returns a foreign output"))?;
                 self.hosts[call.host].last_success = Some(call.called_at);
                 self.clients.proof = Some(proof);
-                self.ledger.acknowledge(&call.update, *place, call.lowest)
+                self.ledger.acknowledge(&call.update, recorded.0, call.lowest)
             }
             Err(error) if error.is_outcome_unknown() => {
                 self.clients.timed_out += usize::from(error == Error::Timeout);

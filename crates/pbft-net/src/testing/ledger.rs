@@ -144,12 +144,12 @@ impl Ledger {
         if version.is_bad { Ok(()) } else { agreed.expect_output(&own.output, version) }
     }
 
-    fn index_of(&self, Place(sequence, index): Place) -> usize {
+    pub(super) fn index_of(&self, Place(sequence, index): Place) -> usize {
         self.applied.partition_point(|earlier| earlier.context.sequence < sequence) + index
     }
 
     /// Uses up one call of an update. Returns false if there is none.
-    fn spend(&mut self, member: VerifyingKey, update: &[u8]) -> bool {
+    pub(super) fn spend(&mut self, member: VerifyingKey, update: &[u8]) -> bool {
         let credit = self.credit.entry((member, Digest::of(update))).or_default();
         let is_called = *credit > 0 || self.liars.contains(&member);
         *credit = credit.saturating_sub(1);
@@ -159,7 +159,17 @@ impl Ledger {
     /// Records a call, and returns the lowest index at which its update is linearizable.
     pub(super) fn call(&mut self, member: VerifyingKey, update: &[u8]) -> usize {
         *self.credit.entry((member, Digest::of(update))).or_default() += 1;
+        self.acknowledged_count()
+    }
+
+    /// Returns the number of updates up to the last one for which a call has returned.
+    pub(super) fn acknowledged_count(&self) -> usize {
         self.acknowledged.last().map_or(0, |last| last + 1)
+    }
+
+    #[cfg(test)]
+    pub(super) fn applied(&self) -> &[Application] {
+        &self.applied
     }
 
     /// Checks a call that has returned the output of the update at a place.

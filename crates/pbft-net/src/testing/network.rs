@@ -227,6 +227,8 @@ impl World {
                 FailureKind::Cluster.because(format!("member {from} sends a frame that is {error}"))
             })?;
             #[cfg(test)]
+            let Some(frame) = self.intercept(from, to, frame) else { continue };
+            #[cfg(test)]
             if self.hosts[from].is_liar {
                 for frame in self.tamper(from, to, frame) {
                     self.send(to, |permit| Event::Frame(link, frame, permit));

@@ -48,6 +48,8 @@ impl World {
         // With the default, no snapshot would be stored for thousands of batches.
         builder.journal_bytes = self.random.pick(&[0, 0, 600_000]).unwrap_or(0);
         builder.recovery = recovery;
+        #[cfg(test)]
+        self.customers.configure(index, &mut builder);
         let machine =
             if host.mode == Mode::Create { (self.ledger.initial)() } else { (host.version.blank)() };
         let new_id = DirectoryId((index as u128).to_be_bytes());

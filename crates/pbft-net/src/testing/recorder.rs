@@ -115,9 +115,13 @@ pub(super) enum Observation {
 }
 
 /// The sequence of an update's batch, and the number of updates that the batch has applied before it. A recorder returns
-/// this as the output, so that the caller can find its update in the ledger.
+/// this with the output, so that the caller can find its update in the ledger.
 #[derive(Clone, Copy, Default)]
+#[cfg_attr(test, derive(serde::Serialize, serde::Deserialize))]
 pub(super) struct Place(pub(super) u64, pub(super) usize);
+
+/// A recorder's output: the update's place, and the text of the state machine's output.
+pub(super) type Recorded = (Place, String);
 
 pub(super) struct Recorder {
     version: Version,
@@ -155,11 +159,12 @@ impl Machine for Recorder {
     fn apply(&mut self, update: &[u8], context: &Context) -> Result<AnyOutput, BoxError> {
         let applied = self.version.apply(&mut *self.machine, update, context);
         let output = self.report(applied)??;
-        let application = Application { context: context.clone(), update: update.to_vec(), output };
+        let application =
+            Application { context: context.clone(), update: update.to_vec(), output: output.clone() };
         self.record(Observation::Applied(Box::new(application)));
         let Place(sequence, index) = self.last;
         self.last = Place(context.sequence, if sequence == context.sequence { index + 1 } else { 0 });
-        Ok(Box::new(self.last))
+        Ok(Box::<Recorded>::new((self.last, output)))
     }
 
     fn snapshot(&self) -> Vec<u8> {

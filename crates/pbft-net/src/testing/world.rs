@@ -43,6 +43,8 @@ pub(super) struct World {
     pub(super) may_diverge: bool,
     #[cfg(test)]
     pub(super) plot: super::liars::Plot,
+    #[cfg(test)]
+    pub(super) customers: super::customers::Customers,
 }
 
 impl World {
@@ -72,6 +74,8 @@ impl World {
             may_diverge: false,
             #[cfg(test)]
             plot: super::liars::Plot::default(),
+            #[cfg(test)]
+            customers: super::customers::Customers::default(),
         };
         (0..members).try_for_each(|host| world.start(host, None))?;
         world.wait_for("the first start", PATIENCE, &mut |_| Ok(Vec::new()), |world| {
@@ -187,6 +191,8 @@ impl World {
         self.operate()?;
         self.maintain_network();
         self.burst(generate)?;
+        #[cfg(test)]
+        self.serve_customers()?;
         self.next_round += ROUND;
         while self.now < self.next_round {
             self.deliver_frames()?;
@@ -220,6 +226,8 @@ impl World {
         self.collect_frames(index);
         if !matches!(ran, Err(Exit::Failed(_))) {
             self.collect_responses(index).map_err(|finding| self.blame(index, finding))?;
+            #[cfg(test)]
+            self.check_customers()?;
         }
         ran.or_else(|exit| self.on_exit(index, exit))
     }

@@ -23,8 +23,8 @@ use crate::{harness::eventually, network::Ports};
 /// Number of consecutive requests that use one key. The checker's time grows exponentially with it.
 const REQUESTS_PER_KEY: usize = 10;
 
-/// Builds the example next to this test, unless `cargo xtask` has done so.
-fn example() -> PathBuf {
+/// Builds an example next to this test, unless `cargo xtask` has done so.
+pub(crate) fn example(name: &str) -> PathBuf {
     let profile = env::current_exe().unwrap().ancestors().nth(2).unwrap().to_owned();
     if env::var_os("JURAT_BIN").is_none() {
         let mut cargo = process::Command::new(env!("CARGO"));
@@ -32,7 +32,7 @@ fn example() -> PathBuf {
         cargo.arg(profile.parent().unwrap()).args(profile.ends_with("release").then_some("--release"));
         assert!(cargo.status().unwrap().success());
     }
-    profile.join("examples/kv")
+    profile.join("examples").join(name)
 }
 
 /// The specification of one key: a request may set a value, and returns the previous one.
@@ -83,7 +83,7 @@ async fn request(history: &Mutex<History>, ports: &Ports, member: usize, key: Op
 
 #[tokio::test]
 async fn the_store_is_linearizable_through_kills() {
-    let program = example();
+    let program = example("kv");
     let directory = tempfile::tempdir().unwrap();
     let ports = Arc::new(Ports::reserve());
     let start = |mode: &str, member: usize| {

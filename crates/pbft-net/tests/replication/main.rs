@@ -9,5 +9,6 @@ mod liars;
 mod mistakes;
 mod network;
 mod offers;
+mod receipts;
 mod replacement;
 mod snapshots;

@@ -1,0 +1,167 @@
+//! Signs the outputs of other members' bundles, on request.
+//!
+//! **Only requested bundles cost anything.** An origin sends its request ahead of the bundle, and links keep their order. So
+//! a bundle that its origin has sent without one is not hashed. Any other is, as in a replay, because a request may follow.
+//!
+//! **Release 9474618 closes a link at an unknown frame.** So a node announces once on each link that it signs, and sends
+//! requests only after that. If the link ends without the peer's announcement, the node is silent on the next ones.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use jurat_pbft::{Decision, ReplicaId};
+
+use super::{Driver, peers::Peers};
+use crate::{
+    Counter, VerifyingKey, bundle::Bundle, frame::Frame, link::LinkId, machine::AnyOutput,
+    output_tree::OutputTree, receipt::Outcome,
+};
+
+/// Maximum number of one member's outcomes that are kept, and likewise of its requests that wait.
+const KEPT: usize = 1024;
+/// Time for which a peer that has closed a link at the announcement counts as an old release, in milliseconds.
+const SILENCE: u64 = 10_000;
+
+/// The exchange about receipts on one link.
+#[derive(Default)]
+pub(super) struct Exchange {
+    /// True once a frame has arrived. A link that ends earlier shows nothing about its peer's release.
+    is_alive: bool,
+    pub(super) has_announced: bool,
+    /// Whether the peer signs, once it has announced that.
+    pub(super) peer_signs: Option<bool>,
+    /// The counters of the peer's bundles whose signatures it waits for.
+    requests: BTreeSet<u128>,
+    /// The highest counter up to which all of the peer's requests have arrived.
+    requested_through: u128,
+}
+
+#[derive(Default)]
+pub(super) struct Signing {
+    /// The latest outcomes of each member's bundles, by counter.
+    outcomes: BTreeMap<ReplicaId, BTreeMap<u128, Outcome>>,
+    /// The peers whose link has ended without a response to the announcement, with the time of that.
+    unanswered: BTreeMap<VerifyingKey, u64>,
+}
+
+impl Peers {
+    /// Returns false if the origin of another member's bundle is known to want no signature for it.
+    pub(super) fn may_request(&self, bundle: &Bundle) -> bool {
+        self.member(bundle.id.origin).is_none_or(|peer| {
+            let Exchange { requests, requested_through, .. } = &peer.exchange;
+            bundle.id.counter > *requested_through || requests.contains(&bundle.id.counter)
+        })
+    }
+}
+
+impl Driver {
+    /// Returns the number of other members' bundles whose outputs this one has hashed, and still keeps.
+    #[cfg(test)]
+    pub(crate) fn outcomes(&self) -> usize {
+        self.signing.outcomes.values().map(BTreeMap::len).sum()
+    }
+
+    /// Takes note of any frame, and handles announcements and requests. Those count even while this node has no state.
+    pub(super) fn note_frame(&mut self, link: LinkId, frame: &Frame) {
+        let Some(peer) = self.peers.linked.get_mut(&link) else { return };
+        let exchange = &mut peer.exchange;
+        exchange.is_alive = true;
+        match frame {
+            Frame::SignsOutputs(signs) => {
+                exchange.peer_signs = Some(*signs);
+                self.signing.unanswered.remove(&peer.link.key);
+                self.announce(link);
+            }
+            Frame::FetchSignature(counter) => {
+                exchange.requests.insert(*counter);
+                if exchange.requests.len() > KEPT {
+                    exchange.requests.pop_first();
+                    self.counters.add(Counter::ThrottledResponses);
+                }
+            }
+            Frame::Bundle(bundle) if exchange.peer_signs.is_some() && peer.id == Some(bundle.id.origin) => {
+                exchange.requested_through = exchange.requested_through.max(bundle.id.counter);
+            }
+            _ => {}
+        }
+    }
+
+    pub(super) fn note_end_of(&mut self, link: LinkId) {
+        if let Some(peer) = self.peers.linked.get(&link)
+            && peer.exchange.has_announced
+            && peer.exchange.peer_signs.is_none()
+        {
+            self.signing.unanswered.insert(peer.link.key, self.clock.elapsed());
+        }
+    }
+
+    pub(super) fn seems_old(&self, peer: &VerifyingKey) -> bool {
+        self.signing.unanswered.get(peer).is_some_and(|at| self.elapsed() < at + SILENCE)
+    }
+
+    /// Announces on the new links. An upgraded peer does so itself, so one that seemed old is tried again only on demand.
+    pub(super) fn announce_where_due(&mut self) {
+        let is_due = |key| {
+            !self.signing.unanswered.contains_key(key) || (self.receipts.is_needed() && !self.seems_old(key))
+        };
+        let new =
+            self.peers.linked.values().filter(|peer| peer.exchange.is_alive && !peer.exchange.has_announced);
+        let due: Vec<_> = new.filter(|peer| is_due(&peer.link.key)).map(|peer| peer.link.id).collect();
+        for link in due {
+            self.announce(link);
+        }
+    }
+
+    fn announce(&mut self, link: LinkId) {
+        let Some(peer) = self.peers.linked.get_mut(&link).filter(|peer| !peer.exchange.has_announced) else {
+            return;
+        };
+        peer.exchange.has_announced = true;
+        peer.link.send(&Frame::SignsOutputs(self.settings.receipts.is_some()).encode());
+        for counter in self.receipts.open_counters() {
+            peer.link.send(&Frame::FetchSignature(counter).encode());
+        }
+    }
+
+    /// Hashes the outputs of an applied bundle, if its origin may want receipts.
+    pub(super) fn note_outputs(&mut self, decision: &Decision, bundle: &Bundle, outputs: &[AnyOutput]) {
+        let Some(encoder) = self.settings.receipts else { return };
+        let id = bundle.id;
+        let is_own = id.origin == self.replica.id();
+        if outputs.is_empty() || (is_own && !self.receipts.is_open(id.counter)) {
+            return;
+        }
+        // Of equal bundles in a batch, only the first is applied.
+        let mut requests = (0..).zip(&decision.batch.requests);
+        let Some((index, _)) = requests.find(|(_, digest)| **digest == id.digest) else { return };
+        let tree = OutputTree::new(bundle, outputs, encoder);
+        let outcome = Outcome {
+            sequence: decision.sequence,
+            bundle: index,
+            unix_millis: decision.time.0,
+            root: tree.root,
+        };
+        if is_own {
+            return self.on_own_outcome(id.counter, outcome, tree);
+        }
+        let outcomes = self.signing.outcomes.entry(id.origin).or_default();
+        outcomes.insert(id.counter, outcome);
+        if outcomes.len() > KEPT {
+            outcomes.pop_first();
+        }
+    }
+
+    /// Responds to the requests whose counters are used. Without the outcome, as after a download, it declines.
+    pub(super) fn send_signatures(&mut self) {
+        for peer in self.peers.linked.values_mut() {
+            let Some(origin) = peer.id else { continue };
+            let is_used = |counter: &u128| self.state.roster.is_used(origin, *counter);
+            for counter in peer.exchange.requests.extract_if(.., is_used) {
+                let outcome = self.signing.outcomes.get(&origin).and_then(|outcomes| outcomes.get(&counter));
+                let signature = outcome
+                    .map(|outcome| outcome.sign(&self.settings.key, self.chain.council_at(outcome.sequence)));
+                // The batch's quorum may depend on a vote that a crash would erase.
+                self.writer.when_durable(peer.link.prepare(&Frame::Signature(counter, signature).encode()));
+            }
+        }
+    }
+}

@@ -1,0 +1,81 @@
+//! Attacks on receipts: liars that withhold or falsify their signatures, and that forge receipts with all keys they may have.
+
+use std::{collections::BTreeMap, sync::Arc};
+
+use jurat_crypto::Signature;
+use jurat_pbft::{Council, ReplicaId, Sequence};
+
+use super::{customers::Release, failure::Finding, recorder::Recorded, world::World};
+use crate::{
+    Receipt,
+    frame::Frame,
+    receipt::{Outcome, SignedOutcome},
+};
+
+impl World {
+    /// Returns the frame that arrives in place of a sent one, if any does. No liar's signature ever helps.
+    pub(super) fn intercept(&mut self, from: usize, to: usize, frame: Frame) -> Option<Frame> {
+        if !matches!(frame, Frame::SignsOutputs(_) | Frame::FetchSignature(_) | Frame::Signature(..)) {
+            return Some(frame);
+        }
+        self.customers.frames += 1;
+        if self.customers.release(to) == Release::Old {
+            self.network.cut(from, to, self.now);
+            return None;
+        }
+        if !self.hosts[from].is_liar {
+            return Some(frame);
+        }
+        match (frame, self.random.below(4)) {
+            (_, 0) => None,
+            (Frame::SignsOutputs(_), 1) => Some(Frame::SignsOutputs(false)),
+            (Frame::Signature(counter, _), 1) => Some(Frame::Signature(counter, None)),
+            (Frame::Signature(counter, _), 2) => Some(Frame::FetchSignature(counter)),
+            (Frame::Signature(counter, _), _) => {
+                Some(Frame::Signature(counter, Some(self.hosts[from].key.sign(b"other"))))
+            }
+            (frame, _) => Some(frame),
+        }
+    }
+
+    /// Changes the output of the first and the latest receipt, and shows the verifier all that liars can make of that.
+    pub(super) fn forge_receipts(&mut self) -> Result<(), Finding> {
+        let verifier = self.customers.verifier.clone().unwrap();
+        let victim =
+            if self.customers.forgets_replacements { self.cluster.clone() } else { verifier.clone() };
+        let receipts = &self.customers.receipts;
+        for genuine in [receipts[0].clone(), receipts[receipts.len() - 1].clone()] {
+            let mut branch = genuine.branch.clone();
+            let (place, _): Recorded = jurat_codec::decode(&branch.output).unwrap();
+            branch.output = jurat_codec::encode(&(place, "forged"));
+            // The founders' keys may also sign for a position after their end.
+            let sequence = self.random.pick(&[genuine.bundle.outcome.sequence, Sequence(u64::MAX)]).unwrap();
+            let outcome = Outcome { root: branch.root(), sequence, ..genuine.bundle.outcome };
+            let council = verifier.known.council_at(genuine.bundle.outcome.sequence);
+            let own = self.corrupt_signatures(&outcome, council, verifier.known.last());
+            self.customers.forged_quorums += usize::from(own.len() >= council.quorum());
+
+            let mut mixed = BTreeMap::from_iter(genuine.bundle.signatures.clone());
+            mixed.extend(own.clone());
+            let repeated = own.iter().flat_map(|signature| vec![*signature; council.quorum()]).collect();
+            for signatures in [own, mixed.into_iter().collect(), repeated] {
+                let bundle =
+                    Arc::new(SignedOutcome { links: genuine.bundle.links.clone(), outcome, signatures });
+                self.audit_receipt(&Receipt { bundle, branch: branch.clone() }.to_bytes(), &victim)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Signs with the liars' keys, and with those that the current council lacks.
+    fn corrupt_signatures(
+        &self,
+        outcome: &Outcome,
+        council: &Council,
+        current: &Council,
+    ) -> Vec<(ReplicaId, Signature)> {
+        let host = |id: ReplicaId| &self.hosts[usize::from(id.0)];
+        let corrupt = council.members().filter(|id| host(*id).is_liar || !current.contains(*id));
+        corrupt.map(|id| (id, outcome.sign(&host(id).key, council))).collect()
+    }
+}
