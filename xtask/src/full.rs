@@ -75,7 +75,11 @@ fn named_scenarios() -> Result<Vec<Step>, String> {
 
 /// Plays 2000 histories of `jurat-pbft-net` in its own simulator.
 fn replicated() -> Step {
-    let line = format!("cargo test {SAME_FEATURES} --package jurat-pbft-net --lib generated_histories");
+    // Only this crate is compiled again, and it keeps its assertions.
+    let line = format!(
+        "cargo test {SAME_FEATURES} --package jurat-pbft-net --config profile.dev.package.jurat-pbft-net.opt-level=2 \
+         --lib generated_histories -- --nocapture"
+    );
     Step::new("replicated state machines", CommandLine::new(&line).env("JURAT_REPLICATED_SEEDS", "0..2000"))
 }
 

@@ -60,7 +60,7 @@ pub struct Builder {
     pub(crate) journal_bytes: u64,
     pub(crate) recovery: Option<Recovery>,
     listen: Option<String>,
-    timeout: Duration,
+    pub(crate) timeout: Duration,
 }
 
 impl Builder {

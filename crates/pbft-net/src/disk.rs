@@ -1,14 +1,14 @@
 //! A member's directory: a journal, and the snapshot from which the journal continues.
 //!
 //! A snapshot counts only once a journal's header names it. A crash before that leaves a spare file, which the next
-//! start removes.
+//! start removes. A further file has the replacements that the member has learnt of before its journal reached them.
 
 use std::{
     path::{Path, PathBuf},
     sync::Arc,
 };
 
-use jurat_crypto::{Digest, NetworkId, VerifyingKey};
+use jurat_crypto::{ByteReader, Digest, NetworkId, VerifyingKey};
 use jurat_pbft::{CheckpointCertificate, EpochLink, Record, Sequence};
 use jurat_store::{DataDir, DataDirError, DiskError, Journal, Vfs};
 use serde::{Deserialize, Serialize};
@@ -16,10 +16,14 @@ use serde::{Deserialize, Serialize};
 use crate::{
     StartError, StopReason,
     bundle::Bundle,
+    layout::{push_count, push_part, read_list},
     snapshot::{Head, Snapshot},
 };
 
 const SNAPSHOT_PREFIX: &str = "snapshot-";
+const LINKS: &str = "replacements";
+/// Maximum size of the file of replacements, in bytes. The most links that a cluster can have take a quarter of this.
+const MAX_LINKS_BYTES: u64 = 32 << 20;
 /// Size of the parts of a snapshot that are synced one by one, in bytes. A sync of the journal, and so every vote, may
 /// have to wait for all data that is on its way to the same disk.
 const SYNC_BYTES: usize = 4 << 20;
@@ -118,6 +122,34 @@ impl Directory {
             }
         }
         Ok(())
+    }
+
+    /// Replaces the file of replacements. A crash leaves the old one or the new one.
+    pub(crate) fn write_links(&self, links: &[EpochLink]) -> Result<(), DiskError> {
+        let mut bytes = Vec::new();
+        push_count(&mut bytes, links.len());
+        for link in links {
+            push_part(&mut bytes, &link.encode());
+        }
+        let draft = self.path.join(LINKS).with_extension("new");
+        if self.vfs.file_len(&draft)?.is_some() {
+            self.vfs.remove_file(&draft)?;
+        }
+        let file = self.vfs.create(&draft)?;
+        file.write_at(0, &bytes)?;
+        file.sync()?;
+        self.vfs.rename(&draft, &self.path.join(LINKS))?;
+        self.vfs.sync_dir(&self.path)
+    }
+
+    /// Reads the file of replacements, without verifying them. Returns `None` if it is malformed.
+    pub(crate) fn read_links(&self) -> Result<Option<Vec<EpochLink>>, DiskError> {
+        let path = self.path.join(LINKS);
+        if self.vfs.file_len(&path)?.is_none() {
+            return Ok(Some(Vec::new()));
+        }
+        let bytes = self.vfs.read(&path, MAX_LINKS_BYTES)?;
+        Ok(read_list(&mut ByteReader(&bytes), |reader| EpochLink::decode(reader.part()?).ok()))
     }
 
     fn snapshot_path(&self, sequence: Sequence) -> PathBuf {

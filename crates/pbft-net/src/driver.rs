@@ -24,7 +24,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use jurat_pbft::{BatchTime, EpochChain, Evidence, Input, Now, Replica, ReplicaId};
+use jurat_pbft::{BatchTime, Epoch, EpochChain, Evidence, Input, Now, Replica, ReplicaId};
 use tokio::sync::{OwnedSemaphorePermit, oneshot};
 
 pub(crate) use self::calls::{Call, Read};
@@ -85,6 +85,8 @@ pub(crate) struct Driver {
     chain: EpochChain,
     /// Those councils, and the later ones that a member or [`Cluster::learn`](crate::Cluster::learn) has proven.
     known: EpochChain,
+    /// The last epoch that this start has written to the file of replacements.
+    stored_epoch: Epoch,
     state: State,
     pool: Pool,
     history: History,
@@ -148,7 +150,10 @@ impl Driver {
             Event::Connected(link, _permit) => self.on_connected(*link)?,
             Event::Disconnected(link) => self.on_disconnected(link)?,
             Event::Frame(link, frame, _permit) => self.on_frame(link, frame)?,
-            Event::Call(call, permit) => self.calls.queue.push_back((call, permit)),
+            Event::Call(mut call, permit) => {
+                call.caller.received_at = self.elapsed();
+                self.calls.queue.push_back((call, permit));
+            }
             Event::Read(read) => self.calls.reads.push(read),
             Event::Status(reply, _permit) => drop(reply.send(self.status())),
             Event::Stored(snapshot) => self.on_stored(snapshot)?,
@@ -201,6 +206,7 @@ impl Driver {
         self.sweep_pool();
         self.announce_overdue()?;
         self.probe_overdue();
+        self.store_learnt_links();
         self.maintain_laggards();
         self.maintain_transfer();
         self.review_health();

@@ -85,8 +85,12 @@ pub enum Error {
     /// The node's queue stayed full until the timeout. The update was not submitted.
     #[error("the node's queue is full, and nothing was submitted: try again later")]
     Busy,
-    /// The timeout passed. The update may have been applied, or may be applied later.
-    #[error("timed out with an unknown outcome: an update may have been applied, or may be applied later")]
+    /// The timeout passed. The update may have been applied, or may be applied later. It may also be one that other members
+    /// reject, if the node could not withdraw it in time.
+    #[error(
+        "timed out with an unknown outcome: an update may have been applied, may be applied later, or may be one that \
+         other members reject"
+    )]
     Timeout,
     /// The node fell behind, and skipped the update's position by installing a snapshot.
     #[error("the outcome is unknown: this node caught up from a snapshot, which has no outputs")]
@@ -103,6 +107,11 @@ pub enum Error {
     /// Too many other members reject the update, as during an upgrade that changes `validate`. It was not applied.
     #[error("other members reject the update, and it was not applied: they may run another version")]
     Refused,
+    /// Too few members have accepted the update, so the node has withdrawn it. It was not applied, and may succeed later.
+    #[error(
+        "too few members accept the update, and it was not applied: some are down or run another version, so try again later"
+    )]
+    Cancelled,
 }
 
 impl Error {

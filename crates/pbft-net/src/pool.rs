@@ -7,7 +7,7 @@ use jurat_pbft::{ReplicaId, RequestDigest};
 use crate::bundle::{Bundle, BundleId};
 
 /// Maximum number of one member's waiting bundles.
-const QUOTA_BUNDLES: usize = 32;
+pub(crate) const QUOTA_BUNDLES: usize = 32;
 /// Maximum size of all waiting bundles, in bytes. Each member has an equal share, which its last bundle may exceed.
 const QUOTA_BYTES: usize = 32 << 20;
 

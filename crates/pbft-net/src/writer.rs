@@ -6,6 +6,7 @@ use std::{
     thread::{self, JoinHandle},
 };
 
+use jurat_pbft::EpochLink;
 use jurat_store::{Journal, JournalError};
 
 use crate::{
@@ -35,6 +36,7 @@ pub(crate) struct Job {
 pub(crate) enum SnapshotJob {
     Store(Snapshot),
     Remove(Snapshot),
+    StoreLinks(Vec<EpochLink>),
 }
 
 /// The driver's handle to the disk. Dropping it waits until the directory is released.
@@ -115,6 +117,11 @@ impl Writer {
         let _ = self.snapshots.queue.send(SnapshotJob::Store(snapshot));
     }
 
+    /// Writes the known replacements in the background.
+    pub(crate) fn store_links(&self, links: Vec<EpochLink>) {
+        let _ = self.snapshots.queue.send(SnapshotJob::StoreLinks(links));
+    }
+
     /// Frees the file and memory of a snapshot that no journal continues from, in the background.
     pub(crate) fn discard(&self, snapshot: Snapshot) {
         let _ = self.snapshots.queue.send(SnapshotJob::Remove(snapshot));
@@ -138,6 +145,7 @@ impl SnapshotJob {
             Self::Remove(snapshot) => {
                 directory.remove_snapshots(|sequence| sequence == snapshot.head.sequence)?;
             }
+            Self::StoreLinks(links) => directory.write_links(&links)?,
         }
         Ok(())
     }

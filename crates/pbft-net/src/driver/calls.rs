@@ -49,7 +49,7 @@ impl Call {
     pub(crate) fn new(request: Request, reply: Reply) -> Self {
         Self {
             operation: request.operation,
-            caller: Caller { reply, elements: request.elements, refusals: 0 },
+            caller: Caller { reply, elements: request.elements, refusals: 0, received_at: 0 },
         }
     }
 }
@@ -58,8 +58,10 @@ impl Call {
 pub(super) struct Caller {
     pub(super) reply: Reply,
     elements: usize,
-    /// Number of times that other members have refused a bundle with this call alone.
+    /// Number of times that another member has refused a bundle with this call alone.
     pub(super) refusals: u8,
+    /// The time at which the driver got the call, in milliseconds since the start.
+    pub(super) received_at: u64,
 }
 
 /// A bundle of this member that waits to be ordered.

@@ -62,12 +62,9 @@ impl Probes {
         self.cancellation.is_none() && self.stances.get(&member) != Some(&Stance::Holds)
     }
 
-    /// Returns true if the refusals leave no quorum. That takes more than f members, so liars can delay a valid update,
-    /// but not make it fail.
-    fn is_refused_by(&self, council: &Council) -> bool {
+    fn count_refusers(&self, council: &Council) -> usize {
         let lacking = council.members().filter(|member| self.stances.get(member) == Some(&Stance::Lacks));
-        let refusers = lacking.filter(|member| !self.requesters.contains(member));
-        refusers.count() > council.size() - council.quorum()
+        lacking.filter(|member| !self.requesters.contains(member)).count()
     }
 }
 
@@ -117,6 +114,9 @@ impl Calls {
 
 impl Driver {
     pub(super) fn probe_overdue(&mut self) {
+        if self.is_outdated() {
+            return;
+        }
         let now = self.elapsed();
         let mut probes = Vec::new();
         for flight in self.calls.in_flight.values_mut().filter(|flight| flight.probes.next_at <= now) {
@@ -193,21 +193,32 @@ impl Driver {
 
     /// Retries or fails the calls of a bundle whose cancellation was applied.
     pub(super) fn on_cancelled(&mut self, flight: Flight) {
-        let is_refused = flight.probes.is_refused_by(self.replica.council());
+        let council = self.replica.council();
+        let refusers = flight.probes.count_refusers(council);
+        // That takes more than f members, so liars can't make a valid update look invalid.
+        let is_refused = refusers > council.size() - council.quorum();
         let operations = flight.bundle.parts().map(<[u8]>::to_vec);
         let mut calls: Vec<_> =
             operations.zip(flight.callers).map(|(operation, caller)| Call { operation, caller }).collect();
 
         let mut due_at = self.elapsed();
-        if let [call] = &mut calls[..] {
-            call.caller.refusals += u8::from(is_refused);
+        if calls.len() == 1
+            && let Some(mut call) = calls.pop()
+        {
+            call.caller.refusals += u8::from(refusers > 0);
             if !is_refused {
                 // The pause varies, so that a valid update does not always share the penalty for an invalid one.
                 due_at += MAX_PENALTY * (256 + u64::from(flight.bundle.id.digest.0.as_bytes()[0])) / 256;
             }
-        }
-        if let Some(call) = calls.pop_if(|call| call.caller.refusals == MAX_REFUSALS) {
-            return self.writer.when_durable(move || drop(call.caller.reply.send(Err(Error::Refused))));
+            // The outcome is known now, and would not be if the call timed out during a further attempt.
+            let next_ends_at = due_at + 2 * (self.elapsed() - flight.probes.sent_at);
+            let is_out_of_time = next_ends_at - call.caller.received_at > millis(self.settings.timeout);
+            let is_final = call.caller.refusals == MAX_REFUSALS;
+            if is_final || is_out_of_time {
+                let error = if is_final && is_refused { Error::Refused } else { Error::Cancelled };
+                return self.writer.when_durable(move || drop(call.caller.reply.send(Err(error))));
+            }
+            calls.push(call);
         }
 
         let durable = Arc::new(OnceLock::new());

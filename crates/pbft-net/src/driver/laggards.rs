@@ -13,6 +13,8 @@ const FAR: usize = 30;
 /// Number of rounds of maintenance by which a laggard is behind when it gets the live traffic again. Fetching alone can't
 /// bring it closer than a few round trips.
 const NEAR: usize = 10;
+/// Number of batches by which a member may be behind before it only announces its waiting bundles.
+const OUTDATED: u64 = 8;
 /// Time for which a laggard without a link is remembered, in milliseconds.
 const LIFETIME: u64 = 30_000;
 /// Size of the batches that are kept for laggards alone, in bytes, unless two snapshots are larger. Fewer batches than one
@@ -27,6 +29,12 @@ pub(super) struct Laggard {
 }
 
 impl Driver {
+    /// Returns true if this member is so far behind that the others have probably ordered its waiting bundles. Sending
+    /// those again, or probing for them, could fill its link and keep it from ever learning that.
+    pub(super) fn is_outdated(&self) -> bool {
+        self.replica.reached() > self.replica.executed().plus(OUTDATED)
+    }
+
     pub(super) fn note_progress_of(&mut self, member: ReplicaId, executed: Sequence) {
         let Some(&key) = self.replica.council().key(member) else { return };
         if let Some(peer) = self.peers.linked.values_mut().find(|peer| peer.link.key == key) {

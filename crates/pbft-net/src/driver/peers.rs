@@ -143,9 +143,10 @@ impl Driver {
     /// Resumes the live traffic to a member that has missed some, beginning with this member's waiting bundles.
     pub(super) fn resume_traffic(&mut self, member: ReplicaId) {
         self.calls.forget_stances_of(member);
+        let may_repeat = self.state.roster.is_member(member) && !self.is_outdated();
         let Some(peer) = self.peers.linked.values_mut().find(|peer| peer.id == Some(member)) else { return };
         peer.live_after = self.state.executed.sequence;
-        if self.state.roster.is_member(member) && !self.peers.laggards.contains_key(&peer.link.key) {
+        if may_repeat && !self.peers.laggards.contains_key(&peer.link.key) {
             for bundle in self.pool.waiting_of(self.replica.id()) {
                 peer.link.send(&Frame::Bundle(bundle.clone()).encode());
             }

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, io};
 
-use jurat_pbft::{Config, EpochChain, Executed, Record, Replica};
+use jurat_pbft::{Config, Epoch, EpochChain, Executed, Record, Replica};
 use jurat_store::Journal;
 
 use super::{
@@ -59,6 +59,7 @@ impl Driver {
             replica: recover_replica(&settings, &chain, Executed::default(), Vec::new()),
             chain,
             known: settings.cluster.known.clone(),
+            stored_epoch: Epoch(0),
             state: State::new(machine, &settings.cluster.founders),
             pool: Pool::default(),
             history: History::default(),
@@ -111,6 +112,7 @@ impl Driver {
         self.calls = Calls::new(self.starts);
 
         self.learn_own_chain();
+        self.recall_learnt_links()?;
         if self.settings.recovery == Some(Recovery::SignAgain) {
             records.retain(|record| !matches!(record, Record::Checkpoint(..)));
         }

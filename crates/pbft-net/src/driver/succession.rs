@@ -3,9 +3,10 @@
 //! The replica trusts its council until it has executed that council's last batch. By then, the replaced keys may be in
 //! the hands of a faulty member.
 
-use jurat_pbft::{EpochLink, Message, ReplicaId, Signatures};
+use jurat_pbft::{EpochLink, Message, ReplicaId, Sequence, Signatures};
 
 use super::{Driver, is_former};
+use crate::{StopReason, cluster::extend_chain};
 
 impl Driver {
     /// Returns true if the replica's council is known to have a successor.
@@ -49,6 +50,27 @@ impl Driver {
         }
         let known = self.known.links_from(link.sequence()).next();
         known.is_some_and(|known| known.certificate.checkpoint == link.certificate.checkpoint)
+    }
+
+    /// Stores the replacements that the journal has not reached, so that a restart does not trust their old keys again.
+    pub(super) fn store_learnt_links(&mut self) {
+        let epoch = self.known.last().epoch();
+        if epoch > self.stored_epoch.max(self.chain.last().epoch()) {
+            self.stored_epoch = epoch;
+            self.writer.store_links(self.known.links_from(Sequence(0)).cloned().collect());
+        }
+    }
+
+    /// Adds the replacements that an earlier start has stored to the known ones.
+    pub(super) fn recall_learnt_links(&mut self) -> Result<(), StopReason> {
+        let links = self.settings.directory.read_links()?;
+        if links.is_none_or(|links| extend_chain(&mut self.known, &links).is_err()) {
+            // The member then knows as much as one that was down, and its promises are whole.
+            tracing::warn!(
+                "the file of replacements is damaged: this node learns of them again from other members"
+            );
+        }
+        Ok(())
     }
 
     /// Adds the councils whose epochs have begun here to the known ones.

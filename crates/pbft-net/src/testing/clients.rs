@@ -38,6 +38,8 @@ pub(super) struct Clients {
     pub(super) proof: Option<Proof>,
     /// Number of calls that have failed because other members refused their updates.
     pub(super) refused: usize,
+    /// Number of calls that have failed because too few members accepted their updates.
+    pub(super) cancelled: usize,
     /// Number of calls that have timed out.
     pub(super) timed_out: usize,
 }
@@ -116,6 +118,10 @@ impl World {
             Err(error) if error.is_outcome_unknown() => {
                 self.clients.timed_out += usize::from(error == Error::Timeout);
                 Ok(())
+            }
+            Err(Error::Cancelled) => {
+                self.clients.cancelled += 1;
+                self.ledger.withdraw(self.hosts[call.host].member.key, &call.update)
             }
             Err(_) => {
                 self.clients.refused += 1;

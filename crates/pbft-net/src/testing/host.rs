@@ -124,8 +124,13 @@ impl Host {
         self.is_power_failing = false;
     }
 
+    /// Returns the first limit on memory or disk that the process exceeds.
+    pub(super) fn excess(&self, is_idle: bool) -> Option<String> {
+        self.ready()?.driver.excess(self.disk_bytes(), is_idle)
+    }
+
     /// Returns the size of the journal and the snapshots, in bytes.
-    pub(super) fn disk_bytes(&self) -> u64 {
+    fn disk_bytes(&self) -> u64 {
         let folders = [Path::new(DIRECTORY).to_owned(), Path::new(DIRECTORY).join("journal")];
         let files = folders.iter().flat_map(|folder| {
             self.disk.list(folder).unwrap_or_default().into_iter().map(|name| folder.join(name))

@@ -4,14 +4,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use jurat_crypto::Digest;
 use jurat_pbft::{Checkpoint, Sequence};
 
 use super::{
     FailureKind,
     audit::{Audit, Initial},
     failure::{Finding, ensure},
-    recorder::{Application, Observation, Place, Version},
+    recorder::{Application, Fingerprint, Observation, Place, Version},
 };
 use crate::{Context, VerifyingKey};
 
@@ -20,8 +19,8 @@ use crate::{Context, VerifyingKey};
 pub(super) enum Cursor {
     /// The member has applied this many updates.
     At(usize),
-    /// The member has restored the snapshot with this digest. Its next update shows the position.
-    Restored(Digest),
+    /// The member has restored the snapshot with this fingerprint. Its next update shows the position.
+    Restored(Fingerprint),
 }
 
 pub(super) struct Ledger {
@@ -29,11 +28,11 @@ pub(super) struct Ledger {
     /// The first version, and then all others that are meant to agree with it.
     pub(super) versions: Vec<Version>,
     audit: Audit,
-    applied: Vec<Application>,
-    /// The digests of the snapshots that members took, by the number of applied updates.
-    states: BTreeMap<usize, Digest>,
+    pub(super) applied: Vec<Application>,
+    /// The fingerprints of the snapshots that members took, by the number of applied updates.
+    states: BTreeMap<usize, Fingerprint>,
     /// Number of calls that may still be applied, by member and update.
-    credit: BTreeMap<(VerifyingKey, Digest), usize>,
+    credit: BTreeMap<(VerifyingKey, Fingerprint), usize>,
     /// Members whose updates come from no call.
     pub(super) liars: BTreeSet<VerifyingKey>,
     /// Indexes of the updates for which a call has returned.
@@ -150,7 +149,7 @@ impl Ledger {
 
     /// Uses up one call of an update. Returns false if there is none.
     fn spend(&mut self, member: VerifyingKey, update: &[u8]) -> bool {
-        let credit = self.credit.entry((member, Digest::of(update))).or_default();
+        let credit = self.credit.entry((member, Fingerprint::of(update))).or_default();
         let is_called = *credit > 0 || self.liars.contains(&member);
         *credit = credit.saturating_sub(1);
         is_called
@@ -158,7 +157,7 @@ impl Ledger {
 
     /// Records a call, and returns the lowest index at which its update is linearizable.
     pub(super) fn call(&mut self, member: VerifyingKey, update: &[u8]) -> usize {
-        *self.credit.entry((member, Digest::of(update))).or_default() += 1;
+        *self.credit.entry((member, Fingerprint::of(update))).or_default() += 1;
         self.acknowledged.last().map_or(0, |last| last + 1)
     }
 
@@ -173,7 +172,7 @@ impl Ledger {
         ensure(index >= lowest, || format!("update {index} precedes one that had returned before its call"))
     }
 
-    /// Checks a call that has failed with the promise that its update is never applied.
+    /// Checks a call that has failed because its update is invalid.
     pub(super) fn refuse(&mut self, member: VerifyingKey, update: &[u8]) -> Result<(), Finding> {
         let mut is_valid = true;
         for version in &self.versions {
@@ -181,7 +180,15 @@ impl Ledger {
         }
         let text = self.versions[0].describe(update);
         ensure(!is_valid, || format!("{text} is refused, although every version accepts it"))?;
-        ensure(self.spend(member, update), || format!("{text} is refused, although it was applied"))
+        self.withdraw(member, update)
+    }
+
+    /// Checks a call that has failed with the promise that its update is never applied.
+    pub(super) fn withdraw(&mut self, member: VerifyingKey, update: &[u8]) -> Result<(), Finding> {
+        let is_unspent = self.spend(member, update);
+        ensure(is_unspent, || {
+            format!("{} has failed, although it was applied", self.versions[0].describe(update))
+        })
     }
 
     /// Checks a checkpoint that an honest member has sent.

@@ -10,7 +10,7 @@ use jurat_crypto::{Digest, Signature};
 use jurat_pbft::{
     Batch, BatchDigest, BatchTime, Change, Checkpoint, CheckpointCertificate, CommitProof, Council,
     EpochChain, EpochLink, Message, Phase, ReplicaId, RequestDigest, Sequence, Signatures, Signed,
-    StateDigest, Statement, Vote,
+    StateDigest, Statement, Status, Vote,
 };
 
 use super::{host::BEGINNING, scenarios::Transfer, world::World};
@@ -29,6 +29,12 @@ pub(super) enum Hidden {
     Links,
     /// The liars send no genuine batches.
     Batches,
+    /// The liars never end a response to a request for bundles, so they seem to accept any.
+    Refusals,
+    /// The liars never show that they hold another member's bundle, so they seem to refuse any.
+    Holdings,
+    /// The liars ask for each bundle that they have refused, as release 9474618 does.
+    Verdicts,
     /// The network loses all checkpoints, also those of honest members.
     Checkpoints,
 }
@@ -42,6 +48,8 @@ pub(super) struct Plot {
     pub(super) hides: Option<Hidden>,
     /// True if a lying primary adds a bundle of the previous batch to each proposal, alike for all members.
     pub(super) repeats: bool,
+    /// True if the liars report that they have executed nothing, so that the others keep batches for them.
+    pub(super) feigns_lag: bool,
     /// The first bundle of each genuine proposal.
     proposed: BTreeMap<Sequence, RequestDigest>,
     /// The false snapshot that was last offered to each victim.
@@ -82,6 +90,16 @@ impl World {
         }
         let lie = match &frame {
             Frame::Decided(..) if self.plot.hides == Some(Hidden::Batches) => Some(Vec::new()),
+            Frame::Fetched if self.plot.hides == Some(Hidden::Refusals) => Some(Vec::new()),
+            Frame::Waiting(_) if self.plot.hides == Some(Hidden::Holdings) => Some(Vec::new()),
+            Frame::Bundle(bundle)
+                if self.plot.hides == Some(Hidden::Holdings) && bundle.id.origin != replica_id(liar) =>
+            {
+                Some(Vec::new())
+            }
+            Frame::Fetched if self.plot.hides == Some(Hidden::Verdicts) => {
+                Some(vec![Frame::FetchBundles(self.victim(victim).waiting()), Frame::Fetched])
+            }
             Frame::Offer(_) if self.plot.hides == Some(Hidden::Links) => self.false_offer(liar, victim),
             Frame::Consensus(_) if self.plot.hides == Some(Hidden::Links) => Some(Vec::new()),
             Frame::Chunk(sequence, offset, bytes) if self.plot.hides == Some(Hidden::Links) => {
@@ -95,6 +113,9 @@ impl World {
                 Some(vec![self.false_chunk(victim, *sequence, *offset, &bytes.0)])
             }
             Frame::Consensus(message) => match &**message {
+                Message::Status(status) if self.plot.feigns_lag => {
+                    Some(vec![consensus(Message::Status(Status { executed: Sequence(0), ..*status }))])
+                }
                 Message::Status(_) => Some(self.false_extras(liar, victim, &frame, has_quorum)),
                 Message::PrePrepare(vote, batch) if has_quorum && self.plot.repeats => {
                     self.repeat(victim, vote.statement, batch)

@@ -3,10 +3,9 @@
 use std::{
     any::{Any, type_name},
     fmt::Debug,
+    hash::{DefaultHasher, Hasher},
     sync::mpsc::Sender,
 };
-
-use jurat_crypto::Digest;
 
 use super::failure::{FailureKind, Finding, guard};
 use crate::{
@@ -17,6 +16,18 @@ use crate::{
 
 /// Maximum length of an update or output in a message, in characters.
 const MAX_SHOWN: usize = 200;
+
+/// A hash of a snapshot or an update. Nobody searches for collisions here, so it is a fast one.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Fingerprint(u64);
+
+impl Fingerprint {
+    pub(super) fn of(bytes: &[u8]) -> Self {
+        let mut hasher = DefaultHasher::new();
+        hasher.write(bytes);
+        Self(hasher.finish())
+    }
+}
 
 /// A state machine's type.
 #[derive(Clone, Copy)]
@@ -109,8 +120,8 @@ impl Application {
 /// A call of the driver to its state machine.
 pub(super) enum Observation {
     Applied(Box<Application>),
-    Snapshot(Digest),
-    Restored(Digest),
+    Snapshot(Fingerprint),
+    Restored(Fingerprint),
     Panicked(Finding),
 }
 
@@ -164,12 +175,12 @@ impl Machine for Recorder {
 
     fn snapshot(&self) -> Vec<u8> {
         let bytes = self.report(self.version.snapshot(&*self.machine)).unwrap_or_default();
-        self.record(Observation::Snapshot(Digest::of(&bytes)));
+        self.record(Observation::Snapshot(Fingerprint::of(&bytes)));
         bytes
     }
 
     fn restore(&mut self, bytes: &[u8]) -> Result<(), BoxError> {
-        self.record(Observation::Restored(Digest::of(bytes)));
+        self.record(Observation::Restored(Fingerprint::of(bytes)));
         self.machine = self.report(self.version.restore(bytes))??;
         Ok(())
     }

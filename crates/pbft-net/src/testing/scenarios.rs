@@ -6,9 +6,10 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     Random,
-    failure::{Finding, ensure},
+    clients::Clients,
+    failure::{Finding, ensure, guard},
     liars::Hidden,
-    recorder::Version,
+    recorder::{Application, Version},
     world::{PATIENCE, World},
 };
 use crate::{BoxError, Context, Counter, Problem, Recovery, StateMachine, Status};
@@ -99,6 +100,21 @@ impl World {
         self.status(host).is_some_and(|status| status.problems.iter().any(is_meant))
     }
 
+    /// Returns true if a member has applied all updates: up to some checkpoint with the bad release, and then correctly.
+    fn has_every_update(&self, host: usize) -> bool {
+        let machine = self.hosts[host].ready().and_then(|process| process.driver.machine());
+        let actual = machine.and_then(|machine| machine.downcast_ref::<Bank>()).map(|bank| bank.checksum);
+        (0..=self.executed(host)).step_by(32).any(|certified| {
+            let mut bank: Bank = Bank { checksum: 0, ballast: Vec::new() };
+            for Application { update, context, .. } in &self.ledger.applied {
+                let mut transfer: Transfer = jurat_codec::decode(update).unwrap();
+                transfer.amount += u64::from(transfer.amount == TRIGGER && context.sequence <= certified);
+                bank.apply(transfer, context);
+            }
+            actual == Some(bank.checksum)
+        })
+    }
+
     /// Submits ordinary updates without faults.
     pub(super) fn load(&mut self, updates: usize) -> Result<(), Finding> {
         self.clients.remaining = updates;
@@ -131,6 +147,13 @@ fn liars(seed: u64) -> Result<World, Finding> {
     let first = variant(seed, &[0, 0, 1]);
     world.recruit_liars(&(first..).take(members / 3).collect::<Vec<_>>());
     world.plot.repeats = variant(seed, &[true, false]);
+    if seed / KINDS.len() as u64 % 47 == 1 {
+        // The batches that the liars seem to need outgrow the backlog.
+        world.plot.feigns_lag = true;
+        world.clients.remaining = 1_500;
+        let mut large = transfers(|_| 1, 40_000);
+        world.wait_for("the last update", 3 * PATIENCE, &mut large, |world| world.clients.remaining == 0)?;
+    }
     world.load(30)?;
     world.run_with_faults(if members == 4 { 700 } else { 300 }, &mut ordinary())?;
     Ok(world)
@@ -176,20 +199,37 @@ fn refusals(seed: u64) -> Result<World, Finding> {
         }
         world.ledger.add_version(Version::of::<Bank<1>>())?;
     }
+    let lie = variant(seed, &[None, Some(Hidden::Refusals), None, Some(Hidden::Holdings), None]);
+    if lie.is_some() {
+        let liar = world.random.pick(&[0, 1, 2, 3]).unwrap();
+        world.recruit_liars(&[liar]);
+        world.plot.hides = lie;
+    }
     let mut mixed =
         transfers(|random| if random.one_in(15) { random.pick(&[0, LIMIT]).unwrap() } else { 1 }, 0);
     world.clients.remaining = 250;
     world.wait_for("the last response", PATIENCE, &mut mixed, |world| {
         world.clients.remaining == 0 && world.clients.open.is_empty()
     })?;
-    ensure(world.clients.timed_out == 0, || "a call has timed out, although nothing failed".into())?;
+    let Clients { timed_out, cancelled, .. } = world.clients;
+    ensure(timed_out + cancelled == 0 || lie.is_some(), || {
+        format!("{timed_out} calls have timed out and {cancelled} were cancelled, although nothing failed")
+    })?;
     world.run_with_faults(250, &mut mixed)?;
     Ok(world)
 }
 
-/// A bad release reaches one or two of four members, and is rolled back as the README says.
+/// A bad release reaches some of four members, and is rolled back as the README says.
 fn bad_release(seed: u64) -> Result<World, Finding> {
+    if seed / KINDS.len() as u64 % 4 == 2 {
+        return bad_quorum(seed / 4);
+    }
     let mut world = found(seed, 4, 0)?;
+    let has_liar = variant(seed, &[false, true, false, true, false, false, true]);
+    if has_liar {
+        let liar = world.random.pick(&[1, 2, 3]).unwrap();
+        world.recruit_liars(&[liar]);
+    }
     let updates = variant(seed, &[10, 150, 300, 150, 10]);
     world.load(updates)?;
     world.may_diverge = true;
@@ -231,13 +271,70 @@ fn bad_release(seed: u64) -> Result<World, Finding> {
     let is_named = |world: &World| (0..4).any(|host| world.has_problem(host, is_withheld));
     let goal = (0..4).map(|host| world.executed(host)).max().unwrap() + 130;
     if !world.run_until(20_000, &mut ordinary(), |world| world.executed(0) >= goal)? && is_named(&world) {
-        ensure(bad == 2, || "the cluster stalls for one bad member".into())?;
+        ensure(bad == 2 || has_liar, || "the cluster stalls for one bad member".into())?;
         (0..4).for_each(|host| world.crash(host, None));
         world.ledger.checkpoints.clear();
         (0..4).try_for_each(|host| world.start(host, Some(Recovery::SignAgain)))?;
     }
     world.wait_for("a whole window of batches", PATIENCE, &mut ordinary(), |world| {
         world.executed(0) >= goal
+    })?;
+    Ok(world)
+}
+
+/// A bad release reaches three or four members, which certify a wrong state. They download it one at a time.
+pub(super) fn bad_quorum(seed: u64) -> Result<World, Finding> {
+    let mut world = found(seed, 4, variant(seed, &[0, 0, 0, 0, 450_000]))?;
+    world.load(variant(seed, &[10, 150, 300]))?;
+    world.may_diverge = true;
+    // The ledger can't predict the outputs of any member from here on. It still checks the order.
+    let [mut bad, mut correct] = [Version::of::<Bank<0, LIMIT, true>>(), Version::of::<Bank>()];
+    bad.is_bad = true;
+    correct.is_bad = true;
+    world.upgrade(bad, variant(seed, &[4, 3]))?;
+    let mut load = transfers(|random| if random.one_in(5) { TRIGGER } else { 1 }, 0);
+    world.clients.remaining = usize::MAX;
+    let goal = world.executed(0) + world.random.within(140..200);
+    let progress = |world: &World| (0..4).map(|host| world.executed(host)).max().unwrap();
+    world.wait_for("a certified wrong state", PATIENCE, &mut load, |world| progress(world) >= goal)?;
+    world.clients.remaining = 0;
+    world.wait_for("the last response", PATIENCE, &mut load, |world| world.clients.open.is_empty())?;
+
+    let download = |world: &mut World, host: usize| {
+        world.crash(host, None);
+        world.hosts[host].version = correct;
+        world.start(host, Some(Recovery::Download))?;
+        world.wait_for("a download", PATIENCE, &mut ordinary(), |world| world.hosts[host].votes())
+    };
+    let mut order = [0, 1, 2, 3];
+    order.rotate_left(world.random.pick(&[0, 1, 2, 3]).unwrap());
+    let (early, late) = order.split_at(variant(seed, &[4, 4, 1, 4, 2, 3, 2]));
+    early.iter().try_for_each(|&host| download(&mut world, host))?;
+    if !late.is_empty() {
+        // The clients resume too early, so that members stop midway.
+        world.clients.remaining = usize::MAX;
+        world.run_until(20_000, &mut ordinary(), |_| false)?;
+        world.clients.remaining = 0;
+        for host in order {
+            if world.hosts[host].process.is_none() {
+                world.start(host, None)?;
+            }
+        }
+        world.run_until(5_000, &mut ordinary(), |_| false)?;
+        for host in order {
+            if world.hosts[host].process.is_none() || world.hosts[host].version.name == bad.name {
+                download(&mut world, host)?;
+            }
+        }
+    }
+
+    world.may_diverge = false;
+    world.clients.remaining = usize::MAX;
+    let goal = progress(&world) + 130;
+    world.wait_for("a whole window of batches", PATIENCE, &mut load, |world| progress(world) >= goal)?;
+    world.settle(&mut ordinary())?;
+    ensure(world.honest().into_iter().all(|host| world.has_every_update(host)), || {
+        "a member's state lacks an update, or mixes the releases".into()
     })?;
     Ok(world)
 }
@@ -291,6 +388,7 @@ pub(super) fn play(seed: u64) -> Result<u64, Finding> {
 }
 
 #[test]
+#[expect(clippy::print_stderr, reason = "a long sweep shows each failure at once")]
 fn generated_histories_keep_every_invariant() {
     let seeds = env::var(SEEDS).unwrap_or_else(|_| "0..6".into());
     let (first, end) = seeds.split_once("..").unwrap();
@@ -298,18 +396,20 @@ fn generated_histories_keep_every_invariant() {
     let next_seed = || seeds.lock().unwrap().next();
     let work = || {
         let failure = |seed| {
-            let Finding { kind, details } = play(seed).err()?;
+            let Finding { kind, details } =
+                guard(|| "the simulator".into(), || play(seed)).flatten().err()?;
             let end = seed + 1;
-            Some(format!(
-                "{kind}: {details}\n{SEEDS}={seed}..{end} cargo test --package jurat-pbft-net --lib generated_histories\n\n"
-            ))
+            eprintln!(
+                "{kind}: {details}\n{SEEDS}={seed}..{end} cargo test --package jurat-pbft-net --lib generated_histories\n"
+            );
+            Some(seed)
         };
-        iter::from_fn(next_seed).filter_map(failure).collect::<String>()
+        iter::from_fn(next_seed).filter_map(failure).collect::<Vec<_>>()
     };
-    let failures: String = thread::scope(|scope| {
+    let failures: Vec<_> = thread::scope(|scope| {
         let threads = thread::available_parallelism().map_or(1, NonZero::get);
         let threads: Vec<_> = (0..threads).map(|_| scope.spawn(work)).collect();
-        threads.into_iter().map(|thread| thread.join().unwrap()).collect()
+        threads.into_iter().flat_map(|thread| thread.join().unwrap()).collect()
     });
-    assert!(failures.is_empty(), "{failures}");
+    assert!(failures.is_empty(), "these seeds have failed: {failures:?}");
 }

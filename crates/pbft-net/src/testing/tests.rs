@@ -14,7 +14,7 @@ use super::{
     Failure, FailureKind, Random, Simulation,
     liars::Hidden,
     recorder::Version,
-    scenarios::{Bank, found, ordinary, transfers},
+    scenarios::{Bank, bad_quorum, found, ordinary, transfers},
     world::{PATIENCE, World},
 };
 use crate::{
@@ -199,6 +199,52 @@ fn one_refused_update_in_a_full_bundle_fails_alone_and_shows_at_both_ends() {
 }
 
 #[test]
+fn an_update_that_one_member_refuses_while_another_is_down_fails_before_its_timeout() {
+    for hides in [None, Some(Hidden::Verdicts)] {
+        let mut world = found(0, 4, 0).unwrap();
+        world.hosts[2].version = Version::of::<Bank<0, 10>>();
+        world.ledger.add_version(world.hosts[2].version).unwrap();
+        world.hosts[2].is_liar = hides.is_some();
+        world.plot.hides = hides;
+        world.crash(2, Some(0));
+        world.crash(3, None);
+        world.commit_at(1, PATIENCE, &mut transfers(|_| 1, 0)).unwrap();
+        for amount in [1, 11, 1] {
+            world.call(1, &mut transfers(|_| amount, 0)).unwrap();
+        }
+        wait_for(&mut world, "all responses", |world| world.clients.open.is_empty());
+        assert_eq!((world.clients.cancelled, world.clients.refused, world.clients.timed_out), (1, 0, 0));
+        // Without a visible refusal, the node tries for as long as it can.
+        assert_eq!(world.count(1, Counter::CancelledBundles) > 3, hides.is_some());
+    }
+}
+
+#[test]
+fn a_quorum_on_a_bad_release_is_rolled_back_without_losing_a_commit() {
+    bad_quorum(0).unwrap();
+}
+
+#[test]
+fn a_member_that_is_behind_does_not_fill_each_new_link_with_its_own_bundles() {
+    let mut world = found(0, 4, 0).unwrap();
+    world.crash(3, None);
+    world.load(250).unwrap();
+    world.start(3, None).unwrap();
+    // The link carries one copy of the bundle between two resets, and not three.
+    world.hosts[3].line.rate = Some(20_000);
+    wait_for(&mut world, "the statuses", |world| {
+        world.hosts[3].ready().is_some_and(|process| process.driver.replica().reached().0 > 0)
+    });
+    world.call(3, &mut transfers(|_| 1, 60_000)).unwrap();
+    let goal = world.executed(0);
+    for _ in 0..10 {
+        (0..3).for_each(|other| world.network.cut(3, other, world.now));
+        world.run_until(3_000, &mut ordinary(), |world| world.executed(3) + 8 >= goal).unwrap();
+    }
+    assert!(world.executed(3) + 8 >= goal);
+}
+
+#[test]
 fn a_stalled_download_shows_and_continues_where_it_was() {
     let mut world = found(0, 4, 2 << 20).unwrap();
     world.damage_snapshot(3);
@@ -290,7 +336,7 @@ fn sleep_through(replaced: &[usize]) -> World {
 }
 
 #[test]
-fn one_replaced_key_completes_no_proof() {
+fn one_replaced_key_completes_no_proof_even_after_a_restart() {
     let mut world = sleep_through(&[1]);
     world.start(3, None).unwrap();
     // The sleeper learns of the link from the liar, and reaches nobody else.
@@ -298,6 +344,14 @@ fn one_replaced_key_completes_no_proof() {
         world.hosts[host].line.is_cut_off = true;
     }
     world.plot.hides = Some(Hidden::Batches);
+    assert!(!world.run_until(10_000, &mut ordinary(), |world| world.executed(3) > 0).unwrap());
+    // After a power cut, nobody tells it again.
+    let learnt = world.hosts[3].ready().unwrap().driver.known().clone();
+    assert_eq!(learnt.councils().count(), 2);
+    world.hosts[3].kill(Some(Survivors::Nothing));
+    world.crash(3, None);
+    world.start(3, None).unwrap();
+    assert_eq!(world.hosts[3].process.as_ref().unwrap().driver.known().last(), learnt.last());
     assert!(!world.run_until(10_000, &mut ordinary(), |world| world.executed(3) > 0).unwrap());
     for host in [0, 3] {
         world.hosts[host].line.is_cut_off = false;

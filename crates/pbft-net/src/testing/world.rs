@@ -121,8 +121,7 @@ impl World {
             if let Some(process) = &mut self.hosts[host].process {
                 process.driver.request_sync();
             }
-            let excess =
-                |world: &Self| world.hosts[host].ready()?.driver.excess(world.hosts[host].disk_bytes());
+            let excess = |world: &Self| world.hosts[host].excess(true);
             let is_tidy = self.run_until(PATIENCE, generate, |world| {
                 world.hosts[host].ready().is_some_and(|process| process.unconfirmed.is_empty())
                     && excess(world).is_none()
@@ -187,6 +186,14 @@ impl World {
         self.operate()?;
         self.maintain_network();
         self.burst(generate)?;
+        // The limits of a busy member assume updates and states of the scenarios' sizes.
+        if cfg!(test) && self.next_round.is_multiple_of(10 * ROUND) {
+            for host in self.honest() {
+                if let Some(excess) = self.hosts[host].excess(false) {
+                    return Err(FailureKind::Cluster.because(format!("member {host} holds {excess}")));
+                }
+            }
+        }
         self.next_round += ROUND;
         while self.now < self.next_round {
             self.deliver_frames()?;
