@@ -64,7 +64,7 @@ pub struct Builder {
     pub(crate) recovery: Option<Recovery>,
     pub(crate) receipts: Option<Encoder>,
     listen: Option<String>,
-    timeout: Duration,
+    pub(crate) timeout: Duration,
     explains_timeouts: bool,
 }
 

@@ -19,7 +19,7 @@ use crate::{
 };
 
 /// Maximum number of bundles that wait for signatures. A further one ends the wait of the oldest.
-const MAX_OPEN: usize = 256;
+pub(super) const MAX_OPEN: usize = 256;
 
 /// The channel for a receipt. Its caller first waits for the commit, which returns once the batch is durable here. Dropping it
 /// tells the caller that no quorum has signed.

@@ -213,8 +213,7 @@ impl World {
             Some(Err(TryRecvError::Closed)) => return Ok(Poll::Ready(Err(Error::Timeout))),
             Some(Ok(Err(error))) => {
                 if !error.is_outcome_unknown() {
-                    let is_unapplied = self.ledger.spend(self.hosts[order.host].member.key, &order.update);
-                    ensure(is_unapplied, || format!("an update was applied despite \"{error}\""))?;
+                    self.ledger.withdraw(self.hosts[order.host].member.key, &order.update)?;
                 }
                 return Ok(Poll::Ready(Err(error)));
             }
