@@ -187,7 +187,7 @@ impl World {
                 Poll::Ready(Ok(receipt)) => self.check_receipt(&order, &receipt)?,
                 Poll::Ready(Err(error)) => self.customers.errors.push(error),
                 Poll::Pending if self.now > order.called_at + TIMEOUT => {
-                    self.customers.errors.push(Error::Timeout)
+                    self.customers.errors.push(Error::Timeout);
                 }
                 Poll::Pending => self.customers.orders.push(order),
             }
@@ -196,7 +196,7 @@ impl World {
             match query.response.try_recv() {
                 Ok(Ok(output)) => self.check_read(&query, &output.unwrap().downcast::<Vec<u8>>().unwrap())?,
                 Err(TryRecvError::Empty) if self.now <= query.called_at + TIMEOUT => {
-                    self.customers.queries.push(query)
+                    self.customers.queries.push(query);
                 }
                 _ => {}
             }
@@ -313,7 +313,7 @@ impl World {
                 }
                 Poll::Ready(Err(Error::Stopped(_))) => {}
                 Poll::Ready(Err(Error::Replaced)) => {
-                    subscriber.host = self.random.pick(&self.honest()).unwrap()
+                    subscriber.host = self.random.pick(&self.honest()).unwrap();
                 }
                 Poll::Ready(Err(other)) => return Err(FailureKind::Cluster.because(other.to_string())),
             }
