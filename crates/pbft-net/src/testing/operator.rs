@@ -8,7 +8,9 @@ use super::{
     recorder::Version,
     world::World,
 };
-use crate::{Builder, Member, Recovery, SigningKey, builder::Mode, disk::DirectoryId, request::Request};
+use crate::{
+    Builder, Member, Problem, Recovery, SigningKey, builder::Mode, disk::DirectoryId, request::Request,
+};
 
 /// Time after which a request for a replacement is repeated, in milliseconds.
 const REPEAT: u64 = 3_000;
@@ -88,11 +90,27 @@ impl World {
         self.hosts[host].is_gone = true;
     }
 
+    /// Returns true if a member reports that it can't catch up, and all others that it knows are replaced or faulty.
+    fn is_stranded(&self, host: usize) -> bool {
+        let Some(process) = self.hosts[host].ready() else { return false };
+        let is_helpful = |other: &Host| {
+            other.member != self.hosts[host].member
+                && !other.is_gone
+                && !other.is_liar
+                && process.contacts.borrow().contains_key(&other.member.key)
+        };
+        !self.hosts.iter().any(is_helpful)
+            && process.driver.status().problems.contains(&Problem::StalledTransfer)
+    }
+
     /// Restarts the members whose time has come, and pursues the replacement.
     pub(super) fn operate(&mut self) -> Result<(), Finding> {
         for host in self.present() {
             if self.hosts[host].restart_at.is_some_and(|at| at <= self.now) {
                 self.start(host, None)?;
+            } else if self.is_stranded(host) {
+                // The next start names the current members.
+                self.crash(host, Some(self.now));
             }
         }
         let Some(mut replacement) = self.replacement.take() else { return Ok(()) };

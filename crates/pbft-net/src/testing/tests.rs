@@ -221,7 +221,7 @@ fn an_update_that_one_member_refuses_while_another_is_down_fails_before_its_time
 
 #[test]
 fn a_quorum_on_a_bad_release_is_rolled_back_without_losing_a_commit() {
-    bad_quorum(0).unwrap();
+    bad_quorum(4).unwrap();
 }
 
 #[test]
