@@ -316,7 +316,7 @@ pub(super) fn bad_quorum(seed: u64) -> Result<World, Finding> {
         world.run_until(20_000, &mut ordinary(), |_| false)?;
         world.clients.remaining = 0;
         for host in order {
-            if world.hosts[host].process.is_none() {
+            if world.hosts[host].process.is_none() && world.hosts[host].version.name == correct.name {
                 world.start(host, None)?;
             }
         }
