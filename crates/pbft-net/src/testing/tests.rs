@@ -4,6 +4,7 @@ use std::{
     collections::HashMap,
     hash::Hasher,
     mem,
+    path::Path,
     sync::atomic::{AtomicU64, Ordering},
 };
 
@@ -12,6 +13,7 @@ use jurat_store::{Fault, MemFs, Survivors};
 
 use super::{
     Failure, FailureKind, Random, Simulation,
+    host::DIRECTORY,
     liars::Hidden,
     recorder::Version,
     scenarios::{Bank, bad_quorum, found, ordinary, transfers},
@@ -356,6 +358,11 @@ fn one_replaced_key_completes_no_proof_even_after_a_restart() {
     for host in [0, 3] {
         world.hosts[host].line.is_cut_off = false;
     }
+    world.settle(&mut ordinary()).unwrap();
+
+    // The member opens even if the file with what it has learnt is damaged.
+    world.crash(3, Some(world.now));
+    world.hosts[3].disk.damage(&Path::new(DIRECTORY).join("replacements"), 0, b"damaged").unwrap();
     world.settle(&mut ordinary()).unwrap();
 }
 
