@@ -362,7 +362,7 @@ fn one_replaced_key_completes_no_proof_even_after_a_restart() {
 
     // The member opens even if the file with what it has learnt is damaged.
     world.crash(3, Some(world.now));
-    world.hosts[3].disk.damage(&Path::new(DIRECTORY).join("replacements"), 0, b"damaged").unwrap();
+    assert!(world.hosts[3].disk.damage(&Path::new(DIRECTORY).join("replacements"), 0, b"damaged"));
     world.settle(&mut ordinary()).unwrap();
 }
 
