@@ -31,7 +31,7 @@ fn cluster(port: u32) -> Result<Cluster, BoxError> {
 #[derive(Clone, PartialEq, Serialize, Deserialize)]
 struct Transfer {
     payer: String,
-    /// The payer numbers its transfers from 1, so that no member can apply one twice.
+    /// The payer numbers its transfers from 1, and waits for the receipt of each before it signs the next.
     number: u64,
     payee: String,
     amount: u64,
@@ -43,36 +43,38 @@ impl Transfer {
     }
 }
 
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 enum Outcome {
     Paid { balance: u64 },
     InsufficientFunds { balance: u64 },
-    WrongNumber { expected: u64 },
 }
 
-/// Each customer's balance, and the number of its last transfer.
-struct Ledger(BTreeMap<String, (u64, u64)>);
+/// Each customer's balance, and its last transfer with the outcome.
+struct Ledger(BTreeMap<String, (u64, Option<(Transfer, Outcome)>)>);
 
 impl StateMachine for Ledger {
     type Update = (Transfer, Signature);
-    type Output = Outcome;
+    /// `None` is for a transfer out of turn. That is not final: it may have been paid before, or be paid later.
+    type Output = Option<Outcome>;
 
     fn validate((transfer, signature): &Self::Update) -> bool {
         key(&transfer.payer).verifying_key().verify(&transfer.signed_bytes(), signature).is_ok()
     }
 
-    fn apply(&mut self, (transfer, _): Self::Update, _: &Context) -> Outcome {
+    fn apply(&mut self, (transfer, _): Self::Update, _: &Context) -> Option<Outcome> {
         let (balance, last) = self.0.entry(transfer.payer.clone()).or_default();
-        if transfer.number != *last + 1 {
-            return Outcome::WrongNumber { expected: *last + 1 };
+        if transfer.number != last.as_ref().map_or(1, |(last, _)| last.number + 1) {
+            // A retry gets the first outcome again, and so does a member that submits a transfer twice.
+            return last.clone().filter(|(last, _)| *last == transfer).map(|(_, outcome)| outcome);
         }
-        *last += 1;
-        if *balance < transfer.amount {
-            return Outcome::InsufficientFunds { balance: *balance };
-        }
-        *balance -= transfer.amount;
-        self.0.entry(transfer.payee).or_default().0 += transfer.amount;
-        Outcome::Paid { balance: self.0[&transfer.payer].0 }
+        let (paid, outcome) = match balance.checked_sub(transfer.amount) {
+            Some(balance) => (transfer.amount, Outcome::Paid { balance }),
+            None => (0, Outcome::InsufficientFunds { balance: *balance }),
+        };
+        *balance -= paid;
+        *last = Some((transfer.clone(), outcome.clone()));
+        self.0.entry(transfer.payee).or_default().0 += paid;
+        Some(outcome)
     }
 
     fn snapshot(&self) -> Vec<u8> {
@@ -85,7 +87,7 @@ impl StateMachine for Ledger {
 }
 
 async fn run_member(builder: Builder, is_new: bool, address: String) -> Result<(), BoxError> {
-    let initial = Ledger(BTreeMap::from([("alice".into(), (100, 0))]));
+    let initial = Ledger(BTreeMap::from([("alice".into(), (100, None))]));
     let node = if is_new { builder.create(initial).await? } else { builder.open().await? };
     let customers = TcpListener::bind(address).await?;
     loop {
@@ -108,22 +110,21 @@ async fn serve(node: Node<Ledger>, mut customer: TcpStream) -> Result<(), BoxErr
 }
 
 async fn pay(address: &str, transfer: Transfer, file: &str) -> Result<(), BoxError> {
-    let signature = key(&transfer.payer).sign(&transfer.signed_bytes());
+    let update = (transfer.clone(), key(&transfer.payer).sign(&transfer.signed_bytes()));
     let mut member = TcpStream::connect(address).await?;
-    member.write_all(&serde_json::to_vec(&(&transfer, signature))?).await?;
+    member.write_all(&serde_json::to_vec(&update)?).await?;
     member.shutdown().await?;
     let mut response = Vec::new();
     member.take(1 << 20).read_to_end(&mut response).await?;
     let receipt = Receipt::from_bytes(&response).map_err(|_| String::from_utf8_lossy(&response))?;
-    // A faulty member could respond with the genuine receipt of another transfer.
-    if verify(&receipt)?.update.0 != transfer {
-        return Err("the receipt is for another transfer".into());
-    }
-    Ok(fs::write(file, response)?)
+    fs::write(file, response)?;
+    print(receipt.verify(&cluster(0)?, &update)?)
 }
 
-fn verify(receipt: &Receipt) -> Result<Verified<(Transfer, Signature), Outcome>, BoxError> {
-    Ok(receipt.verify(&cluster(0)?)?)
+fn print(verified: Verified<(Transfer, Signature), Option<Outcome>>) -> Result<(), BoxError> {
+    let Transfer { payer, number, payee, amount } = verified.update.0;
+    let outcome = verified.output.ok_or("the transfer was out of turn, which says nothing final")?;
+    Ok(writeln!(std::io::stdout(), "transfer {number} of {payer}, {amount} to {payee}: {outcome:?}")?)
 }
 
 #[tokio::main]
@@ -140,11 +141,7 @@ async fn main() -> Result<(), BoxError> {
             let (number, amount) = (number.parse()?, amount.parse()?);
             pay(address, Transfer { payer: payer.into(), number, payee: payee.into(), amount }, file).await
         }
-        ["verify", file] => {
-            let Verified { update, output, .. } = verify(&Receipt::from_bytes(&fs::read(file)?)?)?;
-            let Transfer { payer, number, payee, amount } = update.0;
-            Ok(writeln!(std::io::stdout(), "transfer {number} of {payer}, {amount} to {payee}: {output:?}")?)
-        }
+        ["verify", file] => print(Receipt::from_bytes(&fs::read(file)?)?.verified_content(&cluster(0)?)?),
         _ => Err("usage: see the first lines of examples/ledger.rs".into()),
     }
 }

@@ -11,7 +11,7 @@ use std::{
 
 use jurat_link::Identity;
 use jurat_store::{StdFs, Vfs};
-use serde::Serialize;
+use serde::{Serialize, de::DeserializeOwned};
 use tokio::{
     net::TcpListener,
     sync::{oneshot, watch},
@@ -114,7 +114,7 @@ impl Builder {
 
     /// Makes this member sign the outputs of its state machine `S`, which [`Node::commit_certified`] needs of a quorum. Call
     /// it on every member, at every start. Outputs are encoded like updates, and equal ones must give equal bytes.
-    pub fn receipts<S: StateMachine<Output: Serialize>>(mut self) -> Self {
+    pub fn receipts<S: StateMachine<Output: Serialize + DeserializeOwned>>(mut self) -> Self {
         self.receipts = Some(Encoder::of::<S::Output>());
         self
     }

@@ -32,6 +32,13 @@ pub enum Operation<'a> {
 }
 
 impl<'a> Operation<'a> {
+    pub(crate) const fn update(&self) -> Option<&'a [u8]> {
+        match self {
+            Self::Update(update) => Some(update),
+            Self::Replace(_) => None,
+        }
+    }
+
     /// Returns the operation's layout.
     pub fn encode(&self) -> Vec<u8> {
         match self {

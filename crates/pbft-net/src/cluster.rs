@@ -64,18 +64,25 @@ impl Cluster {
         &self.first
     }
 
+    /// Returns the keys of the latest members that are known: the founders, with the replacements that were learnt.
+    pub fn known_members(&self) -> Vec<VerifyingKey> {
+        let council = self.known.last();
+        council.members().filter_map(|id| council.key(id).copied()).collect()
+    }
+
     /// Verifies and remembers the replacements that precede a proof. [`Proof::verify`] then rejects anything that an
     /// earlier council signed for a position after its end.
     pub fn learn(&mut self, proof: &Proof) -> Result<(), ProofError> {
-        Ok(extend_chain(&mut self.known, proof.links())?)
+        Ok(extend_or_confirm(&mut self.known, proof.links())?)
     }
 
-    /// Verifies and remembers the replacements that precede a receipt, as [`learn`](Self::learn) does for a proof.
+    /// Verifies and remembers the replacements that precede a receipt, as [`learn`](Self::learn) does for a proof. It does not
+    /// verify the rest of the receipt. Both fail if a replacement contradicts a known one.
     ///
     /// After either, [`Receipt::verify`] rejects anything that the replaced keys could forge together with f faulty members.
     /// That includes a genuine receipt of whose signers only f or fewer are still members.
     pub fn learn_from_receipt(&mut self, receipt: &Receipt) -> Result<(), ReceiptError> {
-        Ok(extend_chain(&mut self.known, &receipt.bundle.links)?)
+        Ok(extend_or_confirm(&mut self.known, &receipt.bundle.links)?)
     }
 }
 
@@ -87,6 +94,19 @@ pub(crate) fn extend_chain<'a>(
     for link in links {
         if link.sequence() > chain.last().base() {
             chain.push(link.clone())?;
+        }
+    }
+    Ok(())
+}
+
+/// Like [`extend_chain`], but fails unless the chain has all other links. One that it lacks is forged, or shows a fork.
+pub(crate) fn extend_or_confirm(chain: &mut EpochChain, links: &[EpochLink]) -> Result<(), LinkError> {
+    for link in links {
+        let known = chain.links_from(link.sequence()).next();
+        match known.map(|known| (known.change, known.certificate.checkpoint)) {
+            None => _ = chain.push(link.clone())?,
+            Some(known) if known == (link.change, link.certificate.checkpoint) => {}
+            Some(_) => return Err(LinkError::OtherCouncil(link.sequence())),
         }
     }
     Ok(())

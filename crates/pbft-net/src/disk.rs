@@ -2,8 +2,10 @@
 //!
 //! A snapshot counts only once a journal's header names it. A crash before that leaves a spare file, which the next
 //! start removes. A further file has the replacements that the member has learnt of before its journal reached them.
+//! Another names the batches without updates that precede the snapshot.
 
 use std::{
+    ops::Range,
     path::{Path, PathBuf},
     sync::Arc,
 };
@@ -21,6 +23,9 @@ use crate::{
 };
 
 const SNAPSHOT_PREFIX: &str = "snapshot-";
+const QUIET: &str = "quiet";
+/// Size of a range with its digest, in bytes.
+const QUIET_BYTES: u64 = 16 + 32;
 const LINKS: &str = "replacements";
 /// Maximum size of the file of replacements, in bytes. The most links that a cluster can have take a quarter of this.
 const MAX_LINKS_BYTES: u64 = 32 << 20;
@@ -124,21 +129,43 @@ impl Directory {
         Ok(())
     }
 
-    /// Replaces the file of replacements. A crash leaves the old one or the new one.
+    /// Replaces the file of replacements.
     pub(crate) fn write_links(&self, links: &[EpochLink]) -> Result<(), DiskError> {
         let mut bytes = Vec::new();
         push_count(&mut bytes, links.len());
         for link in links {
             push_part(&mut bytes, &link.encode());
         }
-        let draft = self.path.join(LINKS).with_extension("new");
+        self.replace(LINKS, &bytes)
+    }
+
+    /// Stores a range of batches without updates. That stays true, so an outdated file does no harm.
+    pub(crate) fn write_quiet(&self, quiet: &Range<u64>) -> Result<(), DiskError> {
+        self.replace(QUIET, &jurat_codec::encode(&(quiet, Digest::of(&jurat_codec::encode(quiet)))))
+    }
+
+    /// Returns the stored range of batches without updates. It is empty if the file is missing or damaged.
+    pub(crate) fn read_quiet(&self) -> Result<Range<u64>, DiskError> {
+        let path = self.path.join(QUIET);
+        if self.vfs.file_len(&path)? != Some(QUIET_BYTES) {
+            return Ok(0..0);
+        }
+        Ok(match jurat_codec::decode::<(Range<u64>, Digest)>(&self.vfs.read(&path, QUIET_BYTES)?) {
+            Ok((quiet, digest)) if digest == Digest::of(&jurat_codec::encode(&quiet)) => quiet,
+            _ => 0..0,
+        })
+    }
+
+    /// Replaces a file. A crash leaves the old one or the new one.
+    fn replace(&self, name: &str, bytes: &[u8]) -> Result<(), DiskError> {
+        let draft = self.path.join(name).with_extension("new");
         if self.vfs.file_len(&draft)?.is_some() {
             self.vfs.remove_file(&draft)?;
         }
         let file = self.vfs.create(&draft)?;
-        file.write_at(0, &bytes)?;
+        file.write_at(0, bytes)?;
         file.sync()?;
-        self.vfs.rename(&draft, &self.path.join(LINKS))?;
+        self.vfs.rename(&draft, &self.path.join(name))?;
         self.vfs.sync_dir(&self.path)
     }
 

@@ -177,7 +177,7 @@ impl Driver {
             }
             Event::Read(read) => self.calls.reads.push(read),
             Event::CurrentRead(read) => self.on_current_read(read),
-            Event::Pull(pull) => self.calls.pulls.push(pull),
+            Event::Pull(pull) => self.calls.pulls.waiting.push(pull),
             Event::Status(reply, _permit) => drop(reply.send(self.status())),
             Event::Stored(snapshot) => self.on_stored(snapshot)?,
             Event::JournalFull => self.rewrite_journal(),
@@ -208,9 +208,10 @@ impl Driver {
                 self.on_chunk(peer.link.key, sequence, offset, &bytes.0);
             }
             (Frame::FetchBundles(digests), _) => self.on_fetch_bundles(link, &digests),
+            // A member that is behind may have no id yet for the newcomer whose signature it needs.
+            (Frame::Signature(counter, signature), _) => self.on_signature(peer.link.key, counter, signature),
             (Frame::Fetched, _) => self.on_fetched(link)?,
             (_, None) | (Frame::SignsOutputs(_) | Frame::FetchSignature(_), _) => {}
-            (Frame::Signature(counter, signature), Some(from)) => self.on_signature(from, counter, signature),
             (Frame::Consensus(message), Some(from)) => self.on_message(from, *message)?,
             (Frame::Bundle(bundle), Some(from)) => self.on_bundle(from, bundle)?,
             (Frame::Waiting(announced), Some(from)) => self.on_waiting(from, &announced)?,

@@ -93,7 +93,7 @@ pub enum Error {
     /// [`Builder::explain_timeouts`](crate::Builder::explain_timeouts).
     #[error(
         "timed out with an unknown outcome: an update may have been applied, may be applied later, or may be one that \
-         other members reject"
+         other members reject; the node's status says what is missing"
     )]
     Timeout,
     /// The node fell behind, and skipped the update's position by installing a snapshot.
@@ -119,18 +119,21 @@ pub enum Error {
     /// The timeout passed for this reason. An update may have been applied, or may be applied later.
     #[error("timed out with an unknown outcome, because {0}")]
     Stalled(Missing),
-    /// This node, or too many other members, sign no receipts. The update was not submitted.
+    /// This node signs no receipts, or too few of the connected members do. The update was not submitted.
     #[error(
-        "too few members sign receipts, and nothing was submitted: upgrade all of them, and start each with \
-         `Builder::receipts`"
+        "too few connected members sign receipts, and nothing was submitted: start this one and a quorum with \
+         `Builder::receipts`, which release 9474618 lacks"
     )]
     NoReceipts,
     /// The update was applied, but no quorum has signed its output.
-    #[error(
-        "the update was applied, but no quorum has signed its output: members are down or have skipped it, or the \
-         output can't be encoded or differs between them"
-    )]
-    Uncertified,
+    #[error("the update was applied, but has no receipt: {reason}")]
+    #[non_exhaustive]
+    Uncertified {
+        /// The update's place in the total order.
+        position: Position,
+        /// The reason for which signatures are missing.
+        reason: Shortfall,
+    },
     /// The node no longer has the updates at a subscription's cursor. Those that it has begin at this position.
     #[error("the subscriber has fallen behind: this node has only the updates from batch {} on", .0.sequence)]
     FellBehind(Position),
@@ -143,12 +146,29 @@ impl Error {
             self,
             Self::Timeout
                 | Self::Stalled(_)
-                | Self::Uncertified
+                | Self::Uncertified { .. }
                 | Self::Skipped
                 | Self::Replaced
                 | Self::Stopped(_)
         )
     }
+}
+
+/// The reason for which an applied update has no receipt.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum Shortfall {
+    /// The output can't be encoded, or can't be decoded from its own encoding. An equal output would fail again.
+    #[error("its output exceeds 16 MiB, or its type needs a self-describing format")]
+    Encoding,
+    /// So many members have signed other outputs that no quorum is left. This node may be the one that is wrong.
+    #[error(
+        "other members have other outputs: check that all run one version, and that no output has a `HashMap`"
+    )]
+    Disputed,
+    /// Too few signatures have arrived before the timeout, or before the node stopped.
+    #[error("too few members have signed: they are down, slow or faulty, or have caught up from a snapshot")]
+    Unsigned,
 }
 
 /// The reason for which a member can't be replaced.
@@ -262,18 +282,21 @@ pub enum ReceiptError {
     /// The bytes are not a receipt.
     #[error("the bytes are not a receipt")]
     Malformed,
-    /// A replacement in the receipt was not certified by this cluster.
+    /// A replacement in the receipt was not certified by this cluster, or contradicts a known one.
     #[error("the receipt's council does not follow from this cluster: {0}")]
     Council(#[from] LinkError),
     /// A quorum of this cluster has not signed this update and output at this position and time.
-    #[error("the receipt was changed, or is not signed by this cluster: {0}")]
+    #[error("the receipt was changed, or is not signed by a quorum of this cluster")]
     Signatures(#[from] CertificateError),
     /// So many signers are known to be replaced that their keys and f faulty members could have forged the receipt.
     #[error(
         "too many of the receipt's signers were replaced: it is genuine only if their keys have not leaked"
     )]
     ReplacedSigners,
+    /// The receipt is valid, but for another update than the given one.
+    #[error("the receipt is for another update")]
+    OtherUpdate,
     /// The receipt is valid, but its update or output can't be decoded as the given type.
-    #[error("the receipt's update or output has another type, or one that needs a self-describing format")]
+    #[error("the receipt's update or output has another type")]
     OtherType,
 }

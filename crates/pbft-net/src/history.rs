@@ -1,6 +1,9 @@
 //! Recently executed batches, for members that are behind and for rewriting the journal.
 
-use std::collections::{BTreeMap, HashMap};
+use std::{
+    collections::{BTreeMap, HashMap},
+    ops::Range,
+};
 
 use jurat_pbft::{Batch, CommitProof, Decision, RequestDigest, Sequence};
 
@@ -21,6 +24,18 @@ pub(crate) struct Decided {
     bytes_before: u64,
 }
 
+impl Decided {
+    /// Returns the bundles that were applied, with their indexes.
+    pub(crate) fn applied(&self) -> impl Iterator<Item = (usize, &Bundle)> {
+        self.bundles.iter().enumerate().filter(|(index, _)| !self.skipped.contains(index))
+    }
+
+    fn has_updates(&self) -> bool {
+        let mut operations = self.applied().flat_map(|(_, bundle)| bundle.operations().flatten());
+        operations.any(|operation| operation.update().is_some())
+    }
+}
+
 /// Consecutive batches up to the last executed one.
 #[derive(Default)]
 pub(crate) struct History {
@@ -31,6 +46,8 @@ pub(crate) struct History {
     weight: u64,
     /// Total memory of all batches that were ever added, in bytes. That of a small batch is far below its weight.
     bytes: u64,
+    /// Dropped batches that have applied no update, such as those of reads. A subscriber misses nothing by skipping them.
+    pub(crate) quiet: Range<u64>,
 }
 
 impl History {
@@ -59,6 +76,16 @@ impl History {
         self.batches.range(sequence.next()..).map(|(_, decided)| decided)
     }
 
+    /// Returns the batches up to a sequence that are known to follow its last update.
+    pub(crate) fn quiet_through(&self, last: Sequence) -> Range<u64> {
+        let end = last.next().0;
+        let mut first = end;
+        while self.get(Sequence(first - 1)).is_some_and(|decided| !decided.has_updates()) {
+            first -= 1;
+        }
+        if self.quiet.contains(&(first - 1)) { self.quiet.start..end } else { first..end }
+    }
+
     pub(crate) fn weight_after(&self, sequence: Sequence) -> u64 {
         self.after(sequence).next().map_or(0, |first| self.weight - first.offset)
     }
@@ -83,6 +110,9 @@ impl History {
     }
 
     fn forget_first(&mut self) {
+        if let Some(&first) = self.batches.keys().next() {
+            self.quiet = self.quiet_through(first);
+        }
         let Some((sequence, decided)) = self.batches.pop_first() else { return };
         for digest in &decided.batch.requests {
             if self.places.get(digest).is_some_and(|(place, _)| *place == sequence) {

@@ -37,7 +37,7 @@ pub use builder::{Builder, Recovery};
 pub use bundle::MAX_UPDATE_BYTES;
 pub use cluster::{Cluster, Member};
 pub use error::{
-    BoxError, ClusterError, Error, ProofError, ReceiptError, ReplaceError, StartError, StopReason,
+    BoxError, ClusterError, Error, ProofError, ReceiptError, ReplaceError, Shortfall, StartError, StopReason,
 };
 pub use machine::{Context, StateMachine};
 pub use node::{Certified, Committed, Node};

@@ -10,7 +10,7 @@ use crate::{BoxError, VerifyingKey, nesting};
 pub trait StateMachine: Sized + Send + 'static {
     /// A command that changes or reads the state.
     type Update: Serialize + DeserializeOwned + Send;
-    /// The result of an update. Only the caller receives it. For [receipts](crate::Builder::receipts), it must be `Serialize`.
+    /// The result of an update. Only the caller receives it. For [receipts](crate::Builder::receipts), it must be `Serialize` and `Deserialize`.
     type Output: Send + 'static;
 
     /// Returns true if the update may be ordered. Every member checks this before it votes, so the result must depend

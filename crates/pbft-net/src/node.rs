@@ -9,8 +9,8 @@ use tokio::{
 };
 
 use crate::{
-    Error, Member, Missing, Position, Proof, Receipt, ReplaceError, Replacement, StateMachine, Status,
-    StopReason, Subscription, VerifyingKey,
+    Error, Member, Missing, Position, Proof, Receipt, ReplaceError, Replacement, Shortfall, StateMachine,
+    Status, StopReason, Subscription, VerifyingKey,
     driver::{Call, Event, Events, Read, ReceiptReply},
     machine::AnyOutput,
     request::Request,
@@ -41,8 +41,8 @@ pub struct Committed<T> {
 pub struct Certified<T> {
     /// The value that [`StateMachine::apply`] returned, on this node and on a quorum.
     pub output: T,
-    /// Sequence number of the update's batch. Several updates may share one.
-    pub sequence: u64,
+    /// The update's place in the total order.
+    pub position: Position,
     /// The quorum's statement that the update was applied with this output.
     pub receipt: Receipt,
 }
@@ -80,8 +80,8 @@ impl<S: StateMachine> Node<S> {
     pub async fn commit_certified(&self, update: S::Update) -> Result<Certified<S::Output>, Error> {
         let request = Request::update::<S>(&update)?;
         drop(update);
-        let Certified { output, sequence, receipt } = self.handle.commit_certified(request).await?;
-        Ok(Certified { output: downcast(output)?, sequence, receipt })
+        let (output, receipt) = self.handle.commit_certified(request).await?;
+        Ok(Certified { output: downcast(output)?, position: receipt.position(), receipt })
     }
 
     /// Reads a state that includes every commit that any node has returned before this call. That takes a round of consensus,
@@ -90,8 +90,7 @@ impl<S: StateMachine> Node<S> {
         &self,
         read: impl FnOnce(&S) -> T + Send + 'static,
     ) -> Result<T, Error> {
-        let result = self.query(&self.handle.current_reads, Event::CurrentRead, |state, _| read(state)).await;
-        result.map_err(|error| self.handle.explain(error))
+        Ok(self.read_and_subscribe(read).await?.0)
     }
 
     /// Reads this node's state without contacting others. It includes every commit that this node has returned, but may
@@ -109,13 +108,14 @@ impl<S: StateMachine> Node<S> {
         Subscription::new(self.handle.feed.clone(), from)
     }
 
-    /// Reads like [`read_stale`](Self::read_stale), and subscribes to exactly those updates that the state lacks.
+    /// Reads like [`read`](Self::read), and subscribes to exactly those updates that the state lacks.
     pub async fn read_and_subscribe<T: Send + 'static>(
         &self,
         read: impl FnOnce(&S) -> T + Send + 'static,
     ) -> Result<(T, Subscription<S::Update>), Error> {
-        let (value, last) =
-            self.query(&self.handle.reads, Event::Read, |state, last| (read(state), last)).await?;
+        let query =
+            self.query(&self.handle.current_reads, Event::CurrentRead, |state, last| (read(state), last));
+        let (value, last) = query.await.map_err(|error| self.handle.explain(error))?;
         Ok((value, self.subscribe(Position::new(last.next().0, 0, 0))))
     }
 
@@ -205,8 +205,10 @@ pub(crate) struct Handle {
     pub(crate) diagnosis: watch::Receiver<Option<Missing>>,
     timeout: Duration,
     explains_timeouts: bool,
-    // The queues are separate, so that a node without a quorum still serves reads and its status.
+    // The queues are separate, so that a node without a quorum still serves reads and its status, and one without
+    // signers still commits.
     updates: Arc<Semaphore>,
+    certified_updates: Arc<Semaphore>,
     reads: Arc<Semaphore>,
     current_reads: Arc<Semaphore>,
     statuses: Arc<Semaphore>,
@@ -219,11 +221,22 @@ impl Handle {
         timeout: Duration,
         explains_timeouts: bool,
     ) -> Self {
-        let updates = Arc::new(Semaphore::new(QUEUE_BYTES));
+        let [updates, certified_updates] = [QUEUE_BYTES; 2].map(Semaphore::new).map(Arc::new);
         let [reads, current_reads, statuses] = [MAX_READS; 3].map(Semaphore::new).map(Arc::new);
         let feed = Feed::new(events.clone(), stopped);
         let diagnosis = watch::channel(None).1;
-        Self { events, feed, diagnosis, timeout, explains_timeouts, updates, reads, current_reads, statuses }
+        Self {
+            events,
+            feed,
+            diagnosis,
+            timeout,
+            explains_timeouts,
+            updates,
+            certified_updates,
+            reads,
+            current_reads,
+            statuses,
+        }
     }
 
     async fn commit(&self, request: Request) -> Result<Committed<AnyOutput>, Error> {
@@ -231,23 +244,27 @@ impl Handle {
         result.map_err(|error| if self.explains_timeouts { self.explain(error) } else { error })
     }
 
-    async fn commit_certified(&self, request: Request) -> Result<Certified<AnyOutput>, Error> {
+    async fn commit_certified(&self, request: Request) -> Result<(AnyOutput, Receipt), Error> {
         let deadline = sleep(self.timeout);
         let (reply, response) = oneshot::channel();
-        let Committed { output, sequence, .. } =
+        let Committed { output, proof, .. } =
             self.submit(request, Some(reply)).await.map_err(|error| self.explain(error))?;
-        tokio::select! {
+        let receipt = tokio::select! {
             biased;
             // The update is applied, even if the node stops now.
-            receipt = response => Ok(Certified { output, sequence, receipt: receipt.map_err(|_| Error::Uncertified)? }),
-            () = deadline => Err(Error::Uncertified),
+            receipt = response => receipt.unwrap_or(Err(Shortfall::Unsigned)),
+            () = deadline => Err(Shortfall::Unsigned),
+        };
+        match receipt {
+            Ok(receipt) => Ok((output, receipt)),
+            Err(reason) => Err(Error::Uncertified { position: proof.position().ok_or(WRONG_TYPE)?, reason }),
         }
     }
 
     /// Adds the reason to a timeout.
     fn explain(&self, error: Error) -> Error {
         match error {
-            Error::Timeout => Error::Stalled(self.diagnosis.borrow().unwrap_or(Missing::Votes)),
+            Error::Timeout => Error::Stalled(self.diagnosis.borrow().unwrap_or(Missing::Time)),
             other => other,
         }
     }
@@ -258,8 +275,9 @@ impl Handle {
         receipt: Option<ReceiptReply>,
     ) -> Result<Committed<AnyOutput>, Error> {
         let charge = u32::try_from(request.operation.len().max(MIN_CHARGE)).unwrap_or(u32::MAX);
+        let queue = if receipt.is_some() { &self.certified_updates } else { &self.updates };
         let event = |reply, permit| Event::Call(Call::new(request, reply).with_receipt(receipt), permit);
-        self.request(&self.updates, charge, event).await?
+        self.request(queue, charge, event).await?
     }
 
     /// Waits for capacity, sends an event to the driver, and waits for the response.

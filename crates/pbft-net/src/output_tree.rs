@@ -10,13 +10,10 @@ use std::{
 };
 
 use jurat_codec::MAX_ENCODED;
-use jurat_crypto::Digest;
-use serde::Serialize;
+use jurat_crypto::{Digest, Signature};
+use serde::{Serialize, de::DeserializeOwned};
 
-use crate::{
-    bundle::{Bundle, MAX_OPERATIONS, Operation},
-    machine::AnyOutput,
-};
+use crate::{bundle::MAX_OPERATIONS, machine::AnyOutput};
 
 /// Number of levels below the root. All trees have the same, so a path does not show the size of its bundle.
 pub(crate) const DEPTH: usize = MAX_OPERATIONS.ilog2() as usize;
@@ -26,17 +23,20 @@ pub(crate) const DEPTH: usize = MAX_OPERATIONS.ilog2() as usize;
 pub(crate) struct Encoder {
     pub(crate) output: TypeId,
     encode: fn(&dyn Any) -> Option<Vec<u8>>,
+    /// Returns true if a verifier can decode these bytes.
+    pub(crate) decodes: fn(&[u8]) -> bool,
 }
 
 impl Encoder {
-    pub(crate) fn of<T: Serialize + 'static>() -> Self {
+    pub(crate) fn of<T: Serialize + DeserializeOwned + 'static>() -> Self {
         Self {
             output: TypeId::of::<T>(),
             encode: |output| output.downcast_ref::<T>().map(jurat_codec::encode),
+            decodes: |bytes| jurat_codec::decode::<T>(bytes).is_ok(),
         }
     }
 
-    /// Returns `None` for an output that no verifier could decode. That must cost only its own receipt.
+    /// Returns `None` for an output that fails to serialize, or is too large. That must cost only its own receipt.
     fn encode(&self, output: &AnyOutput) -> Option<Vec<u8>> {
         let bytes = catch_unwind(AssertUnwindSafe(|| (self.encode)(&**output))).ok()??;
         (bytes.len() <= MAX_ENCODED).then_some(bytes)
@@ -65,56 +65,62 @@ impl Branch {
     }
 }
 
-struct Leaf<'a> {
-    salt: Digest,
-    update: &'a [u8],
-    output: Vec<u8>,
+/// The leaves of a tree so far. It keeps no output, because a small bundle can have huge ones.
+pub(crate) struct Leaves {
+    encoder: Encoder,
+    seed: Digest,
+    hashes: Vec<Digest>,
 }
 
-pub(crate) struct OutputTree<'a> {
-    /// The leaf of each operation, unless it is not an update or its output can't be encoded.
-    leaves: Vec<Option<Leaf<'a>>>,
-    /// The nodes of each level below the root, padded to an even number.
-    levels: Vec<Vec<Digest>>,
-    pub(crate) root: Digest,
-}
+impl Leaves {
+    /// Begins the tree of the bundle with this signature.
+    pub(crate) fn new(encoder: Encoder, signature: &Signature) -> Self {
+        let seed = Digest::of_parts(&[b"jurat/v1/pbft-net/salt\n", &signature.to_bytes()]);
+        Self { encoder, seed, hashes: Vec::new() }
+    }
 
-impl<'a> OutputTree<'a> {
-    /// Builds the tree of a bundle that is not empty.
-    pub(crate) fn new(bundle: &'a Bundle, outputs: &[AnyOutput], encoder: Encoder) -> Self {
-        let seed = Digest::of_parts(&[b"jurat/v1/pbft-net/salt\n", &bundle.signature.to_bytes()]);
-        let secret = |number: usize| Digest::of_parts(&[seed.as_bytes(), &(number as u64).to_be_bytes()]);
-        let mut leaves = Vec::new();
-        let mut nodes = Vec::new();
-        for (index, (operation, output)) in bundle.operations().zip(outputs).enumerate() {
-            let salt = secret(index);
-            let leaf = match operation {
-                Some(Operation::Update(update)) => {
-                    encoder.encode(output).map(|output| Leaf { salt, update, output })
-                }
-                _ => None,
-            };
-            nodes.push(leaf.as_ref().map_or(salt, |leaf| hash_leaf(&salt, leaf.update, &leaf.output)));
-            leaves.push(leaf);
-        }
+    /// Adds the next operation, whose update is `None` if it is a replacement. Returns the encoded output, if there is one.
+    pub(crate) fn push(&mut self, update: Option<&[u8]>, output: &AnyOutput) -> Option<Vec<u8>> {
+        let salt = salt(&self.seed, self.hashes.len());
+        let leaf = update.and_then(|update| Some((update, self.encoder.encode(output)?)));
+        self.hashes.push(leaf.as_ref().map_or(salt, |(update, output)| hash_leaf(&salt, update, output)));
+        leaf.map(|(_, output)| output)
+    }
+
+    /// Returns the tree, unless the bundle is empty.
+    pub(crate) fn into_tree(self) -> Option<OutputTree> {
+        let Self { seed, hashes: mut nodes, .. } = self;
         let mut levels = Vec::new();
         for level in 0..DEPTH {
             if nodes.len() % 2 == 1 {
-                nodes.push(secret(MAX_OPERATIONS + level));
+                nodes.push(salt(&seed, MAX_OPERATIONS + level));
             }
             let parents = nodes.as_chunks().0.iter().map(|[left, right]| hash_pair(left, right)).collect();
             levels.push(nodes);
             nodes = parents;
         }
-        Self { leaves, levels, root: nodes[0] }
+        Some(OutputTree { seed, levels, root: *nodes.first()? })
     }
+}
 
-    /// Takes the branch of the operation at an index, if that has a leaf.
-    pub(crate) fn take_branch(&mut self, index: usize) -> Option<Branch> {
-        let Leaf { salt, update, output } = self.leaves.get_mut(index)?.take()?;
-        let siblings = array::from_fn(|level| self.levels[level][(index >> level) ^ 1]);
-        Some(Branch { index: u8::try_from(index).ok()?, salt, siblings, update: update.to_vec(), output })
+pub(crate) struct OutputTree {
+    seed: Digest,
+    /// The nodes of each level below the root, padded to an even number.
+    levels: Vec<Vec<Digest>>,
+    pub(crate) root: Digest,
+}
+
+impl OutputTree {
+    /// Returns the branch of the leaf at an index, which has this update and output.
+    pub(crate) fn branch(&self, index: u8, update: Vec<u8>, output: Vec<u8>) -> Branch {
+        let leaf = usize::from(index);
+        let siblings = array::from_fn(|level| self.levels[level][(leaf >> level) ^ 1]);
+        Branch { index, salt: salt(&self.seed, leaf), siblings, update, output }
     }
+}
+
+fn salt(seed: &Digest, number: usize) -> Digest {
+    Digest::of_parts(&[seed.as_bytes(), &(number as u64).to_be_bytes()])
 }
 
 fn hash_leaf(salt: &Digest, update: &[u8], output: &[u8]) -> Digest {
@@ -123,4 +129,27 @@ fn hash_leaf(salt: &Digest, update: &[u8], output: &[u8]) -> Digest {
 
 fn hash_pair(left: &Digest, right: &Digest) -> Digest {
     Digest::of_parts(&[&[1], left.as_bytes(), right.as_bytes()])
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Another implementation has computed these roots from `docs/formats.md`. Releases with other ones can't sign together.
+    #[test]
+    fn the_root_has_the_documented_salts_and_padding() {
+        let roots = [
+            (1, "6de71532ad49deeabe8b620bda6c863940d4007d32ebc2bfc35c8fa8a8c9d2e0"),
+            (2, "f58d73e2593eabcec42f1aa2e920421410a4ac23cd2671071bfdd781bc1b8e9a"),
+        ];
+        for (signature, root) in roots {
+            let mut leaves = Leaves::new(Encoder::of::<u8>(), &Signature::from_bytes([signature; 64]));
+            for update in [Some(&b"bid"[..]), None, Some(b"ask")] {
+                leaves.push(update, &(Box::new(7_u8) as AnyOutput));
+            }
+            let tree = leaves.into_tree().unwrap();
+            assert_eq!(tree.root.to_string(), root);
+            assert_eq!(tree.branch(2, b"ask".into(), vec![7]).root(), tree.root);
+        }
+    }
 }

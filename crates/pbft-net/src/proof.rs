@@ -123,17 +123,23 @@ impl Proof {
 
     /// Verifies that the operation was ordered, and returns its position with all known councils.
     fn verify_order(&self, cluster: &Cluster) -> Result<(Position, EpochChain), ProofError> {
-        let BundleProof { links, batch, commit, summary } = &*self.bundle;
+        let BundleProof { links, commit, summary, .. } = &*self.bundle;
         if summary.operations.get(self.index) != Some(&Digest::of(&self.operation)) {
             return Err(ProofError::OtherUpdate);
         }
-        let request = summary.digest();
-        let bundle =
-            batch.requests.iter().position(|other| *other == request).ok_or(ProofError::OtherUpdate)?;
+        let position = self.position().ok_or(ProofError::OtherUpdate)?;
         let mut chain = cluster.known.clone();
         extend_chain(&mut chain, links)?;
         commit.verify(chain.council_at(commit.sequence))?;
-        Ok((Position { sequence: commit.sequence.0, bundle, index: self.index }, chain))
+        Ok((position, chain))
+    }
+
+    /// Returns the position that the proof claims, unless its batch lacks its bundle.
+    pub(crate) fn position(&self) -> Option<Position> {
+        let BundleProof { batch, commit, summary, .. } = &*self.bundle;
+        let request = summary.digest();
+        let bundle = batch.requests.iter().position(|other| *other == request)?;
+        Some(Position::new(commit.sequence.0, bundle, self.index))
     }
 
     pub(crate) fn links(&self) -> &[EpochLink] {

@@ -3,12 +3,15 @@
 use std::sync::Arc;
 
 use jurat_crypto::{ByteReader, Digest, Domain, Signature, SigningKey};
-use jurat_pbft::{CertificateError, Council, EpochLink, ReplicaId, Sequence, Signatures, StatementError};
+use jurat_pbft::{
+    CertificateError, Council, Decision, EpochLink, ReplicaId, RequestDigest, Sequence, Signatures,
+    StatementError,
+};
 use serde::de::DeserializeOwned;
 
 use crate::{
     Cluster, Position, ReceiptError, VerifyingKey,
-    cluster::extend_chain,
+    cluster::extend_or_confirm,
     layout::{push_count, push_part, read_digest, read_list},
     nesting,
     output_tree::Branch,
@@ -29,6 +32,12 @@ pub(crate) struct Outcome {
 }
 
 impl Outcome {
+    /// Describes a bundle of a decided batch. Of equal bundles in a batch, only the first is applied.
+    pub(crate) fn new(decision: &Decision, bundle: &RequestDigest, root: Digest) -> Option<Self> {
+        let (bundle, _) = (0..).zip(&decision.batch.requests).find(|(_, digest)| *digest == bundle)?;
+        Some(Self { sequence: decision.sequence, bundle, unix_millis: decision.time.0, root })
+    }
+
     /// Signs as a member of the council that has decided the batch.
     pub(crate) fn sign(&self, key: &SigningKey, council: &Council) -> Signature {
         SIGNATURE.sign(key, council.network(), &self.body(council))
@@ -65,7 +74,9 @@ pub(crate) struct SignedOutcome {
 }
 
 /// A quorum's statement that an update was applied at a position and time, with an output. It contains that update and
-/// output, and shows nothing of any other.
+/// output, and shows no other. The README has [the details](crate#what-others-can-learn).
+///
+/// One update can have many different receipts, so tell updates apart by their [`Position`].
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Receipt {
     pub(crate) bundle: Arc<SignedOutcome>,
@@ -90,18 +101,27 @@ pub struct Verified<U, O> {
 }
 
 impl Receipt {
-    /// Verifies the receipt, and returns its content. `U` and `O` must be the cluster's
-    /// [`Update`](crate::StateMachine::Update) and [`Output`](crate::StateMachine::Output).
+    /// Verifies that the cluster applied this update, and returns the receipt's content. `U` and `O` must be the cluster's
+    /// [`Update`](crate::StateMachine::Update) and [`Output`](crate::StateMachine::Output). A receipt does not name them.
     ///
-    /// **Compare the returned update with yours**, because a faulty member can hand out the receipt of another. Once a
-    /// member was replaced, see [`Cluster::learn_from_receipt`].
-    pub fn verify<U: DeserializeOwned, O: DeserializeOwned>(
+    /// Once a member was replaced, see [`Cluster::learn_from_receipt`].
+    pub fn verify<U: DeserializeOwned + PartialEq, O: DeserializeOwned>(
+        &self,
+        cluster: &Cluster,
+        update: &U,
+    ) -> Result<Verified<U, O>, ReceiptError> {
+        let verified = self.verified_content(cluster)?;
+        if verified.update == *update { Ok(verified) } else { Err(ReceiptError::OtherUpdate) }
+    }
+
+    /// Verifies the receipt like [`verify`](Self::verify), for whichever update it contains. This serves third parties.
+    pub fn verified_content<U: DeserializeOwned, O: DeserializeOwned>(
         &self,
         cluster: &Cluster,
     ) -> Result<Verified<U, O>, ReceiptError> {
         let SignedOutcome { links, outcome, signatures } = &*self.bundle;
         let mut chain = cluster.known.clone();
-        extend_chain(&mut chain, links)?;
+        extend_or_confirm(&mut chain, links)?;
         let council = chain.council_at(outcome.sequence);
         let signers = verify_quorum(outcome, council, signatures)?;
         // Replaced keys may have leaked, so they could sign anything. Of f + 1 others, one is honest.
@@ -111,14 +131,19 @@ impl Receipt {
         }
 
         // Only bytes that a quorum has signed reach the application's decoders.
-        let Branch { update, output, index, .. } = &self.branch;
+        let Branch { update, output, .. } = &self.branch;
         Ok(Verified {
             update: nesting::decode_update(update).map_err(|_| ReceiptError::OtherType)?,
             output: jurat_codec::decode(output).map_err(|_| ReceiptError::OtherType)?,
-            position: Position::new(outcome.sequence.0, outcome.bundle as usize, usize::from(*index)),
+            position: self.position(),
             unix_millis: outcome.unix_millis,
             signers,
         })
+    }
+
+    pub(crate) fn position(&self) -> Position {
+        let outcome = &self.bundle.outcome;
+        Position::new(outcome.sequence.0, outcome.bundle as usize, usize::from(self.branch.index))
     }
 
     /// Encodes the receipt with the layout in `docs/formats.md`.

@@ -8,10 +8,11 @@ use jurat_pbft::{BatchTime, Change, Decision, Executed, Sequence, StateDigest};
 
 use crate::{
     BoxError, Context, Member, StopReason,
-    bundle::{Bundle, Operation},
+    bundle::{Bundle, BundleId, Operation},
     layout::push_count,
     machine::{AnyOutput, Machine},
     nesting::MAX_ELEMENTS,
+    output_tree::Leaves,
     roster::Roster,
     snapshot::{Head, Snapshot},
 };
@@ -39,8 +40,10 @@ pub(crate) struct State {
 /// The results of a batch.
 #[derive(Default)]
 pub(crate) struct Applied {
-    /// The outputs of each bundle that is awaited.
+    /// The outputs of each bundle whose caller waits here.
     pub(crate) outputs: Vec<(Bundle, Vec<AnyOutput>)>,
+    /// The hashed outputs of each bundle for which another member may request a signature.
+    pub(crate) leaves: Vec<(BundleId, Leaves)>,
     /// Indexes of the bundles that were not applied.
     pub(crate) skipped: Vec<usize>,
     pub(crate) change: Option<Change>,
@@ -76,12 +79,14 @@ impl State {
         left.is_some()
     }
 
-    /// Applies the bundles of the next batch, and keeps the outputs of those that are awaited.
+    /// Applies the bundles of the next batch, and keeps the outputs of those that are awaited. `leaves_for` says
+    /// which outputs to hash.
     pub(crate) fn apply(
         &mut self,
         decision: &Decision,
         bundles: &[Bundle],
         is_awaited: impl Fn(&Bundle) -> bool,
+        leaves_for: impl Fn(&Bundle) -> Option<Leaves>,
     ) -> Result<Applied, StopReason> {
         let Decision { sequence, time, .. } = *decision;
         debug_assert_eq!(sequence, self.executed.sequence.next());
@@ -94,9 +99,11 @@ impl State {
             let context = Context::new(sequence.0, time.0, submitter);
             let is_awaited = is_awaited(bundle);
             let mut outputs = Vec::new();
+            let mut leaves = leaves_for(bundle);
             for operation in bundle.operations() {
                 let operation =
                     operation.ok_or_else(|| StopReason::Incompatible("unknown operation".into()))?;
+                let update = operation.update();
                 let output = match operation {
                     Operation::Update(update) => {
                         self.machine.apply(update, &context).map_err(|error| incompatible(&error))?
@@ -111,10 +118,14 @@ impl State {
                         ))
                     }
                 };
+                if let Some(leaves) = &mut leaves {
+                    leaves.push(update, &output);
+                }
                 if is_awaited {
                     outputs.push(output);
                 }
             }
+            applied.leaves.extend(leaves.map(|leaves| (bundle.id, leaves)));
             if is_awaited {
                 applied.outputs.push((bundle.clone(), outputs));
             }

@@ -59,9 +59,14 @@ pub enum Missing {
     /// The node waits to be admitted, or is catching up.
     #[error("this node lacks the current state: it waits to be admitted, or is catching up")]
     State,
-    /// The connected members that sign receipts are fewer than a quorum.
-    #[error("too few connected members sign receipts: start each with `Builder::receipts`")]
+    /// The members that sign receipts in time are fewer than a quorum.
+    #[error(
+        "too few members sign receipts: they are down or slow, or were started without `Builder::receipts`"
+    )]
     Signers,
+    /// The node knows of no fault. Only a timeout has this reason.
+    #[error("the time was too short: no fault is known, so this node or the cluster is slow")]
+    Time,
 }
 
 /// A condition that needs an operator's attention, although the node keeps running.
@@ -104,6 +109,15 @@ pub enum Problem {
     WithheldCheckpoint {
         /// The first such sequence.
         sequence: u64,
+    },
+    /// Within the last minute, a member has signed other outputs than this node's for one of this node's bundles.
+    #[error(
+        "a member has signed other outputs than this node's: one of the two runs a bad release, or is faulty"
+    )]
+    #[non_exhaustive]
+    DisputedOutput {
+        /// Key of the member that has done so last.
+        signer: VerifyingKey,
     },
 }
 

@@ -21,7 +21,8 @@ pub struct AppliedUpdate<U> {
     pub update: U,
     /// The time of the update's batch, and its submitter.
     pub context: Context,
-    /// The update's place in the total order.
+    /// The update's place in the total order. A subscription from here would repeat it, unlike one from the
+    /// [cursor](Subscription::cursor).
     pub position: Position,
 }
 

@@ -2,6 +2,7 @@
 
 use std::{
     io, iter, mem,
+    ops::Range,
     sync::mpsc::{Receiver, SyncSender, sync_channel},
     thread::{self, JoinHandle},
 };
@@ -37,6 +38,7 @@ pub(crate) enum SnapshotJob {
     Store(Snapshot),
     Remove(Snapshot),
     StoreLinks(Vec<EpochLink>),
+    StoreQuiet(Range<u64>),
 }
 
 /// The driver's handle to the disk. Dropping it waits until the directory is released.
@@ -117,6 +119,13 @@ impl Writer {
         let _ = self.snapshots.queue.send(SnapshotJob::Store(snapshot));
     }
 
+    /// Writes a range of batches without updates in the background, unless it is empty.
+    pub(crate) fn store_quiet(&self, quiet: Range<u64>) {
+        if !quiet.is_empty() {
+            let _ = self.snapshots.queue.send(SnapshotJob::StoreQuiet(quiet));
+        }
+    }
+
     /// Writes the known replacements in the background.
     pub(crate) fn store_links(&self, links: Vec<EpochLink>) {
         let _ = self.snapshots.queue.send(SnapshotJob::StoreLinks(links));
@@ -146,6 +155,7 @@ impl SnapshotJob {
                 directory.remove_snapshots(|sequence| sequence == snapshot.head.sequence)?;
             }
             Self::StoreLinks(links) => directory.write_links(&links)?,
+            Self::StoreQuiet(quiet) => directory.write_quiet(&quiet)?,
         }
         Ok(())
     }

@@ -55,7 +55,7 @@ pub(super) fn receipts(input: &[u8]) -> Option<()> {
     assert_eq!(receipt.to_bytes(), input);
     let mut learnt = cluster();
     let _ = learnt.learn_from_receipt(&receipt);
-    let verified = receipt.verify::<u8, u8>(&learnt).ok()?;
+    let verified = receipt.verified_content::<u8, u8>(&learnt).ok()?;
     let content = (verified.update, verified.output, verified.position, verified.unix_millis);
     assert_eq!(content, (UPDATE, OUTPUT, Position::new(1, 2, 5), 9), "a forged receipt");
     Some(())

@@ -209,7 +209,7 @@ async fn beside_the_last_release_receipts_wait_for_a_quorum_of_upgraded_members(
     let upgraded: Node<Store> = builder(1).open().await.unwrap();
     let receipt = upgraded.commit_certified(update()).await.unwrap().receipt;
     assert_eq!(
-        receipt.verify::<Update, Option<String>>(&deployment.cluster()).unwrap().output.unwrap(),
+        receipt.verify::<Update, Option<String>>(&deployment.cluster(), &update()).unwrap().output.unwrap(),
         "red"
     );
     assert_eq!(deployment.get(0, "colour").await, "green");

@@ -12,8 +12,9 @@ use jurat_pbft::{Decision, Sequence};
 use tokio::sync::{OwnedSemaphorePermit, oneshot};
 
 use super::{
-    Driver, Pull,
+    Driver,
     cancellation::{Probes, Retry},
+    feed::Pulls,
     millis,
     receipts::ReceiptReply,
 };
@@ -97,7 +98,7 @@ pub(super) struct Calls {
     pub(super) reads: Vec<Read>,
     /// The linearizable reads, oldest first. Each waits for a bundle with at least this counter.
     pub(super) current_reads: VecDeque<(u128, Read)>,
-    pub(super) pulls: Vec<Pull>,
+    pub(super) pulls: Pulls,
     /// This member's waiting bundles by counter.
     pub(super) in_flight: BTreeMap<u128, Flight>,
     /// The calls of cancelled bundles, oldest first.
@@ -109,13 +110,16 @@ pub(super) struct Calls {
 
 impl Calls {
     /// Each start has its own range of counters, so a bundle can be sent before it is durable.
-    pub(super) fn new(starts: u64) -> Self {
-        let first_counter = u128::from(starts) << 64;
+    ///
+    /// The range begins at a random offset. Counters are part of every snapshot, so they keep the holder of a receipt from
+    /// testing guesses about the state against the digest in a replacement's link.
+    pub(super) fn new(starts: u64, random: [u8; 16]) -> Self {
+        let first_counter = (u128::from(starts) << 64) + (u128::from_be_bytes(random) >> 65);
         Self {
             queue: VecDeque::new(),
             reads: Vec::new(),
             current_reads: VecDeque::new(),
-            pulls: Vec::new(),
+            pulls: Pulls::default(),
             in_flight: BTreeMap::new(),
             retries: VecDeque::new(),
             first_counter,
@@ -144,7 +148,7 @@ impl Calls {
         self.retries.retain(|retry| retry.calls.iter().any(|call| !call.caller.reply.is_closed()));
         self.reads.retain(|read| !read.reply.is_closed());
         self.current_reads.retain(|(_, read)| !read.reply.is_closed());
-        self.pulls.retain(|pull| !pull.reply.is_closed());
+        self.pulls.waiting.retain(|pull| !pull.reply.is_closed());
     }
 
     pub(super) fn has_capacity(&self) -> bool {

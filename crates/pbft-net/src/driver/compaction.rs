@@ -136,6 +136,7 @@ impl Driver {
         let has_none = self.snapshots.stored.is_none();
         if let Some(snapshot) = next.filter(|snapshot| has_none || snapshot.head.sequence > stored) {
             self.snapshots.is_writing = true;
+            self.writer.store_quiet(self.history.quiet_through(snapshot.head.sequence));
             self.writer.store(snapshot);
         }
     }

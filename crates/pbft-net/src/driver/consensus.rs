@@ -6,7 +6,10 @@ use jurat_pbft::{
 };
 
 use super::{Driver, peers::Peer};
-use crate::{Counter, StopReason, bundle::Bundle, cluster::extend_chain, disk::Entry, frame::Frame};
+use crate::{
+    Counter, StopReason, bundle::Bundle, cluster::extend_chain, disk::Entry, frame::Frame,
+    output_tree::Leaves,
+};
 
 /// Maximum number of bundles in a batch.
 pub(super) const MAX_BATCH_BUNDLES: usize = 256;
@@ -98,14 +101,13 @@ impl Driver {
         let bundles: Option<Vec<_>> =
             decision.batch.requests.iter().map(|digest| self.pool.get(digest).cloned()).collect();
         let bundles = bundles.ok_or_else(|| StopReason::Damaged(format!("a bundle of batch {sequence}")))?;
-        let is_awaited = |bundle: &Bundle| {
-            if bundle.id.origin == self.replica.id() {
-                self.calls.awaits(bundle)
-            } else {
-                self.settings.receipts.is_some() && self.peers.may_request(bundle)
-            }
+        let leaves_for = |bundle: &Bundle| {
+            let encoder = self.settings.receipts?;
+            let is_wanted = bundle.id.origin != self.replica.id() && self.peers.may_request(bundle);
+            is_wanted.then(|| Leaves::new(encoder, &bundle.signature))
         };
-        let applied = self.state.apply(&decision, &bundles, is_awaited)?;
+        let applied =
+            self.state.apply(&decision, &bundles, |bundle| self.calls.awaits(bundle), leaves_for)?;
         if applied.needs_snapshot {
             // Others may need this member's vote for the batch. Without it, they would begin their pause after this one.
             self.writer.flush();
@@ -126,10 +128,11 @@ impl Driver {
         }
 
         for (bundle, outputs) in applied.outputs {
-            self.note_outputs(&decision, &bundle, &outputs);
-            if self.calls.awaits(&bundle) {
-                self.respond(&decision, bundle, outputs);
-            }
+            self.certify(&decision, &bundle, &outputs);
+            self.respond(&decision, bundle, outputs);
+        }
+        for (id, leaves) in applied.leaves {
+            self.keep_outcome(&decision, &id, leaves);
         }
         self.note_execution(decision.time);
         self.transfer.executed_at = self.elapsed();

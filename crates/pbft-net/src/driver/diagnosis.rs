@@ -17,7 +17,8 @@ impl Driver {
         let connected = 1 + others.count();
         let primary = self.replica.primary();
         let reaches_primary = primary == self.replica.id() || self.replica.is_connected(primary);
-        let is_overdue = |sent_at| self.elapsed() > sent_at + millis(self.settings.view_timeout);
+        let limit = millis(self.settings.view_timeout.min(self.settings.timeout / 2));
+        let is_overdue = |since| self.elapsed() > since + limit;
         match self.role() {
             Role::Replaced => None,
             Role::Joining => Some(Missing::State),
@@ -28,7 +29,7 @@ impl Driver {
             Role::Member if self.calls.in_flight.values().any(|flight| is_overdue(flight.probes.sent_at)) => {
                 Some(if self.lag() > 0 { Missing::State } else { Missing::Votes })
             }
-            Role::Member => (!self.receipts.held.is_empty()).then_some(Missing::Signers),
+            Role::Member => self.receipts.waiting_since().is_some_and(is_overdue).then_some(Missing::Signers),
         }
     }
 

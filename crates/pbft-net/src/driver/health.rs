@@ -7,7 +7,7 @@ use jurat_pbft::{BatchTime, Config, ReplicaId};
 use super::Driver;
 use crate::{Counter, Problem, Role, VerifyingKey};
 
-/// Time for which a refused or cancelled bundle stays in the status, in milliseconds.
+/// Time for which a refused, cancelled or disputed bundle stays in the status, in milliseconds.
 const REFUSAL_LIFETIME: u64 = 60_000;
 /// Time without progress after which a node that is behind counts as stalled, in milliseconds.
 const STALLED_AFTER: u64 = 5_000;
@@ -17,6 +17,8 @@ pub(super) struct Health {
     clock_skew: Option<Problem>,
     /// The origin of the last refused bundle, and the time of its arrival.
     refusal: Option<(VerifyingKey, u64)>,
+    /// The member that has last signed other outputs, and the time of that.
+    pub(super) dispute: Option<(VerifyingKey, u64)>,
     /// The last time at which the node cancelled a bundle with callers.
     pub(super) cancelled_at: Option<u64>,
     /// The last time at which the node was not behind, or got a batch or a chunk.
@@ -69,6 +71,11 @@ impl Driver {
             && now < at + REFUSAL_LIFETIME
         {
             problems.push(Problem::RefusedBundle { origin });
+        }
+        if let Some((signer, at)) = self.health.dispute
+            && now < at + REFUSAL_LIFETIME
+        {
+            problems.push(Problem::DisputedOutput { signer });
         }
         if self.health.cancelled_at.is_some_and(|at| now < at + REFUSAL_LIFETIME) {
             problems.push(Problem::CancelledBundle);

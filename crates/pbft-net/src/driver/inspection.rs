@@ -49,8 +49,8 @@ impl Driver {
             ("waiting calls", (self.calls.retries.len() + self.calls.queue.len()) as u64, if_busy(512)),
             (
                 "bundles without receipts",
-                self.receipts.open_counters().count() as u64,
-                if_busy(MAX_OPEN as u64),
+                self.receipts.collections() as u64,
+                if_busy((MAX_OPEN + MAX_IN_FLIGHT) as u64),
             ),
             ("bytes on disk", disk_bytes, disk),
         ];

@@ -7,39 +7,44 @@ use std::{
 };
 
 use jurat_crypto::Signature;
-use jurat_pbft::{ReplicaId, Sequence};
+use jurat_pbft::{Decision, ReplicaId, Sequence};
 use tokio::sync::{OwnedSemaphorePermit, oneshot};
 
-use super::{Call, Driver};
+use super::{Call, Driver, is_former, millis, peers::Peer};
 use crate::{
-    Counter, Error, Receipt, Role,
+    Counter, Error, Missing, Receipt, Role, Shortfall, VerifyingKey,
+    bundle::Bundle,
     frame::Frame,
-    output_tree::{Branch, OutputTree},
+    link::LinkId,
+    machine::AnyOutput,
+    output_tree::{Branch, Leaves},
     receipt::{Outcome, SignedOutcome},
 };
 
-/// Maximum number of bundles that wait for signatures. A further one ends the wait of the oldest.
+/// Number of bundles that wait for signatures at which further calls for receipts are held back.
 pub(super) const MAX_OPEN: usize = 256;
 
-/// The channel for a receipt. Its caller first waits for the commit, which returns once the batch is durable here. Dropping it
-/// tells the caller that no quorum has signed.
-pub(crate) type ReceiptReply = oneshot::Sender<Receipt>;
+/// The channel for a receipt. Its caller first waits for the commit, which returns once the batch is durable here.
+pub(crate) type ReceiptReply = oneshot::Sender<Result<Receipt, Shortfall>>;
 
 /// The signatures for one bundle.
 #[derive(Default)]
 struct Collection {
+    began_at: u64,
     /// The responses that are not verified yet. They may arrive before this member has applied the bundle.
-    responses: BTreeMap<ReplicaId, Option<Signature>>,
+    responses: BTreeMap<VerifyingKey, Option<Signature>>,
     signatures: BTreeMap<ReplicaId, Signature>,
     /// The members that have declined, or signed something else.
     dissenters: BTreeSet<ReplicaId>,
+    /// Number of those that have signed something else.
+    disputes: usize,
     outcome: Option<Outcome>,
     callers: Vec<(ReceiptReply, Branch)>,
 }
 
 #[derive(Default)]
 pub(super) struct Receipts {
-    /// The calls that wait until a quorum is known to sign. Until then, they can fail with a known outcome.
+    /// The calls that wait until a quorum is known to sign, and keeps up. Until then, they can fail with a known outcome.
     pub(super) held: Vec<(Call, OwnedSemaphorePermit)>,
     /// The collections by their bundles' counters.
     open: BTreeMap<u128, Collection>,
@@ -50,12 +55,15 @@ impl Receipts {
         !self.held.is_empty() || !self.open.is_empty()
     }
 
-    pub(super) fn is_open(&self, counter: u128) -> bool {
-        self.open.contains_key(&counter)
+    /// Returns the earliest time since which a call waits for signers or signatures.
+    pub(super) fn waiting_since(&self) -> Option<u64> {
+        let held = self.held.first().map(|(call, _)| call.caller.received_at);
+        held.into_iter().chain(self.open.values().next().map(|open| open.began_at)).min()
     }
 
-    pub(super) fn open_counters(&self) -> impl Iterator<Item = u128> {
-        self.open.keys().copied()
+    #[cfg(any(test, feature = "testing"))]
+    pub(super) fn collections(&self) -> usize {
+        self.open.len()
     }
 
     /// Returns the number of calls that wait for signers or signatures.
@@ -78,53 +86,84 @@ impl Driver {
         let mut refusers = 0;
         for member in council.members() {
             let signs = self.peers.member(member).and_then(|peer| peer.exchange.peer_signs);
+            let seems_old = council.key(member).is_some_and(|key| self.seems_old(key));
             signers += usize::from(signs == Some(true));
-            refusers += usize::from(
-                signs == Some(false) || council.key(member).is_some_and(|key| self.seems_old(key)),
-            );
+            refusers += usize::from(signs == Some(false) || seems_old);
         }
+        let can_submit = signers >= council.quorum() && self.receipts.open.len() < MAX_OPEN;
         if self.settings.receipts.is_none() || refusers > council.size() - council.quorum() {
-            for (call, _permit) in self.receipts.held.drain(..) {
-                let _ = call.caller.reply.send(Err(Error::NoReceipts));
-            }
-        } else if signers >= council.quorum() || self.role() == Role::Replaced {
+            self.refuse_held(u64::MAX);
+        } else if can_submit || self.role() == Role::Replaced {
             self.calls.queue.extend(self.receipts.held.drain(..));
+        }
+    }
+
+    /// Fails the held calls that have arrived before a time.
+    fn refuse_held(&mut self, before: u64) {
+        for (call, _permit) in self.receipts.held.extract_if(.., |(call, _)| call.caller.received_at < before)
+        {
+            let _ = call.caller.reply.send(Err(Error::NoReceipts));
         }
     }
 
     /// Asks for signatures on the outputs of a bundle, which must be sent after this.
     pub(super) fn request_signatures(&mut self, counter: u128) {
-        if self.receipts.open.len() >= MAX_OPEN
-            && let Some(oldest) = self.receipts.open.iter().find(|(_, open)| open.outcome.is_some())
-        {
-            self.give_up(*oldest.0);
-        }
-        self.receipts.open.insert(counter, Collection::default());
+        let collection = Collection { began_at: self.elapsed(), ..Collection::default() };
         let frame = Frame::FetchSignature(counter).encode();
-        for peer in self.peers.linked.values() {
-            if peer.exchange.has_announced && peer.exchange.peer_signs != Some(false) {
-                peer.link.send(&frame);
-            }
+        for peer in self.peers.linked.values().filter(|peer| self.may_sign(peer, &collection)) {
+            peer.link.send(&frame);
+        }
+        self.receipts.open.insert(counter, collection);
+    }
+
+    /// Sends the open requests on a link whose announcement has just been sent.
+    pub(super) fn repeat_requests(&self, link: LinkId) {
+        let Some(peer) = self.peers.linked.get(&link) else { return };
+        for (counter, _) in self.receipts.open.iter().filter(|(_, open)| self.may_sign(peer, open)) {
+            peer.link.send(&Frame::FetchSignature(*counter).encode());
         }
     }
 
-    pub(super) fn on_signature(&mut self, from: ReplicaId, counter: u128, signature: Option<Signature>) {
+    /// Returns true if a peer is to be asked for its signature. A replaced key learns of nothing that came later.
+    fn may_sign(&self, peer: &Peer, collection: &Collection) -> bool {
+        let was_member =
+            |id| collection.outcome.is_some_and(|it| self.chain.council_at(it.sequence).contains(id));
+        let is_eligible = peer.id.is_none_or(|id| !is_former(&self.chain, id) || was_member(id));
+        is_eligible && peer.exchange.has_announced && peer.exchange.peer_signs != Some(false)
+    }
+
+    pub(super) fn on_signature(&mut self, from: VerifyingKey, counter: u128, signature: Option<Signature>) {
         if let Some(open) = self.receipts.open.get_mut(&counter) {
             open.responses.insert(from, signature);
             self.collect(counter);
         }
     }
 
-    /// Gives each caller of a bundle that was just applied its branch.
-    pub(super) fn on_own_outcome(&mut self, counter: u128, outcome: Outcome, mut tree: OutputTree<'_>) {
+    /// Signs the outputs of one of this member's bundles, if a caller wants a receipt, and keeps those callers' branches.
+    pub(super) fn certify(&mut self, decision: &Decision, bundle: &Bundle, outputs: &[AnyOutput]) {
+        let counter = bundle.id.counter;
+        let Some(encoder) = self.settings.receipts else { return };
         let Some(open) = self.receipts.open.get_mut(&counter) else { return };
         let Some(flight) = self.calls.in_flight.get_mut(&counter) else { return };
-        for (index, caller) in flight.callers.iter_mut().enumerate() {
-            if let Some(reply) = caller.receipt.take()
-                && let Some(branch) = tree.take_branch(index)
-            {
-                open.callers.push((reply, branch));
+        let mut leaves = Leaves::new(encoder, &bundle.signature);
+        let mut wanted = Vec::new();
+        let calls = (0..=u8::MAX).zip(bundle.operations()).zip(outputs.iter().zip(&mut flight.callers));
+        for ((index, operation), (output, caller)) in calls {
+            let update = operation.and_then(|operation| operation.update());
+            let output = leaves.push(update, output);
+            let Some(reply) = caller.receipt.take() else { continue };
+            match update.zip(output) {
+                Some((update, output)) if (encoder.decodes)(&output) => {
+                    wanted.push((reply, index, update, output));
+                }
+                _ => drop(reply.send(Err(Shortfall::Encoding))),
             }
+        }
+        // A cancellation has no leaves, and its callers try again.
+        let Some(tree) = leaves.into_tree() else { return };
+        let Some(outcome) = Outcome::new(decision, &bundle.id.digest, tree.root) else { return };
+        for (reply, index, update, output) in wanted {
+            open.callers.push((reply, tree.branch(index, update.to_vec(), output)));
         }
         let signature = outcome.sign(&self.settings.key, self.chain.council_at(outcome.sequence));
         open.signatures.insert(self.replica.id(), signature);
@@ -137,38 +176,48 @@ impl Driver {
         let Some(open) = self.receipts.open.get_mut(&counter) else { return };
         let Some(outcome) = open.outcome else { return };
         let council = self.chain.council_at(outcome.sequence);
-        for (member, response) in mem::take(&mut open.responses) {
+        for (key, response) in mem::take(&mut open.responses) {
+            let Some(member) = council.id_of(&key) else { continue };
             let has_responded = open.signatures.contains_key(&member) || open.dissenters.contains(&member);
-            if has_responded || !council.contains(member) || open.signatures.len() == council.quorum() {
+            if has_responded || open.signatures.len() == council.quorum() {
                 continue;
             }
-            match response.filter(|signature| outcome.verify(council, member, signature).is_ok()) {
-                Some(signature) => drop(open.signatures.insert(member, signature)),
-                None => drop(open.dissenters.insert(member)),
+            if let Some(signature) = response {
+                if outcome.verify(council, member, &signature).is_ok() {
+                    open.signatures.insert(member, signature);
+                    continue;
+                }
+                open.disputes += 1;
+                self.health.dispute = Some((key, self.clock.elapsed()));
             }
+            open.dissenters.insert(member);
         }
-        if open.signatures.len() == council.quorum() {
+
+        let spare = council.size() - council.quorum();
+        let result = if open.signatures.len() == council.quorum() {
             let links =
                 self.chain.links_from(Sequence(0)).take_while(|link| link.sequence() < outcome.sequence);
             let signatures = mem::take(&mut open.signatures).into_iter().collect();
-            let shared = Arc::new(SignedOutcome { links: links.cloned().collect(), outcome, signatures });
-            for (reply, branch) in open.callers.drain(..) {
-                let _ = reply.send(Receipt { bundle: shared.clone(), branch });
-            }
-            self.receipts.open.remove(&counter);
-        } else if open.dissenters.len() > council.size() - council.quorum() {
-            self.give_up(counter);
+            Ok(Arc::new(SignedOutcome { links: links.cloned().collect(), outcome, signatures }))
+        } else if open.dissenters.len() > spare {
+            self.counters.add(Counter::UncertifiedBundles);
+            Err(if open.disputes > spare { Shortfall::Disputed } else { Shortfall::Unsigned })
+        } else {
+            return;
+        };
+        for (reply, branch) in open.callers.drain(..) {
+            let _ = reply.send(result.clone().map(|bundle| Receipt { bundle, branch }));
         }
-    }
-
-    fn give_up(&mut self, counter: u128) {
-        self.counters.add(Counter::UncertifiedBundles);
         self.receipts.open.remove(&counter);
     }
 
     /// Drops the calls and collections for which nobody waits any more.
     pub(super) fn sweep_receipts(&mut self) {
         self.receipts.held.retain(|(call, _)| !call.caller.reply.is_closed());
+        // The outcome of a held call is known, and would not be once it had timed out.
+        if self.missing() == Some(Missing::Signers) {
+            self.refuse_held(self.elapsed().saturating_sub(millis(self.settings.timeout) / 4 * 3));
+        }
         self.receipts.open.retain(|counter, open| {
             let is_awaited = open.callers.iter().any(|(reply, _)| !reply.is_closed());
             if !is_awaited && open.outcome.is_some() {

@@ -66,7 +66,7 @@ impl Driver {
             state: State::new(machine, &settings.cluster.founders),
             pool: Pool::default(),
             history: History::default(),
-            calls: Calls::new(0),
+            calls: Calls::new(0, new_id.0),
             receipts: Receipts::default(),
             signing: Signing::default(),
             diagnosis: watch::Sender::default(),
@@ -88,6 +88,8 @@ impl Driver {
 
     fn replay(&mut self, mode: Mode, entries: Vec<Entry>) -> Result<(), StopReason> {
         let files = self.settings.directory.clone();
+        // This id is new at each start, until the journal's header replaces it.
+        let DirectoryId(random) = self.directory_id;
         let mut named = None;
         let mut links = Vec::new();
         let mut records = Vec::new();
@@ -115,10 +117,11 @@ impl Driver {
         }
         extend_chain(&mut self.chain, &links).map_err(|_| damaged(&files.path))?;
         self.starts += 1;
-        self.calls = Calls::new(self.starts);
+        self.calls = Calls::new(self.starts, random);
 
         self.learn_own_chain();
         self.recall_learnt_links()?;
+        self.history.quiet = files.read_quiet()?;
         if self.settings.recovery == Some(Recovery::SignAgain) {
             records.retain(|record| !matches!(record, Record::Checkpoint(..)));
         }

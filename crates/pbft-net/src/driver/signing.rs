@@ -4,7 +4,7 @@
 //! a bundle that its origin has sent without one is not hashed. Any other is, as in a replay, because a request may follow.
 //!
 //! **Release 9474618 closes a link at an unknown frame.** So a node announces once on each link that it signs, and sends
-//! requests only after that. If the link ends without the peer's announcement, the node is silent on the next ones.
+//! requests only after that. If several links in a row end without the peer's announcement, it is silent on the next ones.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,13 +12,19 @@ use jurat_pbft::{Decision, ReplicaId};
 
 use super::{Driver, peers::Peers};
 use crate::{
-    Counter, VerifyingKey, bundle::Bundle, frame::Frame, link::LinkId, machine::AnyOutput,
-    output_tree::OutputTree, receipt::Outcome,
+    Counter, VerifyingKey,
+    bundle::{Bundle, BundleId},
+    frame::Frame,
+    link::LinkId,
+    output_tree::Leaves,
+    receipt::Outcome,
 };
 
 /// Maximum number of one member's outcomes that are kept, and likewise of its requests that wait.
 const KEPT: usize = 1024;
-/// Time for which a peer that has closed a link at the announcement counts as an old release, in milliseconds.
+/// Number of consecutive links that must end at the announcement for their peer to count as an old release.
+const ATTEMPTS: u8 = 3;
+/// Time for which a peer that has closed that many links counts as an old release, in milliseconds.
 const SILENCE: u64 = 10_000;
 
 /// The exchange about receipts on one link.
@@ -31,6 +37,8 @@ pub(super) struct Exchange {
     pub(super) peer_signs: Option<bool>,
     /// The counters of the peer's bundles whose signatures it waits for.
     requests: BTreeSet<u128>,
+    /// The counter of the peer's last request. Requests ascend, so none is signed twice on a link.
+    last_request: u128,
     /// The highest counter up to which all of the peer's requests have arrived.
     requested_through: u128,
 }
@@ -39,8 +47,8 @@ pub(super) struct Exchange {
 pub(super) struct Signing {
     /// The latest outcomes of each member's bundles, by counter.
     outcomes: BTreeMap<ReplicaId, BTreeMap<u128, Outcome>>,
-    /// The peers whose link has ended without a response to the announcement, with the time of that.
-    unanswered: BTreeMap<VerifyingKey, u64>,
+    /// The number of each peer's latest links that have ended without a response to the announcement, and the last time.
+    unanswered: BTreeMap<VerifyingKey, (u8, u64)>,
 }
 
 impl Peers {
@@ -60,6 +68,11 @@ impl Driver {
         self.signing.outcomes.values().map(BTreeMap::len).sum()
     }
 
+    #[cfg(test)]
+    pub(crate) fn outcome(&self, origin: ReplicaId, counter: u128) -> Option<&Outcome> {
+        self.signing.outcomes.get(&origin)?.get(&counter)
+    }
+
     /// Takes note of any frame, and handles announcements and requests. Those count even while this node has no state.
     pub(super) fn note_frame(&mut self, link: LinkId, frame: &Frame) {
         let Some(peer) = self.peers.linked.get_mut(&link) else { return };
@@ -71,7 +84,8 @@ impl Driver {
                 self.signing.unanswered.remove(&peer.link.key);
                 self.announce(link);
             }
-            Frame::FetchSignature(counter) => {
+            Frame::FetchSignature(counter) if *counter > exchange.last_request => {
+                exchange.last_request = *counter;
                 exchange.requests.insert(*counter);
                 if exchange.requests.len() > KEPT {
                     exchange.requests.pop_first();
@@ -90,18 +104,24 @@ impl Driver {
             && peer.exchange.has_announced
             && peer.exchange.peer_signs.is_none()
         {
-            self.signing.unanswered.insert(peer.link.key, self.clock.elapsed());
+            let (links, at) = self.signing.unanswered.entry(peer.link.key).or_default();
+            *links = ATTEMPTS.min(*links + 1);
+            *at = self.clock.elapsed();
         }
     }
 
     pub(super) fn seems_old(&self, peer: &VerifyingKey) -> bool {
-        self.signing.unanswered.get(peer).is_some_and(|at| self.elapsed() < at + SILENCE)
+        self.signing
+            .unanswered
+            .get(peer)
+            .is_some_and(|(links, at)| *links == ATTEMPTS && self.elapsed() < at + SILENCE)
     }
 
     /// Announces on the new links. An upgraded peer does so itself, so one that seemed old is tried again only on demand.
     pub(super) fn announce_where_due(&mut self) {
         let is_due = |key| {
-            !self.signing.unanswered.contains_key(key) || (self.receipts.is_needed() && !self.seems_old(key))
+            self.signing.unanswered.get(key).is_none_or(|(links, _)| *links < ATTEMPTS)
+                || (self.receipts.is_needed() && !self.seems_old(key))
         };
         let new =
             self.peers.linked.values().filter(|peer| peer.exchange.is_alive && !peer.exchange.has_announced);
@@ -117,32 +137,13 @@ impl Driver {
         };
         peer.exchange.has_announced = true;
         peer.link.send(&Frame::SignsOutputs(self.settings.receipts.is_some()).encode());
-        for counter in self.receipts.open_counters() {
-            peer.link.send(&Frame::FetchSignature(counter).encode());
-        }
+        self.repeat_requests(link);
     }
 
-    /// Hashes the outputs of an applied bundle, if its origin may want receipts.
-    pub(super) fn note_outputs(&mut self, decision: &Decision, bundle: &Bundle, outputs: &[AnyOutput]) {
-        let Some(encoder) = self.settings.receipts else { return };
-        let id = bundle.id;
-        let is_own = id.origin == self.replica.id();
-        if outputs.is_empty() || (is_own && !self.receipts.is_open(id.counter)) {
-            return;
-        }
-        // Of equal bundles in a batch, only the first is applied.
-        let mut requests = (0..).zip(&decision.batch.requests);
-        let Some((index, _)) = requests.find(|(_, digest)| **digest == id.digest) else { return };
-        let tree = OutputTree::new(bundle, outputs, encoder);
-        let outcome = Outcome {
-            sequence: decision.sequence,
-            bundle: index,
-            unix_millis: decision.time.0,
-            root: tree.root,
-        };
-        if is_own {
-            return self.on_own_outcome(id.counter, outcome, tree);
-        }
+    /// Keeps the outcome of another member's bundle, for which that member may request a signature.
+    pub(super) fn keep_outcome(&mut self, decision: &Decision, id: &BundleId, leaves: Leaves) {
+        let Some(tree) = leaves.into_tree() else { return };
+        let Some(outcome) = Outcome::new(decision, &id.digest, tree.root) else { return };
         let outcomes = self.signing.outcomes.entry(id.origin).or_default();
         outcomes.insert(id.counter, outcome);
         if outcomes.len() > KEPT {

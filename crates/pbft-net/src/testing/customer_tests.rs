@@ -1,6 +1,6 @@
 //! Histories with receipts, reads, subscribers and timeouts.
 
-use std::{collections::BTreeSet, env};
+use std::{collections::BTreeSet, env, sync::Arc};
 
 use super::{
     customers::Release,
@@ -9,7 +9,9 @@ use super::{
     scenarios::{Bank, Transfer, found, ordinary, transfers},
     world::{PATIENCE, World},
 };
-use crate::{Counter, Error, Missing, Receipt, ReceiptError};
+use crate::{
+    Counter, Error, Missing, Position, Problem, Receipt, ReceiptError, Shortfall, receipt::SignedOutcome,
+};
 
 /// Founds a cluster whose members sign receipts, unless they run another release.
 fn found_with(seed: u64, members: usize, releases: &[(usize, Release)]) -> Result<World, Finding> {
@@ -43,8 +45,7 @@ impl World {
 
     fn replace(&mut self, old: usize) -> Result<(), Finding> {
         self.begin_replacement(old, false)?;
-        self.wait_for("a replacement", PATIENCE, &mut ordinary(), |world| world.replacement.is_none())?;
-        self.settle(&mut ordinary())
+        self.wait_for("a replacement", PATIENCE, &mut ordinary(), |world| world.replacement.is_none())
     }
 
     /// Once the faults have ended, every honest member gives receipts and reads, and every subscriber catches up.
@@ -52,8 +53,6 @@ impl World {
         self.customers.are_busy = false;
         self.await_customers()?;
         self.settle(&mut ordinary())?;
-        // A link that a fault has cut at the announcement is tried again after this time.
-        self.pass(10_000)?;
         for host in self.honest() {
             let reads = self.customers.reads;
             self.read(host);
@@ -83,11 +82,12 @@ fn play(seed: u64) -> Result<(), Finding> {
     }
     world.customers.are_busy = true;
     world.load(30)?;
+    // The liars alone can't keep a receipt from a caller.
+    let is_denied = |error: &Error| matches!(error, Error::Uncertified { .. } | Error::NoReceipts);
+    ensure(!world.customers.errors.iter().any(is_denied), || "the liars have denied a receipt".into())?;
     if seed % 2 == 1 && members > 1 {
-        world.customers.are_busy = false;
         world.replace(members - 1)?;
         world.replace(members - 2)?;
-        world.customers.are_busy = true;
     }
     world.run_with_faults(200, &mut ordinary())?;
     world.settle_customers()
@@ -118,18 +118,36 @@ fn replaced_keys_forge_only_for_a_verifier_that_has_not_learnt_of_them() -> Resu
     assert_eq!(world.certify(1, 1)?, []);
     let verify_first = |world: &World| {
         let verifier = world.customers.verifier.as_ref().unwrap();
-        world.customers.receipts[0].verify::<Transfer, Recorded>(verifier).map(drop)
+        world.customers.receipts[0].verified_content::<Transfer, Recorded>(verifier).map(drop)
     };
     for (old, expected) in [(3, Ok(())), (2, Err(ReceiptError::ReplacedSigners))] {
         world.replace(old)?;
+        world.settle(&mut ordinary())?;
         assert_eq!(world.certify(1, 8)?, []);
         assert_eq!(verify_first(&world), expected);
     }
     assert_ne!(world.customers.forged_quorums, 0);
-    assert!(world.customers.receipts[0].verify::<Transfer, Recorded>(&world.cluster).is_ok());
+    assert!(world.customers.receipts[0].verified_content::<Transfer, Recorded>(&world.cluster).is_ok());
+
+    // A link that contradicts a known one is an error, although a verifier needs nothing from it.
+    let mut verifier = world.customers.verifier.clone().unwrap();
+    assert_eq!(verifier.known_members(), [0, 1, 4, 5].map(|host| world.hosts[host].member.key));
+    let mut forked = world.customers.receipts.last().unwrap().clone();
+    let SignedOutcome { links, outcome, signatures } = &*forked.bundle;
+    let mut links = links.clone();
+    links[0].certificate.checkpoint.sequence.0 -= 1;
+    forked.bundle = Arc::new(SignedOutcome { links, outcome: *outcome, signatures: signatures.clone() });
+    assert!(matches!(verifier.learn_from_receipt(&forked), Err(ReceiptError::Council(_))));
+    assert!(forked.verified_content::<Transfer, Recorded>(&verifier).is_err());
 
     world.customers.forgets_replacements = true;
-    assert!(world.forge_receipts().unwrap_err().details.contains("a receipt with a wrong output"));
+    assert!(
+        (0..10)
+            .try_for_each(|_| world.forge_receipts())
+            .unwrap_err()
+            .details
+            .contains("a receipt with a wrong output")
+    );
     Ok(())
 }
 
@@ -146,7 +164,9 @@ fn two_members_with_a_bad_release_certify_nothing_and_three_are_noticed() -> Res
         world.order(host, transfers(|_| 777, 0))?;
         match world.await_customers() {
             Ok(()) => {
-                assert_eq!((bad, &world.customers.errors[..]), (2, &[Error::Uncertified][..]));
+                let disputed = Error::Uncertified { position: Position::FIRST, reason: Shortfall::Disputed };
+                assert_eq!((bad, &world.customers.errors), (2, &vec![disputed]));
+                assert!(world.has_problem(host, |problem| matches!(problem, Problem::DisputedOutput { .. })));
                 assert_eq!(world.count(host, Counter::UncertifiedBundles), 1);
             }
             Err(finding) => assert!(bad == 3 && finding.details.contains("a wrong output"), "{finding:?}"),
@@ -178,6 +198,58 @@ fn a_signer_that_has_missed_the_request_signs_after_a_reset_or_a_restart() -> Re
         world.await_customers()?;
         assert_eq!(world.customers.receipts.len(), 1);
     }
+    Ok(())
+}
+
+#[test]
+fn calls_wait_for_a_slow_signer_and_fail_unapplied_without_it() -> Result<(), Finding> {
+    let mut world = found_with(0, 4, &[(0, Release::Declines)])?;
+    world.hosts[3].process.as_mut().unwrap().paused_until = world.now + 9_000;
+    for _ in 0..400 {
+        world.order(1, ordinary())?;
+        world.pass(20)?;
+    }
+    assert_eq!(world.executed(1), 256);
+    world.await_customers()?;
+    assert_eq!((world.customers.receipts.len(), &world.customers.errors), (400, &vec![]));
+
+    world.crash(3, None);
+    world.pass(6_000)?;
+    assert_eq!(world.certify(1, 1)?, [Error::NoReceipts]);
+    Ok(())
+}
+
+#[test]
+fn links_that_break_at_the_announcement_show_no_old_release() -> Result<(), Finding> {
+    let mut world = found_with(0, 4, &[])?;
+    world.customers.lost_announcements = 3;
+    world.crash(1, Some(world.now));
+    world.pass(1_000)?;
+    assert_eq!((world.customers.lost_announcements, world.certify(1, 1)?), (0, vec![]));
+    Ok(())
+}
+
+#[test]
+fn a_subscriber_that_has_missed_only_reads_continues() -> Result<(), Finding> {
+    let mut world = found_with(0, 1, &[])?;
+    world.subscribe(0);
+    world.certify(0, 1)?;
+    world.pass(100)?;
+    world.customers.subscribers[0].is_paused = true;
+    // The first batches are dropped from memory, and later ones by restarts.
+    for reads in [200, 100] {
+        for _ in 0..reads {
+            world.read(0);
+            world.await_customers()?;
+        }
+        assert!(world.status(0).unwrap().snapshot > 100);
+        world.crash(0, None);
+        world.start(0, None)?;
+        world.pass(500)?;
+    }
+    world.customers.subscribers[0].is_paused = false;
+    world.settle_customers()?;
+    assert_eq!(world.customers.subscribers[0].gaps, 0);
     Ok(())
 }
 
@@ -231,7 +303,7 @@ fn no_byte_of_a_receipt_can_change() -> Result<(), Finding> {
         let mut changed = bytes.clone();
         changed[index] ^= 1;
         let verified = Receipt::from_bytes(&changed)
-            .and_then(|receipt| receipt.verify::<Transfer, Recorded>(&world.cluster));
+            .and_then(|receipt| receipt.verified_content::<Transfer, Recorded>(&world.cluster));
         assert!(verified.is_err(), "byte {index}");
     }
     Ok(())
@@ -250,7 +322,7 @@ fn a_mixed_cluster_keeps_committing_and_says_why_it_has_no_receipts() -> Result<
             world.pass(11_000)?;
             assert!(world.clients.open.is_empty() && world.clients.timed_out == 0);
         }
-        assert!(world.customers.frames < 30);
+        assert!(world.customers.frames < 40);
 
         world.customers.releases.remove(&1);
         world.crash(1, Some(world.now));

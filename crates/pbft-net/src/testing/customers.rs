@@ -23,7 +23,7 @@ use super::{
     world::World,
 };
 use crate::{
-    Builder, Cluster, Error, Position, Receipt, StateMachine, Subscription,
+    Builder, Cluster, Error, Position, Receipt, Shortfall, StateMachine, StopReason, Subscription,
     bundle::Operation,
     driver::{Call, Event, Events, Read},
     machine::AnyOutput,
@@ -52,7 +52,7 @@ struct Order {
     called_at: u64,
     lowest: usize,
     commit: Option<Response>,
-    receipt: oneshot::Receiver<Receipt>,
+    receipt: oneshot::Receiver<Result<Receipt, Shortfall>>,
 }
 
 struct Query {
@@ -92,6 +92,8 @@ pub(super) struct Customers {
     positions: BTreeMap<usize, Position>,
     /// Number of delivered frames about receipts.
     pub(super) frames: usize,
+    /// Number of links that will still be cut at an announcement.
+    pub(super) lost_announcements: usize,
     /// Number of forged receipts that had valid signatures of a quorum.
     pub(super) forged_quorums: usize,
     /// Planted mistakes: the reads are local ones, and the verifier does not learn what the forgers assume.
@@ -231,8 +233,10 @@ impl World {
             None => {}
         }
         Ok(match order.receipt.try_recv() {
-            Ok(receipt) => Poll::Ready(Ok(receipt)),
-            Err(TryRecvError::Closed) => Poll::Ready(Err(Error::Uncertified)),
+            Ok(receipt) => Poll::Ready(
+                receipt.map_err(|reason| Error::Uncertified { position: Position::FIRST, reason }),
+            ),
+            Err(TryRecvError::Closed) => Poll::Ready(Err(Error::Stopped(StopReason::Shutdown))),
             Err(TryRecvError::Empty) => Poll::Pending,
         })
     }
@@ -248,7 +252,9 @@ impl World {
 
     /// Returns true if a receipt verifies, and fails if it does so although the ledger contradicts it.
     pub(super) fn audit_receipt(&mut self, bytes: &[u8], verifier: &Cluster) -> Result<bool, Finding> {
-        let Ok(verified) = Receipt::from_bytes(bytes).unwrap().verify::<Transfer, Recorded>(verifier) else {
+        let Ok(verified) =
+            Receipt::from_bytes(bytes).unwrap().verified_content::<Transfer, Recorded>(verifier)
+        else {
             return Ok(false);
         };
         let (place, output) = verified.output;

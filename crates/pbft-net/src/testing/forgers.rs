@@ -5,7 +5,12 @@ use std::{collections::BTreeMap, sync::Arc};
 use jurat_crypto::Signature;
 use jurat_pbft::{Council, ReplicaId, Sequence};
 
-use super::{customers::Release, failure::Finding, recorder::Recorded, world::World};
+use super::{
+    customers::Release,
+    failure::{Finding, ensure},
+    recorder::{Observation, Recorded},
+    world::World,
+};
 use crate::{
     Receipt,
     frame::Frame,
@@ -13,13 +18,29 @@ use crate::{
 };
 
 impl World {
+    /// Checks that a member has signed only durable outputs.
+    pub(super) fn check_signature(&self, from: usize, to: usize, frame: &Frame) -> Result<(), Finding> {
+        let (Frame::Signature(counter, Some(_)), Some(signer)) = (frame, self.hosts[from].ready()) else {
+            return Ok(());
+        };
+        let outcome = signer.driver.outcome(ReplicaId(u16::try_from(to).unwrap()), *counter).unwrap();
+        let is_unsynced = signer.unconfirmed.iter().any(|observation| {
+            matches!(observation, Observation::Applied(applied) if applied.context.sequence == outcome.sequence.0)
+        });
+        ensure(!is_unsynced || self.hosts[from].is_liar, || {
+            format!("member {from} signs outputs before they are durable")
+        })
+    }
+
     /// Returns the frame that arrives in place of a sent one, if any does. No liar's signature ever helps.
     pub(super) fn intercept(&mut self, from: usize, to: usize, frame: Frame) -> Option<Frame> {
         if !matches!(frame, Frame::SignsOutputs(_) | Frame::FetchSignature(_) | Frame::Signature(..)) {
             return Some(frame);
         }
         self.customers.frames += 1;
-        if self.customers.release(to) == Release::Old {
+        let is_lost = matches!(frame, Frame::SignsOutputs(_)) && self.customers.lost_announcements > 0;
+        self.customers.lost_announcements -= usize::from(is_lost);
+        if is_lost || self.customers.release(to) == Release::Old {
             self.network.cut(from, to, self.now);
             return None;
         }
@@ -47,10 +68,14 @@ impl World {
         for genuine in [receipts[0].clone(), receipts[receipts.len() - 1].clone()] {
             let mut branch = genuine.branch.clone();
             let (place, _): Recorded = jurat_codec::decode(&branch.output).unwrap();
-            branch.output = jurat_codec::encode(&(place, "forged"));
+            // A forgery has another output, or only another time.
+            let unix_millis = genuine.bundle.outcome.unix_millis + u64::from(self.random.one_in(4));
+            if unix_millis == genuine.bundle.outcome.unix_millis {
+                branch.output = jurat_codec::encode(&(place, "forged"));
+            }
             // The founders' keys may also sign for a position after their end.
             let sequence = self.random.pick(&[genuine.bundle.outcome.sequence, Sequence(u64::MAX)]).unwrap();
-            let outcome = Outcome { root: branch.root(), sequence, ..genuine.bundle.outcome };
+            let outcome = Outcome { root: branch.root(), sequence, unix_millis, ..genuine.bundle.outcome };
             let council = verifier.known.council_at(genuine.bundle.outcome.sequence);
             let own = self.corrupt_signatures(&outcome, council, verifier.known.last());
             self.customers.forged_quorums += usize::from(own.len() >= council.quorum());
@@ -59,8 +84,10 @@ impl World {
             mixed.extend(own.clone());
             let repeated = own.iter().flat_map(|signature| vec![*signature; council.quorum()]).collect();
             for signatures in [own, mixed.into_iter().collect(), repeated] {
-                let bundle =
-                    Arc::new(SignedOutcome { links: genuine.bundle.links.clone(), outcome, signatures });
+                // Without the later links, an earlier council seems to be the last.
+                let mut links = genuine.bundle.links.clone();
+                links.truncate(self.random.pick(&[0, 1, usize::MAX, usize::MAX]).unwrap());
+                let bundle = Arc::new(SignedOutcome { links, outcome, signatures });
                 self.audit_receipt(&Receipt { bundle, branch: branch.clone() }.to_bytes(), &victim)?;
             }
         }

@@ -227,6 +227,8 @@ impl World {
                 FailureKind::Cluster.because(format!("member {from} sends a frame that is {error}"))
             })?;
             #[cfg(test)]
+            self.check_signature(from, to, &frame)?;
+            #[cfg(test)]
             let Some(frame) = self.intercept(from, to, frame) else { continue };
             #[cfg(test)]
             if self.hosts[from].is_liar {

@@ -3,11 +3,11 @@
 use std::{collections::BTreeMap, fs, time::Duration};
 
 use jurat_pbft_net::{
-    BoxError, Builder, Cluster, Context, Error, Missing, Position, Receipt, ReceiptError, StartError,
-    StateMachine, StopReason, internal::Frame,
+    BoxError, Builder, Cluster, Context, Error, Missing, Position, Receipt, ReceiptError, Shortfall,
+    StartError, StateMachine, StopReason, internal::Frame,
 };
 use jurat_store::Survivors;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use tokio::{process::Command, task::JoinSet};
 
 use crate::{
@@ -30,6 +30,10 @@ async fn receipts_verify_beside_a_false_signer_and_fail_beside_two() {
     let harness = start(4, |builder| builder).await;
     let falsify = |liars: usize| {
         harness.network.filter(move |from, _, frame| match frame {
+            Frame::FetchSignature(counter) => {
+                assert_ne!(counter << 64 >> 80, 0, "counters that can be guessed don't salt the state");
+                Some(vec![frame])
+            }
             Frame::Signature(counter, _) if from < liars => {
                 Some(vec![Frame::Signature(counter, Some(key(from).sign(b"another output")))])
             }
@@ -47,35 +51,51 @@ async fn receipts_verify_beside_a_false_signer_and_fail_beside_two() {
     let other = Cluster::new("other", harness.members[..4].to_vec()).unwrap();
     for (number, certified) in results {
         let receipt = Receipt::from_bytes(&certified.receipt.to_bytes()).unwrap();
-        let verified = receipt.verify::<Update, usize>(&harness.cluster).unwrap();
+        let verified = receipt.verify::<_, usize>(&harness.cluster, &Update::Append(number)).unwrap();
         assert_eq!((verified.update, verified.output), (Update::Append(number), certified.output));
         assert_eq!(items[verified.output], (number, verified.unix_millis));
-        assert_eq!(verified.position.sequence, certified.sequence);
+        assert_eq!(verified.position, certified.position);
+        assert_eq!(
+            receipt.verify::<_, usize>(&harness.cluster, &Update::Length),
+            Err(ReceiptError::OtherUpdate)
+        );
         assert_eq!(verified.signers, [1, 2, 3].map(|index| key(index).verifying_key()));
-        assert_eq!(receipt.verify::<Update, u8>(&harness.cluster), Err(ReceiptError::OtherType));
-        assert!(matches!(receipt.verify::<Update, usize>(&other), Err(ReceiptError::Signatures(_))));
+        assert_eq!(receipt.verified_content::<Update, u8>(&harness.cluster), Err(ReceiptError::OtherType));
+        assert!(matches!(
+            receipt.verified_content::<Update, usize>(&other),
+            Err(ReceiptError::Signatures(_))
+        ));
     }
 
     falsify(2);
-    assert_eq!(harness.nodes[&3].commit_certified(Update::Append(20)).await.unwrap_err(), Error::Uncertified);
+    let error = harness.nodes[&3].commit_certified(Update::Append(20)).await.unwrap_err();
+    assert!(matches!(error, Error::Uncertified { reason: Shortfall::Disputed, .. }), "{error}");
     assert_eq!(harness.nodes[&3].read_stale(|list| list.items.len()).await.unwrap(), 21);
 }
 
-/// A state machine whose output can't be encoded if its update is true.
+/// A state machine whose outputs have mistakes.
 struct Flat;
 
-#[derive(Debug, Serialize)]
-struct Flattened {
-    #[serde(flatten)]
-    fields: BTreeMap<u8, u8>,
+#[derive(Debug, Serialize, Deserialize)]
+enum Output {
+    Fine,
+    Unencodable {
+        #[serde(flatten)]
+        fields: BTreeMap<u8, u8>,
+    },
+    Undecodable(#[serde(skip_serializing_if = "Option::is_none")] Option<u8>, u8),
 }
 
 impl StateMachine for Flat {
-    type Update = bool;
-    type Output = Option<Flattened>;
+    type Update = u8;
+    type Output = Output;
 
-    fn apply(&mut self, is_flat: bool, _: &Context) -> Self::Output {
-        is_flat.then(|| Flattened { fields: BTreeMap::new() })
+    fn apply(&mut self, kind: u8, _: &Context) -> Output {
+        match kind {
+            0 => Output::Fine,
+            1 => Output::Unencodable { fields: BTreeMap::new() },
+            _ => Output::Undecodable(None, 0),
+        }
     }
 
     fn snapshot(&self) -> Vec<u8> {
@@ -93,12 +113,37 @@ async fn mistakes_with_receipts_have_their_own_errors() {
     let started = harness.builder(0).receipts::<List>().create(Flat).await;
     assert!(matches!(started, Err(StartError::OtherMachine)));
     let node = harness.builder(0).create(Flat).await.unwrap();
-    assert_eq!(node.commit_certified(false).await.unwrap_err(), Error::NoReceipts);
+    assert_eq!(node.commit_certified(0).await.unwrap_err(), Error::NoReceipts);
     node.shutdown().await;
 
     let node = harness.builder(0).receipts::<Flat>().open::<Flat>().await.unwrap();
-    let results = tokio::join!(node.commit(true), node.commit_certified(true), node.commit_certified(false));
-    assert!(matches!(results, (Ok(_), Err(Error::Uncertified), Ok(_))), "{results:?}");
+    let (plain, fine, unencodable, undecodable) = tokio::join!(
+        node.commit(1),
+        node.commit_certified(0),
+        node.commit_certified(1),
+        node.commit_certified(2)
+    );
+    assert!(plain.is_ok() && fine.is_ok());
+    for error in [unencodable.unwrap_err(), undecodable.unwrap_err()] {
+        assert!(matches!(error, Error::Uncertified { reason: Shortfall::Encoding, .. }), "{error}");
+    }
+}
+
+#[tokio::test]
+async fn calls_that_wait_for_signers_leave_the_queue_to_plain_commits() {
+    let mut harness = Harness::plan(4).await;
+    for index in 0..3 {
+        let builder =
+            if index < 2 { harness.builder(index).receipts::<List>() } else { harness.builder(index) };
+        harness.nodes.insert(index, builder.create(List::default()).await.unwrap());
+    }
+    let mut calls = JoinSet::new();
+    for node in vec![harness.nodes[&0].clone(); 4096] {
+        calls.spawn(async move { node.commit_certified(Update::Length).await });
+    }
+    eventually("a full queue", async || harness.status(0).await.queued == 4096).await;
+    harness.append(0, 1).await;
+    assert!(calls.try_join_next().is_none());
 }
 
 #[tokio::test]
@@ -171,10 +216,11 @@ async fn the_ledgers_customers_verify_their_receipts_in_another_process() {
         })
         .await;
     }
+    assert_eq!(run(&format!("pay {} alice 3 bob 1 early", ports.address(4))).await, None);
     drop(members);
 
     assert_eq!(run("verify paid").await.unwrap(), "transfer 1 of alice, 30 to bob: Paid { balance: 70 }\n");
-    assert!(run("verify again").await.unwrap().ends_with("WrongNumber { expected: 2 }\n"));
+    assert_eq!(run("verify again").await, run("verify paid").await);
     assert!(run("verify short").await.unwrap().ends_with("InsufficientFunds { balance: 30 }\n"));
     // The receipt ends with the balance.
     let mut bytes = fs::read(directory.path().join("paid")).unwrap();
