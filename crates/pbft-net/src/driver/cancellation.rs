@@ -1,7 +1,9 @@
 //! Cancels a bundle that too few members accept, and finds the update that they refuse.
 //!
 //! No frame says that a bundle was refused. But links keep their order, so a member that was sent a bundle, and then
-//! responds to a request for it without it, has dropped it. This is a *probe*.
+//! responds to a request for it without it, has dropped it. This is a *probe*. A member that has the bundle
+//! responds with all of it, which a slow link can't afford. So a *ping*, a request for a bundle that does not exist, first
+//! shows when the member got it, and the member then has time to announce or order it.
 //!
 //! The origin cancels a bundle by signing an empty one with the same counter. Members apply only the first of the two that
 //! is ordered, so once the empty one is applied, the calls can be sent again in smaller bundles.
@@ -11,6 +13,7 @@ use std::{
     sync::{Arc, OnceLock},
 };
 
+use jurat_crypto::Digest;
 use jurat_pbft::{Council, ReplicaId, RequestDigest};
 
 use super::{
@@ -37,6 +40,8 @@ enum Stance {
 /// The fate of a bundle at the other members.
 pub(super) struct Probes {
     stances: BTreeMap<ReplicaId, Stance>,
+    /// The time at which each member has responded to the ping.
+    reached_at: BTreeMap<ReplicaId, u64>,
     /// The members that have asked for the bundle. A member does that if it has dropped a bundle unchecked, but not if it
     /// has refused it. Only release 9474618 asks in both cases.
     requesters: BTreeSet<ReplicaId>,
@@ -47,13 +52,13 @@ pub(super) struct Probes {
 }
 
 impl Probes {
-    /// Members that hold a bundle announce it after a third of the timeout, and then need no probe.
     pub(super) const fn new(now: u64, view_timeout: u64) -> Self {
         Self {
             stances: BTreeMap::new(),
+            reached_at: BTreeMap::new(),
             requesters: BTreeSet::new(),
             sent_at: now,
-            next_at: now + 2 * view_timeout / 3,
+            next_at: now + view_timeout / 6,
             cancellation: None,
         }
     }
@@ -66,6 +71,11 @@ impl Probes {
         let lacking = council.members().filter(|member| self.stances.get(member) == Some(&Stance::Lacks));
         lacking.filter(|member| !self.requesters.contains(member)).count()
     }
+}
+
+/// Returns the digest that the ping for a bundle requests.
+fn ping_for(bundle: &BundleId) -> RequestDigest {
+    RequestDigest(Digest::of(bundle.digest.0.as_bytes()))
 }
 
 /// Calls that form a bundle again.
@@ -84,9 +94,9 @@ impl Retry {
 
 impl Calls {
     pub(super) fn needs_probe(&self, member: ReplicaId, digest: &RequestDigest) -> bool {
-        self.in_flight
-            .values()
-            .any(|flight| flight.bundle.id.digest == *digest && flight.probes.is_open(member))
+        self.in_flight.values().any(|Flight { bundle, probes, .. }| {
+            probes.is_open(member) && (bundle.id.digest == *digest || ping_for(&bundle.id) == *digest)
+        })
     }
 
     pub(super) fn note_holder(&mut self, member: ReplicaId, id: &BundleId) {
@@ -108,23 +118,34 @@ impl Calls {
     pub(super) fn forget_stances_of(&mut self, member: ReplicaId) {
         for flight in self.in_flight.values_mut() {
             flight.probes.stances.remove(&member);
+            flight.probes.reached_at.remove(&member);
         }
     }
 }
 
 impl Driver {
     pub(super) fn probe_overdue(&mut self) {
-        if self.is_outdated() {
-            return;
-        }
         let now = self.elapsed();
+        let timeout = millis(self.settings.view_timeout);
         let mut probes = Vec::new();
         for flight in self.calls.in_flight.values_mut().filter(|flight| flight.probes.next_at <= now) {
-            flight.probes.next_at = now + millis(self.settings.view_timeout) / 2;
+            flight.probes.next_at = now + timeout / 2;
             let council = self.replica.council();
             let members = self.peers.live_links(council).filter_map(|link| council.id_of(&link.key));
-            let open = members.filter(|member| flight.probes.is_open(*member));
-            probes.extend(open.map(|member| (member, flight.bundle.id.digest)));
+            for member in members.filter(|member| flight.probes.is_open(*member)) {
+                // A member that is ahead may have ordered the bundle. One that holds it announces it after a third of the timeout.
+                let is_ahead = self
+                    .replica
+                    .status_of(member)
+                    .is_some_and(|status| status.executed > self.replica.executed());
+                match flight.probes.reached_at.get(&member) {
+                    None => probes.push((member, ping_for(&flight.bundle.id))),
+                    Some(at) if now >= at + timeout / 3 && !is_ahead => {
+                        probes.push((member, flight.bundle.id.digest));
+                    }
+                    Some(_) => {}
+                }
+            }
         }
         for (member, digest) in probes {
             self.plan_fetch(member, digest);
@@ -139,6 +160,9 @@ impl Driver {
     ) -> Result<(), StopReason> {
         let mut dropped = Vec::new();
         for (counter, flight) in &mut self.calls.in_flight {
+            if requested.contains(&ping_for(&flight.bundle.id)) {
+                flight.probes.reached_at.entry(member).or_insert(self.clock.elapsed());
+            }
             if requested.contains(&flight.bundle.id.digest) && flight.probes.is_open(member) {
                 flight.probes.stances.insert(member, Stance::Lacks);
                 flight.is_pipelined = false;

@@ -208,9 +208,10 @@ impl Driver {
                 self.counters.add(Counter::ThrottledResponses);
                 return send(Frame::Truncated(range.from));
             }
-            // The member was probably sent the bundles of a later batch by their origins, and otherwise fetches them.
-            let bundles =
-                if decided.proof.sequence > live_after { Vec::new() } else { decided.bundles.clone() };
+            // The member probably has its own bundles, and those of a later batch from their origins. Otherwise it fetches them.
+            let is_needed =
+                |bundle: &&Bundle| decided.proof.sequence <= live_after && bundle.id.origin != range.to;
+            let bundles = decided.bundles.iter().filter(is_needed).cloned().collect();
             send(Frame::Decided(decided.batch.clone(), decided.proof.clone(), bundles));
         }
     }

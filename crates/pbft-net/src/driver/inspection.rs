@@ -25,7 +25,11 @@ impl Driver {
         let journal = self.settings.journal_bytes.max(period);
         // A snapshot waits for the next checkpoint, and its storage for the one after that. A busy member may be a window
         // ahead of its last certificate.
-        let batches = (journal + period) / weight(&[]) + 3 * CHECKPOINT_INTERVAL + if_busy(window);
+        let mut batches = (journal + period) / weight(&[]) + 3 * CHECKPOINT_INTERVAL + if_busy(window);
+        if self.is_outdated() || self.snapshots.ahead.is_some() || self.snapshots.is_writing {
+            // Members keep only their latest certificate, which may be a whole backlog ahead. A batch takes about 1 KiB of that.
+            batches += if_busy(BACKLOG_BYTES >> 10);
+        }
         let has_backlog = !is_idle || !self.peers.laggards.is_empty();
         let backlog = if has_backlog { BACKLOG_BYTES.max(2 * period) } else { 0 };
         // The journal has two steps of zeros, several blocks for each batch, and its bundles.

@@ -30,7 +30,7 @@ pub(super) struct Laggard {
 
 impl Driver {
     /// Returns true if this member is so far behind that the others have probably ordered its waiting bundles. Sending
-    /// those again, or probing for them, could fill its link and keep it from ever learning that.
+    /// those again could fill its link and keep it from ever learning that.
     pub(super) fn is_outdated(&self) -> bool {
         self.replica.reached() > self.replica.executed().plus(OUTDATED)
     }

@@ -291,6 +291,7 @@ pub(super) fn bad_quorum(seed: u64) -> Result<World, Finding> {
     let [mut bad, mut correct] = [Version::of::<Bank<0, LIMIT, true>>(), Version::of::<Bank>()];
     bad.is_bad = true;
     correct.is_bad = true;
+    (0..4).for_each(|host| world.hosts[host].version = correct);
     world.upgrade(bad, variant(seed, &[4, 3]))?;
     let mut load = transfers(|random| if random.one_in(5) { TRIGGER } else { 1 }, 0);
     world.clients.remaining = usize::MAX;
@@ -342,13 +343,16 @@ pub(super) fn bad_quorum(seed: u64) -> Result<World, Finding> {
 /// A member returns on a link that is only somewhat faster than the live traffic, and that may be reset now and then.
 fn slow_link(seed: u64) -> Result<World, Finding> {
     const SLOW: usize = 3;
+    /// Ten bursts of 1 to 8 calls.
+    const CALLS_PER_SECOND: u64 = 45;
     let ballast = variant(seed, &[700_000, 300_000, 1_500_000]);
     let mut world = found(seed, 4, ballast)?;
     let mut load = transfers(|_| 1, variant(seed, &[600, 0, 200, 1_000, 20_000]));
     world.clients.remaining = usize::MAX;
     world.run_until(5_000, &mut load, |_| false)?;
-    // The member gets no copy of its own bundles, which are a quarter of all.
-    let live = world.network.received[&SLOW] / 5 * 4 / 3;
+    // Each bundle reaches three members. The number of calls in five seconds varies by a third, so their average counts.
+    let calls = (usize::MAX - world.clients.remaining) as u64;
+    let live = world.network.received.values().sum::<u64>() / 3 * CALLS_PER_SECOND / calls;
     world.crash(SLOW, None);
     let gap = world.executed(0) + variant(seed, &[200, 200, 200, 50, 200, 50, 200]);
     world.wait_for("a gap", PATIENCE, &mut load, |world| world.executed(0) > gap)?;
