@@ -113,7 +113,7 @@ impl World {
                 Some(vec![self.false_chunk(victim, *sequence, *offset, &bytes.0)])
             }
             Frame::Consensus(message) => match &**message {
-                Message::Status(status) if self.plot.feigns_lag => {
+                Message::Status(status) if has_quorum && self.plot.feigns_lag => {
                     Some(vec![consensus(Message::Status(Status { executed: Sequence(0), ..*status }))])
                 }
                 Message::Status(_) => Some(self.false_extras(liar, victim, &frame, has_quorum)),

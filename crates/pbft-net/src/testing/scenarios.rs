@@ -249,8 +249,9 @@ fn bad_release(seed: u64) -> Result<World, Finding> {
         world.plot.hides = None;
     }
     world.clients.remaining = usize::MAX;
-    world.wait_for("the stop of a bad member", PATIENCE, &mut ordinary(), |world| {
-        (0..4).any(|host| world.hosts[host].version.is_bad && is_down(world, host))
+    world.wait_for("the stop of a member", PATIENCE, &mut ordinary(), |world| {
+        // Without the liar's checkpoint, two bad members see too few others contradict them.
+        (0..4).any(|host| (world.hosts[host].version.is_bad || has_liar) && is_down(world, host))
     })?;
 
     world.upgrade(Version::of::<Bank>(), 4)?;
