@@ -258,6 +258,10 @@ fn bad_release(seed: u64) -> Result<World, Finding> {
     // The members that have stopped for the others' mistake need only a restart.
     world.run_until(2_000, &mut ordinary(), |_| false)?;
     for host in 0..4 {
+        // A liar that has dropped its own requests is behind, and would stop later for the checkpoints that it remembers.
+        if world.hosts[host].is_liar {
+            world.crash(host, None);
+        }
         if is_down(&world, host) {
             world.start(host, None)?;
         }
