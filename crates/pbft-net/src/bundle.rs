@@ -32,6 +32,13 @@ pub enum Operation<'a> {
 }
 
 impl<'a> Operation<'a> {
+    pub(crate) const fn update(&self) -> Option<&'a [u8]> {
+        match self {
+            Self::Update(update) => Some(update),
+            Self::Replace(_) => None,
+        }
+    }
+
     /// Returns the operation's layout.
     pub fn encode(&self) -> Vec<u8> {
         match self {
@@ -98,7 +105,8 @@ impl BundleId {
 #[derive(Clone, Debug)]
 pub struct Bundle {
     pub(crate) id: BundleId,
-    signature: Signature,
+    /// This seeds the salts of receipts, so it must reach nobody but members.
+    pub(crate) signature: Signature,
     bytes: Arc<[u8]>,
 }
 

@@ -5,6 +5,8 @@ mod calls;
 mod cancellation;
 mod compaction;
 mod consensus;
+mod diagnosis;
+mod feed;
 mod fetches;
 mod health;
 #[cfg(any(test, feature = "testing"))]
@@ -12,7 +14,10 @@ mod inspection;
 mod laggards;
 mod pace;
 mod peers;
+mod reads;
+mod receipts;
 mod recovery;
+mod signing;
 mod succession;
 mod timeouts;
 mod transfer;
@@ -24,12 +29,16 @@ use std::{
     time::{Duration, Instant},
 };
 
-use jurat_pbft::{BatchTime, EpochChain, Evidence, Input, Now, Replica, ReplicaId};
-use tokio::sync::{OwnedSemaphorePermit, oneshot};
+use jurat_pbft::{BatchTime, Epoch, EpochChain, Evidence, Input, Now, Replica, ReplicaId};
+use tokio::sync::{OwnedSemaphorePermit, oneshot, watch};
 
-pub(crate) use self::calls::{Call, Read};
+pub(crate) use self::{
+    calls::{Call, Read},
+    feed::Pull,
+    receipts::ReceiptReply,
+};
 use crate::{
-    Builder, Counter, Role, Status, StopReason, VerifyingKey,
+    Builder, Counter, Missing, Role, Status, StopReason, VerifyingKey,
     clock::{Clock, millis},
     disk::DirectoryId,
     divergence::Divergence,
@@ -56,6 +65,9 @@ pub(crate) enum Event {
     Frame(LinkId, Frame, OwnedSemaphorePermit),
     Call(Call, OwnedSemaphorePermit),
     Read(Read),
+    /// A read that must include every update that has returned anywhere.
+    CurrentRead(Read),
+    Pull(Pull),
     Status(oneshot::Sender<Status>, OwnedSemaphorePermit),
     /// A snapshot's file is durable.
     Stored(Snapshot),
@@ -85,10 +97,15 @@ pub(crate) struct Driver {
     chain: EpochChain,
     /// Those councils, and the later ones that a member or [`Cluster::learn`](crate::Cluster::learn) has proven.
     known: EpochChain,
+    /// The last epoch that this start has written to the file of replacements.
+    stored_epoch: Epoch,
     state: State,
     pool: Pool,
     history: History,
     calls: calls::Calls,
+    receipts: receipts::Receipts,
+    signing: signing::Signing,
+    diagnosis: watch::Sender<Option<Missing>>,
     snapshots: compaction::Snapshots,
     transfer: transfer::Transfer,
     peers: peers::Peers,
@@ -136,7 +153,9 @@ impl Driver {
             self.maintain()?;
             self.next_maintenance = self.elapsed() + MAINTENANCE_INTERVAL;
         }
+        self.serve_receipts();
         self.serve_calls()?;
+        self.serve_pulls();
         self.send_fetches();
         self.store_snapshot_if_due();
         self.writer.flush();
@@ -148,8 +167,17 @@ impl Driver {
             Event::Connected(link, _permit) => self.on_connected(*link)?,
             Event::Disconnected(link) => self.on_disconnected(link)?,
             Event::Frame(link, frame, _permit) => self.on_frame(link, frame)?,
-            Event::Call(call, permit) => self.calls.queue.push_back((call, permit)),
+            Event::Call(mut call, permit) => {
+                call.caller.received_at = self.elapsed();
+                if call.wants_receipt() {
+                    self.receipts.held.push((call, permit));
+                } else {
+                    self.calls.queue.push_back((call, permit));
+                }
+            }
             Event::Read(read) => self.calls.reads.push(read),
+            Event::CurrentRead(read) => self.on_current_read(read),
+            Event::Pull(pull) => self.calls.pulls.waiting.push(pull),
             Event::Status(reply, _permit) => drop(reply.send(self.status())),
             Event::Stored(snapshot) => self.on_stored(snapshot)?,
             Event::JournalFull => self.rewrite_journal(),
@@ -159,6 +187,7 @@ impl Driver {
     }
 
     fn on_frame(&mut self, link: LinkId, frame: Frame) -> Result<(), StopReason> {
+        self.note_frame(link, &frame);
         let Some(peer) = self.peers.linked.get(&link) else { return Ok(()) };
         let is_former = peer.id.is_some_and(|id| is_former(&self.chain, id));
         match (frame, peer.id) {
@@ -179,8 +208,10 @@ impl Driver {
                 self.on_chunk(peer.link.key, sequence, offset, &bytes.0);
             }
             (Frame::FetchBundles(digests), _) => self.on_fetch_bundles(link, &digests),
+            // A member that is behind may have no id yet for the newcomer whose signature it needs.
+            (Frame::Signature(counter, signature), _) => self.on_signature(peer.link.key, counter, signature),
             (Frame::Fetched, _) => self.on_fetched(link)?,
-            (_, None) => {}
+            (_, None) | (Frame::SignsOutputs(_) | Frame::FetchSignature(_), _) => {}
             (Frame::Consensus(message), Some(from)) => self.on_message(from, *message)?,
             (Frame::Bundle(bundle), Some(from)) => self.on_bundle(from, bundle)?,
             (Frame::Waiting(announced), Some(from)) => self.on_waiting(from, &announced)?,
@@ -198,12 +229,15 @@ impl Driver {
             return Err(StopReason::NotDeterministic(sequence.0));
         }
         self.calls.drop_abandoned();
+        self.sweep_receipts();
         self.sweep_pool();
         self.announce_overdue()?;
         self.probe_overdue();
+        self.store_learnt_links();
         self.maintain_laggards();
         self.maintain_transfer();
         self.review_health();
+        self.diagnosis.send_replace(self.missing());
         self.introduce_peers()
     }
 
@@ -234,6 +268,9 @@ impl Driver {
             evidence: self.evidence.clone().into_iter().collect(),
             counters,
             problems: self.problems(),
+            lag: self.lag(),
+            queued: self.queued(),
+            missing: self.missing(),
         }
     }
 

@@ -9,7 +9,7 @@ use std::{
 use jurat_pbft::{CertificateError, CouncilError, Halt, LinkError};
 use jurat_store::{DiskError, JournalError};
 
-use crate::MAX_UPDATE_BYTES;
+use crate::{MAX_UPDATE_BYTES, Missing, Position};
 
 /// Any error of the application.
 pub type BoxError = Box<dyn std::error::Error + Send + Sync>;
@@ -65,6 +65,9 @@ pub enum StartError {
     /// The node stopped while it was loading its data.
     #[error(transparent)]
     Stopped(#[from] StopReason),
+    /// [`Builder::receipts`](crate::Builder::receipts) was given a state machine with another output.
+    #[error("`receipts` names another state machine than the one that is started")]
+    OtherMachine,
 }
 
 /// An error of a call to a running node.
@@ -85,8 +88,13 @@ pub enum Error {
     /// The node's queue stayed full until the timeout. The update was not submitted.
     #[error("the node's queue is full, and nothing was submitted: try again later")]
     Busy,
-    /// The timeout passed. The update may have been applied, or may be applied later.
-    #[error("timed out with an unknown outcome: an update may have been applied, or may be applied later")]
+    /// The timeout passed. The update may have been applied, or may be applied later. It may also be one that other members
+    /// reject, if the node could not withdraw it in time. For the reason, see
+    /// [`Builder::explain_timeouts`](crate::Builder::explain_timeouts).
+    #[error(
+        "timed out with an unknown outcome: an update may have been applied, may be applied later, or may be one that \
+         other members reject; the node's status says what is missing"
+    )]
     Timeout,
     /// The node fell behind, and skipped the update's position by installing a snapshot.
     #[error("the outcome is unknown: this node caught up from a snapshot, which has no outputs")]
@@ -103,13 +111,64 @@ pub enum Error {
     /// Too many other members reject the update, as during an upgrade that changes `validate`. It was not applied.
     #[error("other members reject the update, and it was not applied: they may run another version")]
     Refused,
+    /// Too few members have accepted the update, so the node has withdrawn it. It was not applied, and may succeed later.
+    #[error(
+        "too few members accept the update, and it was not applied: some are down or run another version, so try again later"
+    )]
+    Cancelled,
+    /// The timeout passed for this reason. An update may have been applied, or may be applied later.
+    #[error("timed out with an unknown outcome, because {0}")]
+    Stalled(Missing),
+    /// This node signs no receipts, or too few of the connected members do. The update was not submitted.
+    #[error(
+        "too few connected members sign receipts, and nothing was submitted: start this one and a quorum with \
+         `Builder::receipts`, which release 9474618 lacks"
+    )]
+    NoReceipts,
+    /// The update was applied, but no quorum has signed its output.
+    #[error("the update was applied, but has no receipt: {reason}")]
+    #[non_exhaustive]
+    Uncertified {
+        /// The update's place in the total order.
+        position: Position,
+        /// The reason for which signatures are missing.
+        reason: Shortfall,
+    },
+    /// The node no longer has the updates at a subscription's cursor. Those that it has begin at this position.
+    #[error("the subscriber has fallen behind: this node has only the updates from batch {} on", .0.sequence)]
+    FellBehind(Position),
 }
 
 impl Error {
     /// Returns true if the update may take effect despite this error, so that a retry could apply it twice.
     pub const fn is_outcome_unknown(&self) -> bool {
-        matches!(self, Self::Timeout | Self::Skipped | Self::Replaced | Self::Stopped(_))
+        matches!(
+            self,
+            Self::Timeout
+                | Self::Stalled(_)
+                | Self::Uncertified { .. }
+                | Self::Skipped
+                | Self::Replaced
+                | Self::Stopped(_)
+        )
     }
+}
+
+/// The reason for which an applied update has no receipt.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum Shortfall {
+    /// The output can't be encoded, or can't be decoded from its own encoding. An equal output would fail again.
+    #[error("its output exceeds 16 MiB, or its type needs a self-describing format")]
+    Encoding,
+    /// So many members have signed other outputs that no quorum is left. This node may be the one that is wrong.
+    #[error(
+        "other members have other outputs: check that all run one version, and that no output has a `HashMap`"
+    )]
+    Disputed,
+    /// Too few signatures have arrived before the timeout, or before the node stopped.
+    #[error("too few members have signed: they are down, slow or faulty, or have caught up from a snapshot")]
+    Unsigned,
 }
 
 /// The reason for which a member can't be replaced.
@@ -214,4 +273,30 @@ pub enum ProofError {
     /// A quorum of this cluster has not signed the batch.
     #[error("the proof is not signed by this cluster: {0}")]
     Signatures(#[from] CertificateError),
+}
+
+/// An error decoding or verifying a [`Receipt`](crate::Receipt).
+#[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum ReceiptError {
+    /// The bytes are not a receipt.
+    #[error("the bytes are not a receipt")]
+    Malformed,
+    /// A replacement in the receipt was not certified by this cluster, or contradicts a known one.
+    #[error("the receipt's council does not follow from this cluster: {0}")]
+    Council(#[from] LinkError),
+    /// A quorum of this cluster has not signed this update and output at this position and time.
+    #[error("the receipt was changed, or is not signed by a quorum of this cluster")]
+    Signatures(#[from] CertificateError),
+    /// So many signers are known to be replaced that their keys and f faulty members could have forged the receipt.
+    #[error(
+        "too many of the receipt's signers were replaced: it is genuine only if their keys have not leaked"
+    )]
+    ReplacedSigners,
+    /// The receipt is valid, but for another update than the given one.
+    #[error("the receipt is for another update")]
+    OtherUpdate,
+    /// The receipt is valid, but its update or output can't be decoded as the given type.
+    #[error("the receipt's update or output has another type")]
+    OtherType,
 }

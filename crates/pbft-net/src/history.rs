@@ -1,6 +1,9 @@
 //! Recently executed batches, for members that are behind and for rewriting the journal.
 
-use std::collections::{BTreeMap, HashMap};
+use std::{
+    collections::{BTreeMap, HashMap},
+    ops::Range,
+};
 
 use jurat_pbft::{Batch, CommitProof, Decision, RequestDigest, Sequence};
 
@@ -13,10 +16,24 @@ pub(crate) struct Decided {
     pub(crate) batch: Batch,
     pub(crate) proof: CommitProof,
     pub(crate) bundles: Vec<Bundle>,
+    /// Indexes of the bundles that were ordered, but not applied.
+    pub(crate) skipped: Vec<usize>,
     /// Value of `History::weight` before this batch.
     offset: u64,
     /// Value of `History::bytes` before this batch.
     bytes_before: u64,
+}
+
+impl Decided {
+    /// Returns the bundles that were applied, with their indexes.
+    pub(crate) fn applied(&self) -> impl Iterator<Item = (usize, &Bundle)> {
+        self.bundles.iter().enumerate().filter(|(index, _)| !self.skipped.contains(index))
+    }
+
+    fn has_updates(&self) -> bool {
+        let mut operations = self.applied().flat_map(|(_, bundle)| bundle.operations().flatten());
+        operations.any(|operation| operation.update().is_some())
+    }
 }
 
 /// Consecutive batches up to the last executed one.
@@ -29,10 +46,12 @@ pub(crate) struct History {
     weight: u64,
     /// Total memory of all batches that were ever added, in bytes. That of a small batch is far below its weight.
     bytes: u64,
+    /// Dropped batches that have applied no update, such as those of reads. A subscriber misses nothing by skipping them.
+    pub(crate) quiet: Range<u64>,
 }
 
 impl History {
-    pub(crate) fn push(&mut self, decision: Decision, bundles: Vec<Bundle>) {
+    pub(crate) fn push(&mut self, decision: Decision, bundles: Vec<Bundle>, skipped: Vec<usize>) {
         let Decision { sequence, batch, proof, .. } = decision;
         let offset = self.weight;
         self.weight += weight(&bundles);
@@ -41,7 +60,7 @@ impl History {
         self.bytes += (overhead + bundles.iter().map(Bundle::size).sum::<usize>()) as u64;
         self.places
             .extend(bundles.iter().enumerate().map(|(index, bundle)| (bundle.id.digest, (sequence, index))));
-        self.batches.insert(sequence, Decided { batch, proof, bundles, offset, bytes_before });
+        self.batches.insert(sequence, Decided { batch, proof, bundles, skipped, offset, bytes_before });
     }
 
     pub(crate) fn get(&self, sequence: Sequence) -> Option<&Decided> {
@@ -55,6 +74,16 @@ impl History {
 
     pub(crate) fn after(&self, sequence: Sequence) -> impl Iterator<Item = &Decided> {
         self.batches.range(sequence.next()..).map(|(_, decided)| decided)
+    }
+
+    /// Returns the batches up to a sequence that are known to follow its last update.
+    pub(crate) fn quiet_through(&self, last: Sequence) -> Range<u64> {
+        let end = last.next().0;
+        let mut first = end;
+        while self.get(Sequence(first - 1)).is_some_and(|decided| !decided.has_updates()) {
+            first -= 1;
+        }
+        if self.quiet.contains(&(first - 1)) { self.quiet.start..end } else { first..end }
     }
 
     pub(crate) fn weight_after(&self, sequence: Sequence) -> u64 {
@@ -81,6 +110,9 @@ impl History {
     }
 
     fn forget_first(&mut self) {
+        if let Some(&first) = self.batches.keys().next() {
+            self.quiet = self.quiet_through(first);
+        }
         let Some((sequence, decided)) = self.batches.pop_first() else { return };
         for digest in &decided.batch.requests {
             if self.places.get(digest).is_some_and(|(place, _)| *place == sequence) {

@@ -2,10 +2,12 @@
 
 use std::{
     io, iter, mem,
+    ops::Range,
     sync::mpsc::{Receiver, SyncSender, sync_channel},
     thread::{self, JoinHandle},
 };
 
+use jurat_pbft::EpochLink;
 use jurat_store::{Journal, JournalError};
 
 use crate::{
@@ -35,6 +37,8 @@ pub(crate) struct Job {
 pub(crate) enum SnapshotJob {
     Store(Snapshot),
     Remove(Snapshot),
+    StoreLinks(Vec<EpochLink>),
+    StoreQuiet(Range<u64>),
 }
 
 /// The driver's handle to the disk. Dropping it waits until the directory is released.
@@ -115,6 +119,18 @@ impl Writer {
         let _ = self.snapshots.queue.send(SnapshotJob::Store(snapshot));
     }
 
+    /// Writes a range of batches without updates in the background, unless it is empty.
+    pub(crate) fn store_quiet(&self, quiet: Range<u64>) {
+        if !quiet.is_empty() {
+            let _ = self.snapshots.queue.send(SnapshotJob::StoreQuiet(quiet));
+        }
+    }
+
+    /// Writes the known replacements in the background.
+    pub(crate) fn store_links(&self, links: Vec<EpochLink>) {
+        let _ = self.snapshots.queue.send(SnapshotJob::StoreLinks(links));
+    }
+
     /// Frees the file and memory of a snapshot that no journal continues from, in the background.
     pub(crate) fn discard(&self, snapshot: Snapshot) {
         let _ = self.snapshots.queue.send(SnapshotJob::Remove(snapshot));
@@ -138,6 +154,8 @@ impl SnapshotJob {
             Self::Remove(snapshot) => {
                 directory.remove_snapshots(|sequence| sequence == snapshot.head.sequence)?;
             }
+            Self::StoreLinks(links) => directory.write_links(&links)?,
+            Self::StoreQuiet(quiet) => directory.write_quiet(&quiet)?,
         }
         Ok(())
     }

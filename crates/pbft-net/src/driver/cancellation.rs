@@ -1,7 +1,9 @@
 //! Cancels a bundle that too few members accept, and finds the update that they refuse.
 //!
 //! No frame says that a bundle was refused. But links keep their order, so a member that was sent a bundle, and then
-//! responds to a request for it without it, has dropped it. This is a *probe*.
+//! responds to a request for it without it, has dropped it. This is a *probe*. A member that has the bundle
+//! responds with all of it, which a slow link can't afford. So a *ping*, a request for a bundle that does not exist, first
+//! shows when the member got it, and the member then has time to announce or order it.
 //!
 //! The origin cancels a bundle by signing an empty one with the same counter. Members apply only the first of the two that
 //! is ordered, so once the empty one is applied, the calls can be sent again in smaller bundles.
@@ -11,6 +13,7 @@ use std::{
     sync::{Arc, OnceLock},
 };
 
+use jurat_crypto::Digest;
 use jurat_pbft::{Council, ReplicaId, RequestDigest};
 
 use super::{
@@ -37,23 +40,25 @@ enum Stance {
 /// The fate of a bundle at the other members.
 pub(super) struct Probes {
     stances: BTreeMap<ReplicaId, Stance>,
+    /// The time at which each member has responded to the ping.
+    reached_at: BTreeMap<ReplicaId, u64>,
     /// The members that have asked for the bundle. A member does that if it has dropped a bundle unchecked, but not if it
     /// has refused it. Only release 9474618 asks in both cases.
     requesters: BTreeSet<ReplicaId>,
-    sent_at: u64,
+    pub(super) sent_at: u64,
     next_at: u64,
     /// Digest of the empty bundle, once that was sent.
     pub(super) cancellation: Option<RequestDigest>,
 }
 
 impl Probes {
-    /// Members that hold a bundle announce it after a third of the timeout, and then need no probe.
     pub(super) const fn new(now: u64, view_timeout: u64) -> Self {
         Self {
             stances: BTreeMap::new(),
+            reached_at: BTreeMap::new(),
             requesters: BTreeSet::new(),
             sent_at: now,
-            next_at: now + 2 * view_timeout / 3,
+            next_at: now + view_timeout / 6,
             cancellation: None,
         }
     }
@@ -62,13 +67,15 @@ impl Probes {
         self.cancellation.is_none() && self.stances.get(&member) != Some(&Stance::Holds)
     }
 
-    /// Returns true if the refusals leave no quorum. That takes more than f members, so liars can delay a valid update,
-    /// but not make it fail.
-    fn is_refused_by(&self, council: &Council) -> bool {
+    fn count_refusers(&self, council: &Council) -> usize {
         let lacking = council.members().filter(|member| self.stances.get(member) == Some(&Stance::Lacks));
-        let refusers = lacking.filter(|member| !self.requesters.contains(member));
-        refusers.count() > council.size() - council.quorum()
+        lacking.filter(|member| !self.requesters.contains(member)).count()
     }
+}
+
+/// Returns the digest that the ping for a bundle requests.
+fn ping_for(bundle: &BundleId) -> RequestDigest {
+    RequestDigest(Digest::of(bundle.digest.0.as_bytes()))
 }
 
 /// Calls that form a bundle again.
@@ -87,9 +94,9 @@ impl Retry {
 
 impl Calls {
     pub(super) fn needs_probe(&self, member: ReplicaId, digest: &RequestDigest) -> bool {
-        self.in_flight
-            .values()
-            .any(|flight| flight.bundle.id.digest == *digest && flight.probes.is_open(member))
+        self.in_flight.values().any(|Flight { bundle, probes, .. }| {
+            probes.is_open(member) && (bundle.id.digest == *digest || ping_for(&bundle.id) == *digest)
+        })
     }
 
     pub(super) fn note_holder(&mut self, member: ReplicaId, id: &BundleId) {
@@ -111,6 +118,7 @@ impl Calls {
     pub(super) fn forget_stances_of(&mut self, member: ReplicaId) {
         for flight in self.in_flight.values_mut() {
             flight.probes.stances.remove(&member);
+            flight.probes.reached_at.remove(&member);
         }
     }
 }
@@ -118,13 +126,26 @@ impl Calls {
 impl Driver {
     pub(super) fn probe_overdue(&mut self) {
         let now = self.elapsed();
+        let timeout = millis(self.settings.view_timeout);
         let mut probes = Vec::new();
         for flight in self.calls.in_flight.values_mut().filter(|flight| flight.probes.next_at <= now) {
-            flight.probes.next_at = now + millis(self.settings.view_timeout) / 2;
+            flight.probes.next_at = now + timeout / 2;
             let council = self.replica.council();
             let members = self.peers.live_links(council).filter_map(|link| council.id_of(&link.key));
-            let open = members.filter(|member| flight.probes.is_open(*member));
-            probes.extend(open.map(|member| (member, flight.bundle.id.digest)));
+            for member in members.filter(|member| flight.probes.is_open(*member)) {
+                // A member that is ahead may have ordered the bundle. One that holds it announces it after a third of the timeout.
+                let is_ahead = self
+                    .replica
+                    .status_of(member)
+                    .is_some_and(|status| status.executed > self.replica.executed());
+                match flight.probes.reached_at.get(&member) {
+                    None => probes.push((member, ping_for(&flight.bundle.id))),
+                    Some(at) if now >= at + timeout / 3 && !is_ahead => {
+                        probes.push((member, flight.bundle.id.digest));
+                    }
+                    Some(_) => {}
+                }
+            }
         }
         for (member, digest) in probes {
             self.plan_fetch(member, digest);
@@ -139,6 +160,9 @@ impl Driver {
     ) -> Result<(), StopReason> {
         let mut dropped = Vec::new();
         for (counter, flight) in &mut self.calls.in_flight {
+            if requested.contains(&ping_for(&flight.bundle.id)) {
+                flight.probes.reached_at.entry(member).or_insert(self.clock.elapsed());
+            }
             if requested.contains(&flight.bundle.id.digest) && flight.probes.is_open(member) {
                 flight.probes.stances.insert(member, Stance::Lacks);
                 flight.is_pipelined = false;
@@ -164,7 +188,8 @@ impl Driver {
         };
         let lacks_quorum = council.members().filter(may_accept).count() + 1 < council.quorum();
         let is_overdue = self.elapsed() > flight.probes.sent_at + 2 * self.replica.term_length();
-        self.replica.has_quorum() && (lacks_quorum || is_overdue)
+        // The empty bundle of a read is its own cancellation.
+        !flight.callers.is_empty() && self.replica.has_quorum() && (lacks_quorum || is_overdue)
     }
 
     /// Cancels an overdue bundle from an earlier start. No caller waits for it, and others may refuse it for ever.
@@ -193,21 +218,32 @@ impl Driver {
 
     /// Retries or fails the calls of a bundle whose cancellation was applied.
     pub(super) fn on_cancelled(&mut self, flight: Flight) {
-        let is_refused = flight.probes.is_refused_by(self.replica.council());
+        let council = self.replica.council();
+        let refusers = flight.probes.count_refusers(council);
+        // That takes more than f members, so liars can't make a valid update look invalid.
+        let is_refused = refusers > council.size() - council.quorum();
         let operations = flight.bundle.parts().map(<[u8]>::to_vec);
         let mut calls: Vec<_> =
             operations.zip(flight.callers).map(|(operation, caller)| Call { operation, caller }).collect();
 
         let mut due_at = self.elapsed();
-        if let [call] = &mut calls[..] {
-            call.caller.refusals += u8::from(is_refused);
+        if calls.len() == 1
+            && let Some(mut call) = calls.pop()
+        {
+            call.caller.refusals += u8::from(refusers > 0);
             if !is_refused {
                 // The pause varies, so that a valid update does not always share the penalty for an invalid one.
                 due_at += MAX_PENALTY * (256 + u64::from(flight.bundle.id.digest.0.as_bytes()[0])) / 256;
             }
-        }
-        if let Some(call) = calls.pop_if(|call| call.caller.refusals == MAX_REFUSALS) {
-            return self.writer.when_durable(move || drop(call.caller.reply.send(Err(Error::Refused))));
+            // The outcome is known now, and would not be if the call timed out during a further attempt.
+            let next_ends_at = due_at + 2 * (self.elapsed() - flight.probes.sent_at);
+            let is_out_of_time = next_ends_at - call.caller.received_at > millis(self.settings.timeout);
+            let is_final = call.caller.refusals == MAX_REFUSALS;
+            if is_final || is_out_of_time {
+                let error = if is_final && is_refused { Error::Refused } else { Error::Cancelled };
+                return self.writer.when_durable(move || drop(call.caller.reply.send(Err(error))));
+            }
+            calls.push(call);
         }
 
         let durable = Arc::new(OnceLock::new());

@@ -6,7 +6,10 @@ use jurat_pbft::{
 };
 
 use super::{Driver, peers::Peer};
-use crate::{Counter, StopReason, bundle::Bundle, cluster::extend_chain, disk::Entry, frame::Frame};
+use crate::{
+    Counter, StopReason, bundle::Bundle, cluster::extend_chain, disk::Entry, frame::Frame,
+    output_tree::Leaves,
+};
 
 /// Maximum number of bundles in a batch.
 pub(super) const MAX_BATCH_BUNDLES: usize = 256;
@@ -98,7 +101,13 @@ impl Driver {
         let bundles: Option<Vec<_>> =
             decision.batch.requests.iter().map(|digest| self.pool.get(digest).cloned()).collect();
         let bundles = bundles.ok_or_else(|| StopReason::Damaged(format!("a bundle of batch {sequence}")))?;
-        let applied = self.state.apply(&decision, &bundles, |bundle| self.calls.awaits(bundle))?;
+        let leaves_for = |bundle: &Bundle| {
+            let encoder = self.settings.receipts?;
+            let is_wanted = bundle.id.origin != self.replica.id() && self.peers.may_request(bundle);
+            is_wanted.then(|| Leaves::new(encoder, &bundle.signature))
+        };
+        let applied =
+            self.state.apply(&decision, &bundles, |bundle| self.calls.awaits(bundle), leaves_for)?;
         if applied.needs_snapshot {
             // Others may need this member's vote for the batch. Without it, they would begin their pause after this one.
             self.writer.flush();
@@ -119,11 +128,15 @@ impl Driver {
         }
 
         for (bundle, outputs) in applied.outputs {
+            self.certify(&decision, &bundle, &outputs);
             self.respond(&decision, bundle, outputs);
+        }
+        for (id, leaves) in applied.leaves {
+            self.keep_outcome(&decision, &id, leaves);
         }
         self.note_execution(decision.time);
         self.transfer.executed_at = self.elapsed();
-        self.history.push(decision, bundles);
+        self.history.push(decision, bundles, applied.skipped);
         // Other members drop bundles that can't be applied any more, so waiting for those would end the view.
         let spent = self.pool.withdraw(|bundle| !self.state.roster.is_fresh(&bundle.id));
         self.replica.withdraw_all(&spent);
@@ -208,9 +221,10 @@ impl Driver {
                 self.counters.add(Counter::ThrottledResponses);
                 return send(Frame::Truncated(range.from));
             }
-            // The member was probably sent the bundles of a later batch by their origins, and otherwise fetches them.
-            let bundles =
-                if decided.proof.sequence > live_after { Vec::new() } else { decided.bundles.clone() };
+            // The member probably has its own bundles, and those of a later batch from their origins. Otherwise it fetches them.
+            let is_needed =
+                |bundle: &&Bundle| decided.proof.sequence <= live_after && bundle.id.origin != range.to;
+            let bundles = decided.bundles.iter().filter(is_needed).cloned().collect();
             send(Frame::Decided(decided.batch.clone(), decided.proof.clone(), bundles));
         }
     }

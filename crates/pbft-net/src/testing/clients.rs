@@ -2,7 +2,7 @@
 
 use tokio::sync::oneshot::{self, error::TryRecvError};
 
-use super::{FailureKind, Random, failure::Finding, recorder::Place, world::World};
+use super::{FailureKind, Random, failure::Finding, recorder::Recorded, world::World};
 use crate::{
     Committed, Error, Proof, StopReason,
     bundle::Operation,
@@ -38,6 +38,8 @@ pub(super) struct Clients {
     pub(super) proof: Option<Proof>,
     /// Number of calls that have failed because other members refused their updates.
     pub(super) refused: usize,
+    /// Number of calls that have failed because too few members accepted their updates.
+    pub(super) cancelled: usize,
     /// Number of calls that have timed out.
     pub(super) timed_out: usize,
 }
@@ -106,16 +108,20 @@ impl World {
     ) -> Result<(), Finding> {
         match result {
             Ok(Committed { output, proof, .. }) => {
-                let place = output
-                    .downcast::<Place>()
+                let recorded = output
+                    .downcast::<Recorded>()
                     .map_err(|_| FailureKind::Cluster.because("it returns a foreign output"))?;
                 self.hosts[call.host].last_success = Some(call.called_at);
                 self.clients.proof = Some(proof);
-                self.ledger.acknowledge(&call.update, *place, call.lowest)
+                self.ledger.acknowledge(&call.update, recorded.0, call.lowest)
             }
             Err(error) if error.is_outcome_unknown() => {
                 self.clients.timed_out += usize::from(error == Error::Timeout);
                 Ok(())
+            }
+            Err(Error::Cancelled) => {
+                self.clients.cancelled += 1;
+                self.ledger.withdraw(self.hosts[call.host].member.key, &call.update)
             }
             Err(_) => {
                 self.clients.refused += 1;

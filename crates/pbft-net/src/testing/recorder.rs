@@ -3,10 +3,9 @@
 use std::{
     any::{Any, type_name},
     fmt::Debug,
+    hash::{DefaultHasher, Hasher},
     sync::mpsc::Sender,
 };
-
-use jurat_crypto::Digest;
 
 use super::failure::{FailureKind, Finding, guard};
 use crate::{
@@ -17,6 +16,18 @@ use crate::{
 
 /// Maximum length of an update or output in a message, in characters.
 const MAX_SHOWN: usize = 200;
+
+/// A hash of a snapshot or an update. Nobody searches for collisions here, so it is a fast one.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Fingerprint(u64);
+
+impl Fingerprint {
+    pub(super) fn of(bytes: &[u8]) -> Self {
+        let mut hasher = DefaultHasher::new();
+        hasher.write(bytes);
+        Self(hasher.finish())
+    }
+}
 
 /// A state machine's type.
 #[derive(Clone, Copy)]
@@ -109,15 +120,19 @@ impl Application {
 /// A call of the driver to its state machine.
 pub(super) enum Observation {
     Applied(Box<Application>),
-    Snapshot(Digest),
-    Restored(Digest),
+    Snapshot(Fingerprint),
+    Restored(Fingerprint),
     Panicked(Finding),
 }
 
 /// The sequence of an update's batch, and the number of updates that the batch has applied before it. A recorder returns
-/// this as the output, so that the caller can find its update in the ledger.
+/// this with the output, so that the caller can find its update in the ledger.
 #[derive(Clone, Copy, Default)]
+#[cfg_attr(test, derive(serde::Serialize, serde::Deserialize))]
 pub(super) struct Place(pub(super) u64, pub(super) usize);
+
+/// A recorder's output: the update's place, and the text of the state machine's output.
+pub(super) type Recorded = (Place, String);
 
 pub(super) struct Recorder {
     version: Version,
@@ -155,21 +170,22 @@ impl Machine for Recorder {
     fn apply(&mut self, update: &[u8], context: &Context) -> Result<AnyOutput, BoxError> {
         let applied = self.version.apply(&mut *self.machine, update, context);
         let output = self.report(applied)??;
-        let application = Application { context: context.clone(), update: update.to_vec(), output };
+        let application =
+            Application { context: context.clone(), update: update.to_vec(), output: output.clone() };
         self.record(Observation::Applied(Box::new(application)));
         let Place(sequence, index) = self.last;
         self.last = Place(context.sequence, if sequence == context.sequence { index + 1 } else { 0 });
-        Ok(Box::new(self.last))
+        Ok(Box::<Recorded>::new((self.last, output)))
     }
 
     fn snapshot(&self) -> Vec<u8> {
         let bytes = self.report(self.version.snapshot(&*self.machine)).unwrap_or_default();
-        self.record(Observation::Snapshot(Digest::of(&bytes)));
+        self.record(Observation::Snapshot(Fingerprint::of(&bytes)));
         bytes
     }
 
     fn restore(&mut self, bytes: &[u8]) -> Result<(), BoxError> {
-        self.record(Observation::Restored(Digest::of(bytes)));
+        self.record(Observation::Restored(Fingerprint::of(bytes)));
         self.machine = self.report(self.version.restore(bytes))??;
         Ok(())
     }

@@ -43,6 +43,8 @@ pub(super) struct World {
     pub(super) may_diverge: bool,
     #[cfg(test)]
     pub(super) plot: super::liars::Plot,
+    #[cfg(test)]
+    pub(super) customers: super::customers::Customers,
 }
 
 impl World {
@@ -72,6 +74,8 @@ impl World {
             may_diverge: false,
             #[cfg(test)]
             plot: super::liars::Plot::default(),
+            #[cfg(test)]
+            customers: super::customers::Customers::default(),
         };
         (0..members).try_for_each(|host| world.start(host, None))?;
         world.wait_for("the first start", PATIENCE, &mut |_| Ok(Vec::new()), |world| {
@@ -121,8 +125,7 @@ impl World {
             if let Some(process) = &mut self.hosts[host].process {
                 process.driver.request_sync();
             }
-            let excess =
-                |world: &Self| world.hosts[host].ready()?.driver.excess(world.hosts[host].disk_bytes());
+            let excess = |world: &Self| world.hosts[host].excess(true);
             let is_tidy = self.run_until(PATIENCE, generate, |world| {
                 world.hosts[host].ready().is_some_and(|process| process.unconfirmed.is_empty())
                     && excess(world).is_none()
@@ -187,6 +190,16 @@ impl World {
         self.operate()?;
         self.maintain_network();
         self.burst(generate)?;
+        #[cfg(test)]
+        self.serve_customers()?;
+        // The limits of a busy member assume updates and states of the scenarios' sizes.
+        if cfg!(test) && self.next_round.is_multiple_of(10 * ROUND) {
+            for host in self.honest() {
+                if let Some(excess) = self.hosts[host].excess(false) {
+                    return Err(FailureKind::Cluster.because(format!("member {host} holds {excess}")));
+                }
+            }
+        }
         self.next_round += ROUND;
         while self.now < self.next_round {
             self.deliver_frames()?;
@@ -220,6 +233,8 @@ impl World {
         self.collect_frames(index);
         if !matches!(ran, Err(Exit::Failed(_))) {
             self.collect_responses(index).map_err(|finding| self.blame(index, finding))?;
+            #[cfg(test)]
+            self.check_customers()?;
         }
         ran.or_else(|exit| self.on_exit(index, exit))
     }
