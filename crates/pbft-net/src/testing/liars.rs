@@ -85,7 +85,8 @@ impl World {
         // A cluster with a further fault needs the liars' votes, but they forge on.
         let has_quorum =
             self.replacement.is_none() && self.honest().iter().all(|host| self.hosts[*host].votes());
-        if has_quorum && self.tells(self.plot.silence) {
+        // A liar that dropped its own request would wait for the response for ever, and could never vote again.
+        if has_quorum && !matches!(frame, Frame::FetchBundles(_)) && self.tells(self.plot.silence) {
             return Vec::new();
         }
         let lie = match &frame {
