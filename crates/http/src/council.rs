@@ -78,6 +78,9 @@ impl OwnCouncil {
                 self.stats.overloaded.fetch_add(1, Relaxed);
                 unavailable("overloaded").retry_after(1)
             }
+            SubmitError::Stopping(_) if let Some(outage) = self.member.copy_outage() => {
+                Problem::new(StatusCode::SERVICE_UNAVAILABLE, "stopping", outage).retry_after(5)
+            }
             SubmitError::Stopping(_) => unavailable("stopping").retry_after(5),
             SubmitError::Log(error) => Problem::internal(error),
         }

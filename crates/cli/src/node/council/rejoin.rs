@@ -200,6 +200,7 @@ fn check_stopped(
         if arguments.accept_risk && !arguments.evict {
             return Err(Failure::False(format!("{risk}. Stop it first, or give --evict. {advice}")));
         }
+        let advice = if arguments.evict { "Stop that node before you start this one" } else { advice };
         output.complain(&format!("warning: {risk}. {advice}"));
         return Ok(());
     }
