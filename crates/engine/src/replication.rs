@@ -77,6 +77,20 @@ impl Replication {
         Self { mode, state: Mutex::default(), has_news: Notify::new(), driver }
     }
 
+    /// Creates the state of a solo log that has stored the checkpoint of a size, for a test in the driver's place.
+    #[must_use]
+    pub fn without_driver(mode: ReplicationMode, stored: TreeSize) -> Self {
+        let state = State { is_alone: true, replicated: stored, ..State::default() };
+        Self { state: Mutex::new(state), ..Self::new(mode, mpsc::unbounded_channel().0) }
+    }
+
+    /// Replaces the waiting checkpoints and returns the watermark, for a test in the driver's place.
+    pub fn offer(&self, waiting: impl Iterator<Item = (TreeSize, Arc<str>)>) -> TreeSize {
+        let mut state = self.state();
+        state.checkpoints = waiting.map(|(size, note)| (size, (note, Instant::now()))).collect();
+        state.replicated
+    }
+
     pub(crate) fn state(&self) -> MutexGuard<'_, State> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }

@@ -120,6 +120,14 @@ impl PhotoLists {
         Ok(false)
     }
 
+    /// Reads all entries, however long that takes.
+    pub(crate) fn read_all(&self) -> Result<(), LogError> {
+        while self.has_news() {
+            self.step()?;
+        }
+        Ok(())
+    }
+
     fn has_news(&self) -> bool {
         self.lag() > 0 || self.log.erased_count() != self.read().erased.len()
     }

@@ -2,6 +2,7 @@
 
 use std::{collections::BTreeMap, fs, path::Path, thread};
 
+use jurat_photo::internal::Drawing;
 use jurat_tests::{Attestor, Finished, Http, Node, until_true};
 use tempfile::TempDir;
 
@@ -30,6 +31,7 @@ pub(crate) fn clone_under_load(copy: &str) {
             let write = |client: usize| {
                 let names = (0..5).map(|number| format!("{race}-{client}-{number}"));
                 let answers = names.filter_map(|name| submit(nodes[client % 2], &name, true).ok());
+                let answers = answers.inspect(|answer| assert!(!answer.text().contains("the node stops")));
                 answers.filter(|answer| answer.status == 200).map(|answer| answer.json()).collect::<Vec<_>>()
             };
             let clients: Vec<_> = (0..4).map(|client| scope.spawn(move || write(client))).collect();
@@ -98,12 +100,16 @@ fn init_names_what_a_store_lacks() {
     let world = World::new();
     let (_store, copy, _keys) = bucket(Trick::ReadOnly);
     let refused = init(&world, &copy);
-    assert!(refused.code == Some(3) && refused.stderr.contains("need s3:PutObject"), "{refused:?}");
+    assert!(
+        refused.code == Some(3) && refused.stderr.contains("Denied; the credentials need s3:PutObject"),
+        "{refused:?}"
+    );
 
     let (_store, copy, _keys) = bucket(Trick::Unconditional);
     let made = init(&world, &copy);
     for said in [&made.success().stderr, &world.run("doctor other").stdout] {
         assert!(said.contains("no conditional writes") && said.contains("Amazon S3"), "{said}");
+        assert!(said.contains("They are lost if"), "{said}");
     }
 }
 
@@ -133,7 +139,7 @@ fn fsck_and_the_scrubber_find_and_repair_a_damaged_copy() {
     damage();
     let found = world.run("log fsck HOME");
     assert!(found.code == Some(1) && names.iter().all(|name| found.stdout.contains(name)), "{found:?}");
-    world.run("log fsck HOME --repair").success();
+    assert_eq!(world.run("log fsck HOME --repair --json").success().json()["repaired"], names.len());
 
     damage();
     world.start();
@@ -150,6 +156,100 @@ fn fsck_and_the_scrubber_find_and_repair_a_damaged_copy() {
         missing.code == Some(1) && missing.stdout.contains("mount its disk") && !copy.exists(),
         "{missing:?}"
     );
+}
+
+#[test]
+fn fsck_names_the_remedy_for_a_copy_that_it_cannot_compare() {
+    let mut world = World::new();
+    world.attest();
+    world.stop();
+    world.replace("sound", COPY);
+    let fsck = |world: &World, dir: &str, code, words: &str| {
+        let found = world.run(&format!("log fsck {dir} --repair"));
+        assert!(found.code == Some(code) && found.stderr.contains(words), "{found:?}");
+        assert!(!found.stdout.ends_with("sound\n") && !found.stdout.contains("repaired"), "{found:?}");
+    };
+    let checkpoint = world.path(COPY).join("checkpoint");
+    fs::write(&checkpoint, "damage").unwrap();
+    fsck(&world, "HOME", 1, "delete that file");
+    fs::remove_file(&checkpoint).unwrap();
+    fsck(&world, "HOME", 1, "start the node, which puts it back");
+    fs::create_dir(&checkpoint).unwrap();
+    fsck(&world, "HOME", 3, "its synchronous copy can't be used");
+
+    // The node takes one entry, and its clone two others.
+    world.replace("clone", "HOME");
+    for count in [1, 2] {
+        world.replace("loser", "HOME");
+        world.replace("HOME", "clone");
+        world.replace(COPY, "sound");
+        world.start();
+        (0..count).for_each(|_| drop(world.attest()));
+        world.stop();
+    }
+    fsck(&world, "loser", 1, "a clone has the copy");
+    world.run("log fsck HOME").success();
+}
+
+#[test]
+fn fsck_and_the_scrubber_repair_the_lists_of_photos() {
+    let mut world = World::new();
+    let indexes = [1, 2].map(|seed| {
+        fs::write(world.path(&format!("{seed}.png")), Drawing::new(seed, 300, 200).png()).unwrap();
+        let line = format!("attest --photo {seed}.png --key desk.key --node NODE --json");
+        world.run(&line).success().json()["index"].clone()
+    });
+    let folder = world.path(COPY).join("photos");
+    // Stopping lets the upkeep finish.
+    world.stop();
+    let whole = files_below(&folder);
+    let (list, exposing) = whole.iter().find(|(_, rows)| rows.len() == 80).unwrap();
+
+    // A start trusts the lists if the signers cover the log, so only the scrubber finds this.
+    whole
+        .keys()
+        .filter(|name| !name.ends_with("signers"))
+        .for_each(|name| fs::write(name, "damage").unwrap());
+    world.start();
+    until_true("the repairs", || files_below(&folder) == whole);
+    world.run(&format!("log withhold HOME {} --reason order", indexes[0])).success();
+    world.stop();
+    world.run("log fsck HOME").success();
+
+    let sound = files_below(&folder);
+    sound.keys().for_each(|name| fs::remove_file(name).unwrap());
+    fs::write(list, exposing).unwrap();
+    let found = world.run("log fsck HOME");
+    for said in ["signers: is missing", "runs: is missing", "0: has an entry that is withheld"] {
+        assert!(found.code == Some(1) && found.stdout.contains(said), "{found:?}");
+    }
+    world.run("log fsck HOME --repair").success();
+    assert_eq!(files_below(&folder), sound);
+}
+
+#[test]
+fn a_copy_that_has_gone_back_fails_the_rehearsal_until_the_running_node_has_filled_it() {
+    let mut world = World::new();
+    let earlier = world.attest().1 + 1;
+    let copy = world.path(COPY);
+    let files = ["decisions/0", "checkpoint"].map(|name| (name, fs::read(copy.join(name)).unwrap()));
+    let size = world.attest().1 + 1;
+    world.set_disk(Disk::Full);
+    for (name, content) in files {
+        fs::write(copy.join(name), content).unwrap();
+    }
+    let lossy = world.run("doctor backup");
+    let said = format!("the copy has {earlier} entries, and the running node has acknowledged {size}");
+    assert!(lossy.code == Some(1) && lossy.stdout.contains(&said), "{lossy:?}");
+
+    world.set_disk(Disk::Sound);
+    until_true("a receipt", || submit(world.http(), "later", true).unwrap().status == 200);
+    assert!(world.run("doctor backup").success().stdout.contains("every entry would return"));
+
+    world.stop();
+    fs::remove_file(copy.join("checkpoint")).unwrap();
+    let unknown = world.run("doctor backup --strict");
+    assert!(unknown.code == Some(1) && unknown.stdout.contains("checkpoint is missing"), "{unknown:?}");
 }
 
 #[test]
@@ -198,6 +298,7 @@ fn doctor_rehearses_a_restore_and_rejoin_spares_a_running_node() {
     assert!(!world.path("drill/data").exists());
     let evicting = world.run("council rejoin drill --accept-risk --evict");
     assert!(evicting.success().stderr.contains("would fork the log"), "{evicting:?}");
+    assert!(evicting.stderr.contains("Stop that node before you start this one"), "{evicting:?}");
 
     play(&mut world, &["withhold"]);
     let lossy = world.run("doctor backup");

@@ -1,7 +1,8 @@
 //! The check of a stopped node's whole synchronous copy, and its repair.
 
-use std::{sync::Arc, time::Instant};
+use std::{collections::BTreeSet, sync::Arc, time::Instant};
 
+use jurat_api::internal::PhotoSigners;
 use jurat_engine::Cosigners;
 use jurat_log::{
     Checkpoint, LeafIndex, Note, TILE_WIDTH, TileCoord, TileKind, TreeSize, internal::redacted_path,
@@ -34,7 +35,7 @@ const FORKED: &str = "contradicts this node's log, so a clone has the copy: leav
 pub struct CopyReport {
     /// Number of files that were read.
     pub files: u64,
-    /// Number of files that were written.
+    /// Number of flawed files that were repaired.
     pub repaired: u64,
     /// The name and the fault of each flawed file.
     pub findings: Vec<(String, String)>,
@@ -59,16 +60,23 @@ pub fn audit_copy(
     place.make_synchronous();
 
     let (_history, cosigners) = watch::channel(Arc::new(history.clone()));
+    // The lists store files, and the node's directory may be another user's.
+    let scratch = tempfile::tempdir()?;
+    let photos = PhotoLists::new(log.clone(), scratch.path());
+    photos.read_all()?;
     let source = || {
-        let photos = PhotoLists::new(log.clone(), &config.data);
-        Source::new(config, log.clone(), Cosigners::Council(cosigners.clone()), photos).exclusive()
+        Source::new(config, log.clone(), Cosigners::Council(cosigners.clone()), photos.clone()).exclusive()
     };
     let mut audit = Audit { place, offline, note, latest };
     let mut report = audit.check(source(), NewCopy::of(config).is_allowed()).map_err(failed)?;
     if repair && !report.findings.is_empty() && report.ahead.is_none() && !report.is_unusable {
         audit.repair(source(), source()).map_err(failed)?;
+        let mut flawed: BTreeSet<_> = report.findings.into_iter().map(|(name, _)| name).collect();
         report = audit.check(source(), false).map_err(failed)?;
-        report.repaired = audit.offline.progress.report().files;
+        for (name, _) in &report.findings {
+            flawed.remove(name);
+        }
+        report.repaired = flawed.len() as u64;
     }
     Ok(report)
 }
@@ -146,6 +154,9 @@ impl Audit {
         let size = shown.min(source.log.head().size);
         let round =
             Committed { origin: own.origin().clone(), size, start: Start::default(), rows, is_listed: true };
+        for signers in self.fetch(&[PhotoSigners::PATH.into()])? {
+            source.photos.assume(&signers, size);
+        }
         in_chunks(&mut source, size, |source, names| {
             for file in self.fetch(names)? {
                 report.files += 1;
@@ -205,6 +216,7 @@ fn in_chunks(
     mut visit: impl FnMut(&mut Source, &[String]) -> Result<(), PublishError>,
 ) -> Result<(), PublishError> {
     let mut groups: Vec<Vec<String>> = PAGES.map(with_twin).into();
+    let mut photos = BTreeSet::new();
     let mut sections = 0..source.sections(size)?;
     loop {
         let next = sections.next();
@@ -215,6 +227,8 @@ fn in_chunks(
                 names.retain(|name| !versions.contains(name));
                 groups.extend(versions.chunks(2).map(<[String]>::to_vec));
             }
+            // Several runs may name the same file.
+            names.extend(source.photo_files(number).into_iter().filter(|name| photos.insert(name.clone())));
             groups.extend(names.iter().map(|name| with_twin(name)));
         }
         // A group has at most two files.

@@ -29,6 +29,9 @@ pub(crate) struct Bucket {
     /// True if receipts wait for this bucket, so that its writes must take effect in their order.
     pub(super) is_synchronous: bool,
     state: Arc<Mutex<State>>,
+    /// The store that takes the network's place.
+    #[cfg(test)]
+    pub(super) simulated: Option<super::simulation::Client>,
 }
 
 #[derive(Default)]

@@ -13,7 +13,8 @@ use super::{
 
 /// The guarantees that a synchronous copy lacks in a store without conditional writes.
 pub const WITHOUT_CONDITIONS: &str = "the copy's store has no conditional writes, so a clone of this node can destroy the \
-    copy, and a late request can take acknowledged entries or their dates out of it until the node repairs that";
+    copy, and a late request can take acknowledged entries or their dates out of it. They are lost if the node's disk fails \
+    before the node has put them back";
 /// The advice for such a store.
 pub const BETTER_STORES: &str = "a directory, Amazon S3, Cloudflare R2 and SeaweedFS are safe from both: \
     docs/mirrors.md, \"Stores\"";

@@ -9,7 +9,7 @@ use std::{
 };
 
 use jurat_log::{TILE_WIDTH, TreeSize};
-use jurat_store::{MirrorDirError, MirrorWriter, StdFs, Vfs as _};
+use jurat_store::{MirrorDirError, MirrorWriter, StdFs, Vfs};
 use tokio::sync::{Mutex, OwnedMutexGuard};
 
 use super::{
@@ -29,23 +29,32 @@ const LOCK_BACKOFF: Duration = Duration::from_millis(5);
 #[derive(Clone)]
 pub(crate) struct Directory {
     pub(super) path: PathBuf,
+    pub(super) vfs: Arc<dyn Vfs>,
     /// Gives this node's threads the lock in turn. With the lock alone, a busy log would starve its upkeep.
     turn: Arc<Mutex<()>>,
 }
 
 impl Directory {
     pub(super) fn at(path: PathBuf) -> Self {
-        Self { path, turn: Arc::default() }
+        Self { path, vfs: Arc::new(StdFs), turn: Arc::default() }
     }
 
     /// Returns true if the directory has no checkpoint, like the mount point of a disk that is not mounted.
     pub(super) fn is_missing(&self) -> bool {
-        matches!(self.path.join(CHECKPOINT).try_exists(), Ok(false))
+        matches!(self.vfs.file_len(&self.path.join(CHECKPOINT)), Ok(None))
+    }
+
+    /// Returns the number of the directory's file system, where the operating system has such numbers.
+    pub(super) fn device(&self) -> Option<u64> {
+        #[cfg(unix)]
+        return self.path.metadata().ok().map(|found| std::os::unix::fs::MetadataExt::dev(&found));
+        #[cfg(not(unix))]
+        self.path.metadata().ok().map(|_| 0)
     }
 
     /// Reads files without the lock.
     pub(super) fn fetch(&self, names: &[String]) -> Result<Vec<Fetched>, PublishError> {
-        let read = |name: &String| match StdFs.read(&self.path.join(name), MAX_FILE_BYTES as u64) {
+        let read = |name: &String| match self.vfs.read(&self.path.join(name), MAX_FILE_BYTES as u64) {
             Err(error) if error.is_not_found() => Ok(Fetched::absent(name.clone())),
             content => Ok(Fetched { content: Some(content?), ..Fetched::absent(name.clone()) }),
         };
@@ -61,7 +70,7 @@ impl Directory {
         let open = if must_exist { MirrorWriter::existing } else { MirrorWriter::at };
         let began = Instant::now();
         let writer = loop {
-            match open(Arc::new(StdFs), &self.path) {
+            match open(self.vfs.clone(), &self.path) {
                 Err(MirrorDirError::InUse { .. }) if began.elapsed() < LOCK_TIMEOUT => {
                     thread::sleep(LOCK_BACKOFF);
                 }

@@ -14,7 +14,7 @@ use super::{
     CHECKPOINT, HISTORY, PAGE,
     commit::{Committed, has_same_entries},
     place::{Fetched, PublishError, Writer, tile_at},
-    redactions::{LIST, rows_in},
+    redactions::{LIST, is_list, rows_in},
     source::Source,
     tip::{Void, file_of},
 };
@@ -120,6 +120,8 @@ impl Source {
             self.inspect_decisions(&file, number, round.size)?
         } else if let Some(run) = number_in("find/").filter(|run| self.has_lookup_files(*run, round.size)) {
             self.inspect_lookup(&file, run)?
+        } else if file.name.starts_with("photos/") {
+            self.inspect_photos(&file, round.size).map(|(fault, content)| (fault, Remedy::Store(content)))
         } else {
             self.inspect_page(&file, round).map(|fault| (fault, Remedy::Commit))
         };
@@ -137,7 +139,8 @@ impl Source {
                 Ok(shown) => (shown < round.size).then_some(Fault::Outdated),
                 Err(_) => Some(Fault::Damaged),
             },
-            LIST => (rows_in(file.bytes()) != round.rows.all).then_some(Fault::Outdated),
+            LIST if rows_in(file.bytes()) == round.rows.all => None,
+            LIST => Some(if is_list(file.bytes()) { Fault::Outdated } else { Fault::Damaged }),
             HISTORY => {
                 let own = self.history()?;
                 let is_sound =

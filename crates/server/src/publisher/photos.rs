@@ -9,12 +9,14 @@ use std::{
 };
 
 use jurat_api::internal::{PhotoKind, PhotoList, PhotoSigners};
+use jurat_crypto::Digest;
 use jurat_log::{LOOKUP_RUN, LeafIndex, TreeSize, internal::Redaction};
 use jurat_photo::{Row, Rows};
 use jurat_trust::KeyBytes;
 
 use super::{
-    place::{PublishError, Writer},
+    inspection::Fault,
+    place::{Fetched, PublishError, Writer},
     source::Source,
 };
 use crate::photos::{PhotoLists, row_of};
@@ -34,6 +36,12 @@ pub(super) struct PhotoFiles {
 impl PhotoFiles {
     pub(super) const fn new(lists: Arc<PhotoLists>) -> Self {
         Self { lists, there: None, is_behind: false }
+    }
+
+    /// Takes a place's own word on how far its lists reach. Without one, they must cover a log of `size` entries.
+    pub(super) fn assume(&mut self, signers: &Fetched, size: TreeSize) {
+        let own = || PhotoSigners { published: true, ..self.lists.signers_below(size.value()) };
+        self.there = Some(serde_json::from_slice(signers.bytes()).unwrap_or_else(|_| own()));
     }
 }
 
@@ -146,13 +154,85 @@ impl Source {
         let mut runs: BTreeSet<u64> =
             String::from_utf8_lossy(&listed).lines().filter_map(|line| line.parse().ok()).collect();
         if runs.insert(run) {
-            writer.put_page(
-                &path,
-                runs.iter().map(|run| format!("{run}\n")).collect::<String>().into_bytes(),
-            )?;
+            writer.put_page(&path, file_of_runs(&runs))?;
         }
         Ok(())
     }
+
+    /// Returns the files that have, or once had, rows of a run.
+    pub(super) fn photo_files(&self, run: u64) -> Vec<String> {
+        let first = run.saturating_mul(LOOKUP_RUN);
+        let mut lists: BTreeSet<_> =
+            self.photos.lists.lists_from(first).into_iter().map(|(_, list)| list).collect();
+        let signers = (!lists.is_empty()).then(|| PhotoSigners::PATH.to_owned());
+        let redacted = self.obeyed.range(first..first.saturating_add(LOOKUP_RUN));
+        // An erased entry may have been the only row of its list. The pass reports an entry that can't be read.
+        for (index, _) in redacted.filter(|(_, row)| row.decision.is_some()) {
+            let entry = LeafIndex::new(*index).ok().and_then(|index| self.log.entry(index).ok());
+            if let Some(erased) = entry.and_then(|entry| Redaction::decode(&entry)) {
+                lists.extend(PhotoKind::ALL.map(|kind| kind.of(KeyBytes(erased.tombstone.signer))));
+            }
+        }
+        signers
+            .into_iter()
+            .chain(lists.iter().flat_map(|list| [list.rows_path(run), list.runs_path()]))
+            .collect()
+    }
+
+    /// Returns the fault in one of the [files of photos](Self::photo_files) of a copy of some size, and the right content.
+    pub(super) fn inspect_photos(&self, file: &Fetched, size: TreeSize) -> Option<(Fault, Vec<u8>)> {
+        let PhotoFiles { lists, there, .. } = &self.photos;
+        if lists.size() < size.value() {
+            return None;
+        }
+        if file.name == PhotoSigners::PATH {
+            let there = there.as_ref()?;
+            let is_sound =
+                serde_json::from_slice(file.bytes()).is_ok_and(|found: PhotoSigners| found == *there);
+            return (!is_sound).then(|| (Fault::Damaged, serde_json::json!(there).to_string().into_bytes()));
+        }
+
+        let (list, run) = list_at(&file.name)?;
+        let reached =
+            there.as_ref().filter(|there| there.of(list.kind).is_some()).map_or(0, |there| there.log_size);
+        let is_due = |run: &u64| lists.rows_in(*run, &list).first().is_some_and(|row| row.index() < reached);
+        let Some(run) = run else {
+            let due: BTreeSet<u64> = (0..size.value().div_ceil(LOOKUP_RUN)).filter(is_due).collect();
+            let text = String::from_utf8_lossy(file.bytes());
+            let found: Option<BTreeSet<u64>> = text.lines().map(|line| line.parse().ok()).collect();
+            let is_sound = found.is_some_and(|found| found.is_superset(&due));
+            return (!is_sound).then(|| (Fault::Damaged, file_of_runs(&due)));
+        };
+
+        let is_checked = |row: &Row| (self.minimum.value()..size.value()).contains(&row.index());
+        let is_redacted = |row: &Row| self.obeyed.contains_key(&row.index());
+        let mut own = lists.rows_in(run, &list);
+        own.retain(|row| is_checked(row) && !is_redacted(row));
+        let found = Rows::parse(file.bytes()).map(|rows| rows.iter().filter(is_checked).collect::<Vec<_>>());
+        let fault = match found {
+            _ if file.content.is_none() => is_due(&run).then_some(Fault::Missing),
+            Err(_) => Some(Fault::Damaged),
+            Ok(found) if found.iter().any(is_redacted) => Some(Fault::Exposed),
+            Ok(found) => {
+                let lacks_row = own.get(found.len()).is_some_and(|row| row.index() < reached);
+                (lacks_row || !own.starts_with(&found)).then_some(Fault::Outdated)
+            }
+        };
+        fault.map(|fault| (fault, own.into_iter().flat_map(Row::to_bytes).collect()))
+    }
+}
+
+/// Returns the list that a file belongs to, and its run unless it is the file that numbers the runs.
+fn list_at(name: &str) -> Option<(PhotoList, Option<u64>)> {
+    let key: Digest = name.split('/').nth(1)?.parse().ok()?;
+    let run = name.rsplit('/').next()?.parse().ok();
+    let path = |list: &PhotoList| run.map_or_else(|| list.runs_path(), |run| list.rows_path(run));
+    let lists = PhotoKind::ALL.map(|kind| kind.of(KeyBytes(*key.as_bytes())));
+    Some((lists.into_iter().find(|list| path(list) == name)?, run))
+}
+
+fn file_of_runs(runs: &BTreeSet<u64>) -> Vec<u8> {
+    runs.iter().map(|run| format!("{run}\n")).collect::<String>().into_bytes()
 }
 
 /// Reads the signers at the place. A damaged list counts as empty, so all rows are merged again.

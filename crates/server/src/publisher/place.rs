@@ -142,8 +142,8 @@ pub(super) enum PublishError {
     )]
     Missing,
     #[error(
-        "the copy has gone back from {1} to {0} entries: mount the right disk. If it is mounted, restart the node, which \
-         fills the copy again"
+        "the copy is on another disk than before, and has gone back from {1} to {0} entries: mount the right disk, or \
+         restart the node to fill this one"
     )]
     Shorter(TreeSize, TreeSize),
     #[error("this log has not signed the checkpoint there: mount the right disk, or correct publish.to")]
@@ -297,6 +297,10 @@ impl Place {
     ) -> Result<Box<dyn Writer>, PublishError> {
         Ok(match self {
             Self::Directory(directory) => Box::new(directory.lock(must_exist, progress)?),
+            #[cfg(test)]
+            Self::Bucket(_, bucket) if let Some(store) = &bucket.simulated => {
+                Box::new(bucket.open(store.clone()))
+            }
             Self::Bucket(folder, bucket) => Box::new(bucket.open(folder.connect(progress, tasks, stop)?)),
         })
     }

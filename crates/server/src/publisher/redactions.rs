@@ -53,8 +53,7 @@ impl Source {
     pub(super) fn rows_for(&self, list: &Fetched) -> Result<Applied, PublishError> {
         self.recall_withholdings(list.bytes())?;
         // A lost or damaged list releases nothing.
-        let is_sound = serde_json::from_slice::<RedactionList>(list.bytes()).is_ok();
-        self.merge_rows(&if is_sound { rows_in(list.bytes()) } else { self.obeyed.clone() })
+        self.merge_rows(&if is_list(list.bytes()) { rows_in(list.bytes()) } else { self.obeyed.clone() })
     }
 
     /// Keeps the entries in some rows out of all files that are created from now on.
@@ -127,6 +126,11 @@ impl Source {
             _ => Ok(()),
         }
     }
+}
+
+/// Returns true if a file is a well-formed list.
+pub(super) fn is_list(json: &[u8]) -> bool {
+    serde_json::from_slice::<RedactionList>(json).is_ok()
 }
 
 /// Parses the list at a place. A damaged one counts as empty, so each node puts its own rows back.

@@ -1,4 +1,7 @@
 //! The schedule by which a node reads its synchronous copy back: all files in turn, and doubtful ones soon and often.
+//!
+//! The *pass* reads the files that a restore needs. The *sweep* reads the lists of photos, and looks for redacted entries
+//! at every width of their bundles. It may be far longer, so it gets at most every other step, and begins with a pass.
 
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -6,7 +9,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use jurat_log::{TILE_WIDTH, TileCoord, TileKind, TreeSize};
+use jurat_log::{TileCoord, TreeSize, internal::bundle_widths};
 use jurat_store::LogError;
 
 use super::{
@@ -23,8 +26,6 @@ const STEP_INTERVAL: Duration = Duration::from_secs(16);
 const BYTES_PER_SECOND: u64 = 8 * 1024;
 /// Number of steps that follow the node's start at once. They cover a small log whole.
 const FIRST_STEPS: u32 = 8;
-/// Number of earlier or later widths of a redacted bundle that each pass looks for.
-const WIDTHS_PER_PASS: usize = 4;
 /// Number of passes for each read of the readers' page, which is larger than a small log. Each start rewrites it.
 const PASSES_PER_PAGE: u64 = 64;
 /// Time for which a write without a response may still take effect. S3 refuses older signatures.
@@ -40,19 +41,54 @@ const PROBLEM_AFTER: u32 = 3;
 
 /// The order and the times in which the files are read.
 pub(super) struct Scrubber {
-    /// The files that are next in the pass.
-    queue: VecDeque<String>,
-    /// The sections that the pass has yet to queue. The numbers wrap around at the last section.
-    sections: Range<u64>,
-    /// The number of the pass. It begins at a random value, and selects the pass's first section, so that a node that
-    /// restarts often still reads all files.
-    pass: u64,
+    pass: Walk,
+    sweep: Walk,
+    /// True if the last step belonged to the sweep.
+    is_sweep: bool,
+    /// The number of the pass. It begins at a random value, and selects where a walk begins, so that a node that restarts
+    /// often still reads all files.
+    number: u64,
     steps: u32,
     due: Instant,
     doubts: BTreeMap<String, Doubt>,
     revisit_due: Instant,
     /// True if the last files were doubtful ones, and not those of the pass.
     is_revisit: bool,
+}
+
+/// The rest of a pass or a sweep.
+#[derive(Default)]
+struct Walk {
+    /// The next files. It is empty only at the end.
+    queue: VecDeque<String>,
+    /// The sections that are not queued yet. The numbers wrap around at the last section.
+    sections: Range<u64>,
+}
+
+impl Walk {
+    /// Takes at most `limit` files. `section` returns the files of a section.
+    fn take(
+        &mut self,
+        limit: usize,
+        section: impl Fn(u64) -> Result<Vec<String>, LogError>,
+    ) -> Result<Vec<String>, LogError> {
+        let mut names = Vec::new();
+        loop {
+            match self.queue.front().map(|name| with_twin(name)) {
+                Some(next) if names.len() + next.len() > limit => return Ok(names),
+                Some(next) => {
+                    self.queue.pop_front();
+                    names.extend(next);
+                }
+                None if let Some(number) = self.sections.next() => self.queue.extend(section(number)?),
+                None => return Ok(names),
+            }
+        }
+    }
+
+    fn is_over(&self) -> bool {
+        self.queue.is_empty()
+    }
 }
 
 /// A file that was flawed or unreadable, or that a late request may yet change.
@@ -69,9 +105,10 @@ struct Doubt {
 impl Scrubber {
     pub(super) fn new(now: Instant, entropy: u32) -> Self {
         Self {
-            queue: VecDeque::new(),
-            sections: 0..0,
-            pass: entropy.into(),
+            pass: Walk::default(),
+            sweep: Walk::default(),
+            is_sweep: false,
+            number: entropy.into(),
             steps: 0,
             due: now,
             doubts: BTreeMap::new(),
@@ -102,52 +139,43 @@ impl Scrubber {
         }
 
         self.is_revisit = false;
+        let is_hurried = self.steps < FIRST_STEPS;
+        let is_turn = if is_hurried { self.is_sweep || self.pass.is_over() } else { !self.is_sweep };
+        self.is_sweep = is_turn && !self.sweep.is_over();
         self.steps = self.steps.saturating_add(1);
-        self.due = if self.steps < FIRST_STEPS { now } else { now + STEP_INTERVAL };
-        if self.queue.is_empty() && self.sections.is_empty() {
-            self.begin_pass(source, size)?;
-        }
-        let mut names = Vec::new();
-        loop {
-            if let Some(next) = self.queue.front().map(|name| with_twin(name)) {
-                if names.len() + next.len() > FILES_PER_STEP {
-                    return Ok(names);
-                }
-                self.queue.pop_front();
-                names.extend(next);
-            } else if let Some(number) = self.sections.next() {
-                self.queue_section(source, number % source.sections(size)?.max(1), size)?;
-            } else {
-                // The first steps needn't read a small log again.
-                self.steps = FIRST_STEPS;
-                self.due = now + STEP_INTERVAL;
-                return Ok(names);
+        self.due = now + STEP_INTERVAL;
+
+        let count = source.sections(size)?.max(1);
+        let number = self.number;
+        let swept = |section| Ok(swept_files(source, section % count, number));
+        let names = if self.is_sweep {
+            self.sweep.take(FILES_PER_STEP, swept)?
+        } else {
+            if self.pass.is_over() {
+                self.begin_pass(count);
+                self.sweep.take(0, swept)?;
             }
+            self.pass.take(FILES_PER_STEP, |section| source.section(section % count, size))?
+        };
+        if self.pass.is_over() && self.sweep.is_over() {
+            // The first steps needn't read a small log again.
+            self.steps = FIRST_STEPS;
+        } else if self.steps < FIRST_STEPS {
+            self.due = now;
         }
+        Ok(names)
     }
 
-    fn begin_pass(&mut self, source: &Source, size: TreeSize) -> Result<(), LogError> {
-        self.pass += 1;
-        let has_page = self.pass.is_multiple_of(PASSES_PER_PAGE);
-        self.queue.extend(PAGES.into_iter().filter(|name| has_page || *name != PAGE).map(String::from));
-        let count = source.sections(size)?;
-        let first = self.pass % count.max(1);
-        self.sections = first..first + count;
-        Ok(())
-    }
-
-    fn queue_section(&mut self, source: &Source, number: u64, size: TreeSize) -> Result<(), LogError> {
-        self.queue.extend(source.section(number, size)?);
-        // A late request or a clone may have put a redacted entry back at any width.
-        if source.withheld.touches(number) {
-            let first = usize::try_from(self.pass % TILE_WIDTH as u64).unwrap_or(0) * WIDTHS_PER_PASS;
-            let widths = (first..first + WIDTHS_PER_PASS).map(|width| width % TILE_WIDTH + 1);
-            let bundles = widths.filter_map(|width| TileCoord::new(TileKind::Entries, number, width).ok());
-            let unqueued: Vec<_> =
-                bundles.map(TileCoord::path).filter(|name| !self.queue.contains(name)).collect();
-            self.queue.extend(unqueued);
+    /// Begins a pass over a number of sections, and a sweep unless one is under way.
+    fn begin_pass(&mut self, count: u64) {
+        self.number += 1;
+        let has_page = self.number.is_multiple_of(PASSES_PER_PAGE);
+        self.pass.queue.extend(PAGES.into_iter().filter(|name| has_page || *name != PAGE).map(String::from));
+        let first = self.number % count;
+        self.pass.sections = first..first + count;
+        if self.sweep.is_over() {
+            self.sweep.sections = first..first + count;
         }
-        Ok(())
     }
 
     /// Delays the next read of the same kind by the time that a download takes at the maximum rate.
@@ -160,9 +188,10 @@ impl Scrubber {
         }
     }
 
-    /// Continues the pass at once after a repair, since damage seldom hits one file alone.
+    /// Continues the pass or the sweep at once after a repair, since damage seldom hits one file alone.
     pub(super) fn hurry(&mut self, now: Instant) {
-        if !self.is_revisit && (!self.queue.is_empty() || !self.sections.is_empty()) {
+        let walk = if self.is_sweep { &self.sweep } else { &self.pass };
+        if !self.is_revisit && !walk.is_over() {
             self.steps = 0;
             self.due = now;
         }
@@ -208,6 +237,17 @@ impl Scrubber {
             more => format!("{first}; and {more} more"),
         })
     }
+}
+
+/// Returns the files of a section that a sweep reads. `offset` selects the first width.
+fn swept_files(source: &Source, section: u64, offset: u64) -> Vec<String> {
+    let mut bundles = Vec::new();
+    // A late request or a clone may have put a redacted entry back at any width.
+    if source.withheld.touches(section) {
+        bundles.extend(bundle_widths(section).map(TileCoord::path));
+        bundles.rotate_left(offset.to_le_bytes()[0].into());
+    }
+    [source.photo_files(section), bundles].concat()
 }
 
 /// Returns the name under which a file and its twin have one doubt.

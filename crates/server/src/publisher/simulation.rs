@@ -4,21 +4,25 @@
 //!
 //! - No index gets receipts for two entries, or with two dates.
 //! - At any moment, the copy restores every acknowledged entry with its date. Damage and a late write without a condition
-//!   suspend this, until the node has had time to scrub. It must then hold again, unless the node reports a problem.
-//! - A withheld or erased entry leaves the copy, and a node that scrubs takes it out again after any late write.
-//! - Once the faults end, the log takes entries.
+//!   suspend this for a pass of the scrubber. It must then hold again, or the node must report a problem.
+//! - A withheld or erased entry leaves the copy, and a node that scrubs takes it out again after any late write, or
+//!   reports a problem.
+//! - Once the faults end and the operator has followed the advice, the log takes entries and has no problem.
 //!
 //! `JURAT_COPY_SEEDS=7..8` plays other seeds.
 
 #![expect(clippy::print_stderr, reason = "a failure prints its steps")]
 
+mod disk;
 mod node;
 mod restore;
 mod situations;
 mod store;
 
 use std::{
+    cell::RefCell,
     collections::{BTreeMap, BTreeSet},
+    panic::catch_unwind,
     sync::Arc,
     thread,
     time::Duration,
@@ -26,29 +30,34 @@ use std::{
 
 use jurat_crypto::Digest;
 use jurat_log::{
-    Entry, LeafIndex, PrivateCommitment, TileCoord,
+    Checkpoint, Entry, LeafIndex, PrivateCommitment, TileCoord,
     internal::{Erasure, Tombstone},
     leaf_hash,
 };
 use rand::{RngExt as _, SeedableRng as _, rngs::StdRng, seq::IteratorRandom as _};
 
+pub(super) use self::store::Client;
 use self::{
     node::{Batch, Bug, Identity, Node},
-    restore::restore,
-    store::{Cloud, Provider},
+    restore::{Restored, Tiles},
+    store::{Cloud, Files, Provider},
 };
 use super::{
     CHECKPOINT,
-    place::{PublishError, tile_at},
+    place::tile_at,
     redactions::{LIST, rows_in},
 };
 
 /// Number of operations for one seed.
 const STEPS: usize = 24;
+/// Number of failed seeds after which the test ends.
+const MAX_FAILURES: usize = 8;
 /// Maximum number of nodes that run at once.
 const MAX_WRITERS: usize = 3;
-/// Maximum number of the scrubber's steps until a copy must be sound. Looking for a bundle at every width takes most.
-const MAX_SCRUB_STEPS: usize = 600;
+/// Time within which a node must repair or report a loss in these small logs.
+const PASS: Duration = Duration::from_mins(5);
+/// Time within which it must remove or report a redacted entry: the rest of one sweep, and another, over two bundles.
+const SWEEPS: Duration = Duration::from_mins(140);
 
 /// Returns the index of the entry that an entry erases.
 fn erased_by(entry: &[u8]) -> Option<u64> {
@@ -72,6 +81,10 @@ struct World {
     counter: u64,
     /// A node that never runs, from which restored ones are made.
     blank: Node,
+    /// The copy at an earlier time.
+    snapshot: Files,
+    /// The last log that was read from the copy, with the number of changes that the copy had by then.
+    restored: RefCell<(u64, Result<Vec<(Digest, u64)>, String>)>,
 }
 
 impl World {
@@ -89,10 +102,14 @@ impl World {
             released: BTreeSet::new(),
             counter: 0,
             blank: Node::new(0, &identity, &cloud, bug),
+            snapshot: Files::new(),
+            restored: RefCell::new((0, Ok(Vec::new()))),
             cloud,
         };
+        world.nodes[0].start();
         (0..batches).for_each(|_| world.attest(0, width));
         world.run(|_, _| true);
+        world.snapshot = world.cloud.state().files.clone();
         world
     }
 
@@ -138,17 +155,13 @@ impl World {
 
         let crashes = std::mem::take(&mut self.cloud.state().crashes);
         for mut node in std::mem::take(&mut self.nodes) {
-            let outcome = node.take_outcome();
-            if let Some(outcome) = &outcome {
-                self.note(format!("node {}: {:?}", node.id, outcome.as_ref().map_err(ToString::to_string)));
+            let failure = node.take_outcome().and_then(Result::err);
+            if let Some(error) = &failure {
+                self.note(format!("node {}: {error}", node.id));
             }
-            match outcome {
-                Some(Ok(_)) => self.acknowledge(&mut node),
-                // The comparison that follows a foreign checkpoint stops the node.
-                Some(Err(error)) if error.is_fatal() || matches!(error, PublishError::OtherHistory(_)) => {
-                    continue;
-                }
-                _ => {}
+            self.acknowledge(&mut node);
+            if failure.is_some_and(|error| error.is_fatal()) {
+                continue;
             }
             if crashes.contains_key(&node.id) {
                 node.crash();
@@ -160,8 +173,13 @@ impl World {
     }
 
     fn acknowledge(&mut self, node: &mut Node) {
-        let entries =
-            node.batches.iter().flat_map(|batch| batch.entries.iter().map(|entry| (entry, batch.time)));
+        let count = node.offer();
+        if count <= node.released {
+            return;
+        }
+        self.note(format!("node {} acknowledges batch {count}", node.id));
+        let batches = node.batches[..count].iter();
+        let entries = batches.flat_map(|batch| batch.entries.iter().map(|entry| (entry, batch.time)));
         for (index, (entry, time)) in entries.enumerate() {
             let receipt = (leaf_hash(entry), time);
             if index == self.receipts.len() {
@@ -170,16 +188,34 @@ impl World {
             }
             assert!(self.receipts[index] == receipt, "index {index} has two receipts");
         }
-        node.release(node.batches.len());
+        node.release(count);
+    }
+
+    /// Reads the copy as a restore does.
+    fn read<T>(&self, read: impl FnOnce(&Restored<'_>) -> Result<T, String>) -> Result<T, String> {
+        let state = self.cloud.state();
+        let tiles = Tiles { files: &state.files, is_bucket: state.disk.is_none() };
+        read(&Restored::open(tiles, &self.blank.identity.history)?)
+    }
+
+    /// Verifies all that a restore verifies, and returns the checkpoint from which it continues.
+    fn survey(&self) -> Checkpoint {
+        let surveyed = self.read(|log| {
+            log.survey(&self.blank.identity.history);
+            Ok(log.checkpoint.clone())
+        });
+        surveyed.unwrap()
     }
 
     /// Returns the reason why the copy doesn't restore every acknowledged entry with its date.
     fn loss(&self) -> Option<String> {
-        match restore(&self.cloud.state().files) {
-            Ok(log) => {
-                (!log.entries.starts_with(&self.receipts)).then(|| "it has other entries or dates".into())
-            }
-            Err(reason) => Some(reason),
+        let (changes, mut restored) = (self.cloud.state().changes, self.restored.borrow_mut());
+        if restored.0 != changes {
+            *restored = (changes, self.read(|log| log.receipts()));
+        }
+        match &restored.1 {
+            Ok(log) => (!log.starts_with(&self.receipts)).then(|| "it has other entries or dates".into()),
+            Err(reason) => Some(reason.clone()),
         }
     }
 
@@ -206,42 +242,114 @@ impl World {
 
     /// Adds a node that is restored from the copy.
     fn restore_node(&mut self) {
-        let log = restore(&self.cloud.state().files).unwrap();
+        let checkpoint = self.survey();
         let id = usize::try_from(self.unique()).unwrap();
-        let batches = &self.branches[log.checkpoint.to_text().as_str()];
+        let batches = &self.branches[checkpoint.to_text().as_str()];
         self.nodes.push(self.blank.with_batches(id, batches, batches.len()));
         self.note(format!("node {id} is restored"));
+        // This entry stands for the record of the restoration.
         self.attest(self.nodes.len() - 1, 1);
     }
 
-    /// Runs one node's round and upkeep as its threads would, and lets time pass.
+    /// Replaces a node with a restored one, to which clients send the entries that got no receipt.
+    fn lose_disk(&mut self, node: usize) {
+        let lost = self.nodes.remove(node);
+        self.note(format!("node {} loses its disk", lost.id));
+        self.restore_node();
+        let node = self.nodes.len() - 1;
+        for batch in &lost.batches[lost.released..] {
+            let is_logged = self.nodes[node].batches.iter().any(|own| own.entries == batch.entries);
+            if !is_logged && erased_by(&batch.entries[0]).is_none() {
+                self.decide(node, batch.entries.clone());
+            }
+        }
+    }
+
+    /// Runs each node's round and upkeep as its threads would, and lets time pass.
     fn idle(&mut self, seconds: u64) {
-        self.run(|node, is_upkeep| !is_upkeep && node.wants_round());
+        self.run(|_, is_upkeep| !is_upkeep);
         self.run(|_, is_upkeep| is_upkeep);
         self.cloud.state().now += Duration::from_secs(seconds);
     }
 
-    /// Ends the faults, and checks that the log recovers. Returns false if it can't, and has said so.
-    fn settle(&mut self) -> bool {
+    /// Lets the nodes idle until `fault` finds nothing, or the time is over. Returns what it has found last.
+    fn wait(&mut self, time: Duration, fault: impl Fn(&Self) -> Option<String>) -> Option<String> {
+        let deadline = self.cloud.state().now + time;
+        let mut seen = None;
+        let mut found = None;
+        loop {
+            let state = Some((self.problem(), self.cloud.state().changes));
+            if state != seen {
+                (seen, found) = (state, fault(self));
+            }
+            if found.is_none() || self.cloud.state().now > deadline {
+                return found;
+            }
+            self.idle(8);
+        }
+    }
+
+    fn problem(&self) -> Option<String> {
+        self.nodes.iter().find_map(Node::problem)
+    }
+
+    /// Ends the network's faults, and checks that the nodes repair the copy or report that they can't.
+    fn await_report(&mut self) {
         self.note("the faults end".into());
-        let faults = std::mem::take(&mut self.cloud.state().faults);
-        let was_hurt = {
+        {
             let mut state = self.cloud.state();
+            state.faults = 0.0;
             while !state.late.is_empty() {
                 state.deliver();
             }
             state.now += Duration::from_secs(2);
-            state.is_hurt
-        };
+        }
         self.check();
+        if self.nodes.is_empty() {
+            return;
+        }
+        if let Some(loss) = self.wait(PASS, Self::loss) {
+            assert!(self.problem().is_some(), "a loss is not reported: {loss}");
+            self.note(format!("a loss is reported: {:?}", self.problem()));
+        }
+        let unreported =
+            |world: &Self| world.exposure().filter(|_| world.problem().is_none() && !world.nodes.is_empty());
+        assert_eq!(
+            self.wait(SWEEPS, unreported),
+            None,
+            "a redacted entry stays in the copy, and is not reported"
+        );
+    }
+
+    /// Does what the problems ask of an operator.
+    fn follow_advice(&mut self) {
+        self.cloud.state().read_only.clear();
+        self.idle(2);
+        if self
+            .problem()
+            .is_some_and(|problem| problem.contains("name another place") || problem.contains("not signed"))
+        {
+            self.note("the operator deletes the checkpoint".into());
+            self.cloud.state().set(CHECKPOINT, None);
+            self.idle(2);
+        }
+        if self.problem().is_some_and(|problem| problem.contains("new-copy")) {
+            self.note("the operator allows a new copy".into());
+            self.nodes[0].allow_new_copy();
+            self.idle(2);
+        }
+    }
+
+    /// Ends the faults, and checks that the log recovers.
+    fn settle(&mut self) {
+        let faults = self.cloud.state().faults;
+        self.await_report();
+        self.follow_advice();
 
         // Each node gets an entry of its own, so at most one is left.
         for attempt in 0.. {
-            if self.nodes.is_empty() && self.loss().is_some() {
-                assert!(self.cloud.state().is_hurt, "all nodes have stopped, and the copy is lost");
-                return false;
-            }
             if self.nodes.is_empty() {
+                assert_eq!(self.loss(), None, "all nodes have stopped, and the copy is lost");
                 self.restore_node();
             }
             (0..self.nodes.len()).for_each(|node| self.attest(node, 1));
@@ -249,45 +357,56 @@ impl World {
             if matches!(&self.nodes[..], [node] if node.released == node.batches.len()) {
                 break;
             }
-            assert!(attempt < 4, "the log takes no entries; hurt: {was_hurt}");
+            assert!(attempt < 4, "the log takes no entries");
+            self.follow_advice();
         }
 
-        let is_sound = (0..MAX_SCRUB_STEPS).any(|_| {
-            self.idle(16);
-            self.exposure().is_none() && self.loss().is_none()
-        });
-        assert_eq!(self.loss(), None, "the copy stays damaged");
-        assert_eq!(self.exposure(), None, "a redacted entry stays in the copy");
-        assert!(is_sound && self.nodes.len() == 1);
+        self.idle(8);
+        let fault = |world: &Self| world.loss().or_else(|| world.exposure()).or_else(|| world.problem());
+        assert_eq!(self.wait(SWEEPS, fault), None, "the copy stays damaged");
+        assert_eq!(self.nodes.len(), 1);
         let mut state = self.cloud.state();
         state.is_hurt = false;
         state.faults = faults;
-        true
     }
 
+    /// Loses or damages a file, and may keep the nodes from writing it.
     fn damage(&mut self) {
-        let mut state = self.cloud.state();
         // Most files are partial tiles of earlier sizes, which nobody would miss.
-        let size = restore(&state.files).map(|log| log.checkpoint.size()).unwrap_or_default();
+        let size = self.read(|log| Ok(log.checkpoint.size())).unwrap_or_default();
         let is_needed = |tile: TileCoord| TileCoord::in_tree(tile.kind(), tile.index(), size) == Some(tile);
+        let mut state = self.cloud.state();
         let names = state
             .files
             .keys()
             .filter(|name| !name.starts_with("probe-") && tile_at(name).is_none_or(is_needed));
-        let name = names.choose(&mut self.rng).unwrap().clone();
-        let mut content = state.files.remove(&name).unwrap();
-        // A checkpoint that can't be read halts writes, since it may be anybody's.
-        if name != CHECKPOINT && !content.is_empty() && self.rng.random() {
-            let place = self.rng.random_range(0..content.len());
-            if self.rng.random() {
-                content[place] ^= 1;
-            } else {
-                content.truncate(place);
-            }
-            state.files.insert(name.clone(), content);
+        let Some(name) = names.choose(&mut self.rng).cloned() else { return };
+        let mut content = state.files[&name].clone();
+        let place = self.rng.random_range(0..content.len().max(1));
+        match content.get_mut(place) {
+            Some(byte) if self.rng.random() => *byte ^= 1,
+            _ => content.truncate(place),
+        }
+        state.set(&name, self.rng.random_bool(0.5).then_some(content));
+        if self.rng.random_bool(0.3) {
+            state.read_only.insert(name.clone());
         }
         state.is_hurt = true;
-        state.trace.push(format!("{name} is lost or damaged"));
+        let line = format!("{name} is lost or damaged; read-only: {:?}", state.read_only);
+        state.trace.push(line);
+    }
+
+    /// Takes the copy back to its snapshot.
+    fn roll_back(&mut self) {
+        let mut state = self.cloud.state();
+        let names: BTreeSet<_> = state.files.keys().chain(self.snapshot.keys()).cloned().collect();
+        for name in names {
+            if state.files.get(&name) != self.snapshot.get(&name) {
+                state.set(&name, self.snapshot.get(&name).cloned());
+            }
+        }
+        state.is_hurt = true;
+        state.trace.push("the copy goes back".into());
     }
 
     /// Returns an acknowledged entry that a node has, most likely in its last bundle.
@@ -314,6 +433,8 @@ impl World {
         let may_share = self.cloud.state().provider.has_conditions() || self.bug == Some(Bug::SharesAnyStore);
         let may_add = may_share && self.nodes.len() < MAX_WRITERS;
         let is_hurt = self.cloud.state().is_hurt;
+        // Once the copy has forgotten a commit altogether, nothing can tell a stale clone from the rightful writer.
+        let is_alone = matches!(&self.nodes[..], [node] if node.acknowledged() == self.receipts.len());
         match self.rng.random_range(0..40) {
             0..6 if may_add => {
                 let id = usize::try_from(self.unique()).unwrap();
@@ -322,13 +443,11 @@ impl World {
             }
             6..8 if may_add && !is_hurt => self.restore_node(),
             8..11 if !is_hurt => {
-                self.note(format!("node {} loses its disk", self.nodes[node].id));
-                self.nodes.remove(node);
                 // Without conditions, the lost node's requests are those of a second writer.
                 if !may_share {
                     self.cloud.state().late.clear();
                 }
-                self.restore_node();
+                self.lose_disk(node);
             }
             11..13 => {
                 let index = self.some_entry(node).0;
@@ -354,7 +473,15 @@ impl World {
                     vec![Erasure { proposal, tombstone: Tombstone::of(index, &entry).unwrap() }.encode()],
                 );
             }
+            15..17 | 27 if is_alone => (0..self.rng.random_range(1..4)).for_each(|_| self.damage()),
             15..17 if !is_hurt => self.damage(),
+            28 if is_alone => self.roll_back(),
+            29 if !is_hurt => self.snapshot = self.cloud.state().files.clone(),
+            30..32 => {
+                self.note("all nodes lose power".into());
+                self.cloud.state().cut_power();
+                self.nodes.iter_mut().for_each(Node::crash);
+            }
             // A client sends one entry to all nodes.
             17..19 => {
                 let entry = self.new_entry();
@@ -369,10 +496,10 @@ impl World {
         }
     }
 
-    /// Acts, gives the nodes entries, and runs them against each other. Returns false if the log has ended.
-    fn step(&mut self) -> bool {
-        if (self.nodes.is_empty() || self.rng.random_bool(0.06)) && !self.settle() {
-            return false;
+    /// Acts, gives the nodes entries, and runs them against each other.
+    fn step(&mut self) {
+        if self.nodes.is_empty() || self.rng.random_bool(0.06) {
+            self.settle();
         }
         let node = self.rng.random_range(0..self.nodes.len());
         self.act(node);
@@ -385,7 +512,6 @@ impl World {
         self.run(|_, _| rng.random_bool(0.8));
         self.check();
         self.cloud.state().now += Duration::from_millis([0, 0, 300, 3_000, 20_000][rng.random_range(0..5)]);
-        true
     }
 }
 
@@ -399,21 +525,29 @@ impl Drop for World {
 
 fn play(seed: u64, bug: Option<Bug>) {
     let mut rng = StdRng::seed_from_u64(seed);
-    // Half of the seeds have clones on a store like S3. Some logs soon fill a bundle, or a file of decisions, or both.
-    let provider = Provider::ALL[[0, 3, 0, 1, 0, 2][usize::try_from(seed % 6).unwrap()]];
+    // Most seeds have clones. Some logs soon fill a bundle, or a file of decisions, or both.
+    let provider = [
+        Provider::Conditional,
+        Provider::Refusing,
+        Provider::Directory,
+        Provider::Throttled,
+        Provider::Conditional,
+        Provider::Ignoring,
+    ][usize::try_from(seed % 6).unwrap()];
     let (batches, width) = [(1, 1), (1, 1), (1, 247), (58, 1), (61, 4)][rng.random_range(0..5)];
     let mut world = World::new(provider, seed, bug, batches, width);
     world.cloud.state().faults = [0.0, 0.05, 0.2][rng.random_range(0..3)];
-    if (0..STEPS).all(|_| world.step()) {
-        world.settle();
-    }
+    (0..STEPS).for_each(|_| world.step());
+    world.settle();
+    world.survey();
 }
 
 #[test]
 fn generated_attacks_lose_no_receipt() {
     let seeds = std::env::var("JURAT_COPY_SEEDS").unwrap_or_else(|_| "0..6".into());
     let (first, end) = seeds.split_once("..").unwrap();
-    for seed in first.parse().unwrap()..end.parse().unwrap() {
-        play(seed, None);
-    }
+    let seeds = first.parse().unwrap()..end.parse().unwrap();
+    let failed: Vec<u64> =
+        seeds.filter(|seed| catch_unwind(|| play(*seed, None)).is_err()).take(MAX_FAILURES).collect();
+    assert!(failed.is_empty(), "these seeds have failed: {failed:?}");
 }

@@ -41,8 +41,10 @@ pub(super) struct Comparison {
     /// True if the settings have `publish.synchronous`. A node that has it off during an outage must not build a second copy
     /// under the mount point, which could later pass for the real one.
     is_strict: bool,
-    /// The size that the copy has reached since the start. A shorter one is another copy.
+    /// The size that the copy has reached since the start.
     reached: TreeSize,
+    /// The file system on which this run has first written a directory.
+    device: Option<u64>,
     /// True if this node was alone with an empty log at the start, which has not been published since.
     is_new_log: bool,
     /// The state of the copy; `None` at the start and after a failure.
@@ -61,6 +63,7 @@ impl Comparison {
             new_copy: NewCopy::of(config),
             is_strict: false,
             reached: TreeSize::EMPTY,
+            device: None,
             is_new_log: log.head().size == TreeSize::EMPTY,
             found: None,
             rollback: None,
@@ -244,11 +247,14 @@ impl Publisher {
     /// Returns the size below which a place is not this node's copy.
     pub(super) fn least_size(&self) -> TreeSize {
         let one = TreeSize::new(1).unwrap_or_default();
-        match self.place {
+        match &self.place {
             _ if !self.must_exist() => TreeSize::EMPTY,
-            Place::Directory(_) => self.comparison.reached.max(one),
-            // A late request can take a bucket's checkpoint back.
-            Place::Bucket(..) => one,
+            // A shorter copy on another file system may lie under the mount point, on the node's own disk.
+            Place::Directory(directory) if directory.device() != self.comparison.device => {
+                self.comparison.reached.max(one)
+            }
+            // A late request or a snapshot can take a copy back, and the next round fills it again.
+            _ => one,
         }
     }
 
@@ -282,6 +288,9 @@ impl Publisher {
         let Some(replication) = &self.source.replication else { return };
         self.comparison.is_new_log = false;
         self.comparison.reached = size;
+        if let Place::Directory(directory) = &self.place {
+            self.comparison.device = self.comparison.device.or_else(|| directory.device());
+        }
         self.comparison.new_copy.consume();
         if let Some(found) = &mut self.comparison.found {
             *found = Found::Checkpoint(size, None);

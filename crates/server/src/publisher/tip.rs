@@ -34,7 +34,8 @@ pub(super) struct Tip {
 /// A line among the decisions that bars a file from being committed, because another writer is replacing it.
 ///
 /// Changing the commit record alone would not fence off the file's writer: it could read the record again and commit,
-/// while the replacement is still on its way.
+/// while the replacement is still on its way. The line holds even if both writers are gone, since nobody can know that.
+/// A restored log doesn't meet it by repeating the lost node's entries, because the record of its restoration comes first.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct Void {
     /// The size from which the committed log itself rules the file out, so that the line can go.

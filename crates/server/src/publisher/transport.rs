@@ -127,19 +127,15 @@ impl Transport {
             self.progress.retried();
             self.exchange(request).await
         };
-        let name = self.changed_by(request).unwrap_or_default();
-        // Two attempts of the probe could refuse each other, and so deny the store's conditions.
-        let may_repeat = self.endpoint.is_synchronous && !name.starts_with("probe-");
-        // Without a condition, the slower attempt may undo a later write, so only a long silence is worth that risk.
-        let is_harmless = name.is_empty()
-            || (request.method() == Method::PUT && name.starts_with("tile/"))
-            || [header::IF_MATCH, header::IF_NONE_MATCH]
-                .iter()
-                .any(|name| request.headers().contains_key(name));
+        let repeats = if self.endpoint.is_synchronous {
+            hedges(request, self.changed_by(request).as_deref())
+        } else {
+            [false; 2]
+        };
         tokio::select! {
             answer = self.exchange(request) => answer,
-            answer = again(HEDGE_AFTER[0]), if may_repeat && is_harmless => answer,
-            answer = again(HEDGE_AFTER[1]), if may_repeat => answer,
+            answer = again(HEDGE_AFTER[0]), if repeats[0] => answer,
+            answer = again(HEDGE_AFTER[1]), if repeats[1] => answer,
         }
     }
 
@@ -195,6 +191,19 @@ impl HttpConnector for Transport {
     }
 }
 
+/// Returns for each of [`HEDGE_AFTER`] whether a request is repeated then. `changed` is the file that it changes.
+fn hedges(request: &Request<Bytes>, changed: Option<&str>) -> [bool; 2] {
+    let Some(name) = changed else { return [true; 2] };
+    // Two attempts of the probe could refuse each other, and so deny the store's conditions.
+    if name.starts_with("probe-") {
+        return [false; 2];
+    }
+    // Without a condition, the slower attempt may undo a later write, so only a long silence is worth that risk.
+    let has_condition =
+        [header::IF_MATCH, header::IF_NONE_MATCH].iter().any(|name| request.headers().contains_key(name));
+    [has_condition || (request.method() == Method::PUT && name.starts_with("tile/")), true]
+}
+
 /// Returns the permissions that a request needs, by their names in S3.
 fn permission_for(method: &Method) -> &'static str {
     match *method {
@@ -215,6 +224,23 @@ fn explanation(xml: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_a_request_that_can_undo_nothing_is_repeated_early() {
+        for (method, condition, changed, expected) in [
+            (Method::GET, None, None, [true, true]),
+            (Method::PUT, None, Some("tile/0/000"), [true, true]),
+            (Method::PUT, Some(header::IF_MATCH), Some("checkpoint"), [true, true]),
+            (Method::PUT, Some(header::IF_NONE_MATCH), Some("decisions/1"), [true, true]),
+            (Method::PUT, None, Some("decisions/0"), [false, true]),
+            (Method::DELETE, None, Some("tile/entries/000"), [false, true]),
+            (Method::PUT, Some(header::IF_NONE_MATCH), Some("probe-0"), [false, false]),
+        ] {
+            let mut request = Request::builder().method(&method).body(Bytes::new()).unwrap();
+            request.headers_mut().extend(condition.map(|name| (name, header::HeaderValue::from_static("*"))));
+            assert_eq!(hedges(&request, changed), expected, "{method} {changed:?}");
+        }
+    }
 
     #[test]
     fn a_store_explains_itself_briefly() {

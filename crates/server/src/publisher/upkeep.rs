@@ -78,18 +78,7 @@ impl Upkeep {
                 let began = Instant::now();
                 // This comes first, so that the last round is still followed.
                 is_running = rounds.has_changed().is_ok();
-                let (round, is_new) = {
-                    let seen = rounds.borrow_and_update();
-                    (seen.clone(), seen.has_changed())
-                };
-                if let Some(round) = round {
-                    self.tend(&mut open, &round, is_new, Instant::now());
-                    if is_running {
-                        self.scrub(&mut open, &round, Instant::now());
-                    }
-                } else {
-                    progress.set_damage(None);
-                }
+                self.step(&mut open, &mut rounds, is_running, Instant::now);
                 let mut closed = rounds.clone();
                 let pause = PAUSE.saturating_sub(began.elapsed());
                 let _ = tasks.block_on(async { timeout(pause, closed.wait_for(|_| false)).await.map(drop) });
@@ -97,8 +86,27 @@ impl Upkeep {
         })
     }
 
+    /// Follows the last round, and then reads the files that are due if it `may_scrub`.
+    pub(super) fn step(
+        &mut self,
+        open: &mut Open<'_>,
+        rounds: &mut watch::Receiver<Option<Committed>>,
+        may_scrub: bool,
+        now: impl Fn() -> Instant,
+    ) {
+        let (round, is_new) = {
+            let seen = rounds.borrow_and_update();
+            (seen.clone(), seen.has_changed())
+        };
+        let Some(round) = round else { return self.progress.set_damage(None) };
+        self.tend(open, &round, is_new, now());
+        if may_scrub {
+            self.scrub(open, &round, now());
+        }
+    }
+
     /// Does the work that a round has left, unless it is done or has just failed.
-    pub(super) fn tend(&mut self, open: &mut Open<'_>, round: &Committed, is_new: bool, now: Instant) {
+    fn tend(&mut self, open: &mut Open<'_>, round: &Committed, is_new: bool, now: Instant) {
         if is_new {
             self.source.obey(&round.rows);
             self.has_work = true;
@@ -205,7 +213,7 @@ impl Upkeep {
     }
 
     /// Reads the files that are due, and repairs them.
-    pub(super) fn scrub(&mut self, open: &mut Open<'_>, round: &Committed, now: Instant) {
+    fn scrub(&mut self, open: &mut Open<'_>, round: &Committed, now: Instant) {
         for name in self.progress.take_unanswered() {
             if !self.scrubber.watch(&name, now) {
                 self.progress.unwatched();

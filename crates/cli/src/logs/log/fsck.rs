@@ -64,7 +64,7 @@ struct Report {
     findings: Vec<Finding>,
     /// The number of findings beyond the first 1000.
     more: u64,
-    /// The number of files that `--repair` wrote; `findings` has the faults that remain.
+    /// The number of files that `--repair` restored or removed; `findings` has the faults that remain.
     repaired: u64,
     /// A text for each `--from` that failed, lacked a file or had a wrong one.
     source_problems: Vec<String>,
@@ -217,7 +217,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
             .filter_map(|(from, problem)| Some(format!("{}: {}", without_passwords(from), problem?)))
             .collect(),
     };
-    output.result(&report, || describe(&report));
+    output.result(&report, || describe(&report, matches!(copy, Some(Err(_)))));
     if let (true, [finding]) = (is_unusable, &report.findings[..]) {
         return Err(Failure::False(format!(
             "the synchronous copy was not compared: checkpoint: {}",
@@ -288,7 +288,7 @@ fn check_checkpoint(
     Ok(())
 }
 
-fn describe(report: &Report) -> String {
+fn describe(report: &Report, is_copy_unread: bool) -> String {
     let mut text = format!(
         "{}\n  log          {}\n  root         {}\n  checkpoints  {} checked",
         names::shown(&report.data),
@@ -300,7 +300,7 @@ fn describe(report: &Report) -> String {
         text += &format!("\n  copy         {} checked", counts::counted(files, "file", "files"));
     }
     if report.repaired > 0 {
-        text += &format!("\n  repaired     {} of its files", report.repaired);
+        text += &format!("\n  repaired     {}", counts::counted(report.repaired, "file", "files"));
     }
     for problem in &report.source_problems {
         text += &format!("\n  source       {problem}");
@@ -311,7 +311,9 @@ fn describe(report: &Report) -> String {
     if report.more > 0 {
         text += &format!("\n  and {} more", report.more);
     }
-    if report.findings.is_empty() {
+    if is_copy_unread {
+        text += "\n  copy         not checked";
+    } else if report.findings.is_empty() {
         text += "\n  sound";
     }
     text

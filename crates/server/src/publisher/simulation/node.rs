@@ -1,35 +1,63 @@
 //! A solo node with a real log store and the real publisher, whose batches the simulation decides and signs.
 
 use std::{
-    collections::BTreeMap,
     fs,
     path::Path,
-    sync::{Arc, Mutex},
+    sync::{Arc, LazyLock},
+    time::Duration,
 };
 
+use jurat_client::{internal::Servers, outgoing::Outgoing};
 use jurat_crypto::{Digest, KeyUse, Seed};
-use jurat_engine::Cosigners;
-use jurat_log::{BatchStamp, Checkpoint, Cosignature, Note, Origin, TreeSize, UnixMillis, UnixSeconds};
+use jurat_engine::{
+    Cosigners,
+    internal::{Replication, ReplicationMode},
+};
+use jurat_log::{
+    BatchStamp, Checkpoint, Cosignature, Note, Origin, TreeSize, UnixMillis, UnixSeconds, leaf_hash,
+};
 use jurat_member::{CouncilHistory, Genesis, Member, MemberName, RulesVersion};
+use jurat_pbft::{
+    BatchTime, CommitProof, Phase, ReplicaId, RequestDigest, Sequence, Statement as _, View, Vote,
+};
 use jurat_store::{DataDir, LogEntry, LogStore, MemFs};
 use tempfile::TempDir;
-use tokio::sync::watch;
+use tokio::{
+    runtime::{Builder, Runtime},
+    sync::watch,
+};
 
-use super::store::{Client, Cloud, Job};
+use super::{
+    disk::ROOT,
+    store::{Client, Cloud, Job},
+};
 use crate::{
     Config,
-    directory::layout::RELEASED,
+    config::later::LaterSettings,
+    directory::{layout::RELEASED, new_copy::NewCopy},
+    outside_witnesses::Witnessed,
     photos::PhotoLists,
     publisher::{
-        CHECKPOINT, MAX_RESTARTS, Progress,
-        bucket::Bucket,
-        commit::{Committed, Committer},
-        place::{PublishError, Writer},
-        source::Source,
-        upkeep::Upkeep,
+        Place, Progress, Publisher, bucket::Bucket, commit::Committed, directory::Directory,
+        place::PublishError, s3::Folder, source::Source, transport::Endpoint, upkeep::Upkeep,
     },
     redactions::Withheld,
 };
+
+/// The publisher takes a runtime and a folder for a real bucket. A simulated one uses neither.
+static UNUSED: LazyLock<(Runtime, Folder)> = LazyLock::new(|| {
+    let (url, patience) = (Servers::parse("http://127.0.0.1:1/copy").unwrap(), Duration::ZERO);
+    let outgoing = Outgoing::new(&config().outgoing, patience).unwrap();
+    let endpoint = Endpoint { outgoing, url, patience, is_synchronous: true };
+    (
+        Builder::new_current_thread().build().unwrap(),
+        Folder::new(toml::from_str("to = ''").unwrap(), endpoint),
+    )
+});
+
+fn config() -> Config {
+    toml::from_str("name = 'solo'\n[http]\nlisten = '127.0.0.1:0'").unwrap()
+}
 
 /// A decided batch.
 pub(super) struct Batch {
@@ -37,6 +65,7 @@ pub(super) struct Batch {
     pub(super) time: u64,
     pub(super) checkpoint: Checkpoint,
     note: Arc<str>,
+    record: Vec<u8>,
 }
 
 /// A deliberate bug, which the invariants must find.
@@ -50,13 +79,17 @@ pub(super) enum Bug {
     Hurries,
     /// The node doesn't scrub.
     Trusts,
+    /// The node doesn't report the damage that it can't repair.
+    Conceals,
+    /// The node has no upkeep, so it leaves earlier bundles as they are.
+    Neglects,
 }
 
 /// The key and the history that all clones share.
 pub(super) struct Identity {
     seed: Seed,
     member: Member,
-    history: Arc<CouncilHistory>,
+    pub(super) history: Arc<CouncilHistory>,
 }
 
 impl Identity {
@@ -77,6 +110,23 @@ impl Identity {
         note.add(cosignature.to_line(self.member.cosign.name().clone(), key.verifying_key())).unwrap();
         note.to_string().into()
     }
+
+    /// Returns the record of a batch's decision, with the commit certificate that a restore verifies.
+    fn decide(&self, sequence: Sequence, entries: &[Vec<u8>], time: u64) -> Vec<u8> {
+        let requests = entries.iter().map(|entry| RequestDigest(leaf_hash(entry))).collect();
+        let decided = jurat_pbft::Batch { time: BatchTime(time), requests };
+        let (view, batch, council) = (View(0), decided.digest(), self.history.council());
+        let vote = Vote { phase: Phase::Commit, view, sequence, batch };
+        let signer = ReplicaId(0);
+        let mut body =
+            [&0_u64.to_be_bytes()[..], council.digest().as_bytes(), &signer.0.to_be_bytes()].concat();
+        vote.layout(&mut body);
+        let signature = vote.domain().sign(&self.seed.signing_key(KeyUse::Vote), council.network(), &body);
+        jurat_codec::encode(&(
+            decided,
+            CommitProof { view, sequence, batch, commits: vec![(signer, signature)] },
+        ))
+    }
 }
 
 pub(super) struct Node {
@@ -87,7 +137,7 @@ pub(super) struct Node {
     /// The operator's list.
     config: Config,
     store: LogStore,
-    identity: Arc<Identity>,
+    pub(super) identity: Arc<Identity>,
     cloud: Cloud,
     bug: Option<Bug>,
     process: Option<Process>,
@@ -96,21 +146,18 @@ pub(super) struct Node {
 
 /// The state that a crash loses.
 struct Process {
-    source: Source,
-    committer: Committer,
+    publisher: Publisher,
+    replication: Arc<Replication>,
     upkeep: Upkeep,
-    bucket: Bucket,
-    progress: Progress,
-    /// The last round, and whether the upkeep has yet to see it.
-    round: Mutex<(Option<Committed>, bool)>,
+    rounds: watch::Receiver<Option<Committed>>,
     /// The result of the last round, until the simulation takes it.
-    outcome: Option<Result<TreeSize, PublishError>>,
+    outcome: Option<Result<(), PublishError>>,
 }
 
 impl Node {
     pub(super) fn new(id: usize, identity: &Arc<Identity>, cloud: &Cloud, bug: Option<Bug>) -> Self {
         let dir = tempfile::tempdir().unwrap();
-        let mut config: Config = toml::from_str("name = 'solo'\n[http]\nlisten = '127.0.0.1:0'").unwrap();
+        let mut config = config();
         config.witness = dir.path().join("witness");
         config.data = dir.path().join("data");
         let data =
@@ -135,7 +182,7 @@ impl Node {
     pub(super) fn with_batches(&self, id: usize, batches: &[Arc<Batch>], released: usize) -> Self {
         let mut node = Self::new(id, &self.identity, &self.cloud, self.bug);
         for batch in batches {
-            node.append(&batch.entries, batch.time);
+            node.append(&batch.entries, batch.time, &batch.record);
             node.batches.push(batch.clone());
         }
         node.release(released);
@@ -151,10 +198,10 @@ impl Node {
         clone
     }
 
-    fn append(&mut self, entries: &[Vec<u8>], time: u64) -> Checkpoint {
+    fn append(&mut self, entries: &[Vec<u8>], time: u64, record: &[u8]) -> Checkpoint {
         let sequence = self.batches.len() as u64 + 1;
         let entries = entries.iter().map(|entry| LogEntry::new(entry.as_slice()).unwrap()).collect();
-        let (time, record) = (UnixMillis(time), time.to_be_bytes().into());
+        let (time, record) = (UnixMillis(time), record.into());
         let head = self.store.append(jurat_store::Batch { sequence, time, record, entries }).unwrap();
         let stamp = BatchStamp { epoch: 0, sequence, time, registry: Digest::of(b"") };
         let origin = self.identity.history.genesis().origin().clone();
@@ -163,9 +210,10 @@ impl Node {
 
     /// Decides a batch, whose checkpoint then waits for the copy.
     pub(super) fn decide(&mut self, entries: Vec<Vec<u8>>, time: u64) {
-        let checkpoint = self.append(&entries, time);
+        let record = self.identity.decide(Sequence(self.batches.len() as u64 + 1), &entries, time);
+        let checkpoint = self.append(&entries, time, &record);
         let note = self.identity.sign(&checkpoint, time);
-        self.batches.push(Arc::new(Batch { entries, time, checkpoint, note }));
+        self.batches.push(Arc::new(Batch { entries, time, checkpoint, note, record }));
     }
 
     /// Stores the checkpoints of the first batches, and applies the erasures among them.
@@ -179,6 +227,11 @@ impl Node {
             self.store.obey_erasures().unwrap();
         }
         self.released = self.released.max(count);
+    }
+
+    /// Returns the number of entries whose checkpoints the node has released.
+    pub(super) fn acknowledged(&self) -> usize {
+        self.batches[..self.released].iter().map(|batch| batch.entries.len()).sum()
     }
 
     pub(super) fn withheld(&self) -> Withheld {
@@ -195,114 +248,102 @@ impl Node {
         fs::write(Withheld::path(&self.config), list.to_text()).unwrap();
     }
 
+    /// Lets the node start a copy in an empty place.
+    pub(super) fn allow_new_copy(&self) {
+        fs::write(NewCopy::of(&self.config).0, "").unwrap();
+    }
+
     pub(super) fn crash(&mut self) {
         self.process = None;
     }
 
     pub(super) fn progress(&self) -> &Progress {
-        &self.process.as_ref().unwrap().progress
+        &self.process.as_ref().unwrap().publisher.progress
     }
 
     /// Returns the problem that the node's status would show.
     pub(super) fn problem(&self) -> Option<String> {
-        self.progress().report().damage
+        let process = self.process.as_ref()?;
+        process.replication.outage().or_else(|| process.publisher.progress.report().damage)
     }
 
-    /// Returns true if the real publisher would make a round although the log is idle.
-    pub(super) fn wants_round(&self) -> bool {
-        self.process.as_ref().is_none_or(|process| {
-            process.progress.has_request()
-                || process.source.has_new_redactions()
-                || process.round.lock().unwrap().0.is_none()
-        })
-    }
-
-    pub(super) fn take_outcome(&mut self) -> Option<Result<TreeSize, PublishError>> {
+    pub(super) fn take_outcome(&mut self) -> Option<Result<(), PublishError>> {
         self.process.as_mut()?.outcome.take()
     }
 
-    fn start(&self) -> Process {
-        let source = || {
-            let log = self.store.reader();
-            let cosigners = Cosigners::Council(watch::channel(self.identity.history.clone()).1);
-            Source::new(&self.config, log.clone(), cosigners, PhotoLists::new(log, &self.config.data))
-                .exclusive()
-        };
-        let progress = Progress::new(String::new());
-        let mut bucket = Bucket::default();
-        bucket.is_synchronous = self.bug != Some(Bug::Hurries);
-        let (now, entropy) = {
-            let mut state = self.cloud.state();
-            (state.now, rand::RngExt::random(&mut state.rng))
-        };
-        Process {
-            source: source(),
-            committer: Committer::default(),
-            upkeep: Upkeep::new(source(), progress.clone(), now, entropy),
-            bucket,
-            progress,
-            round: Mutex::default(),
-            outcome: None,
+    /// Gives the publisher the waiting checkpoints. Returns the number of batches that it has let the node acknowledge.
+    pub(super) fn offer(&self) -> usize {
+        let Some(process) = &self.process else { return self.released };
+        let waiting = self.batches[self.released..].iter();
+        let watermark =
+            process.replication.offer(waiting.map(|batch| (batch.checkpoint.size(), batch.note.clone())));
+        self.batches.partition_point(|batch| batch.checkpoint.size() <= watermark)
+    }
+
+    /// Starts the node's process, unless it is running.
+    pub(super) fn start(&mut self) {
+        if self.process.is_some() {
+            return;
         }
+        let mut state = self.cloud.state();
+        let place = match &state.disk {
+            Some(disk) => {
+                let mut directory = Directory::at(ROOT.into());
+                directory.vfs = Arc::new(disk.clone());
+                Place::Directory(directory)
+            }
+            None => Place::Bucket(UNUSED.1.clone(), Bucket::default()),
+        };
+        let log = self.store.reader();
+        let cosigners = Cosigners::Council(watch::channel(self.identity.history.clone()).1);
+        let photos = PhotoLists::new(log.clone(), &self.config.data);
+        let source = Source::new(&self.config, log.clone(), cosigners.clone(), photos.clone()).exclusive();
+
+        let overwrites = self.bug == Some(Bug::Overwrites);
+        let mode = if overwrites { ReplicationMode::Asynchronous } else { ReplicationMode::Synchronous };
+        let stored =
+            self.batches[..self.released].last().map_or(TreeSize::EMPTY, |last| last.checkpoint.size());
+        let replication = Arc::new(Replication::without_driver(mode, stored));
+        let later = LaterSettings { synchronous: Some(true), ..LaterSettings::default() };
+        let mut publisher = Publisher::new(place, &self.config, log, cosigners, Witnessed::default(), photos)
+            .replicating(Some(replication.clone()), &later, None);
+
+        let progress = publisher.progress();
+        if let Place::Bucket(_, bucket) = &mut publisher.place {
+            bucket.simulated =
+                Some(Client { cloud: self.cloud.clone(), node: self.id, progress: progress.clone() });
+            bucket.is_synchronous &= self.bug != Some(Bug::Hurries);
+        }
+        // The publisher's own upkeep has the real time, and entropy that no seed repeats.
+        let upkeep = Upkeep::new(source, progress, state.now, rand::RngExt::random(&mut state.rng));
+        let rounds = publisher.rounds.subscribe();
+        self.process = Some(Process { publisher, replication, upkeep, rounds, outcome: None });
     }
 
     /// Returns the work of the node's two threads: a round, and a step of the upkeep.
     pub(super) fn jobs(&mut self) -> [Job<'_>; 2] {
-        let started = self.process.take().unwrap_or_else(|| self.start());
-        let Process { source, committer, upkeep, bucket, progress, round, outcome } =
-            self.process.insert(started);
-        let (bucket, progress, round, cloud) = (&*bucket, &*progress, &*round, &self.cloud);
-        let (node, bug) = (self.id, self.bug);
-        let open = move || bucket.open(Client { cloud: cloud.clone(), node, progress: progress.clone() });
+        self.start();
+        self.offer();
+        let Process { publisher, upkeep, rounds, outcome, .. } = self.process.as_mut().unwrap();
+        let (mut place, progress) = (publisher.place.clone(), publisher.progress());
+        let (node, bug, cloud, tasks) = (self.id, self.bug, &self.cloud, UNUSED.0.handle());
 
-        let waiting =
-            self.batches[self.released..].iter().map(|batch| (batch.checkpoint.size(), batch.note.clone()));
-        source.unreplicated.checkpoints = waiting.collect::<BTreeMap<_, _>>();
-        let last = self.batches.last().unwrap();
-        let commit = move || {
+        let round = move || {
             let (_running, stop) = watch::channel(false);
-            let mut attempt = || {
-                if bug == Some(Bug::Overwrites) {
-                    return overwrite(source, &mut open(), last, &stop).map(|()| None);
-                }
-                progress.take_request().into_iter().for_each(|flawed| committer.recheck(flawed));
-                committer
-                    .commit(source, &mut open(), &last.note, &last.checkpoint, TreeSize::EMPTY, &stop)
-                    .map(Some)
-            };
-            let mut attempts = std::iter::repeat_with(&mut attempt).take(MAX_RESTARTS as usize);
-            let result = attempts.find(|result| !matches!(result, Err(PublishError::Overtaken(_))));
-            let result = result.unwrap_or_else(|| Err(PublishError::Overtaken(String::new())));
-            *round.lock().unwrap() = (result.as_ref().ok().cloned().flatten(), true);
-            *outcome = Some(result.map(|_| last.checkpoint.size()));
+            cloud.state().lend_disk(node);
+            *outcome = Some(publisher.round(tasks, &stop));
         };
         let tend = move || {
-            let (seen, is_new) = {
-                let mut round = round.lock().unwrap();
-                (round.0.clone(), std::mem::take(&mut round.1))
-            };
-            let Some(seen) = seen else { return };
-            let mut open = || Ok(Box::new(open()) as Box<dyn Writer>);
-            let now = || cloud.state().now;
-            upkeep.tend(&mut open, &seen, is_new, now());
-            if bug != Some(Bug::Trusts) {
-                upkeep.scrub(&mut open, &seen, now());
+            let (_running, stop) = watch::channel(false);
+            cloud.state().lend_disk(node);
+            let mut open = || place.open(true, &progress, tasks, &stop);
+            if bug != Some(Bug::Neglects) {
+                upkeep.step(&mut open, rounds, bug != Some(Bug::Trusts), || cloud.state().now);
+            }
+            if bug == Some(Bug::Conceals) {
+                progress.set_damage(None);
             }
         };
-        [Box::new(commit), Box::new(tend)]
+        [Box::new(round), Box::new(tend)]
     }
-}
-
-/// Makes the writes of a round that is not synchronous.
-fn overwrite(
-    source: &mut Source,
-    writer: &mut dyn Writer,
-    last: &Batch,
-    stop: &watch::Receiver<bool>,
-) -> Result<(), PublishError> {
-    let there = source.there(writer, last.checkpoint.origin())?;
-    source.redact(writer, &there)?;
-    source.copy(writer, there.shown, last.checkpoint.size(), stop)?;
-    source.add_decisions(writer, there.shown, last.checkpoint.size(), stop)?;
-    writer.put_page(CHECKPOINT, last.note.as_bytes().into())
 }

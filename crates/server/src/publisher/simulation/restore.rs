@@ -1,78 +1,101 @@
-//! A reader that takes from a copy what a restore takes, and verifies it.
+//! A copy as `jurat council rejoin` reads it, with the same search for its end, reader of tiles and survey of batches.
+
+use std::convert::Infallible;
 
 use jurat_crypto::Digest;
 use jurat_log::{
-    Checkpoint, Note, TILE_WIDTH, TileCoord, TileKind, TreeSize,
+    Checkpoint, Fetch, LogReader, Note, TILE_WIDTH, TileCoord, TreeSize,
     internal::{item_hash, redacted_path},
-    node_hash, split_bundle,
 };
+use jurat_member::CouncilHistory;
 
 use super::store::Files;
-use crate::{batches::published_batches, publisher::bucket_reader::unless_shadow};
+use crate::{
+    batches::{last_decided, published_batches},
+    publisher::{CHECKPOINT, bucket_reader::unless_shadow},
+    salvage::{LogCopy, LogEnd, Survey, certified_checkpoint},
+};
 
-/// The log that a copy restores.
-pub(super) struct Restored {
+/// The files of a copy, as a source of tiles.
+#[derive(Clone, Copy)]
+pub(super) struct Tiles<'a> {
+    pub(super) files: &'a Files,
+    pub(super) is_bucket: bool,
+}
+
+impl Tiles<'_> {
+    fn get(self, name: &str) -> Option<Vec<u8>> {
+        let read = |name: &str| Ok::<_, Infallible>(self.files.get(name).cloned());
+        let Ok(content) = if self.is_bucket { unless_shadow(name, read) } else { read(name) };
+        content
+    }
+}
+
+impl Fetch for Tiles<'_> {
+    type Error = Infallible;
+
+    fn fetch(&mut self, path: &str, _: usize) -> Result<Option<Vec<u8>>, Infallible> {
+        Ok(self.get(path).or_else(|| self.get(&redacted_path(path.parse::<TileCoord>().ok()?))))
+    }
+}
+
+/// The log at the last checkpoint of a copy.
+pub(super) struct Restored<'a> {
     pub(super) checkpoint: Checkpoint,
-    /// The leaf hash and the time of each entry.
-    pub(super) entries: Vec<(Digest, u64)>,
+    tiles: Tiles<'a>,
+    reader: LogReader<Tiles<'a>>,
 }
 
-fn checkpoint_in(note: &[u8]) -> Option<Checkpoint> {
-    Checkpoint::parse(Note::parse(note).ok()?.text()).ok()
-}
-
-fn root_of(hashes: &[Digest]) -> Digest {
-    if let [leaf] = hashes {
-        return *leaf;
+impl<'a> Restored<'a> {
+    /// Finds the last certified checkpoint, and verifies the tiles at its edge.
+    pub(super) fn open(tiles: Tiles<'a>, history: &CouncilHistory) -> Result<Self, String> {
+        let decided = |from: Option<&Checkpoint>| last_decided(from, |name, _| tiles.get(name));
+        let shown = tiles.get(CHECKPOINT).and_then(|note| Note::parse(&note).ok()).or_else(|| decided(None));
+        let shown =
+            shown.and_then(|note| certified_checkpoint(&note, history)).ok_or("there is no checkpoint")?;
+        let later = decided(Some(&shown)).and_then(|note| certified_checkpoint(&note, history));
+        let checkpoint = later.filter(|later| later.size() > shown.size()).unwrap_or(shown);
+        let reader = LogReader::open(&checkpoint, tiles).map_err(|error| error.to_string())?;
+        Ok(Self { checkpoint, tiles, reader })
     }
-    let (left, right) = hashes.split_at(hashes.len().next_power_of_two() / 2);
-    node_hash(&root_of(left), &root_of(right))
-}
 
-/// Returns the leaf hashes in a bundle's file, or `None` if it is malformed.
-fn leaves_in(coord: TileCoord, bundle: &[u8]) -> Option<Vec<Digest>> {
-    Some(split_bundle(coord, bundle).ok()?.into_iter().map(item_hash).collect())
-}
-
-/// Returns the file that a restore takes for a tile, with its coordinates.
-fn read(files: &Files, wanted: TileCoord) -> Result<(TileCoord, Vec<u8>), String> {
-    let get = |name: &str| unless_shadow(name, |name| Ok::<_, ()>(files.get(name).cloned())).unwrap();
-    let find = |coord: TileCoord| Some((coord, get(&coord.path()).or_else(|| get(&redacted_path(coord)))?));
-    find(wanted).or_else(|| find(wanted.full())).ok_or_else(|| format!("{} is missing", wanted.path()))
-}
-
-/// Returns the log at the last checkpoint of a copy, or the reason why it can't be restored with all dates.
-pub(super) fn restore(files: &Files) -> Result<Restored, String> {
-    let batches: Vec<_> = published_batches(1, |name, _| files.get(name).cloned()).collect();
-    let decided = batches.iter().rev().find_map(|batch| checkpoint_in(batch.checkpoint.as_ref()?.as_bytes()));
-    let shown = files.get("checkpoint").and_then(|note| checkpoint_in(note));
-    let checkpoint =
-        decided.into_iter().chain(shown).max_by_key(Checkpoint::size).ok_or("there is no checkpoint")?;
-    let size: TreeSize = checkpoint.size();
-
-    let mut leaves = Vec::new();
-    for wanted in TileCoord::entry_tiles(size) {
-        let (coord, bundle) = read(files, wanted)?;
-        let found = leaves_in(coord, &bundle).ok_or_else(|| format!("{} is malformed", coord.path()))?;
-        leaves.extend(&found[..wanted.width()]);
-    }
-    if root_of(&leaves) != *checkpoint.root() {
-        return Err(format!("the entries don't lead to the root of size {size}"));
-    }
-    for wanted in TileCoord::tree_tiles(size) {
-        let TileKind::Hashes(level) = wanted.kind() else { unreachable!() };
-        let below = leaves.chunks_exact(TILE_WIDTH.pow(level.into()));
-        let hashes = below.skip(usize::try_from(wanted.index()).unwrap() * TILE_WIDTH).take(wanted.width());
-        let expected: Vec<u8> = hashes.flat_map(|leaves| *root_of(leaves).as_bytes()).collect();
-        if !read(files, wanted)?.1.starts_with(&expected) {
-            return Err(format!("{} is wrong", wanted.path()));
+    /// Returns the leaf hash and the time of each entry.
+    pub(super) fn receipts(&self) -> Result<Vec<(Digest, u64)>, String> {
+        let mut leaves = Vec::new();
+        for bundle in 0..self.checkpoint.size().value().div_ceil(TILE_WIDTH as u64) {
+            leaves.extend(self.entries(bundle)?.iter().map(|item| item_hash(item)));
         }
+        let batches = published_batches(1, |name, _| self.tiles.get(name));
+        let times: Vec<_> =
+            batches.flat_map(|batch| (batch.first..batch.end).map(move |_| batch.time)).collect();
+        if times.len() < leaves.len() {
+            return Err(format!("the dates from entry {} on are lost", times.len()));
+        }
+        Ok(leaves.into_iter().zip(times).collect())
     }
 
-    let times: Vec<_> =
-        batches.iter().flat_map(|batch| (batch.first..batch.end).map(|_| batch.time)).collect();
-    if times.len() < leaves.len() {
-        return Err(format!("the dates from entry {} on are lost", times.len()));
+    /// Verifies the decision and the checkpoint of every batch, which takes too long for each step.
+    pub(super) fn survey(&self, history: &CouncilHistory) {
+        let mut survey = Survey::new(history, self, LogEnd::default(), tempfile::tempfile().unwrap());
+        survey.add(published_batches(1, |name, _| self.tiles.get(name))).unwrap();
+        let batches = survey.finish().unwrap();
+        assert!(
+            batches.undated == 0 && batches.first_undecided.is_none(),
+            "a restore has losses: {batches:?}"
+        );
     }
-    Ok(Restored { checkpoint, entries: leaves.into_iter().zip(times).collect() })
+}
+
+impl LogCopy for Restored<'_> {
+    fn checkpoint(&self) -> &Checkpoint {
+        &self.checkpoint
+    }
+
+    fn extends(&self, size: TreeSize, root: &Digest) -> bool {
+        self.reader.confirm(size, root).is_ok()
+    }
+
+    fn entries(&self, bundle: u64) -> Result<Vec<Vec<u8>>, String> {
+        self.reader.items(bundle).map_err(|error| error.to_string())
+    }
 }

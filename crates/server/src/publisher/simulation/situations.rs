@@ -6,7 +6,7 @@ use jurat_log::LeafIndex;
 use object_store::PutMode;
 
 use super::{
-    World,
+    PASS, World,
     node::Bug,
     play,
     store::{Client, Provider},
@@ -14,6 +14,7 @@ use super::{
 use crate::publisher::{
     Progress,
     store::{Request, Store as _},
+    tip::Void,
 };
 
 fn index(value: u64) -> LeafIndex {
@@ -58,7 +59,7 @@ fn a_receipt_waits_for_four_round_trips() {
 fn a_file_that_cannot_be_repaired_is_a_problem_until_it_is() {
     let mut world = World::new(Provider::Conditional, 0, None, 1, 3);
     let name = "tile/entries/000.p/3";
-    world.cloud.state().files.remove(name).unwrap();
+    world.cloud.state().set(name, None);
     world.cloud.state().read_only.insert(name.into());
     world.rest(12, 4);
     let problem = world.nodes[0].problem().unwrap();
@@ -76,7 +77,7 @@ fn a_scrubber_leaves_a_copy_alone_that_another_node_has_extended() {
     world.attest(1, 1);
     world.run(|node, is_upkeep| node.id == 1 && !is_upkeep);
     world.nodes.pop();
-    world.cloud.state().files.remove("tile/entries/000.p/3").unwrap();
+    world.cloud.state().set("tile/entries/000.p/3", None);
 
     let before = world.cloud.state().files.clone();
     world.rest(4, 16);
@@ -89,7 +90,7 @@ fn a_scrubber_keeps_a_withholding_that_only_a_bundle_shows() {
     let snapshot = world.nodes[0].cloned(1);
     world.withhold(0, index(1));
     world.idle(0);
-    world.cloud.state().files.remove("api/v1/redactions").unwrap();
+    world.cloud.state().set("api/v1/redactions", None);
 
     world.nodes = vec![snapshot];
     for _ in 0..4 {
@@ -124,10 +125,11 @@ fn a_late_write_without_a_condition_is_undone_before_the_next_pass() {
 fn a_lost_list_does_not_release_what_another_node_withholds() {
     let mut world = World::new(Provider::Conditional, 0, None, 1, 3);
     let list = r#"{"redacted":[{"index":1,"decision":null,"reason":"order","by":"predecessor"}]}"#;
-    world.cloud.state().files.insert("api/v1/redactions".into(), list.into());
+    world.cloud.state().set("api/v1/redactions", Some(list.into()));
+    world.attest(0, 1);
     world.run(|_, is_upkeep| !is_upkeep);
     world.idle(16);
-    world.cloud.state().files.remove("api/v1/redactions").unwrap();
+    world.cloud.state().set("api/v1/redactions", None);
 
     world.attest(0, 1);
     world.run(|_, is_upkeep| !is_upkeep);
@@ -144,7 +146,7 @@ fn a_losers_bundle_does_not_hide_the_one_with_stand_ins() {
     world.withhold(0, index(1));
     world.attest(0, 1);
     world.run(|_, is_upkeep| !is_upkeep);
-    world.cloud.state().files.insert("tile/entries/000.p/4".into(), late);
+    world.cloud.state().set("tile/entries/000.p/4", Some(late));
     assert_eq!(world.loss(), None);
 }
 
@@ -165,13 +167,129 @@ fn the_invariants_find_planted_bugs() {
     }
 }
 
-#[test]
-#[should_panic(expected = "the copy stays damaged")]
-fn the_invariants_find_a_node_that_does_not_scrub() {
-    let mut world = World::new(Provider::Conditional, 0, Some(Bug::Trusts), 1, 1);
+/// Plays a node with a bug, whose copy has lost a file that it may be unable to write.
+fn lose_a_tile(bug: Bug, is_read_only: bool) {
+    let mut world = World::new(Provider::Conditional, 0, Some(bug), 1, 257);
     world.cloud.state().is_hurt = true;
-    world.attest(0, 256);
-    world.run(|_, is_upkeep| !is_upkeep);
-    world.cloud.state().files.remove("tile/0/000").unwrap();
+    world.cloud.state().set("tile/0/000", None);
+    world.cloud.state().read_only.extend(is_read_only.then(|| "tile/0/000".into()));
     world.settle();
+}
+
+#[test]
+#[should_panic(expected = "a loss is not reported")]
+fn the_invariants_find_a_node_that_does_not_scrub() {
+    lose_a_tile(Bug::Trusts, false);
+}
+
+#[test]
+#[should_panic(expected = "a loss is not reported")]
+fn the_invariants_find_a_node_that_conceals_damage() {
+    lose_a_tile(Bug::Conceals, true);
+}
+
+#[test]
+#[should_panic(expected = "a redacted entry stays")]
+fn the_invariants_find_a_node_without_upkeep() {
+    let mut world = World::new(Provider::Conditional, 0, Some(Bug::Neglects), 1, 3);
+    world.withhold(0, index(1));
+    world.settle();
+}
+
+#[test]
+fn a_stray_bundle_with_a_withheld_entry_goes_within_one_sweep() {
+    let mut world = World::new(Provider::Conditional, 0, None, 1, 100);
+    let stray = world.cloud.state().files["tile/entries/000.p/100"].clone();
+    world.attest(0, 700);
+    world.withhold(0, index(1));
+    world.rest(2, 0);
+    assert_eq!(world.exposure(), None);
+
+    world.cloud.state().set("tile/entries/000.p/100", Some(stray));
+    assert!(world.exposure().is_some());
+    assert_eq!(world.wait(Duration::from_mins(36), World::exposure), None);
+}
+
+#[test]
+fn the_scrubber_keeps_its_rate_except_after_a_start_or_a_repair() {
+    let mut world = World::new(Provider::Conditional, 0, None, 12, 256);
+    let scrubbed = |world: &World| world.nodes[0].progress().report().scrubbed;
+    world.rest(20, 0);
+    let at_start = scrubbed(&world);
+    assert!((36..=64).contains(&at_start), "{at_start}");
+    world.rest(80, 2);
+    assert!((8..=88).contains(&(scrubbed(&world) - at_start)));
+
+    let names: Vec<_> =
+        world.cloud.state().files.keys().filter(|name| name.starts_with("tile/")).cloned().collect();
+    for name in names {
+        world.cloud.state().set(&name, None);
+    }
+    world.cloud.state().now += Duration::from_mins(1);
+    world.rest(10, 0);
+    world.cloud.state().now += Duration::from_mins(1);
+    world.rest(10, 0);
+    assert_eq!(world.loss(), None, "the rest of one pass and the start of the next repair all files");
+}
+
+#[test]
+fn a_file_that_cannot_be_repaired_does_not_hold_up_the_pass() {
+    let mut world = World::new(Provider::Conditional, 0, None, 1, 257);
+    world.cloud.state().set("tile/entries/000", Some(vec![0; 1 << 20]));
+    world.cloud.state().read_only.insert("tile/entries/000".into());
+    world.rest(100, 4);
+    assert!(world.nodes[0].problem().is_some());
+
+    let before = world.nodes[0].progress().report().scrubbed;
+    world.cloud.state().set("tile/0/000", None);
+    world.rest(100, 4);
+    assert!(world.cloud.state().files.contains_key("tile/0/000"));
+    assert!(world.nodes[0].progress().report().scrubbed - before < 100);
+}
+
+#[test]
+fn a_running_node_fills_a_directory_that_has_gone_back() {
+    let mut world = World::new(Provider::Directory, 0, None, 1, 3);
+    world.attest(0, 300);
+    world.rest(4, 0);
+    world.roll_back();
+    assert!(world.loss().is_some());
+    assert_eq!(world.wait(PASS, World::loss), None);
+    assert_eq!(world.problem(), None);
+}
+
+#[test]
+fn a_void_stops_a_snapshot_that_repeats_a_lost_entry_but_not_a_restored_log() {
+    let mut world = World::new(Provider::Conditional, 0, None, 1, 3);
+    let snapshot = world.nodes[0].cloned(101);
+    let [entry, other] = [world.new_entry(), world.new_entry()];
+    world.decide(0, vec![entry.clone()]);
+    world.cloud.state().read_only.insert("decisions/0".into());
+    world.run(|_, is_upkeep| !is_upkeep);
+
+    world.cloud.state().read_only.clear();
+
+    // A snapshot voids the lost node's tiles, and loses its own disk right afterwards.
+    for trips in 1.. {
+        world.nodes = vec![snapshot.cloned(102)];
+        world.decide(0, vec![other.clone()]);
+        world.cloud.state().crashes.insert(102, trips);
+        world.run(|_, is_upkeep| !is_upkeep);
+        let mut state = world.cloud.state();
+        state.late.clear();
+        if Void::all_in(&state.files["decisions/0"]).count() > 0 {
+            break;
+        }
+        assert!(trips < 40);
+    }
+
+    world.nodes = vec![snapshot];
+    world.decide(0, vec![entry.clone()]);
+    world.run(|_, is_upkeep| !is_upkeep);
+    assert!(world.nodes.is_empty() && world.cloud.state().trace.last().unwrap().contains("restore a backup"));
+
+    world.restore_node();
+    world.decide(0, vec![entry]);
+    world.run(|_, is_upkeep| !is_upkeep);
+    assert_eq!((world.receipts.len(), world.loss()), (5, None));
 }

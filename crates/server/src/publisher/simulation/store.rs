@@ -9,6 +9,7 @@ use std::{
 
 use hyper::StatusCode;
 use jurat_crypto::Digest;
+use jurat_store::MemFs;
 use object_store::{PutMode, UpdateVersion};
 use rand::{
     RngExt as _, SeedableRng as _,
@@ -41,19 +42,24 @@ pub(super) enum Provider {
     Ignoring,
     /// It refuses conditions, and may swap two writes to a name within a second, like B2.
     Refusing,
+    /// It is a directory with a lock.
+    Directory,
 }
 
 impl Provider {
-    pub(super) const ALL: [Self; 4] = [Self::Conditional, Self::Throttled, Self::Ignoring, Self::Refusing];
-
+    /// Returns true if the provider keeps several writers apart.
     pub(super) const fn has_conditions(self) -> bool {
-        matches!(self, Self::Conditional | Self::Throttled)
+        !matches!(self, Self::Ignoring | Self::Refusing)
     }
 }
 
 pub(super) struct State {
     pub(super) provider: Provider,
     pub(super) files: Files,
+    /// Number of times that the files have changed.
+    pub(super) changes: u64,
+    /// The disk of a directory, whose files are in `files` between the threads' turns.
+    pub(super) disk: Option<MemFs>,
     pub(super) rng: StdRng,
     pub(super) now: Instant,
     /// The probability of a fault for each write.
@@ -68,6 +74,7 @@ pub(super) struct State {
     /// The files that can't be written.
     pub(super) read_only: BTreeSet<String>,
     pub(super) trace: Vec<String>,
+    tags: BTreeMap<String, PutMode>,
     written: BTreeMap<String, Instant>,
     threads: BTreeSet<usize>,
     turn: usize,
@@ -76,8 +83,11 @@ pub(super) struct State {
 #[derive(Clone)]
 pub(super) struct Cloud(Arc<(Mutex<State>, Condvar)>);
 
-fn tag(content: &[u8]) -> UpdateVersion {
-    UpdateVersion { e_tag: Some(Digest::of(content).to_string()), version: None }
+/// Returns the condition that a file has some content. As at S3, equal contents have equal tags.
+fn tag(content: Option<&Vec<u8>>) -> PutMode {
+    let tag =
+        content.map(|content| UpdateVersion { e_tag: Some(Digest::of(content).to_string()), version: None });
+    tag.map_or(PutMode::Create, PutMode::Update)
 }
 
 fn refused(name: &str, status: StatusCode) -> PublishError {
@@ -89,13 +99,12 @@ fn refused(name: &str, status: StatusCode) -> PublishError {
 
 impl State {
     fn apply(&mut self, name: &str, request: &Request) -> Result<Option<Fetched>, PublishError> {
-        let found = self.files.get(name);
-        let response = |content: Option<&Vec<u8>>| {
-            let version = content.map_or(PutMode::Create, |content| PutMode::Update(tag(content)));
-            Fetched { name: name.into(), content: None, version }
-        };
+        let response = |version| Fetched { name: name.into(), content: None, version };
+        let version = self.tags.get(name).cloned().unwrap_or(PutMode::Create);
         let (content, mode) = match request {
-            Request::Get => return Ok(Some(Fetched { content: found.cloned(), ..response(found) })),
+            Request::Get => {
+                return Ok(Some(Fetched { content: self.files.get(name).cloned(), ..response(version) }));
+            }
             Request::Put(content, mode) => (Some(content), mode),
             Request::Delete => (None, &PutMode::Overwrite),
         };
@@ -105,7 +114,7 @@ impl State {
         if self.provider == Provider::Refusing && *mode != PutMode::Overwrite {
             return Err(refused(name, StatusCode::NOT_IMPLEMENTED));
         }
-        let is_true = *mode == PutMode::Overwrite || *mode == response(found).version;
+        let is_true = *mode == PutMode::Overwrite || *mode == version;
         if self.provider.has_conditions() && !is_true {
             return Ok(None);
         }
@@ -115,15 +124,25 @@ impl State {
             Provider::Throttled | Provider::Ignoring if is_hasty => {
                 return Err(refused(name, StatusCode::TOO_MANY_REQUESTS));
             }
-            Provider::Refusing if is_hasty && self.rng.random() => return Ok(Some(response(content))),
+            Provider::Refusing if is_hasty && self.rng.random() => return Ok(Some(response(tag(content)))),
             _ => {}
         }
         self.written.insert(name.into(), self.now);
+        self.set(name, content.cloned());
+        Ok(Some(response(self.tags[name].clone())))
+    }
+
+    /// Replaces or removes a file.
+    pub(super) fn set(&mut self, name: &str, content: Option<Vec<u8>>) {
+        if let Some(disk) = &self.disk {
+            super::disk::edit(disk, name, content.as_deref());
+        }
+        self.tags.insert(name.into(), tag(content.as_ref()));
         match content {
-            Some(content) => self.files.insert(name.into(), content.clone()),
+            Some(content) => self.files.insert(name.into(), content),
             None => self.files.remove(name),
         };
-        Ok(Some(response(content)))
+        self.changes += 1;
     }
 
     /// Lets one of the late writes arrive.
@@ -145,6 +164,8 @@ impl Cloud {
         let state = State {
             provider,
             files: Files::new(),
+            changes: 0,
+            disk: (provider == Provider::Directory).then(MemFs::new),
             rng: StdRng::seed_from_u64(seed),
             now: Instant::now(),
             faults: 0.0,
@@ -154,6 +175,7 @@ impl Cloud {
             round_trips: 0,
             read_only: BTreeSet::new(),
             trace: Vec::new(),
+            tags: BTreeMap::new(),
             written: BTreeMap::new(),
             threads: BTreeSet::new(),
             turn: 0,
@@ -166,7 +188,7 @@ impl Cloud {
     }
 
     /// Runs jobs to their end, with their requests interleaved.
-    pub(super) fn interleave(&self, jobs: Vec<Job<'_>>) {
+    pub(super) fn interleave(&self, mut jobs: Vec<Job<'_>>) {
         /// Passes the turn on when a job ends, even by a panic.
         struct Leave<'a>(&'a Cloud, usize);
         impl Drop for Leave<'_> {
@@ -178,6 +200,19 @@ impl Cloud {
         }
 
         let mut state = self.state();
+        if jobs.len() < 2 || state.disk.is_some() {
+            jobs.shuffle(&mut state.rng);
+            let steps = state.disk.as_ref().map(MemFs::steps);
+            drop(state);
+            for job in jobs {
+                job();
+            }
+            let mut state = self.state();
+            if state.disk.as_ref().map(MemFs::steps) != steps {
+                state.read_disk();
+            }
+            return;
+        }
         state.threads = (0..jobs.len()).collect();
         self.pass_turn(&mut state);
         drop(state);
@@ -203,7 +238,8 @@ impl Cloud {
 }
 
 /// One node's connection to the store.
-pub(super) struct Client {
+#[derive(Clone)]
+pub(in crate::publisher) struct Client {
     pub(super) cloud: Cloud,
     pub(super) node: usize,
     pub(super) progress: Progress,
