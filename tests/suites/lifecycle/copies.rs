@@ -217,7 +217,9 @@ fn fsck_and_the_scrubber_repair_the_lists_of_photos() {
     world.run("log fsck HOME").success();
 
     let sound = files_below(&folder);
-    sound.keys().for_each(|name| fs::remove_file(name).unwrap());
+    for name in sound.keys() {
+        fs::remove_file(name).unwrap();
+    }
     fs::write(list, exposing).unwrap();
     let found = world.run("log fsck HOME");
     for said in ["signers: is missing", "runs: is missing", "0: has an entry that is withheld"] {

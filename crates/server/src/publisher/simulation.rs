@@ -59,6 +59,9 @@ const PASS: Duration = Duration::from_mins(5);
 /// Time within which it must remove or report a redacted entry: the rest of one sweep, and another, over two bundles.
 const SWEEPS: Duration = Duration::from_mins(140);
 
+/// The leaf hash and the time for each index.
+type Receipts = Vec<(Digest, u64)>;
+
 /// Returns the index of the entry that an entry erases.
 fn erased_by(entry: &[u8]) -> Option<u64> {
     Some(Erasure::decode(entry)?.tombstone.index.value())
@@ -72,8 +75,8 @@ struct World {
     nodes: Vec<Node>,
     /// The batches up to each checkpoint that was ever signed, by its root and time. A restore continues one of them.
     branches: BTreeMap<String, Vec<Arc<Batch>>>,
-    /// The leaf hash and the time that the receipt for each index has.
-    receipts: Vec<(Digest, u64)>,
+    /// The receipts that any node has issued.
+    receipts: Receipts,
     /// The entries that must stay out of the copy, and those that an operator has ever released.
     redacted: BTreeSet<u64>,
     released: BTreeSet<u64>,
@@ -84,7 +87,7 @@ struct World {
     /// The copy at an earlier time.
     snapshot: Files,
     /// The last log that was read from the copy, with the number of changes that the copy had by then.
-    restored: RefCell<(u64, Result<Vec<(Digest, u64)>, String>)>,
+    restored: RefCell<(u64, Result<Receipts, String>)>,
 }
 
 impl World {
@@ -208,6 +211,7 @@ impl World {
     }
 
     /// Returns the reason why the copy doesn't restore every acknowledged entry with its date.
+    #[expect(clippy::redundant_closure_for_method_calls, reason = "the method is bound to one lifetime")]
     fn loss(&self) -> Option<String> {
         let (changes, mut restored) = (self.cloud.state().changes, self.restored.borrow_mut());
         if restored.0 != changes {
