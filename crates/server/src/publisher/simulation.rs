@@ -249,7 +249,9 @@ impl World {
         let checkpoint = self.survey();
         let id = usize::try_from(self.unique()).unwrap();
         let batches = &self.branches[checkpoint.to_text().as_str()];
-        self.nodes.push(self.blank.with_batches(id, batches, batches.len()));
+        let node = self.blank.with_batches(id, batches, batches.len());
+        node.set_withheld(&self.read(|log| Ok(log.withheld())).unwrap());
+        self.nodes.push(node);
         self.note(format!("node {id} is restored"));
         // This entry stands for the record of the restoration.
         self.attest(self.nodes.len() - 1, 1);

@@ -4,15 +4,20 @@ use std::convert::Infallible;
 
 use jurat_crypto::Digest;
 use jurat_log::{
-    Checkpoint, Fetch, LogReader, Note, TILE_WIDTH, TileCoord, TreeSize,
-    internal::{item_hash, redacted_path},
+    Checkpoint, Fetch, LeafIndex, LogReader, Note, TILE_WIDTH, TileCoord, TreeSize,
+    internal::{Cause, Redaction, bundle_items, item_hash, redacted_path},
 };
 use jurat_member::CouncilHistory;
 
 use super::store::Files;
 use crate::{
     batches::{last_decided, published_batches},
-    publisher::{CHECKPOINT, bucket_reader::unless_shadow},
+    publisher::{
+        CHECKPOINT,
+        bucket_reader::unless_shadow,
+        redactions::{LIST, rows_in},
+    },
+    redactions::Withheld,
     salvage::{LogCopy, LogEnd, Survey, certified_checkpoint},
 };
 
@@ -72,6 +77,29 @@ impl<'a> Restored<'a> {
             return Err(format!("the dates from entry {} on are lost", times.len()));
         }
         Ok(leaves.into_iter().zip(times).collect())
+    }
+
+    /// Returns the entries that a restored node starts to withhold: those in the list, and those with a stand-in, unless
+    /// the log has their erasure.
+    pub(super) fn withheld(&self) -> Withheld {
+        let size = self.checkpoint.size();
+        let is_erased = |decision: Option<u64>| decision.is_some_and(|decision| decision < size.value());
+        let mut withheld = Withheld::default();
+        for bundle in TileCoord::entry_tiles(size) {
+            let content = self.tiles.get(&redacted_path(bundle)).unwrap_or_default();
+            for (index, item) in bundle_items(bundle, &content).unwrap_or_default() {
+                if let Some(stand_in) = Redaction::decode(item)
+                    && !is_erased(stand_in.decision().map(LeafIndex::value))
+                    && let Cause::Withheld(reason) = stand_in.unproven().cause
+                {
+                    withheld.0.insert(index, reason);
+                }
+            }
+        }
+        let rows = rows_in(&self.tiles.get(LIST).unwrap_or_default()).into_values();
+        let rows = rows.filter(|row| row.index < size.value() && !is_erased(row.decision));
+        withheld.0.extend(rows.map(|row| (LeafIndex::new(row.index).unwrap(), row.reason)));
+        withheld
     }
 
     /// Verifies the decision and the checkpoint of every batch, which takes too long for each step.

@@ -101,6 +101,24 @@ fn a_scrubber_keeps_a_withholding_that_only_a_bundle_shows() {
 }
 
 #[test]
+fn a_restored_node_keeps_a_withholding_when_the_list_is_lost() {
+    for is_lost_first in [false, true] {
+        let mut world = World::new(Provider::Conditional, 0, None, 1, 3);
+        world.withhold(0, index(1));
+        world.idle(0);
+        if is_lost_first {
+            world.cloud.state().set("api/v1/redactions", None);
+        }
+        world.lose_disk(0);
+        world.cloud.state().set("api/v1/redactions", None);
+
+        world.run(|_, is_upkeep| !is_upkeep);
+        assert!(world.redacted.contains(&1));
+        assert_eq!((world.receipts.len(), world.exposure()), (4, None));
+    }
+}
+
+#[test]
 fn a_late_write_without_a_condition_is_undone_before_the_next_pass() {
     for name in ["checkpoint", "decisions/0"] {
         let mut world = World::new(Provider::Refusing, 0, None, 1, 1);
