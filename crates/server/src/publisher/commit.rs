@@ -89,6 +89,9 @@ impl Committer {
         if shown < least {
             return Err(PublishError::too_short(shown, least));
         }
+        if self.written.is_none() {
+            source.recall_stand_ins(writer, &tip)?;
+        }
         let rows = source.rows_for(&tip.list)?;
         let is_listed = rows.all == rows_in(tip.list.bytes());
         source.obey(&rows);

@@ -201,7 +201,11 @@ impl Source {
 
     /// Returns the entries that a bundle withholds, of which this node knows nothing. The copy's list may be lost, and the
     /// node may be a snapshot or a clone.
-    fn unknown_withholdings(&self, file: &Fetched, coord: TileCoord) -> Result<Withheld, PublishError> {
+    pub(super) fn unknown_withholdings(
+        &self,
+        file: &Fetched,
+        coord: TileCoord,
+    ) -> Result<Withheld, PublishError> {
         let mut found = Withheld::default();
         if file.name == coord.path() {
             return Ok(found);

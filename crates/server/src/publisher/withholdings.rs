@@ -2,11 +2,17 @@
 
 use std::fs::{self, File};
 
-use jurat_log::LeafIndex;
+use jurat_log::{LeafIndex, TileCoord, TileKind, internal::redacted_path};
 use jurat_store::DiskError;
 use tracing::warn;
 
-use super::{redactions::rows_in, source::Source};
+use super::{
+    inspection::FILES_AT_ONCE,
+    place::{PublishError, Writer},
+    redactions::rows_in,
+    source::Source,
+    tip::Tip,
+};
 use crate::{
     directory::{council_files::replace, layout},
     redactions::Withheld,
@@ -18,6 +24,28 @@ impl Source {
         let own = rows_in(list).into_values().filter(|row| row.by.as_ref() == Some(&self.own_list.node));
         let listed = own.filter_map(|row| Some((LeafIndex::new(row.index).ok()?, row.reason)));
         self.adopt(self.forgotten(Withheld(listed.collect()))?)
+    }
+
+    /// Withholds the entries that have stand-ins in the bundles that a round will write again. The copy's list may be lost,
+    /// and the scrubber would come too late.
+    pub(super) fn recall_stand_ins(
+        &mut self,
+        writer: &mut dyn Writer,
+        tip: &Tip,
+    ) -> Result<(), PublishError> {
+        // An entry that the list has under another node's name stays that node's to release.
+        self.obey(&self.rows_for(&tip.list)?);
+        let decided = self.size_after(tip.decided)?.max(tip.shown);
+        let last = TileCoord::partial(TileKind::Entries, tip.shown);
+        let bundles: Vec<_> =
+            last.into_iter().chain(TileCoord::new_entry_tiles(tip.shown, decided)).collect();
+        for group in bundles.chunks(FILES_AT_ONCE) {
+            let names: Vec<_> = group.iter().copied().map(redacted_path).collect();
+            for (file, bundle) in writer.fetch(&names)?.iter().zip(group) {
+                self.adopt(self.unknown_withholdings(file, *bundle)?)?;
+            }
+        }
+        Ok(())
     }
 
     /// Returns those of a copy's withheld entries that this node neither withholds nor has released.

@@ -101,6 +101,26 @@ fn a_scrubber_keeps_a_withholding_that_only_a_bundle_shows() {
 }
 
 #[test]
+fn a_snapshots_first_round_keeps_a_withholding_that_only_a_bundle_shows() {
+    // Without its checkpoint, the copy gets the full bundle again too.
+    for (withheld, lost) in [(257, &["api/v1/redactions"][..]), (1, &["api/v1/redactions", "checkpoint"])] {
+        let mut world = World::new(Provider::Conditional, 0, None, 1, 259);
+        let snapshot = world.nodes[0].cloned(1);
+        world.withhold(0, index(withheld));
+        world.idle(0);
+        for name in lost {
+            world.cloud.state().set(name, None);
+        }
+
+        world.nodes = vec![snapshot];
+        world.attest(0, 1);
+        world.run(|_, is_upkeep| !is_upkeep);
+        assert!(world.redacted.contains(&withheld));
+        assert_eq!((world.receipts.len(), world.exposure()), (260, None), "{lost:?}");
+    }
+}
+
+#[test]
 fn a_restored_node_keeps_a_withholding_when_the_list_is_lost() {
     for is_lost_first in [false, true] {
         let mut world = World::new(Provider::Conditional, 0, None, 1, 3);
