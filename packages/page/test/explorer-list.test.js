@@ -120,6 +120,14 @@ test("a node that ignores a filter is noticed", async () => {
   await page.unrouteAll();
 });
 
+test("a status without its alarms counts as none", async () => {
+  const status = await (await get(`${council.url}/status`)).json();
+  await page.route(/status$/, (route) => route.fulfill({ json: { ...status, alarms: undefined } }));
+  await page.locator("#lost").waitFor();
+  await page.unrouteAll();
+  await page.locator("#lost").waitFor({ state: "hidden" });
+});
+
 test("the form, a bar of the chart and a federation's page lead to the list", async () => {
   await visit(page, "entries");
   const today = await page.evaluate(() => new Date().toLocaleDateString("sv"));
