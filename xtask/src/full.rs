@@ -24,7 +24,7 @@ use crate::{
 type Part = fn() -> Result<Vec<Step>, String>;
 
 /// The parts in their order. Each installs what it needs.
-const PARTS: [(&str, Part); 19] = [
+const PARTS: [(&str, Part); 20] = [
     ("documentation", || Ok(documentation())),
     ("items", || Ok(compare_items())),
     ("upgrade", || upgrade(&[])),
@@ -33,6 +33,7 @@ const PARTS: [(&str, Part); 19] = [
     ("interop", slow_interop),
     ("lifecycle", || Ok(lifecycle())),
     ("copy", || Ok(attacks_on_the_copy())),
+    ("machines", || Ok(vec![hostile_machines()])),
     ("release", release),
     ("platforms", || platforms(&[])),
     ("browsers", || Ok(browsers())),
@@ -86,6 +87,13 @@ fn lifecycle() -> Vec<Step> {
     let lives = tests("generated_lives").env("JURAT_LIFECYCLE_SEEDS", format!("{first}..{}", first + 100));
     let losses = tests("disks_lost_under_load").env("JURAT_DISK_LOSSES", "20").env("PATH", path_with_peers());
     [peers(), vec![Step::new("lives of a solo log", lives), Step::new("lost disks", losses)]].concat()
+}
+
+/// Runs `attest`, `verify` and `pack` on 200 fresh hostile machines.
+fn hostile_machines() -> Step {
+    let first = RandomState::new().hash_one(()) % 1_000_000_000;
+    let line = with_binary("cargo test --workspace --test suites generated_machines");
+    Step::new("hostile machines", line.env("JURAT_MACHINE_SEEDS", format!("{first}..{}", first + 200)))
 }
 
 /// Plays 2 000 fresh attacks on the writers of a synchronous copy.

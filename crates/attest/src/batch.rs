@@ -2,6 +2,7 @@
 
 mod envelopes;
 mod foreign;
+mod lists;
 mod pause;
 mod photos;
 mod pipeline;
@@ -139,6 +140,7 @@ impl<'a> Batch<'a> {
         agree: impl FnOnce(&[Warning]) -> Result<(), Failure>,
     ) -> Result<(), Failure> {
         let Self { mut rounds, reporter, signer, publishes_names, pause } = self;
+        let _provisional = rounds.provisional();
         let is_routine = rounds.revival() == Revival::Prevented;
         let council = &if is_routine { council.for_routine_call() } else { council.for_one_call() };
 

@@ -1,5 +1,6 @@
 //! Reading and writing of files, and the recognition of those that hold keys.
 
+pub(crate) mod lock;
 pub(crate) mod write;
 
 use std::path::{Path, PathBuf};
@@ -8,7 +9,7 @@ use jurat_crypto::is_secret;
 use jurat_log::restore_text;
 pub(crate) use jurat_verify::internal::files::*;
 
-pub(crate) use self::write::*;
+pub(crate) use self::{lock::lock_directory_of, write::*};
 use crate::secrets;
 
 /// Number of bytes of a file that are searched for a secret key.

@@ -54,10 +54,10 @@ pub mod internal {
     pub mod files {
         pub use crate::files::{
             holds_key, holds_secret,
+            lock::lock_directory_of,
             write::{
-                aside_path, cause, check_place, copy_aside, lock_directory_of, put_new, sync,
-                sync_directory_of, temporary, unsynced, unwritable, write_new, write_new_private,
-                write_whole,
+                aside_path, cause, check_place, copy_aside, put_new, sync, sync_directory_of, temporary,
+                unsynced, unwritable, write_new, write_new_private, write_whole,
             },
         };
     }

@@ -1,7 +1,7 @@
 //! Manifests, plain and private. That of a file on the disk is stored before its digest is signed, because an entry whose
 //! salt is lost proves nothing.
 //!
-//! Manifests are only ever added: the first is `NAME.jurat.json`, and each further one `NAME.ID.jurat.json`.
+//! Attested manifests are never replaced: the first is `NAME.jurat.json`, and each further one `NAME.ID.jurat.json`.
 
 use std::{
     path::{Path, PathBuf},
@@ -41,6 +41,23 @@ pub(crate) struct Writer<'a> {
     pub(crate) evidence: Evidence,
     pub(crate) lines: Lines,
     pub(crate) refuses_changes: bool,
+    /// The new manifests without a salt.
+    pub(crate) created: &'a mut Vec<PathBuf>,
+}
+
+/// Manifests that a batch has created, and that a rerun would create again. Those without a receipt are removed when this is
+/// dropped, since they would keep their files from verifying.
+pub(crate) struct Provisional(pub(crate) Vec<PathBuf>);
+
+impl Drop for Provisional {
+    fn drop(&mut self) {
+        let mut evidence = Evidence::default();
+        for path in &self.0 {
+            if evidence.named_in(parent(path), path).receipts.is_empty() {
+                let _ = std::fs::remove_file(path);
+            }
+        }
+    }
 }
 
 impl Writer<'_> {
@@ -73,10 +90,13 @@ impl Writer<'_> {
 
         let path = store(base, &bytes, self.claim.is_private())
             .map_err(|failure| failure.map(|text| text + "; -o names another directory"))?;
-        if known.iter().any(|other| other.subjects() != manifest.subjects)
-            && known.iter().all(|other| other.path != path)
-        {
-            self.reporter.warn(Warning::FurtherManifest(path.clone()));
+        if known.iter().all(|other| other.path != path) {
+            if known.iter().any(|other| other.subjects() != manifest.subjects) {
+                self.reporter.warn(Warning::FurtherManifest(path.clone()));
+            }
+            if !self.claim.is_private() {
+                self.created.push(path.clone());
+            }
         }
         Ok(Some((Selected { file: path, below: PathBuf::new(), digest: Some(digest) }, changed)))
     }

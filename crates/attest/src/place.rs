@@ -40,7 +40,7 @@ use tempfile::TempPath;
 use self::merge::{is_earlier, merged, origin_of, says_the_same};
 pub(crate) use self::{
     dead::Fresh,
-    room::{Sent, retain_writable},
+    room::{Sent, retain_named, retain_writable},
 };
 use crate::{
     Failure,
@@ -240,11 +240,14 @@ impl Place {
                     return Ok(Kept { path, earlier: None });
                 }
             }
-            if read(&path).is_ok_and(|known| known.as_deref() == Some(receipt)) {
+            // Most files of a repeated run need no change, and so no lock.
+            if read(&path)
+                .is_ok_and(|known| known.is_some_and(|known| makes_redundant(&known, receipt, anchor)))
+            {
                 return Ok(Kept { path, earlier: None });
             }
             // Another thread or process may want the same place, so the file is read and replaced under a lock.
-            let _lock = files::lock_directory_of(&path);
+            let _lock = files::lock_directory_of(&path)?;
             match occupant(&path, attestation, origin, self.content).map_err(unwritable)? {
                 Occupant::Nothing | Occupant::Other => {}
                 Occupant::Empty => {
@@ -283,6 +286,17 @@ impl Place {
         let first = self.first.display();
         Err(Failure::Unreachable(format!("{first} and the places beside it are taken by other files")))
     }
+}
+
+/// Returns true if the `known` receipt is of the same entry and log, and another would add nothing to it.
+fn makes_redundant(known: &str, other: &str, anchor: Option<&Anchor>) -> bool {
+    let entry = |receipt: &str| {
+        Some((Receipt::parse(receipt.as_bytes()).ok()?.extra().to_vec(), origin_of(receipt)?))
+    };
+    known == other
+        || (entry(known).is_some_and(|known| Some(known) == entry(other))
+            && !is_earlier(other, known)
+            && merged(known, other, anchor) == known)
 }
 
 /// Merges another receipt of the same entry into the `known` one at a path. If the result proves a later time than
@@ -392,10 +406,8 @@ fn occupant(
 
 /// Returns the path at which a receipt is kept while its file has other content.
 fn aside(path: &Path, attestation: &Attestation, origin: Option<&Origin>) -> PathBuf {
-    let mut name = OsString::from(".");
-    name.push(path.file_stem().unwrap_or_default());
-    name.push(format!(".{}.{RECEIPT_SUFFIX}", id(attestation, origin)));
-    path.with_file_name(name)
+    let file = path.with_file_name(path.file_stem().unwrap_or_default());
+    files::hidden_path(&file, &format!(".{}.{RECEIPT_SUFFIX}", id(attestation, origin)))
 }
 
 /// Adds the cosignatures of a receipt that was set aside to a new one, if the file has its earlier content

@@ -129,6 +129,8 @@ pub fn main() -> ExitCode {
     };
     #[cfg(unix)]
     let _handover = shared::handover::Handover::begin(&matches);
+    jurat_client::internal::survive_file_size_limit();
+    jurat_verify::internal::waits::observe(files::attest::interruption::tell_wait);
     let context = &context;
     let output = Output::new(arguments.json);
     let outcome = context.check_nodes().and_then(|()| match &arguments.command {
@@ -247,7 +249,7 @@ fn explain(error: &clap::Error) -> ExitCode {
 
 /// Creates the runtime for commands that talk to nodes.
 fn runtime() -> Result<tokio::runtime::Runtime, Failure> {
-    tokio::runtime::Builder::new_multi_thread().enable_all().build().map_err(Failure::unreachable)
+    jurat_client::internal::runtime().map_err(Failure::unreachable)
 }
 
 /// Returns all commands, for tests that read their help.

@@ -10,6 +10,7 @@ mod client;
 pub mod download;
 pub mod key_file;
 pub mod outgoing;
+mod resources;
 pub mod solving;
 pub mod url;
 
@@ -30,6 +31,9 @@ pub mod internal {
         redirect::SendError,
         reticulum::{Line, base_url, check_private_url, http_url, is_private_url, is_url},
         silence::Lapse,
+    };
+    pub use crate::resources::{
+        concurrency, lacks_descriptors, local_runtime, runtime, survive_file_size_limit, unblock,
     };
     pub use jurat_api::url::escape;
     pub use jurat_link::internal::{check_private, check_reachable, keep_private};

@@ -76,7 +76,11 @@ impl Outgoing {
         let routes = Arc::new(Routes::new(config.proxy));
         let tls = Arc::new(Tls::new(config.roots.as_deref())?);
         let connector = Connector { routes: routes.clone(), tls, tcp_timeout, timeout };
-        Ok(Self { client: Client::builder(TokioExecutor::new()).build(connector), routes })
+        let mut builder = Client::builder(TokioExecutor::new());
+        if crate::resources::lacks_descriptors() {
+            builder.pool_max_idle_per_host(0);
+        }
+        Ok(Self { client: builder.build(connector), routes })
     }
 
     /// Returns true if `other` may be asked in place of `named` without leaving a proxy.

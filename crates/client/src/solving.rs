@@ -59,9 +59,12 @@ pub fn solve<W: ProofOfWork<Proof: Send> + Clone + Send + Sync>(
         }
     };
     let found = thread::scope(|scope| {
-        let workers: Vec<_> = (0..threads.get()).map(|_| scope.spawn(work)).collect();
+        // This thread searches too, so the search goes on if the system allows no other.
+        let start = |_| thread::Builder::new().spawn_scoped(scope, work).ok();
+        let workers: Vec<_> = (1..threads.get()).map_while(start).collect();
+        let own = work();
         let stamps = workers.into_iter().filter_map(|worker| worker.join().ok().flatten());
-        stamps.min_by_key(|stamp| stamp.attempt)
+        stamps.chain(own).min_by_key(|stamp| stamp.attempt)
     });
     match found {
         Some(stamp) => Ok(stamp),

@@ -4,32 +4,79 @@ use std::path::{Component, Path, PathBuf};
 
 use jurat_crypto::Digest;
 
-use crate::{Failure, files, manifest::paths, names};
+use crate::{Failure, evidence::parent, files, names};
 
 /// Maximum size of a list, in bytes.
 const MAX_BYTES: usize = 64 << 20;
 
 const EXPECTED: &str = "expected a SHA-256 digest of 64 hex digits and a name, as sha256sum prints them";
 
+/// A name and its digest.
+type Entry = (PathBuf, Digest);
+
 /// Returns the digest that was typed in place of a file. Bare hex digits mean a file if there is one.
 pub fn typed(path: &Path) -> Option<Digest> {
     files::parse_digest(path.to_str()?).ok().filter(|_| path.symlink_metadata().is_err())
 }
 
-/// Reads a list as `sha256sum`, BSD's `sha256` or OpenSSL writes it. The paths stay inside the list's directory.
-pub fn read(path: &Path) -> Result<Vec<(PathBuf, Digest)>, Failure> {
+/// A line of a list.
+#[derive(Debug)]
+pub struct Line {
+    /// The line's number, from 1.
+    pub number: usize,
+    /// The name as it is written, for exclusions.
+    pub name: PathBuf,
+    /// The file that the name stands for.
+    pub file: PathBuf,
+    /// The file's directory, relative to the list's. It is empty for a file elsewhere.
+    pub below: PathBuf,
+    /// The digest that the line gives.
+    pub digest: Digest,
+}
+
+/// Reads a list as `sha256sum`, BSD's `sha256` or OpenSSL writes it. Names are relative to the list's directory. One that
+/// leads out of it and to no file was written on another machine, and stands for its last part.
+pub fn read(path: &Path) -> Result<Vec<Line>, Failure> {
     let bytes = files::read_content(path, MAX_BYTES, "list of checksums")?;
-    parse_beside(&bytes, |name| path.with_file_name(name).symlink_metadata().is_ok())
-        .map_err(|reason| Failure::Usage(format!("{}, {reason}", names::shown(path))))
+    let listed = parse_beside(&bytes, |name| path.with_file_name(name).symlink_metadata().is_ok())
+        .map_err(|reason| Failure::Usage(format!("{}, {reason}", names::shown(path))))?;
+    let dir = files::directory_of(path).canonicalize().ok();
+
+    let mut lines = Vec::with_capacity(listed.len());
+    for (number, (name, digest)) in listed {
+        let mut inner = inside(&name).to_owned();
+        let mut file = path.with_file_name(&inner);
+        if inner != name
+            && let Some(real) = files::located(&path.with_file_name(&name)).filter(|real| real.is_file())
+        {
+            file = match dir.as_ref().and_then(|dir| real.strip_prefix(dir).ok()) {
+                Some(below) => {
+                    inner = below.into();
+                    path.with_file_name(below)
+                }
+                None => real,
+            };
+        }
+        lines.push(Line { number, name, file, below: parent(&inner).into(), digest });
+    }
+    Ok(lines)
 }
 
 /// Parses a list whose files are elsewhere. Every line that `sha256sum -c` would read is either returned or refused.
-pub fn parse(bytes: &[u8]) -> Result<Vec<(PathBuf, Digest)>, String> {
-    parse_beside(bytes, |_| false)
+pub fn parse(bytes: &[u8]) -> Result<Vec<Entry>, String> {
+    let listed = parse_beside(bytes, |_| false)?;
+    Ok(listed.into_iter().map(|(_, (name, digest))| (inside(&name).into(), digest)).collect())
 }
 
-/// Blanks around a name, or bytes that aren't UTF-8, may be an editor's doing. They belong to the name if such a file `exists`.
-fn parse_beside(bytes: &[u8], exists: impl Fn(&Path) -> bool) -> Result<Vec<(PathBuf, Digest)>, String> {
+/// Returns a name if it stays inside the list's directory, and otherwise its last part.
+fn inside(name: &Path) -> &Path {
+    let stays = name.components().all(|part| matches!(part, Component::Normal(_)));
+    if stays { name } else { name.file_name().unwrap_or_default().as_ref() }
+}
+
+/// Returns the entries with their line numbers. Blanks around a name, or bytes that aren't UTF-8, may be an editor's doing.
+/// They belong to the name if such a file `exists`.
+fn parse_beside(bytes: &[u8], exists: impl Fn(&Path) -> bool) -> Result<Vec<(usize, Entry)>, String> {
     let is_utf16 = matches!(bytes, [0 | 0xfe | 0xff, ..] | [_, 0, ..]);
     let text = match files::decode(bytes) {
         Ok(text) => text.into_bytes(),
@@ -42,11 +89,9 @@ fn parse_beside(bytes: &[u8], exists: impl Fn(&Path) -> bool) -> Result<Vec<(Pat
 
     // `sha256sum --zero` ends each line with NUL, and escapes nothing.
     if let Some(lines) = text.strip_suffix(b"\0") {
-        let entry = |line| exact_entry(line).ok_or(EXPECTED.into()).and_then(below_list);
+        let entry = |line| exact_entry(line).ok_or(EXPECTED.into()).and_then(with_path);
         let numbered = (1_usize..).zip(lines.split(|byte| *byte == 0));
-        return numbered
-            .map(|(number, line)| entry(line).map_err(|reason| format!("line {number}: {reason}")))
-            .collect();
+        return numbered.map(|(number, line)| numbered_entry(number, entry(line))).collect();
     }
 
     let line_end = if text.contains(&b'\n') { b'\n' } else { b'\r' };
@@ -62,23 +107,27 @@ fn parse_beside(bytes: &[u8], exists: impl Fn(&Path) -> bool) -> Result<Vec<(Pat
         if line.starts_with("-----") && line.ends_with(" PGP SIGNATURE-----") {
             in_signature = line.starts_with("-----BEGIN");
         } else if !is_remark(line) && (!in_signature || may_be_entry(line)) {
-            listed.push(entry(bytes, &exists).map_err(|reason| format!("line {number}: {reason}"))?);
+            listed.push(numbered_entry(number, entry(bytes, &exists))?);
         }
     }
     Ok(listed)
 }
 
-fn entry(line: &[u8], exists: impl Fn(&Path) -> bool) -> Result<(PathBuf, Digest), String> {
+fn numbered_entry(number: usize, entry: Result<Entry, String>) -> Result<(usize, Entry), String> {
+    Ok((number, entry.map_err(|reason| format!("line {number}: {reason}"))?))
+}
+
+fn entry(line: &[u8], exists: impl Fn(&Path) -> bool) -> Result<Entry, String> {
     let without_return = line.strip_suffix(b"\r").unwrap_or(line);
     if let Some(escaped) = without_return.strip_prefix(b"\\") {
-        return below_list(exact_entry(&unescaped(escaped).ok_or(EXPECTED)?).ok_or(EXPECTED)?);
+        return with_path(exact_entry(&unescaped(escaped).ok_or(EXPECTED)?).ok_or(EXPECTED)?);
     }
     let text =
         str::from_utf8(line.trim_ascii()).map_err(|_| "it is not UTF-8; save it in that encoding".into());
     let tidied = text.and_then(parse_line);
     // Before version 9, `sha256sum` doesn't escape a carriage return.
     let mut readings =
-        [line, without_return].into_iter().filter_map(|line| below_list(exact_entry(line)?).ok());
+        [line, without_return].into_iter().filter_map(|line| with_path(exact_entry(line)?).ok());
     readings.find(|exact| tidied.as_ref() != Ok(exact) && exists(&exact.0)).map_or(tidied, Ok)
 }
 
@@ -113,18 +162,17 @@ fn unescaped(line: &[u8]) -> Option<Vec<u8>> {
     Some(plain)
 }
 
-/// Turns a name into a path, unless it may lead out of the list's directory.
-fn below_list((name, digest): (&[u8], Digest)) -> Result<(PathBuf, Digest), String> {
+/// Turns a name into a path, unless it can't be that of a file.
+fn with_path((name, digest): (&[u8], Digest)) -> Result<Entry, String> {
     #[cfg(unix)]
     let path = Path::new(<std::ffi::OsStr as std::os::unix::ffi::OsStrExt>::from_bytes(name));
     #[cfg(not(unix))]
     let path = Path::new(str::from_utf8(name).map_err(|_| "the name is not UTF-8")?);
 
-    let below: PathBuf = path.components().filter(|part| *part != Component::CurDir).collect();
-    if below.file_name().is_none() || !below.components().all(|part| matches!(part, Component::Normal(_))) {
-        return Err(format!("{} is not below the list's directory", names::shown(path)));
+    if path.file_name().is_none() {
+        return Err(format!("{} is not the name of a file", names::shown(path)));
     }
-    Ok((below, digest))
+    Ok((path.components().filter(|part| *part != Component::CurDir).collect(), digest))
 }
 
 /// Returns false for the headers and the base64 of a PGP signature. `sha256sum` knows no armour, and reads the rest.
@@ -137,7 +185,7 @@ fn has_digest(bytes: &[u8]) -> bool {
 }
 
 /// Parses a line as any common tool, system or editor may have left it.
-fn parse_line(line: &str) -> Result<(PathBuf, Digest), String> {
+fn parse_line(line: &str) -> Result<Entry, String> {
     let tagged = || {
         let rest = line.strip_prefix("SHA256").or_else(|| line.strip_prefix("SHA2-256"))?;
         let (name, hex) = rest.trim_start().strip_prefix('(')?.rsplit_once('=')?;
@@ -152,9 +200,10 @@ fn parse_line(line: &str) -> Result<(PathBuf, Digest), String> {
 
     // Backslashes come from Windows: GNU's escapes occur only in lines that begin with one.
     let name = name.replace('\\', "/");
-    let name = name.trim_start_matches("./");
-    paths::check(&paths::normal(name))?;
-    Ok((name.into(), digest))
+    // To other systems, a path with a drive would be a relative one.
+    let has_drive = matches!(name.as_bytes(), [b'a'..=b'z' | b'A'..=b'Z', b':', b'/', ..]);
+    let name = if has_drive && !cfg!(windows) { &name[2..] } else { &name };
+    with_path((name.as_bytes(), digest))
 }
 
 #[cfg(test)]
@@ -175,11 +224,13 @@ mod tests {
         ] {
             assert_eq!(parse(text.as_bytes()), Ok(vec![("bin/my app".into(), hex)]), "{text}");
         }
+        for name in ["../app", "/build/app", "a/../../app", "C:\\build\\app"] {
+            assert_eq!(parse(format!("{hex}  {name}").as_bytes()), Ok(vec![("app".into(), hex)]), "{name}");
+        }
         for line in [
-            format!("{hex}  ../app"),
-            format!("\\{hex}  ../a\\nb"),
+            format!("{hex}  app/.."),
             format!("\\{hex}  a\\b"),
-            format!("{hex}  /app"),
+            format!("{hex}  /"),
             format!("{hex}{hex}  app"),
             hex.to_string(),
         ] {
@@ -192,26 +243,30 @@ mod tests {
     fn every_line_that_sha256sum_writes_names_its_file() {
         use std::{ffi::OsStr, fs, os::unix::ffi::OsStrExt as _, process::Command};
 
-        let dir = tempfile::tempdir().unwrap();
-        fs::create_dir(dir.path().join("sub")).unwrap();
+        let top = tempfile::tempdir().unwrap();
+        let dir = top.path().join("dist");
+        fs::create_dir_all(dir.join("sub")).unwrap();
         let mut names = vec![b"sub//a".to_vec(), b"./sub/./b".to_vec(), b"c:d".to_vec(), b"a) = b".to_vec()];
+        let absolute =
+            [dir.join("sub/e"), top.path().join("f")].map(|path| path.as_os_str().as_bytes().to_vec());
+        names.extend([b"../g".to_vec(), b"../dist/sub/h".to_vec()].into_iter().chain(absolute));
         for byte in (1..=u8::MAX).filter(|byte| *byte != b'/') {
             names.extend([vec![byte, b'x'], vec![b'y', byte], vec![b'z', byte, b'z']]);
         }
         let names: Vec<&OsStr> = names.iter().map(|name| OsStr::from_bytes(name)).collect();
         let mut expected = Vec::new();
         for name in &names {
-            fs::write(dir.path().join(name), name.as_bytes()).unwrap();
-            expected.push((dir.path().join(name), Digest::of(name.as_bytes())));
+            fs::write(dir.join(name), name.as_bytes()).unwrap();
+            expected.push((dir.join(name).canonicalize().unwrap(), Digest::of(name.as_bytes())));
         }
 
         for options in [&["--text"][..], &["--binary"], &["--tag"], &["--zero"], &["--tag", "--zero"]] {
             let written =
                 Command::new("sha256sum").args(options).arg("--").args(&names).current_dir(&dir).output();
-            let list = dir.path().join("SUMS");
+            let list = dir.join("SUMS");
             fs::write(&list, written.unwrap().stdout).unwrap();
             let listed =
-                read(&list).unwrap().into_iter().map(|(name, digest)| (dir.path().join(name), digest));
+                read(&list).unwrap().into_iter().map(|line| (line.file.canonicalize().unwrap(), line.digest));
             assert!(listed.eq(expected.iter().cloned()), "{options:?}");
         }
     }
@@ -222,7 +277,7 @@ mod tests {
         let armoured = |line: String| parse(format!("-----BEGIN PGP SIGNATURE-----\n{line}\n").as_bytes());
         assert_eq!(armoured(format!("{hex}  app")), Ok(vec![("app".into(), hex)]));
         assert_eq!(armoured("A".repeat(64)), Ok(Vec::new()));
-        assert!(armoured(format!("{hex}  ../app")).is_err());
+        assert!(armoured(format!("{hex}  ..")).is_err());
         assert!(parse(format!("#\0\n{hex}  apps\n").as_bytes()).is_err());
     }
 }

@@ -13,7 +13,7 @@ use std::{
 use jurat_crypto::is_secret;
 
 pub use self::{digests::*, text::*};
-use crate::Failure;
+use crate::{Failure, waits};
 
 /// The extension of receipts. The receipt of a file lies beside it: `NAME.jurat`.
 pub const RECEIPT_SUFFIX: &str = "jurat";
@@ -68,9 +68,15 @@ pub fn read_start(path: &Path, limit: usize, what: &str) -> Result<Vec<u8>, Fail
     let unreadable =
         |error: io::Error| Failure::Unreachable(format!("can't read {what} {}: {error}", path.display()));
     let mut content = Vec::with_capacity(limit.min(8192));
-    let file = File::open(path).map_err(unreadable)?;
+    let file = open(path).map_err(unreadable)?;
     file.take(limit as u64).read_to_end(&mut content).map_err(unreadable)?;
     Ok(content)
+}
+
+/// Opens a file for reading, and says so if that may wait.
+fn open(path: &Path) -> io::Result<File> {
+    waits::report_pipe(path);
+    File::open(path)
 }
 
 /// Reads a file of at most `limit` bytes. A larger one can't be of the expected kind.

@@ -33,3 +33,7 @@ pub mod pack {
 pub mod threads {
     pub use crate::threads::*;
 }
+
+pub mod waits {
+    pub use crate::waits::*;
+}

@@ -31,6 +31,7 @@ mod statement;
 mod threads;
 mod verdict;
 mod verifier;
+mod waits;
 mod watch;
 mod witnesses;
 

@@ -1,15 +1,20 @@
 //! Exclusions as people type them. Each is a pattern inside the named folders, and also a path from the working
 //! directory, as a shell completes it.
 
+mod doubts;
+
 use std::{
     ffi::OsStr,
     path::{Path, PathBuf},
 };
 
+use self::doubts::{Reading, foreign_syntax};
 use crate::{
     Failure,
+    checksums::Line,
     files::located,
     manifest::{exclusions::Exclusions, paths},
+    names,
 };
 
 /// The files that macOS and Windows leave in a folder when somebody looks at it, and on a card when they mount it.
@@ -71,6 +76,10 @@ impl Omissions {
             .map_err(Failure::Usage)
     }
 
+    pub const fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
     /// Starts on a folder. A path inside it is left out, even if a walk skips it for another reason.
     pub fn enter(&mut self, dir: &Path) -> Root {
         let root = Root::of(dir);
@@ -87,6 +96,13 @@ impl Omissions {
             omission.pattern.cover(&name)
                 || omission.inside(root).is_some_and(|rest| leads(rest, name.split('/')))
         })
+    }
+
+    /// Returns true if a line of the list in a folder is excluded, as it is written or by the file that it stands for.
+    pub fn cover_listed(&mut self, root: &Root, line: &Line) -> bool {
+        let inner = line.below.join(line.file.file_name().unwrap_or_default());
+        self.cover(root, &inner)
+            || (inner != line.name && (self.cover(root, &line.name) || self.cover_named(&line.file)))
     }
 
     /// Returns true if a path that the user named is excluded.
@@ -119,6 +135,29 @@ impl Omissions {
         let mut texts = LITTER.map(String::from).to_vec();
         texts.extend(self.0.iter().flat_map(|omission| omission.signed(dir, &root)));
         Exclusions::new(texts).map_err(Failure::Usage)
+    }
+
+    /// Fails if an exclusion may not mean what was typed. `kept` has the files that none has covered, each with its path
+    /// inside the folder that the user named.
+    pub fn check_meaning(&self, kept: &[(PathBuf, String)]) -> Result<(), String> {
+        for Omission { typed, is_used, exists, .. } in &self.0 {
+            if !is_used && let Some(advice) = foreign_syntax(typed) {
+                return Err(format!("--exclude {typed} excludes nothing: {advice}"));
+            }
+            let readings = Reading::all_of(typed, *is_used, *exists);
+            for (file, name) in kept {
+                if let Some(depth) = readings.iter().find_map(|reading| reading.depth_above(name)) {
+                    let missed = names::shown(file.ancestors().nth(depth).unwrap_or(file));
+                    let otherwise =
+                        if *is_used { "exclude the others by their paths" } else { "drop this option" };
+                    return Err(format!(
+                        "--exclude {typed} doesn't cover {missed}, but may be meant to: to leave that out, give the path \
+                         {missed}; to attest it, {otherwise}"
+                    ));
+                }
+            }
+        }
+        Ok(())
     }
 
     /// Returns the exclusions that had no effect, each with whether it names an existing path.

@@ -2,11 +2,12 @@
 
 mod outage;
 pub(crate) mod poll;
+mod workers;
 
 use std::{
     ffi::OsStr,
     future::ready,
-    sync::{Arc, Mutex, PoisonError, mpsc},
+    sync::{Arc, Mutex, PoisonError},
     time::{Duration, Instant},
 };
 
@@ -16,15 +17,14 @@ use jurat_client::{
     internal::Servers,
     outgoing::{Outgoing, OutgoingConfig},
 };
-use tokio::{
-    runtime::{Builder, Handle, Runtime},
-    sync::Semaphore,
-};
+use tokio::sync::Semaphore;
 
 use self::outage::Outage;
+pub use self::workers::Pending;
+pub(crate) use self::workers::Workers;
 use crate::{
     Anchor, Failure, Source,
-    threads::OPEN_REQUESTS,
+    threads::{OPEN_REQUESTS, concurrency},
     view::{Candidate, MAX_VIEW_AGE, View},
 };
 
@@ -64,24 +64,6 @@ struct KeptView {
     polled_at: Instant,
 }
 
-/// A request that is under way.
-#[derive(Debug)]
-#[doc(hidden)]
-pub struct Pending<T>(mpsc::Receiver<T>);
-
-impl<T> Pending<T> {
-    pub fn wait(self) -> Result<T, Failure> {
-        self.0.recv().map_err(Failure::unreachable)
-    }
-}
-
-/// The threads that make requests. Unlike a bare runtime, they can be used and dropped inside another one.
-#[derive(Debug)]
-pub(crate) struct Workers {
-    handle: Handle,
-    runtime: Option<Runtime>,
-}
-
 impl Location {
     /// Names a log by a URL such as `https://log.example`, or else by a directory. Several URLs of one log are
     /// separated by commas. Nothing is read yet.
@@ -106,7 +88,7 @@ impl Location {
     }
 
     fn start(place: download::Source, getter: Getter, client: Option<Client>) -> Result<Self, Failure> {
-        let room = Arc::new(Semaphore::new(OPEN_REQUESTS));
+        let room = Arc::new(Semaphore::new(concurrency(OPEN_REQUESTS)));
         Ok(Self {
             place,
             getter,
@@ -244,7 +226,7 @@ impl Location {
         self.client.as_ref().ok_or_else(|| Failure::unreachable("a directory answers no questions"))
     }
 
-    /// Starts a request on the threads that own this location's connections.
+    /// Starts a request on the thread that owns this location's connections.
     pub fn spawn<T: Send + 'static>(&self, request: impl Future<Output = T> + Send + 'static) -> Pending<T> {
         self.workers.spawn(request)
     }
@@ -290,34 +272,6 @@ impl Source for Location {
 
     fn polled_view(&self, anchor: Option<&Anchor>) -> Option<Result<View, Failure>> {
         self.client.is_some().then(|| self.view(anchor))
-    }
-}
-
-impl Workers {
-    pub(crate) fn start() -> Result<Self, Failure> {
-        let runtime = Builder::new_multi_thread().enable_all().build().map_err(Failure::unreachable)?;
-        Ok(Self { handle: runtime.handle().clone(), runtime: Some(runtime) })
-    }
-
-    pub(crate) fn run<T: Send + 'static>(
-        &self,
-        request: impl Future<Output = T> + Send + 'static,
-    ) -> Result<T, Failure> {
-        self.spawn(request).wait()
-    }
-
-    fn spawn<T: Send + 'static>(&self, request: impl Future<Output = T> + Send + 'static) -> Pending<T> {
-        let (sender, receiver) = mpsc::channel();
-        self.handle.spawn(async move { sender.send(request.await).is_ok() });
-        Pending(receiver)
-    }
-}
-
-impl Drop for Workers {
-    fn drop(&mut self) {
-        if let Some(runtime) = self.runtime.take() {
-            runtime.shutdown_background();
-        }
     }
 }
 

@@ -65,12 +65,12 @@ pub enum Listed {
 }
 
 impl Listed {
-    /// `dir` is the real path of the list's directory. A link must not make a stranger's list read the reader's other files.
+    /// `dir` is the real path of the list's directory. A stranger's list must not read the reader's other files.
     fn of(file: &Path, dir: Option<&Path>) -> Self {
         match file.canonicalize() {
             Err(error) if error.kind() == ErrorKind::NotFound => Self::Unread("there is no such file"),
             Ok(real) if dir.is_some_and(|dir| !real.starts_with(dir)) => {
-                Self::Unread("a link leads out of the list's directory")
+                Self::Unread("it is outside the list's directory")
             }
             Ok(real) if !real.is_file() => Self::Unread("it is not a regular file"),
             // A file that can't be reached gets its error when it is read.
@@ -168,17 +168,17 @@ impl Targets {
     fn listed(&mut self, list: &Path, reads_files: bool) -> Result<(), Failure> {
         let real_dir = files::directory_of(list).canonicalize().ok();
         let root = Root::of(files::directory_of(list));
-        for (name, digest) in checksums::read(list)? {
-            if self.omissions.cover(&root, &name) {
-                self.left_out.add(&name, "excluded");
+        for line in checksums::read(list)? {
+            if self.omissions.cover_listed(&root, &line) {
+                self.left_out.add(&line.name, "excluded");
             } else {
-                let target = Target::of(&list.with_file_name(&name), parent(&name), &mut self.evidence);
+                let target = Target::of(&line.file, &line.below, &mut self.evidence);
                 let listed = if reads_files {
                     Listed::of(&target.file, real_dir.as_deref())
                 } else {
                     Listed::Unread("the file may differ")
                 };
-                self.add(Target { digest: Some(digest), listed: Some(listed), ..target });
+                self.add(Target { digest: Some(line.digest), listed: Some(listed), ..target });
             }
         }
         Ok(())

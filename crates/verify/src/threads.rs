@@ -1,6 +1,9 @@
 //! Work on many files at a time.
 
-use std::{num::NonZero, panic::resume_unwind, thread};
+use std::{num::NonZero, panic::resume_unwind, sync::mpsc, thread};
+
+#[cfg(feature = "online")]
+pub(crate) use jurat_client::internal::concurrency;
 
 /// Maximum number of requests that are under way at a node. The manual's reverse proxy allows a reader twice as many.
 pub(crate) const OPEN_REQUESTS: usize = 16;
@@ -12,22 +15,35 @@ pub fn busy_threads() -> usize {
     2 * thread::available_parallelism().map_or(1, NonZero::get)
 }
 
-/// Divides items among threads, and returns their results in order. Each thread gets neighbouring items.
+/// Returns the number of jobs, up to `wanted`, for which the process has enough descriptors.
+#[cfg(not(feature = "online"))]
+pub(crate) const fn concurrency(wanted: usize) -> usize {
+    wanted
+}
+
+/// Divides items among up to this many threads, and returns their results in order. Each thread gets neighbouring items.
 pub fn in_parallel<T: Send, R: Send>(
     threads: usize,
     mut all: Vec<T>,
     act: impl Fn(Vec<T>) -> Vec<R> + Sync,
 ) -> Vec<R> {
-    let (share, act) = (all.len().div_ceil(threads), &act);
+    let act = &act;
     thread::scope(|scope| {
-        let mut others = Vec::new();
-        while all.len() > share {
-            let last = all.split_off(all.len() - share);
-            others.push(scope.spawn(move || act(last)));
+        // The shares depend on the number of threads that the system allows, so those start first.
+        let start = |_| {
+            let (sender, share) = mpsc::channel();
+            let thread = thread::Builder::new().spawn_scoped(scope, move || share.recv().map(act)).ok()?;
+            Some((sender, thread))
+        };
+        let others: Vec<_> = (1..concurrency(threads).min(all.len())).map_while(start).collect();
+        for (served, (sender, _)) in others.iter().enumerate() {
+            let share = all.len() / (others.len() + 1 - served);
+            let _ = sender.send(all.split_off(all.len() - share));
         }
+
         let mut results = act(all);
-        for other in others.into_iter().rev() {
-            results.append(&mut other.join().unwrap_or_else(|panic| resume_unwind(panic)));
+        for (_, other) in others.into_iter().rev() {
+            results.extend(other.join().unwrap_or_else(|panic| resume_unwind(panic)).into_iter().flatten());
         }
         results
     })

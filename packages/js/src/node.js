@@ -3,7 +3,7 @@
 // @ts-expect-error: the package is checked without the types of Node.js, which browsers lack
 import { constants, copyFile, link, readdir, readFile, rm, stat, writeFile } from "node:fs/promises";
 // @ts-expect-error: the package is checked without the types of Node.js
-import { basename, dirname } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { randomBytes } from "@noble/hashes/utils.js";
 import { equal, hash, hex, toBytes, utf8 } from "./bytes.js";
 import { parseCheckpoint } from "./checkpoint.js";
@@ -92,8 +92,9 @@ async function saveAtFirst(places, content, mode, isSame) {
   }
   for (const place of places) if (await hasIt(place)) return place;
 
-  // A reader never sees half a file, and of two writers only one gets a name.
-  const draft = `${places[0]}.${hex(randomBytes(8))}.tmp`;
+  // A reader never sees half a file, and of two writers only one gets a name. The draft's own name is short, since the
+  // receipt's may just fit, and hidden, so that `jurat attest -r` never logs it.
+  const draft = join(dirname(places[0]), `.jurat-${hex(randomBytes(8))}`);
   try {
     await writeFile(draft, content, { flag: "wx", mode, flush: true });
     for (const place of places) if ((await putNew(draft, place)) || (await hasIt(place))) return place;

@@ -77,7 +77,7 @@ export class Source {
     } catch (error) {
       if (this.signal?.aborted) throw this.signal.reason ?? new DOMException("the request was stopped", "AbortError");
       if (error instanceof Unreadable) throw error;
-      throw new Unreachable("registry", "the log can't be reached; check its URL");
+      throw new Unreachable("registry", certificateFault(error) ?? "the log can't be reached; check its URL");
     } finally {
       clearTimeout(timer);
       this.signal?.removeEventListener("abort", abort);
@@ -151,4 +151,11 @@ async function exchange(address, body, signal) {
   }
   const { status, headers } = response;
   return { status, headers, body: new Uint8Array(await new Blob(pieces).arrayBuffer()) };
+}
+
+/** Says why Node.js has refused a certificate. Browsers don't tell. @param {unknown} error */
+function certificateFault(error) {
+  const { code = "", message = "" } = /** @type {{ cause?: { code?: string, message?: string } }} */ (error)?.cause ?? {};
+  // After a colon or a semicolon, the library names the host or its own flags.
+  return /CERT|LEAF_SIGNATURE/.test(code) ? `the log's certificate is refused: ${message.split(/[:;]/)[0]}` : null;
 }

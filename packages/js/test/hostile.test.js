@@ -1,7 +1,9 @@
 // Inputs that are made to stall or crash a verifier, and secrets in the wrong place.
 
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { readFileSync } from "node:fs";
+import { createServer } from "node:https";
 import { test } from "node:test";
 import { inspect } from "node:util";
 import { excludedPart } from "../src/exclusion.js";
@@ -19,6 +21,16 @@ test("repetitive inputs near the size limits are refused", async () => {
     assert.equal((await verify(file, receipt, text)).failed, "policy");
   }
   assert.equal(excludedPart("a".repeat(255), [`${"*a".repeat(100)}b`]), null);
+});
+
+test("a refused certificate is named as the cause", async (context) => {
+  const [cert, key] = ["valid.pem", "server.key"].map((name) =>
+    readFileSync(new URL(`../../../tests/vectors/tls/${name}`, import.meta.url)),
+  );
+  const server = createServer({ cert, key }).listen(0, "127.0.0.1");
+  context.after(() => server.close());
+  await once(server, "listening");
+  await assert.rejects(find(file, `https://127.0.0.1:${server.address().port}`, policy), /certificate is refused: \w/);
 });
 
 test("a missing receipt is an unreadable one", async () => {

@@ -188,6 +188,13 @@ describe("a newsroom", { skip }, () => {
     assert.equal(String(log.read("ours/race.jurat")), "not a receipt");
   });
 
+  test("a receipt whose name just fits is saved", async () => {
+    const name = "n".repeat(249);
+    log.write(name, "long");
+    await saveReceipt(log.path(name), await sign("long", { name }));
+    assert.ok(strictly(name).valid);
+  });
+
   test("the package refuses the same secrets as the program", async () => {
     log.write("leak", "leak");
     function programAccepts(caption) {

@@ -7,6 +7,9 @@ import json
 import os
 import pathlib
 import re
+import socketserver
+import ssl
+import threading
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 from unittest import mock
@@ -179,6 +182,24 @@ class Newsroom(unittest.TestCase):
         self.assertEqual(len(paths), len(results))
         self.assertCountEqual(os.listdir(ours.parent), os.listdir(theirs.parent))
         self.assertEqual(kept.read_bytes(), b"not a receipt")
+
+    def test_a_receipt_whose_name_just_fits_is_saved_without_threads(self):
+        file = self.log.write("n" * 249, b"long")
+        with mock.patch("threading.Thread.start", side_effect=RuntimeError("can't start new thread")) as start:
+            jurat.save_receipt(file, self.attest(file))
+            self.assertFalse(jurat.find(file, [self.log.url, f"{self.log.url}/"], self.log.anchor).absent)
+        start.assert_called()
+        self.assertTrue(self.strictly(file.name)["valid"])
+
+    def test_a_refused_certificate_is_named_as_the_cause(self):
+        tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        tls.load_cert_chain(*(PACKAGE / "../../tests/vectors/tls" / name for name in ("valid.pem", "server.key")))
+        with socketserver.TCPServer(("127.0.0.1", 0), socketserver.BaseRequestHandler) as server:
+            server.socket = tls.wrap_socket(server.socket, server_side=True)
+            threading.Thread(target=server.serve_forever, daemon=True).start()
+            with self.assertRaisesRegex(jurat.Failure, r"certificate is refused: \w"):
+                jurat.find(b"file", f"https://127.0.0.1:{server.server_address[1]}", self.log.anchor)
+            server.shutdown()
 
     def test_the_package_refuses_the_same_secrets_as_the_program(self):
         for caption in (*map(spelt, CAPTIONS["secret"]), DESK.export().decode()):

@@ -8,6 +8,7 @@ mod import;
 mod keys;
 mod library;
 mod lost;
+mod machines;
 mod manifests;
 mod model;
 mod packs;

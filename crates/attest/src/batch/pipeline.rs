@@ -6,19 +6,21 @@
 //!
 //! A stage ends when the one before it has ended. It ignores a failure to pass its work on: the next stage is gone only if the
 //! batch has failed or a thread has panicked, and both are reported.
+//!
+//! If threads or descriptors are scarce, the caller's thread takes each request through all stages.
 
 use std::{
     iter::once,
     mem::take,
     sync::{
         OnceLock,
-        mpsc::{self, Receiver, Sender, SyncSender},
+        mpsc::{self, Receiver, SyncSender},
     },
     thread,
     time::{Duration, Instant},
 };
 
-use jurat_client::Client;
+use jurat_client::{Client, internal::lacks_descriptors};
 use jurat_log::Attestation;
 use jurat_verify::internal::Pending;
 
@@ -32,7 +34,7 @@ use crate::{
     Council, Event, Failure,
     council::CheckedLog,
     event::Reporter,
-    place::Sent,
+    place::{Sent, retain_named},
     standing::{Repetition, Repetitions, retractions::Sieve},
 };
 
@@ -82,11 +84,22 @@ struct Drafts {
 
 type Outcomes = Vec<Result<(Saved, Attestation), Failure>>;
 
+/// The results so far.
+#[derive(Default)]
+struct Tally {
+    /// The number of saved receipts.
+    saved: usize,
+    /// The statements among them that the log had before.
+    repetitions: Repetitions,
+}
+
 pub(super) struct Pipeline<'a> {
     council: &'a Council,
     log: &'a CheckedLog,
     reporter: &'a Reporter<'a>,
     pause: &'a Pause,
+    /// Time for which a request waits for room at an overloaded node.
+    patience: Duration,
     /// The first failure that concerns all files. No further request is sent after it.
     failure: OnceLock<Failure>,
 }
@@ -105,24 +118,20 @@ impl<'a> Pipeline<'a> {
         let patience = if all > 1 { IMPORT_PATIENCE } else { Duration::ZERO };
         reporter.tell(Event::Sending(all));
 
-        let (to_send, requests) = mpsc::sync_channel(OPEN_REQUESTS);
-        // The threads at both ends of this channel each hold one more open request.
-        let (to_await, open_requests) = mpsc::sync_channel(OPEN_REQUESTS - 2);
-        let (to_draft, answers) = mpsc::sync_channel(OPEN_REQUESTS);
-        let (to_place, drafts) = mpsc::sync_channel(OPEN_REQUESTS);
-        // Drafts must not wait for a caller who is slow to take events. The number of files bounds this channel.
-        let (to_report, outcomes) = mpsc::channel();
-
-        let pipeline = Self { council, log, reporter, pause, failure: OnceLock::new() };
-        let (saved, repetitions) = thread::scope(|scope| {
-            let pipeline = &pipeline;
-            scope.spawn(move || pipeline.sign(first, rounds, &to_send));
-            scope.spawn(move || pipeline.send(requests, patience, &to_await));
-            scope.spawn(move || pipeline.await_answers(open_requests, &to_draft));
-            scope.spawn(move || pipeline.draft(answers, &to_place));
-            scope.spawn(move || pipeline.place(&drafts, &to_report));
-            pipeline.report(outcomes)
-        });
+        let pipeline = Self { council, log, reporter, pause, patience, failure: OnceLock::new() };
+        let mut tally = Tally::default();
+        let mut work = Some((first, rounds));
+        if !lacks_descriptors() {
+            pipeline.run_on_threads(&mut work, &mut tally);
+        }
+        if let Some((first, rounds)) = work {
+            pipeline.sign(first, rounds, |request| {
+                if let Some(answer) = pipeline.send(request).and_then(|open| pipeline.await_answer(open)) {
+                    pipeline.report(pipeline.place(once(pipeline.draft(answer))), &mut tally);
+                }
+            });
+        }
+        let Tally { saved, repetitions } = tally;
 
         match pipeline.failure.into_inner() {
             None => {
@@ -139,16 +148,54 @@ impl<'a> Pipeline<'a> {
         }
     }
 
-    fn sign(&self, first: Vec<Prepared>, mut rounds: Rounds<'_>, next: &SyncSender<Request>) {
+    /// Gives each stage a thread. The work stays where it is if the system refuses one.
+    fn run_on_threads(&self, work: &mut Option<(Vec<Prepared>, Rounds<'_>)>, tally: &mut Tally) {
+        let (to_send, requests) = mpsc::sync_channel(OPEN_REQUESTS);
+        // The threads at both ends of this channel each hold one more open request.
+        let (to_await, open_requests) = mpsc::sync_channel(OPEN_REQUESTS - 2);
+        let (to_draft, answers) = mpsc::sync_channel(OPEN_REQUESTS);
+        let (to_place, drafts) = mpsc::sync_channel(OPEN_REQUESTS);
+        // Drafts must not wait for a caller who is slow to take events. The number of files bounds this channel.
+        let (to_report, outcomes) = mpsc::channel();
+
+        let place = move || {
+            while let Ok(first) = drafts.recv() {
+                // All drafts that are ready share one sync.
+                let _ = to_report.send(self.place(once(first).chain(drafts.try_iter().take(OPEN_REQUESTS))));
+            }
+        };
+        let sign = move || {
+            if let Some((first, rounds)) = work.take() {
+                self.sign(first, rounds, |request| drop(to_send.send(request)));
+            }
+        };
+        // The stage that takes the work starts last.
+        let stages: [Box<dyn FnOnce() + Send + '_>; 5] = [
+            Box::new(place),
+            Box::new(move || forward(answers, &to_place, |answer| Some(self.draft(answer)))),
+            Box::new(move || forward(open_requests, &to_draft, |open| self.await_answer(open))),
+            Box::new(move || forward(requests, &to_await, |request| self.send(request))),
+            Box::new(sign),
+        ];
+        thread::scope(|scope| {
+            let _ = stages
+                .into_iter()
+                .try_for_each(|stage| thread::Builder::new().spawn_scoped(scope, stage).map(drop));
+            for outcomes in outcomes {
+                self.report(outcomes, tally);
+            }
+        });
+    }
+
+    fn sign(&self, first: Vec<Prepared>, mut rounds: Rounds<'_>, mut next: impl FnMut(Request)) {
         let mut sieve = Sieve::new(self.council, self.log, rounds.revival(), rounds.reviser());
+        let origin = self.log.origin();
         let mut round = first;
         loop {
-            for request in into_requests(sieve.sift(round, rounds.left(), self.reporter)) {
-                if next.send(request).is_err() {
-                    return;
-                }
-            }
-            if rounds.left() == 0 {
+            let mut sifted = sieve.sift(round, rounds.left(), self.reporter);
+            retain_named(&mut sifted, origin.as_ref(), |failure| self.reporter.fail(failure));
+            into_requests(sifted).into_iter().for_each(&mut next);
+            if rounds.left() == 0 || self.failure.get().is_some() {
                 return;
             }
             // Each round must see the withdrawals that were logged during the one before.
@@ -160,80 +207,65 @@ impl<'a> Pipeline<'a> {
         }
     }
 
-    fn send(&self, requests: Receiver<Request>, patience: Duration, next: &SyncSender<OpenRequest>) {
-        for Request { files, body } in requests {
-            if self.failure.get().is_some() {
-                return;
-            }
-            let client = match self.log.node() {
-                Ok(client) => client,
-                Err(failure) => return self.fail(failure),
-            };
-            let answer = self.council.location.spawn(post(client, files.len(), body, patience));
-            let _ = next.send(OpenRequest { files, answer });
+    fn send(&self, Request { files, body }: Request) -> Option<OpenRequest> {
+        if self.failure.get().is_some() {
+            return None;
         }
+        let client = self.log.node().map_err(|failure| self.fail(failure)).ok()?;
+        let answer = self.council.location.spawn(post(client, files.len(), body, self.patience));
+        Some(OpenRequest { files, answer })
     }
 
-    /// Awaits the answers in the order of their requests. It goes on after a failure, since what is logged needs its receipt.
-    fn await_answers(&self, requests: Receiver<OpenRequest>, next: &SyncSender<Answer>) {
-        for OpenRequest { files, answer } in requests {
-            match answer.wait().flatten() {
-                Ok(lines) => drop(next.send(Answer { files, lines })),
-                Err(failure) => self.fail(self.council.report(failure)),
-            }
-        }
+    /// Awaits an answer even after a failure, since what is logged needs its receipt.
+    fn await_answer(&self, OpenRequest { files, answer }: OpenRequest) -> Option<Answer> {
+        let lines =
+            answer.wait().flatten().map_err(|failure| self.fail(self.council.report(failure))).ok()?;
+        Some(Answer { files, lines })
     }
 
-    fn draft(&self, answers: Receiver<Answer>, next: &SyncSender<Drafts>) {
-        for Answer { files, lines } in answers {
-            let busy = self.pause.busy();
-            let drafts =
-                receipts::draft_all(files, &lines_of(&lines.text), lines.retry_after, self.council, self.log);
-            let _ = next.send(Drafts { drafts, busy });
-        }
+    fn draft(&self, Answer { files, lines }: Answer) -> Drafts {
+        let busy = self.pause.busy();
+        let drafts =
+            receipts::draft_all(files, &lines_of(&lines.text), lines.retry_after, self.council, self.log);
+        Drafts { drafts, busy }
     }
 
-    fn place(&self, drafts: &Receiver<Drafts>, next: &Sender<Outcomes>) {
-        while let Ok(first) = drafts.recv() {
-            // All drafts that are ready share one sync.
-            let ready = once(first).chain(drafts.try_iter().take(OPEN_REQUESTS));
-            let (ready, busy): (Vec<_>, Vec<_>) = ready.map(|Drafts { drafts, busy }| (drafts, busy)).unzip();
-            let outcomes = receipts::keep_all(ready.into_iter().flatten().collect(), self.log);
-            drop(busy);
-            let _ = next.send(outcomes);
-        }
+    fn place(&self, ready: impl Iterator<Item = Drafts>) -> Outcomes {
+        let (ready, _busy): (Vec<_>, Vec<_>) = ready.map(|Drafts { drafts, busy }| (drafts, busy)).unzip();
+        receipts::keep_all(ready.into_iter().flatten().collect(), self.log)
     }
 
-    /// Returns the number of saved receipts, and the statements among them that the log had before.
-    fn report(&self, outcomes: Receiver<Outcomes>) -> (usize, Repetitions) {
-        let mut count = 0;
-        let mut repetitions = Repetitions::default();
-        for outcomes in outcomes {
-            let mut receipts = Vec::with_capacity(outcomes.len());
-            for outcome in outcomes {
-                match outcome {
-                    Ok((mut saved, attestation)) => {
-                        self.reporter.warn_of(std::mem::take(&mut saved.warnings));
-                        for size in &mut saved.other_sizes {
-                            self.reporter.warn_of(std::mem::take(&mut size.warnings));
-                        }
-                        let index = saved.logged.index;
-                        if self.log.had(index) {
-                            repetitions.add(Repetition { file: saved.file.clone(), index, attestation });
-                        }
-                        receipts.push(saved);
+    fn report(&self, outcomes: Outcomes, tally: &mut Tally) {
+        let mut receipts = Vec::with_capacity(outcomes.len());
+        for outcome in outcomes {
+            match outcome {
+                Ok((mut saved, attestation)) => {
+                    self.reporter.warn_of(std::mem::take(&mut saved.warnings));
+                    for size in &mut saved.other_sizes {
+                        self.reporter.warn_of(std::mem::take(&mut size.warnings));
                     }
-                    Err(failure) => self.reporter.fail(failure),
+                    let index = saved.logged.index;
+                    if self.log.had(index) {
+                        tally.repetitions.add(Repetition { file: saved.file.clone(), index, attestation });
+                    }
+                    receipts.push(saved);
                 }
+                Err(failure) => self.reporter.fail(failure),
             }
-            count += receipts.len();
-            self.reporter.tell(Event::Saved(receipts));
         }
-        (count, repetitions)
+        tally.saved += receipts.len();
+        self.reporter.tell(Event::Saved(receipts));
     }
 
     fn fail(&self, failure: Failure) {
         self.failure.get_or_init(|| failure);
+    }
+}
+
+/// Passes the results of a stage on to the next, in order.
+fn forward<I, O>(input: Receiver<I>, next: &SyncSender<O>, stage: impl FnMut(I) -> Option<O>) {
+    for output in input.into_iter().filter_map(stage) {
+        let _ = next.send(output);
     }
 }
 

@@ -11,7 +11,7 @@ use jurat_crypto::Digest;
 use jurat_verify::internal::{Evidence, LeftOut, evidence::privacy::Private};
 
 use super::{
-    Files,
+    Files, lists,
     selection::{Selected, Selection},
 };
 use crate::{Failure, Warning, event::Reporter, files, names};
@@ -83,16 +83,13 @@ impl Guard {
     }
 }
 
-/// Returns the directories that may have the listed files which aren't beside their list, as after
-/// `(cd dist && sha256sum *) > SHA256SUMS`. It tries the list's and the working directory, and their subfolders.
+/// Returns the directories that may have the listed files which aren't beside their list.
 fn homes_of_listed(list: &Path, listed: &[Selected]) -> Vec<PathBuf> {
     let absent: BTreeSet<_> = listed.iter().filter(|one| !one.file.exists()).map(|one| &one.below).collect();
-    let near = BTreeSet::from([Path::new("."), files::directory_of(list)]);
-    let inner = near.iter().flat_map(|dir| dir.read_dir()).flatten().flatten().map(|entry| entry.path());
-    let roots =
-        near.iter().map(PathBuf::from).chain(inner).filter(|root| !absent.is_empty() && root.is_dir());
+    let roots = if absent.is_empty() { Vec::new() } else { lists::origins(list) };
     roots
-        .flat_map(|root| absent.iter().map(move |below| root.join(below)))
+        .iter()
+        .flat_map(|root| absent.iter().map(|below| root.join(below)))
         .filter(|dir| dir.is_dir())
         .collect()
 }

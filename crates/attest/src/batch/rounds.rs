@@ -26,7 +26,7 @@ use crate::{
         exclusions::Exclusions,
         folder::{Folder, Kind},
     },
-    manifests,
+    manifests::{self, Provisional},
     place::{Place, Sent, note_vacancies, retain_writable},
     revision::Reviser,
     sidecar::{Sidecar, with_own_name},
@@ -52,6 +52,8 @@ pub(super) struct Unsigned<'a> {
     photos: Photos,
     revival: Revival,
     before: Before,
+    /// The manifests that are new, and have no salt.
+    created: Vec<PathBuf>,
     /// True once a file has passed the guard.
     has_signed: bool,
     placed: vec::IntoIter<(Selected, Place)>,
@@ -109,6 +111,7 @@ impl<'a> Rounds<'a> {
             Revival::Prevented
         };
         let mut changed = HashMap::new();
+        let mut created = Vec::new();
         let (mut placed, claim, before) = if claim.has_manifest() {
             let placed = write_manifests(
                 &files,
@@ -116,7 +119,7 @@ impl<'a> Rounds<'a> {
                 claim,
                 purpose,
                 (&guard, &omissions),
-                &mut changed,
+                (&mut changed, &mut created),
                 reporter,
             )?;
             // From here on the files are manifests, whose digests reveal nothing.
@@ -151,6 +154,7 @@ impl<'a> Rounds<'a> {
                 photos,
                 revival,
                 before,
+                created,
                 has_signed: false,
                 placed: placed.into_iter(),
             }
@@ -164,6 +168,14 @@ impl<'a> Rounds<'a> {
         out: Option<&Path>,
     ) -> Result<Self, Failure> {
         read_envelopes(path, signer, out).map(Self::Signed)
+    }
+
+    /// Returns the manifests that must not stay without a receipt.
+    pub(super) fn provisional(&self) -> Provisional {
+        match self {
+            Self::Signed(_) => Provisional(Vec::new()),
+            Self::Files(unsigned) => Provisional(unsigned.created.clone()),
+        }
     }
 
     /// Lets the rounds ask a council for the earlier statements about photos.
@@ -407,7 +419,7 @@ fn write_manifests(
     claim: &Claim,
     purpose: Purpose,
     (guard, omissions): (&Guard, &Omissions),
-    changed: &mut HashMap<PathBuf, Vec<PathBuf>>,
+    (changed, created): (&mut HashMap<PathBuf, Vec<PathBuf>>, &mut Vec<PathBuf>),
     reporter: &Reporter<'_>,
 ) -> Result<Vec<(Selected, Place)>, Failure> {
     if request.out.as_deref().and_then(Sidecar::of).is_some() {
@@ -423,6 +435,7 @@ fn write_manifests(
         evidence: Evidence::default(),
         lines: Lines::new(request.out.as_deref()),
         refuses_changes: request.refuses_changes,
+        created,
     };
     let mut placed = Vec::new();
     for (selected, base) in files.iter().zip(bases) {

@@ -9,11 +9,13 @@ use std::{
 use jurat_crypto::Digest;
 use jurat_verify::internal::{Evidence, LeftOut, Omissions, Root, clutter};
 
+use super::lists;
 use crate::{
-    Claim, Failure, Warning, checksums,
+    Claim, Failure, Warning,
+    checksums::{self, Line},
     event::Reporter,
     files::{self, unreadable},
-    manifest::folder::Folder,
+    manifest::{folder::Folder, paths},
     names,
     secrets::is_key,
     sidecar::{Kind, Sidecar, is_hidden},
@@ -28,7 +30,7 @@ const MAX_KEY_BYTES: usize = 4096;
 pub struct Files {
     /// Files, folders, or digests written as `sha256:HEX`. A folder needs `recursive`, or a claim with a manifest.
     pub paths: Vec<PathBuf>,
-    /// A list such as `SHA256SUMS`, whose digests are attested without reading the files (`--checksums`).
+    /// A list such as `SHA256SUMS`, whose digests are attested (`--checksums`). A line fails if its file is there and differs.
     pub checksums: Option<PathBuf>,
     /// Attests every file in the folders, except receipts, links, hidden files, recycle bins, thumbnails and secret keys (`-r`).
     pub recursive: bool,
@@ -68,8 +70,10 @@ pub(super) struct Selection {
     pub(super) omissions: Omissions,
     /// The directories whose files were selected one by one.
     pub(super) walked: Vec<PathBuf>,
-    /// Files and directories that can't be read.
+    /// Files and directories that can't be read, and stale lines of a list.
     pub(super) unreadable: Vec<Failure>,
+    /// Only if there are exclusions: the files that they don't cover, each with its path inside the named folder.
+    kept: Vec<(PathBuf, String)>,
 }
 
 impl Selection {
@@ -97,7 +101,14 @@ impl Selection {
             }
         }
         if let Some(list) = &request.checksums {
-            selection.add_listed(list)?;
+            selection.add_listed(list, request.out.as_deref())?;
+        }
+        for rendition in claim.photo.iter().flat_map(|photo| &photo.renditions) {
+            if selection.omissions.cover_named(rendition) {
+                let message =
+                    format!("the rendition {} is excluded; nothing was sent", names::shown(rendition));
+                return Err(Failure::Usage(message));
+            }
         }
         Ok(selection)
     }
@@ -118,6 +129,8 @@ impl Selection {
         } else if !is_dir || claim.has_manifest() {
             if is_dir && !request.exclude.is_empty() {
                 self.try_exclusions(path)?;
+            } else if !is_dir {
+                self.note_kept(path, || below_working_directory(path));
             }
             self.files.push(Selected { file: path.into(), below: PathBuf::new(), digest: None });
         } else if request.recursive {
@@ -135,29 +148,31 @@ impl Selection {
     /// Notes which exclusions apply in a folder that gets a manifest.
     fn try_exclusions(&mut self, dir: &Path) -> Result<(), Failure> {
         let root = self.omissions.enter(dir);
-        for name in Folder::list(dir, &self.omissions.signed(dir)?)?.excluded {
+        let folder = Folder::list(dir, &self.omissions.signed(dir)?)?;
+        for name in folder.excluded {
             self.omissions.cover(&root, name.as_ref());
         }
+        self.kept.extend(folder.entries.into_iter().map(|entry| (entry.path, entry.name)));
         Ok(())
+    }
+
+    fn note_kept(&mut self, file: &Path, inner: impl FnOnce() -> PathBuf) {
+        if !self.omissions.is_empty() {
+            self.kept.push((file.into(), paths::spell(&inner())));
+        }
     }
 
     /// Stops the batch if an exclusion seems to miss what the user meant, since nothing leaves a log again.
     pub(super) fn check_exclusions(&self, request: &Files, reporter: &Reporter<'_>) -> Result<(), Failure> {
-        for (pattern, exists) in self.omissions.unused() {
-            if exists {
-                return Err(Failure::Usage(format!(
-                    "--exclude {pattern} excludes nothing: that path is not among the files to attest; nothing was sent"
-                )));
-            }
-            let relative = request.paths.iter().filter(|file| file.is_relative() && file.is_file());
-            if let Some(dir) = relative.flat_map(|file| file.ancestors()).find(|dir| dir.ends_with(pattern)) {
-                return Err(Failure::Usage(format!(
-                    "--exclude {pattern} excludes nothing: for files that are named one by one, give the path {}; nothing was sent",
-                    names::shown(dir)
-                )));
-            }
-            reporter.warn(Warning::IdleExclusion(pattern.into()));
+        if let Some((pattern, _)) = self.omissions.unused().find(|(_, exists)| *exists) {
+            return Err(Failure::Usage(format!(
+                "--exclude {pattern} excludes nothing: that path is not among the files to attest; nothing was sent"
+            )));
         }
+        self.omissions
+            .check_meaning(&self.kept)
+            .map_err(|doubt| Failure::Usage(doubt + "; nothing was sent"))?;
+        reporter.warn_of(self.omissions.unused().map(|(pattern, _)| Warning::IdleExclusion(pattern.into())));
 
         // A shell turns `DIR --exclude DIR/*.raw` into one exclusion, and further files to attest.
         let excluded: Vec<_> = request.exclude.iter().map(Path::new).filter(|path| path.exists()).collect();
@@ -176,14 +191,25 @@ impl Selection {
         Ok(())
     }
 
-    fn add_listed(&mut self, list: &Path) -> Result<(), Failure> {
+    fn add_listed(&mut self, list: &Path, out: Option<&Path>) -> Result<(), Failure> {
         let root = Root::of(files::directory_of(list));
-        for (name, digest) in checksums::read(list)? {
-            if self.omissions.cover(&root, &name) {
-                self.left_out.add(&name, "excluded");
-            } else {
-                let below = name.parent().unwrap_or(Path::new("")).into();
-                self.files.push(Selected { file: list.with_file_name(name), below, digest: Some(digest) });
+        let mut lines = Vec::new();
+        let mut seen = HashSet::new();
+        for line in checksums::read(list)? {
+            if self.omissions.cover_listed(&root, &line) {
+                self.left_out.add(&line.name, "excluded");
+            } else if seen.insert((line.file.clone(), line.digest)) {
+                self.note_kept(&line.name, || below_working_directory(&line.name));
+                lines.push(line);
+            }
+        }
+
+        for checked in lists::check(list, lines, out) {
+            match checked {
+                Ok(Line { file, below, digest, .. }) => {
+                    self.files.push(Selected { file, below, digest: Some(digest) })
+                }
+                Err(failure) => self.unreadable.push(failure),
             }
         }
         Ok(())
@@ -235,6 +261,7 @@ impl Selection {
                 let content = read_small(&path, &entry);
                 if !content.as_deref().is_some_and(is_key) {
                     let digest = content.as_deref().map(Digest::of);
+                    self.note_kept(&path, || below.join(&name));
                     self.files.push(Selected { file: path, below: below.into(), digest });
                     continue;
                 }
@@ -243,6 +270,12 @@ impl Selection {
             self.left_out.add(&path, reason);
         }
     }
+}
+
+/// Returns the part of a path that it doesn't share with the working directory.
+fn below_working_directory(path: &Path) -> PathBuf {
+    let here = std::env::current_dir().unwrap_or_default();
+    here.ancestors().find_map(|above| path.strip_prefix(above).ok()).unwrap_or(path).into()
 }
 
 /// Reads a file that is small enough to be a key. An error is reported when the file is hashed.

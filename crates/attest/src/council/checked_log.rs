@@ -8,7 +8,7 @@ use std::{
 
 use jurat_client::{Client, LoggedReceipt};
 use jurat_council::CouncilHistory;
-use jurat_log::{Checkpoint, Note, Receipt};
+use jurat_log::{Checkpoint, Note, Origin, Receipt};
 use jurat_verify::{
     Location,
     internal::{Candidate, Lookup, View},
@@ -56,6 +56,12 @@ impl CheckedLog {
     /// repetition with the old receipt.
     pub(crate) const fn had(&self, index: u64) -> bool {
         index < self.size
+    }
+
+    /// Returns the log's origin, unless the log is empty.
+    pub(crate) fn origin(&self) -> Option<Origin> {
+        let note = self.view.nodes().find_map(|node| node.note.get())?;
+        Some(Checkpoint::parse(note.text()).ok()?.origin().clone())
     }
 
     /// Returns the node that gets the next submission.

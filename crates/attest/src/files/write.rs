@@ -4,18 +4,20 @@ use std::{
     fs::File,
     io::{self, Write},
     path::{Path, PathBuf},
-    sync::{Mutex, MutexGuard, PoisonError},
 };
 
 use jurat_crypto::Digest;
 use jurat_log::restore_text;
+use jurat_verify::internal::waits;
 use tempfile::{NamedTempFile, TempPath};
 
-use super::{affixed, digest, directory_of, holds_secret, read_start};
+use super::{affixed, digest, directory_of, holds_secret, lock_directory_of, read_start};
 use crate::Failure;
 
 /// Number of bytes of a file that are read to recognise its kind. No result that is read whole is larger.
 const MAX_RESULT_BYTES: usize = 2 << 20;
+/// Length in bytes up to which all common file systems accept a name.
+pub(crate) const PORTABLE_NAME_BYTES: usize = 128;
 
 /// Writes a file whole or not at all: into a temporary file beside it, which is then renamed. A link stays, and
 /// its target is written; a device or pipe is written to directly.
@@ -27,6 +29,7 @@ pub fn write_whole(path: &Path, content: &[u8]) -> Result<(), Failure> {
     }
     let written = match path.metadata() {
         Ok(there) if !there.is_file() && !there.is_dir() => {
+            waits::report_pipe(path);
             File::options().write(true).open(path).and_then(|mut special| special.write_all(content))
         }
         Ok(_) => {
@@ -74,7 +77,26 @@ pub fn copy_aside(path: &Path) -> Result<PathBuf, Failure> {
 
 /// Returns the hidden path that keeps a file's content with this digest.
 pub fn aside_path(path: &Path, content: &Digest) -> PathBuf {
-    affixed(".", path, &format!(".{}", &content.to_string()[..8]))
+    hidden_path(path, &format!(".{}", &content.to_string()[..8]))
+}
+
+/// Returns a path with a dot before its name, and a suffix. If the file system refuses so long a name, a digest replaces the
+/// end of the old one.
+pub(crate) fn hidden_path(path: &Path, suffix: &str) -> PathBuf {
+    let hidden = affixed(".", path, suffix);
+    if !is_too_long(&hidden) {
+        return hidden;
+    }
+    let name = path.file_name().unwrap_or_default();
+    let start = name.to_string_lossy();
+    let start = &start[..start.floor_char_boundary(PORTABLE_NAME_BYTES / 2)];
+    path.with_file_name(format!(".{start}~{}{suffix}", &Digest::of(name.as_encoded_bytes()).to_string()[..8]))
+}
+
+/// Returns true if the file system refuses a name for its length.
+pub(crate) fn is_too_long(path: &Path) -> bool {
+    path.file_name().is_some_and(|name| name.len() > PORTABLE_NAME_BYTES)
+        && path.symlink_metadata().is_err_and(|error| error.kind() == io::ErrorKind::InvalidFilename)
 }
 
 /// Like [`write_whole`], but for a new file. Returns false if somebody has created it in the meantime.
@@ -100,7 +122,7 @@ pub fn put_new(file: TempPath, path: &Path) -> Result<bool, Failure> {
         Err(failed) if failed.error.kind() == io::ErrorKind::AlreadyExists => Ok(false),
         // exFAT and some network drives have neither hard links nor a rename that refuses to replace.
         Err(failed) => {
-            let _lock = lock_directory_of(path);
+            let _lock = lock_directory_of(path)?;
             if path.symlink_metadata().is_ok() {
                 return Ok(false);
             }
@@ -118,14 +140,6 @@ pub fn unwritable(path: &Path, error: &io::Error) -> Failure {
 pub fn cause(error: &io::Error) -> String {
     let inner = error.get_ref().and_then(|error| error.source());
     inner.map_or_else(|| error.to_string(), ToString::to_string)
-}
-
-/// Keeps other threads and processes of `jurat` from replacing files beside this one, until the result is dropped.
-/// On a file system that can't lock directories, only threads are kept out.
-pub fn lock_directory_of(path: &Path) -> (Option<File>, MutexGuard<'static, ()>) {
-    static THREADS: Mutex<()> = Mutex::new(());
-    let threads = THREADS.lock().unwrap_or_else(PoisonError::into_inner);
-    (File::open(directory_of(path)).ok().filter(|directory| directory.lock().is_ok()), threads)
 }
 
 /// Creates a file with this content beside its destination and syncs it to the disk. It is removed if it is not

@@ -60,7 +60,7 @@ impl Place {
                 continue;
             }
             // Another process may have replaced the file while the log was asked.
-            let _lock = files::lock_directory_of(&path);
+            let _lock = files::lock_directory_of(&path)?;
             if read(&path).is_ok_and(|now| now.as_ref() == Some(&known)) {
                 let evidence = evidence_path(&path, &known);
                 fs::rename(&path, &evidence).map_err(|error| cant_write(&evidence, &error))?;
@@ -73,7 +73,7 @@ impl Place {
 
 /// Returns the path that keeps a dead receipt.
 pub(super) fn evidence_path(path: &Path, receipt: &str) -> PathBuf {
-    files::aside_path(path, &Digest::of(receipt.as_bytes())).with_added_extension("fork")
+    files::hidden_path(path, &format!(".{}.fork", &Digest::of(receipt.as_bytes()).to_string()[..8]))
 }
 
 /// Returns true if two receipts of one log show by themselves that it has forked between them.

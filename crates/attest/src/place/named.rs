@@ -9,7 +9,7 @@ use super::{
     dead::{are_forked, evidence_path},
     merge::{has_line, is_earlier, joined, note_of, origin_of},
     read,
-    room::{ROOM_FOR_CHECKPOINT, check_room},
+    room::{ROOM_FOR_CHECKPOINT, Trials},
 };
 use crate::{
     Failure,
@@ -25,7 +25,7 @@ pub fn check_receipt_place(path: &Path) -> Result<(), Failure> {
     if place.exists() && !place.is_file() {
         return Ok(());
     }
-    check_room(directory_of(&place), ROOM_FOR_CHECKPOINT).map_err(|error| {
+    Trials::default().reserve(directory_of(&place), &[ROOM_FOR_CHECKPOINT]).map_err(|error| {
         let (path, error) = (path.display(), files::cause(&error));
         Failure::Unreachable(format!("can't write the receipt {path}: {error}; nothing was sent"))
     })
@@ -42,7 +42,7 @@ pub fn write_receipt(path: &Path, receipt: &str) -> Result<Option<PathBuf>, Fail
     if !path.exists() && files::write_new(path, receipt.as_bytes())? {
         return Ok(None);
     }
-    let _lock = files::lock_directory_of(path);
+    let _lock = files::lock_directory_of(path)?;
     check_named(path)?;
     let known = if path.is_file() { read(path).map_err(|error| cant_write(path, &error))? } else { None };
     let Some(known) = known.filter(|known| !known.is_empty()) else {
@@ -75,7 +75,7 @@ pub fn write_receipt(path: &Path, receipt: &str) -> Result<Option<PathBuf>, Fail
 /// Adds the signatures of `cosigned` to the receipt at a path. Returns false if another command has replaced it by
 /// a receipt of another entry or checkpoint.
 pub fn add_signatures(path: &Path, cosigned: &str) -> Result<bool, Failure> {
-    let _lock = files::lock_directory_of(path);
+    let _lock = files::lock_directory_of(path)?;
     let known = read(path).map_err(|error| cant_write(path, &error))?.unwrap_or_default();
     let subject = |receipt: &str| {
         Some((Receipt::parse(receipt.as_bytes()).ok()?.index(), note_of(receipt)?.text().clone()))

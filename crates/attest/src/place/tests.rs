@@ -6,7 +6,7 @@ use jurat_log::{
     TreeSize,
 };
 
-use super::{dead::are_forked, named::add_signatures, room::check_free, *};
+use super::{dead::are_forked, named::add_signatures, room::Trials, *};
 use crate::batch::Prepared;
 
 fn key(seed: u8) -> SigningKey {
@@ -70,7 +70,7 @@ fn names(dir: &Path) -> Vec<String> {
 fn the_name_of_a_missing_directory_is_no_place() {
     let dir = tempfile::tempdir().unwrap();
     for (name, is_free) in [("receipts", true), ("receipts/", false), ("receipts/..", false)] {
-        assert_eq!(check_free(&dir.path().join(name)).is_ok(), is_free, "{name}");
+        assert_eq!(Trials::default().check_free(&dir.path().join(name)).is_ok(), is_free, "{name}");
     }
 }
 

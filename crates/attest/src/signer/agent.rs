@@ -4,9 +4,11 @@ use std::{
     env,
     io::{self, Read, Write},
     path::PathBuf,
+    time::{Duration, Instant},
 };
 
 use jurat_crypto::{Signature, VerifyingKey};
+use jurat_verify::internal::waits;
 use ssh_key::{
     encoding::Encode,
     public::{Ed25519PublicKey, KeyData},
@@ -16,6 +18,8 @@ const SIGN_REQUEST: u8 = 13;
 const SIGN_RESPONSE: u8 = 14;
 /// Maximum size of an answer, in bytes. One with an Ed25519 signature has 88.
 const MAX_ANSWER_BYTES: usize = 1024;
+/// Time limit for a signature. An agent may ask its owner before each.
+const TIMEOUT: Duration = Duration::from_mins(1);
 
 /// The address of the user's agent.
 #[derive(Debug, Clone)]
@@ -34,7 +38,17 @@ impl Agent {
         stream.write_all(&request(key, message).map_err(|error| io::Error::other(error.to_string()))?)?;
 
         let mut length = [0; 4];
-        stream.read_exact(&mut length)?;
+        let start = Instant::now();
+        // A read of one byte loses nothing when it times out.
+        while let Err(error) = stream.read_exact(&mut length[..1]) {
+            if error.kind() != io::ErrorKind::WouldBlock {
+                return Err(error);
+            }
+            if waits::report("ssh-agent to sign").is_break() || start.elapsed() > TIMEOUT {
+                return Err(io::Error::other(format!("no response within {} s", start.elapsed().as_secs())));
+            }
+        }
+        stream.read_exact(&mut length[1..])?;
         let mut buffer = [0; MAX_ANSWER_BYTES];
         let answer = buffer.get_mut(..u32::from_be_bytes(length) as usize);
         let answer = answer.ok_or_else(|| io::Error::other("its answer is too long"))?;
@@ -52,12 +66,9 @@ impl Agent {
 
     #[cfg(unix)]
     fn connect(&self) -> io::Result<impl Read + Write> {
-        /// An agent may ask its owner before each signature.
-        const PATIENCE: std::time::Duration = std::time::Duration::from_mins(1);
-
         let stream = std::os::unix::net::UnixStream::connect(&self.0)?;
-        stream.set_read_timeout(Some(PATIENCE))?;
-        stream.set_write_timeout(Some(PATIENCE))?;
+        stream.set_read_timeout(Some(jurat_client::internal::LONG_WAIT))?;
+        stream.set_write_timeout(Some(TIMEOUT))?;
         Ok(stream)
     }
 

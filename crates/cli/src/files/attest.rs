@@ -1,7 +1,7 @@
 //! `jurat attest`
 
 mod attestor;
-mod interruption;
+pub(crate) mod interruption;
 mod printing;
 
 use std::{
@@ -59,7 +59,7 @@ pub(crate) struct Arguments {
     /// Files to attest, or their digests as sha256:HEX; with -r, --manifest or --private also directories
     #[arg(value_name = "FILE", required_unless_present_any = ["dsse", "checksums"])]
     files: Vec<PathBuf>,
-    /// Attest the digests in a list such as SHA256SUMS, without reading the files
+    /// Attest the digests in a list such as SHA256SUMS; a line fails if its file is there and differs
     #[arg(long, value_name = "FILE", conflicts_with = "dsse")]
     checksums: Option<PathBuf>,
     /// Keep the statement in FILE.jurat.json and log its digest: for a whole folder, or a large predicate
@@ -310,9 +310,8 @@ fn submit(
         Batch::of_files(signer, &arguments.files(), &arguments.claim(output)?, &on_event)?
     };
 
-    let runtime = crate::runtime()?;
     if batch.count() > 1 {
-        interruption::watch(&runtime, &batch.pause());
+        interruption::watch(batch.pause());
     }
     let submitted = batch.submit_if(council, |warnings| {
         let mut risks: Vec<_> = warnings.iter().filter_map(revival_in).collect();

@@ -77,6 +77,9 @@ pub(crate) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
         return Err(Failure::Usage("the name of a pack must end with .zip".into()));
     }
 
+    // The node must not learn the files' digests for a pack that can't be written.
+    files::check_place(out, "a pack", |_| false)?;
+
     let typed = signers::read(arguments.policy.as_deref(), arguments.council.as_deref(), arguments.network)?;
     let anchor = context.target(Some(node.as_ref()), typed, Demand::Witnesses)?;
     let history = context.location(node)?.view(anchor.as_ref())?.first().history()?;

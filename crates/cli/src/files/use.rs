@@ -109,7 +109,7 @@ fn remember(context: &Context, arguments: &Arguments, path: &Path, output: Outpu
     let Sources { sources, mut notes } = Sources::read(context, &arguments.sources, arguments.network, path)?;
 
     places::create_directory(files::directory_of(path)).map_err(|error| files::unwritable(path, &error))?;
-    let _lock = files::lock_directory_of(path);
+    let _lock = files::lock_directory_of(path)?;
     let mut text = if places::is_absent(path) { ConfigText::new() } else { ConfigText::read(path)? };
     let known = text.parse_to_edit(path)?;
     if sources.is_empty() && known.council.is_none() && !arguments.federation.is_empty() {

@@ -105,6 +105,7 @@ impl Context {
 fn tell(notice: Notice<'_>) {
     match notice {
         Notice::Waiting(awaited) => tell_wait(awaited),
+        Notice::StillWaiting(awaited) => tell_once(&format!("waiting for {awaited}")),
         Notice::StandIn(node) => tell_once(&format!("{node} answers in place of the node that you named")),
         Notice::LeftOut(node) => {
             tell_once(&format!("{node} didn't show its checkpoint in time, so it was not compared"));

@@ -3,10 +3,12 @@
 use std::{
     future::{Ready, ready},
     io,
+    net::{SocketAddr, ToSocketAddrs as _},
     pin::Pin,
     sync::Arc,
     task::{Context, Poll},
     time::Duration,
+    vec,
 };
 
 use hyper::{
@@ -16,6 +18,7 @@ use hyper::{
 use hyper_util::{
     client::legacy::connect::{
         Connected, Connection, HttpConnector,
+        dns::Name,
         proxy::{SocksV5, Tunnel},
     },
     rt::TokioIo,
@@ -72,7 +75,7 @@ impl Connector {
     }
 
     async fn tcp(&self, url: &Uri) -> Result<Stream, ConnectError> {
-        let mut tcp = HttpConnector::new();
+        let mut tcp = HttpConnector::new_with_resolver(Resolver);
         tcp.enforce_http(false);
         tcp.set_nodelay(true);
         tcp.set_connect_timeout(Some(self.tcp_timeout));
@@ -145,6 +148,24 @@ impl Service<Uri> for Connector {
 
     fn call(&mut self, url: Uri) -> Self::Future {
         Box::pin(self.clone().connect(url))
+    }
+}
+
+/// The system's resolver. Unlike the library's, it also works in a process that may start no thread.
+#[derive(Clone)]
+struct Resolver;
+
+impl Service<Name> for Resolver {
+    type Response = vec::IntoIter<SocketAddr>;
+    type Error = io::Error;
+    type Future = Pin<Box<dyn Future<Output = io::Result<Self::Response>> + Send>>;
+
+    fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Poll::Ready(Ok(()))
+    }
+
+    fn call(&mut self, name: Name) -> Self::Future {
+        Box::pin(async { crate::resources::unblock(move || (name.as_str(), 0).to_socket_addrs()).await? })
     }
 }
 

@@ -19,7 +19,7 @@ use tokio::{
 
 use super::{
     Outgoing,
-    known_nodes::{KnownNodes, LONG_WAIT, Notice},
+    known_nodes::{KnownNodes, LONG_WAIT, Notice, VERY_LONG_WAIT},
     password::without_passwords,
     progress::Progress,
     proxy::Routes,
@@ -360,7 +360,12 @@ impl Servers {
             return result;
         }
         let server = without_passwords(&self.urls[self.in_order()[0]]);
-        (self.notify)(Notice::Waiting(&format!("{awaited} from {server}")));
+        let awaited = format!("{awaited} from {server}");
+        (self.notify)(Notice::Waiting(&awaited));
+        if let Ok(result) = timeout(VERY_LONG_WAIT, &mut request).await {
+            return result;
+        }
+        (self.notify)(Notice::StillWaiting(&awaited));
         request.await
     }
 

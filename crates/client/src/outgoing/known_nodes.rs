@@ -7,6 +7,9 @@ use super::silence::Lapses;
 /// Time after which a command says what it waits for.
 pub const LONG_WAIT: Duration = Duration::from_secs(3);
 
+/// Further time after which it also says so without a terminal.
+pub(super) const VERY_LONG_WAIT: Duration = Duration::from_secs(12);
+
 /// The state that all clients of a command share, so that the command waits for a frozen node only once.
 #[derive(Debug, Default)]
 pub struct KnownNodes {
@@ -22,6 +25,8 @@ pub struct KnownNodes {
 pub enum Notice<'a> {
     /// A slow request waits for the thing described.
     Waiting(&'a str),
+    /// The request has waited for so long that a script's log should show it too.
+    StillWaiting(&'a str),
     /// The node at this URL has responded without being named.
     StandIn(&'a str),
     /// The checkpoint of the named node at this URL came too late to be compared.

@@ -13,7 +13,7 @@ use data_encoding::HEXLOWER;
 use jurat_crypto::{Digest, ParseDigestError};
 use sha2::{Digest as _, Sha512};
 
-use super::unreadable;
+use super::{open, unreadable};
 use crate::{Failure, names};
 
 /// Returns the SHA-256 digest of a file of any size.
@@ -30,7 +30,7 @@ pub fn sha512(path: &Path) -> Result<String, Failure> {
 
 /// Hashes a file. One that changes meanwhile is refused, since it may never have had the bytes that were read.
 fn hash<T>(path: &Path, read: impl FnOnce(&File) -> io::Result<T>) -> Result<T, Failure> {
-    let hashed = File::open(path).and_then(|file| {
+    let hashed = open(path).and_then(|file| {
         let before = version(&file)?;
         let hash = read(&file)?;
         if version(&file)? != before {

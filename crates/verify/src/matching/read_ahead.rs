@@ -14,6 +14,7 @@ use jurat_crypto::Digest;
 use crate::{
     files,
     targets::{Listed, Target},
+    threads::concurrency,
 };
 
 /// Runs `judge` with a function that returns the digest of the target at a position, if that is a readable regular file.
@@ -30,8 +31,10 @@ pub(super) fn with_digests<T>(
     let claim = || Some(next.fetch_add(1, Ordering::Relaxed)).filter(|place| *place < targets.len());
 
     thread::scope(|scope| {
-        for _ in 0..thread::available_parallelism().map_or(1, NonZero::get).min(targets.len()) {
-            scope.spawn(|| {
+        let cores = thread::available_parallelism().map_or(1, NonZero::get);
+        for _ in 1..concurrency(cores.min(targets.len()) + 1) {
+            // If the system refuses a thread, the judge hashes the files itself.
+            let _ = thread::Builder::new().spawn_scoped(scope, || {
                 while let Some(place) = claim() {
                     digest_at(place);
                 }

@@ -1,6 +1,9 @@
 //! One pass over a log's entries. Indexes know a key only together with its name, and can leave entries out.
 
-use std::{sync::mpsc, thread};
+use std::{
+    sync::{Mutex, PoisonError, mpsc},
+    thread,
+};
 
 use jurat_crypto::VerifyingKey;
 use jurat_log::{
@@ -10,7 +13,7 @@ use jurat_log::{
 };
 use jurat_trust::SignedOperation;
 
-use crate::{Failure, tiles::OpenedLog};
+use crate::{Failure, threads::concurrency, tiles::OpenedLog};
 
 /// Maximum number of bundles that are fetched and checked at a time.
 const MAX_READERS: usize = 8;
@@ -25,22 +28,28 @@ pub fn each_entry(
 ) -> Result<(), Failure> {
     let width = TILE_WIDTH as u64;
     let bundles = from / width..log.bundles();
-    let others = bundles.clone().step_by(BUNDLES_PER_READER).take(MAX_READERS).skip(1);
+    let others = bundles.clone().step_by(BUNDLES_PER_READER).take(concurrency(MAX_READERS)).skip(1);
     let mut others = others.map(|_| log.reopen()).collect::<Result<Vec<_>, _>>()?;
     let stride = others.len() + 1;
     let is_of_council = may_have_redactions(&log.checkpoint);
 
+    let readers: Vec<_> = others.iter_mut().chain([log]).map(Mutex::new).collect();
+    let read =
+        |turn: usize, bundle| readers[turn].lock().unwrap_or_else(PoisonError::into_inner).bundle(bundle);
+
     thread::scope(|scope| {
         let mut queues = Vec::new();
-        for (turn, reader) in others.iter_mut().chain([log]).enumerate() {
+        for turn in 0..stride {
             let (sender, receiver) = mpsc::sync_channel(0);
             let mut share = bundles.clone().skip(turn).step_by(stride);
-            scope.spawn(move || share.all(|bundle| sender.send(reader.bundle(bundle)).is_ok()));
+            let read_ahead = move || share.all(|bundle| sender.send(read(turn, bundle)).is_ok());
+            let _ = thread::Builder::new().spawn_scoped(scope, read_ahead);
             queues.push(receiver);
         }
 
-        for (bundle, queue) in bundles.clone().zip(queues.iter().cycle()) {
-            let entries = queue.recv().map_err(Failure::unreachable)??;
+        for (bundle, (turn, queue)) in bundles.clone().zip(queues.iter().enumerate().cycle()) {
+            // A queue is closed if the system has refused its thread.
+            let entries = queue.recv().unwrap_or_else(|_| read(turn, bundle))?;
             for (index, entry) in (bundle * width..).zip(entries).filter(|(index, _)| *index >= from) {
                 // In another program's log, anybody may log bytes that look like a stand-in.
                 if is_of_council || Redaction::decode(&entry).is_none() {

@@ -82,8 +82,9 @@ def _save_at_first(places: list[str], content: bytes, mode: int, is_same: Callab
     if known := next(filter(has_it, places), None):
         return known
 
-    # A reader never sees half a file, and of two writers only one gets a name.
-    draft = f"{places[0]}.{secrets.token_hex(8)}.tmp"
+    # A reader never sees half a file, and of two writers only one gets a name. The draft's own name is short, since the
+    # receipt's may just fit, and hidden, so that `jurat attest -r` never logs it.
+    draft = os.path.join(os.path.dirname(places[0]), f".jurat-{secrets.token_hex(8)}")
     try:
         _write_new(draft, content, mode)
         for place in places:

@@ -1,6 +1,7 @@
 """Requests to a node or a published copy, bounded in time, size and number. No error quotes the URL."""
 
 import http.client
+import ssl
 import time
 import urllib.error
 import urllib.parse
@@ -81,8 +82,11 @@ class Source:
         if not self.is_given_up:
             try:
                 return _exchange(f"{self._url}/{path}", body, self._patience or TIMEOUT_SECONDS)
-            except (OSError, ValueError, http.client.HTTPException):
+            except (OSError, ValueError, http.client.HTTPException) as error:
                 self.is_given_up = self._patience is not None
+                if isinstance(cause := getattr(error, "reason", None), ssl.SSLCertVerificationError):
+                    # After a comma, the library names the host.
+                    raise unusable(f"the log's certificate is refused: {cause.verify_message.split(',')[0]}") from None
         raise unusable("the log can't be reached; check its URL")
 
 

@@ -92,13 +92,16 @@ fn read_side_by_side(
         }
         let sender = sender.clone();
         let config = config.to_owned();
-        thread::spawn(move || {
+        let read = move || {
             let result = match Source::read(&place, network, &config) {
                 Err(failure) if url_in(&place).is_some_and(is_mistyped) => Err(failure),
                 result => Ok(result),
             };
             sender.send((number, result)).is_ok()
-        });
+        };
+        if thread::Builder::new().spawn(read.clone()).is_err() {
+            read();
+        }
     }
     drop(sender);
 

@@ -73,7 +73,13 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     }
 
     // Two commands at once must not lose one of their changes.
-    let lock = File::create(layout::WITHHELD_LOCK.path(&config)).and_then(|file| file.lock().map(|()| file));
+    let lock = File::create(layout::WITHHELD_LOCK.path(&config)).and_then(|file| {
+        if file.try_lock().is_err() {
+            output.complain("waiting for another 'jurat log withhold'");
+            file.lock()?;
+        }
+        Ok(file)
+    });
     let _lock =
         lock.map_err(|error| Failure::Unreachable(format!("can't lock {}: {error}", names::shown(&path))))?;
     let mut withheld = Withheld::read(&path).map_err(Failure::unreachable)?;

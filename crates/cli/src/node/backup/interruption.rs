@@ -1,6 +1,9 @@
 //! Signals during a backup. The command ends with an error instead of dying, so that it removes its unfinished copy.
 
-use tokio::{runtime::Runtime, task::JoinHandle};
+use tokio::{
+    runtime::{Runtime, RuntimeFlavor},
+    task::JoinHandle,
+};
 
 use crate::Failure;
 
@@ -13,7 +16,10 @@ pub(crate) struct Interruption {
 impl Interruption {
     pub(super) fn catch() -> Result<Self, Failure> {
         let runtime = crate::runtime()?;
-        let signalled = {
+        // A runtime without workers would catch the signals, and never report them.
+        let signalled = if runtime.handle().runtime_flavor() == RuntimeFlavor::CurrentThread {
+            runtime.spawn(std::future::pending())
+        } else {
             let _inside = runtime.enter();
             let interrupted = crate::node::run::interrupted();
             let hung_up = hung_up_or_quit();

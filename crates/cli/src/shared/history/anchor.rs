@@ -20,7 +20,7 @@ use crate::{
 
 /// Updates a pinned history from a node's, and tells the user if the council has changed.
 pub(crate) fn learn(file: &Path, offered: &CouncilHistory) -> Result<(), Failure> {
-    let _lock = files::lock_directory_of(file);
+    let _lock = files::lock_directory_of(file)?;
     if extend(file, offered)?.is_none() {
         tell_once(&format!("the council has changed: your history is updated to epoch {}", offered.epoch()));
     }
@@ -30,7 +30,7 @@ pub(crate) fn learn(file: &Path, offered: &CouncilHistory) -> Result<(), Failure
 /// Like [`extend`], but tells the user what happened, and returns the longer history.
 pub(crate) fn keep(file: &Path, offered: CouncilHistory, output: Output) -> Result<CouncilHistory, Failure> {
     let shown = names::shown(file);
-    let _lock = files::lock_directory_of(file);
+    let _lock = files::lock_directory_of(file)?;
     let Some(known) = extend(file, &offered)? else {
         output.say(&format!("wrote {shown}"));
         return Ok(offered);

@@ -1,0 +1,171 @@
+//! Situations that the generated machines don't reach, or whose messages matter.
+
+use std::{
+    fs::{self, File},
+    os::unix::{fs::symlink, net::UnixListener},
+    process::Command,
+};
+
+use jurat_crypto::Digest;
+use jurat_tests::{Process, finish, until_true};
+use rustix::{
+    fs::{CWD, Mode, mkfifoat},
+    process::Signal,
+};
+
+use super::{
+    super::{Solo, assert_says},
+    hardship::Hardship,
+};
+
+fn log_size(solo: &Solo) -> usize {
+    solo.run("log tail -n 999 --node {node} --json").success().json_lines().len()
+}
+
+#[test]
+fn a_doubtful_exclusion_stops_the_run_and_a_plain_one_warns() {
+    let solo = Solo::start();
+    solo.files(
+        "dir/a.raw dir/B.XMP dir/c.xmp dir/[own]/a dir/trip/[own]/b dir/trip/old/notes/c dir/trip/old/d",
+    );
+    let attest = |mode: &str, pattern: &str| {
+        let mut command = solo.command(&format!("attest {mode} . -k ../ana.key --node {{node}} -o ../store"));
+        command.current_dir(solo.path().join("dir")).arg(format!("--exclude={pattern}"));
+        finish(command)
+    };
+    for (patterns, words) in [
+        (&["*.{tmp,bak}", "*.tmp,*.bak", "*.tmp *.bak", "tmp|bak"][..], "its own --exclude"),
+        (&["!keep", "^tmp", "tmp$", "@(tmp)", "[0-9]*"], "names, * and ?"),
+        (&["~/private", "$HOME/private", "%TEMP%/a"], "not expanded"),
+        (&["'*.tmp'", "*.tmp\r", " tmp"], "around it"),
+        (&["*.RAW", ".raw", "raw", "tmp,raw", ".*.raw"], "give the path ./a.raw;"),
+        (&["*.xmp"], "give the path ./B.XMP;"),
+        (&["[own]"], "give the path ./trip/[own];"),
+        (&["old/notes", "*/notes/*"], "give the path ./trip/old/notes;"),
+    ] {
+        for (pattern, mode) in patterns.iter().flat_map(|pattern| [(pattern, "-r"), (pattern, "--manifest")])
+        {
+            assert_says(&attest(mode, pattern), 2, words);
+        }
+    }
+    let absolute = solo.path().join("dir/trip/old/d");
+    assert_says(&solo.attest(&format!("{} --exclude old", absolute.display())), 2, "dir/trip/old;");
+    assert_eq!(log_size(&solo), 0);
+
+    for pattern in ["*.tmp", "~$*", "$RECYCLE.BIN", "* (copy).*", ".*.swp", "./old", "Smith, Jo", "new *.raw"]
+    {
+        assert_says(&attest("-r", pattern), 0, "has no effect");
+    }
+}
+
+#[test]
+fn a_stale_line_is_named_and_not_logged() {
+    let solo = Solo::start();
+    solo.files("dist/a dist/b outside");
+    let [a, b, gone, outside] = ["dist/a", "old", "gone", "outside"].map(|text| Digest::of(text.as_bytes()));
+    let top = solo.path().display();
+    solo.write(
+        "dist/SUMS",
+        format!("{a}  {top}/dist/a\n{b}  b\n{gone}  /built/far/gone\n{outside}  ../outside\n"),
+    );
+    solo.attest("dist/b").success();
+
+    let attested = solo.attest("--checksums dist/SUMS");
+    assert_says(&attested, 1, "dist/SUMS, line 2, is stale: dist/b");
+    let receipts: Vec<_> = attested.json_lines().iter().map(|line| line["receipt"].clone()).collect();
+    assert_eq!(receipts, ["dist/a.jurat", "dist/gone.jurat", &format!("{top}/outside.jurat")]);
+    assert_eq!(log_size(&solo), 4);
+    solo.verify("dist/a dist/b outside").success();
+
+    let verify =
+        "verify --checksums dist/SUMS --strict -c council/genesis.json --attestor ana.key --exclude b";
+    assert_says(&solo.run(verify), 0, "it is outside the list's directory");
+    solo.write("dist/gone", "altered");
+    assert_says(&solo.run(verify), 1, "differs from its line");
+    solo.run(&format!("{verify} --exclude far")).success();
+
+    // This list was made in a subfolder.
+    solo.write("SUMS", format!("{b}  b\n"));
+    solo.attest("-r dist -o store").success();
+    assert_says(&solo.attest("--checksums SUMS -o store"), 1, "line 1, is stale: ./dist/b");
+}
+
+#[test]
+fn a_receipt_without_a_name_is_noticed_before_anything_is_sent() {
+    let (solo, other) = (Solo::start(), Solo::start());
+    let [long, linked] = ["l", "k"].map(|letter| letter.repeat(249));
+    solo.files(&format!("{long} {linked}"));
+    solo.attest(&long).success();
+    assert_says(&solo.run(&format!("attest {long} -k ana.key --node {}", other.url)), 3, "too long");
+    symlink("nowhere", solo.path().join(format!("{linked}.jurat"))).unwrap();
+    assert_says(&solo.attest(&linked), 3, "nothing was sent");
+    assert_eq!([&solo, &other].map(log_size), [1, 0]);
+
+    // A manifest that is left without a receipt would spoil its file's verdict.
+    let file = "m".repeat(240);
+    solo.files(&file);
+    solo.attest(&file).success();
+    assert_says(&solo.attest(&format!("--manifest {file}")), 3, "nothing was sent");
+    solo.verify(&file).success();
+}
+
+#[test]
+fn a_host_name_is_resolved_without_threads_and_too_few_descriptors_are_named() {
+    let solo = Solo::start();
+    let run = |descriptors, line: &str| {
+        let line = line.replace("{node}", &solo.url.replace("127.0.0.1", "localhost"));
+        let words: Vec<_> = line.split(' ').map(Into::into).collect();
+        Hardship::Limits { threads: 1, descriptors }.run(solo.path(), &words)
+    };
+    for line in [
+        "attest report.txt -k ana.key --node {node}",
+        "status --node {node}",
+        "find report.txt --node {node}",
+    ] {
+        assert_says(&run(7, line), 3, "ulimit -n");
+        run(64, line).success();
+    }
+}
+
+/// Starts a command, sees it say what it waits for, and ends it.
+fn interrupt(solo: &Solo, mut command: Command, awaited: &str) {
+    let mut process =
+        Process(command.stderr(File::create(solo.path().join("said")).unwrap()).spawn().unwrap());
+    until_true(awaited, || solo.read("said").contains(&format!("waiting for {awaited}")));
+    process.signal(Signal::TERM);
+    assert!(!process.wait().success());
+}
+
+#[test]
+fn every_wait_is_named_and_ends_on_a_signal() {
+    let solo = Solo::start();
+    solo.files("dir/a dir/b");
+    solo.attest("-r dir").success();
+    solo.write("dir/a", "changed");
+    let lock = File::create(solo.path().join("dir/.jurat-lock")).unwrap();
+    lock.lock().unwrap();
+    interrupt(
+        &solo,
+        solo.command("attest -r dir -k ana.key --node {node}"),
+        "another jurat to release dir/.jurat-lock",
+    );
+    // A lock file that a killed command has left blocks nobody, and is removed.
+    drop(lock);
+    solo.attest("-r dir").success();
+    let names = fs::read_dir(solo.path().join("dir")).unwrap().map(|entry| entry.unwrap().file_name());
+    assert_eq!(names.filter(|name| name.to_string_lossy().starts_with(".jurat-")).count(), 0);
+
+    mkfifoat(CWD, solo.path().join("pipe"), Mode::RWXU).unwrap();
+    for line in ["attest pipe -k ana.key --node {node}", "verify --checksums pipe -p council/policy"] {
+        interrupt(&solo, solo.command(line), "a program at the other end of the pipe pipe");
+    }
+
+    let _agent = UnixListener::bind(solo.path().join("agent")).unwrap();
+    solo.write("ana.pub", &solo.run("vkey ana.key").success().stdout);
+    let mut attest = solo.command("attest report.txt -k ana.pub --node {node}");
+    attest.env("SSH_AUTH_SOCK", "agent");
+    interrupt(&solo, attest, "ssh-agent");
+
+    solo.node.as_ref().unwrap().pause();
+    interrupt(&solo, solo.command("attest -r dir -k ana.key --node {node}"), "an answer from");
+}
