@@ -155,7 +155,8 @@ async function exchange(address, body, signal) {
 
 /** Says why Node.js has refused a certificate. Browsers don't tell. @param {unknown} error */
 function certificateFault(error) {
-  const { code = "", message = "" } = /** @type {{ cause?: { code?: string, message?: string } }} */ (error)?.cause ?? {};
+  const { code = "", message = "" } =
+    /** @type {{ cause?: { code?: string, message?: string } }} */ (error)?.cause ?? {};
   // After a colon or a semicolon, the library names the host or its own flags.
   return /CERT|LEAF_SIGNATURE/.test(code) ? `the log's certificate is refused: ${message.split(/[:;]/)[0]}` : null;
 }

@@ -30,7 +30,8 @@ test("a refused certificate is named as the cause", async (context) => {
   const server = createServer({ cert, key }).listen(0, "127.0.0.1");
   context.after(() => server.close());
   await once(server, "listening");
-  await assert.rejects(find(file, `https://127.0.0.1:${server.address().port}`, policy), /certificate is refused: \w/);
+  const found = await find(file, `https://127.0.0.1:${server.address().port}`, policy);
+  assert.match(found.reason, /certificate is refused: \w/);
 });
 
 test("a missing receipt is an unreadable one", async () => {

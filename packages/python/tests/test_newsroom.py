@@ -185,9 +185,10 @@ class Newsroom(unittest.TestCase):
 
     def test_a_receipt_whose_name_just_fits_is_saved_without_threads(self):
         file = self.log.write("n" * 249, b"long")
+        urls = [self.log.url, self.log.url.replace("127.0.0.1", "localhost")]
         with mock.patch("threading.Thread.start", side_effect=RuntimeError("can't start new thread")) as start:
             jurat.save_receipt(file, self.attest(file))
-            self.assertFalse(jurat.find(file, [self.log.url, f"{self.log.url}/"], self.log.anchor).absent)
+            self.assertFalse(jurat.find(file, urls, self.log.anchor).absent)
         start.assert_called()
         self.assertTrue(self.strictly(file.name)["valid"])
 
@@ -197,9 +198,9 @@ class Newsroom(unittest.TestCase):
         with socketserver.TCPServer(("127.0.0.1", 0), socketserver.BaseRequestHandler) as server:
             server.socket = tls.wrap_socket(server.socket, server_side=True)
             threading.Thread(target=server.serve_forever, daemon=True).start()
-            with self.assertRaisesRegex(jurat.Failure, r"certificate is refused: \w"):
-                jurat.find(b"file", f"https://127.0.0.1:{server.server_address[1]}", self.log.anchor)
+            found = jurat.find(b"file", f"https://127.0.0.1:{server.server_address[1]}", self.log.anchor)
             server.shutdown()
+        self.assertRegex(found.reason, r"certificate is refused: \w")
 
     def test_the_package_refuses_the_same_secrets_as_the_program(self):
         for caption in (*map(spelt, CAPTIONS["secret"]), DESK.export().decode()):
