@@ -16,6 +16,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use jurat_client::internal::demand_descriptors;
 use jurat_log::Attestation;
 
 pub use self::{pause::Pause, receipts::Saved, selection::Files};
@@ -31,6 +32,9 @@ use crate::{
     place::{self, Place, Sent},
     standing::retractions::Revival,
 };
+
+/// Minimum number of free descriptors: those for requests, and those for saving a receipt once its entry is public.
+const MIN_DESCRIPTORS: usize = 12;
 
 /// The work of one `jurat attest`: a statement for each of many files, with a receipt for each on the disk.
 ///
@@ -141,6 +145,7 @@ impl<'a> Batch<'a> {
     ) -> Result<(), Failure> {
         let Self { mut rounds, reporter, signer, publishes_names, pause } = self;
         let _provisional = rounds.provisional();
+        demand_descriptors(MIN_DESCRIPTORS).map_err(Failure::unreachable)?;
         let is_routine = rounds.revival() == Revival::Prevented;
         let council = &if is_routine { council.for_routine_call() } else { council.for_one_call() };
 

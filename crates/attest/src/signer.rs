@@ -60,6 +60,7 @@ impl Signer {
         passphrase: impl FnOnce() -> Result<Option<Zeroizing<Vec<u8>>>, Failure>,
     ) -> Result<Self, Failure> {
         let path = path.as_ref();
+        jurat_verify::internal::waits::report_pipe(path);
         if may_be_public(path) {
             match PublicKey::read(path) {
                 Ok(public) => return Self::in_agent(public),

@@ -33,7 +33,8 @@ pub mod internal {
         silence::Lapse,
     };
     pub use crate::resources::{
-        concurrency, lacks_descriptors, local_runtime, runtime, survive_file_size_limit, unblock,
+        concurrency, demand_descriptors, lacks_descriptors, local_runtime, runtime, survive_file_size_limit,
+        unblock,
     };
     pub use jurat_api::url::escape;
     pub use jurat_link::internal::{check_private, check_reachable, keep_private};

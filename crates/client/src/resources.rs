@@ -12,8 +12,8 @@ use tokio::{
     sync::oneshot,
 };
 
-/// Minimum number of free descriptors for requests: those of a runtime, two connections, and a few files.
-const MIN_DESCRIPTORS: usize = 12;
+/// Minimum number of free descriptors for requests: those of a runtime, and two connections.
+const MIN_DESCRIPTORS: usize = 8;
 /// Number of descriptors that are set aside for runtimes and for polls of several nodes.
 const RESERVED_DESCRIPTORS: usize = 24;
 /// Number of descriptors for each concurrent job. Several stages have that many jobs at once.
@@ -59,12 +59,18 @@ pub fn runtime() -> io::Result<Runtime> {
 }
 
 fn build(builder: &mut Builder) -> io::Result<Runtime> {
-    if *FREE_DESCRIPTORS < MIN_DESCRIPTORS {
-        let missing = MIN_DESCRIPTORS - *FREE_DESCRIPTORS;
-        let message = format!("the limit on open files is too low: raise 'ulimit -n' by at least {missing}");
-        return Err(io::Error::other(message));
-    }
+    demand_descriptors(MIN_DESCRIPTORS)?;
     builder.enable_all().build()
+}
+
+/// Fails if the process began with fewer free descriptors.
+pub fn demand_descriptors(count: usize) -> io::Result<()> {
+    match count.saturating_sub(*FREE_DESCRIPTORS) {
+        0 => Ok(()),
+        missing => Err(io::Error::other(format!(
+            "the limit on open files is too low: raise 'ulimit -n' by at least {missing}"
+        ))),
+    }
 }
 
 /// Counts the threads, up to `wanted`, that can run at once.

@@ -28,6 +28,8 @@ pub struct Line {
     pub name: PathBuf,
     /// The file that the name stands for.
     pub file: PathBuf,
+    /// A regular file below the list's directory that the name may mean, if `file` is missing or elsewhere.
+    pub copy: Option<PathBuf>,
     /// The file's directory, relative to the list's. It is empty for a file elsewhere.
     pub below: PathBuf,
     /// The digest that the line gives.
@@ -38,28 +40,39 @@ pub struct Line {
 /// leads out of it and to no file was written on another machine, and stands for its last part.
 pub fn read(path: &Path) -> Result<Vec<Line>, Failure> {
     let bytes = files::read_content(path, MAX_BYTES, "list of checksums")?;
-    let listed = parse_beside(&bytes, |name| path.with_file_name(name).symlink_metadata().is_ok())
+    let base = base_of(path);
+    let listed = parse_beside(&bytes, |name| base.join(name).symlink_metadata().is_ok())
         .map_err(|reason| Failure::Usage(format!("{}, {reason}", names::shown(path))))?;
-    let dir = files::directory_of(path).canonicalize().ok();
+    let dir = base.join(".").canonicalize().ok();
+    let below_list =
+        |file: &Path| Some(file.canonicalize().ok()?.strip_prefix(dir.as_ref()?).ok()?.to_owned());
 
     let mut lines = Vec::with_capacity(listed.len());
     for (number, (name, digest)) in listed {
         let mut inner = inside(&name).to_owned();
-        let mut file = path.with_file_name(&inner);
+        let mut file = base.join(&inner);
+        // The second is for `sha256sum dist/* > dist/SHA256SUMS`.
+        let copy =
+            [&file, &name].into_iter().find(|copy| copy.is_file() && below_list(copy).is_some()).cloned();
         if inner != name
-            && let Some(real) = files::located(&path.with_file_name(&name)).filter(|real| real.is_file())
+            && let Some(real) = files::located(&base.join(&name)).filter(|real| real.is_file())
         {
-            file = match dir.as_ref().and_then(|dir| real.strip_prefix(dir).ok()) {
-                Some(below) => {
-                    inner = below.into();
-                    path.with_file_name(below)
-                }
-                None => real,
-            };
+            file = real;
+            if let Some(below) = dir.as_ref().and_then(|dir| file.strip_prefix(dir).ok()) {
+                inner = below.into();
+                file = base.join(&inner);
+            }
         }
-        lines.push(Line { number, name, file, below: parent(&inner).into(), digest });
+        lines.push(Line { number, name, file, copy, below: parent(&inner).into(), digest });
     }
     Ok(lines)
+}
+
+/// Returns the directory to which a list's names are relative. It is empty for the working directory, which a pipe uses.
+pub fn base_of(list: &Path) -> &Path {
+    let is_piped = list == Path::new("/dev/stdin")
+        || ["/dev/fd", "/proc/self/fd"].iter().any(|dir| list.starts_with(dir));
+    if is_piped { Path::new("") } else { parent(list) }
 }
 
 /// Parses a list whose files are elsewhere. Every line that `sha256sum -c` would read is either returned or refused.

@@ -5,7 +5,7 @@ mod text;
 
 use std::{
     ffi::OsString,
-    fs::File,
+    fs::{File, FileType},
     io::{self, Read},
     path::{Path, PathBuf},
 };
@@ -90,6 +90,14 @@ fn within(content: Vec<u8>, path: &Path, limit: usize, what: &str) -> Result<Vec
 
 fn too_large(path: &Path, limit: usize, what: &str) -> Failure {
     Failure::False(format!("{} is not a {what}: more than {limit} bytes", path.display()))
+}
+
+/// Lists a directory by name. Unlike a `DirEntry`, the result keeps no descriptor open, so a walk may go to any depth.
+pub fn sorted_entries(dir: &Path) -> io::Result<Vec<(OsString, io::Result<FileType>)>> {
+    let entries = dir.read_dir()?.map(|entry| entry.map(|entry| (entry.file_name(), entry.file_type())));
+    let mut entries = entries.collect::<io::Result<Vec<_>>>()?;
+    entries.sort_unstable_by(|(one, _), (other, _)| one.cmp(other));
+    Ok(entries)
 }
 
 /// Returns the directory of a file.

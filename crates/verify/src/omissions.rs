@@ -146,7 +146,11 @@ impl Omissions {
             }
             let readings = Reading::all_of(typed, *is_used, *exists);
             for (file, name) in kept {
-                if let Some(depth) = readings.iter().find_map(|reading| reading.depth_above(name)) {
+                // A pattern that matches nothing in the named folder may begin with that folder's name.
+                let folder = file.ancestors().nth(name.split('/').count()).and_then(Path::file_name);
+                let longer = folder.filter(|_| !is_used).map(|folder| format!("{}/{name}", folder.display()));
+                let depth_above = |name| readings.iter().find_map(|reading| reading.depth_above(name));
+                if let Some(depth) = depth_above(name.as_str()).or_else(|| depth_above(longer.as_deref()?)) {
                     let missed = names::shown(file.ancestors().nth(depth).unwrap_or(file));
                     let otherwise =
                         if *is_used { "exclude the others by their paths" } else { "drop this option" };
@@ -174,7 +178,11 @@ impl Omission {
         let whole = Path::new(typed.trim_end_matches('/').trim_end_matches("/**"));
         let exists = whole.symlink_metadata().is_ok();
         let pattern = Exclusions::new(vec![simplified(typed)]);
-        let pattern = if exists { pattern.unwrap_or_default() } else { pattern? };
+        let pattern = if exists {
+            pattern.unwrap_or_default()
+        } else {
+            pattern.map_err(|fault| fault + "; ? also stands for a bracket")?
+        };
 
         let mut path = Vec::new();
         if exists {

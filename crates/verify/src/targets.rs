@@ -2,7 +2,6 @@
 
 use std::{
     collections::{HashMap, HashSet},
-    fs,
     io::ErrorKind,
     path::{Path, PathBuf},
 };
@@ -166,15 +165,22 @@ impl Targets {
     }
 
     fn listed(&mut self, list: &Path, reads_files: bool) -> Result<(), Failure> {
-        let real_dir = files::directory_of(list).canonicalize().ok();
-        let root = Root::of(files::directory_of(list));
+        let dir = checksums::base_of(list).join(".");
+        let real_dir = dir.canonicalize().ok();
+        let root = Root::of(&dir);
         for line in checksums::read(list)? {
             if self.omissions.cover_listed(&root, &line) {
                 self.left_out.add(&line.name, "excluded");
             } else {
-                let target = Target::of(&line.file, &line.below, &mut self.evidence);
+                let mut target = Target::of(&line.file, &line.below, &mut self.evidence);
                 let listed = if reads_files {
-                    Listed::of(&target.file, real_dir.as_deref())
+                    match (Listed::of(&target.file, real_dir.as_deref()), line.copy) {
+                        (Listed::Unread(_), Some(copy)) => {
+                            target.file = copy;
+                            Listed::Compared
+                        }
+                        (listed, _) => listed,
+                    }
                 } else {
                     Listed::Unread("the file may differ")
                 };
@@ -271,13 +277,10 @@ impl Targets {
     /// Adds the files in a directory, as `jurat attest -r` does: no hidden files, and no links, which could
     /// lead out of it or in circles. A receipt whose file is gone is also added.
     fn walk(&mut self, dir: &Path, below: &Path) -> std::io::Result<()> {
-        let mut entries = fs::read_dir(dir)?.collect::<Result<Vec<_>, _>>()?;
-        entries.sort_by_cached_key(fs::DirEntry::file_name);
-
-        for entry in entries {
-            let path = entry.path();
-            let name = below.join(entry.file_name());
-            match entry.file_type()? {
+        for (name, kind) in files::sorted_entries(dir)? {
+            let path = dir.join(&name);
+            let name = below.join(name);
+            match kind? {
                 _ if is_hidden(&path) && Sidecar::of(&path).is_some() => {}
                 _ if self.omissions.cover(&self.root, &name) => self.left_out.add(&path, "excluded"),
                 _ if is_hidden(&path) => self.left_out.add(&path, "hidden"),
@@ -369,6 +372,8 @@ fn named_manifest(file: &Path, request: &Request<'_>) -> Option<PathBuf> {
 
 #[cfg(test)]
 mod tests {
+    use std::fs;
+
     use super::*;
 
     /// Returns the targets for these paths in a directory with these files.

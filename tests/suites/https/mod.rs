@@ -108,3 +108,15 @@ fn a_server_that_says_nothing_costs_a_deadline() {
     let error = sync.json()["sources"][0]["last_error"].clone();
     assert!(error.as_str().unwrap().contains("within 1 s"), "{error}");
 }
+
+#[test]
+fn a_missing_file_of_roots_is_named_beside_other_roots() {
+    let dir = tempfile::tempdir().unwrap();
+    std::fs::copy(certificate("other-root.pem"), dir.path().join("other.pem")).unwrap();
+    let port = front::start("valid.pem", SocketAddr::from(([127, 0, 0, 1], 1)));
+    let mut status = command();
+    status.env("SSL_CERT_FILE", "gone.pem").env("SSL_CERT_DIR", dir.path());
+    status.args(["status", "--node", &format!("https://localhost:{port}")]);
+    let refused = finish(status);
+    assert!(refused.code == Some(3) && refused.stderr.contains("gone.pem"), "{refused:?}");
+}

@@ -109,6 +109,8 @@ impl<'a> World<'a> {
     fn run(&self, hardship: Hardship, words: &[OsString]) -> Finished {
         let run = hardship.run(&self.dir, words);
         assert!(!run.stderr.contains("panicked"), "a panic: {run:?}");
+        let is_ours = |line: &str| line.starts_with("jurat: ") && !line.contains(" at path ");
+        assert!(run.stderr.lines().all(is_ours) || hardship.kills(), "a library's text: {run:?}");
         assert!(matches!(run.code, Some(0..=3)) || hardship.kills(), "a crash: {run:?}");
         run
     }

@@ -19,8 +19,9 @@ use crate::{
 pub(super) fn check(list: &Path, lines: Vec<Line>, out: Option<&Path>) -> Vec<Result<Line, Failure>> {
     let origins = origins(list);
     let check = |line: Line| {
-        let differing = if line.file.is_file() {
-            (files::digest(&line.file)? != line.digest).then(|| line.file.clone())
+        let present = if line.file.is_file() { Some(&line.file) } else { line.copy.as_ref() };
+        let differing = if let Some(file) = present {
+            (files::digest(file)? != line.digest).then(|| file.clone())
         } else {
             attested_namesake(&line, out.unwrap_or(directory_of(list)), &origins)
         };

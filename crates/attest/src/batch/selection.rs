@@ -177,8 +177,11 @@ impl Selection {
         // A shell turns `DIR --exclude DIR/*.raw` into one exclusion, and further files to attest.
         let excluded: Vec<_> = request.exclude.iter().map(Path::new).filter(|path| path.exists()).collect();
         let mut seen = HashSet::new();
-        for path in request.paths.iter().filter(|_| !excluded.is_empty()) {
-            let Some(real) = files::located(path) else { continue };
+        let paths = request.paths.iter().filter(|_| !excluded.is_empty());
+        let mut located: Vec<_> = paths.filter_map(|path| Some((files::located(path)?, path))).collect();
+        // A folder comes before its files, wherever it was typed.
+        located.sort();
+        for (real, path) in located {
             let is_repeated = real.ancestors().any(|above| seen.contains(above)) && !is_hidden(path);
             if is_repeated && excluded.iter().any(|first| first.iter().count() == path.iter().count()) {
                 let path = names::shown(path);
@@ -192,12 +195,16 @@ impl Selection {
     }
 
     fn add_listed(&mut self, list: &Path, out: Option<&Path>) -> Result<(), Failure> {
-        let root = Root::of(files::directory_of(list));
+        let root = Root::of(&checksums::base_of(list).join("."));
         let mut lines = Vec::new();
         let mut seen = HashSet::new();
         for line in checksums::read(list)? {
             if self.omissions.cover_listed(&root, &line) {
                 self.left_out.add(&line.name, "excluded");
+            } else if line.file.strip_prefix(".").unwrap_or(&line.file)
+                == list.strip_prefix(".").unwrap_or(list)
+            {
+                self.left_out.add(&line.name, "the list itself");
             } else if seen.insert((line.file.clone(), line.digest)) {
                 self.note_kept(&line.name, || below_working_directory(&line.name));
                 lines.push(line);
@@ -223,17 +230,15 @@ impl Selection {
     }
 
     fn add_directory(&mut self, root: &Root, dir: &Path, below: &Path) {
-        let entries = fs::read_dir(dir).and_then(Iterator::collect::<Result<Vec<_>, _>>);
-        let mut entries = match entries {
+        let entries = match files::sorted_entries(dir) {
             Ok(entries) => entries,
             Err(error) => return self.unreadable.push(unreadable(dir, &error)),
         };
-        entries.sort_by_cached_key(fs::DirEntry::file_name);
         self.walked.push(dir.into());
 
-        for entry in entries {
-            let (path, name) = (entry.path(), entry.file_name());
-            let kind = match entry.file_type() {
+        for (name, kind) in entries {
+            let path = dir.join(&name);
+            let kind = match kind {
                 Ok(kind) => kind,
                 Err(error) => {
                     self.unreadable.push(unreadable(&path, &error));
@@ -258,7 +263,7 @@ impl Selection {
                 self.skip(&sidecar);
                 continue;
             } else {
-                let content = read_small(&path, &entry);
+                let content = read_small(&path);
                 if !content.as_deref().is_some_and(is_key) {
                     let digest = content.as_deref().map(Digest::of);
                     self.note_kept(&path, || below.join(&name));
@@ -279,8 +284,8 @@ fn below_working_directory(path: &Path) -> PathBuf {
 }
 
 /// Reads a file that is small enough to be a key. An error is reported when the file is hashed.
-fn read_small(path: &Path, entry: &fs::DirEntry) -> Option<Vec<u8>> {
-    entry.metadata().ok().filter(|metadata| metadata.len() <= MAX_KEY_BYTES as u64)?;
+fn read_small(path: &Path) -> Option<Vec<u8>> {
+    path.metadata().ok().filter(|metadata| metadata.len() <= MAX_KEY_BYTES as u64)?;
     files::read_content(path, MAX_KEY_BYTES, "file").ok()
 }
 

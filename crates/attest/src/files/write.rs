@@ -40,12 +40,13 @@ pub fn write_whole(path: &Path, content: &[u8]) -> Result<(), Failure> {
     written.map_err(|error| unwritable(path, &error))
 }
 
-/// Puts a file in the place of another, whose mode it takes over: a web server may have to read it, or nobody may.
+/// Puts a file in the place of another, whose mode and owner it takes over: a web server may have to read it, or nobody may.
 pub(crate) fn replace(new: TempPath, path: &Path) -> io::Result<()> {
-    if cfg!(unix)
-        && let Ok(old) = path.metadata()
-    {
-        // Some file systems have no modes.
+    #[cfg(unix)]
+    if let Ok(old) = path.metadata() {
+        use std::os::unix::fs::{MetadataExt as _, chown};
+        // Only root may give a file away, and some file systems have no modes.
+        let _ = chown(&new, Some(old.uid()), Some(old.gid())).or_else(|_| chown(&new, None, Some(old.gid())));
         let _ = std::fs::set_permissions(&new, old.permissions());
     }
     Ok(new.persist(path)?)
@@ -139,7 +140,9 @@ pub fn unwritable(path: &Path, error: &io::Error) -> Failure {
 /// Returns the system's error without the name of the temporary file, which the user never chose.
 pub fn cause(error: &io::Error) -> String {
     let inner = error.get_ref().and_then(|error| error.source());
-    inner.map_or_else(|| error.to_string(), ToString::to_string)
+    let text = inner.map_or_else(|| error.to_string(), ToString::to_string);
+    // The library's error has no accessor for the system's.
+    text.split(" at path \"").next().unwrap_or_default().into()
 }
 
 /// Creates a file with this content beside its destination and syncs it to the disk. It is removed if it is not

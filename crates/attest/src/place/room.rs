@@ -158,11 +158,11 @@ impl Trials {
         self.names = None;
         let largest_file = largest_file();
         if lengths.iter().any(|length| *length > largest_file) {
-            return Err(io::Error::other("'ulimit -f' allows no file of a receipt's size"));
+            return Err(io::Error::other("'ulimit -f' is too low for a receipt: allow 256 kB"));
         }
-        // Each trial file stands for one receipt. Replacing a receipt also needs a lock file.
+        // Each trial file stands for one receipt. Replacing a receipt also needs a lock file and a draft.
         let receipts = self.receipts + lengths.len();
-        if free_inodes(dir) <= receipts - self.reserved.len() {
+        if free_inodes(dir) < receipts + 2 - self.reserved.len() {
             return Err(io::Error::other("the file system has no room for more files"));
         }
 

@@ -146,8 +146,7 @@ impl Tls {
         roots.add_parsable_certificates(self.own_roots.iter().cloned());
         if roots.is_empty() {
             // That variable replaces the machine's roots, so its file is to blame.
-            let named = env::var_os("SSL_CERT_FILE").filter(|file| !file.is_empty());
-            return Err(named.and_then(|file| read_roots(file.as_ref()).err()).unwrap_or(TlsError::NoRoots));
+            return Err(fault_of_named_roots().unwrap_or(TlsError::NoRoots));
         }
         let provider = Arc::new(ring::default_provider());
         let config = ClientConfig::builder_with_provider(provider).with_safe_default_protocol_versions();
@@ -167,8 +166,20 @@ impl TlsError {
             Some(error) => return Self::Handshake { host, reason: handshake_in_words(error).into() },
             None => return Self::Handshake { host, reason: error.to_string() },
         };
+        if matches!(fault, CertificateFault::UnknownIssuer)
+            && let Some(cause) = fault_of_named_roots()
+        {
+            return cause;
+        }
         Self::Certificate { host, fault }
     }
+}
+
+/// Returns the reason why the file in `SSL_CERT_FILE` adds no roots. A pipe can't be read again.
+fn fault_of_named_roots() -> Option<TlsError> {
+    let file = PathBuf::from(env::var_os("SSL_CERT_FILE").filter(|file| !file.is_empty())?);
+    let is_stream = file.metadata().is_ok_and(|there| !there.is_file() && !there.is_dir());
+    if is_stream { None } else { read_roots(&file).err() }
 }
 
 impl CertificateFault {

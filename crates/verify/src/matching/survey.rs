@@ -160,6 +160,12 @@ impl Survey {
         self.targets.may_lack_files
     }
 
+    /// The number of lines in the list of checksums whose files are not read, so that only their digests are judged.
+    pub fn unread_listed(&self) -> usize {
+        let is_unread = |target: &&Target| matches!(target.listed, Some(crate::targets::Listed::Unread(_)));
+        self.targets.list.iter().filter(is_unread).count()
+    }
+
     /// The exclusions that have matched nothing.
     pub fn unused_exclusions(&self) -> impl Iterator<Item = &str> {
         self.targets.omissions.unused().map(|(pattern, _)| pattern)

@@ -5,6 +5,9 @@ use glob::Pattern;
 
 use super::simplified;
 
+/// The quotes of shells, and those of word processors.
+const QUOTES: [char; 7] = ['\'', '"', '‘', '’', '“', '”', '„'];
+
 /// A looser meaning of an exclusion. It ignores case.
 pub(super) struct Reading {
     parts: Vec<Pattern>,
@@ -14,7 +17,7 @@ pub(super) struct Reading {
 impl Reading {
     /// Returns the looser meanings of an exclusion. One that has covered something has fewer, since it works in part.
     pub(super) fn all_of(typed: &str, is_used: bool, exists: bool) -> Vec<Self> {
-        let text = simplified(typed).to_lowercase();
+        let text = simplified(typed.trim_end_matches("/.")).to_lowercase();
         // To `find` and `tar`, `*/a/*` means `a` at any depth.
         let floating = text.strip_prefix("*/").map(|rest| rest.strip_suffix("/*").unwrap_or(rest));
         let mut texts = Vec::from_iter(floating.filter(|rest| *rest != "*").map(String::from));
@@ -25,8 +28,9 @@ impl Reading {
             for word in
                 text.split([',', ';']).map(str::trim).filter(|word| word.contains(char::is_alphanumeric))
             {
-                // A word may be a bare extension, or a regular expression.
-                texts.extend([word.into(), format!("*.{}", word.trim_start_matches(['.', '*']))]);
+                texts.push(word.into());
+                // A word with a dot may be a bare extension, or a regular expression.
+                texts.extend(word.starts_with('.').then(|| format!("*{word}")));
                 texts.extend(word.starts_with(".*").then(|| word.replace(".*", "*")));
             }
         }
@@ -53,12 +57,16 @@ impl Reading {
 /// Returns advice if an exclusion has the syntax of a shell or of another tool.
 pub(super) fn foreign_syntax(typed: &str) -> Option<&'static str> {
     let has = |pieces: &[&str]| pieces.iter().any(|piece| typed.contains(piece));
-    let is_quoted = ['\'', '"'].iter().any(|quote| typed.starts_with(*quote) && typed.ends_with(*quote));
+    let is_quoted = typed.starts_with(QUOTES) && typed.ends_with(QUOTES);
     let is_variable = typed.starts_with(['$', '%']) && typed.contains('/');
     let is_list = has(&[",*", ";*", ", *", "; *"]) || (typed.starts_with("*.") && has(&[" *."]));
-    if is_list || has(&["{", "}", "|"]) {
+    if is_list || has(&["{", "}", "|", "\n"]) {
         Some("give each pattern its own --exclude, without braces")
-    } else if typed.starts_with(['!', '^']) || typed.ends_with('$') || has(&["[", "]", "@(", "+(", ".+"]) {
+    } else if typed.starts_with(['!', '^'])
+        || typed.ends_with('$')
+        || has(&["[", "]", "@(", "+(", ".+", " # "])
+        || typed.starts_with("- ")
+    {
         Some("a pattern has only names, * and ?")
     } else if typed.starts_with("~/") || is_variable {
         Some("the shell has not expanded its start, so write the path out")

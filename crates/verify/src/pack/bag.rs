@@ -39,16 +39,45 @@ const PAYLOAD: &str = "data/";
 
 /// Writes a bag.
 pub struct BagWriter<'a> {
-    zip: ZipWriter<BufWriter<&'a File>>,
+    zip: ZipWriter<BufWriter<FailsOnce<'a>>>,
     root: String,
     checksums: Vec<String>,
     bytes: u64,
 }
 
+/// A file that skips all writes after the first that has failed. An unfinished `ZipWriter` writes when it is dropped, and
+/// prints any error itself.
+struct FailsOnce<'a> {
+    file: &'a File,
+    has_failed: bool,
+}
+
+impl Write for FailsOnce<'_> {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        if self.has_failed {
+            io::Seek::seek_relative(self, bytes.len().try_into().map_err(io::Error::other)?)?;
+            return Ok(bytes.len());
+        }
+        self.file
+            .write(bytes)
+            .inspect_err(|error| self.has_failed = error.kind() != io::ErrorKind::Interrupted)
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}
+
+impl io::Seek for FailsOnce<'_> {
+    fn seek(&mut self, position: io::SeekFrom) -> io::Result<u64> {
+        io::Seek::seek(&mut self.file, position)
+    }
+}
+
 impl<'a> BagWriter<'a> {
     pub fn new(file: &'a File, root: &str) -> io::Result<Self> {
         let mut bag = Self {
-            zip: ZipWriter::new(BufWriter::new(file)),
+            zip: ZipWriter::new(BufWriter::new(FailsOnce { file, has_failed: false })),
             root: root.into(),
             checksums: Vec::new(),
             bytes: 0,

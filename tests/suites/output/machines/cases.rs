@@ -34,11 +34,11 @@ fn a_doubtful_exclusion_stops_the_run_and_a_plain_one_warns() {
         finish(command)
     };
     for (patterns, words) in [
-        (&["*.{tmp,bak}", "*.tmp,*.bak", "*.tmp *.bak", "tmp|bak"][..], "its own --exclude"),
+        (&["*.{tmp,bak}", "*.tmp,*.bak", "*.tmp *.bak", "tmp\nbak", "tmp|bak"][..], "its own --exclude"),
         (&["!keep", "^tmp", "tmp$", "@(tmp)", "[0-9]*"], "names, * and ?"),
         (&["~/private", "$HOME/private", "%TEMP%/a"], "not expanded"),
-        (&["'*.tmp'", "*.tmp\r", " tmp"], "around it"),
-        (&["*.RAW", ".raw", "raw", "tmp,raw", ".*.raw"], "give the path ./a.raw;"),
+        (&["'*.tmp'", "*.tmp\r", " tmp", "“*.tmp”"], "around it"),
+        (&["*.RAW", ".raw", ".tmp,.raw", ".*.raw"], "give the path ./a.raw;"),
         (&["*.xmp"], "give the path ./B.XMP;"),
         (&["[own]"], "give the path ./trip/[own];"),
         (&["old/notes", "*/notes/*"], "give the path ./trip/old/notes;"),
@@ -50,9 +50,12 @@ fn a_doubtful_exclusion_stops_the_run_and_a_plain_one_warns() {
     }
     let absolute = solo.path().join("dir/trip/old/d");
     assert_says(&solo.attest(&format!("{} --exclude old", absolute.display())), 2, "dir/trip/old;");
+    assert_says(&solo.attest("-r dir/trip --exclude /trip/old"), 2, "give the path dir/trip/old;");
+    assert_says(&solo.attest("-r --exclude dir/a.raw dir/c.xmp dir"), 2, "in quotes");
     assert_eq!(log_size(&solo), 0);
 
-    for pattern in ["*.tmp", "~$*", "$RECYCLE.BIN", "* (copy).*", ".*.swp", "./old", "Smith, Jo", "new *.raw"]
+    for pattern in
+        ["*.tmp", "~$*", "$RECYCLE.BIN", "* (copy).*", ".*.swp", "./old", "raw", "Smith, Jo", "new *.raw"]
     {
         assert_says(&attest("-r", pattern), 0, "has no effect");
     }
@@ -80,9 +83,20 @@ fn a_stale_line_is_named_and_not_logged() {
     let verify =
         "verify --checksums dist/SUMS --strict -c council/genesis.json --attestor ana.key --exclude b";
     assert_says(&solo.run(verify), 0, "it is outside the list's directory");
+    assert_says(&solo.run(&format!("{verify} --json")), 0, "only their digests were checked: 2");
     solo.write("dist/gone", "altered");
     assert_says(&solo.run(verify), 1, "differs from its line");
     solo.run(&format!("{verify} --exclude far")).success();
+
+    // This list was made in the folder above it.
+    solo.write("dist/ABOVE", format!("{a}  dist/a\n"));
+    solo.attest("--checksums dist/ABOVE").success();
+    solo.write("dist/a", "altered");
+    assert_says(&solo.attest("--checksums dist/ABOVE"), 1, "is stale: dist/a");
+    assert_says(&solo.run(&verify.replace("SUMS", "ABOVE")), 1, "differs from its line");
+    let mut piped = solo.command(&verify.replace("dist/SUMS", "/dev/stdin"));
+    piped.stdin(File::open(solo.path().join("dist/ABOVE")).unwrap());
+    assert_says(&finish(piped), 1, "differs from its line");
 
     // This list was made in a subfolder.
     solo.write("SUMS", format!("{b}  b\n"));
@@ -125,6 +139,22 @@ fn a_host_name_is_resolved_without_threads_and_too_few_descriptors_are_named() {
         assert_says(&run(7, line), 3, "ulimit -n");
         run(64, line).success();
     }
+    solo.files(&format!("{}file", "deep/".repeat(30)));
+    run(16, "attest -r deep -k ana.key --node {node}").success();
+    run(8, "verify -r deep -p council/policy").success();
+}
+
+#[test]
+fn a_file_that_fails_is_named_in_words() {
+    let solo = Solo::start();
+    solo.write("large", vec![0; 100_000]);
+    solo.attest("large").success();
+    let packed =
+        Hardship::FileSize(9_000).run(solo.path(), &["pack", "large", "--node", &solo.url].map(Into::into));
+    assert!(
+        packed.code == Some(3) && packed.stderr.starts_with("jurat: can't write evidence.zip"),
+        "{packed:?}"
+    );
 }
 
 /// Starts a command, sees it say what it waits for, and ends it.

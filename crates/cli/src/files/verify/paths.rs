@@ -111,5 +111,9 @@ fn state_limits(arguments: &Arguments, survey: &Survey, output: Output) {
         output.complain(
             "only the listed digests were checked; --strict or 'sha256sum -c' compares them with the files",
         );
+    } else if let unread @ 1.. = survey.unread_listed() {
+        output.complain(&format!(
+            "listed files that were not read, so that only their digests were checked: {unread}"
+        ));
     }
 }
