@@ -214,7 +214,7 @@ impl Selection {
         for checked in lists::check(list, lines, out) {
             match checked {
                 Ok(Line { file, below, digest, .. }) => {
-                    self.files.push(Selected { file, below, digest: Some(digest) })
+                    self.files.push(Selected { file, below, digest: Some(digest) });
                 }
                 Err(failure) => self.unreadable.push(failure),
             }

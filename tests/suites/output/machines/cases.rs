@@ -140,8 +140,8 @@ fn a_host_name_is_resolved_without_threads_and_too_few_descriptors_are_named() {
         run(64, line).success();
     }
     solo.files(&format!("{}file", "deep/".repeat(30)));
-    run(16, "attest -r deep -k ana.key --node {node}").success();
-    run(8, "verify -r deep -p council/policy").success();
+    run(24, "attest -r deep -k ana.key --node {node}").success();
+    run(16, "verify -r deep -p council/policy").success();
 }
 
 #[test]

@@ -46,12 +46,13 @@ pub(super) enum Hardship {
 }
 
 impl Hardship {
+    /// The limits leave room for a few descriptors that the test itself has inherited.
     pub(super) fn draw(rng: &mut StdRng) -> Self {
         match rng.random_range(0..10) {
             0 => Self::Locked,
             1 => Self::Limits { threads: rng.random_range(1..16), descriptors: 1024 },
-            2 => Self::Limits { threads: 1024, descriptors: rng.random_range(16..70) },
-            3 => Self::Limits { threads: rng.random_range(1..5), descriptors: rng.random_range(16..32) },
+            2 => Self::Limits { threads: 1024, descriptors: rng.random_range(22..70) },
+            3 => Self::Limits { threads: rng.random_range(1..5), descriptors: rng.random_range(22..32) },
             4 => Self::FileSize(rng.random_range(0..60_000)),
             5 => Self::ReadOnly([".", "sub"][rng.random_range(0..2)]),
             6 => Self::FullDisk { kilobytes: rng.random_range(0..120), inodes: rng.random_range(0..9) },
