@@ -5,7 +5,7 @@ mod text;
 
 use std::{
     ffi::OsString,
-    fs::File,
+    fs::{File, FileType},
     io::{self, Read},
     path::{Path, PathBuf},
 };
@@ -13,7 +13,7 @@ use std::{
 use jurat_crypto::is_secret;
 
 pub use self::{digests::*, text::*};
-use crate::Failure;
+use crate::{Failure, waits};
 
 /// The extension of receipts. The receipt of a file lies beside it: `NAME.jurat`.
 pub const RECEIPT_SUFFIX: &str = "jurat";
@@ -68,9 +68,15 @@ pub fn read_start(path: &Path, limit: usize, what: &str) -> Result<Vec<u8>, Fail
     let unreadable =
         |error: io::Error| Failure::Unreachable(format!("can't read {what} {}: {error}", path.display()));
     let mut content = Vec::with_capacity(limit.min(8192));
-    let file = File::open(path).map_err(unreadable)?;
+    let file = open(path).map_err(unreadable)?;
     file.take(limit as u64).read_to_end(&mut content).map_err(unreadable)?;
     Ok(content)
+}
+
+/// Opens a file for reading, and says so if that may wait.
+fn open(path: &Path) -> io::Result<File> {
+    waits::report_pipe(path);
+    File::open(path)
 }
 
 /// Reads a file of at most `limit` bytes. A larger one can't be of the expected kind.
@@ -84,6 +90,14 @@ fn within(content: Vec<u8>, path: &Path, limit: usize, what: &str) -> Result<Vec
 
 fn too_large(path: &Path, limit: usize, what: &str) -> Failure {
     Failure::False(format!("{} is not a {what}: more than {limit} bytes", path.display()))
+}
+
+/// Lists a directory by name. Unlike a `DirEntry`, the result keeps no descriptor open, so a walk may go to any depth.
+pub fn sorted_entries(dir: &Path) -> io::Result<Vec<(OsString, io::Result<FileType>)>> {
+    let entries = dir.read_dir()?.map(|entry| entry.map(|entry| (entry.file_name(), entry.file_type())));
+    let mut entries = entries.collect::<io::Result<Vec<_>>>()?;
+    entries.sort_unstable_by(|(one, _), (other, _)| one.cmp(other));
+    Ok(entries)
 }
 
 /// Returns the directory of a file.

@@ -2,7 +2,6 @@
 
 use std::{
     collections::{HashMap, HashSet},
-    fs,
     io::ErrorKind,
     path::{Path, PathBuf},
 };
@@ -65,12 +64,12 @@ pub enum Listed {
 }
 
 impl Listed {
-    /// `dir` is the real path of the list's directory. A link must not make a stranger's list read the reader's other files.
+    /// `dir` is the real path of the list's directory. A stranger's list must not read the reader's other files.
     fn of(file: &Path, dir: Option<&Path>) -> Self {
         match file.canonicalize() {
             Err(error) if error.kind() == ErrorKind::NotFound => Self::Unread("there is no such file"),
             Ok(real) if dir.is_some_and(|dir| !real.starts_with(dir)) => {
-                Self::Unread("a link leads out of the list's directory")
+                Self::Unread("it is outside the list's directory")
             }
             Ok(real) if !real.is_file() => Self::Unread("it is not a regular file"),
             // A file that can't be reached gets its error when it is read.
@@ -166,19 +165,26 @@ impl Targets {
     }
 
     fn listed(&mut self, list: &Path, reads_files: bool) -> Result<(), Failure> {
-        let real_dir = files::directory_of(list).canonicalize().ok();
-        let root = Root::of(files::directory_of(list));
-        for (name, digest) in checksums::read(list)? {
-            if self.omissions.cover(&root, &name) {
-                self.left_out.add(&name, "excluded");
+        let dir = checksums::base_of(list).join(".");
+        let real_dir = dir.canonicalize().ok();
+        let root = Root::of(&dir);
+        for line in checksums::read(list)? {
+            if self.omissions.cover_listed(&root, &line) {
+                self.left_out.add(&line.name, "excluded");
             } else {
-                let target = Target::of(&list.with_file_name(&name), parent(&name), &mut self.evidence);
+                let mut target = Target::of(&line.file, &line.below, &mut self.evidence);
                 let listed = if reads_files {
-                    Listed::of(&target.file, real_dir.as_deref())
+                    match (Listed::of(&target.file, real_dir.as_deref()), line.copy) {
+                        (Listed::Unread(_), Some(copy)) => {
+                            target.file = copy;
+                            Listed::Compared
+                        }
+                        (listed, _) => listed,
+                    }
                 } else {
                     Listed::Unread("the file may differ")
                 };
-                self.add(Target { digest: Some(digest), listed: Some(listed), ..target });
+                self.add(Target { digest: Some(line.digest), listed: Some(listed), ..target });
             }
         }
         Ok(())
@@ -271,13 +277,10 @@ impl Targets {
     /// Adds the files in a directory, as `jurat attest -r` does: no hidden files, and no links, which could
     /// lead out of it or in circles. A receipt whose file is gone is also added.
     fn walk(&mut self, dir: &Path, below: &Path) -> std::io::Result<()> {
-        let mut entries = fs::read_dir(dir)?.collect::<Result<Vec<_>, _>>()?;
-        entries.sort_by_cached_key(fs::DirEntry::file_name);
-
-        for entry in entries {
-            let path = entry.path();
-            let name = below.join(entry.file_name());
-            match entry.file_type()? {
+        for (name, kind) in files::sorted_entries(dir)? {
+            let path = dir.join(&name);
+            let name = below.join(name);
+            match kind? {
                 _ if is_hidden(&path) && Sidecar::of(&path).is_some() => {}
                 _ if self.omissions.cover(&self.root, &name) => self.left_out.add(&path, "excluded"),
                 _ if is_hidden(&path) => self.left_out.add(&path, "hidden"),
@@ -369,6 +372,8 @@ fn named_manifest(file: &Path, request: &Request<'_>) -> Option<PathBuf> {
 
 #[cfg(test)]
 mod tests {
+    use std::fs;
+
     use super::*;
 
     /// Returns the targets for these paths in a directory with these files.
