@@ -71,7 +71,7 @@ impl Hardship {
     }
 
     pub(super) fn run(self, dir: &Path, words: &[OsString]) -> Finished {
-        let run = |under: &str| finish(command(dir, &Vec::from_iter(under.split_whitespace()), words));
+        let run = |under: &str| finish(command(dir, &under.split_whitespace().collect::<Vec<_>>(), words));
         match self {
             Self::None => run(""),
             Self::Locked => run("flock . flock sub"),
