@@ -21,6 +21,8 @@ const MUST_WARN = [
   /^\/records\/proofs.* (alter entries\.\*\.(record|first_checkpoint)|alter subjects\.\*\.proven\.proof)$/,
   /^\/records\?(?!.*(statement=|since=|interval=|count=200)).* alter records\.\*$/,
 ];
+/** The manual promises that a date without a label is proven to within this time. */
+const DATE_SLACK_MS = 10 * 60_000;
 /** These marks claim nothing. */
 const CAUTIOUS = ["Not confirmed", "Contradicted"];
 
@@ -66,6 +68,8 @@ async function relay(route) {
 /** Runs in the page. Returns whatever looks proven: its whole text, and the single claims in it. */
 function readProven(cautious) {
   const all = (place, selector) => [...place.querySelectorAll(selector)];
+  const withoutDates = (part) =>
+    all(part, "time").reduce((text, time) => text.replace(time.textContent, ""), part.textContent);
   const view = document.getElementById("explorer");
   const isMarked = (place) => all(place, ".mark").some(({ textContent }) => !cautious.includes(textContent));
   const places = [
@@ -86,8 +90,8 @@ function readProven(cautious) {
     // A date that is labelled as an upper bound may be any later one.
     const isLoose = /much (earlier|older)/.test((place.closest("li") ?? view).textContent);
     const said = parts
-      .filter((part) => !(isLoose && (part.dateTime || part.querySelector("time"))))
-      .map((part) => part.dateTime ?? part.textContent)
+      .filter((part) => !(isLoose && part.dateTime))
+      .map((part) => part.dateTime ?? withoutDates(part))
       .filter((text) => !cautious.includes(text));
     return [name, ...said.map((text) => `${name}: ${text}`)];
   });
@@ -121,6 +125,13 @@ function liesFor(path, body) {
 }
 
 const mustWarn = (path, { name }) => MUST_WARN.some((pattern) => pattern.test(`${path} ${name}`));
+
+/** Whether a claim is a true date, postponed by no more than the page allows without a label. */
+function isSlightlyLate(claim, truths) {
+  const [, name, date] = /^(.*: )(\d{4}-\S+Z)$/.exec(claim) ?? [];
+  const delayOf = (truth) => (truth.startsWith(name) ? Date.parse(date) - Date.parse(truth.slice(name.length)) : NaN);
+  return [...truths].map(delayOf).some((delay) => delay >= 0 && delay <= DATE_SLACK_MS);
+}
 
 before(async () => {
   await council.startSolo();
@@ -202,7 +213,7 @@ for (const [name, truth] of Object.entries({
       for (const one of liesFor(path, responses.get(path).body)) {
         const { claims, hasWarning, html } = await show(views[name], { ...one, kind });
         const found = [
-          ...claims.filter((claim) => !allowed.has(claim)),
+          ...claims.filter((claim) => !allowed.has(claim) && !(one === postdate && isSlightlyLate(claim, allowed))),
           ...[FORGED, FALSE_TIME].filter((poison) => html.includes(poison)),
           ...surprises.splice(0).filter((text) => !text.startsWith("Failed to load resource")),
           lie.isTold && mustWarn(path, one) && !hasWarning && "no warning",

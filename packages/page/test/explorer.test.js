@@ -293,7 +293,9 @@ test("a follower verifies entries and keys, and links to the members' registry",
   assert.doesNotMatch(await page.locator("main").innerText(), /No quorum|can't be shown/);
   await picture(page, "explorer-follower");
   assert.match(await visit(page, `key/${encodeURIComponent(vkeyOf("laptop"))}`), /Verified.*Reported stolen/s);
-  assert.deepEqual(await marksOf(at.stolen, page), ["Revoked key"]);
+  // A follower dates an entry by the checkpoint in which it first saw it, which is late for all of the key's statements.
+  assert.deepEqual(await marksOf(at.stolen, page), []);
+  assert.match(await page.locator(`#entry-${at.stolen}`).innerText(), /After a theft, says this node/);
   assert.match(await visit(page, `entry/${at.current}`), /Signed by paper.*Inclusion proof\s+Verified/s);
   assert.match(await visit(page, "federation/fed:wire"), /Verified.*Admitted/s);
   await visit(page, "registry");
