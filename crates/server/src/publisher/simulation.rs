@@ -284,7 +284,8 @@ impl World {
         let mut seen = None;
         let mut found = None;
         loop {
-            let state = Some((self.problem(), self.cloud.state().changes));
+            // A clone that stops changes no file, but takes along the withholdings that it has not published.
+            let state = Some((self.problem(), self.nodes.len(), self.cloud.state().changes));
             if state != seen {
                 (seen, found) = (state, fault(self));
             }
