@@ -103,6 +103,8 @@ pub(crate) struct Driver {
     pool: Pool,
     history: History,
     calls: calls::Calls,
+    /// The length of a term when the last batch was executed, in milliseconds. A stall since then has not doubled it.
+    usual_term: u64,
     receipts: receipts::Receipts,
     signing: signing::Signing,
     diagnosis: watch::Sender<Option<Missing>>,

@@ -179,7 +179,7 @@ impl Driver {
 
     /// Returns true if the connected members that may accept a bundle are no quorum. A liar may claim to accept it, so
     /// one that a member has dropped is also given up after two terms. Until then, a primary that only waits for the
-    /// cancellation is replaced.
+    /// cancellation is replaced. The present term is no measure: it doubles with each view that the bundle stalls.
     fn is_hopeless(&self, flight: &Flight) -> bool {
         let council = self.replica.council();
         let may_accept = |member: &ReplicaId| {
@@ -187,7 +187,7 @@ impl Driver {
             self.replica.is_connected(*member) && stance.is_none_or(|stance| *stance == Stance::Holds)
         };
         let lacks_quorum = council.members().filter(may_accept).count() + 1 < council.quorum();
-        let is_overdue = self.elapsed() > flight.probes.sent_at + 2 * self.replica.term_length();
+        let is_overdue = self.elapsed() > flight.probes.sent_at + 2 * self.usual_term;
         // The empty bundle of a read is its own cancellation.
         !flight.callers.is_empty() && self.replica.has_quorum() && (lacks_quorum || is_overdue)
     }

@@ -149,6 +149,7 @@ impl Driver {
             None => Input::Executed(sequence, digest),
         };
         self.replica.step(self.now(), input);
+        self.usual_term = self.replica.term_length();
         Ok(())
     }
 

@@ -54,12 +54,14 @@ impl Driver {
         let chain = EpochChain::new(settings.cluster.first_council().clone());
         let key = settings.key.verifying_key();
         let (journal, entries) = settings.directory.open(chain.last().network(), &key, mode != Mode::Open)?;
+        let replica = recover_replica(&settings, &chain, Executed::default(), Vec::new());
         let mut driver = Self {
             directory_id: new_id,
             starts: 0,
             clock,
             next_maintenance: 0,
-            replica: recover_replica(&settings, &chain, Executed::default(), Vec::new()),
+            usual_term: replica.term_length(),
+            replica,
             chain,
             known: settings.cluster.known.clone(),
             stored_epoch: Epoch(0),

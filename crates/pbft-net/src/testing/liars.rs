@@ -3,7 +3,7 @@
 //! The liars see their victim's state. They sign with each other's keys, and with every key that the victim knows to be
 //! replaced.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use jurat_codec::EntryBytes;
 use jurat_crypto::{Digest, Signature};
@@ -29,7 +29,7 @@ pub(super) enum Hidden {
     Links,
     /// The liars send no genuine batches.
     Batches,
-    /// The liars never end a response to a request for bundles, so they seem to accept any.
+    /// The liars end a response to a request for bundles only during a replacement, so they seem to accept any.
     Refusals,
     /// The liars never show that they hold another member's bundle, so they seem to refuse any.
     Holdings,
@@ -52,6 +52,8 @@ pub(super) struct Plot {
     pub(super) feigns_lag: bool,
     /// The first bundle of each genuine proposal.
     proposed: BTreeMap<Sequence, RequestDigest>,
+    /// The liars that owe a victim the end of a response, each with that victim.
+    unanswered: BTreeSet<(usize, usize)>,
     /// The false snapshot that was last offered to each victim.
     offered: BTreeMap<usize, Snapshot>,
     /// Number of offers that a replaced council's quorum has signed.
@@ -91,7 +93,10 @@ impl World {
         }
         let lie = match &frame {
             Frame::Decided(..) if self.plot.hides == Some(Hidden::Batches) => Some(Vec::new()),
-            Frame::Fetched if self.plot.hides == Some(Hidden::Refusals) => Some(Vec::new()),
+            Frame::Fetched if self.plot.hides == Some(Hidden::Refusals) => {
+                self.plot.unanswered.insert((liar, victim));
+                Some(Vec::new())
+            }
             Frame::Waiting(_) if self.plot.hides == Some(Hidden::Holdings) => Some(Vec::new()),
             Frame::Bundle(bundle)
                 if self.plot.hides == Some(Hidden::Holdings) && bundle.id.origin != replica_id(liar) =>
@@ -219,6 +224,10 @@ impl World {
     fn false_extras(&mut self, liar: usize, victim: usize, status: &Frame, has_quorum: bool) -> Vec<Frame> {
         let mut frames = vec![status.clone()];
         frames.extend(self.false_history(liar, victim));
+        // Beside a lost disk, a liar that hid its refusal for ever would be a second fault that never ends.
+        if self.replacement.is_some() && self.plot.unanswered.remove(&(liar, victim)) {
+            frames.push(Frame::Fetched);
+        }
         if has_quorum && self.tells(self.plot.noise) {
             // Counters of the first start collide with the liar's genuine bundles, and with each other.
             let counter = (1 << 64) + u128::from(self.random.below(60));

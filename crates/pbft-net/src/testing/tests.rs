@@ -222,6 +222,25 @@ fn an_update_that_one_member_refuses_while_another_is_down_fails_before_its_time
 }
 
 #[test]
+fn a_liar_that_ignores_probes_does_not_hold_up_the_calls_beside_a_refused_update() {
+    let mut world = found(0, 4, 0).unwrap();
+    let strict = Version::of::<Bank<0, 10>>();
+    world.ledger.add_version(strict).unwrap();
+    for host in [2, 3] {
+        world.hosts[host].version = strict;
+        world.crash(host, Some(0));
+    }
+    world.hosts[3].is_liar = true;
+    world.plot.hides = Some(Hidden::Refusals);
+    world.settle(&mut transfers(|_| 1, 0)).unwrap();
+    for amount in [1, 11, 1] {
+        world.call(1, &mut transfers(|_| amount, 0)).unwrap();
+    }
+    let applied = world.ledger.applied.len();
+    wait_for(&mut world, "the valid updates", |world| world.ledger.applied.len() == applied + 2);
+}
+
+#[test]
 fn a_quorum_on_a_bad_release_is_rolled_back_without_losing_a_commit() {
     bad_quorum(4).unwrap();
 }
