@@ -321,17 +321,26 @@ pub(super) fn bad_quorum(seed: u64) -> Result<World, Finding> {
         world.clients.remaining = usize::MAX;
         world.run_until(20_000, &mut ordinary(), |_| false)?;
         world.clients.remaining = 0;
-        for host in order {
-            if world.hosts[host].process.is_none() && world.hosts[host].version.name == correct.name {
-                world.start(host, None)?;
-            }
-        }
         world.run_until(5_000, &mut ordinary(), |_| false)?;
+        // Two members with the bad release would stop the corrected ones again.
+        let mut uncorrected = order.to_vec();
+        uncorrected.retain(|host| world.hosts[*host].version.name == bad.name);
+        uncorrected.sort_by_key(|host| world.executed(*host));
+        let source = uncorrected.pop();
+        for host in uncorrected {
+            world.crash(host, None);
+        }
+        if let Some(source) = source
+            && world.hosts[source].process.is_none()
+        {
+            world.start(source, None)?;
+        }
         for host in order {
-            if world.hosts[host].process.is_none() || world.hosts[host].version.name == bad.name {
+            if world.hosts[host].process.is_none() && Some(host) != source {
                 download(&mut world, host)?;
             }
         }
+        source.into_iter().try_for_each(|host| download(&mut world, host))?;
     }
 
     world.may_diverge = false;

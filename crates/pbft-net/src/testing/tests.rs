@@ -246,6 +246,11 @@ fn a_quorum_on_a_bad_release_is_rolled_back_without_losing_a_commit() {
 }
 
 #[test]
+fn a_rollback_continues_after_the_corrected_members_have_stopped_beside_two_bad_ones() {
+    bad_quorum(142).unwrap();
+}
+
+#[test]
 fn a_member_that_is_behind_does_not_fill_each_new_link_with_its_own_bundles() {
     let mut world = found(0, 4, 0).unwrap();
     world.crash(3, None);
