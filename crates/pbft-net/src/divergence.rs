@@ -28,6 +28,12 @@ impl Divergence {
         }
     }
 
+    /// Forgets the checkpoints of a member with a new link. It may have restarted with corrected code, and otherwise
+    /// repeats them once the cluster stalls.
+    pub(crate) fn forget(&mut self, member: ReplicaId) {
+        self.states.remove(&member);
+    }
+
     /// Returns true if the member is about to stop.
     pub(crate) const fn is_found(&self) -> bool {
         self.found.is_some()

@@ -136,6 +136,7 @@ impl Driver {
             introduced.push(id);
         }
         for id in introduced {
+            self.divergence.forget(id);
             self.resume_traffic(id);
             self.step(Input::ConnectedWithComplaints(id))?;
         }

@@ -18,10 +18,10 @@ use crate::{BoxError, Context, Counter, Problem, Recovery, StateMachine, Status}
 const SEEDS: &str = "JURAT_REPLICATED_SEEDS";
 const KINDS: [Kind; 6] = [benign, liars, replaced_keys, refusals, bad_release, slow_link];
 /// The highest amount that the first version accepts, and that a stricter one does.
-const LIMIT: u64 = 9_999;
+pub(super) const LIMIT: u64 = 9_999;
 const STRICT_LIMIT: u64 = 5_000;
 /// The amount that a bad release books wrongly.
-const TRIGGER: u64 = 777;
+pub(super) const TRIGGER: u64 = 777;
 
 /// Plays a history up to the end of its faults.
 type Kind = fn(u64) -> Result<World, Finding>;
@@ -258,10 +258,6 @@ fn bad_release(seed: u64) -> Result<World, Finding> {
     // The members that have stopped for the others' mistake need only a restart.
     world.run_until(2_000, &mut ordinary(), |_| false)?;
     for host in 0..4 {
-        // A liar that has dropped its own requests is behind, and would stop later for the checkpoints that it remembers.
-        if world.hosts[host].is_liar {
-            world.crash(host, None);
-        }
         if is_down(&world, host) {
             world.start(host, None)?;
         }

@@ -16,7 +16,7 @@ use super::{
     host::DIRECTORY,
     liars::Hidden,
     recorder::Version,
-    scenarios::{Bank, bad_quorum, found, ordinary, transfers},
+    scenarios::{Bank, LIMIT, TRIGGER, bad_quorum, found, ordinary, transfers},
     world::{PATIENCE, World},
 };
 use crate::{
@@ -248,6 +248,35 @@ fn a_quorum_on_a_bad_release_is_rolled_back_without_losing_a_commit() {
 #[test]
 fn a_rollback_continues_after_the_corrected_members_have_stopped_beside_two_bad_ones() {
     bad_quorum(142).unwrap();
+}
+
+#[test]
+fn a_member_that_is_behind_does_not_stop_for_a_release_that_was_rolled_back() {
+    let mut world = found(0, 4, 0).unwrap();
+    let mut release = Version::of::<Bank<0, LIMIT, true>>();
+    release.is_bad = true;
+    world.may_diverge = true;
+    for host in [1, 2] {
+        world.hosts[host].version = release;
+        world.crash(host, Some(0));
+    }
+    world.crash(3, None);
+    world.commit_at(0, PATIENCE, &mut transfers(|_| TRIGGER, 0)).unwrap();
+    world.clients.remaining = usize::MAX;
+    wait_for(&mut world, "the stop", |world| world.hosts[0].process.is_none());
+    world.clients.remaining = 0;
+
+    // Member 3 gets the wrong checkpoints, but no batches yet.
+    (1..3).for_each(|host| world.hosts[host].is_liar = true);
+    world.plot.hides = Some(Hidden::Batches);
+    world.start(3, None).unwrap();
+    assert!(!world.run_until(3_000, &mut ordinary(), |world| world.executed(3) > 0).unwrap());
+    world.upgrade(Version::of::<Bank>(), 4).unwrap();
+    (1..3).for_each(|host| world.hosts[host].is_liar = false);
+    world.start(0, None).unwrap();
+    world.may_diverge = false;
+    world.run_until(5_000, &mut ordinary(), |_| false).unwrap();
+    world.settle(&mut ordinary()).unwrap();
 }
 
 #[test]
