@@ -104,7 +104,10 @@ class Crate:
                 continue
             if trait is None:
                 yield from self.children(block["items"], path)
-            elif not (block["blanket_impl"] or block["is_negative"] or trait["path"] in UNSTABLE):
+                continue
+            # A blanket implementation of the crate's own trait serves callers as a direct one does.
+            is_foreign = block["blanket_impl"] and trait["id"] not in self.items
+            if not (is_foreign or block["is_negative"] or trait["path"] in UNSTABLE):
                 yield path, f"impl {self.text([trait, block['for']])}"
 
     def is_required(self, number: int) -> bool:
