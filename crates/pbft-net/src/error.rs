@@ -134,7 +134,7 @@ pub enum Error {
         /// The reason for which signatures are missing.
         reason: Shortfall,
     },
-    /// The node no longer has the updates at a subscription's cursor. Those that it has begin at this position.
+    /// The node has dropped the updates at a subscription's cursor. Its history begins at this position.
     #[error("the subscriber has fallen behind: this node has only the updates from batch {} on", .0.sequence)]
     FellBehind(Position),
 }

@@ -84,8 +84,8 @@ impl<S: StateMachine> Node<S> {
         Ok(Certified { output: downcast(output)?, position: receipt.position(), receipt })
     }
 
-    /// Reads a state that includes every commit that any node has returned before this call. That takes a round of consensus,
-    /// which concurrent reads and commits share. The node pauses while `read` runs. A timeout is [`Error::Stalled`].
+    /// Reads a state that includes every commit that any node has returned before this call. That takes a round of consensus.
+    /// Concurrent reads and commits share it. The node pauses while `read` runs. A timeout is [`Error::Stalled`].
     pub async fn read<T: Send + 'static>(
         &self,
         read: impl FnOnce(&S) -> T + Send + 'static,

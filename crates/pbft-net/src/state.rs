@@ -79,8 +79,8 @@ impl State {
         left.is_some()
     }
 
-    /// Applies the bundles of the next batch, and keeps the outputs of those that are awaited. `leaves_for` says
-    /// which outputs to hash.
+    /// Applies the bundles of the next batch, and keeps the outputs of those that are awaited. `leaves_for` selects
+    /// the bundles whose outputs are hashed for receipts.
     pub(crate) fn apply(
         &mut self,
         decision: &Decision,

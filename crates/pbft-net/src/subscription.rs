@@ -81,7 +81,7 @@ impl<U: DeserializeOwned> Subscription<U> {
     /// Waits for the next update that this node has applied and made durable, without a timeout. Dropping the future loses
     /// no update, and an error leaves the cursor where it was.
     ///
-    /// This fails with [`Error::FellBehind`] if the node no longer has the batch at the cursor.
+    /// This fails with [`Error::FellBehind`] if the node has dropped the batch at the cursor.
     pub async fn next(&mut self) -> Result<AppliedUpdate<U>, Error> {
         loop {
             if let Some(AppliedUpdate { update, context, position }) = self.buffer.front() {

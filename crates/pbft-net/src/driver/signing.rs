@@ -33,7 +33,7 @@ pub(super) struct Exchange {
     /// True once a frame has arrived. A link that ends earlier shows nothing about its peer's release.
     is_alive: bool,
     pub(super) has_announced: bool,
-    /// Whether the peer signs, once it has announced that.
+    /// True if the peer signs receipts. It is `None` until the peer's announcement arrives.
     pub(super) peer_signs: Option<bool>,
     /// The counters of the peer's bundles whose signatures it waits for.
     requests: BTreeSet<u128>,

@@ -26,8 +26,8 @@ impl Source {
         self.adopt(self.forgotten(Withheld(listed.collect()))?)
     }
 
-    /// Withholds the entries that have stand-ins in the bundles that a round will write again. The copy's list may be lost,
-    /// and the scrubber would come too late.
+    /// Withholds the entries that have stand-ins in the bundles that a round will write again. The copy may have lost its
+    /// list of redactions, and the round would publish them before the scrubber repairs it.
     pub(super) fn recall_stand_ins(
         &mut self,
         writer: &mut dyn Writer,
