@@ -269,8 +269,8 @@ async function warnOfFormerSize(desk, sha256, family) {
 
 /** Returns the colleagues' statements that keep some files trusted, and warns of each. @param {Desk} desk @param {string[]} digests */
 async function stillStanding(desk, digests) {
-  const { statements, gap } = await desk.pastOfAll(digests);
-  const left = statements.filter((one) => stands(one) && !desk.isOwn(one)).map(saidIn);
+  const { statements, gap } = await desk.standingByColleagues(digests);
+  const left = statements.map(saidIn);
   for (const { index, attestor } of left) {
     const advice = "withdraw it with that key, or with an admin's and the option colleagues";
     warn(`entry ${index} by ${quoted(attestor.split("+")[0])} still vouches for the file; ${advice}`);
@@ -384,6 +384,18 @@ async function attestPrivately(writer, subject, type, predicate) {
 }
 
 /**
+ * Returns the number of a file's entries that are known to precede a statement, and each copy of it.
+ * @param {string} id
+ * @param {number} index
+ * @param {Past} [past]
+ */
+function entriesBefore(id, index, past) {
+  const isNew =
+    index >= (past?.ruling?.list?.log_size ?? 0) && !past?.statements.some(({ claim }) => claim.signed.id === id);
+  return (isNew && past?.entries) || 0;
+}
+
+/**
  * The log answers a repeated statement with its first receipt, whatever has happened since.
  * @param {Desk} desk
  * @param {string} sha256
@@ -391,13 +403,12 @@ async function attestPrivately(writer, subject, type, predicate) {
  * @returns {Promise<api.Status>}
  */
 async function statusOf(desk, sha256, { receipt, verdict }) {
-  // Two proofs settle the usual case, a file's first statement.
+  // Two proofs settle the usual case, in which the statement is the file's newest entry.
   const id = withdrawalSubject(attestationIn(receipt));
-  /** @param {string} subject */
-  const entriesAbout = async (subject) => (await desk.nodes.ask((lookup) => lookup.open(subject))).proven.entries;
   try {
-    const withdrawals = await entriesAbout(id);
-    if (withdrawals === 0 && (await entriesAbout(sha256)) === 1) return "stands";
+    const withdrawals = await desk.entriesAbout(id);
+    const earlier = entriesBefore(id, verdict.index, desk.pasts.get(sha256));
+    if (withdrawals === 0 && (await desk.entriesAbout(sha256)) === earlier + 1) return "stands";
   } catch (error) {
     if (error instanceof Failure) return "unknown";
     throw error;

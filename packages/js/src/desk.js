@@ -6,7 +6,7 @@
 import { captioned, wordsIn } from "./account.js";
 import { FINAL } from "./answers.js";
 import { fromUtf8 } from "./bytes.js";
-import { reportOf } from "./failure.js";
+import { Failure, reportOf } from "./failure.js";
 import { gapsIn, offersLookups } from "./gaps.js";
 import { fingerprint, publicKey } from "./identity.js";
 import { inquire } from "./inquiry.js";
@@ -29,6 +29,7 @@ import { unusable } from "./source.js";
  * @property {api.Standing} [standing] That of the key, if it was needed and is proven.
  * @property {string} [gap] Why a statement may be missing.
  * @property {string} [outage] A failure that a later attempt may not have.
+ * @property {number} [entries] The number of entries about the file, if all that matter were read, with their fates.
  * @property {Hidden[]} [hidden] The author's entries that are erased or withheld.
  */
 
@@ -55,6 +56,8 @@ export class Desk {
   constructor(vkey, nodes) {
     this.vkey = vkey;
     this.nodes = nodes;
+    /** The last answer about each file. @type {Map<string, Past>} */
+    this.pasts = new Map();
   }
 
   /** @param {{ claim: { verdict: api.Verdict } }} statement */
@@ -137,10 +140,20 @@ export class Desk {
     return this.nodes.ask(offersLookups, (offers) => (offers ? FINAL : OPEN));
   }
 
-  /** An empty log answers a request for a proof with an error, so it is not asked. @param {Lookup} lookup @param {string} sha256 */
+  /** Returns `null` for an empty log, which can prove nothing. @param {Lookup} lookup @param {string} sha256 */
   async search(lookup, sha256) {
-    const checkpoint = await lookup.source.file("checkpoint");
-    return checkpoint && fromUtf8(checkpoint)?.split("\n")[1] === "0" ? null : lookup.open(sha256);
+    try {
+      return await lookup.open(sha256);
+    } catch (error) {
+      const checkpoint = error instanceof Failure && (await lookup.source.file("checkpoint"));
+      if (checkpoint && fromUtf8(checkpoint)?.split("\n")[1] === "0") return null;
+      throw error;
+    }
+  }
+
+  /** Returns the proven number of entries about a digest. @param {string} sha256 */
+  async entriesAbout(sha256) {
+    return (await this.nodes.ask((lookup) => lookup.open(sha256))).proven.entries;
   }
 
   /** Returns the key's standing: proven, or else by the node's word. */
@@ -153,11 +166,13 @@ export class Desk {
   }
 
   /** @param {string} sha256 @param {Claim[]} claims The receipts at hand. @returns {Promise<Past>} */
-  pastOf(sha256, claims = []) {
-    return this.nodes.ask(
+  async pastOf(sha256, claims = []) {
+    const past = await this.nodes.ask(
       (lookup) => this.pastAt(lookup, sha256, claims),
       ({ gap, outage, statements }) => (gap || outage ? { ...OPEN, size: statements.length } : FINAL),
     );
+    this.pasts.set(sha256, past);
+    return past;
   }
 
   /** @param {Lookup} lookup @param {string} sha256 @param {Claim[]} claims @returns {Promise<Past>} */
@@ -178,18 +193,33 @@ export class Desk {
       const gap = ruling.list?.complete ? undefined : (ruling.list?.reason ?? "the node doesn't list them all");
       const { hidden, hasFailed } = await gapsIn(sha256, statements, lookup.passes, publicKey(vkey));
       const outage = hasFailed || search.records?.failures ? (gap ?? "a request has failed") : undefined;
-      return { statements, ruling, standing, gap, hidden, outage };
+      const isWhole = !gap && !outage && ruling.doubt !== "incomplete" && hidden.length === 0;
+      const entries = isWhole ? (ruling.list?.entries ?? undefined) : undefined;
+      return { statements, ruling, standing, gap, hidden, outage, entries };
     } catch (error) {
       const { reason } = reportOf(error);
       return { statements: [], gap: reason, outage: reason };
     }
   }
 
-  /** Returns the statements about any of some files, each once. @param {Iterable<string>} digests @returns {Promise<Past>} */
-  async pastOfAll(digests) {
+  /** @param {Known} statement */
+  standsByColleague = (statement) => stands(statement) && !this.isOwn(statement);
+
+  /** Whether no colleague vouched for a file at the last look, and it has got no entry since. @param {string} sha256 */
+  async staysWithoutColleagues(sha256) {
+    const { entries, statements = [] } = this.pasts.get(sha256) ?? {};
+    if (entries === undefined || statements.some(this.standsByColleague)) return false;
+    return entries === (await this.entriesAbout(sha256).catch((error) => reportOf(error) && null));
+  }
+
+  /** Returns the colleagues' statements that stand for any of some files, each once. @param {Iterable<string>} digests @returns {Promise<Past>} */
+  async standingByColleagues(digests) {
     const pasts = [];
-    for (const sha256 of new Set(digests)) pasts.push(await this.pastOf(sha256));
-    const byIndex = new Map(pasts.flatMap(({ statements }) => statements).map((one) => [one.index, one]));
+    for (const sha256 of new Set(digests)) {
+      if (!(await this.staysWithoutColleagues(sha256))) pasts.push(await this.pastOf(sha256));
+    }
+    const all = pasts.flatMap(({ statements }) => statements).filter(this.standsByColleague);
+    const byIndex = new Map(all.map((one) => [one.index, one]));
     const statements = [...byIndex.values()].sort((one, other) => one.index - other.index);
     return { statements, gap: pasts.find(({ gap }) => gap)?.gap };
   }

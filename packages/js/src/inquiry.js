@@ -4,7 +4,7 @@ import { accountOf, authorOf, lastWord } from "./account.js";
 import { checkLogged, withManifest, withPins } from "./claim.js";
 import { isOutage, refusalIn, reportOf } from "./failure.js";
 import { fingerprintOf, mayBeStolen, Pins } from "./identity.js";
-import { Listing, MAX_LISTED_ENTRIES, provenStanding } from "./lookup.js";
+import { Listing, MAX_LISTED_ENTRIES, onlyIndexIn, provenStanding } from "./lookup.js";
 import { MANIFEST_TYPE } from "./manifest.js";
 import { natureOf } from "./nature.js";
 import { decide, isStale, QUESTIONS, stands } from "./outcome.js";
@@ -17,7 +17,7 @@ import { withdrawalSubject } from "./statement.js";
 import { checkHistory, consult } from "./withdrawal.js";
 
 /** @import { Known } from "./account.js" */
-/** @import { Claim, Genuine } from "./claim.js" */
+/** @import { Claim, Genuine, Signed } from "./claim.js" */
 /** @import { Scope } from "./identity.js" */
 /** @import * as api from "./index.js" */
 /** @import { Entry, Lookup, Search } from "./lookup.js" */
@@ -35,6 +35,7 @@ import { checkHistory, consult } from "./withdrawal.js";
 /**
  * @typedef {object} Extras
  * @property {number} [limit] The number of strangers' statements to fetch.
+ * @property {boolean} [hidesList] Whether the reader is not told if the entry of a receipt at hand was erased or withheld.
  * @property {boolean} [arePinsProven] Whether the standings of the pinned keys come from a replay of the log.
  */
 /** @typedef {api.Demands & Extras} Options */
@@ -225,7 +226,9 @@ class Inquiry {
       if (listing !== "part")
         for (const { attestation } of atHand) await this.identify(search, attestation.attestor.key);
       const entries = new Listing(lookup, search);
-      for await (const entry of entries) await this.add(lookup, search, entry, listing);
+      const only = atHand.find(({ index }) => BigInt(index) === onlyIndexIn(search));
+      if (only && this.options.hidesList && (await isNeverRevoked(search, only))) entries.finishWith(only.index);
+      else for await (const entry of entries) await this.add(lookup, search, entry, listing);
       // An answer from before a receipt would hide what was logged in between.
       for (const { checkpoint } of atHand) await checkHistory(search, checkpoint);
 
@@ -414,6 +417,17 @@ class Inquiry {
       strangers: statements.length - theirs.length,
     };
   }
+}
+
+/**
+ * Whether a statement's signer is proven not to be revoked. Otherwise the outcome can depend on the statement's date, and
+ * the node's receipt may have an earlier one than the reader's.
+ * @param {Search} search
+ * @param {Signed} signed
+ */
+async function isNeverRevoked(search, { attestation }) {
+  const standing = await provenStanding(search, attestation.attestor.key);
+  return Boolean(standing?.proven) && !standing?.revoked_by;
 }
 
 /** Whether a receipt proves an earlier time than another. @param {Claim} one @param {Claim} other */

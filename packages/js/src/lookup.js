@@ -2,7 +2,7 @@
 
 import { equal, fromUtf8, hex, toBase64, utf8 } from "./bytes.js";
 import { parseCheckpoint } from "./checkpoint.js";
-import { Failure } from "./failure.js";
+import { Failure, reportOf } from "./failure.js";
 import { dateOf, readStanding } from "./identity.js";
 import { fieldsOf, itemsOf, textOf } from "./json.js";
 import { parseNote } from "./note.js";
@@ -124,13 +124,10 @@ export class Lookup {
 
   /** Like `listed`, but a writer does without the search if the proof names the only entry. @param {Search} search @param {Vkey} [attestor] */
   async *listedOrProven(search, attestor) {
-    const { entries, first_index } = search.proven;
-    try {
-      yield* this.listed(search, attestor);
-    } catch (error) {
-      if (!(error instanceof Failure) || !this.isForWriter || entries !== 1) throw error;
-      yield BigInt(Number(first_index));
-    }
+    const only = this.isForWriter ? onlyIndexIn(search) : null;
+    // If the node has pruned the entry, only its list tells that from an outage.
+    if (only !== null && (await search.tiles.entry(only).catch((error) => reportOf(error) && null))) yield only;
+    else yield* this.listed(search, attestor);
   }
 
   /** Yields the indexes that look-up files lead to, and all indexes of runs that have none. @param {Search} search */
@@ -202,6 +199,9 @@ export class Keys {
 /** @param {Search} search @param {Uint8Array} key */
 export const provenStanding = async ({ records, proven }, key) => records?.standing(key, proven.as_of);
 
+/** Returns the index of a digest's entry, if the proof says that it has exactly one. @param {Search} search */
+export const onlyIndexIn = ({ proven }) => (proven.entries === 1 ? BigInt(Number(proven.first_index)) : null);
+
 /** One pass over the proven entries about a digest, the oldest first. Strangers can log many, so none is kept. */
 export class Listing {
   /** @param {Lookup} lookup @param {Search} search @param {Vkey} [attestor] narrows a node's list */
@@ -254,6 +254,12 @@ export class Listing {
       throw error;
     }
     if (this.isCutShort) yield* new Listing(lookup, search, signer);
+  }
+
+  /** Ends the pass without a request, for a reader who has the digest's only entry. @param {number} index */
+  finishWith(index) {
+    this.indexes = [BigInt(index)];
+    this.isFinished = true;
   }
 
   get withheld() {

@@ -12,6 +12,15 @@ import { failureOf, Refusal, Source, unusable, urlsOf } from "./source.js";
 /** @import { Grade } from "./answers.js" */
 /** @import * as api from "./index.js" */
 /** @import { Trust } from "./poll.js" */
+/** @import { Responses } from "./responses.js" */
+/**
+ * @typedef {object} Options
+ * @property {AbortSignal} [signal]
+ * @property {Date | number} [now]
+ * @property {string[]} [spares]
+ * @property {boolean} [comparesAll] Whether no node is used before its checkpoint was compared with the others'.
+ * @property {Responses} [responses] Saves repeated requests. A page keeps its nodes for too long to use it.
+ */
 
 /** Number of round trips that a chosen node gets on top of the usual patience, for the sake of slow lines. */
 const ROUND_TRIPS = 4;
@@ -20,11 +29,12 @@ const DOWN = [502, 503, 504];
 
 /** One source, with what it has proven so far. */
 class Contact extends Source {
-  /** @param {string} url @param {number} patience */
-  constructor(url, patience) {
+  /** @param {string} url @param {number} patience @param {Responses} [responses] */
+  constructor(url, patience, responses) {
     const control = new AbortController();
     super(url, control.signal);
     this.patience = patience;
+    this.responses = responses;
     this.close = () => control.abort();
     this.silence = event();
     this.isBusy = false;
@@ -39,7 +49,8 @@ class Contact extends Source {
     if (this.failure) throw this.failure;
     const timer = setTimeout(this.silence.raise, this.patience);
     try {
-      const answer = await super.request(path, body);
+      const send = () => super.request(path, body);
+      const answer = await (this.responses?.get(this.url + path, Boolean(body), send) ?? send());
       if (DOWN.includes(answer.status)) this.failure = failureOf(answer);
       return answer;
     } catch (error) {
@@ -76,13 +87,13 @@ export function trustIn(known) {
 
 export class Nodes {
   /**
-   * With `comparesAll`, no node is used before its checkpoint was compared with the others'.
    * @param {api.Nodes} urls
    * @param {Trust} trust
-   * @param {{ signal?: AbortSignal, now?: Date | number, spares?: string[], comparesAll?: boolean }} options
+   * @param {Options} options
    */
-  constructor(urls, trust, { signal, now, spares = [], comparesAll = false }) {
+  constructor(urls, trust, { signal, now, spares = [], comparesAll = false, responses }) {
     this.comparesAll = comparesAll;
+    this.responses = responses;
     this.own = urlsOf(urls);
     this.spares = spares.flatMap(urlsOf).filter((url) => !this.own.includes(url));
     this.trust = trust;
@@ -112,7 +123,7 @@ export class Nodes {
     const stop = () => poll.control.abort();
     const choose = () => poll.choose(this.own, this.spares, this.comparesAll);
     const { order, current, silent, target } = await this.unlessStopped(stop, choose).finally(stop);
-    this.contacts = order.map((url) => new Contact(url, PATIENCE_MS + ROUND_TRIPS * poll.latency));
+    this.contacts = order.map((url) => new Contact(url, PATIENCE_MS + ROUND_TRIPS * poll.latency, this.responses));
     this.current = current;
     this.silent = silent;
     this.target = target;
@@ -120,7 +131,7 @@ export class Nodes {
 
   /** A single node has no checkpoint to compare, but its history may be longer. */
   async greet() {
-    const only = new Contact(this.own[0], PATIENCE_MS);
+    const only = new Contact(this.own[0], PATIENCE_MS, this.responses);
     this.contacts = [only];
     if (!this.trust.anchor().network) return;
     try {
@@ -199,7 +210,7 @@ export class Nodes {
     this.contacts = this.contacts.map((contact) => {
       if (!contact.isBusy && !contact.failure) return contact;
       contact.close();
-      return new Contact(contact.url, contact.patience);
+      return new Contact(contact.url, contact.patience, this.responses);
     });
   }
 

@@ -18,6 +18,7 @@ import { isIncluded } from "./tree.js";
  * @property {Uint8Array} [body]
  * @property {boolean} [areFifth]
  * @property {Uint8Array} [earlier] The chain over the entries before it.
+ * @property {unknown[]} [before] Those entries, unchecked and the latest first, if the answer has them.
  */
 /** @typedef {ReturnType<typeof readKey>} KeyRecord */
 
@@ -109,9 +110,12 @@ export class Records {
 
   /** @param {string} id @param {Last} last */
   async findEnd(id, last) {
+    const topic = topics.federation(id);
     let later = last;
-    for (let read = 0; read < MAX_EARLIER; read += 1) {
-      const record = await this.before(topics.federation(id), later);
+    for (let read = 0; read < MAX_EARLIER && later.earlier; read += 1) {
+      const record = last.before
+        ? this.proven(last.before[read], topic, later.earlier)
+        : await this.before(topic, later);
       if (!record?.body) break;
       if (readFederation(id, record.body).status === "active") return later.index;
       later = record;
@@ -120,8 +124,8 @@ export class Records {
   }
 
   /**
-   * Returns the record before another. A node proves only the last record at a certified size, so it is asked about the
-   * log without the later record's batch, which begins with an ordered time.
+   * Returns the record before another, from a node that proves only the last record at a certified size. It is asked
+   * about the log without the later record's batch, which begins with an ordered time.
    * @param {Uint8Array} topic
    * @param {Last} later
    */
@@ -129,7 +133,7 @@ export class Records {
     for (let size = later.index - 1; size > Math.max(0, later.index - MAX_BATCH); size -= 1) {
       if (!equal((await this.tiles.entry(BigInt(size))).subarray(0, 2), [1, 5])) continue;
       const answer = await this.source.json(`api/v1/subjects/${subjectOf(topic)}/proof?size=${size}`);
-      const record = later.earlier && readLast(answer, topic, later.earlier);
+      const record = later.earlier && readLast(answer.last, topic, later.earlier);
       if (record) await this.tiles.prove(BigInt(record.index), record.entry);
       return record;
     }
@@ -181,22 +185,34 @@ export class Records {
       return { index: -1, areFifth: isCertified && toOctets(input).startsWith("jurat/v5/registry\n") };
     }
 
-    const last = readLast(answer, topic, entries.chain);
+    const last = this.proven(answer.last, topic, entries.chain);
+    return last && Array.isArray(answer.before) ? { ...last, before: answer.before.slice(0, MAX_EARLIER) } : last;
+  }
+
+  /**
+   * Returns an entry of an answer if a chain ends with its index. It has a body only if the checkpoint proves that.
+   * @param {unknown} item
+   * @param {Uint8Array} topic
+   * @param {Uint8Array} chain
+   * @returns {Last | null}
+   */
+  proven(item, topic, chain) {
+    const last = readLast(item, topic, chain);
     if (!last) return null;
-    const hashes = itemsOf(fieldsOf(answer.last).hashes).map(parseHexHash);
-    const inclusion = { ...checkpoint, leaf: hash([0], last.entry), index: BigInt(last.index), hashes };
+    const hashes = itemsOf(fieldsOf(item).hashes).map(parseHexHash);
+    const inclusion = { ...this.checkpoint, leaf: hash([0], last.entry), index: BigInt(last.index), hashes };
     return !hashes.includes(null) && isIncluded(inclusion) ? last : { index: last.index };
   }
 }
 
 /**
- * Returns the entry in an answer if a chain ends with its index. Its bytes are not proven yet.
- * @param {Record<string, unknown>} answer
+ * Returns an entry of an answer if a chain ends with its index. Its bytes are not proven yet.
+ * @param {unknown} item
  * @param {Uint8Array} topic
  * @param {Uint8Array} chain
  */
-function readLast(answer, topic, chain) {
-  const last = fieldsOf(answer.last);
+function readLast(item, topic, chain) {
+  const last = fieldsOf(item);
   const [index, earlier] = [last.index, parseHexHash(last.earlier)];
   if (typeof index !== "number" || !Number.isSafeInteger(index) || index < 0 || !earlier) return null;
   if (!equal(chainOf([BigInt(index)], earlier), chain)) return null;

@@ -4,6 +4,7 @@ import { fromUtf8, parseDecimal } from "./bytes.js";
 import { Failure } from "./failure.js";
 import { soloSize } from "./history.js";
 import { Nodes, trustIn } from "./nodes.js";
+import { Responses } from "./responses.js";
 import { unusable } from "./source.js";
 
 /** @import { Anchor } from "./anchor.js" */
@@ -21,7 +22,12 @@ export class WriterNodes extends Nodes {
     const members = anchor.history?.epochs[anchor.history.epochs.length - 1].members ?? [];
     const spares = members.flatMap(({ http }) => http || []);
     // A fresh receipt has no outside witnesses.
-    super(urls, trustIn(anchor.requiring(null)), { signal, spares, comparesAll: isRoutine });
+    super(urls, trustIn(anchor.requiring(null)), {
+      signal,
+      spares,
+      comparesAll: isRoutine,
+      responses: new Responses(),
+    });
     /** @type {Set<string>} */
     this.checked = new Set();
   }

@@ -185,6 +185,8 @@ describe("corrections", { skip }, () => {
 
   test("a failed look-up is reported, and a statement keeps both of its reasons", async (t) => {
     const { receipt } = await publish("f", "Monday", []);
+    // A proof names a file's only entry, so the list is needed from the second on.
+    await sign("f", guest);
     const node = await log.proxy(t, /subject=/, () => "{}");
     assert.equal((await withdraw(receipt, "wrong day", day, node, log.anchor)).still_standing, null);
     await assert.rejects(attest("f", day, node, log.anchor, { routine: true }), { check: "registry" });

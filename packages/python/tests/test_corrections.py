@@ -186,6 +186,8 @@ class Corrections(unittest.TestCase):
 
     def test_a_failed_look_up_is_reported_and_a_statement_keeps_both_of_its_reasons(self):
         receipt = self.publish(b"f", "Monday").receipt
+        # A proof names a file's only entry, so the list is needed from the second on.
+        jurat.attest(b"f", GUEST, self.log.url, self.log.anchor)
         node = self.log.proxy("subject=", lambda _: b"{}")
         self.assertIsNone(jurat.withdraw(receipt, "wrong day", DAY, node, self.log.anchor).still_standing)
         with self.assertRaisesRegex(jurat.Failure, "skipped.*try again"):

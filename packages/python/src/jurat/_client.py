@@ -34,7 +34,7 @@ from ._identity import Federation, Pins
 from ._inquiry import Inquiry
 from ._key import Key
 from ._known import Known
-from ._lookup import Listing, Lookup, Search, receipt_in
+from ._lookup import Listing, Lookup, receipt_in
 from ._manifest import MANIFEST_TYPE, MAX_MANIFEST_BYTES, parse_manifest
 from ._nature import PLAIN_TYPE
 from ._nodes import Nodes, Urls
@@ -330,8 +330,8 @@ def _of_former_size(sha256: str, past: Past, family: Family) -> list[str]:
 
 def _still_standing(desk: Desk, digests: Sequence[str]) -> tuple[Said, ...] | None:
     """Returns the colleagues' statements that keep some files trusted, and warns of each."""
-    past = desk.past_of_all(digests)
-    left = tuple(each.said for each in past.statements if each.stands and not desk.is_own(each))
+    past = desk.standing_by_colleagues(digests)
+    left = tuple(each.said for each in past.statements)
     for said in left:
         signer = quoted(said.attestor.partition("+")[0])
         advice = "withdraw it with that key, or with an admin's and colleagues=True"
@@ -442,10 +442,9 @@ def _status_of(logged: Attested, sha256: str, desk: Desk) -> Status:
     """The log answers a repeated statement with its first receipt, whatever has happened since."""
     id = _id_of(logged.receipt)
     try:
-        # Two proofs settle the usual case, a file's first statement.
-        if desk.nodes.ask(
-            lambda lookup: Search(lookup, id).proven.entries == 0 and Search(lookup, sha256).proven.entries == 1
-        ):
+        # Two proofs settle the usual case, in which the statement is the file's newest entry.
+        earlier = desk.entries_before(sha256, id, logged.verdict.index or 0)
+        if desk.entries_about(id) == 0 and desk.entries_about(sha256) == earlier + 1:
             return "stands"
     except Failure:
         return "unknown"

@@ -5,7 +5,7 @@ only if they were logged during that key's time in the federation.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from itertools import takewhile
 
 from ._claim import Claim
@@ -38,12 +38,17 @@ class Past:
     """A failure that a later attempt may not have."""
     hidden: Sequence[Hidden] = ()
     """The author's entries that are erased or withheld."""
+    entries: int | None = None
+    """The number of entries about the file, if all that matter were read, with their fates."""
+    log_size: int = 0
 
 
 class Desk:
     def __init__(self, vkey: str, nodes: Nodes) -> None:
         self.nodes = nodes
         self._key = public_key(vkey)
+        # The last answer about each file.
+        self._pasts: dict[str, Past] = {}
 
     def is_own(self, statement: Known) -> bool:
         return statement.claim.attestation.attestor.key == self._key
@@ -119,9 +124,23 @@ class Desk:
         return self.nodes.ask(offers_lookups, lambda offers: Grade(is_proven=offers))
 
     def _search(self, lookup: Lookup, sha256: str) -> Search | None:
-        """An empty log answers a request for a proof with an error, so it is not asked."""
-        checkpoint = lookup.source.file("checkpoint") or b""
-        return None if checkpoint.split(b"\n")[1:2] == [b"0"] else Search(lookup, sha256)
+        """Returns `None` for an empty log, which can prove nothing."""
+        try:
+            return Search(lookup, sha256)
+        except Failure:
+            if (lookup.source.file("checkpoint") or b"").split(b"\n")[1:2] == [b"0"]:
+                return None
+            raise
+
+    def entries_about(self, sha256: str) -> int | None:
+        """The proven number of entries about a digest."""
+        return self.nodes.ask(lambda lookup: Search(lookup, sha256).proven.entries)
+
+    def entries_before(self, sha256: str, id: str, index: int) -> int:
+        """The number of a file's entries that are known to precede a statement, and each copy of it."""
+        past = self._pasts.get(sha256, Past())
+        is_new = index >= past.log_size and all(each.id != id for each in past.statements)
+        return (past.entries or 0) if is_new else 0
 
     def standing(self) -> Standing | None:
         """The key's standing: proven, or else by the node's word."""
@@ -132,10 +151,11 @@ class Desk:
         return (search.proven_standing(self._key) if search else None) or lookup.standing(self._key)
 
     def past_of(self, sha256: str, at_hand: Sequence[Claim] = ()) -> Past:
-        return self.nodes.ask(
+        self._pasts[sha256] = self.nodes.ask(
             lambda lookup: self._past_at(lookup, sha256, at_hand),
             lambda past: Grade(is_proven=not past.gap and not past.outage),
         )
+        return self._pasts[sha256]
 
     def _past_at(self, lookup: Lookup, sha256: str, at_hand: Sequence[Claim]) -> Past:
         try:
@@ -163,12 +183,30 @@ class Desk:
         gap = _gap_in(inquiry.answer)
         hidden, has_failed = gaps_in(sha256, statements, lookup.passes, self._key)
         outage = (gap or "a request has failed") if has_failed or search.has_missed_records else None
-        return Past(statements, conclusion, standing, gap, outage, hidden)
+        past = Past(statements, conclusion, standing, gap, outage, hidden)
+        is_whole = not (gap or outage or hidden) and conclusion.judgement.doubt != "incomplete"
+        if not is_whole or not isinstance(inquiry.answer, Listing):
+            return past
+        read = inquiry.answer.search
+        return replace(past, entries=read.proven.entries, log_size=read.checkpoint.size)
 
-    def past_of_all(self, digests: Iterable[str]) -> Past:
-        """The statements about any of some files, each once."""
-        pasts = [self.past_of(sha256) for sha256 in dict.fromkeys(digests)]
-        statements = newest_first(each for past in pasts for each in past.statements)
+    def _stands_by_colleague(self, statement: Known) -> bool:
+        return statement.stands and not self.is_own(statement)
+
+    def _stays_without_colleagues(self, sha256: str) -> bool:
+        """Whether no colleague vouched for a file at the last look, and it has got no entry since."""
+        past = self._pasts.get(sha256, Past())
+        if past.entries is None or any(map(self._stands_by_colleague, past.statements)):
+            return False
+        try:
+            return past.entries == self.entries_about(sha256)
+        except Failure:
+            return False
+
+    def standing_by_colleagues(self, digests: Iterable[str]) -> Past:
+        """The colleagues' statements that stand for any of some files, each once."""
+        pasts = [self.past_of(each) for each in dict.fromkeys(digests) if not self._stays_without_colleagues(each)]
+        statements = newest_first(each for past in pasts for each in past.statements if self._stands_by_colleague(each))
         return Past(statements[::-1], gap=next((past.gap for past in pasts if past.gap), None))
 
 

@@ -172,8 +172,12 @@ class Inquiry:
             for claim in () if about == "part" else self._held:
                 self._identify(search, claim.attestation.attestor.key)
             listing = Listing(search)
-            for entry in listing:
-                self._add(search, entry, name, about)
+            only = next((claim for claim in self._held if claim.index == search.only_index), None)
+            if only and not lookup.is_for_writer and _is_never_revoked(search, only):
+                listing.finish_with(only.index)
+            else:
+                for entry in listing:
+                    self._add(search, entry, name, about)
             for gap in listing.redacted:
                 if gap.decision is not None and self._pins.asks_about(gap.fingerprint):
                     self._identify(search, signer_in(search.tiles.entry(gap.index)))
@@ -308,6 +312,15 @@ def _earliest(claims: list[Genuine]) -> dict[str, Genuine]:
         if claim.id not in earliest or _is_earlier(claim, earliest[claim.id]):
             earliest[claim.id] = claim
     return earliest
+
+
+def _is_never_revoked(search: Search, claim: Genuine) -> bool:
+    """Whether a statement's signer is proven not to be revoked.
+
+    Otherwise the outcome can depend on the statement's date, and the node's receipt may have an earlier one.
+    """
+    standing = search.proven_standing(claim.attestation.attestor.key)
+    return standing is not None and bool(standing.proven) and not standing.revoked_by
 
 
 def _is_earlier(one: Claim, other: Claim) -> bool:

@@ -166,6 +166,11 @@ class Search:
         return self.records.standing(key, self.proven.as_of) if self.records else None
 
     @property
+    def only_index(self) -> int | None:
+        """The index of the digest's entry, if the proof says that it has exactly one."""
+        return self.proven.first_index if self.proven.entries == 1 else None
+
+    @property
     def has_missed_records(self) -> bool:
         """Whether a request for a key's record has failed."""
         return self.records is not None and self.records.failures > 0
@@ -205,12 +210,12 @@ class Search:
 
     def listed_or_proven(self, attestor: Vkey | None) -> Iterator[int]:
         """Like `listed`, but a writer does without the search if the proof names the only entry."""
-        try:
-            yield from self.listed(attestor)
-        except Failure:
-            if not self.lookup.is_for_writer or self.proven.entries != 1 or self.proven.first_index is None:
-                raise
-            yield self.proven.first_index
+        if self.lookup.is_for_writer and self.only_index is not None:
+            # If the node has pruned the entry, only its list tells that from an outage.
+            with contextlib.suppress(Failure):
+                self.tiles.entry(self.only_index)
+                return iter([self.only_index])
+        return self.listed(attestor)
 
     def scanned(self) -> Iterator[int]:
         """Yields the indexes that look-up files lead to, and all indexes of runs that have none."""
@@ -301,6 +306,11 @@ class Listing:
             raise
         if self.is_cut_short:
             yield from Listing(self.search, signer)
+
+    def finish_with(self, index: int) -> None:
+        """Ends the pass without a request, for a reader who has the digest's only entry."""
+        self.indexes = [index]
+        self.is_finished = True
 
     @property
     def withheld(self) -> Redacted | None:

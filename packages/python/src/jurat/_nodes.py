@@ -7,7 +7,7 @@ from typing import Generic, TypeVar
 from ._anchor import Anchor
 from ._lookup import Lookup
 from ._poll import PATIENCE_SECONDS, Poll, extend, history_at
-from ._source import Refusal, Source, is_proxied, unusable
+from ._source import Refusal, Responses, Source, is_proxied, unusable
 from ._text import Failure
 
 # Number of round trips that a chosen node gets on top of the usual patience, for the sake of slow lines.
@@ -43,6 +43,8 @@ class _Answer(Generic[T]):
 class Nodes:
     """Chooses the node, and learns the council's later epochs. Raises `Failure` only if two histories conflict."""
 
+    _responses: Responses | None = None
+
     def __init__(self, urls: Urls, anchor: Anchor, spares: Sequence[str] = (), *, compares_all: bool = False) -> None:
         """With `compares_all`, no node is used before its checkpoint was compared with the others'."""
         own = _distinct(urls)
@@ -56,7 +58,7 @@ class Nodes:
             self.anchor = self._poll.anchor
         else:
             self._order = own
-            self.anchor = extend(anchor, history_at(Source(own[0]), anchor)) or anchor
+            self.anchor = extend(anchor, history_at(Source(own[0], None, self._responses), anchor)) or anchor
 
     def ask(self, question: Callable[[Lookup], T], grade_of: Callable[[T], Grade] = lambda _: Grade()) -> T:
         """Asks one source after the other until an answer is proven, and returns the best."""
@@ -72,7 +74,7 @@ class Nodes:
             # A silent source gets the whole time limit only as the last resort, since the line may be the slow part.
             if patience is None and has_current_answer:
                 break
-            lookup = Lookup(Source(url, patience), self.anchor, target)
+            lookup = Lookup(Source(url, patience, self._responses), self.anchor, target)
             try:
                 self._admit(url, lookup.source)
                 result = question(lookup)

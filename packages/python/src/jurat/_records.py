@@ -41,6 +41,8 @@ class _Last:
     are_fifth: bool = False
     earlier: bytes = b""
     """The chain over the entries before it."""
+    before: tuple[object, ...] | None = None
+    """Those entries, unchecked and the latest first, if the answer has them."""
 
 
 class _KeyRecord:
@@ -153,8 +155,10 @@ class Records:
         return self._ends[id]
 
     def _find_end(self, id: str, later: _Last) -> int | None:
-        for _ in range(MAX_EARLIER):
-            record = self._before(FEDERATION + prefixed(id), later)
+        topic = FEDERATION + prefixed(id)
+        items = later.before
+        for read in range(MAX_EARLIER if items is None else len(items)):
+            record = self._before(topic, later) if items is None else self._proven(items[read], topic, later.earlier)
             if not record.body:
                 break
             if _read_federation(id, record.body).status == "active":
@@ -163,15 +167,14 @@ class Records:
         return None
 
     def _before(self, topic: bytes, later: _Last) -> _Last:
-        """The record before another.
+        """The record before another, from a node that proves only the last record at a certified size.
 
-        A node proves only the last record at a certified size, so it is asked about the log without the later record's
-        batch, which begins with an ordered time.
+        It is asked about the log without the later record's batch, which begins with an ordered time.
         """
         for size in range(later.index - 1, max(0, later.index - MAX_BATCH), -1):
             if self._tiles.entry(size).startswith(b"\x01\x05"):
                 answer = self._source.json(f"api/v1/subjects/{_subject_of(topic)}/proof?size={size}")
-                record, entry = self._read_last(answer, topic, later.earlier)
+                record, entry = self._read_last(answer.get("last"), topic, later.earlier)
                 self._tiles.prove(record.index, entry)
                 return record
         raise unusable("the record's batch has no start")
@@ -216,14 +219,21 @@ class Records:
             is_certified = f"jurat.registry {to_base64(sha256(hashed))}" in checkpoint.extensions
             return _Last(-1, are_fifth=is_certified and hashed.startswith(b"jurat/v5/registry\n"))
 
-        last, entry = self._read_last(answer, topic, proof.entries.chain)
-        hashes = [parse_hex_hash(each) or b"" for each in items_of(fields_of(answer.get("last")).get("hashes"))]
+        last = self._proven(answer.get("last"), topic, proof.entries.chain)
+        before = answer.get("before")
+        return replace(last, before=tuple(before[:MAX_EARLIER])) if isinstance(before, list) else last
+
+    def _proven(self, item: object, topic: bytes, chain: bytes) -> _Last:
+        """An answer's entry, with whose index a chain must end. It has a body only if the checkpoint proves that."""
+        checkpoint = self._checkpoint
+        last, entry = self._read_last(item, topic, chain)
+        hashes = [parse_hex_hash(each) or b"" for each in items_of(fields_of(item).get("hashes"))]
         is_proven = is_included(sha256(b"\x00", entry), last.index, checkpoint.size, checkpoint.root, hashes)
         return last if is_proven else _Last(last.index)
 
-    def _read_last(self, answer: dict[str, object], topic: bytes, chain: bytes) -> tuple[_Last, bytes]:
-        """The entry in an answer, with whose index a chain must end. Its bytes are not proven yet."""
-        last = fields_of(answer.get("last"))
+    def _read_last(self, item: object, topic: bytes, chain: bytes) -> tuple[_Last, bytes]:
+        """An answer's entry, with whose index a chain must end. Its bytes are not proven yet."""
+        last = fields_of(item)
         index, earlier = last.get("index"), parse_hex_hash(last.get("earlier"))
         if not isinstance(index, int) or not 0 <= index < self._checkpoint.size or not earlier:
             raise unusable("the proof names no last entry")

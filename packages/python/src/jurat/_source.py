@@ -6,7 +6,7 @@ import time
 import urllib.error
 import urllib.parse
 import urllib.request
-from collections.abc import Collection
+from collections.abc import Callable, Collection
 from dataclasses import dataclass
 
 from ._json import object_in, text_of
@@ -18,6 +18,8 @@ TIMEOUT_SECONDS = 45
 MAX_ANSWER_BYTES = 256 * (2 + 65535)
 # Bytes per second below which an answer is given up, once the patience is over.
 LEAST_SPEED = 256
+# Maximum size of a writer's kept responses. Further ones are requested again.
+MAX_KEPT_BYTES = 8 * 1024 * 1024
 MAX_ATTEMPTS = 5
 MAX_PAUSE_SECONDS = 30
 MAX_DETAIL_CHARACTERS = 500
@@ -51,11 +53,33 @@ class Answer:
         raise Refusal("registry", reason) if detail and self.status in refusals else unusable(reason)
 
 
+class Responses:
+    """The responses that a writer has got since it last logged an entry. A photo's sizes lead to the same look-ups."""
+
+    def __init__(self) -> None:
+        self._kept: dict[str, Answer] = {}
+        self._bytes = 0
+
+    def get(self, url: str, send: Callable[[], Answer], *, is_write: bool) -> Answer:
+        """Returns a kept response, or else sends the request. After a write, any response may be outdated."""
+        if is_write:
+            self._kept.clear()
+            self._bytes = 0
+            return send()
+        answer = self._kept.get(url) or send()
+        size = len(url) + len(answer.body)
+        if answer.status == 200 and url not in self._kept and self._bytes + size <= MAX_KEPT_BYTES:
+            self._kept[url] = answer
+            self._bytes += size
+        return answer
+
+
 class Source:
-    def __init__(self, url: str, patience: float | None = None) -> None:
+    def __init__(self, url: str, patience: float | None = None, responses: Responses | None = None) -> None:
         """With `patience`, the source is given up once it fails, or is silent or busy for so many seconds."""
         self._url = url.removesuffix("/")
         self._patience = patience
+        self._responses = responses
         self.is_given_up = False
 
     def file(self, path: str) -> bytes | None:
@@ -66,6 +90,11 @@ class Source:
         return object_in(self.request(path, None).success())
 
     def request(self, path: str, body: bytes | None) -> Answer:
+        if self._responses is None:
+            return self._send(path, body)
+        return self._responses.get(f"{self._url}/{path}", lambda: self._send(path, body), is_write=bool(body))
+
+    def _send(self, path: str, body: bytes | None) -> Answer:
         """Any request can be repeated, because a log has each entry only once."""
         for attempt in range(1, MAX_ATTEMPTS + 1):
             answer = self._attempt(path, body)

@@ -2,7 +2,7 @@
 
 from ._anchor import Anchor, requiring, solo_size, update_anchor
 from ._nodes import Nodes, Urls
-from ._source import Source, unusable
+from ._source import Responses, Source, unusable
 from ._text import Failure, from_utf8, parse_decimal
 
 
@@ -11,6 +11,7 @@ class WriterNodes(Nodes):
         members = anchor._history.epochs[-1].members if anchor._history else ()
         spares = [member.http for member in members if member.http]
         self._checked: set[str] = set()
+        self._responses = Responses()
         try:
             # A fresh receipt has no outside witnesses.
             super().__init__(urls, requiring(anchor, None), spares, compares_all=is_routine)

@@ -1,0 +1,34 @@
+// The responses that a writer has got since it last logged an entry. The sizes of a photo lead to the same look-ups.
+
+/** @import { Answer } from "./source.js" */
+
+/** Maximum size of the kept responses. Further ones are requested again. */
+const MAX_BYTES = 8 * 1024 * 1024;
+
+export class Responses {
+  /** @type {Map<string, Answer>} */
+  kept = new Map();
+  bytes = 0;
+
+  /**
+   * Returns a kept response, or else sends the request.
+   * @param {string} url
+   * @param {boolean} isWrite After a write, whether it succeeds or not, any response may be outdated.
+   * @param {() => Promise<Answer>} send
+   */
+  async get(url, isWrite, send) {
+    if (isWrite) return send().finally(() => this.forget());
+    const answer = this.kept.get(url) ?? (await send());
+    const size = url.length + answer.body.length;
+    if (answer.status === 200 && !this.kept.has(url) && this.bytes + size <= MAX_BYTES) {
+      this.kept.set(url, answer);
+      this.bytes += size;
+    }
+    return answer;
+  }
+
+  forget() {
+    this.kept.clear();
+    this.bytes = 0;
+  }
+}
