@@ -288,6 +288,7 @@ pub(crate) fn packages_beside(builds: Vec<Step>) -> Vec<Step> {
         Step::new("browser", with_binary("npm --prefix packages test --workspace page")).without_skipping(),
         Step::new("stories", stories()),
         Step::new("several nodes", in_both_packages("nodes")),
+        Step::new("requests", in_both_packages("requests")),
         // A step on one core waits for the background, and so for the altered receipts.
         with_cases("JavaScript", "npm --prefix packages test --workspace js").on_one_core(),
         with_cases("Python", &format!("{python} -m unittest discover packages/python/tests")),
@@ -408,7 +409,7 @@ fn measure(arguments: &[String]) -> Result<Vec<Step>, String> {
         let (build, program) = build_release(!profiled.is_empty())?;
         let mut line = benchmarks("tests/bench").args(&flags).args(&others);
         let is_paired = others.is_empty()
-            || others.iter().any(|name| ["attest", "commands", "compare"].contains(&name.as_str()));
+            || others.iter().any(|name| ["age", "attest", "commands", "compare"].contains(&name.as_str()));
         if is_paired && std::env::var_os("JURAT_OTHER_BIN").is_none() {
             let (build, release) = releases::build_as_shipped();
             steps.extend(build);

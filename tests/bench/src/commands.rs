@@ -6,8 +6,7 @@ mod meter;
 use std::{
     error::Error,
     fs::{self, File},
-    io::{Read as _, Write as _},
-    net::TcpStream,
+    io::Write as _,
     path::{Path, PathBuf},
     process::{Command, Stdio},
     time::{Duration, Instant},
@@ -19,10 +18,11 @@ use jurat_log::{Attestation, STATEMENT_PAYLOAD_TYPE, Statement, Subject};
 use self::meter::{Meter, Traffic};
 use crate::{
     council::{Council, binary, cpu_seconds_of_commands, other_binary},
+    http, limits,
     report::Report,
 };
 
-type Fallible<T> = Result<T, Box<dyn Error>>;
+pub type Fallible<T> = Result<T, Box<dyn Error>>;
 
 const STRANGERS: usize = 1000;
 /// Number of entries for each stranger's statement, so that each is in a bundle of its own.
@@ -33,13 +33,13 @@ const LARGE_FILE_MB: usize = 250;
 const QUIET: Duration = Duration::from_millis(30);
 
 /// A council with an enrolled key, and both builds.
-struct Desk {
-    council: Council,
+pub struct Desk {
+    pub council: Council,
     builds: [(&'static str, PathBuf); 2],
 }
 
 /// The times of a command, in seconds.
-struct Times {
+pub struct Times {
     wall: f64,
     cpu: f64,
 }
@@ -50,9 +50,8 @@ pub fn run(report: &mut Report) -> Result<(), String> {
 
 fn traffic(report: &mut Report) -> Fallible<()> {
     let desk = Desk::start(1)?;
-    let address = desk.council.members[0].address();
-    let meter = Meter::start(address.parse()?, QUIET)?;
-    desk.prepare(&format!("use {}", meter.url))?;
+    let address = desk.address();
+    let meter = desk.meter(QUIET)?;
     let metered = |program: &Path, line: &str| -> Fallible<Traffic> {
         meter.take();
         desk.run(program, line)?;
@@ -60,8 +59,8 @@ fn traffic(report: &mut Report) -> Fallible<()> {
     };
 
     for (build, _) in &desk.builds {
-        desk.folder(build, 2, None)?;
-        desk.prepare(&format!("attest {build}/1"))?;
+        desk.folder(build, 4, None)?;
+        desk.prepare(&format!("attest {build}/1 {build}/3"))?;
     }
     for (what, line) in [
         ("attest", "attest BUILD/0"),
@@ -71,6 +70,24 @@ fn traffic(report: &mut Report) -> Fallible<()> {
     ] {
         desk.compare(report, &format!("round trips, {what}"), "", |build, program| {
             Ok(metered(program, &line.replace("BUILD", build))?.round_trips.into())
+        })?;
+    }
+    for (what, line) in [
+        ("attest", "attest BUILD/2 --caption first"),
+        ("withdraw", "withdraw BUILD/3 --reason staged --yes"),
+        ("correct", "attest BUILD/2 --caption better"),
+    ] {
+        desk.compare(report, &format!("round trips on a terminal, {what}"), "", |build, program| {
+            let line = format!("'{}' {}", program.display(), line.replace("BUILD", build));
+            meter.take();
+            desk.execute(Command::new("script").args([
+                "--quiet",
+                "--return",
+                "--command",
+                &line,
+                "/dev/null",
+            ]))?;
+            Ok(meter.take().round_trips.into())
         })?;
     }
 
@@ -101,6 +118,8 @@ fn times(report: &mut Report) -> Fallible<()> {
 
     desk.folder("small", 10_000, None)?;
     desk.prepare("attest -r small")?;
+    let checks = 10_000.0 * limits::cores() as f64 / limits::signature_checks_per_second();
+    report.figure("CPU time, one signature check for each file", checks, "s");
     for (what, line) in [
         ("verify -r", "verify -r small"),
         ("verify -r --online", "verify -r small --online --strict"),
@@ -145,8 +164,13 @@ fn times(report: &mut Report) -> Fallible<()> {
 
 impl Desk {
     fn start(members: u8) -> Fallible<Self> {
+        Self::with_nodes_of(binary()?, members)
+    }
+
+    /// Starts a council whose nodes run this program.
+    pub fn with_nodes_of(program: PathBuf, members: u8) -> Fallible<Self> {
         let desk = Self {
-            council: Council::of(members)?,
+            council: Council::of_program(program, members)?,
             builds: [("other", other_binary()?), ("this", binary()?)],
         };
         let first = &desk.council.members[0];
@@ -160,6 +184,18 @@ impl Desk {
             first.dir().display()
         ))?;
         Ok(desk)
+    }
+
+    /// Returns `host:port` of the first member.
+    pub fn address(&self) -> &str {
+        self.council.members[0].address()
+    }
+
+    /// Starts a meter, through which all later commands go.
+    pub fn meter(&self, quiet: Duration) -> Fallible<Meter> {
+        let meter = Meter::start(self.address().parse()?, quiet)?;
+        self.prepare(&format!("use {}", meter.url))?;
+        Ok(meter)
     }
 
     /// Reports one figure of both builds. `measure` gets the name and the path of each.
@@ -177,7 +213,7 @@ impl Desk {
     }
 
     /// Creates a folder whose files have one content, or else their paths.
-    fn folder(&self, name: &str, files: usize, content: Option<&str>) -> Fallible<()> {
+    pub fn folder(&self, name: &str, files: usize, content: Option<&str>) -> Fallible<()> {
         fs::create_dir(self.council.path().join(name))?;
         for file in (0..files).map(|number| format!("{name}/{number}")) {
             fs::write(self.council.path().join(&file), content.unwrap_or(&file))?;
@@ -189,25 +225,26 @@ impl Desk {
         self.run(&binary()?, line).map(drop)
     }
 
-    fn run(&self, program: &Path, line: &str) -> Fallible<Times> {
+    pub fn run(&self, program: &Path, line: &str) -> Fallible<Times> {
+        self.execute(Command::new(program).args(line.split(' ')))
+    }
+
+    fn execute(&self, command: &mut Command) -> Fallible<Times> {
         let dir = self.council.path();
-        let mut command = Command::new(program);
-        command.args(line.split(' ')).current_dir(dir).env("JURAT_CONFIG", dir.join("config.toml"));
+        command.current_dir(dir).env("JURAT_CONFIG", dir.join("config.toml"));
         let cpu_before = cpu_seconds_of_commands();
         let start = Instant::now();
-        let output = command
-            .stdout(Stdio::null())
-            .output()
-            .map_err(|error| format!("{}: {error}", program.display()))?;
+        let output =
+            command.stdout(Stdio::null()).output().map_err(|error| format!("{command:?}: {error}"))?;
         if !output.status.success() {
-            return Err(format!("{line}: {:.600}", String::from_utf8_lossy(&output.stderr)).into());
+            return Err(format!("{command:?}: {:.600}", String::from_utf8_lossy(&output.stderr)).into());
         }
         Ok(Times { wall: start.elapsed().as_secs_f64(), cpu: cpu_seconds_of_commands() - cpu_before })
     }
 }
 
 /// Logs a key's statements about files whose contents are their names.
-fn submit(address: &str, signer: &str, files: impl Iterator<Item = String>) -> Fallible<()> {
+pub fn submit(address: &str, signer: &str, files: impl Iterator<Item = String>) -> Fallible<()> {
     let key = SigningKey::from_seed(Digest::of(signer.as_bytes()).as_bytes());
     let name = KeyName::new(signer)?;
     let vkey = Vkey::new(name.clone(), SignatureType::Ed25519, key.verifying_key());
@@ -219,13 +256,8 @@ fn submit(address: &str, signer: &str, files: impl Iterator<Item = String>) -> F
         body.push('\n');
     }
 
-    let head = "POST /api/v1/attestations?wait=receipt HTTP/1.0\r\nContent-Type: application/x-ndjson";
-    let mut node = TcpStream::connect(address)?;
-    node.write_all(
-        format!("{head}\r\nHost: {address}\r\nContent-Length: {}\r\n\r\n{body}", body.len()).as_bytes(),
-    )?;
-    let mut response = String::new();
-    node.read_to_string(&mut response)?;
+    let path = "/api/v1/attestations?wait=receipt";
+    let (_, response) = http::post(address, path, "application/x-ndjson", body.as_bytes())?;
     if response.matches("tlog-proof").count() != body.lines().count() {
         return Err(format!("the node did not log every statement: {response:.600}").into());
     }

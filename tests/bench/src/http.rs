@@ -14,11 +14,29 @@ use tokio::{
 
 /// Sends a GET request on a new connection. Returns the status and body.
 pub fn get(address: &str, path: &str) -> Result<(u16, String), String> {
+    get_within(address, path, Duration::from_secs(5))
+}
+
+/// Like [`get`], with another timeout.
+pub fn get_within(address: &str, path: &str, timeout: Duration) -> Result<(u16, String), String> {
+    let request = format!("GET {path} HTTP/1.1\r\nHost: {address}\r\nConnection: close\r\n\r\n");
+    exchange(address, request.as_bytes(), timeout)
+}
+
+/// Sends a POST request on a new connection. Returns the status and body.
+pub fn post(address: &str, path: &str, content_type: &str, body: &[u8]) -> Result<(u16, String), String> {
+    let head = format!(
+        "POST {path} HTTP/1.0\r\nHost: {address}\r\nContent-Type: {content_type}\r\nContent-Length: {}\r\n\r\n",
+        body.len()
+    );
+    exchange(address, &[head.as_bytes(), body].concat(), Duration::from_mins(2))
+}
+
+fn exchange(address: &str, request: &[u8], timeout: Duration) -> Result<(u16, String), String> {
     let fail = |error: std::io::Error| error.to_string();
     let mut stream = TcpStream::connect(address).map_err(fail)?;
-    stream.set_read_timeout(Some(Duration::from_secs(5))).map_err(fail)?;
-    let request = format!("GET {path} HTTP/1.1\r\nHost: {address}\r\nConnection: close\r\n\r\n");
-    stream.write_all(request.as_bytes()).map_err(fail)?;
+    stream.set_read_timeout(Some(timeout)).map_err(fail)?;
+    stream.write_all(request).map_err(fail)?;
     let mut answer = String::new();
     stream.read_to_string(&mut answer).map_err(fail)?;
     let status = answer.split(' ').nth(1).and_then(|status| status.parse().ok()).ok_or("no status")?;

@@ -4,6 +4,7 @@
 //! tables second. Ratios compare what ran in the same minutes on the same machine; absolute figures
 //! mean little elsewhere.
 
+mod age;
 mod attest;
 mod bulletin;
 mod clients;
@@ -32,7 +33,12 @@ use report::Report;
 
 type Bench = (&'static str, &'static str, fn(&mut Report) -> Result<(), String>);
 
-const BENCHES: [Bench; 15] = [
+const BENCHES: [Bench; 16] = [
+    (
+        "age",
+        "downloads, proofs and queries in an old log with a large registry, beside the last release",
+        age::run,
+    ),
     ("attest", "attestations through HTTP to a cosigned checkpoint, beside the signature limit", attest::run),
     (
         "bulletin",

@@ -8,9 +8,9 @@ use std::{
 
 use jurat_crypto::{Digest, NetworkId, Signature, SignatureBatch, SigningKey, VerifyingKey};
 use jurat_trust::{
-    Act, ActionType, CheckedOperation, Description, Draft, FederationId, KeySet, MILLIS_PER_DAY, Name,
-    NewTeam, Operation, OperationSignature, OrderedTime, ProposalId, Registration, Registry, Relationship,
-    Score, SequenceDomain, Settings, SignedOperation, TeamId,
+    Act, ActionType, Admission, CheckedOperation, Description, Draft, FederationId, KeySet, MILLIS_PER_DAY,
+    Name, NewTeam, Operation, OperationSignature, OrderedTime, ProposalId, Registration, Registry,
+    Relationship, RulesVersion, Score, SequenceDomain, Settings, SignedOperation, TeamId,
 };
 use rand::{SeedableRng, rngs::StdRng};
 
@@ -209,8 +209,8 @@ struct Crowd {
 
 impl Crowd {
     fn found(count: usize) -> Result<Self, String> {
-        let registry = Registry::founded_with(jurat_trust::RulesVersion::FIRST, network(), [])
-            .map_err(|error| error.to_string())?;
+        let founders = [(founder()?, founder_key())];
+        let registry = Registry::founded_with(RulesVersion::LATEST, network(), founders).map_err(text)?;
         let now = OrderedTime(START);
         let mut crowd = Self { registry, names: vec![], keys: vec![], sequences: vec![], now };
         for i in 0..count {
@@ -229,9 +229,20 @@ impl Crowd {
             let public = [&admin, &one, &two, &three].map(SigningKey::verifying_key);
             crowd.run(i, Act::Register(registration), &public)?;
             crowd.keys.push(Keys { admin, admin_public: public[0], team: public[1] });
+            crowd.admit(i)?;
         }
         crowd.registry.settle();
         Ok(crowd)
+    }
+
+    /// Has the council admit a federation. Strangers share a storage quota that is too small for this many records.
+    fn admit(&mut self, federation: usize) -> Result<(), String> {
+        let operation =
+            admission(founder()?, federation as u64 + 1, self.names[federation].clone(), self.now)?;
+        let mut signed = SignedOperation::new(operation).map_err(text)?;
+        let signature = Signature::from_bytes([0; 64]);
+        signed.add(OperationSignature { key: founder_key(), signature }).map_err(text)?;
+        self.registry.apply(&signed.assume_checked(network()), self.now).map(drop).map_err(text)
     }
 
     fn operation(&mut self, by: usize, act: Act) -> Operation {
@@ -330,6 +341,32 @@ impl Crowd {
         }
         Ok(operations)
     }
+}
+
+/// Creates the vote with which the only member of a council admits a federation.
+pub fn admission(
+    member: FederationId,
+    sequence: u64,
+    federation: FederationId,
+    now: OrderedTime,
+) -> Result<Operation, String> {
+    let draft = Draft::new(
+        TeamId::new("-").map_err(text)?,
+        vec![member.clone()],
+        ActionType::new(Admission::TYPE).map_err(text)?,
+        Description::new("A partner").map_err(text)?,
+        Admission::new(federation, true).payload(),
+        now.plus_days(1),
+    );
+    Ok(Operation { federation: member, sequence, act: Act::Propose(draft.map_err(text)?) })
+}
+
+fn founder() -> Result<FederationId, String> {
+    FederationId::new("fed:founder").map_err(text)
+}
+
+fn founder_key() -> VerifyingKey {
+    key(usize::MAX, 0).verifying_key()
 }
 
 fn text(error: impl std::fmt::Display) -> String {
