@@ -52,7 +52,7 @@ def attest(**arguments: Any) -> str | None:
 
 
 def retract(
-    path: str, key: str, node: str, anchor: str, reason: str, colleagues: bool = False
+    path: str, key: str, node: str | list[str], anchor: str, reason: str, colleagues: bool = False
 ) -> list[dict[str, object]]:
     withdrawals = jurat.withdraw_all(path, reason, jurat.read_key(key), node, anchor.encode(), colleagues=colleagues)
     return [{"index": each.verdict.index, "still_standing": each.still_standing} for each in withdrawals]

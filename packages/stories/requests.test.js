@@ -2,7 +2,9 @@
 
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
-import { attest, judge, readKey, withdrawAll } from "../js/src/index.js";
+import { setTimeout as pause } from "node:timers/promises";
+import { isDeepStrictEqual } from "node:util";
+import { attest, digest, judge, readKey, withdrawAll } from "../js/src/index.js";
 import { Log } from "../js/test/log.js";
 import { Python } from "./python.js";
 
@@ -21,25 +23,33 @@ for (const name of ["desk", "colleague"]) {
 }
 const key = await readKey(log.read("desk.key"));
 const colleague = await readKey(log.read("colleague.key"));
+const photo = { pdq: "5a".repeat(32), width: 3000, height: 2000 };
 
 /** The files' contents are their names. */
 const clients = {
   js: {
-    toVerify: 6,
+    toVerify: 7,
     file: (name) => Buffer.from(name),
     attest: async (file, node, options) => (await attest(file, key, node, anchor, options)).receipt,
-    verify: async (file, receipt, options) => (await judge(file, [{ receipt }], anchor, options)).outcome,
+    verify: (file, receipt, options) => judge(file, [{ receipt }], anchor, options),
     withdraw: (file, node) => withdrawAll(file, "staged", key, node, anchor),
+    async warnings(context, file, options) {
+      const { mock } = context.mock.method(console, "warn", () => {});
+      await attest(file, key, log.url, anchor, options);
+      return mock.calls.flatMap((call) => call.arguments).join("\n");
+    },
   },
   python: {
     // Only this package says whether the entry was erased, for which it reads the entry's bundle.
-    toVerify: 7,
+    toVerify: 8,
     file: (name) => log.write(name, name) ?? log.path(name),
     attest: (path, node, options) => python.call("sign", { path, key: log.path("desk.key"), node, anchor, options }),
-    verify: async (path, receipt, options) =>
-      (await python.call("answer", { path, evidence: [{ receipt }], anchor, options })).outcome,
+    verify: (path, receipt, options) => python.call("answer", { path, evidence: [{ receipt }], anchor, options }),
     withdraw: (path, node) =>
       python.call("retract", { path, key: log.path("desk.key"), node, anchor, reason: "staged" }),
+    warnings: async (_, path, options) =>
+      (await python.call("told", { call: "sign", path, key: log.path("desk.key"), node: log.url, anchor, options }))
+        .said,
   },
 };
 
@@ -60,7 +70,7 @@ for (const [language, client] of Object.entries(clients)) {
   test(`${language}: a file's calls take few requests`, async (context) => {
     const [kept, staged] = ["kept", "staged"].map((name) => client.file(`${language} ${name}`));
     const receipt = await within(context, 5, (node) => client.attest(kept, node, { caption: "A bridge" }));
-    const verify = (node) => client.verify(kept, receipt, { node, federations: ["fed:lab"] });
+    const verify = async (node) => (await client.verify(kept, receipt, { node, federations: ["fed:lab"] })).outcome;
     assert.equal(await within(context, client.toVerify, verify), "trusted");
     await within(context, 12, (node) => client.attest(kept, node, { caption: "The north bridge" }));
 
@@ -71,7 +81,6 @@ for (const [language, client] of Object.entries(clients)) {
 
   test(`${language}: a photo's sizes share their look-ups`, async (context) => {
     const [file, ...sizes] = [0, 1, 2, 3, 4].map((size) => client.file(`${language} photo ${size}`));
-    const photo = { pdq: "5a".repeat(32), width: 3000, height: 2000 };
     const renditions = sizes.map((file) => ({ file, width: 600, height: 400 }));
     await within(context, 9, (node) => client.attest(file, node, { photo, renditions }));
     await within(context, 16, (node) => client.attest(file, node, { caption: "A bridge" }));
@@ -90,7 +99,7 @@ for (const [language, client] of Object.entries(clients)) {
     asAdmin(`dissolve --as ${id} --yes`);
 
     // The log has grown since the receipt, so a tile has to show that it extends that checkpoint.
-    const verify = (node) => client.verify(file, receipt, { node, federations: [id] });
+    const verify = async (node) => (await client.verify(file, receipt, { node, federations: [id] })).outcome;
     assert.equal(await within(context, client.toVerify + 1, verify), "trusted");
 
     const changed = (change) =>
@@ -101,6 +110,42 @@ for (const [language, client] of Object.entries(clients)) {
     assert.equal(await verify(await changed(() => undefined)), "trusted");
     const lies = [() => [], (_, last) => [last], ([first]) => [{ ...first, hashes: first.hashes.toReversed() }]];
     for (const lie of lies) assert.equal(await verify(await changed(lie)), "unchecked", String(lie));
+  });
+
+  test(`${language}: a late receipt doesn't hide the first date`, async () => {
+    const file = client.file(`${language} old`);
+    const first = await client.attest(file, log.url, {});
+    const dateIn = async (receipt, node) =>
+      (await client.verify(file, receipt, { node, attestors: [key.vkey] })).account.authors[0].first_logged;
+    const date = await dateIn(first);
+    let late = first;
+    for (let round = 0; isDeepStrictEqual(await dateIn(late), date); round += 1) {
+      await pause(300);
+      await client.attest(client.file(`${language} later ${round}`), log.url, {});
+      log.run(`log prove ${/^index (\d+)$/m.exec(first)[1]} --node ${log.url} -o ${language}${round}.jurat`);
+      late = String(log.read(`${language}${round}.jurat`));
+    }
+    assert.deepEqual(await dateIn(late, log.url), date);
+  });
+
+  test(`${language}: a node that lags doesn't show that no colleague is left`, async (context) => {
+    const name = `${language} lagging`;
+    await client.attest(client.file(name), log.url, {});
+    const frozen = new Map();
+    const lagging = await log.proxy(context, /./, (body, { url }) => frozen.get(url) ?? frozen.set(url, body).get(url));
+    for (const path of ["checkpoint?certified", `api/v1/subjects/${await digest(Buffer.from(name))}/proof`]) {
+      await (await fetch(`${lagging}/${path}`)).arrayBuffer();
+    }
+    await client.attest(client.file(`${name} behind`), log.url, {});
+
+    let isDown = false;
+    const failing = await log.proxy(context, /./, (body, { method }) => {
+      if (isDown) return 500;
+      isDown = method === "POST";
+      return body;
+    });
+    const [{ still_standing }] = await client.withdraw(client.file(name), [failing, lagging]);
+    assert.equal(still_standing, null);
   });
 
   test(`${language}: a colleague's statement that arrives during a withdrawal is named`, async (context) => {
@@ -116,5 +161,19 @@ for (const [language, client] of Object.entries(clients)) {
       still_standing.map(({ attestor }) => attestor),
       [colleague.vkey],
     );
+  });
+}
+
+// These come last, since a withheld entry costs its neighbours further requests.
+for (const [language, client] of Object.entries(clients)) {
+  test(`${language}: a caption's fate is unknown if a new size has a withheld entry`, async (context) => {
+    const [file, size] = ["whole", "crop"].map((name) => client.file(`${language} ${name}`));
+    const { verdict } = await attest(Buffer.from(`${language} crop`), colleague, log.url, anchor);
+    await client.attest(file, log.url, {});
+    log.run(`log withhold log ${verdict.index} --reason order`);
+    const listed = async () => (await (await fetch(`${log.url}/api/v1/redactions`)).json()).redacted;
+    while (!(await listed()).some(({ index }) => index === verdict.index)) await pause(50);
+    const options = { caption: "A bridge", photo, renditions: [{ file: size, width: 600, height: 400 }] };
+    assert.match(await client.warnings(context, file, options), /neither withdrawn nor corrected/);
   });
 }

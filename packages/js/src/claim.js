@@ -108,7 +108,7 @@ export const checkFolder = (entries, { receipt, manifest }, anchor, options, onl
 export async function checkLogged(lookup, search, entry, options) {
   // The reader's witnesses have cosigned the checkpoint that proves the entry, so a receipt needs none of its own.
   const council = lookup.anchor.requiring(null);
-  /** @param {string} receipt */
+  /** @param {api.Text} receipt */
   async function check(receipt) {
     const claim = await checkReceipt({ sha256: search.sha256 }, receipt, council, options);
     if (lookup.anchor.required) claim.verdict.dated_by.witnesses = search.proven.dated_by.witnesses;
@@ -120,7 +120,7 @@ export async function checkLogged(lookup, search, entry, options) {
   } catch (error) {
     if (!(error instanceof Failure)) throw error;
   }
-  return check(receiptFromTiles(search, entry));
+  return check(entry.receipt ?? receiptFromTiles(search, entry));
 }
 
 /** Applies a checked manifest to another receipt of it. @param {Genuine} claim @param {Genuine} listing @returns {Genuine} */

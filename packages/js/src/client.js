@@ -200,7 +200,7 @@ export async function withdraw(receipt, reason, key, node, anchor, options = {})
   const writer = new Writer(key, nodes);
   const withdrawal = await writer.withdraw(withdrawalSubject(attestation), reason);
   const files = verdict.finding ? [] : digestsIn(attestation);
-  return { ...withdrawal, still_standing: await stillStanding(writer.desk(), files) };
+  return { ...withdrawal, still_standing: await stillStanding(writer.desk(), files, [withdrawal]) };
 }
 
 /** @type {typeof api.withdrawAll} */
@@ -236,6 +236,7 @@ export async function withdrawAll(file, reason, key, node, anchor, options = {})
   const left = await stillStanding(
     desk,
     [...family.sizes, ...taken.flatMap(filesIn)].filter((size) => !shared.includes(size)),
+    withdrawals,
   );
   for (const other of others) warnOfOtherPhoto(other, "a size");
   for (const size of ever.sizes) if (!family.sizes.has(size)) await warnOfFormerSize(desk, size, ever);
@@ -267,9 +268,15 @@ async function warnOfFormerSize(desk, sha256, family) {
   else if (past.gap) warn(`can't tell whether a statement still vouches for ${size}: ${past.gap}`);
 }
 
-/** Returns the colleagues' statements that keep some files trusted, and warns of each. @param {Desk} desk @param {string[]} digests */
-async function stillStanding(desk, digests) {
-  const { statements, gap } = await desk.standingByColleagues(digests);
+/**
+ * Returns the colleagues' statements that keep some files trusted after some withdrawals, and warns of each.
+ * @param {Desk} desk
+ * @param {string[]} digests
+ * @param {{ verdict: api.Valid }[]} withdrawals
+ */
+async function stillStanding(desk, digests, withdrawals) {
+  const last = Math.max(0, ...withdrawals.map(({ verdict }) => verdict.index));
+  const { statements, gap } = await desk.standingByColleagues(digests, last);
   const left = statements.map(saidIn);
   for (const { index, attestor } of left) {
     const advice = "withdraw it with that key, or with an admin's and the option colleagues";
@@ -384,18 +391,6 @@ async function attestPrivately(writer, subject, type, predicate) {
 }
 
 /**
- * Returns the number of a file's entries that are known to precede a statement, and each copy of it.
- * @param {string} id
- * @param {number} index
- * @param {Past} [past]
- */
-function entriesBefore(id, index, past) {
-  const isNew =
-    index >= (past?.ruling?.list?.log_size ?? 0) && !past?.statements.some(({ claim }) => claim.signed.id === id);
-  return (isNew && past?.entries) || 0;
-}
-
-/**
  * The log answers a repeated statement with its first receipt, whatever has happened since.
  * @param {Desk} desk
  * @param {string} sha256
@@ -406,9 +401,9 @@ async function statusOf(desk, sha256, { receipt, verdict }) {
   // Two proofs settle the usual case, in which the statement is the file's newest entry.
   const id = withdrawalSubject(attestationIn(receipt));
   try {
-    const withdrawals = await desk.entriesAbout(id);
-    const earlier = entriesBefore(id, verdict.index, desk.pasts.get(sha256));
-    if (withdrawals === 0 && (await desk.entriesAbout(sha256)) === earlier + 1) return "stands";
+    const withdrawals = await desk.entriesAbout(id, verdict.index);
+    const earlier = desk.entriesBefore(sha256, id, verdict.index);
+    if (withdrawals === 0 && (await desk.entriesAbout(sha256, verdict.index)) === earlier + 1) return "stands";
   } catch (error) {
     if (error instanceof Failure) return "unknown";
     throw error;

@@ -151,9 +151,29 @@ export class Desk {
     }
   }
 
-  /** Returns the proven number of entries about a digest. @param {string} sha256 */
-  async entriesAbout(sha256) {
-    return (await this.nodes.ask((lookup) => lookup.open(sha256))).proven.entries;
+  /**
+   * Returns the proven number of entries about a digest, or `null` if the node is behind.
+   * @param {string} sha256
+   * @param {number} index An entry that the proof must cover.
+   */
+  entriesAbout(sha256, index) {
+    return this.nodes.ask(async (lookup) => {
+      const { checkpoint, proven } = await lookup.open(sha256);
+      return checkpoint.size > index && checkpoint.size >= lookup.target ? proven.entries : null;
+    });
+  }
+
+  /**
+   * Returns the number of a file's entries that are known to precede a statement, and each copy of it.
+   * @param {string} sha256
+   * @param {string} id
+   * @param {number} index
+   */
+  entriesBefore(sha256, id, index) {
+    const { entries = 0, ruling, statements = [] } = this.pasts.get(sha256) ?? {};
+    const isNew = index >= (ruling?.list?.log_size ?? 0) && statements.every(({ claim }) => claim.signed.id !== id);
+    // A gap about another size leaves the statement's fate open too.
+    return isNew && [...this.pasts.values()].every((past) => past.entries !== undefined) ? entries : 0;
   }
 
   /** Returns the key's standing: proven, or else by the node's word. */
@@ -182,7 +202,7 @@ export class Desk {
       // One proof settles the usual case, a file's first statement.
       const search = await this.search(lookup, sha256);
       if ((search?.checkpoint.size ?? 0n) < lookup.target) throw unusable("the node is behind another");
-      if (!search || search.proven.entries === 0) return { statements: [] };
+      if (!search || search.proven.entries === 0) return { statements: [], entries: 0 };
 
       const standing = await provenStanding(search, publicKey(vkey));
       const others = standing?.federation ? { federations: [standing.federation.id] } : { limit: MAX_STRANGERS };
@@ -205,18 +225,27 @@ export class Desk {
   /** @param {Known} statement */
   standsByColleague = (statement) => stands(statement) && !this.isOwn(statement);
 
-  /** Whether no colleague vouched for a file at the last look, and it has got no entry since. @param {string} sha256 */
-  async staysWithoutColleagues(sha256) {
+  /**
+   * Whether no colleague vouched for a file at the last look, and it has got no entry since, up to an index.
+   * @param {string} sha256
+   * @param {number} index
+   */
+  async staysWithoutColleagues(sha256, index) {
     const { entries, statements = [] } = this.pasts.get(sha256) ?? {};
     if (entries === undefined || statements.some(this.standsByColleague)) return false;
-    return entries === (await this.entriesAbout(sha256).catch((error) => reportOf(error) && null));
+    return entries === (await this.entriesAbout(sha256, index).catch((error) => reportOf(error) && null));
   }
 
-  /** Returns the colleagues' statements that stand for any of some files, each once. @param {Iterable<string>} digests @returns {Promise<Past>} */
-  async standingByColleagues(digests) {
+  /**
+   * Returns the colleagues' statements that stand for any of some files, each once.
+   * @param {Iterable<string>} digests
+   * @param {number} index That of the writer's last withdrawal.
+   * @returns {Promise<Past>}
+   */
+  async standingByColleagues(digests, index) {
     const pasts = [];
     for (const sha256 of new Set(digests)) {
-      if (!(await this.staysWithoutColleagues(sha256))) pasts.push(await this.pastOf(sha256));
+      if (!(await this.staysWithoutColleagues(sha256, index))) pasts.push(await this.pastOf(sha256));
     }
     const all = pasts.flatMap(({ statements }) => statements).filter(this.standsByColleague);
     const byIndex = new Map(all.map((one) => [one.index, one]));

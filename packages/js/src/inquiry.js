@@ -1,6 +1,7 @@
 // Gathers all statements about a file, from its receipts and from the log, and has the rules decide.
 
 import { accountOf, authorOf, lastWord } from "./account.js";
+import { toBytes } from "./bytes.js";
 import { checkLogged, withManifest, withPins } from "./claim.js";
 import { isOutage, refusalIn, reportOf } from "./failure.js";
 import { fingerprintOf, mayBeStolen, Pins } from "./identity.js";
@@ -11,13 +12,14 @@ import { decide, isStale, QUESTIONS, stands } from "./outcome.js";
 import { applyPacked, gapsInPack } from "./packed.js";
 import { digestsOfPhoto } from "./photo.js";
 import { UNPROVEN } from "./proof.js";
+import { readReceipt } from "./receipt.js";
 import { signerIn } from "./redaction.js";
 import { linksOf, sizesOf, withLooseFindings } from "./sizes.js";
 import { withdrawalSubject } from "./statement.js";
 import { checkHistory, consult } from "./withdrawal.js";
 
 /** @import { Known } from "./account.js" */
-/** @import { Claim, Genuine, Signed } from "./claim.js" */
+/** @import { Claim, Genuine } from "./claim.js" */
 /** @import { Scope } from "./identity.js" */
 /** @import * as api from "./index.js" */
 /** @import { Entry, Lookup, Search } from "./lookup.js" */
@@ -35,7 +37,7 @@ import { checkHistory, consult } from "./withdrawal.js";
 /**
  * @typedef {object} Extras
  * @property {number} [limit] The number of strangers' statements to fetch.
- * @property {boolean} [hidesList] Whether the reader is not told if the entry of a receipt at hand was erased or withheld.
+ * @property {boolean} [needsOnlyVerdict] Whether the caller doesn't ask if the entry of a receipt at hand is erased or withheld.
  * @property {boolean} [arePinsProven] Whether the standings of the pinned keys come from a replay of the log.
  */
 /** @typedef {api.Demands & Extras} Options */
@@ -226,9 +228,8 @@ class Inquiry {
       if (listing !== "part")
         for (const { attestation } of atHand) await this.identify(search, attestation.attestor.key);
       const entries = new Listing(lookup, search);
-      const only = atHand.find(({ index }) => BigInt(index) === onlyIndexIn(search));
-      if (only && this.options.hidesList && (await isNeverRevoked(search, only))) entries.finishWith(only.index);
-      else for await (const entry of entries) await this.add(lookup, search, entry, listing);
+      const held = this.options.needsOnlyVerdict ? await onlyEntryAmong(this.evidence.claims, search) : null;
+      for await (const entry of held ? entries.of(held) : entries) await this.add(lookup, search, entry, listing);
       // An answer from before a receipt would hide what was logged in between.
       for (const { checkpoint } of atHand) await checkHistory(search, checkpoint);
 
@@ -420,14 +421,23 @@ class Inquiry {
 }
 
 /**
- * Whether a statement's signer is proven not to be revoked. Otherwise the outcome can depend on the statement's date, and
- * the node's receipt may have an earlier one than the reader's.
+ * Returns a digest's entry from the reader's receipts, if the proof says that there is no other.
+ * @param {Claim[]} claims
  * @param {Search} search
- * @param {Signed} signed
+ * @returns {Promise<Entry | null>}
  */
-async function isNeverRevoked(search, { attestation }) {
-  const standing = await provenStanding(search, attestation.attestor.key);
-  return Boolean(standing?.proven) && !standing?.revoked_by;
+async function onlyEntryAmong(claims, search) {
+  const claim = claims.filter(isGenuine).find(({ signed }) => BigInt(signed.index) === onlyIndexIn(search));
+  if (!claim) return null;
+  const { receipt, signed } = claim;
+  try {
+    await checkHistory(search, signed.checkpoint);
+  } catch (error) {
+    // The log may have another entry at this index.
+    return reportOf(error) && null;
+  }
+  const envelope = readReceipt(toBytes(receipt)).extra;
+  return { index: BigInt(signed.index), envelope, attestation: signed.attestation, hashes: [], receipt };
 }
 
 /** Whether a receipt proves an earlier time than another. @param {Claim} one @param {Claim} other */

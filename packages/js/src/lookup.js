@@ -17,11 +17,18 @@ import { chainOf } from "./subject-map.js";
 import { Tiles, WIDTH } from "./tiles.js";
 
 /** @import { Anchor } from "./anchor.js" */
-/** @import { DatedStanding, Redacted } from "./index.js" */
+/** @import { DatedStanding, Redacted, Text } from "./index.js" */
 /** @import { Source } from "./source.js" */
 /** @import { Attestation } from "./statement.js" */
 /** @import { Vkey } from "./vkey.js" */
-/** @typedef {{ index: bigint, envelope: Uint8Array, attestation: Attestation, hashes: Uint8Array[] }} Entry */
+/**
+ * @typedef {object} Entry
+ * @property {bigint} index
+ * @property {Uint8Array} envelope
+ * @property {Attestation} attestation
+ * @property {Uint8Array[]} hashes Its inclusion proof, unless it comes from a receipt.
+ * @property {Text} [receipt] The reader's receipt, from which it comes.
+ */
 /** @typedef {Awaited<ReturnType<Lookup["open"]>>} Search */
 
 /** A reader does not read a longer list to its end, so it counts as incomplete. */
@@ -256,9 +263,10 @@ export class Listing {
     if (this.isCutShort) yield* new Listing(lookup, search, signer);
   }
 
-  /** Ends the pass without a request, for a reader who has the digest's only entry. @param {number} index */
-  finishWith(index) {
-    this.indexes = [BigInt(index)];
+  /** Makes the pass without a request, for a reader who has the digest's only entry. @param {Entry} entry */
+  *of(entry) {
+    yield entry;
+    this.indexes = [entry.index];
     this.isFinished = true;
   }
 

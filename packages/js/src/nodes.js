@@ -19,7 +19,7 @@ import { failureOf, Refusal, Source, unusable, urlsOf } from "./source.js";
  * @property {Date | number} [now]
  * @property {string[]} [spares]
  * @property {boolean} [comparesAll] Whether no node is used before its checkpoint was compared with the others'.
- * @property {Responses} [responses] Saves repeated requests. A page keeps its nodes for too long to use it.
+ * @property {Responses} [responses] Saves repeated requests, for nodes that are kept no longer than one call.
  */
 
 /** Number of round trips that a chosen node gets on top of the usual patience, for the sake of slow lines. */

@@ -4,6 +4,8 @@
 
 /** Maximum size of the kept responses. Further ones are requested again. */
 const MAX_BYTES = 8 * 1024 * 1024;
+/** The statuses that a repeated request would get again: found, missing and withheld. */
+const LASTING = [200, 404, 451];
 
 export class Responses {
   /** @type {Map<string, Answer>} */
@@ -20,7 +22,7 @@ export class Responses {
     if (isWrite) return send().finally(() => this.forget());
     const answer = this.kept.get(url) ?? (await send());
     const size = url.length + answer.body.length;
-    if (answer.status === 200 && !this.kept.has(url) && this.bytes + size <= MAX_BYTES) {
+    if (LASTING.includes(answer.status) && !this.kept.has(url) && this.bytes + size <= MAX_BYTES) {
       this.kept.set(url, answer);
       this.bytes += size;
     }

@@ -120,7 +120,7 @@ export async function rule(anchor, options, gather) {
     const nodes = new Nodes(node, trustIn(known), { signal, now });
     const evidence = await gather(await nodes.open());
     return await nodes.ask(
-      (lookup) => inquire(evidence, lookup, { ...options, hidesList: true }),
+      (lookup) => inquire(evidence, lookup, { ...options, needsOnlyVerdict: true }),
       (ruling) => gradeOf({ ruling }, Number(now ?? Date.now())),
     );
   } catch (error) {

@@ -116,7 +116,8 @@ class Checker:
             claim = council.file(lambda: search.sha256, name, search.receipt(entry)) if search.proof else None
             if isinstance(claim, Genuine) and claim.index == entry.index:
                 return claim
-        return self._with_type(council._check_receipt(lambda: search.sha256, name, search.receipt_from_tiles(entry)))
+        receipt = entry.receipt or search.receipt_from_tiles(entry)
+        return self._with_type(council._check_receipt(lambda: search.sha256, name, receipt))
 
     def listed(self, target: LazyDigest | Path, name: str | None, receipt: bytes, saved: bytes) -> Claim:
         """Checks a file, or the folder at a path. Parses a manifest only after its receipt was verified."""

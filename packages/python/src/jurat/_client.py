@@ -253,7 +253,7 @@ def withdraw(receipt: Content, reason: str, key: Key, node: Urls, anchor: Conten
     desk = Desk(key.vkey, nodes)
     withdrawal = _submit(envelope, subject, nodes, Checker(trusted, Pins([key.vkey])))
     files = [] if is_finding else [sha256 for sha256, _ in attestation.statement.subjects if sha256]
-    return replace(withdrawal, still_standing=_still_standing(desk, files))
+    return replace(withdrawal, still_standing=_still_standing(desk, files, [withdrawal]))
 
 
 def withdraw_all(
@@ -300,7 +300,7 @@ def withdraw_all(
         advice = "withdraw a finding or a private statement by its receipt, and a colleague's with colleagues=True"
         raise Failure("subject", f"the log has no plain statement by this key about the file; {advice}")
     sizes = found.family.sizes.union(*(each.digests for each in taken))
-    left = _still_standing(desk, sorted(sizes - found.shared))
+    left = _still_standing(desk, sorted(sizes - found.shared), withdrawals)
     if left is not None:
         left += tuple(each.said for each in found.others if not desk.is_own(each) and each.said not in left)
     notes = [_of_other_photo(each, "a size") for each in found.others]
@@ -328,9 +328,9 @@ def _of_former_size(sha256: str, past: Past, family: Family) -> list[str]:
     return [f"can't tell whether a statement still vouches for {size}: {past.gap}"] if past.gap else []
 
 
-def _still_standing(desk: Desk, digests: Sequence[str]) -> tuple[Said, ...] | None:
-    """Returns the colleagues' statements that keep some files trusted, and warns of each."""
-    past = desk.standing_by_colleagues(digests)
+def _still_standing(desk: Desk, digests: Sequence[str], withdrawals: Sequence[Attested]) -> tuple[Said, ...] | None:
+    """Returns the colleagues' statements that keep some files trusted after some withdrawals, and warns of each."""
+    past = desk.standing_by_colleagues(digests, max((each.verdict.index or 0 for each in withdrawals), default=0))
     left = tuple(each.said for each in past.statements)
     for said in left:
         signer = quoted(said.attestor.partition("+")[0])
@@ -443,8 +443,9 @@ def _status_of(logged: Attested, sha256: str, desk: Desk) -> Status:
     id = _id_of(logged.receipt)
     try:
         # Two proofs settle the usual case, in which the statement is the file's newest entry.
-        earlier = desk.entries_before(sha256, id, logged.verdict.index or 0)
-        if desk.entries_about(id) == 0 and desk.entries_about(sha256) == earlier + 1:
+        index = logged.verdict.index or 0
+        earlier = desk.entries_before(sha256, id, index)
+        if desk.entries_about(id, index) == 0 and desk.entries_about(sha256, index) == earlier + 1:
             return "stands"
     except Failure:
         return "unknown"

@@ -132,15 +132,22 @@ class Desk:
                 return None
             raise
 
-    def entries_about(self, sha256: str) -> int | None:
-        """The proven number of entries about a digest."""
-        return self.nodes.ask(lambda lookup: Search(lookup, sha256).proven.entries)
+    def entries_about(self, sha256: str, index: int) -> int | None:
+        """The proven number of entries about a digest, or `None` if the node is behind another, or lacks an index."""
+
+        def count(lookup: Lookup) -> int | None:
+            search = Search(lookup, sha256)
+            return search.proven.entries if search.checkpoint.size >= max(index + 1, lookup.target) else None
+
+        return self.nodes.ask(count)
 
     def entries_before(self, sha256: str, id: str, index: int) -> int:
         """The number of a file's entries that are known to precede a statement, and each copy of it."""
         past = self._pasts.get(sha256, Past())
         is_new = index >= past.log_size and all(each.id != id for each in past.statements)
-        return (past.entries or 0) if is_new else 0
+        # A gap about another size leaves the statement's fate open too.
+        are_whole = all(each.entries is not None for each in self._pasts.values())
+        return (past.entries or 0) if is_new and are_whole else 0
 
     def standing(self) -> Standing | None:
         """The key's standing: proven, or else by the node's word."""
@@ -169,7 +176,7 @@ class Desk:
         if (search.checkpoint.size if search else 0) < lookup.target:
             raise unusable("the node is behind another")
         if not search or search.proven.entries == 0:
-            return Past()
+            return Past(entries=0)
         standing = search.proven_standing(self._key)
 
         federations = [standing.federation.id] if standing and standing.federation else []
@@ -193,19 +200,20 @@ class Desk:
     def _stands_by_colleague(self, statement: Known) -> bool:
         return statement.stands and not self.is_own(statement)
 
-    def _stays_without_colleagues(self, sha256: str) -> bool:
-        """Whether no colleague vouched for a file at the last look, and it has got no entry since."""
+    def _stays_without_colleagues(self, sha256: str, index: int) -> bool:
+        """Whether no colleague vouched for a file at the last look, and it has got no entry since, up to an index."""
         past = self._pasts.get(sha256, Past())
         if past.entries is None or any(map(self._stands_by_colleague, past.statements)):
             return False
         try:
-            return past.entries == self.entries_about(sha256)
+            return past.entries == self.entries_about(sha256, index)
         except Failure:
             return False
 
-    def standing_by_colleagues(self, digests: Iterable[str]) -> Past:
-        """The colleagues' statements that stand for any of some files, each once."""
-        pasts = [self.past_of(each) for each in dict.fromkeys(digests) if not self._stays_without_colleagues(each)]
+    def standing_by_colleagues(self, digests: Iterable[str], index: int) -> Past:
+        """The colleagues' statements that stand for any of some files, each once, after the withdrawal at an index."""
+        changed = (each for each in dict.fromkeys(digests) if not self._stays_without_colleagues(each, index))
+        pasts = [self.past_of(each) for each in changed]
         statements = newest_first(each for past in pasts for each in past.statements if self._stands_by_colleague(each))
         return Past(statements[::-1], gap=next((past.gap for past in pasts if past.gap), None))
 

@@ -14,6 +14,7 @@ from ._manifest import MANIFEST_TYPE
 from ._nature import nature_of
 from ._outcome import QUESTIONS, Doubt, Facts, Question, decide
 from ._photo import digests_of_photo
+from ._receipt import read_receipt
 from ._redaction import Redacted, signer_in
 from ._sizes import Link, links_of, sizes_of, with_loose_findings
 from ._statement import Attestation, withdrawal_subject
@@ -172,12 +173,9 @@ class Inquiry:
             for claim in () if about == "part" else self._held:
                 self._identify(search, claim.attestation.attestor.key)
             listing = Listing(search)
-            only = next((claim for claim in self._held if claim.index == search.only_index), None)
-            if only and not lookup.is_for_writer and _is_never_revoked(search, only):
-                listing.finish_with(only.index)
-            else:
-                for entry in listing:
-                    self._add(search, entry, name, about)
+            held = None if lookup.is_for_writer else _only_entry_among(self._held, search)
+            for entry in listing.of(held) if held else listing:
+                self._add(search, entry, name, about)
             for gap in listing.redacted:
                 if gap.decision is not None and self._pins.asks_about(gap.fingerprint):
                     self._identify(search, signer_in(search.tiles.entry(gap.index)))
@@ -314,13 +312,17 @@ def _earliest(claims: list[Genuine]) -> dict[str, Genuine]:
     return earliest
 
 
-def _is_never_revoked(search: Search, claim: Genuine) -> bool:
-    """Whether a statement's signer is proven not to be revoked.
-
-    Otherwise the outcome can depend on the statement's date, and the node's receipt may have an earlier one.
-    """
-    standing = search.proven_standing(claim.attestation.attestor.key)
-    return standing is not None and bool(standing.proven) and not standing.revoked_by
+def _only_entry_among(claims: Sequence[Genuine], search: Search) -> Entry | None:
+    """A digest's entry from the reader's receipts, if the proof says that there is no other."""
+    claim = next((each for each in claims if each.index == search.only_index), None)
+    if not claim:
+        return None
+    try:
+        check_history(search, claim.checkpoint)
+    except Failure:
+        # The log may have another entry at this index.
+        return None
+    return Entry(claim.index, read_receipt(claim.receipt).extra, claim.attestation, [], claim.receipt)
 
 
 def _is_earlier(one: Claim, other: Claim) -> bool:

@@ -43,6 +43,9 @@ class Entry:
     envelope: bytes
     attestation: Attestation
     hashes: list[bytes]
+    """Its inclusion proof, unless it comes from a receipt."""
+    receipt: bytes | None = None
+    """The reader's receipt, from which it comes."""
 
 
 class Lookup:
@@ -307,9 +310,10 @@ class Listing:
         if self.is_cut_short:
             yield from Listing(self.search, signer)
 
-    def finish_with(self, index: int) -> None:
-        """Ends the pass without a request, for a reader who has the digest's only entry."""
-        self.indexes = [index]
+    def of(self, entry: Entry) -> Iterator[Entry]:
+        """Makes the pass without a request, for a reader who has the digest's only entry."""
+        yield entry
+        self.indexes = [entry.index]
         self.is_finished = True
 
     @property

@@ -27,6 +27,8 @@ BUSY = (429, 502, 503, 504)
 # A bucket that can't be listed answers 403 for a missing file.
 # A bundle with a withheld entry gets 451.
 MISSING = (403, 404, 451)
+# The statuses that a repeated request would get again: found, missing and withheld.
+LASTING = (200, 404, 451)
 LOOPBACK = ("localhost", "127.0.0.1", "::1")
 
 
@@ -68,7 +70,7 @@ class Responses:
             return send()
         answer = self._kept.get(url) or send()
         size = len(url) + len(answer.body)
-        if answer.status == 200 and url not in self._kept and self._bytes + size <= MAX_KEPT_BYTES:
+        if answer.status in LASTING and url not in self._kept and self._bytes + size <= MAX_KEPT_BYTES:
             self._kept[url] = answer
             self._bytes += size
         return answer
