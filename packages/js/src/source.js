@@ -50,6 +50,7 @@ export class Source {
    * Any request can be repeated, because a log has each entry only once.
    * @param {string} path
    * @param {string} [body]
+   * @returns {Promise<Answer>}
    */
   async request(path, body) {
     for (let attempt = 1; ; attempt += 1) {
