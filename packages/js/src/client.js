@@ -200,7 +200,7 @@ export async function withdraw(receipt, reason, key, node, anchor, options = {})
   const writer = new Writer(key, nodes);
   const withdrawal = await writer.withdraw(withdrawalSubject(attestation), reason);
   const files = verdict.finding ? [] : digestsIn(attestation);
-  return { ...withdrawal, still_standing: await stillStanding(writer.desk(), files) };
+  return { ...withdrawal, still_standing: await stillStanding(writer.desk(), files, [withdrawal]) };
 }
 
 /** @type {typeof api.withdrawAll} */
@@ -236,6 +236,7 @@ export async function withdrawAll(file, reason, key, node, anchor, options = {})
   const left = await stillStanding(
     desk,
     [...family.sizes, ...taken.flatMap(filesIn)].filter((size) => !shared.includes(size)),
+    withdrawals,
   );
   for (const other of others) warnOfOtherPhoto(other, "a size");
   for (const size of ever.sizes) if (!family.sizes.has(size)) await warnOfFormerSize(desk, size, ever);
@@ -267,10 +268,16 @@ async function warnOfFormerSize(desk, sha256, family) {
   else if (past.gap) warn(`can't tell whether a statement still vouches for ${size}: ${past.gap}`);
 }
 
-/** Returns the colleagues' statements that keep some files trusted, and warns of each. @param {Desk} desk @param {string[]} digests */
-async function stillStanding(desk, digests) {
-  const { statements, gap } = await desk.pastOfAll(digests);
-  const left = statements.filter((one) => stands(one) && !desk.isOwn(one)).map(saidIn);
+/**
+ * Returns the colleagues' statements that keep some files trusted after some withdrawals, and warns of each.
+ * @param {Desk} desk
+ * @param {string[]} digests
+ * @param {{ verdict: api.Valid }[]} withdrawals
+ */
+async function stillStanding(desk, digests, withdrawals) {
+  const last = Math.max(0, ...withdrawals.map(({ verdict }) => verdict.index));
+  const { statements, gap } = await desk.standingByColleagues(digests, last);
+  const left = statements.map(saidIn);
   for (const { index, attestor } of left) {
     const advice = "withdraw it with that key, or with an admin's and the option colleagues";
     warn(`entry ${index} by ${quoted(attestor.split("+")[0])} still vouches for the file; ${advice}`);
@@ -391,13 +398,12 @@ async function attestPrivately(writer, subject, type, predicate) {
  * @returns {Promise<api.Status>}
  */
 async function statusOf(desk, sha256, { receipt, verdict }) {
-  // Two proofs settle the usual case, a file's first statement.
+  // Two proofs settle the usual case, in which the statement is the file's newest entry.
   const id = withdrawalSubject(attestationIn(receipt));
-  /** @param {string} subject */
-  const entriesAbout = async (subject) => (await desk.nodes.ask((lookup) => lookup.open(subject))).proven.entries;
   try {
-    const withdrawals = await entriesAbout(id);
-    if (withdrawals === 0 && (await entriesAbout(sha256)) === 1) return "stands";
+    const withdrawals = await desk.entriesAbout(id, verdict.index);
+    const earlier = desk.entriesBefore(sha256, id, verdict.index);
+    if (withdrawals === 0 && (await desk.entriesAbout(sha256, verdict.index)) === earlier + 1) return "stands";
   } catch (error) {
     if (error instanceof Failure) return "unknown";
     throw error;

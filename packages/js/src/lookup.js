@@ -2,7 +2,7 @@
 
 import { equal, fromUtf8, hex, toBase64, utf8 } from "./bytes.js";
 import { parseCheckpoint } from "./checkpoint.js";
-import { Failure } from "./failure.js";
+import { Failure, reportOf } from "./failure.js";
 import { dateOf, readStanding } from "./identity.js";
 import { fieldsOf, itemsOf, textOf } from "./json.js";
 import { parseNote } from "./note.js";
@@ -17,11 +17,18 @@ import { chainOf } from "./subject-map.js";
 import { Tiles, WIDTH } from "./tiles.js";
 
 /** @import { Anchor } from "./anchor.js" */
-/** @import { DatedStanding, Redacted } from "./index.js" */
+/** @import { DatedStanding, Redacted, Text } from "./index.js" */
 /** @import { Source } from "./source.js" */
 /** @import { Attestation } from "./statement.js" */
 /** @import { Vkey } from "./vkey.js" */
-/** @typedef {{ index: bigint, envelope: Uint8Array, attestation: Attestation, hashes: Uint8Array[] }} Entry */
+/**
+ * @typedef {object} Entry
+ * @property {bigint} index
+ * @property {Uint8Array} envelope
+ * @property {Attestation} attestation
+ * @property {Uint8Array[]} hashes Its inclusion proof, unless it comes from a receipt.
+ * @property {Text} [receipt] The reader's receipt, from which it comes.
+ */
 /** @typedef {Awaited<ReturnType<Lookup["open"]>>} Search */
 
 /** A reader does not read a longer list to its end, so it counts as incomplete. */
@@ -124,13 +131,10 @@ export class Lookup {
 
   /** Like `listed`, but a writer does without the search if the proof names the only entry. @param {Search} search @param {Vkey} [attestor] */
   async *listedOrProven(search, attestor) {
-    const { entries, first_index } = search.proven;
-    try {
-      yield* this.listed(search, attestor);
-    } catch (error) {
-      if (!(error instanceof Failure) || !this.isForWriter || entries !== 1) throw error;
-      yield BigInt(Number(first_index));
-    }
+    const only = this.isForWriter ? onlyIndexIn(search) : null;
+    // If the node has pruned the entry, only its list tells that from an outage.
+    if (only !== null && (await search.tiles.entry(only).catch((error) => reportOf(error) && null))) yield only;
+    else yield* this.listed(search, attestor);
   }
 
   /** Yields the indexes that look-up files lead to, and all indexes of runs that have none. @param {Search} search */
@@ -202,6 +206,9 @@ export class Keys {
 /** @param {Search} search @param {Uint8Array} key */
 export const provenStanding = async ({ records, proven }, key) => records?.standing(key, proven.as_of);
 
+/** Returns the index of a digest's entry, if the proof says that it has exactly one. @param {Search} search */
+export const onlyIndexIn = ({ proven }) => (proven.entries === 1 ? BigInt(Number(proven.first_index)) : null);
+
 /** One pass over the proven entries about a digest, the oldest first. Strangers can log many, so none is kept. */
 export class Listing {
   /** @param {Lookup} lookup @param {Search} search @param {Vkey} [attestor] narrows a node's list */
@@ -254,6 +261,13 @@ export class Listing {
       throw error;
     }
     if (this.isCutShort) yield* new Listing(lookup, search, signer);
+  }
+
+  /** Makes the pass without a request, for a reader who has the digest's only entry. @param {Entry} entry */
+  *of(entry) {
+    yield entry;
+    this.indexes = [entry.index];
+    this.isFinished = true;
   }
 
   get withheld() {

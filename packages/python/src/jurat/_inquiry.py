@@ -14,6 +14,7 @@ from ._manifest import MANIFEST_TYPE
 from ._nature import nature_of
 from ._outcome import QUESTIONS, Doubt, Facts, Question, decide
 from ._photo import digests_of_photo
+from ._receipt import read_receipt
 from ._redaction import Redacted, signer_in
 from ._sizes import Link, links_of, sizes_of, with_loose_findings
 from ._statement import Attestation, withdrawal_subject
@@ -172,7 +173,8 @@ class Inquiry:
             for claim in () if about == "part" else self._held:
                 self._identify(search, claim.attestation.attestor.key)
             listing = Listing(search)
-            for entry in listing:
+            held = None if lookup.is_for_writer else _only_entry_among(self._held, search)
+            for entry in listing.of(held) if held else listing:
                 self._add(search, entry, name, about)
             for gap in listing.redacted:
                 if gap.decision is not None and self._pins.asks_about(gap.fingerprint):
@@ -308,6 +310,19 @@ def _earliest(claims: list[Genuine]) -> dict[str, Genuine]:
         if claim.id not in earliest or _is_earlier(claim, earliest[claim.id]):
             earliest[claim.id] = claim
     return earliest
+
+
+def _only_entry_among(claims: Sequence[Genuine], search: Search) -> Entry | None:
+    """A digest's entry from the reader's receipts, if the proof says that there is no other."""
+    claim = next((each for each in claims if each.index == search.only_index), None)
+    if not claim:
+        return None
+    try:
+        check_history(search, claim.checkpoint)
+    except Failure:
+        # The log may have another entry at this index.
+        return None
+    return Entry(claim.index, read_receipt(claim.receipt).extra, claim.attestation, [], claim.receipt)
 
 
 def _is_earlier(one: Claim, other: Claim) -> bool:
