@@ -122,7 +122,7 @@ impl Attester {
         let log = council.check(Some(&self.signer))?;
         // An empty log can't be opened, and has no earlier statement.
         if claim.vouches_in_public() && log.had(0) {
-            let reader = Reader::of(&council);
+            let reader = Reader::about(&council, &attestation);
             if claim.keeps_photo()
                 && let Some(lineage) = Lineage::of(&reader, self.signer.vkey()?, claim, file, digest)
             {

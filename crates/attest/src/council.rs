@@ -17,7 +17,7 @@ use jurat_verify::{
 };
 
 pub(crate) use self::checked_log::CheckedLog;
-use crate::{Anchor, Failure, Signer};
+use crate::{Anchor, Failure, Signer, standing::Recent};
 
 /// Time limit for a submission. It is longer than a node waits, so that the node reports why there is no receipt.
 const TIMEOUT: Duration = Duration::from_mins(1);
@@ -29,6 +29,7 @@ const TIMEOUT: Duration = Duration::from_mins(1);
 pub struct Council {
     pub(crate) location: Location,
     anchor: Arc<Mutex<Option<Anchor>>>,
+    pub(crate) recent: Recent,
 }
 
 impl Council {
@@ -69,7 +70,11 @@ impl Council {
     /// Names the council at a command's location, whose view it then shares.
     #[doc(hidden)]
     pub fn at(location: Location, anchor: Option<Anchor>) -> Self {
-        Self { location, anchor: Arc::new(Mutex::new(anchor.map(Anchor::without_witnesses))) }
+        Self {
+            location,
+            anchor: Arc::new(Mutex::new(anchor.map(Anchor::without_witnesses))),
+            recent: Recent::default(),
+        }
     }
 
     /// Returns a clone whose steps share one view. Each public call makes its own, and so sees all earlier withdrawals.
@@ -119,14 +124,16 @@ impl Council {
         attestation: &Attestation,
         log: &CheckedLog,
     ) -> Result<LoggedReceipt, Failure> {
-        log.submit(|node| {
+        let logged = log.submit(|node| {
             let node = node.clone();
             let attestation = attestation.clone();
             match self.location.spawn(async move { node.try_attest(&attestation).await }).wait()? {
                 Err(wrong @ (ClientError::Receipt(_) | ClientError::Nonsense(_))) => Ok(Err(wrong.into())),
                 answer => Ok(Ok(answer?.map_err(|refusal| self.report(refusal))?)),
             }
-        })
+        })?;
+        self.recent.note_entry(logged.index, attestation);
+        Ok(logged)
     }
 
     fn anchor(&self) -> MutexGuard<'_, Option<Anchor>> {

@@ -60,7 +60,7 @@ pub(crate) struct Place {
     is_vacant: bool,
     /// The file's content, if its statement is about other files too.
     content: Option<Digest>,
-    statements: Vec<Attestation>,
+    statements: Vec<(u64, Attestation)>,
 }
 
 /// A receipt that was written.
@@ -124,17 +124,22 @@ impl Place {
         let known = |path: PathBuf| {
             let receipt = Receipt::parse(read(&path).ok()??.as_bytes()).ok()?;
             let known = Attestation::from_envelope(receipt.extra()).ok()?;
-            (known.attestor() == attestor).then_some((receipt.index(), known))
+            (known.attestor() == attestor).then_some((receipt.index().value(), known))
         };
         // The name of the third place depends on the log, which is not known yet.
         let places = [self.first.clone(), self.with_id(&attestor.id().to_string())];
         let mut found: Vec<_> = places.into_iter().filter_map(known).collect();
         found.sort_by_key(|(index, _)| *index);
-        Self { statements: found.into_iter().map(|(_, known)| known).collect(), ..self }
+        Self { statements: found, ..self }
     }
 
     /// The statements that were [read](Self::with_statements_by), oldest first. Their signatures are not verified.
-    pub(crate) fn statements(&self) -> &[Attestation] {
+    pub(crate) fn statements(&self) -> impl DoubleEndedIterator<Item = &Attestation> {
+        self.statements.iter().map(|(_, known)| known)
+    }
+
+    /// The [statements](Self::statements), each with the index that its receipt claims.
+    pub(crate) fn entries(&self) -> &[(u64, Attestation)] {
         &self.statements
     }
 
@@ -150,7 +155,7 @@ impl Place {
         }
         let has_content = |known: &Attestation| digests_in(known).contains(content);
         // That saves reading the receipt of each unchanged file again.
-        if self.statements.iter().any(|known| has_content(known) && !is_finding(known)) {
+        if self.statements().any(|known| has_content(known) && !is_finding(known)) {
             return Some(false);
         }
         let places = [Some(self.first.clone()), signer.map(|key| self.with_id(&key.id().to_string()))];
@@ -205,7 +210,7 @@ impl Place {
         let is_same = |known: &&Attestation| {
             *known == wanted || (says_the_same(known, wanted) && known.verify_signature().is_ok())
         };
-        self.statements.iter().find(is_same).cloned()
+        self.statements().find(is_same).cloned()
     }
 
     /// Writes a receipt beside its place, without making sure that it survives a power cut. Returns `None` if

@@ -2,11 +2,21 @@
 
 use std::{collections::BTreeSet, time::SystemTime};
 
-use jurat_verify::{Outcome, Verdict, Verifier};
+use jurat_verify::{Outcome, Verdict, Verifier, internal::Need};
 
-use crate::{Anchor, Attester, Digest, Failure, standing::Reader};
+use crate::{
+    Anchor, Attester, Digest, Failure,
+    standing::{NodeLog, Reader},
+};
 
 impl Attester {
+    /// Returns true if the log was asked before this file was attested, and had no statement of the author about any of
+    /// its sizes. Its caption has then replaced nothing.
+    #[doc(hidden)]
+    pub fn was_new(&self, file: &Digest) -> bool {
+        self.council.recent.was_new(file)
+    }
+
     /// Returns the verdicts on some files and all their other sizes, for a reader who asks the log and has no receipts.
     ///
     /// That reader trusts the key's federation, or the key itself if no attestor of a federation has signed the file. The
@@ -14,12 +24,23 @@ impl Attester {
     pub fn readers_see(&self, files: &[Digest]) -> Result<Vec<(Digest, Verdict)>, Failure> {
         let council = self.council.for_one_call();
         let own = self.signer.vkey()?;
-        let federation = Reader::of(&council).read(|log| log.federation_of(own), |_| true)?;
         let view = council.view()?;
-        let mut verifier = Verifier::new(match view.anchor()? {
+        let anchor = match view.anchor()? {
             Some(anchor) => anchor.clone(),
             None => Anchor::from(view.first().history()?),
-        });
+        };
+
+        // The verifier gets the same view, and so finds these responses in its cache.
+        let mut needs = council.recent.needs_of_verdicts(files);
+        needs.push(Need::Key(own.key().into()));
+        let reader = Reader::new(&council, council.location.view(Some(&anchor))).expecting(needs.clone());
+        let federation_at = |log: &NodeLog| {
+            log.lookup.prefetch(needs.iter().copied());
+            log.federation_of(own)
+        };
+        let federation = reader.read(federation_at, |_| true)?;
+
+        let mut verifier = Verifier::new(anchor);
         let log = verifier.ask(council.location.clone());
         let of_federation = federation.map(|id| verifier.clone().trust_federation(id));
         let of_key = verifier.trust(own.key());

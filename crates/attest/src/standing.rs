@@ -6,6 +6,7 @@ mod gaps;
 mod look_alikes;
 pub(crate) mod past;
 mod reader;
+mod recent;
 pub(crate) mod retractions;
 mod suspects;
 
@@ -20,7 +21,7 @@ use jurat_verify::{
 use serde::Deserialize;
 
 use self::gaps::{Gaps, Hidden};
-pub(crate) use self::reader::Reader;
+pub(crate) use self::{reader::Reader, recent::Recent};
 use crate::{Anchor, Council, Failure, Warning};
 
 /// Maximum number of repeated statements that are looked up. Each takes several requests.
@@ -35,6 +36,7 @@ pub(crate) struct NodeLog {
     anchor: Option<Anchor>,
     /// True if the node has a registry. It is looked up when a key first needs it.
     serves_keys: OnceCell<bool>,
+    recent: Recent,
 }
 
 /// A statement that only vouches for files, with at most a caption.
@@ -138,8 +140,8 @@ impl NodeLog {
 
     fn list(&self, digest: &Digest, preferred: Option<&Vkey>) -> Result<EntryList, Failure> {
         let Lookup { node, log, .. } = &self.lookup;
-        match node.only_entry(digest, &log.checkpoint) {
-            Some(index) => Ok(EntryList { indexes: vec![index], shortfall: None }),
+        match node.short_list(digest, &log.checkpoint) {
+            Some(list) => Ok(list),
             None => node.entries_about(digest, preferred, &log.checkpoint),
         }
     }
@@ -193,6 +195,7 @@ impl NodeLog {
         let attestation = self.lookup.attestation(index)?;
         if digests_in(&attestation).contains(digest) && attestation.verify_signature().is_ok() {
             let caption = Plain::of(&attestation).and_then(|plain| plain.caption);
+            self.recent.note_entry(index, &attestation);
             listed.found.push(Found { index, attestation, caption });
         }
         Ok(())
@@ -258,7 +261,11 @@ impl Repetitions {
         if self.first.is_empty() {
             return Vec::new();
         }
-        let reader = Reader::of(council);
+        let mut reader = Reader::of(council);
+        // A lone file's bundle has been read already.
+        if self.first.len() > 1 {
+            reader = reader.holding(self.first.iter().map(|it| (it.index, it.attestation.clone())));
+        }
         let needs = self.first.iter().flat_map(|Repetition { index, attestation, .. }| {
             let file = Plain::of(attestation).and_then(|plain| plain.digests.first().copied());
             [Need::Entry(*index), Need::List(withdrawal_subject(attestation))]

@@ -13,6 +13,7 @@ use jurat_log::{
     Attestation, Subject,
     internal::{WITHDRAWAL_TYPE, withdrawal_subject},
 };
+use jurat_verify::internal::Need;
 use serde_json::json;
 
 use self::{
@@ -98,13 +99,13 @@ impl Attester {
     /// Withdraws all your plain statements that name a digest, which the node learns. A manifest hides the digest of its file,
     /// so withdraw one [by its receipt](Self::withdraw_receipt).
     pub fn withdraw_digest(&self, digest: &Digest, reason: &str) -> Result<Withdrawn, Failure> {
-        self.prepare(reason, |chooser| chooser.by_digest(digest))?.submit_all()
+        self.prepare(reason, Some(*digest), |chooser| chooser.by_digest(digest))?.submit_all()
     }
 
     /// Withdraws the one statement in a receipt.
     pub fn withdraw_receipt(&self, receipt: &str, reason: &str) -> Result<Withdrawn, Failure> {
         let held = Held::of_bytes(Path::new("the text"), receipt.into())?;
-        self.prepare(reason, |chooser| chooser.by_receipt(&held))?.submit_all()
+        self.prepare(reason, None, |chooser| chooser.by_receipt(&held))?.submit_all()
     }
 
     /// Like [`withdraw`](Self::withdraw), but sends nothing yet, so that you can show the statements and ask. The path may
@@ -116,13 +117,13 @@ impl Attester {
     ) -> Result<Withdrawal<'_>, Failure> {
         let path = path.as_ref();
         if let Some(digest) = checksums::typed(path) {
-            return self.prepare(reason, |chooser| chooser.by_digest(&digest));
+            return self.prepare(reason, Some(digest), |chooser| chooser.by_digest(&digest));
         }
         match Named::at(path)? {
-            Named::Receipt(held) => self.prepare(reason, |chooser| {
+            Named::Receipt(held) => self.prepare(reason, None, |chooser| {
                 Ok(chooser.with_receipts(chooser.by_receipt(&held)?, path, [&*held]))
             }),
-            Named::File(file) => self.prepare(reason, |chooser| {
+            Named::File(file) => self.prepare(reason, file.published_digest(), |chooser| {
                 Ok(chooser.with_receipts(chooser.by_file(&file)?, path, file.held()))
             }),
         }
@@ -151,21 +152,24 @@ impl Attester {
     ) -> Result<Withdrawal<'_>, Failure> {
         let path = path.as_ref();
         if let Some(digest) = checksums::typed(path) {
-            return self.prepare(reason, |chooser| chooser.all_by_digest(&digest, Choice::default()));
+            return self
+                .prepare(reason, Some(digest), |chooser| chooser.all_by_digest(&digest, Choice::default()));
         }
         match Named::at(path)? {
-            Named::Receipt(held) => self.prepare(reason, |chooser| {
+            Named::Receipt(held) => self.prepare(reason, None, |chooser| {
                 Ok(chooser.with_receipts(chooser.all_by_receipt(&held)?, path, [&*held]))
             }),
-            Named::File(file) => self.prepare(reason, |chooser| {
+            Named::File(file) => self.prepare(reason, file.published_digest(), |chooser| {
                 Ok(chooser.with_receipts(chooser.all_by_file(&file)?, path, file.held()))
             }),
         }
     }
 
+    /// Signs the withdrawals of the statements that `choose` finds. It will ask about `public_file` first.
     fn prepare(
         &self,
         reason: &str,
+        public_file: Option<Digest>,
         choose: impl Fn(&Chooser<'_>) -> Result<Choice, Failure>,
     ) -> Result<Withdrawal<'_>, Failure> {
         let own = self.signer.vkey()?;
@@ -180,7 +184,8 @@ impl Attester {
             let chooser = Chooser { log, own };
             choose(&chooser).map(|choice| chooser.with_remainder(choice))
         };
-        let chosen = Reader::of(&council).read(|log| Ok(choose_in(log)), is_final).flatten();
+        let needs = public_file.into_iter().flat_map(|file| [Need::Proof(file), Need::Key(own.key().into())]);
+        let chosen = Reader::of(&council).expecting(needs).read(|log| Ok(choose_in(log)), is_final).flatten();
         let Choice { statements, warnings, receipts, mut files, needs_admin, .. } =
             chosen.map_err(|failure| failure.map(|message| format!("{message}; nothing was sent")))?;
 

@@ -32,13 +32,14 @@ impl Admission {
         attestors::with_keys(|keys| check_entries_with(entries, self.network, rand::rng(), keys))
     }
 
-    /// Adds a client's acceptable entries to `admitted`, and refuses the others. For an operation, this waits for
-    /// the registry's readers.
+    /// Adds a client's acceptable entries to `admitted`, and refuses the others. For an operation, this may wait
+    /// for other admissions, but never for a query.
     pub(crate) fn admit(
         &self,
         verdicts: impl IntoIterator<Item = Verdict>,
         admitted: &mut Vec<CheckedEntry>,
     ) -> Refusals {
+        self.registry.for_admission().catch_up_operations();
         let mut refusals = Refusals::new();
         for (position, verdict) in verdicts.into_iter().enumerate() {
             match verdict.and_then(|entry| Ok(entry.check_findable().map(|()| entry)?)) {
@@ -71,10 +72,10 @@ impl Admission {
         };
         if !entry.is_operation() {
             // Retired keys never come back, so a slightly older state of the registry suffices.
-            return self.registry.glance().map_or(Ok(()), |seen| judge(&seen.registry));
+            return self.registry.for_admission().glance().map_or(Ok(()), |seen| judge(&seen.registry));
         }
 
-        let judged = judge(&self.registry.read().registry);
+        let judged = judge(&self.registry.for_admission().read().registry);
         // Meanwhile, another copy of the entry may have taken effect.
         let is_logged = self.reader.index_of(entry.leaf()).is_ok_and(|index| index.is_some());
         if is_logged { Ok(()) } else { judged }

@@ -23,7 +23,7 @@ pub(crate) fn check(
     for key in entry.signers() {
         let Some(seat) = former_seat(history, &key) else { continue };
         // This may wait, but only for the holder of such a key. A glance could be made to fail.
-        let is_dispensable = is_dispensable(&registry.read().registry, history, &key);
+        let is_dispensable = is_dispensable(&registry.for_admission().read().registry, history, &key);
         let is_logged = log.index_of(entry.leaf()).is_ok_and(|index| index.is_some());
         if !is_dispensable || is_logged || revokes_itself(entry, &key) {
             continue;

@@ -58,6 +58,8 @@ pub use link::{BulletinSink, Known, LinkCounters, Peer, Peers};
 pub use proven_entry::ProvenEntry;
 pub use receipts::{Cosigners, NoReceipt, Receipts, verified};
 pub use recovery::{recover, tell_torn_tail};
+#[doc(hidden)]
+pub use registry_view::RegistryCopy;
 pub use registry_view::{RegistryView, Seen};
 pub use status::{Detail, OTHER_NETWORK_ADVICE};
 pub use submission::{Outcome, SubmitError, Timeouts};

@@ -1,8 +1,11 @@
-//! A copy of the registry for queries.
+//! The copies of the registry for queries and for admission.
 //!
 //! Queries can't use the core's own registry, since one that takes a second would delay the ordering of
-//! entries. So there is a second registry, which replays the operations that the core executed. The core only
+//! entries. So they read a copy, which replays the operations that the core executed. The core only
 //! queues them. Readers apply them before they read.
+//!
+//! An update waits for the copy's readers, and later readers wait for the update. Admission therefore has a copy of its
+//! own, which nobody holds for long.
 
 use std::sync::{Mutex, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
@@ -29,8 +32,15 @@ pub struct Seen {
     pub root: Digest,
 }
 
-/// The copy of the registry for queries.
+/// The registry as it is read outside the core.
 pub struct RegistryView {
+    queries: RegistryCopy,
+    admission: RegistryCopy,
+}
+
+/// One copy of the registry.
+#[doc(hidden)]
+pub struct RegistryCopy {
     seen: RwLock<Seen>,
     /// Operations executed since the last update. The lock is held only for moments, so the core never waits
     /// for a reader.
@@ -42,6 +52,64 @@ pub struct RegistryView {
 impl RegistryView {
     /// Copies the core's present registry.
     pub(crate) fn new<L: Ledger>(core: &Core<L>) -> Self {
+        Self { queries: RegistryCopy::new(core), admission: RegistryCopy::new(core) }
+    }
+
+    const fn copies(&self) -> [&RegistryCopy; 2] {
+        [&self.queries, &self.admission]
+    }
+
+    /// Notes a change of the council.
+    pub(crate) fn set_council(&self, history: &CouncilHistory) {
+        for copy in self.copies() {
+            *copy.roster.lock().unwrap_or_else(PoisonError::into_inner) = history.roster(history.epoch());
+        }
+    }
+
+    /// Queues executed batches.
+    pub(crate) fn push(&self, steps: Vec<RegistryStep>) {
+        self.admission.push(steps.clone());
+        self.queries.push(steps);
+    }
+
+    /// Updates the copies that nobody is reading.
+    pub(crate) fn catch_up(&self) {
+        self.copies().into_iter().for_each(RegistryCopy::catch_up);
+    }
+
+    /// Returns the registry with everything executed so far. May wait for other readers, so don't call this
+    /// on a thread that serves sockets.
+    pub fn read(&self) -> RwLockReadGuard<'_, Seen> {
+        self.queries.read()
+    }
+
+    /// Like [`read`](Self::read), for a question about a key whose revocation may be in the log alone.
+    #[doc(hidden)]
+    pub fn read_about(&self, key: &KeyBytes, log: &LogReader) -> Result<RwLockReadGuard<'_, Seen>, LogError> {
+        let seen = self.read();
+        let notice = if seen.registry.may_be_unlisted(key) { log.self_revocation(key)? } else { None };
+        let Some(notice) = notice else { return Ok(seen) };
+        drop(seen);
+
+        let mut seen = self.queries.seen.write().unwrap_or_else(PoisonError::into_inner);
+        seen.registry.recall(notice);
+        Ok(RwLockWriteGuard::downgrade(seen))
+    }
+
+    /// Returns a recent state of the registry, or `None` if that would require waiting.
+    pub fn glance(&self) -> Option<RwLockReadGuard<'_, Seen>> {
+        self.queries.glance()
+    }
+
+    /// Returns the copy that decides whether a submission is accepted. Queries must not use it.
+    #[doc(hidden)]
+    pub const fn for_admission(&self) -> &RegistryCopy {
+        &self.admission
+    }
+}
+
+impl RegistryCopy {
+    fn new<L: Ledger>(core: &Core<L>) -> Self {
         let (size, root) = core.view().head;
         let roster = core.history().roster(core.history().epoch());
         let mut seen = Seen { registry: core.registry().clone(), size, root };
@@ -49,17 +117,11 @@ impl RegistryView {
         Self { seen: RwLock::new(seen), pending: Mutex::default(), roster: Mutex::new(roster) }
     }
 
-    /// Notes a change of the council.
-    pub(crate) fn set_council(&self, history: &CouncilHistory) {
-        *self.roster.lock().unwrap_or_else(PoisonError::into_inner) = history.roster(history.epoch());
-    }
-
     fn roster(&self) -> Roster {
         self.roster.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
-    /// Queues executed batches.
-    pub(crate) fn push(&self, steps: Vec<RegistryStep>) {
+    fn push(&self, steps: Vec<RegistryStep>) {
         let mut pending = self.pending.lock().unwrap_or_else(PoisonError::into_inner);
         for step in steps {
             // Batches without operations only advance the time, so they can be merged.
@@ -70,8 +132,18 @@ impl RegistryView {
         }
     }
 
+    /// Applies the operations that were executed, unless somebody is reading. Time alone is not worth the write lock.
+    pub(crate) fn catch_up_operations(&self) {
+        let has_operations = |step: &RegistryStep| !step.operations.is_empty();
+        let is_behind =
+            self.pending.lock().unwrap_or_else(PoisonError::into_inner).iter().any(has_operations);
+        if is_behind {
+            self.catch_up();
+        }
+    }
+
     /// Updates the registry unless somebody is reading it.
-    pub(crate) fn catch_up(&self) {
+    fn catch_up(&self) {
         if let Ok(seen) = self.seen.try_write() {
             self.replay(seen);
         }
@@ -92,21 +164,8 @@ impl RegistryView {
         self.seen.read().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Like [`read`](Self::read), for a question about a key whose revocation may be in the log alone.
-    #[doc(hidden)]
-    pub fn read_about(&self, key: &KeyBytes, log: &LogReader) -> Result<RwLockReadGuard<'_, Seen>, LogError> {
-        let seen = self.read();
-        let notice = if seen.registry.may_be_unlisted(key) { log.self_revocation(key)? } else { None };
-        let Some(notice) = notice else { return Ok(seen) };
-        drop(seen);
-
-        let mut seen = self.seen.write().unwrap_or_else(PoisonError::into_inner);
-        seen.registry.recall(notice);
-        Ok(RwLockWriteGuard::downgrade(seen))
-    }
-
     /// Returns a recent state of the registry, or `None` if that would require waiting.
-    pub fn glance(&self) -> Option<RwLockReadGuard<'_, Seen>> {
+    pub(crate) fn glance(&self) -> Option<RwLockReadGuard<'_, Seen>> {
         self.seen.try_read().ok()
     }
 
@@ -133,3 +192,6 @@ impl RegistryView {
         seen.registry.answer_as_of(OrderedTime(unix_millis()));
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -128,7 +128,8 @@ impl Handle {
         let found = tokio::task::spawn_blocking(move || {
             let _turn = turn;
             let search = |term, limit| starts_of(&admission.reader, term, limit);
-            let verdicts = door.screen(&entries, &admission.registry.read().registry, &search, unix_millis());
+            let seen = admission.registry.for_admission().read();
+            let verdicts = door.screen(&entries, &seen.registry, &search, unix_millis());
             (entries, verdicts)
         });
         found.await.map_err(|_| Stopping)
@@ -136,7 +137,11 @@ impl Handle {
 
     /// Returns `None` if the work is too much for a thread that serves sockets.
     fn find_payers_quickly(&self, door: &Door, entries: &[EntryBytes]) -> Option<Vec<Screened>> {
-        let seen = self.registry.glance().filter(|seen| seen.registry.time() >= door.payers().as_of)?;
+        let seen = self
+            .registry
+            .for_admission()
+            .glance()
+            .filter(|seen| seen.registry.time() >= door.payers().as_of)?;
         let is_quick = entries.iter().all(|entry| door.is_quick(entry, &seen.registry));
         is_quick.then(|| door.screen(entries, &seen.registry, &|_, _| Vec::new(), unix_millis()))
     }

@@ -1,6 +1,6 @@
 //! The council's admission of a federation. Registering is free, so only a seat or an admission says anything.
 
-use alloc::{collections::BTreeSet, vec::Vec};
+use alloc::{collections::BTreeSet, sync::Arc, vec::Vec};
 
 use crate::{
     ActionError, ActionType, DecodeError, FederationId, Registry, Rejection,
@@ -59,10 +59,11 @@ impl Registry {
     pub(crate) fn carry_out_admission(&mut self, admission: &Admission) -> Result<(), Rejection> {
         let subject = self.find(&admission.federation)?;
         self.federations.at_mut(subject).admitted = admission.admitted;
+        let admitted = Arc::make_mut(&mut self.indexes.admitted);
         if admission.admitted {
-            self.indexes.admitted.insert(subject);
+            admitted.insert(subject);
         } else {
-            self.indexes.admitted.remove(&subject);
+            admitted.remove(&subject);
         }
         Ok(())
     }
@@ -74,13 +75,13 @@ impl Registry {
 
     /// Like [`known_federations`](Self::known_federations), for the council with these members.
     pub(crate) fn known_federations_with(&self, roster: Option<&Roster>) -> BTreeSet<Index<Federation>> {
+        self.council_federations(roster).into_iter().chain(self.indexes.admitted.iter().copied()).collect()
+    }
+
+    /// Returns the federations that are known because they hold a seat or a member.
+    pub(crate) fn council_federations(&self, roster: Option<&Roster>) -> BTreeSet<Index<Federation>> {
         // Under earlier rules, members may lack a seat. Strangers must not use up the room that they need to mend that.
         let members = roster.into_iter().flat_map(Roster::members).map(|link| self.holder_of(link));
-        self.seated()
-            .into_iter()
-            .chain(members)
-            .flatten()
-            .chain(self.indexes.admitted.iter().copied())
-            .collect()
+        self.seated().into_iter().chain(members).flatten().collect()
     }
 }

@@ -5,8 +5,10 @@
 
 use alloc::{
     collections::{BTreeMap, BTreeSet, VecDeque},
+    sync::Arc,
     vec::Vec,
 };
+use core::cell::RefCell;
 
 use serde::Serialize;
 
@@ -64,12 +66,36 @@ fn dealings(index: Index<Proposal>, proposal: &Proposal) -> impl Iterator<Item =
     partners.map(move |partner| (proposal.proposer, *partner, proposal.created_at, index))
 }
 
-/// The terms by which activity is counted at one moment.
+/// The terms by which activity is counted at one moment. It is valid until the registry changes.
 pub(crate) struct Window {
     rules: RulesVersion,
     from: OrderedTime,
     /// From the fifth rules on, the only third parties that count. A stranger may be a puppet of the pair.
-    known: Option<BTreeSet<Index<Federation>>>,
+    known: Option<Known>,
+    /// The proposers whose dealings were counted so far, so that one with many partners is counted once.
+    counted: RefCell<BTreeMap<Index<Federation>, KnownDealings>>,
+}
+
+/// The [known federations](Registry::known_federations), without a copy of the admitted ones.
+struct Known {
+    on_council: BTreeSet<Index<Federation>>,
+    admitted: Arc<BTreeSet<Index<Federation>>>,
+}
+
+impl Known {
+    fn first_from(&self, from: Index<Federation>) -> Option<Index<Federation>> {
+        [&self.on_council, &self.admitted]
+            .into_iter()
+            .filter_map(|set| set.range(from..).next().copied())
+            .min()
+    }
+}
+
+/// A federation's proposals within a window that affect other known federations.
+struct KnownDealings {
+    all: u64,
+    /// The number of proposals in which a partner is the only known one.
+    with_only: BTreeMap<Index<Federation>, u64>,
 }
 
 /// Recent activity of all federations.
@@ -135,15 +161,36 @@ impl Windows {
             return self.made.get(&proposer).map_or(0, |times| times.since(window.from));
         };
 
-        let with = |third: &Index<Federation>| {
-            let last = (proposer, *third, OrderedTime(u64::MAX), Index::new(u32::MAX));
-            self.dealings.range((proposer, *third, window.from, Index::new(0))..=last)
-        };
-        let thirds = known.iter().filter(|third| **third != partner);
-        let to_others: BTreeSet<_> = thirds.flat_map(with).map(|(.., proposal)| proposal).collect();
+        let mut counted = window.counted.borrow_mut();
+        let dealings =
+            counted.entry(proposer).or_insert_with(|| self.known_dealings(proposer, known, window.from));
+        let to_others = dealings.all - dealings.with_only.get(&partner).unwrap_or(&0);
         let to_partner =
             self.pairs.get(&(proposer, partner)).map_or(0, |towards| towards.proposals.since(window.from));
-        to_partner + to_others.len() as u64
+        to_partner + to_others
+    }
+
+    fn known_dealings(&self, proposer: Index<Federation>, known: &Known, from: OrderedTime) -> KnownDealings {
+        let mut only_partners = BTreeMap::new();
+        let mut next = known.first_from(Index::new(0));
+        // The walk skips ahead in both sets, so neither many known federations nor many puppets make it long.
+        while let Some(third) = next {
+            let mut later = self.dealings.range((proposer, third, from, Index::new(0))..).peekable();
+            while let Some((.., proposal)) = later.next_if(|(by, with, ..)| (*by, *with) == (proposer, third))
+            {
+                only_partners.entry(*proposal).and_modify(|only| *only = None).or_insert(Some(third));
+            }
+            next = later
+                .next()
+                .filter(|(by, ..)| *by == proposer)
+                .and_then(|(_, with, ..)| known.first_from(*with));
+        }
+
+        let mut dealings = KnownDealings { all: only_partners.len() as u64, with_only: BTreeMap::new() };
+        for partner in only_partners.into_values().flatten() {
+            *dealings.with_only.entry(partner).or_default() += 1;
+        }
+        dealings
     }
 
     /// Returns the figures of all pairs, each once, the lower index first.
@@ -331,7 +378,11 @@ impl Registry {
         Window {
             rules: self.rules,
             from: at.minus_days(self.policy.value(Parameter::WINDOW_DAYS).into()),
-            known: self.rules.are_fifth().then(|| self.known_federations()),
+            known: self.rules.are_fifth().then(|| Known {
+                on_council: self.council_federations(self.roster.as_ref()),
+                admitted: self.indexes.admitted.clone(),
+            }),
+            counted: RefCell::default(),
         }
     }
 
@@ -426,7 +477,13 @@ impl Registry {
     }
 
     pub(crate) fn flags(&self, one: Index<Federation>, other: Index<Federation>, window: &Window) -> bool {
-        self.indexes.windows.figures(one, other, window).flag(self.judged_by())
+        let windows = &self.indexes.windows;
+        // Most pairs have no mutual proposal or approval, and then their other dealings needn't be counted.
+        let needs_meeting = self.rules.are_second() && self.policy.value(Parameter::MUTUAL_PROPOSALS) > 0;
+        if needs_meeting && !windows.met(one, other, window.from) {
+            return false;
+        }
+        windows.figures(one, other, window).flag(self.judged_by())
     }
 
     /// Returns a federation's reports on each partner that it interacted with in the window, by id.
@@ -492,3 +549,6 @@ impl Registry {
         })
     }
 }
+
+#[cfg(test)]
+mod tests;

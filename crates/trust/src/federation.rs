@@ -11,6 +11,7 @@ use crate::{
     Registry, Rejection, Score, SequenceDomain, Settings, TeamId, TeamView,
     apply::Step,
     authority::require_sequence,
+    collusion::Window,
     keys::Role,
     operation::{CheckedOperation, KeySet, MAX_TEAMS},
     table::{Index, Record},
@@ -169,6 +170,10 @@ impl Record for Activity {
 }
 
 impl Activity {
+    fn by_domain(&self) -> [(SequenceDomain, u64); SequenceDomain::ALL.len()] {
+        SequenceDomain::ALL.map(|domain| (domain, self.sequences[domain as usize]))
+    }
+
     pub(crate) fn read(reader: &mut Reader<'_>) -> Result<Self, DecodeError> {
         let mut activity = Self::default();
         for sequence in &mut activity.sequences {
@@ -350,7 +355,15 @@ impl Registry {
     /// Returns the federation with exactly this id.
     #[must_use]
     pub fn federation(&self, id: &FederationId) -> Option<FederationView> {
-        self.find(id).ok().map(|index| self.view_federation(index))
+        self.find(id).ok().map(|index| self.view_federation(index, &self.window(self.now())))
+    }
+
+    /// Returns the last sequence number of each domain of a federation.
+    pub fn last_sequences(
+        &self,
+        id: &FederationId,
+    ) -> Result<[(SequenceDomain, u64); SequenceDomain::ALL.len()], Rejection> {
+        Ok(self.activity.at(Index::new(self.find(id)?.value())).by_domain())
     }
 
     /// Returns the federations whose ids sort after `after`, by id.
@@ -360,10 +373,14 @@ impl Registry {
     ) -> impl Iterator<Item = FederationView> + '_ {
         use core::ops::Bound::{Excluded, Unbounded};
         let from = after.map_or(Unbounded, Excluded);
-        self.indexes.federations.range((from, Unbounded)).map(|(_, index)| self.view_federation(*index))
+        let window = self.window(self.now());
+        self.indexes
+            .federations
+            .range((from, Unbounded))
+            .map(move |(_, index)| self.view_federation(*index, &window))
     }
 
-    fn view_federation(&self, index: Index<Federation>) -> FederationView {
+    fn view_federation(&self, index: Index<Federation>, window: &Window) -> FederationView {
         let federation = self.federations.at(index);
         let links = &self.indexes.links[index.place()];
         let keys = |keys: &[Index<_>]| keys.iter().map(|key| self.keys.table.at(*key).bytes).collect();
@@ -384,11 +401,11 @@ impl Registry {
             threshold: federation.threshold,
             admin_keys: keys(&links.admins),
             teams: federation.teams.iter().zip(&links.teams).map(view_team).collect(),
-            reputation: self.reputation_of(index),
+            reputation: self.reputation_of(index, window),
             proposal_count: activity.proposals,
             success_rate: Score::ratio(activity.approved.into(), activity.decided.into())
                 .unwrap_or(Score::HALF),
-            sequences: SequenceDomain::ALL.map(|domain| (domain, activity.sequences[domain as usize])),
+            sequences: activity.by_domain(),
             evidence: federation.evidence.clone(),
         }
     }

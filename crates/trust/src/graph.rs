@@ -52,6 +52,7 @@ impl Registry {
     /// Returns the graph of trust between federations.
     #[must_use]
     pub fn trust_graph(&self) -> TrustGraph {
+        let window = self.window(self.now());
         let stays = |index: Index<Federation>| self.federations.at(index).status != Status::Dissolved;
         let shown = self.indexes.federations.values().copied().filter(|index| stays(*index));
         let federations = shown.map(|index| {
@@ -62,13 +63,12 @@ impl Registry {
                 name: settings.name.clone(),
                 status: *status,
                 on_council: self.is_on_council(index),
-                reputation: self.reputation_of(index),
+                reputation: self.reputation_of(index, &window),
             }
         });
         let trust = self.trusts.iter().map(|(_, trust)| trust);
         let trust =
             trust.filter(|trust| trust.relationship.counts() && stays(trust.source) && stays(trust.target));
-        let window = self.window(self.now());
         let mut trust: Vec<_> = trust
             .map(|trust| GraphTrust {
                 source: self.federations.at(trust.source).id.clone(),

@@ -2,6 +2,7 @@
 
 use alloc::{
     collections::{BTreeMap, BTreeSet},
+    sync::Arc,
     vec::Vec,
 };
 
@@ -24,6 +25,10 @@ pub(crate) struct Links {
     /// Team keys in use, by team.
     pub(crate) teams: Vec<Vec<Index<Key>>>,
     attestors: Vec<Index<Key>>,
+    /// All attestors' keys, retired ones included, oldest first.
+    pub(crate) all_attestors: Vec<Index<Key>>,
+    /// All admin and team keys, retired ones included, oldest first.
+    pub(crate) all_signers: Vec<Index<Key>>,
     pub(crate) trusted_by: Vec<Index<Trust>>,
     pub(crate) proposed: Vec<Index<Proposal>>,
     /// Pending proposals that affect the federation.
@@ -33,6 +38,14 @@ pub(crate) struct Links {
 }
 
 impl Links {
+    /// Indexes a new or restored key, whether or not it is in use.
+    pub(crate) fn add_to_history(&mut self, key: Index<Key>, role: Role) {
+        match role {
+            Role::Admin | Role::Team(_) => self.all_signers.push(key),
+            Role::Attestor => self.all_attestors.push(key),
+        }
+    }
+
     pub(crate) fn keys(&self, role: Role) -> &[Index<Key>] {
         match role {
             Role::Admin => &self.admins,
@@ -67,7 +80,7 @@ pub(crate) struct Indexes {
     /// The federation of each link key that a member has, or had, as far as the registry knows.
     pub(crate) seats: BTreeMap<KeyBytes, Index<Federation>>,
     /// The federations that the council admitted.
-    pub(crate) admitted: BTreeSet<Index<Federation>>,
+    pub(crate) admitted: Arc<BTreeSet<Index<Federation>>>,
     /// Weight of the records of all federations, in bytes.
     pub(crate) weight: u64,
 }
@@ -83,7 +96,7 @@ impl Indexes {
         let teams = federation.teams.iter().map(|_| Vec::new()).collect();
         self.links.push(Links { teams, ..Links::default() });
         self.charge(index, FEDERATION_BYTES);
-        self.admitted.extend(federation.admitted.then_some(index));
+        Arc::make_mut(&mut self.admitted).extend(federation.admitted.then_some(index));
         self.seats.extend(federation.seats.iter().map(|seat| (seat.link, index)));
     }
 

@@ -283,7 +283,9 @@ impl Registry {
     ) {
         let index = self.keys.add(key, author, role, predecessor);
         self.indexes.charge(author, KEY_BYTES);
-        self.indexes.links[author.place()].keys_mut(role).push(index);
+        let links = &mut self.indexes.links[author.place()];
+        links.keys_mut(role).push(index);
+        links.add_to_history(index, role);
     }
 
     fn keys_in_use(&self, author: Index<Federation>, role: Role) -> &[Index<Key>] {
@@ -325,9 +327,7 @@ impl Registry {
             let successor = latest.revocation.is_none().then_some(latest.bytes);
             Some(RetiredKey { key: key.bytes, group, revocation: key.revocation?, successor })
         };
-        let keys = self.keys.table.iter().map(|(_, key)| key).filter(|key| key.federation == index);
-        let mut keys: Vec<_> = keys.filter_map(retired).collect();
-        keys.reverse();
-        Ok(keys)
+        let newest_first = self.indexes.links[index.place()].all_signers.iter().rev();
+        Ok(newest_first.filter_map(|key| retired(self.keys.table.at(*key))).collect())
     }
 }

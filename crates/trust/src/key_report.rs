@@ -4,7 +4,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::{
     FederationId, KeyBytes, KeyStanding, Name, OrderedTime, Registry, Rejection, Revoker, Status,
-    federation::Federation, keys::Role, table::Index,
+    federation::Federation,
+    keys::Role,
+    table::{Index, views},
 };
 
 /// A federation that vouches for a key. Anyone can register one, under any name.
@@ -132,8 +134,8 @@ impl Registry {
         federation: &FederationId,
     ) -> Result<impl Iterator<Item = KeyBytes> + use<'_>, Rejection> {
         let index = self.find(federation)?;
-        let keys = self.keys.table.iter().map(|(_, key)| key);
-        Ok(keys.filter(move |key| key.federation == index && key.role == Role::Attestor).map(|key| key.bytes))
+        let keys = self.indexes.links[index.place()].all_attestors.iter();
+        Ok(views(keys, |key| self.keys.table.at(*key).bytes))
     }
 
     fn voucher_at(&self, index: Index<Federation>) -> Voucher {

@@ -233,6 +233,7 @@ impl Registry {
         {
             return Err(WRONG);
         }
+        self.indexes.links[federation.place()].add_to_history(index, role);
         if key.revocation.is_none() {
             self.indexes.links[federation.place()].keys_mut(role).push(index);
         }

@@ -84,6 +84,12 @@ impl Term {
 }
 
 impl Standing {
+    /// Returns true if this is the record of a federation that is not active.
+    #[must_use]
+    pub fn has_ended(&self) -> bool {
+        matches!(self, Self::Federation(federation) if federation.status != crate::Status::Active)
+    }
+
     /// Returns the thing that the record is about.
     #[must_use]
     pub fn topic(&self) -> Topic {

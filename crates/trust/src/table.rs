@@ -61,6 +61,24 @@ impl<T> fmt::Debug for Index<T> {
     }
 }
 
+/// Like [`Iterator::map`], but makes no view of an item that is skipped. A late page then costs as much as the first.
+pub(crate) fn views<I: Iterator, V>(items: I, view: impl Fn(I::Item) -> V) -> impl Iterator<Item = V> {
+    struct Views<I, F>(I, F);
+
+    impl<I: Iterator, V, F: Fn(I::Item) -> V> Iterator for Views<I, F> {
+        type Item = V;
+
+        fn next(&mut self) -> Option<V> {
+            self.0.next().map(&self.1)
+        }
+
+        fn nth(&mut self, skipped: usize) -> Option<V> {
+            self.0.nth(skipped).map(&self.1)
+        }
+    }
+    Views(items, view)
+}
+
 /// A record of a table.
 pub(crate) trait Record {
     /// Encodes the record for its leaf hash.

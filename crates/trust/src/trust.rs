@@ -11,7 +11,7 @@ use crate::{
     apply::Step,
     bootstrap::Caps,
     federation::Federation,
-    table::{Index, Record},
+    table::{Index, Record, views},
     wire::{Read, Reader, Write},
 };
 
@@ -388,18 +388,18 @@ impl Registry {
 
     /// Returns a federation's trust in others, in the order of their registration.
     pub fn trust_from(&self, source: &FederationId) -> impl Iterator<Item = TrustView> + '_ {
-        self.outgoing(self.find(source).ok()).map(|index| self.view_trust(index))
+        views(self.outgoing(self.find(source).ok()), |index| self.view_trust(index))
     }
 
     /// Returns the trust of others in a federation, in the order in which it was established.
     pub fn trust_in(&self, target: &FederationId) -> impl Iterator<Item = TrustView> + '_ {
-        let links = self.find(target).ok().map(|index| &self.indexes.links[index.place()]);
-        links.into_iter().flat_map(|links| &links.trusted_by).map(|index| self.view_trust(*index))
+        let trusts = self.find(target).map_or(&[][..], |index| &self.indexes.links[index.place()].trusted_by);
+        views(trusts.iter(), |index| self.view_trust(*index))
     }
 
     /// Returns all trust relations, in the order in which they were established.
     pub fn trust_relations(&self) -> impl Iterator<Item = TrustView> + '_ {
-        self.trusts.iter().map(|(index, _)| self.view_trust(index))
+        views(0..self.trusts.len(), |index| self.view_trust(Index::new(index)))
     }
 
     pub(crate) fn outgoing(

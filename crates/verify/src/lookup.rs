@@ -1,6 +1,7 @@
 //! Facts that no receipt can hold, since they may come later: withdrawals, and the standing of keys.
 
 mod answers;
+mod at_hand;
 mod attestor_key;
 mod bundles;
 mod cache;
@@ -9,6 +10,7 @@ mod node;
 mod prefetch;
 mod record_proof;
 mod records;
+mod redaction_list;
 mod snapshot;
 
 use std::{
@@ -31,7 +33,10 @@ use jurat_log::{
 };
 use jurat_trust::FederationId;
 
-use self::bundles::{Bundle, Bundles};
+use self::{
+    bundles::{Bundle, Bundles},
+    redaction_list::Redactions,
+};
 use crate::{
     Anchor, DatedBy, Failure, Statement,
     advice::Advice,
@@ -52,7 +57,7 @@ pub(crate) use keys::{Keys, ending_at};
 pub(crate) use node::MAX_LISTED;
 pub use node::{EntryList, Hit, Node, Shortfall, by_attestor};
 pub use prefetch::Need;
-pub(crate) use record_proof::{Prover, RecordProof};
+pub(crate) use record_proof::Prover;
 pub(crate) use records::Records;
 pub(crate) use snapshot::Snapshot;
 
@@ -77,6 +82,10 @@ pub struct Lookup {
     /// The bundle that was read last, with its index. A failure is kept too, so that it is not repeated for each entry.
     bundle: RefCell<Option<(u64, Bundle)>>,
     bundles: Arc<Bundles>,
+    /// The list of redactions, if the source is asked as a node.
+    redactions: Option<Arc<Redactions>>,
+    /// The unchecked entries of the reader's receipts, by index.
+    at_hand: RefCell<BTreeMap<u64, Vec<u8>>>,
     /// The decisions that erased entries, by bundle and leaf hash, so that many receipts cost one read of each bundle.
     erasures: RefCell<BTreeMap<u64, BTreeMap<Digest, u64>>>,
     /// The time since which a council vouches for the solo log, once a receipt has needed it.
@@ -123,6 +132,8 @@ impl Lookup {
             search: RefCell::default(),
             bundle: RefCell::default(),
             bundles: Arc::default(),
+            redactions: None,
+            at_hand: RefCell::default(),
             erasures: RefCell::default(),
             takeover: OnceCell::new(),
             target: 0,
@@ -133,21 +144,26 @@ impl Lookup {
     }
 
     /// Opens the log of a node, which is asked for proofs: at the checkpoint that it has just `shown`, or else its latest.
+    /// The first requests for `needs` share the round trip of the opening.
     pub(crate) fn open(
         source: Arc<Cache>,
         anchor: Option<&Anchor>,
         shown: Option<&Note>,
+        needs: &[Need],
     ) -> Result<Self, Failure> {
         let mut tiles = Tiles::new(source.clone());
+        let redactions = Arc::new(Redactions::new(source.clone()));
         let node = Node::new(source);
         let note = match shown {
             Some(note) if is_trusted(note, anchor) => note.clone(),
             _ => tiles.newest(|note| is_trusted(note, anchor))?,
         };
+        let mut has_failed = false;
         if is_trusted(&note, anchor) {
-            prefetch::for_opening(&tiles, &node, &note)?;
+            has_failed = !prefetch::for_opening(&tiles, &node, &redactions, &note, needs)?;
         }
         let mut lookup = Self::at(tiles, node, &note, anchor)?;
+        lookup.has_prefetch_failed.set(has_failed);
         if let Some(anchor) = anchor
             && !anchor.endorse(&lookup.log.note)?.0.extensions_agreed
         {
@@ -158,7 +174,7 @@ impl Lookup {
         if anchor.is_some() {
             lookup.prove_keys();
         }
-        Ok(Self { claims: Claims::Node, ..lookup })
+        Ok(Self { claims: Claims::Node, redactions: Some(redactions), ..lookup })
     }
 
     fn prove_keys(&mut self) {
@@ -293,6 +309,9 @@ impl Lookup {
 
     /// Returns the decision that erased a receipt's entry, if the source shows one and the checkpoint proves it.
     pub fn erased_by(&self, receipt: &Verified) -> Option<u64> {
+        if !self.may_be_redacted(receipt.index.value()) {
+            return None;
+        }
         let read = |bundle: &u64| {
             let items = self.bundles.get(&self.log, *bundle).unwrap_or_default();
             let redactions = items.iter().filter_map(|item| self.log.redaction(item));
@@ -305,6 +324,9 @@ impl Lookup {
     fn item(&self, index: u64) -> Result<Vec<u8>, Failure> {
         if index >= self.size() {
             return Err(no_attestation(index));
+        }
+        if let Some(entry) = self.entry_at_hand(index) {
+            return Ok(entry);
         }
 
         let wanted = index / TILE_WIDTH as u64;

@@ -232,9 +232,11 @@ impl Case {
                 needs.extend([
                     Need::Key(receipt.attestor.key().into()),
                     Need::List(withdrawal_subject(&holds.attestation)),
-                    Need::Entry(receipt.index.value()),
                     Need::Tree(receipt.endorsement.checkpoint.size().value()),
                 ]);
+                if lookup.may_be_redacted(receipt.index.value()) {
+                    needs.push(Need::Entry(receipt.index.value()));
+                }
             }
         }
         needs

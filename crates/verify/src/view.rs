@@ -19,7 +19,7 @@ use jurat_log::Note;
 use crate::{
     Anchor, Failure, Source,
     anchor::history_at,
-    lookup::{Cache, Lookup, Snapshot},
+    lookup::{Cache, Lookup, Need, Snapshot},
     source::SharedSource,
 };
 
@@ -97,8 +97,8 @@ impl Candidate {
     }
 
     /// Opens the node's log under any anchor. Responses that an earlier call has fetched are reused.
-    pub fn open_under(&self, anchor: Option<&Anchor>) -> Result<Lookup, Failure> {
-        Lookup::open(self.cache.clone(), anchor, self.note.get())
+    pub fn open_under(&self, anchor: Option<&Anchor>, needs: &[Need]) -> Result<Lookup, Failure> {
+        Lookup::open(self.cache.clone(), anchor, self.note.get(), needs)
     }
 
     /// Takes the node out of the view, because it has given a false receipt.
@@ -264,7 +264,12 @@ impl View {
 
     /// Returns a node's log for the calling thread. Only the first call makes requests, even if it fails.
     pub fn open(&self, node: &Candidate) -> Result<Lookup, Failure> {
-        let opened = node.opened.get_or_init(|| Ok(node.open_under(self.anchor()?)?.snapshot()));
+        self.open_for(node, &[])
+    }
+
+    /// Like [`open`](Self::open). The first call also begins to fetch what the caller needs next, in the same round trip.
+    pub fn open_for(&self, node: &Candidate, needs: &[Need]) -> Result<Lookup, Failure> {
+        let opened = node.opened.get_or_init(|| Ok(node.open_under(self.anchor()?, needs)?.snapshot()));
         Ok(opened.as_ref().map_err(Failure::clone)?.open()?.with_target(self.target()))
     }
 

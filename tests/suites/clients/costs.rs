@@ -9,25 +9,32 @@ use std::{
 };
 
 use jurat_attest::{Attester, Batch, Claim, Council, Digest, Event, Files, Signer, Warning};
-use jurat_tests::Attestor;
+use jurat_tests::{Attestor, until_true};
 use jurat_verify::{Location, Outcome, PinnedLog, Selection, Survey, Verifier};
 
 use super::{
     COPY, Conduct, FOUNDER, Front, Scene,
     meter::{Meter, Traffic},
 };
+use crate::first_use::typing_on_terminal;
 
 /// Load can split a wave or age a view, but never saves a request. So the best of a few runs counts.
 const RUNS: u64 = 4;
 
 impl Scene {
-    /// Runs commands behind a meter, which is more patient in each later run.
-    fn traffic<const N: usize>(&self, run: u64, lines: [&str; N]) -> [Traffic; N] {
+    /// Starts a meter for the user `metered`, which is more patient in each later run.
+    fn meter(&self, run: u64) -> Meter {
         let meter =
             Meter::start(([127, 0, 0, 1], self.port(FOUNDER)).into(), Duration::from_millis(100 * run))
                 .unwrap();
         self.pin("metered", &[&meter.url]);
         meter.take();
+        meter
+    }
+
+    /// Runs commands behind a meter.
+    fn traffic<const N: usize>(&self, run: u64, lines: [&str; N]) -> [Traffic; N] {
+        let meter = self.meter(run);
         lines.map(|line| {
             self.run("metered", line).success();
             meter.take()
@@ -77,8 +84,10 @@ fn commands_repeat_no_request_and_send_independent_ones_together() {
             "attest photo --caption better",
             "withdraw photo --reason staged",
         ];
-        scene.traffic(run, lines).iter().zip([4, 6, 10, 10]).all(|(traffic, most)| is_within(traffic, most))
+        scene.traffic(run, lines).iter().zip([3, 6, 5, 7]).all(|(traffic, most)| is_within(traffic, most))
     }));
+
+    assert!((1..=RUNS).any(|run| is_within_limits_on_a_terminal(&scene, run)));
 
     scene.attest("desk", "famous").success();
     scene.log_all((0..64).map(|number| (format!("stranger-{number}"), "famous".into())));
@@ -95,6 +104,109 @@ fn commands_repeat_no_request_and_send_independent_ones_together() {
         );
         assert!(traffic.bytes < files * 6000, "{traffic:#?}");
     }
+}
+
+/// A person is also told what readers see afterwards. The earlier entries are in full bundles by then.
+fn is_within_limits_on_a_terminal(scene: &Scene, run: u64) -> bool {
+    fs::write(scene.dir.path().join("shown"), format!("shown {run}")).unwrap();
+    let meter = scene.meter(run);
+    [
+        ("attest shown --caption first", 3, "receipt"),
+        ("attest shown --caption better", 8, r#"readers now see: trusted, "better", which replaced "first""#),
+        ("withdraw shown --reason staged", 10, r#"readers now see: withdrawn, "staged""#),
+    ]
+    .into_iter()
+    .all(|(line, round_trips, words)| {
+        scene.log_all((0..256).map(|number| ("other".into(), format!("{run} {line} {number}"))));
+        let Some(shown) = typing_on_terminal(&scene.command("metered", line), "y") else { return true };
+        assert!(shown.success().stdout.contains(words), "{shown:?}");
+        meter.take().round_trips <= round_trips
+    })
+}
+
+#[test]
+fn scattered_files_cost_no_bundles_and_hidden_text_stays_out_of_packs() {
+    const FILES: usize = 4;
+    let scene = Scene::new();
+    scene.folder("archive", FILES);
+    let mut indexes = Vec::new();
+    for file in 0..FILES {
+        let attested = scene.run("desk", &format!("attest archive/{file} --caption words-{file} --json"));
+        indexes.push(attested.success().json()["index"].as_u64().unwrap());
+        scene.log_all((0..256).map(|number| ("other".into(), format!("{file} {number}"))));
+    }
+    let bundles =
+        |traffic: &Traffic| traffic.requests.iter().filter(|line| line.contains("/tile/entries/")).count();
+    for line in ["verify -r archive --online --strict", "pack archive -o whole.zip"] {
+        let [traffic] = scene.traffic(0, [line]);
+        assert!(bundles(&traffic) == 0 && traffic.bytes < FILES * 16_000 + 10_000, "{traffic:#?}");
+    }
+    let [again] = scene.traffic(0, ["attest -r archive --caption words-0"]);
+    assert_eq!(bundles(&again), 0, "{again:#?}");
+
+    scene
+        .run("desk", &format!("proposal create --erase {} --description order --key lab", indexes[1]))
+        .success();
+    scene.run("desk", &format!("log withhold lab {} --reason order", indexes[2])).success();
+    until_true("the erasure", || {
+        scene.http(FOUNDER).get("/api/v1/redactions").unwrap().text().contains("erased")
+    });
+    let lists = [
+        ("honest", Conduct::Honest, true),
+        ("absent", Conduct::Responding("/redactions", "404 -\r\n\r\n"), true),
+        ("damaged", Conduct::Responding("/redactions", "200 -\r\n\r\n{}"), true),
+        ("stale", Conduct::Responding("/redactions", "200 -\r\n\r\n{\"redacted\":[]}"), false),
+    ];
+    for (user, conduct, shows_erasure) in lists {
+        scene.pin(user, &[&Front::start(scene.http(FOUNDER), conduct).url]);
+        let reports = scene.run(user, "verify archive/1 --online --json").json_lines();
+        assert_eq!(reports.iter().any(|report| report["erased_by"].is_u64()), shows_erasure, "{user}");
+
+        scene.run(user, &format!("pack archive -o {user}.zip"));
+        let zip = fs::read(scene.dir.path().join(format!("{user}.zip"))).unwrap();
+        let has = |name: String| zip.windows(name.len()).any(|part| part == name.as_bytes());
+        for index in &indexes[1..=2] {
+            assert!(
+                has(format!("redacted/{index}.proof")) && !has(format!("receipts/{index}.jurat")),
+                "{user}"
+            );
+        }
+    }
+}
+
+#[test]
+fn the_end_of_a_federation_takes_no_proof_at_an_earlier_size() {
+    let scene = Scene::new();
+    scene.run("desk", "keygen --name admin -o admin.key").success();
+    for name in ["desk", "admin"] {
+        let vkey = scene.run("desk", &format!("vkey {name}.key"));
+        fs::write(scene.dir.path().join(format!("{name}.pub")), &vkey.success().stdout).unwrap();
+    }
+    scene
+        .run("desk", "federation register fed:paper --name Paper --admin admin.pub --key admin.key")
+        .success();
+    scene
+        .run("desk", "federation add-attestors desk.pub --as fed:paper --key admin.key --key desk.key")
+        .success();
+    scene.attest("desk", "before").success();
+    scene.run("desk", "federation dissolve --as fed:paper --key admin.key --yes").success();
+    scene.attest("desk", "after").success();
+
+    let [current, older] = [Conduct::Honest, Conduct::Omitting("before")].map(|conduct| {
+        let front = Front::start(scene.http(FOUNDER), conduct);
+        scene.pin("reader", &[&front.url]);
+        scene.assert_outcomes(
+            "reader",
+            "before after --online --federation fed:paper",
+            &["trusted", "unknown-signer"],
+        );
+        front
+            .questions()
+            .iter()
+            .filter_map(|path| Some(path.split_once("size=")?.1.to_owned()))
+            .collect::<BTreeSet<_>>()
+    });
+    assert_eq!([current.len(), older.len()], [1, 2]);
 }
 
 #[test]

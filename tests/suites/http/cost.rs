@@ -1,5 +1,8 @@
 //! The cost of requests to a log of the largest entries, by the kernel's counters for the node's process.
 
+#[cfg(target_env = "gnu")]
+mod growth;
+
 use std::{
     collections::BTreeSet,
     fs,
@@ -176,10 +179,10 @@ impl Log {
         }
         assert_eq!(self.attest(&largest(255)).status, 200);
         assert_eq!(self.attest(&ana().attest("file")).status, 200);
-        self.restart_with_mirror();
+        self.restart_with_mirror(|_| {});
     }
 
-    fn restart_with_mirror(&self) {
+    fn restart_with_mirror(&self, change: impl FnOnce(&mut Command)) {
         // The command adds no mirror of its own log to a node, so the copy is made beside it.
         let dir = path(&self.council.members()[0].dir);
         let (copies, mirrors) = (format!("{dir}-copies"), format!("{dir}/mirrors"));
@@ -189,7 +192,7 @@ impl Log {
         assert!(self.council.stop(0).success());
         let _ = fs::remove_dir_all(&mirrors);
         fs::rename(format!("{copies}/mirrors"), mirrors).unwrap();
-        self.council.run_with(0, |node| _ = node.args(["--mirror-interval", "3600"]));
+        self.council.run_with(0, |node| change(node.args(["--mirror-interval", "3600"])));
         self.council.until_answers(0);
         // The node reads its newest entries once, whether or not anybody asks.
         jurat_tests::until_true("the lists of photos", || {
@@ -254,10 +257,11 @@ fn a_log_of_largest_entries_is_cheap_to_use() {
     damage_raises_an_alarm(&log);
 }
 
-fn every_route(log: &Log) {
+/// Returns a function that fills the placeholders of a route, in a log that has this attestation.
+fn urls_in(log: &Log, logged: &Attestation) -> impl Fn(&str) -> String + use<> {
     let (file, key) =
         (Digest::of(b"file").to_string(), HEXLOWER.encode(ana().key().verifying_key().as_bytes()));
-    let proposals = log.get("/api/v1/proposals").json();
+    let proposals = log.get("/api/v1/proposals?by=fed:node-1").json();
     let size = log.get("/status").json()["certified_size"].to_string();
     let values = [
         ("{size}", size.as_str()),
@@ -269,17 +273,22 @@ fn every_route(log: &Log) {
         ("{ana}", &ana().vkey().to_string()),
         ("{key}", &key),
         ("{address}", &key),
-        ("{leaf_hash}", &leaf_hash(&largest(100))),
+        ("{leaf_hash}", &leaf_hash(logged)),
         ("{federation}", "fed:node-1"),
         ("{source}", "fed:node-1"),
         ("{target}", "fed:x"),
         ("{proposal}", proposals["proposals"][0]["id"].as_str().unwrap()),
-    ];
+    ]
+    .map(|(name, value)| (name, value.to_owned()));
+    move |route| values.iter().fold(route.to_owned(), |url, (name, value)| url.replace(name, value))
+}
 
+fn every_route(log: &Log) {
+    let url_of = urls_in(log, &largest(100));
     let (mut walked, mut complaints) = (BTreeSet::new(), Vec::new());
     for row in ROUTES.lines() {
         let [method, route, status, entries] = row.split_whitespace().collect::<Vec<_>>().try_into().unwrap();
-        let url = values.iter().fold(route.to_owned(), |url, (name, value)| url.replace(name, value));
+        let url = url_of(route);
         let request = || {
             if method == "get" { log.get(&url) } else { log.council.http(0).post(&url, JSON, b"").unwrap() }
         };
@@ -416,7 +425,7 @@ fn an_erasure_reads_its_bundle_once_and_leaves_a_stand_in(log: &Log) {
     };
     assert_eq!(log.measure("an erasure", 200, 256, erase), None);
 
-    log.restart_with_mirror();
+    log.restart_with_mirror(|_| {});
     for copy in [String::new(), format!("/logs/{}", Digest::of(log.council.origin().as_bytes()))] {
         assert_eq!(assert_problem(&log.get(&format!("{copy}{BUNDLE}")), 451)["title"], "erased");
         assert!(log.get(&format!("{copy}/tile/redacted/000")).body == fs::read(&file).unwrap());

@@ -17,6 +17,14 @@ pub struct SubjectAnswer {
     /// accepted no operation.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub registry: Option<String>,
+    /// Only for a federation that is not active: its earlier records, the latest first, down to an active one; at most 16.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub before: Vec<LastEntry>,
+}
+
+impl SubjectAnswer {
+    /// Maximum number of a federation's earlier records that are served or read to find its end.
+    pub const MAX_BEFORE: usize = 16;
 }
 
 /// The last entry about a reserved subject.

@@ -166,7 +166,7 @@ impl From<FederationView> for FederationShown {
 }
 
 /// Returns the federation with exactly this id.
-pub(super) fn view(registry: &Registry, id: &FederationId) -> Result<FederationView, Rejection> {
+fn view(registry: &Registry, id: &FederationId) -> Result<FederationView, Rejection> {
     registry.federation(id).ok_or_else(|| Rejection::UnknownFederation(id.clone()))
 }
 
@@ -195,6 +195,5 @@ pub(super) fn page(registry: &Registry, after: Option<&FederationId>, limit: usi
 }
 
 pub(super) fn sequences(registry: &Registry, id: &FederationId) -> Result<Sequences, Rejection> {
-    let view = view(registry, id)?;
-    Ok(Sequences { federation: view.id, sequences: view.sequences.into() })
+    Ok(Sequences { federation: id.clone(), sequences: registry.last_sequences(id)?.into() })
 }

@@ -7,7 +7,7 @@ use jurat_trust::{
 };
 use serde::{Deserialize, Serialize};
 
-use super::{WhichProposals, federation, rfc3339};
+use super::{WhichProposals, rfc3339};
 
 /// A proposal in a list.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -176,7 +176,7 @@ pub(super) fn page(
     limit: usize,
 ) -> Result<ProposalPage, Rejection> {
     if let WhichProposals::By(id) | WhichProposals::Awaiting(id) = which {
-        federation::view(registry, id)?;
+        registry.voucher(id)?;
     }
     let asked = match which {
         WhichProposals::All => Proposals::All,

@@ -6,7 +6,7 @@ use jurat_trust::{
 };
 use serde::{Deserialize, Serialize};
 
-use super::{federation, rfc3339};
+use super::rfc3339;
 
 /// One federation's trust in another.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -126,7 +126,7 @@ pub(super) fn page(
     limit: usize,
 ) -> Result<TrustPage, Rejection> {
     for id in [source, target].into_iter().flatten() {
-        federation::view(registry, id)?;
+        registry.voucher(id)?;
     }
     // One more than `limit` shows whether there is a next page.
     let take = limit.saturating_add(1);

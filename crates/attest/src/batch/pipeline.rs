@@ -245,6 +245,7 @@ impl<'a> Pipeline<'a> {
                         self.reporter.warn_of(std::mem::take(&mut size.warnings));
                     }
                     let index = saved.logged.index;
+                    self.council.recent.note_entry(index, &attestation);
                     if self.log.had(index) {
                         tally.repetitions.add(Repetition { file: saved.file.clone(), index, attestation });
                     }

@@ -7,7 +7,7 @@ use std::{
 };
 
 use jurat_log::Attestation;
-use jurat_verify::internal::PhotoStatement;
+use jurat_verify::internal::{Need, PhotoStatement};
 
 use super::{
     Described, format_of,
@@ -17,7 +17,7 @@ use crate::{
     Claim, Council, Digest, Failure, Signer, Warning, checksums, files,
     names::shown,
     place::Place,
-    standing::{Plain, Reader, past::Past},
+    standing::{Plain, Reader, digests_in, past::Past},
 };
 
 /// Finds earlier photo statements.
@@ -54,7 +54,6 @@ impl EarlierPhotos {
     ) -> Result<Inherited, Failure> {
         let at_hand = place
             .statements()
-            .iter()
             .rev()
             .find(|known| photo_about(known, digest).is_some() && known.verify_signature().is_ok());
         let has_renditions =
@@ -86,20 +85,25 @@ impl EarlierPhotos {
         file: &'a Path,
         digest: &Digest,
     ) -> Option<Lineage<'a>> {
-        let log = self.log(signer)?.lock().unwrap_or_else(PoisonError::into_inner);
+        let log = self.log(signer, &[*digest])?.lock().unwrap_or_else(PoisonError::into_inner);
         Lineage::of(&log, signer.vkey().ok()?, claim, file, digest)
     }
 
     pub(crate) fn past(&self, signer: &Signer, new: &Attestation) -> Option<Past> {
-        Past::of(&self.log(signer)?.lock().unwrap_or_else(PoisonError::into_inner), new).ok()
+        Past::of(&self.log(signer, &digests_in(new))?.lock().unwrap_or_else(PoisonError::into_inner), new)
+            .ok()
     }
 
     /// Opens the log, unless it is not the right one, is empty, or fails. The submission reports any such failure.
-    fn log(&self, signer: &Signer) -> Option<&Mutex<Reader>> {
+    /// The caller is about to ask about `files`.
+    fn log(&self, signer: &Signer, files: &[Digest]) -> Option<&Mutex<Reader>> {
         let open = || {
             let council = self.council.as_ref()?;
             council.check(Some(signer)).ok().filter(|log| log.had(0))?;
-            Some(Mutex::new(Reader::of(council)))
+            let key = Need::Key(signer.vkey().ok()?.key().into());
+            Some(Mutex::new(
+                Reader::of(council).expecting(files.iter().copied().map(Need::Proof).chain([key])),
+            ))
         };
         self.log.get_or_init(open).as_ref()
     }

@@ -53,7 +53,7 @@ impl Place {
             return check_free(&self.first);
         }
         // The receipt of this very statement has a name already.
-        if !self.is_named && self.statements.contains(attestation) {
+        if !self.is_named && self.statements().any(|known| known == attestation) {
             return Ok(());
         }
         for path in self.candidates(attestation, None) {

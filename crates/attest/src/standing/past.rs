@@ -49,6 +49,9 @@ impl Past {
                 return Err(outage.clone());
             }
         }
+        if let Some((file, _)) = past.files.first() {
+            log.recent.note_file(*file, past.statements().next().is_none() && past.gap().is_none());
+        }
         for (_, size) in past.files.iter_mut().skip(1) {
             size.mark_hidden_photos();
         }

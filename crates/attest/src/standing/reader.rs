@@ -5,12 +5,13 @@ use std::{
     collections::BTreeMap,
 };
 
+use jurat_log::Attestation;
 use jurat_verify::{
     FederationId,
-    internal::{Candidate, View},
+    internal::{Candidate, Need, View},
 };
 
-use super::{NodeLog, gaps};
+use super::{NodeLog, Recent, digests_in, gaps};
 use crate::{Anchor, Council, Digest, Failure, Vkey};
 
 /// One thread's access to a view.
@@ -19,16 +20,45 @@ pub(crate) struct Reader {
     /// The logs of the nodes that were needed so far, by rank.
     logs: RefCell<BTreeMap<usize, Result<NodeLog, Failure>>>,
     offers_lookups: OnceCell<bool>,
+    /// The needs whose first requests go with those that open a node's log.
+    expected: Vec<Need>,
+    /// The entries of the writer's receipts, with the indexes that those claim.
+    at_hand: Vec<(u64, Attestation)>,
+    recent: Recent,
 }
 
 impl Reader {
     /// Takes the council's present view. Each question reports a poll that has failed.
     pub(crate) fn of(council: &Council) -> Self {
-        Self::new(council.view())
+        Self::new(council, council.view())
     }
 
-    pub(super) fn new(view: Result<View, Failure>) -> Self {
-        Self { view, logs: RefCell::default(), offers_lookups: OnceCell::new() }
+    /// Like [`of`](Self::of), for a writer who is about to ask about the files in a statement.
+    pub(crate) fn about(council: &Council, statement: &Attestation) -> Self {
+        Self::of(council).expecting(digests_in(statement).into_iter().map(Need::Proof))
+    }
+
+    pub(crate) fn new(council: &Council, view: Result<View, Failure>) -> Self {
+        Self {
+            view,
+            logs: RefCell::default(),
+            offers_lookups: OnceCell::new(),
+            expected: Vec::new(),
+            at_hand: Vec::new(),
+            recent: council.recent.clone(),
+        }
+    }
+
+    /// Announces questions, which saves a round trip if the log is not open yet. The node learns them in any case.
+    pub(crate) fn expecting(mut self, needs: impl IntoIterator<Item = Need>) -> Self {
+        self.expected.extend(needs);
+        self
+    }
+
+    /// Offers the entries of some receipts, so that their bundles need not be downloaded.
+    pub(crate) fn holding(mut self, entries: impl IntoIterator<Item = (u64, Attestation)>) -> Self {
+        self.at_hand.extend(entries);
+        self
     }
 
     /// Returns the first complete answer of any node. Failing that, returns the first answer, or else the first error.
@@ -40,7 +70,7 @@ impl Reader {
         let view = self.view.as_ref().map_err(Failure::clone)?;
         let attempt = |node: &Candidate| {
             let mut logs = self.logs.borrow_mut();
-            let opened = logs.entry(node.rank).or_insert_with(|| open(view, node));
+            let opened = logs.entry(node.rank).or_insert_with(|| self.open(view, node));
             let log = opened.as_ref().map_err(Failure::clone)?;
             let answer = ask(log);
             // A gap may concern one file. A node that proves nothing would keep each of the others waiting.
@@ -65,25 +95,36 @@ impl Reader {
         let ask = |log: &NodeLog| Ok((log.enrolment_of(key)?, log.lookup.lag()));
         Ok(self.read(ask, |(_, lag)| lag.is_none())?.0)
     }
-}
 
-fn open(view: &View, node: &Candidate) -> Result<NodeLog, Failure> {
-    let under_own = |anchor: &Anchor| Ok((view.open(node)?, Some(anchor.clone())));
-    // Only an anchor proves whose a key is, so the first node's history stands in for one that is missing. It also does for a
-    // policy that demands outside witnesses, and so refuses the latest checkpoint. No later node is taken at its word.
-    let under_offered = || {
-        let offered = view.first().history().map(Anchor::from);
-        match offered.and_then(|anchor| Ok((node.open_under(Some(&anchor))?, Some(anchor)))) {
-            Err(_) if node.rank == 0 => Ok((node.open_under(None)?, None)),
-            opened => opened,
+    fn open(&self, view: &View, node: &Candidate) -> Result<NodeLog, Failure> {
+        let under_own = |anchor: &Anchor| Ok((view.open_for(node, &self.expected)?, Some(anchor.clone())));
+        // Only an anchor proves whose a key is, so the first node's history stands in for one that is missing. It also does for a
+        // policy that demands outside witnesses, and so refuses the latest checkpoint. No later node is taken at its word.
+        let under_offered = || {
+            let offered = view.first().history().map(Anchor::from);
+            match offered
+                .and_then(|anchor| Ok((node.open_under(Some(&anchor), &self.expected)?, Some(anchor))))
+            {
+                Err(_) if node.rank == 0 => Ok((node.open_under(None, &self.expected)?, None)),
+                opened => opened,
+            }
+        };
+        let (lookup, anchor) = match view.anchor()? {
+            Some(anchor) if anchor.history().is_some() => under_own(anchor)?,
+            Some(policy) => under_own(policy).or_else(|_: Failure| under_offered())?,
+            None => under_offered()?,
+        };
+        // The receipts of a running batch are often ahead of a follower, and its own entries withdraw nothing.
+        let lookup = lookup.with_target(view.polled_size()).with_whole_lists();
+        for (index, attestation) in &self.at_hand {
+            lookup.offer(*index, attestation);
         }
-    };
-    let (lookup, anchor) = match view.anchor()? {
-        Some(anchor) if anchor.history().is_some() => under_own(anchor)?,
-        Some(policy) => under_own(policy).or_else(|_: Failure| under_offered())?,
-        None => under_offered()?,
-    };
-    // The receipts of a running batch are often ahead of a follower, and its own entries withdraw nothing.
-    let lookup = lookup.with_target(view.polled_size()).with_whole_lists();
-    Ok(NodeLog { source: node.source.clone(), lookup, anchor, serves_keys: OnceCell::new() })
+        Ok(NodeLog {
+            source: node.source.clone(),
+            lookup,
+            anchor,
+            serves_keys: OnceCell::new(),
+            recent: self.recent.clone(),
+        })
+    }
 }

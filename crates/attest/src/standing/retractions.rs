@@ -8,7 +8,7 @@ use jurat_verify::internal::{PhotoStatement, statement::is_renamed};
 use super::{NodeLog, Plain, Reader, digests_in, past::Past, suspects::Suspects};
 use crate::{
     Council, Digest, Failure, Warning, batch::Prepared, council::CheckedLog, event::Reporter, names,
-    revision::Reviser, threads::in_parallel,
+    place::Place, revision::Reviser, threads::in_parallel,
 };
 
 /// Maximum number of threads that ask about files. They mostly wait for the node.
@@ -39,7 +39,7 @@ impl Revival {
             return Vec::new();
         };
         match self {
-            Self::Announced => forewarnings(&Reader::of(council), file, attestation),
+            Self::Announced => forewarnings(&Reader::about(council, attestation), file, attestation),
             Self::Prevented if Plain::of(attestation).is_some_and(|plain| plain.caption.is_some()) => {
                 // The sieve reports a log that can't be asked.
                 let reader = Reader::of(council);
@@ -88,25 +88,33 @@ impl<'a> Sieve<'a> {
             return round;
         }
         let view = self.council.view();
-        let reader = Reader::new(view.clone());
+        let reader = Reader::new(self.council, view.clone());
         let is_current = self.catch_up(&reader, round.len() + later);
         let may_change =
             |new: &Attestation| self.reviser.as_ref().is_some_and(|reviser| reviser.may_change(new));
-        let doubtful = round.iter().map(|it| &it.attestation).filter(|new| match &self.suspects {
+        let is_doubtful = |new: &Attestation| match &self.suspects {
             Some(suspects) if is_current => {
                 suspects.include(new) || (may_change(new) && suspects.precede(new))
             }
             _ => true,
-        });
+        };
         // Files with equal content share one question.
-        let doubtful: BTreeMap<_, _> = doubtful.map(|new| (digests_in(new), new)).collect();
+        let mut doubtful: BTreeMap<_, Vec<_>> = BTreeMap::new();
+        for prepared in round.iter().filter(|it| is_doubtful(&it.attestation)) {
+            doubtful.entry(digests_in(&prepared.attestation)).or_default().push(prepared);
+        }
         if doubtful.is_empty() {
             return round;
         }
 
+        let council = self.council;
         let pasts = BTreeMap::from_iter(in_parallel(MAX_ASKERS, Vec::from_iter(doubtful), |some| {
-            let reader = Reader::new(view.clone());
-            some.into_iter().map(|(files, new)| (files, Past::of(&reader, new))).collect()
+            let places = some.iter().flat_map(|(_, copies)| copies).map(|it| &it.place);
+            let reader = Reader::new(council, view.clone()).holding(places.flat_map(Place::entries).cloned());
+            let past_of = |(files, copies): (_, Vec<&Prepared>)| {
+                Some((files, Past::of(&reader, &copies.last()?.attestation)))
+            };
+            some.into_iter().filter_map(past_of).collect()
         }));
         let mut unchecked = Vec::new();
         let mut failure = None;

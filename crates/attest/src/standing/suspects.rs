@@ -12,8 +12,8 @@ use jurat_verify::internal::{Lookup, Seen, each_entry};
 use super::digests_in;
 use crate::{Digest, Failure};
 
-/// Number of entries that take as many bytes in bundles as one proof about a file.
-const ENTRIES_PER_QUESTION: u64 = 8;
+/// Number of entries that cost about as much in bundles as one question about a file.
+const ENTRIES_PER_QUESTION: u64 = 16;
 
 #[derive(Default)]
 pub(super) struct Suspects {

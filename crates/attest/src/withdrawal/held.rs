@@ -101,10 +101,18 @@ impl AttestedFile {
     /// Returns true if the file was attested privately, and no receipt at hand has published this digest.
     pub(super) fn is_secret(&self, digest: &Digest) -> bool {
         let manifest = self.private.manifest_of_path(&self.path).or(self.private.manifest_of_content(digest));
-        let publishes = |held: &Held| {
+        manifest.is_some() && !self.is_published(digest)
+    }
+
+    /// Returns the digest of the file's content, if a receipt at hand has published it.
+    pub(super) fn published_digest(&self) -> Option<Digest> {
+        self.digest.filter(|digest| self.is_published(digest))
+    }
+
+    fn is_published(&self, digest: &Digest) -> bool {
+        self.held().any(|held| {
             validate_attestation(&held.attestation).is_ok_and(|statement| statement.subject(digest).is_some())
-        };
-        manifest.is_some() && !self.held().any(publishes)
+        })
     }
 }
 

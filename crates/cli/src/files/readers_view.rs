@@ -21,6 +21,9 @@ pub(super) fn after_withdrawal(attester: &Attester, files: &[Digest], output: Ou
 
 /// Prints nothing for files that have had no other caption.
 pub(super) fn after_caption(attester: &Attester, files: &[Digest], output: Output) {
+    if files.iter().all(|file| attester.was_new(file)) {
+        return;
+    }
     let verdicts = look_up(attester, files, output);
     let mut authors = verdicts.iter().filter_map(|(_, verdict)| author_in(verdict));
     if authors.any(|author| !author.replaced.is_empty() || !author.withdrawals.is_empty()) {

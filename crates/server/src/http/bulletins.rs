@@ -99,7 +99,7 @@ async fn take(
 /// Returns this node's trust in the sender. Fails if the proof of identity is invalid.
 async fn trust_in(shared: Arc<Shared>, sender: BulletinSender, posting: Bytes) -> Result<u16, Problem> {
     let judged = tokio::task::spawn_blocking(move || {
-        let seen = shared.member.registry.read();
+        let seen = shared.member.registry.for_admission().read();
         sender.check(&seen.registry, shared.bulletins.rules.network, &posting)?;
         Ok(trust_of_node(&seen.registry, shared.member.peers.own_key(), &sender.federation))
     });

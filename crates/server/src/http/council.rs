@@ -61,7 +61,7 @@ pub(crate) async fn change(State(shared): State<Arc<Shared>>, request: Request<B
 /// Returns the reason why the council would not make a change, if there is one.
 fn judge(node: &Shared, change: &CouncilChange, history: &CouncilHistory) -> Result<(), String> {
     {
-        let registry = &node.member.registry.read().registry;
+        let registry = &node.member.registry.for_admission().read().registry;
         node.invitations.check(change, registry.version())?;
         match change.authorise(history, registry) {
             Ok(_) => {}

@@ -88,13 +88,14 @@ fn open(shared: &Shared, body: &[u8], now: u32) -> Result<(Ticket, VerifyingKey,
 
 fn voucher(shared: &Shared, guest: &VerifyingKey) -> Result<String, Problem> {
     let history = shared.member.history.borrow().clone();
-    let detail = match guest_standing(&shared.member.registry.read().registry, &history, guest) {
-        Some(GuestStanding::Vouched(federation)) => return Ok(federation),
-        Some(GuestStanding::Dismissed) => {
-            "the node's key is revoked, or its federation is not active and seated or admitted"
-        }
-        None => &format!("{UNVOUCHED}: see 'jurat federation add-attestors'"),
-    };
+    let detail =
+        match guest_standing(&shared.member.registry.for_admission().read().registry, &history, guest) {
+            Some(GuestStanding::Vouched(federation)) => return Ok(federation),
+            Some(GuestStanding::Dismissed) => {
+                "the node's key is revoked, or its federation is not active and seated or admitted"
+            }
+            None => &format!("{UNVOUCHED}: see 'jurat federation add-attestors'"),
+        };
     Err(Problem::new(StatusCode::FORBIDDEN, "not a guest", detail))
 }
 

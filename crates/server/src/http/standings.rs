@@ -1,10 +1,13 @@
 //! The parts of a proof about a reserved subject that show a standing. They come from the log, so followers serve them too.
 
+use std::collections::VecDeque;
+
 use data_encoding::BASE64;
 use jurat_api::{
     internal::{LastEntry, SubjectAnswer},
     log_json::ProvenSubject,
 };
+use jurat_council::internal::standing_in;
 use jurat_crypto::Digest;
 use jurat_http::Problem;
 use jurat_log::{
@@ -26,55 +29,73 @@ impl LogView {
         rows: u64,
     ) -> Result<Option<SubjectAnswer>, Problem> {
         if !StandingEntry::reserves(subject) {
-            return Ok(Some(SubjectAnswer { proven, last: None, registry: None }));
+            return Ok(Some(SubjectAnswer { proven, last: None, registry: None, before: Vec::new() }));
         }
         if proven.entries > rows {
             return Ok(None);
         }
 
         let size = TreeSize::new(proven.log_size).map_err(|error| Problem::internal(&error))?;
-        let last =
-            self.last_entry(subject, size, &*self.withheld()?).map_err(|error| Problem::internal(&error))?;
+        let records = self.last_records(subject, size, &*self.withheld()?);
+        let mut records = records.map_err(|error| Problem::internal(&error))?.into_iter();
+        let last = records.next();
         let has_no_start = last.is_none() && is_start(subject);
         let registry = has_no_start.then(|| self.unchanged_registry(&proven)).flatten();
-        Ok(Some(SubjectAnswer { proven, last, registry }))
+        Ok(Some(SubjectAnswer { proven, last, registry, before: records.collect() }))
     }
 
+    /// Returns a subject's last record, and goes on backwards while the records say that a federation has ended.
+    ///
     /// Serves a record even below the minimum index: it is the present standing, however old it is.
-    fn last_entry(
+    fn last_records(
         &self,
         subject: &Digest,
         size: TreeSize,
         withheld: &Withheld,
-    ) -> Result<Option<LastEntry>, LogError> {
-        let (mut earlier, mut from) = (None, LeafIndex::default());
-        let (earlier, index) = loop {
+    ) -> Result<Vec<LastEntry>, LogError> {
+        let mut records = Vec::new();
+        for (index, earlier) in self.last_entries(subject, size)?.into_iter().rev() {
+            let entry = self.reader.entry(index)?;
+            // The start has no text, and every verdict needs it.
+            let is_served = StandingEntry::decode(&entry).is_some()
+                && (is_start(subject) || withheld.redaction(&self.reader, index, &entry).is_none());
+            let proof = self.reader.inclusion_proof(index, size)?;
+            records.push(LastEntry {
+                index: index.value(),
+                earlier: earlier.to_string(),
+                entry: is_served.then(|| BASE64.encode(&entry)),
+                hashes: proof.hashes().iter().map(ToString::to_string).collect(),
+            });
+            if !(is_served && standing_in(&entry).is_some_and(|record| record.has_ended())) {
+                break;
+            }
+        }
+        Ok(records)
+    }
+
+    /// Returns as many of a subject's last entries as a response may have, each with the chain over those before it.
+    fn last_entries(
+        &self,
+        subject: &Digest,
+        size: TreeSize,
+    ) -> Result<VecDeque<(LeafIndex, Digest)>, LogError> {
+        let mut entries = VecDeque::new();
+        let mut chain = SubjectEntries::chain(None, &[]);
+        let mut next = Some(LeafIndex::default());
+        while let Some(from) = next {
             let mut page = self.reader.find(SearchTerm::Subject(*subject), from, MAX_FOUND)?;
             page.retain(|index| size.contains(*index));
-            let Some((last, others)) = page.split_last() else { return Ok(None) };
-            let chain = SubjectEntries::chain(earlier, others);
-            if page.len() < MAX_FOUND {
-                break (chain, *last);
+            // The last entry of a full page begins the next one.
+            next = if page.len() == MAX_FOUND { page.pop() } else { None };
+            for index in page {
+                if entries.len() > SubjectAnswer::MAX_BEFORE {
+                    entries.pop_front();
+                }
+                entries.push_back((index, chain));
+                chain = SubjectEntries::chain(Some(chain), &[index]);
             }
-            (earlier, from) = (Some(chain), *last);
-        };
-
-        let entry = self.reader.entry(index)?;
-        // The start has no text, and every verdict needs it.
-        let is_served = StandingEntry::decode(&entry).is_some()
-            && (is_start(subject) || withheld.redaction(&self.reader, index, &entry).is_none());
-        Ok(Some(LastEntry {
-            index: index.value(),
-            earlier: earlier.to_string(),
-            entry: is_served.then(|| BASE64.encode(&entry)),
-            hashes: self
-                .reader
-                .inclusion_proof(index, size)?
-                .hashes()
-                .iter()
-                .map(ToString::to_string)
-                .collect(),
-        }))
+        }
+        Ok(entries)
     }
 
     /// Returns the input of a proof's registry digest, if only the time has changed since the genesis.

@@ -6,6 +6,7 @@ use std::{
 };
 
 use jurat_api::{
+    internal::SubjectAnswer,
     registry_json::{AsOf, KeyQuery, KeyShown},
     time::{parse_rfc3339, rfc3339, rfc3339_seconds},
 };
@@ -13,7 +14,7 @@ use jurat_crypto::{Digest, VerifyingKey};
 use jurat_log::{Checkpoint, UnixMillis};
 use jurat_trust::{FederationId, KeyBytes, KeyRole, Revoker, Status, internal::Term};
 
-use super::{AttestorKey, Node, RecordProof, Records};
+use super::{AttestorKey, Node, Records};
 use crate::{Failure, Statement, replay::Replayed};
 
 /// All that a log shows about keys at one checkpoint.
@@ -59,7 +60,7 @@ impl Keys {
     /// Takes the records of standing from `ask`, which returns the unchecked proof about a subject.
     pub(crate) fn prove_with(
         &mut self,
-        ask: impl Fn(&Digest) -> Result<RecordProof, Failure> + Send + 'static,
+        ask: impl Fn(&Digest) -> Result<SubjectAnswer, Failure> + Send + 'static,
     ) {
         self.records = Some(Box::new(Records::new(self.checkpoint.clone(), ask)));
     }

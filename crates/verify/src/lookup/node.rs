@@ -126,9 +126,18 @@ impl Node {
     /// Returns the entry about a subject if the node proves that there is exactly one. That is true of most files, and takes
     /// no search, whose rate a reverse proxy limits.
     pub fn only_entry(&self, subject: &Digest, checkpoint: &Checkpoint) -> Option<u64> {
-        let entries =
-            entries_in(&self.proof(subject, checkpoint).ok()?.proven, subject, checkpoint).ok()??;
-        entries.are(&[entries.first]).then_some(entries.first.value())
+        self.short_list(subject, checkpoint)?.indexes.pop()
+    }
+
+    /// Returns the list about a subject if the proof alone shows it, since it has no entry or one.
+    pub fn short_list(&self, subject: &Digest, checkpoint: &Checkpoint) -> Option<EntryList> {
+        let indexes =
+            match entries_in(&self.proof(subject, checkpoint).ok()?.proven, subject, checkpoint).ok()? {
+                None => Vec::new(),
+                Some(entries) if entries.are(&[entries.first]) => vec![entries.first.value()],
+                Some(_) => return None,
+            };
+        Some(EntryList { indexes, shortfall: None })
     }
 
     /// Lists the entries about a subject that a checkpoint covers. Strangers can make the list too long to read,

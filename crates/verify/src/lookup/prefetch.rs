@@ -8,7 +8,7 @@ use jurat_crypto::Digest;
 use jurat_log::{Checkpoint, Fetch as _, MAX_ENTRY_BYTES, Note, TILE_WIDTH, TileCoord, TileKind, TreeSize};
 use jurat_trust::{KeyBytes, internal::Topic};
 
-use super::{Claims, Lookup, Node, Prover, Records};
+use super::{Claims, Lookup, Node, Prover, Records, Redactions};
 use crate::{
     Failure,
     threads::{OPEN_REQUESTS, in_parallel},
@@ -36,11 +36,33 @@ pub enum Need {
     Key(KeyBytes),
     /// The receipt of the entry with a leaf hash.
     Receipt(Digest),
+    /// The list of withheld and erased entries.
+    Redactions,
 }
 
 impl Need {
     /// Number of entries that are fetched together. Their bundles have to fit into the cache.
     pub const ENTRIES_AT_ONCE: usize = 4 * OPEN_REQUESTS;
+
+    /// Returns the work for this need in a log whose partial tiles of hashes are known.
+    fn requests(self, size: TreeSize) -> Vec<Request> {
+        match self {
+            Self::Entry(index) => {
+                let bundle = TileCoord::in_tree(TileKind::Entries, index / WIDTH, size);
+                let mut requests = Self::Tree(index).requests(size);
+                requests.extend(bundle.map(|tile| Request::Tile { path: tile.path(), limit: BUNDLE_BYTES }));
+                requests
+            }
+            Self::Tree(leaf) => {
+                tiles_above(leaf, size).filter(|tile| tile.is_full()).map(Request::of_hashes).collect()
+            }
+            Self::Proof(subject) => vec![Request::Proof(subject)],
+            Self::List(subject) => vec![Request::List(subject)],
+            Self::Key(key) => vec![Request::Key(key)],
+            Self::Receipt(leaf) => vec![Request::Receipt(leaf)],
+            Self::Redactions => vec![Request::Redactions],
+        }
+    }
 }
 
 /// The work for a [`Need`]. Neighbouring entries share their tiles.
@@ -51,6 +73,13 @@ enum Request {
     List(Digest),
     Key(KeyBytes),
     Receipt(Digest),
+    Redactions,
+}
+
+impl Request {
+    fn of_hashes(tile: TileCoord) -> Self {
+        Self::Tile { path: tile.path(), limit: TILE_BYTES }
+    }
 }
 
 impl Lookup {
@@ -67,6 +96,7 @@ impl Lookup {
         let node = &self.node;
         let tiles = &self.log.source;
         let checkpoint = &self.log.checkpoint;
+        let redactions = self.redactions.as_deref();
         let prover = Prover::new(node.clone(), &self.log);
         let successes = in_parallel(OPEN_REQUESTS, Vec::from_iter(requests), |requests| {
             let prover = prover.clone();
@@ -79,6 +109,11 @@ impl Lookup {
                 Request::List(subject) => node.entries_about(subject, None, checkpoint).is_ok(),
                 Request::Key(key) => records.membership(key).is_some() || !records.has_failed(),
                 Request::Receipt(leaf) => tiles.receipt(leaf).is_ok(),
+                Request::Redactions => {
+                    // A source without a list has not failed.
+                    redactions.and_then(Redactions::listed);
+                    true
+                }
             };
             vec![requests.iter().all(succeeds)]
         });
@@ -86,50 +121,59 @@ impl Lookup {
     }
 
     fn requests_for(&self, need: Need) -> Vec<Request> {
-        let size = self.log.size();
-        // The partial tiles were read when the log was opened.
-        let hashes = |leaf| {
-            let full = tiles_above(leaf, size).filter(|tile| tile.is_full());
-            full.map(|tile| Request::Tile { path: tile.path(), limit: TILE_BYTES })
-        };
         match need {
             Need::Entry(index) if matches!(*self.bundle.borrow(), Some((last, _)) if last == index / WIDTH) => {
                 Vec::new()
             }
-            Need::Entry(index) => {
-                let bundle = TileCoord::in_tree(TileKind::Entries, index / WIDTH, size);
-                hashes(index)
-                    .chain(bundle.map(|tile| Request::Tile { path: tile.path(), limit: BUNDLE_BYTES }))
-                    .collect()
-            }
-            Need::Tree(size) => hashes(size).collect(),
-            Need::Proof(subject) => vec![Request::Proof(subject)],
-            Need::List(subject) => vec![Request::List(subject)],
+            Need::Entry(index) if self.is_offered(index) => Need::Tree(index).requests(self.log.size()),
             Need::Key(key) if self.keys.records.as_ref().is_none_or(|records| records.has_asked(&key)) => {
                 Vec::new()
             }
-            Need::Key(key) => vec![Request::Key(key)],
-            Need::Receipt(leaf) => vec![Request::Receipt(leaf)],
+            _ => need.requests(self.log.size()),
         }
     }
 }
 
 /// Fetches the tiles on a tree's right edge, and the record with which every question about a key begins. That proof
 /// also makes the node keep this size's proofs cheap, although the next may come only after a large file is hashed.
-pub(super) fn for_opening(tiles: &Tiles, node: &Node, note: &Note) -> Result<(), Failure> {
-    let Ok(checkpoint) = Checkpoint::parse(note.text()) else { return Ok(()) };
+///
+/// Only the first request of each need goes with them, so that all take one round trip. Returns false if one of those
+/// has failed.
+pub(super) fn for_opening(
+    tiles: &Tiles,
+    node: &Node,
+    redactions: &Redactions,
+    note: &Note,
+    needs: &[Need],
+) -> Result<bool, Failure> {
+    let Ok(checkpoint) = Checkpoint::parse(note.text()) else { return Ok(true) };
     let size = checkpoint.size();
-    let fetch = |tile: Option<TileCoord>| {
-        let Some(path) = tile.map(TileCoord::path) else {
-            // A published log has no proofs, and can still be opened.
-            let _ = node.proof(&standing_subject(&Topic::Start), &checkpoint);
-            return Ok(());
-        };
-        let fetched = tiles.clone().fetch(&path, TILE_BYTES);
-        fetched.map(drop).map_err(|failure| Failure::unreachable(failure.about(&path)))
+    let start = standing_subject(&Topic::Start);
+    let edge: BTreeSet<_> = tiles_above(size.value(), size).map(Request::of_hashes).collect();
+    let fetch = |request: &Request| match request {
+        Request::Tile { path, limit } => match tiles.clone().fetch(path, *limit) {
+            Err(failure) if edge.contains(request) => Err(Failure::unreachable(failure.about(path))),
+            fetched => Ok(fetched.is_ok()),
+        },
+        // A published log has no proofs, and can still be opened.
+        Request::Proof(subject) | Request::List(subject) => {
+            Ok(node.proof(subject, &checkpoint).is_ok() || *subject == start)
+        }
+        Request::Key(key) => Ok(node.proof(&standing_subject(&Topic::Key(*key)), &checkpoint).is_ok()),
+        Request::Receipt(leaf) => Ok(tiles.receipt(leaf).is_ok()),
+        Request::Redactions => {
+            redactions.listed();
+            Ok(true)
+        }
     };
-    let requests = tiles_above(size.value(), size).map(Some).chain([None]).collect();
-    in_parallel(OPEN_REQUESTS, requests, |some| some.into_iter().map(fetch).collect()).into_iter().collect()
+
+    let others: BTreeSet<_> =
+        needs.iter().chain([&Need::Proof(start)]).flat_map(|need| need.requests(size)).collect();
+    let results = in_parallel(OPEN_REQUESTS, edge.union(&others).collect(), |some| {
+        // A thread stops at its first failure, since each may take a timeout.
+        vec![some.into_iter().map(fetch).find(|result| *result != Ok(true)).unwrap_or(Ok(true))]
+    });
+    results.into_iter().try_fold(true, |all, result| Ok(all & result?))
 }
 
 /// Returns the tiles of hashes between a leaf's position and the root.

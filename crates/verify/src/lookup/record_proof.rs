@@ -4,9 +4,8 @@ use data_encoding::BASE64;
 use jurat_api::internal::{LastEntry, SubjectAnswer};
 use jurat_council::internal::standing_in;
 use jurat_crypto::Digest;
-use jurat_log::{Entry, InclusionProof, LeafIndex, Note, TILE_WIDTH};
-use jurat_trust::{Status, internal::Standing};
-use serde::{Deserialize, Serialize};
+use jurat_log::{Entry, InclusionProof, LeafIndex, Note, SubjectEntries, TILE_WIDTH};
+use jurat_trust::internal::Standing;
 
 use super::Node;
 use crate::{
@@ -14,22 +13,8 @@ use crate::{
     tiles::{OpenedLog, Tiles},
 };
 
-/// Maximum number of a federation's earlier records that are read to find its end.
-const MAX_EARLIER: usize = 16;
 /// Maximum number of bundles that are searched for the start of a record's batch.
 const MAX_BUNDLES: usize = 16;
-
-/// The proof of the last record about a subject.
-#[derive(Debug, Clone, Serialize, Deserialize)]
-#[cfg_attr(not(feature = "pack"), allow(unreachable_pub, reason = "only packs export it"))]
-pub struct RecordProof {
-    /// The node's answer.
-    #[serde(flatten)]
-    pub answer: SubjectAnswer,
-    /// For a federation that has ended, its earlier records, the latest first, down to an active one.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub before: Vec<LastEntry>,
-}
 
 /// A node that is asked for records, at one checkpoint.
 #[derive(Clone)]
@@ -40,33 +25,34 @@ pub(crate) struct Prover {
     size: u64,
 }
 
-/// Returns true if this is the record of a federation that is not active.
-pub(super) fn has_ended(record: &Standing) -> bool {
-    matches!(record, Standing::Federation(federation) if federation.status != Status::Active)
-}
-
 impl Prover {
     pub(crate) fn new(node: Node, log: &OpenedLog) -> Self {
         Self { node, tiles: log.source.clone(), note: log.note.clone(), size: log.size().value() }
     }
 
     /// Asks about a subject. If an earlier record can't be had, only a federation's end stays unproven.
-    pub(crate) fn ask(&self, subject: &Digest) -> Result<RecordProof, Failure> {
-        let answer = self.node.proof_at(subject, self.size)?;
-        let mut before: Vec<LastEntry> = Vec::new();
-        while before.len() < MAX_EARLIER
-            && let Some(later) = before.last().or(answer.last.as_ref())
-            && let Some(record) = self.before(subject, later)
-        {
-            before.push(record);
+    pub(crate) fn ask(&self, subject: &Digest) -> Result<SubjectAnswer, Failure> {
+        let mut answer = self.node.proof_at(subject, self.size)?;
+        answer.before.truncate(SubjectAnswer::MAX_BEFORE);
+        // Older nodes send only the last record.
+        if answer.before.is_empty() {
+            while answer.before.len() < SubjectAnswer::MAX_BEFORE
+                && let Some(later) = answer.before.last().or(answer.last.as_ref())
+                && let Some(record) = self.before(subject, later)
+            {
+                answer.before.push(record);
+            }
         }
-        Ok(RecordProof { answer, before })
+        Ok(answer)
     }
 
-    /// Returns the record before one that says that its federation has ended. A node proves only the last record at a
-    /// certified size, so it is asked about the log without the later record's batch.
+    /// Returns the record before one that says that its federation has ended. The node is asked about the log without
+    /// the later record's batch, which may make it scan its subject map.
     fn before(&self, subject: &Digest, later: &LastEntry) -> Option<LastEntry> {
-        standing_in(&BASE64.decode(later.entry.as_ref()?.as_bytes()).ok()?).filter(has_ended)?;
+        standing_in(&BASE64.decode(later.entry.as_ref()?.as_bytes()).ok()?).filter(Standing::has_ended)?;
+        if later.earlier == SubjectEntries::chain(None, &[]).to_string() {
+            return None;
+        }
         let log = OpenedLog::new(self.tiles.clone(), &self.note, self.note.clone()).ok()?;
         let record = self.node.proof_at(subject, start_of_batch(&log, later.index)?).ok()?.last?;
 

@@ -18,7 +18,6 @@ use jurat_trust::{
 use super::{
     keys::{Membership, ending_at},
     node::entries_in,
-    record_proof::{RecordProof, has_ended},
 };
 use crate::Failure;
 
@@ -28,7 +27,7 @@ const MAX_ROTATIONS: usize = 16;
 const MAX_FAILURES: u32 = 16;
 
 /// Returns the unchecked proof about a subject.
-type Ask = dyn Fn(&Digest) -> Result<RecordProof, Failure> + Send;
+type Ask = dyn Fn(&Digest) -> Result<SubjectAnswer, Failure> + Send;
 
 /// The records of a log at one certified checkpoint. Each method returns `None` if the source doesn't prove the answer.
 pub(crate) struct Records {
@@ -58,7 +57,7 @@ enum Last {
 impl Records {
     pub(crate) fn new(
         checkpoint: Checkpoint,
-        ask: impl Fn(&Digest) -> Result<RecordProof, Failure> + Send + 'static,
+        ask: impl Fn(&Digest) -> Result<SubjectAnswer, Failure> + Send + 'static,
     ) -> Self {
         Self {
             source: Box::new(ask),
@@ -155,7 +154,7 @@ impl Records {
         }
         let subject = standing_subject(topic);
         let answer = (self.source)(&subject);
-        let RecordProof { answer: SubjectAnswer { proven, last, registry }, before } =
+        let SubjectAnswer { proven, last, registry, before } =
             answer.inspect_err(|_| self.failures.update(|count| count + 1)).ok()?;
 
         let Some(entries) = entries_in(&proven, &subject, &self.checkpoint).ok()? else {
@@ -182,7 +181,7 @@ impl Records {
             let chain = SubjectEntries::chain(Some(entry.earlier.parse().ok()?), &[index]);
             let is_next = later.earlier.parse::<Digest>().ok()? == chain;
             let record = self.included(entry, index).filter(|record| is_next && record.topic() == *topic)?;
-            if !has_ended(&record) {
+            if !record.has_ended() {
                 return Some(later.index);
             }
             later = entry;

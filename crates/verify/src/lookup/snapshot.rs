@@ -5,7 +5,7 @@ use std::sync::Arc;
 use jurat_crypto::Digest;
 use jurat_log::{Note, UnixMillis};
 
-use super::{Bundles, Claims, Lookup, Node};
+use super::{Bundles, Claims, Lookup, Node, Redactions};
 use crate::{
     Failure,
     threads::{OPEN_REQUESTS, in_parallel},
@@ -23,7 +23,9 @@ pub(crate) struct Snapshot {
     target: u64,
     proves_keys: bool,
     bundles: Arc<Bundles>,
+    redactions: Option<Arc<Redactions>>,
     copies: Arc<CopyCache>,
+    has_prefetch_failed: bool,
 }
 
 impl Snapshot {
@@ -36,7 +38,9 @@ impl Snapshot {
         Ok(Lookup {
             claims: Claims::Node,
             bundles: self.bundles.clone(),
+            redactions: self.redactions.clone(),
             copies: self.copies.clone(),
+            has_prefetch_failed: self.has_prefetch_failed.into(),
             ..lookup
         })
     }
@@ -53,7 +57,9 @@ impl Lookup {
             target: self.target,
             proves_keys: self.keys.records.is_some(),
             bundles: self.bundles.clone(),
+            redactions: self.redactions.clone(),
             copies: self.copies.clone(),
+            has_prefetch_failed: self.has_prefetch_failed.get(),
         }
     }
 

@@ -45,13 +45,16 @@ const MAX_UNSURE_SIZES: usize = 128;
 /// Maximum number of entries about all such sizes together.
 const MAX_UNSURE_ENTRIES: u64 = 2000;
 
+/// The paths of the receipts at hand, by the index of their entry.
+type Kept = HashMap<u64, BTreeSet<PathBuf>>;
+
 pub(super) struct Collector<'a> {
     pub(super) contents: Contents,
     pub(super) lookup: Lookup,
     node: Node,
     anchor: &'a Anchor,
     /// The receipts that the attestor kept. A follower's may prove a later time.
-    kept: &'a HashMap<u64, BTreeSet<PathBuf>>,
+    kept: &'a Kept,
     /// The digests of the files so far.
     seen: HashSet<Digest>,
     /// The files in the photo statements of those who signed the receipts at hand, with these signers.
@@ -63,7 +66,7 @@ pub(super) struct Collector<'a> {
 }
 
 impl<'a> Collector<'a> {
-    pub(super) fn new(lookup: Lookup, anchor: &'a Anchor, kept: &'a HashMap<u64, BTreeSet<PathBuf>>) -> Self {
+    pub(super) fn new(lookup: Lookup, anchor: &'a Anchor, kept: &'a Kept) -> Self {
         Self {
             contents: Contents::default(),
             node: lookup.node.clone(),
@@ -79,9 +82,10 @@ impl<'a> Collector<'a> {
 
     /// Fetches side by side what [`add`](Self::add) will ask about some files.
     pub(super) fn prefetch(&self, digests: &[Digest]) {
+        let kept = self.kept;
         self.lookup.prefetch_with(digests, |lookup, digest| {
-            for statement in rehearse(lookup, digest)? {
-                rehearse(lookup, &withdrawal_subject(&statement))?;
+            for statement in rehearse(lookup, kept, digest)? {
+                rehearse(lookup, kept, &withdrawal_subject(&statement))?;
             }
             Some(())
         });
@@ -243,7 +247,7 @@ impl<'a> Collector<'a> {
             // A request that fails must not leave a pack that looks as if the log had no records.
             for (subject, answer) in recorded.try_iter() {
                 let mut record = answer?;
-                let proven = &mut record.answer.proven;
+                let proven = &mut record.proven;
                 // A reader checks each proof under the pack's own checkpoint.
                 if let Some((proof, _)) = proven.proof.split_once("\n\n") {
                     proven.proof = format!("{proof}\n");
@@ -289,6 +293,7 @@ impl<'a> Collector<'a> {
 
         let mut attestations = Vec::new();
         for index in indexes_about(&self.node, subject, first, count)? {
+            offer_kept(&self.lookup, self.kept, index);
             if let Some(redaction) = self.lookup.redaction(index)? {
                 self.add_stand_in(&redaction)?;
                 self.signers.insert(index, KeyBytes(redaction.tombstone.signer));
@@ -321,10 +326,7 @@ impl<'a> Collector<'a> {
 
     /// Returns the earliest receipt of an entry that holds. Failing that, one is made from the log's tiles.
     fn earliest_receipt(&self, index: u64, attestation: &Attestation) -> Result<Vec<u8>, Failure> {
-        let kept = self.kept.get(&index).into_iter().flatten();
-        let kept = kept.filter_map(|path| files::read_content(path, MAX_RECEIPT_BYTES, "receipt").ok());
-        let mut candidates: Vec<_> =
-            kept.map(|bytes| files::restore_signed(bytes, files::is_receipt)).collect();
+        let mut candidates: Vec<_> = read_kept(self.kept, index).collect();
 
         let index = LeafIndex::new(index).map_err(Failure::unreachable)?;
         let leaf = Entry::Attestation(attestation.clone()).leaf_hash();
@@ -354,6 +356,28 @@ impl<'a> Collector<'a> {
     }
 }
 
+fn read_kept(kept: &Kept, index: u64) -> impl Iterator<Item = Vec<u8>> {
+    let paths = kept.get(&index).into_iter().flatten();
+    let contents = paths.filter_map(|path| files::read_content(path, MAX_RECEIPT_BYTES, "receipt").ok());
+    contents.map(|bytes| files::restore_signed(bytes, files::is_receipt))
+}
+
+/// Lets a receipt at hand save the bundle of its entry. The node must still serve the entry's receipt, so that a list of
+/// redactions that is stale or false can't bring erased text into a pack.
+fn offer_kept(lookup: &Lookup, kept: &Kept, index: u64) {
+    let is_served = |attestation: &Attestation| {
+        let leaf = Entry::Attestation(attestation.clone()).leaf_hash();
+        !lookup.may_be_redacted(index)
+            && lookup.has_leaf(index, &leaf)
+            && matches!(lookup.log.source.receipt(&leaf), Ok(Some(_)))
+    };
+    let attestation_in =
+        |bytes: Vec<u8>| Attestation::from_envelope(Receipt::parse(&bytes).ok()?.extra()).ok();
+    if let Some(attestation) = read_kept(kept, index).filter_map(attestation_in).find(is_served) {
+        lookup.offer(index, &attestation);
+    }
+}
+
 /// Returns the unchecked indexes of the entries about a subject, given the first one and their number.
 fn indexes_about(
     node: &Node,
@@ -368,10 +392,13 @@ fn indexes_about(
 }
 
 /// Makes the requests of [`Collector::add_subject`], and returns the attestations.
-fn rehearse(lookup: &Lookup, subject: &Digest) -> Option<Vec<Attestation>> {
+fn rehearse(lookup: &Lookup, kept: &Kept, subject: &Digest) -> Option<Vec<Attestation>> {
     let proven = lookup.node.proof(subject, &lookup.log.checkpoint).ok()?.proven;
     let count = usize::try_from(proven.entries).ok()?.min(MAX_PREFETCHED);
     let indexes = indexes_about(&lookup.node, subject, proven.first_index, count).ok()?;
+    for index in &indexes {
+        offer_kept(lookup, kept, *index);
+    }
     let attestations: Vec<_> = indexes.into_iter().flat_map(|index| lookup.attestation(index)).collect();
     for attestation in &attestations {
         lookup.log.source.receipt(&Entry::Attestation(attestation.clone()).leaf_hash()).ok()?;

@@ -3,16 +3,15 @@
 use std::collections::BTreeMap;
 
 use data_encoding::BASE64;
+use jurat_api::internal::SubjectAnswer;
 use jurat_crypto::Digest;
-
-use crate::lookup::RecordProof;
 
 const LABEL: &str = "Jurat-Record:";
 /// The line by which a pack says that it has records, in `bag-info.txt` and at the head of its summary.
 const MARK: &str = "Jurat-Keys: recorded";
 
 /// A node's unchecked proofs about the subjects that are reserved for records, by subject.
-pub type RecordProofs = BTreeMap<Digest, RecordProof>;
+pub type RecordProofs = BTreeMap<Digest, SubjectAnswer>;
 
 /// Returns the lines for `bag-info.txt`.
 pub(super) fn to_lines(proofs: &RecordProofs) -> serde_json::Result<String> {
@@ -35,8 +34,8 @@ pub(super) fn is_marked(text: &[u8]) -> bool {
 pub fn parse_records(info: &[u8]) -> Option<RecordProofs> {
     let mut proofs = RecordProofs::new();
     for value in values_of(info, LABEL) {
-        let proof: RecordProof = serde_json::from_slice(&BASE64.decode(value.as_bytes()).ok()?).ok()?;
-        proofs.insert(proof.answer.proven.sha256.parse().ok()?, proof);
+        let proof: SubjectAnswer = serde_json::from_slice(&BASE64.decode(value.as_bytes()).ok()?).ok()?;
+        proofs.insert(proof.proven.sha256.parse().ok()?, proof);
     }
     Some(proofs)
 }
@@ -73,7 +72,7 @@ mod tests {
 
         let edited =
             format!("Source-Organization: The\r\n  Archive\r\n{start}\r\n\t{rest}\r\nPayload-Oxum: 1.1\r\n");
-        assert_eq!(parse_records(edited.as_bytes()).unwrap()[&subject].answer.proven.proof, "the proof");
+        assert_eq!(parse_records(edited.as_bytes()).unwrap()[&subject].proven.proof, "the proof");
         assert!(parse_records(start.as_bytes()).is_none());
     }
 }

@@ -1,0 +1,36 @@
+//! Entries that the reader has in receipts. Each saves a bundle, whose other 255 entries are usually somebody else's.
+
+use jurat_crypto::Digest;
+use jurat_log::{Attestation, Entry, Nodes as _, leaf_hash};
+
+use super::Lookup;
+
+impl Lookup {
+    /// Offers the attestation that a receipt places at an index. It is used only if the checkpoint has it there, and the
+    /// node doesn't list it as withheld or erased.
+    pub fn offer(&self, index: u64, attestation: &Attestation) {
+        self.at_hand.borrow_mut().insert(index, Entry::Attestation(attestation.clone()).encode());
+    }
+
+    /// Returns false if the node's list of redactions was read, and lacks an entry.
+    pub(crate) fn may_be_redacted(&self, index: u64) -> bool {
+        let listed = self.redactions.as_ref().and_then(|redactions| redactions.listed());
+        listed.is_none_or(|listed| listed.contains(&index))
+    }
+
+    /// Returns true if the checkpoint has this leaf at an index. That takes a tile of hashes, but no bundle.
+    pub(crate) fn has_leaf(&self, index: u64, leaf: &Digest) -> bool {
+        index < self.size() && self.log.reader.node(0, index).is_ok_and(|there| there == *leaf)
+    }
+
+    /// Returns true if an entry was offered, so that its bundle is probably not needed.
+    pub(super) fn is_offered(&self, index: u64) -> bool {
+        self.at_hand.borrow().contains_key(&index) && !self.may_be_redacted(index)
+    }
+
+    /// Returns the offered entry at an index, if it may stand in for the log's.
+    pub(super) fn entry_at_hand(&self, index: u64) -> Option<Vec<u8>> {
+        let entry = self.at_hand.borrow().get(&index)?.clone();
+        (!self.may_be_redacted(index) && self.has_leaf(index, &leaf_hash(&entry))).then_some(entry)
+    }
+}
