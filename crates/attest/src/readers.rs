@@ -31,8 +31,8 @@ impl Attester {
         };
 
         // The verifier gets the same view, and so finds these responses in its cache.
-        let mut needs = council.recent.needs_of_verdicts(files);
-        needs.push(Need::Key(own.key().into()));
+        let mut needs = vec![Need::Key(own.key().into())];
+        needs.extend(council.recent.needs_of_verdicts(files));
         let reader = Reader::new(&council, council.location.view(Some(&anchor))).expecting(needs.clone());
         let federation_at = |log: &NodeLog| {
             log.lookup.prefetch(needs.iter().copied());

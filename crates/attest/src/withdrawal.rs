@@ -99,13 +99,13 @@ impl Attester {
     /// Withdraws all your plain statements that name a digest, which the node learns. A manifest hides the digest of its file,
     /// so withdraw one [by its receipt](Self::withdraw_receipt).
     pub fn withdraw_digest(&self, digest: &Digest, reason: &str) -> Result<Withdrawn, Failure> {
-        self.prepare(reason, Some(*digest), |chooser| chooser.by_digest(digest))?.submit_all()
+        self.prepare(reason, &[Need::Proof(*digest)], |chooser| chooser.by_digest(digest))?.submit_all()
     }
 
     /// Withdraws the one statement in a receipt.
     pub fn withdraw_receipt(&self, receipt: &str, reason: &str) -> Result<Withdrawn, Failure> {
         let held = Held::of_bytes(Path::new("the text"), receipt.into())?;
-        self.prepare(reason, None, |chooser| chooser.by_receipt(&held))?.submit_all()
+        self.prepare(reason, &[], |chooser| chooser.by_receipt(&held))?.submit_all()
     }
 
     /// Like [`withdraw`](Self::withdraw), but sends nothing yet, so that you can show the statements and ask. The path may
@@ -117,13 +117,13 @@ impl Attester {
     ) -> Result<Withdrawal<'_>, Failure> {
         let path = path.as_ref();
         if let Some(digest) = checksums::typed(path) {
-            return self.prepare(reason, Some(digest), |chooser| chooser.by_digest(&digest));
+            return self.prepare(reason, &[Need::Proof(digest)], |chooser| chooser.by_digest(&digest));
         }
         match Named::at(path)? {
-            Named::Receipt(held) => self.prepare(reason, None, |chooser| {
+            Named::Receipt(held) => self.prepare(reason, &[], |chooser| {
                 Ok(chooser.with_receipts(chooser.by_receipt(&held)?, path, [&*held]))
             }),
-            Named::File(file) => self.prepare(reason, file.published_digest(), |chooser| {
+            Named::File(file) => self.prepare(reason, &file.needs(), |chooser| {
                 Ok(chooser.with_receipts(chooser.by_file(&file)?, path, file.held()))
             }),
         }
@@ -152,24 +152,25 @@ impl Attester {
     ) -> Result<Withdrawal<'_>, Failure> {
         let path = path.as_ref();
         if let Some(digest) = checksums::typed(path) {
-            return self
-                .prepare(reason, Some(digest), |chooser| chooser.all_by_digest(&digest, Choice::default()));
+            return self.prepare(reason, &[Need::Proof(digest)], |chooser| {
+                chooser.all_by_digest(&digest, Choice::default())
+            });
         }
         match Named::at(path)? {
-            Named::Receipt(held) => self.prepare(reason, None, |chooser| {
+            Named::Receipt(held) => self.prepare(reason, &[], |chooser| {
                 Ok(chooser.with_receipts(chooser.all_by_receipt(&held)?, path, [&*held]))
             }),
-            Named::File(file) => self.prepare(reason, file.published_digest(), |chooser| {
+            Named::File(file) => self.prepare(reason, &file.needs(), |chooser| {
                 Ok(chooser.with_receipts(chooser.all_by_file(&file)?, path, file.held()))
             }),
         }
     }
 
-    /// Signs the withdrawals of the statements that `choose` finds. It will ask about `public_file` first.
+    /// Signs the withdrawals of the statements that `choose` finds. It is expected to have these `needs`.
     fn prepare(
         &self,
         reason: &str,
-        public_file: Option<Digest>,
+        needs: &[Need],
         choose: impl Fn(&Chooser<'_>) -> Result<Choice, Failure>,
     ) -> Result<Withdrawal<'_>, Failure> {
         let own = self.signer.vkey()?;
@@ -184,8 +185,10 @@ impl Attester {
             let chooser = Chooser { log, own };
             choose(&chooser).map(|choice| chooser.with_remainder(choice))
         };
-        let needs = public_file.into_iter().flat_map(|file| [Need::Proof(file), Need::Key(own.key().into())]);
-        let chosen = Reader::of(&council).expecting(needs).read(|log| Ok(choose_in(log)), is_final).flatten();
+        let chosen = Reader::of(&council)
+            .expecting(needs.iter().copied())
+            .read(|log| Ok(choose_in(log)), is_final)
+            .flatten();
         let Choice { statements, warnings, receipts, mut files, needs_admin, .. } =
             chosen.map_err(|failure| failure.map(|message| format!("{message}; nothing was sent")))?;
 

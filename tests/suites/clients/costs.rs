@@ -84,7 +84,7 @@ fn commands_repeat_no_request_and_send_independent_ones_together() {
             "attest photo --caption better",
             "withdraw photo --reason staged",
         ];
-        scene.traffic(run, lines).iter().zip([3, 6, 5, 7]).all(|(traffic, most)| is_within(traffic, most))
+        scene.traffic(run, lines).iter().zip([3, 6, 5, 6]).all(|(traffic, most)| is_within(traffic, most))
     }));
 
     assert!((1..=RUNS).any(|run| is_within_limits_on_a_terminal(&scene, run)));
@@ -113,7 +113,7 @@ fn is_within_limits_on_a_terminal(scene: &Scene, run: u64) -> bool {
     [
         ("attest shown --caption first", 3, "receipt"),
         ("attest shown --caption better", 8, r#"readers now see: trusted, "better", which replaced "first""#),
-        ("withdraw shown --reason staged", 10, r#"readers now see: withdrawn, "staged""#),
+        ("withdraw shown --reason staged", 9, r#"readers now see: withdrawn, "staged""#),
     ]
     .into_iter()
     .all(|(line, round_trips, words)| {

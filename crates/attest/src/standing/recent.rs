@@ -51,31 +51,30 @@ impl Recent {
         self.memory().new_files.contains(file)
     }
 
-    /// Returns what the verdicts on some files need, if the log has only the remembered entries about them.
+    /// Returns what the verdicts on some files need, if the log has only the remembered entries about them. The needs
+    /// that take several requests come first.
     pub(crate) fn needs_of_verdicts(&self, files: &[Digest]) -> Vec<Need> {
         let entries = self.memory().entries.clone();
         let mut needs: Vec<_> = files.iter().copied().map(Need::List).collect();
+        let mut single_requests = Vec::new();
         let mut withdrawable = BTreeSet::new();
         for (index, attestation) in &entries {
             let sizes = public_files_in(attestation);
             if sizes.iter().any(|size| files.contains(size)) {
                 let subject = withdrawal_subject(attestation);
                 withdrawable.insert(subject);
+                needs.extend([Need::Key(attestation.attestor().key().into()), Need::List(subject)]);
                 needs.extend(sizes.into_iter().map(Need::List));
-                needs.extend([
-                    Need::Entry(*index),
-                    Need::List(subject),
-                    Need::Key(attestation.attestor().key().into()),
-                    Need::Receipt(Entry::Attestation(attestation.clone()).leaf_hash()),
-                ]);
+                let leaf = Entry::Attestation(attestation.clone()).leaf_hash();
+                single_requests.extend([Need::Entry(*index), Need::Receipt(leaf)]);
             }
         }
         for (index, attestation) in &entries {
             if digests_in(attestation).iter().any(|subject| withdrawable.contains(subject)) {
-                needs.push(Need::Entry(*index));
+                single_requests.push(Need::Entry(*index));
             }
         }
-        needs
+        [needs, single_requests].concat()
     }
 }
 

@@ -6,9 +6,11 @@ use std::{
     rc::Rc,
 };
 
-use jurat_log::{Attestation, MAX_RECEIPT_BYTES, Receipt, Subject, validate_attestation};
+use jurat_log::{
+    Attestation, MAX_RECEIPT_BYTES, Receipt, Subject, internal::withdrawal_subject, validate_attestation,
+};
 use jurat_verify::internal::{
-    Evidence, PhotoStatement,
+    Evidence, Need, PhotoStatement,
     evidence::privacy::Private,
     statement::{Nature, is_renamed, signed_name},
 };
@@ -101,22 +103,29 @@ impl AttestedFile {
     /// Returns true if the file was attested privately, and no receipt at hand has published this digest.
     pub(super) fn is_secret(&self, digest: &Digest) -> bool {
         let manifest = self.private.manifest_of_path(&self.path).or(self.private.manifest_of_content(digest));
-        manifest.is_some() && !self.is_published(digest)
+        manifest.is_some() && !self.held().any(|held| held.publishes(digest))
     }
 
-    /// Returns the digest of the file's content, if a receipt at hand has published it.
-    pub(super) fn published_digest(&self) -> Option<Digest> {
-        self.digest.filter(|digest| self.is_published(digest))
-    }
-
-    fn is_published(&self, digest: &Digest) -> bool {
-        self.held().any(|held| {
-            validate_attestation(&held.attestation).is_ok_and(|statement| statement.subject(digest).is_some())
-        })
+    /// Returns the look-ups that follow from the receipts at hand. They name only what these receipts have published.
+    pub(super) fn needs(&self) -> Vec<Need> {
+        let Some(digest) = self.digest else { return Vec::new() };
+        let needs_of = |held: &Held| {
+            [
+                Need::Proof(digest),
+                Need::Key(held.attestation.attestor().key().into()),
+                Need::List(withdrawal_subject(&held.attestation)),
+                Need::Entry(held.receipt.index().value()),
+            ]
+        };
+        self.held().filter(|held| held.publishes(&digest)).flat_map(needs_of).collect()
     }
 }
 
 impl Held {
+    fn publishes(&self, digest: &Digest) -> bool {
+        validate_attestation(&self.attestation).is_ok_and(|statement| statement.subject(digest).is_some())
+    }
+
     fn read(path: &Path) -> Result<Self, Failure> {
         Self::of_bytes(path, files::read_up_to(path, MAX_RECEIPT_BYTES + 1, "receipt")?)
     }

@@ -137,7 +137,7 @@ impl Lookup {
 /// Fetches the tiles on a tree's right edge, and the record with which every question about a key begins. That proof
 /// also makes the node keep this size's proofs cheap, although the next may come only after a large file is hashed.
 ///
-/// Only the first request of each need goes with them, so that all take one round trip. Returns false if one of those
+/// The first request of each need goes with them, as far as all fit into one round trip. Returns false if one of those
 /// has failed.
 pub(super) fn for_opening(
     tiles: &Tiles,
@@ -167,9 +167,14 @@ pub(super) fn for_opening(
         }
     };
 
-    let others: BTreeSet<_> =
-        needs.iter().chain([&Need::Proof(start)]).flat_map(|need| need.requests(size)).collect();
-    let results = in_parallel(OPEN_REQUESTS, edge.union(&others).collect(), |some| {
+    let mut requests: BTreeSet<_> = tiles_above(size.value(), size).map(Request::of_hashes).collect();
+    requests.insert(Request::Proof(start));
+    for request in needs.iter().flat_map(|need| need.requests(size)) {
+        if requests.len() < OPEN_REQUESTS {
+            requests.insert(request);
+        }
+    }
+    let results = in_parallel(OPEN_REQUESTS, Vec::from_iter(&requests), |some| {
         // A thread stops at its first failure, since each may take a timeout.
         vec![some.into_iter().map(fetch).find(|result| *result != Ok(true)).unwrap_or(Ok(true))]
     });
