@@ -131,7 +131,7 @@ fn scattered_files_cost_no_bundles_and_hidden_text_stays_out_of_packs() {
     scene.folder("archive", FILES);
     let mut indexes = Vec::new();
     for file in 0..FILES {
-        let attested = scene.run("desk", &format!("attest archive/{file} --caption words-{file} --json"));
+        let attested = scene.run("desk", &format!("attest archive/{file} --caption words --json"));
         indexes.push(attested.success().json()["index"].as_u64().unwrap());
         scene.log_all((0..256).map(|number| ("other".into(), format!("{file} {number}"))));
     }
@@ -141,7 +141,7 @@ fn scattered_files_cost_no_bundles_and_hidden_text_stays_out_of_packs() {
         let [traffic] = scene.traffic(0, [line]);
         assert!(bundles(&traffic) == 0 && traffic.bytes < FILES * 16_000 + 10_000, "{traffic:#?}");
     }
-    let [again] = scene.traffic(0, ["attest -r archive --caption words-0"]);
+    let [again] = scene.traffic(0, ["attest -r archive --caption words"]);
     assert_eq!(bundles(&again), 0, "{again:#?}");
 
     scene

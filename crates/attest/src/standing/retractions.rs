@@ -41,12 +41,13 @@ impl Revival {
         match self {
             Self::Announced => forewarnings(&Reader::about(council, attestation), file, attestation),
             Self::Prevented if Plain::of(attestation).is_some_and(|plain| plain.caption.is_some()) => {
+                let samples = &first[..first.len().min(MAX_SAMPLES)];
                 // The sieve reports a log that can't be asked.
-                let reader = Reader::of(council);
+                let reader =
+                    Reader::of(council).holding(samples.iter().flat_map(|it| it.place.entries()).cloned());
                 if reader.enrolment_of(attestation.attestor()) != Ok(None) {
                     return Vec::new();
                 }
-                let samples = &first[..first.len().min(MAX_SAMPLES)];
                 let ask = |log: &NodeLog| {
                     Ok(samples.iter().find_map(|it| log.not_enrolled(&it.file, &it.attestation)))
                 };

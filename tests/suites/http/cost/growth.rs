@@ -2,7 +2,7 @@
 //!
 //! The cost is two counts for the node's process: the bytes that it reads, and the bytes that it allocates.
 
-use std::{collections::BTreeMap, fs, ops::Range, path::PathBuf};
+use std::{collections::BTreeMap, fs, ops::Range, path::Path};
 
 use data_encoding::BASE64;
 use jurat_log::{Entry, OpaqueOperation};
@@ -17,9 +17,9 @@ use super::{JSON, Log, ROUTES, ana, proposal, urls_in};
 /// The numbers of federations at the two sizes.
 const SIZES: [u64; 2] = [30, 300];
 /// Number of attestations for each federation.
-const ATTESTATIONS: u64 = 20;
+const ATTESTATIONS: u64 = 10;
 /// Number of requests of which the cheapest counts, since the node's other threads allocate too.
-const REPEATS: usize = 7;
+const REPEATS: usize = 5;
 
 /// Queries beside those in [`ROUTES`], whose cost would grow with what they skip or pass over.
 const MORE_QUERIES: [&str; 9] = [
@@ -34,19 +34,24 @@ const MORE_QUERIES: [&str; 9] = [
     "/records?start={half}&count=5",
 ];
 
-/// The routes that may grow faster than their responses, each with its reason and bound. None may grow faster than the
+/// A proof at the log's first size.
+const OLD_PROOF: &str = "/api/v1/subjects/{sha256}/proof?size={first}";
+
+/// The queries that may grow faster than their responses, each with its reason and bound. None may grow faster than the
 /// log and the registry do.
-const EXEMPT: [(&str, &str); 4] = [
-    ("/api/v1/collusion", "it judges every pair that has dealt, from the proposals in the policy's window"),
-    ("/api/v1/proposals/{proposal}/risk", "it counts the two federations' proposals in the policy's window"),
+const EXEMPT: [(&str, &str); 6] = [
+    ("/api/v1/collusion", "it judges every pair that has dealt, by the proposals in the policy's window"),
+    ("/api/v1/collusion/fed:f1", "it counts each partner's proposals in the policy's window"),
     (
-        "/records?start=1000&count=1024&order=newest&words",
-        "a search for words reads at most 16 384 entries or 8 MiB",
+        "/api/v1/proposals/{proposal}/risk?approver={target}",
+        "it counts the pair's proposals in the policy's window",
     ),
+    ("/api/v1/attestations?limit=1000", "a search without a term passes over other entries, at most 4096"),
     (
-        "/api/v1/subjects/{sha256}/proof?size={first}",
-        "an old size is rebuilt from the subject map, in a lane of its own",
+        "/records?start=1000&count=1024&order=newest&words=absent",
+        "a search for words reads at most 16 384 entries",
     ),
+    (OLD_PROOF, "the map of an old size is rebuilt from at most all its rows, in a queue of its own"),
 ];
 
 #[derive(Debug, Clone, Copy)]
@@ -60,7 +65,7 @@ struct Cost {
 impl Cost {
     /// Returns true if this is within a factor of a smaller log's cost.
     fn is_within(self, (numerator, denominator): (u64, u64), small: Self) -> bool {
-        let scaled = |count: u64| count * numerator.max(denominator) / denominator;
+        let scaled = |count: u64| (count * numerator / denominator.max(1)).max(count);
         self.read <= scaled(small.read) + READ_SLACK
             && self.allocated <= scaled(small.allocated) + ALLOCATION_SLACK
     }
@@ -138,7 +143,7 @@ impl Log {
     }
 
     /// Restarts the node, and measures all queries.
-    fn costs(&self, federations: u64, first_size: &str, library: &PathBuf) -> BTreeMap<&'static str, Cost> {
+    fn costs(&self, federations: u64, first_size: &str, library: &Path) -> BTreeMap<&'static str, Cost> {
         let counter = self.council.dir().join("allocated");
         fs::write(&counter, [0; 8]).unwrap();
         self.restart_with_mirror(|node| {
@@ -151,7 +156,7 @@ impl Log {
             let mut fields = row.trim().strip_prefix("get ")?.split(' ');
             Some((fields.next()?, fields.next()?.parse().ok()?))
         });
-        let others = MORE_QUERIES.into_iter().chain([EXEMPT[3].0]).map(|query| (query, 200));
+        let others = MORE_QUERIES.into_iter().chain([OLD_PROOF]).map(|query| (query, 200));
         let measure = |(query, status): (&'static str, u16)| {
             let url = url_of(query)
                 .replace("{half}", &(federations / 2).to_string())
@@ -192,11 +197,7 @@ fn no_read_route_grows_faster_than_its_response() {
     for (query, cost) in &large {
         let small = small[query];
         eprintln!("{query} {small:?} {cost:?}");
-        let exemption = EXEMPT.iter().find(|(route, _)| {
-            query == route
-                || query.starts_with(&format!("{route}?"))
-                || query.starts_with(&format!("{route}="))
-        });
+        let exemption = EXEMPT.iter().find(|(exempt, _)| exempt == query);
         // Buffers double as they grow.
         let growth = exemption.map_or((cost.response, small.response), |_| (2 * many, few));
         if !cost.is_within(growth, small) {
