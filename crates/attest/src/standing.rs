@@ -261,11 +261,8 @@ impl Repetitions {
         if self.first.is_empty() {
             return Vec::new();
         }
-        let mut reader = Reader::of(council);
-        // A lone file's bundle has been read already.
-        if self.first.len() > 1 {
-            reader = reader.holding(self.first.iter().map(|it| (it.index, it.attestation.clone())));
-        }
+        let reader =
+            Reader::of(council).holding(self.first.iter().map(|it| (it.index, it.attestation.clone())));
         let needs = self.first.iter().flat_map(|Repetition { index, attestation, .. }| {
             let file = Plain::of(attestation).and_then(|plain| plain.digests.first().copied());
             [Need::Entry(*index), Need::List(withdrawal_subject(attestation))]

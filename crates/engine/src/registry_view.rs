@@ -5,7 +5,7 @@
 //! queues them. Readers apply them before they read.
 //!
 //! An update waits for the copy's readers, and later readers wait for the update. Admission therefore has a copy of its
-//! own, which nobody holds for long.
+//! own, which no query holds.
 
 use std::sync::{Mutex, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 

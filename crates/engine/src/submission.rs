@@ -336,7 +336,7 @@ impl Handle {
         if are_kept.await.map_err(|_| Stopping)? { Ok(()) } else { Err(SubmitError::Overloaded) }
     }
 
-    /// Checks operations outside any batch, which they would hold up while they wait for the registry's readers.
+    /// Checks operations outside any batch, which they would hold up while they wait for the registry.
     async fn pass_on_operations(&self, entries: Vec<EntryBytes>) -> Result<Refusals, SubmitError> {
         let turn = self.turns.take(&entries).await;
         let admission = self.admission.clone();

@@ -5,13 +5,8 @@ mod opinion;
 use std::{fmt, sync::Arc, time::SystemTime};
 
 use crate::{
-    Anchor, Failure, Source, Verifier, Warning,
-    advice::Advice,
-    anchor::history_at,
-    lookup::{Lookup, Need},
-    source::SharedSource,
-    statement::unix_millis,
-    view::{Candidate, View},
+    Anchor, Failure, Source, Verifier, Warning, advice::Advice, anchor::history_at, lookup::Lookup,
+    source::SharedSource, statement::unix_millis, view::View,
 };
 
 /// A log at its latest checkpoint, from [`Verifier::replay`] or [`Verifier::ask`]. One serves many files, for up to an
@@ -125,8 +120,8 @@ impl Verifier {
 
     fn ask_shared(&mut self, source: SharedSource) -> Log {
         self.open(source.clone(), false, |view, _| {
-            let open = |node: &Candidate| Ok((view.open_for(node, &[Need::Redactions])?, node.rank));
-            let (lookup, rank) = view.read(open, |(lookup, _)| lookup.lag().is_none())?;
+            let (lookup, rank) =
+                view.read(|node| Ok((view.open(node)?, node.rank)), |(lookup, _)| lookup.lag().is_none())?;
             Ok(Log { view: Some((view, rank)), source: Some(source), ..Log::new(Ok(lookup), false) })
         })
     }

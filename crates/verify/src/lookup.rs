@@ -160,7 +160,7 @@ impl Lookup {
         };
         let mut has_failed = false;
         if is_trusted(&note, anchor) {
-            has_failed = !prefetch::for_opening(&tiles, &node, &redactions, &note, needs)?;
+            has_failed = !prefetch::for_opening(&tiles, &node, &note, needs)?;
         }
         let mut lookup = Self::at(tiles, node, &note, anchor)?;
         lookup.has_prefetch_failed.set(has_failed);

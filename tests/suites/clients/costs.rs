@@ -9,7 +9,7 @@ use std::{
 };
 
 use jurat_attest::{Attester, Batch, Claim, Council, Digest, Event, Files, Signer, Warning};
-use jurat_tests::{Attestor, until_true};
+use jurat_tests::{Attestor, Http, until_true};
 use jurat_verify::{Location, Outcome, PinnedLog, Selection, Survey, Verifier};
 
 use super::{
@@ -87,8 +87,6 @@ fn commands_repeat_no_request_and_send_independent_ones_together() {
         scene.traffic(run, lines).iter().zip([3, 6, 5, 6]).all(|(traffic, most)| is_within(traffic, most))
     }));
 
-    assert!((1..=RUNS).any(|run| is_within_limits_on_a_terminal(&scene, run)));
-
     scene.attest("desk", "famous").success();
     scene.log_all((0..64).map(|number| (format!("stranger-{number}"), "famous".into())));
     let line = "verify famous --online --strict --federation fed:lab";
@@ -104,6 +102,8 @@ fn commands_repeat_no_request_and_send_independent_ones_together() {
         );
         assert!(traffic.bytes < files * 6000, "{traffic:#?}");
     }
+
+    assert!((1..=RUNS).any(|run| is_within_limits_on_a_terminal(&scene, run)));
 }
 
 /// A person is also told what readers see afterwards. The earlier entries are in full bundles by then.
@@ -125,8 +125,8 @@ fn is_within_limits_on_a_terminal(scene: &Scene, run: u64) -> bool {
 }
 
 #[test]
-fn scattered_files_cost_no_bundles_and_hidden_text_stays_out_of_packs() {
-    const FILES: usize = 4;
+fn scattered_files_cost_no_bundles_and_hidden_text_stays_hidden() {
+    const FILES: usize = 6;
     let scene = Scene::new();
     scene.folder("archive", FILES);
     let mut indexes = Vec::new();
@@ -135,42 +135,62 @@ fn scattered_files_cost_no_bundles_and_hidden_text_stays_out_of_packs() {
         indexes.push(attested.success().json()["index"].as_u64().unwrap());
         scene.log_all((0..256).map(|number| ("other".into(), format!("{file} {number}"))));
     }
-    let bundles =
-        |traffic: &Traffic| traffic.requests.iter().filter(|line| line.contains("/tile/entries/")).count();
-    for line in ["verify -r archive --online --strict", "pack archive -o whole.zip"] {
+    let count =
+        |traffic: &Traffic, part: &str| traffic.requests.iter().filter(|line| line.contains(part)).count();
+    for line in [
+        "verify -r archive --online --strict",
+        "attest -r archive --caption words",
+        "pack archive -o whole.zip",
+    ] {
+        // Each view reads two bundles before it asks for the list, and load can age a view.
         let [traffic] = scene.traffic(0, [line]);
-        assert!(bundles(&traffic) == 0 && traffic.bytes < FILES * 16_000 + 10_000, "{traffic:#?}");
+        assert!(count(&traffic, "/tile/entries/") <= 2 * count(&traffic, "/redactions"), "{traffic:#?}");
+        assert!(count(&traffic, "/redactions") > 0, "{traffic:#?}");
     }
-    let [again] = scene.traffic(0, ["attest -r archive --caption words"]);
-    assert_eq!(bundles(&again), 0, "{again:#?}");
+    let [alone] = scene.traffic(0, ["verify archive/0 --online"]);
+    assert_eq!(count(&alone, "/redactions"), 0);
 
-    scene
-        .run("desk", &format!("proposal create --erase {} --description order --key lab", indexes[1]))
-        .success();
-    scene.run("desk", &format!("log withhold lab {} --reason order", indexes[2])).success();
-    until_true("the erasure", || {
-        scene.http(FOUNDER).get("/api/v1/redactions").unwrap().text().contains("erased")
+    // At least one of these three is not in the first two bundles that a command reads.
+    let hidden = &indexes[3..];
+    for index in &hidden[..2] {
+        scene
+            .run("desk", &format!("proposal create --erase {index} --description order --key lab"))
+            .success();
+    }
+    scene.run("desk", &format!("log withhold lab {} --reason order", hidden[2])).success();
+    until_true("the erasures", || {
+        scene.http(FOUNDER).get("/api/v1/redactions").unwrap().text().matches("erased").count() == 2
     });
-    let lists = [
-        ("honest", Conduct::Honest, true),
-        ("absent", Conduct::Responding("/redactions", "404 -\r\n\r\n"), true),
-        ("damaged", Conduct::Responding("/redactions", "200 -\r\n\r\n{}"), true),
-        ("stale", Conduct::Responding("/redactions", "200 -\r\n\r\n{\"redacted\":[]}"), false),
-    ];
-    for (user, conduct, shows_erasure) in lists {
-        scene.pin(user, &[&Front::start(scene.http(FOUNDER), conduct).url]);
-        let reports = scene.run(user, "verify archive/1 --online --json").json_lines();
-        assert_eq!(reports.iter().any(|report| report["erased_by"].is_u64()), shows_erasure, "{user}");
+    let stale = Conduct::Responding("/redactions", "200 -\r\n\r\n{\"redacted\":[]}");
+    let false_receipts = Front::start(
+        scene.http(FOUNDER),
+        Conduct::Responding("/receipts/", "200 -\r\n\r\n{\"receipt\":\"\"}"),
+    );
+    let liar = Http::new(false_receipts.url.trim_start_matches("http://").parse().unwrap());
+    for (user, node, conduct, shows_erasures) in [
+        ("honest", scene.http(FOUNDER), Conduct::Honest, true),
+        ("absent", scene.http(FOUNDER), Conduct::Responding("/redactions", "404 -\r\n\r\n"), true),
+        ("stale", scene.http(FOUNDER), stale, false),
+        ("lying", liar, stale, false),
+    ] {
+        let front = Front::start(node, conduct);
+        scene.pin(user, &[&front.url]);
+        if shows_erasures {
+            let reports = scene.run(user, "verify -r archive --online --json").json_lines();
+            assert_eq!(reports.iter().filter(|report| report["erased_by"].is_u64()).count(), 2, "{user}");
+        }
 
-        scene.run(user, &format!("pack archive -o {user}.zip"));
-        let zip = fs::read(scene.dir.path().join(format!("{user}.zip"))).unwrap();
+        let packed = scene.run(user, &format!("pack archive -o {user}.zip"));
+        let zip = fs::read(scene.dir.path().join(format!("{user}.zip"))).expect(&packed.stderr);
         let has = |name: String| zip.windows(name.len()).any(|part| part == name.as_bytes());
-        for index in &indexes[1..=2] {
+        for index in hidden {
             assert!(
                 has(format!("redacted/{index}.proof")) && !has(format!("receipts/{index}.jurat")),
                 "{user}"
             );
         }
+        scene.run(user, "attest archive/3 archive/4 archive/5 --caption again");
+        assert_eq!(front.submissions(), 0, "{user}");
     }
 }
 

@@ -111,9 +111,15 @@ impl<'a> Sieve<'a> {
         let council = self.council;
         let pasts = BTreeMap::from_iter(in_parallel(MAX_ASKERS, Vec::from_iter(doubtful), |some| {
             let places = some.iter().flat_map(|(_, copies)| copies).map(|it| &it.place);
-            let reader = Reader::new(council, view.clone()).holding(places.flat_map(Place::entries).cloned());
+            let with_receipts =
+                Reader::new(council, view.clone()).holding(places.flat_map(Place::entries).cloned());
+            let without_receipts = Reader::new(council, view.clone());
             let past_of = |(files, copies): (_, Vec<&Prepared>)| {
-                Some((files, Past::of(&reader, &copies.last()?.attestation)))
+                // A receipt hides an erasure that the node fails to list. That is harmless only if nothing new is logged.
+                let is_repeated =
+                    copies.iter().all(|it| it.place.statements().any(|known| *known == it.attestation));
+                let reader = if is_repeated { &with_receipts } else { &without_receipts };
+                Some((files, Past::of(reader, &copies.last()?.attestation)))
             };
             some.into_iter().filter_map(past_of).collect()
         }));

@@ -7,15 +7,14 @@ use super::Lookup;
 
 impl Lookup {
     /// Offers the attestation that a receipt places at an index. It is used only if the checkpoint has it there, and the
-    /// node doesn't list it as withheld or erased.
+    /// node doesn't list it as withheld or erased. That list is only the node's word.
     pub fn offer(&self, index: u64, attestation: &Attestation) {
         self.at_hand.borrow_mut().insert(index, Entry::Attestation(attestation.clone()).encode());
     }
 
     /// Returns false if the node's list of redactions was read, and lacks an entry.
     pub(crate) fn may_be_redacted(&self, index: u64) -> bool {
-        let listed = self.redactions.as_ref().and_then(|redactions| redactions.listed());
-        listed.is_none_or(|listed| listed.contains(&index))
+        self.redactions.as_ref().is_none_or(|redactions| redactions.may_have(index))
     }
 
     /// Returns true if the checkpoint has this leaf at an index. That takes a tile of hashes, but no bundle.

@@ -8,7 +8,7 @@ use jurat_crypto::Digest;
 use jurat_log::{Checkpoint, Fetch as _, MAX_ENTRY_BYTES, Note, TILE_WIDTH, TileCoord, TileKind, TreeSize};
 use jurat_trust::{KeyBytes, internal::Topic};
 
-use super::{Claims, Lookup, Node, Prover, Records, Redactions};
+use super::{Claims, Lookup, Node, Prover, Records};
 use crate::{
     Failure,
     threads::{OPEN_REQUESTS, in_parallel},
@@ -36,8 +36,6 @@ pub enum Need {
     Key(KeyBytes),
     /// The receipt of the entry with a leaf hash.
     Receipt(Digest),
-    /// The list of withheld and erased entries.
-    Redactions,
 }
 
 impl Need {
@@ -60,7 +58,6 @@ impl Need {
             Self::List(subject) => vec![Request::List(subject)],
             Self::Key(key) => vec![Request::Key(key)],
             Self::Receipt(leaf) => vec![Request::Receipt(leaf)],
-            Self::Redactions => vec![Request::Redactions],
         }
     }
 }
@@ -73,7 +70,6 @@ enum Request {
     List(Digest),
     Key(KeyBytes),
     Receipt(Digest),
-    Redactions,
 }
 
 impl Request {
@@ -96,7 +92,6 @@ impl Lookup {
         let node = &self.node;
         let tiles = &self.log.source;
         let checkpoint = &self.log.checkpoint;
-        let redactions = self.redactions.as_deref();
         let prover = Prover::new(node.clone(), &self.log);
         let successes = in_parallel(OPEN_REQUESTS, Vec::from_iter(requests), |requests| {
             let prover = prover.clone();
@@ -109,11 +104,6 @@ impl Lookup {
                 Request::List(subject) => node.entries_about(subject, None, checkpoint).is_ok(),
                 Request::Key(key) => records.membership(key).is_some() || !records.has_failed(),
                 Request::Receipt(leaf) => tiles.receipt(leaf).is_ok(),
-                Request::Redactions => {
-                    // A source without a list has not failed.
-                    redactions.and_then(Redactions::listed);
-                    true
-                }
             };
             vec![requests.iter().all(succeeds)]
         });
@@ -139,13 +129,7 @@ impl Lookup {
 ///
 /// The first request of each need goes with them, as far as all fit into one round trip. Returns false if one of those
 /// has failed.
-pub(super) fn for_opening(
-    tiles: &Tiles,
-    node: &Node,
-    redactions: &Redactions,
-    note: &Note,
-    needs: &[Need],
-) -> Result<bool, Failure> {
+pub(super) fn for_opening(tiles: &Tiles, node: &Node, note: &Note, needs: &[Need]) -> Result<bool, Failure> {
     let Ok(checkpoint) = Checkpoint::parse(note.text()) else { return Ok(true) };
     let size = checkpoint.size();
     let start = standing_subject(&Topic::Start);
@@ -161,10 +145,6 @@ pub(super) fn for_opening(
         }
         Request::Key(key) => Ok(node.proof(&standing_subject(&Topic::Key(*key)), &checkpoint).is_ok()),
         Request::Receipt(leaf) => Ok(tiles.receipt(leaf).is_ok()),
-        Request::Redactions => {
-            redactions.listed();
-            Ok(true)
-        }
     };
 
     let mut requests: BTreeSet<_> = tiles_above(size.value(), size).map(Request::of_hashes).collect();

@@ -4,7 +4,7 @@ use data_encoding::BASE64;
 use jurat_api::internal::{LastEntry, SubjectAnswer};
 use jurat_council::internal::standing_in;
 use jurat_crypto::Digest;
-use jurat_log::{Entry, InclusionProof, LeafIndex, Note, SubjectEntries, TILE_WIDTH};
+use jurat_log::{Checkpoint, Entry, InclusionProof, LeafIndex, Note, SubjectEntries, TILE_WIDTH, leaf_hash};
 use jurat_trust::internal::Standing;
 
 use super::Node;
@@ -22,34 +22,46 @@ pub(crate) struct Prover {
     node: Node,
     tiles: Tiles,
     note: Note,
-    size: u64,
+    checkpoint: Checkpoint,
+}
+
+/// Returns the record in an entry, if its proof leads to a checkpoint.
+pub(super) fn record_in(proven: &LastEntry, checkpoint: &Checkpoint) -> Option<Standing> {
+    let entry = BASE64.decode(proven.entry.as_ref()?.as_bytes()).ok()?;
+    let hashes = proven.hashes.iter().map(|hash| hash.parse().ok()).collect::<Option<_>>()?;
+    let index = LeafIndex::new(proven.index).ok()?;
+    InclusionProof::new(hashes)
+        .ok()?
+        .verify(index, checkpoint.size(), &leaf_hash(&entry), checkpoint.root())
+        .ok()?;
+    standing_in(&entry)
 }
 
 impl Prover {
     pub(crate) fn new(node: Node, log: &OpenedLog) -> Self {
-        Self { node, tiles: log.source.clone(), note: log.note.clone(), size: log.size().value() }
+        Self { node, tiles: log.source.clone(), note: log.note.clone(), checkpoint: log.checkpoint.clone() }
     }
 
     /// Asks about a subject. If an earlier record can't be had, only a federation's end stays unproven.
     pub(crate) fn ask(&self, subject: &Digest) -> Result<SubjectAnswer, Failure> {
-        let mut answer = self.node.proof_at(subject, self.size)?;
-        answer.before.truncate(SubjectAnswer::MAX_BEFORE);
-        // Older nodes send only the last record.
-        if answer.before.is_empty() {
-            while answer.before.len() < SubjectAnswer::MAX_BEFORE
-                && let Some(later) = answer.before.last().or(answer.last.as_ref())
-                && let Some(record) = self.before(subject, later)
-            {
-                answer.before.push(record);
-            }
+        let mut answer = self.node.proof(subject, &self.checkpoint)?;
+        let mut offered = std::mem::take(&mut answer.before).into_iter();
+        let is_older_node = offered.len() == 0;
+        // A pack keeps the answer, so it gets only entries that are in the log.
+        while answer.before.len() < SubjectAnswer::MAX_BEFORE
+            && let Some(later) = answer.before.last().or(answer.last.as_ref())
+            && record_in(later, &self.checkpoint).is_some_and(|record| record.has_ended())
+            && let Some(earlier) = if is_older_node { self.before(subject, later) } else { offered.next() }
+            && record_in(&earlier, &self.checkpoint).is_some()
+        {
+            answer.before.push(earlier);
         }
         Ok(answer)
     }
 
-    /// Returns the record before one that says that its federation has ended. The node is asked about the log without
+    /// Returns the record before another, from a node that sends only the last one. It is asked about the log without
     /// the later record's batch, which may make it scan its subject map.
     fn before(&self, subject: &Digest, later: &LastEntry) -> Option<LastEntry> {
-        standing_in(&BASE64.decode(later.entry.as_ref()?.as_bytes()).ok()?).filter(Standing::has_ended)?;
         if later.earlier == SubjectEntries::chain(None, &[]).to_string() {
             return None;
         }

@@ -7,9 +7,9 @@ use std::{
 
 use data_encoding::BASE64;
 use jurat_api::internal::{LastEntry, SubjectAnswer};
-use jurat_council::internal::{standing_in, standing_subject};
+use jurat_council::internal::standing_subject;
 use jurat_crypto::Digest;
-use jurat_log::{BatchStamp, Checkpoint, InclusionProof, LeafIndex, SubjectEntries, UnixMillis, leaf_hash};
+use jurat_log::{BatchStamp, Checkpoint, LeafIndex, SubjectEntries, UnixMillis};
 use jurat_trust::{
     FederationId, KeyBytes, KeyReport, OrderedTime, Registry, RulesVersion, Status, Voucher,
     internal::{KeyRecord, Standing, Topic},
@@ -18,6 +18,7 @@ use jurat_trust::{
 use super::{
     keys::{Membership, ending_at},
     node::entries_in,
+    record_proof::record_in,
 };
 use crate::Failure;
 
@@ -164,7 +165,7 @@ impl Records {
         };
         let last = last?;
         let index = LeafIndex::new(last.index).ok()?;
-        let record = self.included(&last, index).filter(|record| record.topic() == *topic);
+        let record = record_in(&last, &self.checkpoint).filter(|record| record.topic() == *topic);
         let end = self.end(topic, &last, &before);
         entries.end_with(last.earlier.parse().ok()?, index).then(|| Last::At {
             index: last.index,
@@ -180,21 +181,14 @@ impl Records {
             let index = LeafIndex::new(entry.index).ok()?;
             let chain = SubjectEntries::chain(Some(entry.earlier.parse().ok()?), &[index]);
             let is_next = later.earlier.parse::<Digest>().ok()? == chain;
-            let record = self.included(entry, index).filter(|record| is_next && record.topic() == *topic)?;
+            let record =
+                record_in(entry, &self.checkpoint).filter(|record| is_next && record.topic() == *topic)?;
             if !record.has_ended() {
                 return Some(later.index);
             }
             later = entry;
         }
         None
-    }
-
-    fn included(&self, last: &LastEntry, index: LeafIndex) -> Option<Standing> {
-        let entry = BASE64.decode(last.entry.as_ref()?.as_bytes()).ok()?;
-        let hashes = last.hashes.iter().map(|hash| hash.parse().ok()).collect::<Option<_>>()?;
-        let proof = InclusionProof::new(hashes).ok()?;
-        proof.verify(index, self.checkpoint.size(), &leaf_hash(&entry), self.checkpoint.root()).ok()?;
-        standing_in(&entry)
     }
 
     fn proves_fifth_rules(&self, input: &str) -> bool {

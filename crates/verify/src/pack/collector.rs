@@ -362,17 +362,18 @@ fn read_kept(kept: &Kept, index: u64) -> impl Iterator<Item = Vec<u8>> {
     contents.map(|bytes| files::restore_signed(bytes, files::is_receipt))
 }
 
-/// Lets a receipt at hand save the bundle of its entry. The node must still serve the entry's receipt, so that a list of
-/// redactions that is stale or false can't bring erased text into a pack.
+/// Lets a receipt at hand save the bundle of its entry. The node must still serve the entry in a receipt of its own, so
+/// that a list of redactions that is stale or false can't bring erased text into a pack.
 fn offer_kept(lookup: &Lookup, kept: &Kept, index: u64) {
-    let is_served = |attestation: &Attestation| {
-        let leaf = Entry::Attestation(attestation.clone()).leaf_hash();
-        !lookup.may_be_redacted(index)
-            && lookup.has_leaf(index, &leaf)
-            && matches!(lookup.log.source.receipt(&leaf), Ok(Some(_)))
-    };
     let attestation_in =
         |bytes: Vec<u8>| Attestation::from_envelope(Receipt::parse(&bytes).ok()?.extra()).ok();
+    let is_served = |attestation: &Attestation| {
+        let leaf = Entry::Attestation(attestation.clone()).leaf_hash();
+        let served = || attestation_in(lookup.log.source.receipt(&leaf).ok()??.into_bytes());
+        !lookup.may_be_redacted(index)
+            && lookup.has_leaf(index, &leaf)
+            && served().as_ref() == Some(attestation)
+    };
     if let Some(attestation) = read_kept(kept, index).filter_map(attestation_in).find(is_served) {
         lookup.offer(index, &attestation);
     }

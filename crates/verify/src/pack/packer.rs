@@ -26,7 +26,7 @@ use crate::{
     anchor::history_at,
     evidence::{Evidence, sidecar::MANIFEST_SUFFIX},
     files,
-    lookup::{Lookup, Need},
+    lookup::Lookup,
     manifest::paths,
     names,
     report::Report,
@@ -157,7 +157,7 @@ impl Packer {
         let (view, anchor, history) = self.open(&source)?;
         let verifier = Verifier::new(anchor.clone());
         let pack_at = |node: &Candidate| {
-            let lookup = view.open_for(node, &[Need::Redactions])?;
+            let lookup = view.open(node)?;
             lookup.lag().map_or(Ok(()), Err)?;
             let contents =
                 Contents { history: history.to_json().into(), ..ask(lookup, &anchor, &selection, report)? };

@@ -14,6 +14,8 @@ use serde_json::json;
 
 use super::{JSON, Log, ROUTES, ana, proposal, urls_in};
 
+/// The file in which the node counts its allocations. It is mapped, and so must not be truncated.
+const COUNTER: &str = "allocated";
 /// The numbers of federations at the two sizes.
 const SIZES: [u64; 2] = [30, 300];
 /// Number of attestations for each federation.
@@ -72,7 +74,7 @@ impl Cost {
 }
 
 /// Bytes that a request may read more, for the further levels of tiles and search tables.
-const READ_SLACK: u64 = 64 << 10;
+const READ_SLACK: u64 = 32 << 10;
 /// Bytes that a request may allocate more. A set of all federations takes more than that.
 const ALLOCATION_SLACK: u64 = 2 << 10;
 
@@ -144,8 +146,7 @@ impl Log {
 
     /// Restarts the node, and measures all queries.
     fn costs(&self, federations: u64, first_size: &str, library: &Path) -> BTreeMap<&'static str, Cost> {
-        let counter = self.council.dir().join("allocated");
-        fs::write(&counter, [0; 8]).unwrap();
+        let counter = self.council.dir().join(COUNTER);
         self.restart_with_mirror(|node| {
             _ = node.env("LD_PRELOAD", library).env("COUNT_ALLOCATIONS_IN", &counter)
         });
@@ -185,6 +186,9 @@ fn no_read_route_grows_faster_than_its_response() {
     let library = preload("allocations");
     let log = Log::start("limited");
     let first_size = log.attest(&ana().attest("file")).json()["log_size"].to_string();
+    fs::write(log.council.dir().join(COUNTER), [0; 8]).unwrap();
+    // The longest page of records is then full at both sizes.
+    log.log_all((0..450).map(|number| Entry::Attestation(ana().attest(&format!("early {number}")))));
     let [few, many] = SIZES;
     log.grow(0..few);
     let small = log.costs(few, &first_size, &library);
@@ -196,7 +200,6 @@ fn no_read_route_grows_faster_than_its_response() {
     let mut complaints = Vec::new();
     for (query, cost) in &large {
         let small = small[query];
-        eprintln!("{query} {small:?} {cost:?}");
         let exemption = EXEMPT.iter().find(|(exempt, _)| exempt == query);
         // Buffers double as they grow.
         let growth = exemption.map_or((cost.response, small.response), |_| (2 * many, few));
