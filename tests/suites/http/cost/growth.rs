@@ -148,7 +148,7 @@ impl Log {
     fn costs(&self, federations: u64, first_size: &str, library: &Path) -> BTreeMap<&'static str, Cost> {
         let counter = self.council.dir().join(COUNTER);
         self.restart_with_mirror(|node| {
-            _ = node.env("LD_PRELOAD", library).env("COUNT_ALLOCATIONS_IN", &counter)
+            node.env("LD_PRELOAD", library).env("COUNT_ALLOCATIONS_IN", &counter);
         });
         let allocated = || u64::from_ne_bytes(fs::read(&counter).unwrap().try_into().unwrap());
 
