@@ -9,25 +9,32 @@ use std::{
 };
 
 use jurat_attest::{Attester, Batch, Claim, Council, Digest, Event, Files, Signer, Warning};
-use jurat_tests::Attestor;
+use jurat_tests::{Attestor, Http, until_true};
 use jurat_verify::{Location, Outcome, PinnedLog, Selection, Survey, Verifier};
 
 use super::{
     COPY, Conduct, FOUNDER, Front, Scene,
     meter::{Meter, Traffic},
 };
+use crate::first_use::typing_on_terminal;
 
 /// Load can split a wave or age a view, but never saves a request. So the best of a few runs counts.
 const RUNS: u64 = 4;
 
 impl Scene {
-    /// Runs commands behind a meter, which is more patient in each later run.
-    fn traffic<const N: usize>(&self, run: u64, lines: [&str; N]) -> [Traffic; N] {
+    /// Starts a meter for the user `metered`, which is more patient in each later run.
+    fn meter(&self, run: u64) -> Meter {
         let meter =
             Meter::start(([127, 0, 0, 1], self.port(FOUNDER)).into(), Duration::from_millis(100 * run))
                 .unwrap();
         self.pin("metered", &[&meter.url]);
         meter.take();
+        meter
+    }
+
+    /// Runs commands behind a meter.
+    fn traffic<const N: usize>(&self, run: u64, lines: [&str; N]) -> [Traffic; N] {
+        let meter = self.meter(run);
         lines.map(|line| {
             self.run("metered", line).success();
             meter.take()
@@ -77,7 +84,7 @@ fn commands_repeat_no_request_and_send_independent_ones_together() {
             "attest photo --caption better",
             "withdraw photo --reason staged",
         ];
-        scene.traffic(run, lines).iter().zip([4, 6, 10, 10]).all(|(traffic, most)| is_within(traffic, most))
+        scene.traffic(run, lines).iter().zip([3, 6, 5, 6]).all(|(traffic, most)| is_within(traffic, most))
     }));
 
     scene.attest("desk", "famous").success();
@@ -95,6 +102,131 @@ fn commands_repeat_no_request_and_send_independent_ones_together() {
         );
         assert!(traffic.bytes < files * 6000, "{traffic:#?}");
     }
+
+    assert!((1..=RUNS).any(|run| is_within_limits_on_a_terminal(&scene, run)));
+}
+
+/// A person is also told what readers see afterwards. The earlier entries are in full bundles by then.
+fn is_within_limits_on_a_terminal(scene: &Scene, run: u64) -> bool {
+    fs::write(scene.dir.path().join("shown"), format!("shown {run}")).unwrap();
+    let meter = scene.meter(run);
+    [
+        ("attest shown --caption first", 3, "receipt"),
+        ("attest shown --caption better", 8, r#"readers now see: trusted, "better", which replaced "first""#),
+        ("withdraw shown --reason staged", 9, r#"readers now see: withdrawn, "staged""#),
+    ]
+    .into_iter()
+    .all(|(line, round_trips, words)| {
+        scene.log_all((0..256).map(|number| ("other".into(), format!("{run} {line} {number}"))));
+        let Some(shown) = typing_on_terminal(&scene.command("metered", line), "y") else { return true };
+        assert!(shown.success().stdout.contains(words), "{shown:?}");
+        meter.take().round_trips <= round_trips
+    })
+}
+
+#[test]
+fn scattered_files_cost_no_bundles_and_hidden_text_stays_hidden() {
+    const FILES: usize = 6;
+    let scene = Scene::new();
+    scene.folder("archive", FILES);
+    let mut indexes = Vec::new();
+    for file in 0..FILES {
+        let attested = scene.run("desk", &format!("attest archive/{file} --caption words --json"));
+        indexes.push(attested.success().json()["index"].as_u64().unwrap());
+        scene.log_all((0..256).map(|number| ("other".into(), format!("{file} {number}"))));
+    }
+    let count =
+        |traffic: &Traffic, part: &str| traffic.requests.iter().filter(|line| line.contains(part)).count();
+    for line in [
+        "verify -r archive --online --strict",
+        "attest -r archive --caption words",
+        "pack archive -o whole.zip",
+    ] {
+        // Each view reads two bundles before it asks for the list, and load can age a view.
+        let [traffic] = scene.traffic(0, [line]);
+        assert!(count(&traffic, "/tile/entries/") <= 2 * count(&traffic, "/redactions"), "{traffic:#?}");
+        assert!(count(&traffic, "/redactions") > 0, "{traffic:#?}");
+    }
+    let [alone] = scene.traffic(0, ["verify archive/0 --online"]);
+    assert_eq!(count(&alone, "/redactions"), 0);
+
+    // At least one of these three is not in the first two bundles that a command reads.
+    let hidden = &indexes[3..];
+    for index in &hidden[..2] {
+        scene
+            .run("desk", &format!("proposal create --erase {index} --description order --key lab"))
+            .success();
+    }
+    scene.run("desk", &format!("log withhold lab {} --reason order", hidden[2])).success();
+    until_true("the erasures", || {
+        scene.http(FOUNDER).get("/api/v1/redactions").unwrap().text().matches("erased").count() == 2
+    });
+    let stale = Conduct::Responding("/redactions", "200 -\r\n\r\n{\"redacted\":[]}");
+    let false_receipts = Front::start(
+        scene.http(FOUNDER),
+        Conduct::Responding("/receipts/", "200 -\r\n\r\n{\"receipt\":\"\"}"),
+    );
+    let liar = Http::new(false_receipts.url.trim_start_matches("http://").parse().unwrap());
+    for (user, node, conduct, shows_erasures) in [
+        ("honest", scene.http(FOUNDER), Conduct::Honest, true),
+        ("absent", scene.http(FOUNDER), Conduct::Responding("/redactions", "404 -\r\n\r\n"), true),
+        ("stale", scene.http(FOUNDER), stale, false),
+        ("lying", liar, stale, false),
+    ] {
+        let front = Front::start(node, conduct);
+        scene.pin(user, &[&front.url]);
+        if shows_erasures {
+            let reports = scene.run(user, "verify -r archive --online --json").json_lines();
+            assert_eq!(reports.iter().filter(|report| report["erased_by"].is_u64()).count(), 2, "{user}");
+        }
+
+        let packed = scene.run(user, &format!("pack archive -o {user}.zip"));
+        let zip = fs::read(scene.dir.path().join(format!("{user}.zip"))).expect(&packed.stderr);
+        let has = |name: String| zip.windows(name.len()).any(|part| part == name.as_bytes());
+        for index in hidden {
+            assert!(
+                has(format!("redacted/{index}.proof")) && !has(format!("receipts/{index}.jurat")),
+                "{user}"
+            );
+        }
+        scene.run(user, "attest archive/3 archive/4 archive/5 --caption again");
+        assert_eq!(front.submissions(), 0, "{user}");
+    }
+}
+
+#[test]
+fn the_end_of_a_federation_takes_no_proof_at_an_earlier_size() {
+    let scene = Scene::new();
+    scene.run("desk", "keygen --name admin -o admin.key").success();
+    for name in ["desk", "admin"] {
+        let vkey = scene.run("desk", &format!("vkey {name}.key"));
+        fs::write(scene.dir.path().join(format!("{name}.pub")), &vkey.success().stdout).unwrap();
+    }
+    scene
+        .run("desk", "federation register fed:paper --name Paper --admin admin.pub --key admin.key")
+        .success();
+    scene
+        .run("desk", "federation add-attestors desk.pub --as fed:paper --key admin.key --key desk.key")
+        .success();
+    scene.attest("desk", "before").success();
+    scene.run("desk", "federation dissolve --as fed:paper --key admin.key --yes").success();
+    scene.attest("desk", "after").success();
+
+    let [current, older] = [Conduct::Honest, Conduct::Omitting("before")].map(|conduct| {
+        let front = Front::start(scene.http(FOUNDER), conduct);
+        scene.pin("reader", &[&front.url]);
+        scene.assert_outcomes(
+            "reader",
+            "before after --online --federation fed:paper",
+            &["trusted", "unknown-signer"],
+        );
+        front
+            .questions()
+            .iter()
+            .filter_map(|path| Some(path.split_once("size=")?.1.to_owned()))
+            .collect::<BTreeSet<_>>()
+    });
+    assert_eq!([current.len(), older.len()], [1, 2]);
 }
 
 #[test]

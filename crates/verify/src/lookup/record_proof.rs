@@ -4,9 +4,8 @@ use data_encoding::BASE64;
 use jurat_api::internal::{LastEntry, SubjectAnswer};
 use jurat_council::internal::standing_in;
 use jurat_crypto::Digest;
-use jurat_log::{Entry, InclusionProof, LeafIndex, Note, TILE_WIDTH};
-use jurat_trust::{Status, internal::Standing};
-use serde::{Deserialize, Serialize};
+use jurat_log::{Checkpoint, Entry, InclusionProof, LeafIndex, Note, SubjectEntries, TILE_WIDTH, leaf_hash};
+use jurat_trust::internal::Standing;
 
 use super::Node;
 use crate::{
@@ -14,22 +13,8 @@ use crate::{
     tiles::{OpenedLog, Tiles},
 };
 
-/// Maximum number of a federation's earlier records that are read to find its end.
-const MAX_EARLIER: usize = 16;
 /// Maximum number of bundles that are searched for the start of a record's batch.
 const MAX_BUNDLES: usize = 16;
-
-/// The proof of the last record about a subject.
-#[derive(Debug, Clone, Serialize, Deserialize)]
-#[cfg_attr(not(feature = "pack"), allow(unreachable_pub, reason = "only packs export it"))]
-pub struct RecordProof {
-    /// The node's answer.
-    #[serde(flatten)]
-    pub answer: SubjectAnswer,
-    /// For a federation that has ended, its earlier records, the latest first, down to an active one.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub before: Vec<LastEntry>,
-}
 
 /// A node that is asked for records, at one checkpoint.
 #[derive(Clone)]
@@ -37,36 +22,49 @@ pub(crate) struct Prover {
     node: Node,
     tiles: Tiles,
     note: Note,
-    size: u64,
+    checkpoint: Checkpoint,
 }
 
-/// Returns true if this is the record of a federation that is not active.
-pub(super) fn has_ended(record: &Standing) -> bool {
-    matches!(record, Standing::Federation(federation) if federation.status != Status::Active)
+/// Returns the record in an entry, if its proof leads to a checkpoint.
+pub(super) fn record_in(proven: &LastEntry, checkpoint: &Checkpoint) -> Option<Standing> {
+    let entry = BASE64.decode(proven.entry.as_ref()?.as_bytes()).ok()?;
+    let hashes = proven.hashes.iter().map(|hash| hash.parse().ok()).collect::<Option<_>>()?;
+    let index = LeafIndex::new(proven.index).ok()?;
+    InclusionProof::new(hashes)
+        .ok()?
+        .verify(index, checkpoint.size(), &leaf_hash(&entry), checkpoint.root())
+        .ok()?;
+    standing_in(&entry)
 }
 
 impl Prover {
     pub(crate) fn new(node: Node, log: &OpenedLog) -> Self {
-        Self { node, tiles: log.source.clone(), note: log.note.clone(), size: log.size().value() }
+        Self { node, tiles: log.source.clone(), note: log.note.clone(), checkpoint: log.checkpoint.clone() }
     }
 
     /// Asks about a subject. If an earlier record can't be had, only a federation's end stays unproven.
-    pub(crate) fn ask(&self, subject: &Digest) -> Result<RecordProof, Failure> {
-        let answer = self.node.proof_at(subject, self.size)?;
-        let mut before: Vec<LastEntry> = Vec::new();
-        while before.len() < MAX_EARLIER
-            && let Some(later) = before.last().or(answer.last.as_ref())
-            && let Some(record) = self.before(subject, later)
+    pub(crate) fn ask(&self, subject: &Digest) -> Result<SubjectAnswer, Failure> {
+        let mut answer = self.node.proof(subject, &self.checkpoint)?;
+        let mut offered = std::mem::take(&mut answer.before).into_iter();
+        let is_older_node = offered.len() == 0;
+        // A pack keeps the answer, so it gets only entries that are in the log.
+        while answer.before.len() < SubjectAnswer::MAX_BEFORE
+            && let Some(later) = answer.before.last().or(answer.last.as_ref())
+            && record_in(later, &self.checkpoint).is_some_and(|record| record.has_ended())
+            && let Some(earlier) = if is_older_node { self.before(subject, later) } else { offered.next() }
+            && record_in(&earlier, &self.checkpoint).is_some()
         {
-            before.push(record);
+            answer.before.push(earlier);
         }
-        Ok(RecordProof { answer, before })
+        Ok(answer)
     }
 
-    /// Returns the record before one that says that its federation has ended. A node proves only the last record at a
-    /// certified size, so it is asked about the log without the later record's batch.
+    /// Returns the record before another, from a node that sends only the last one. It is asked about the log without
+    /// the later record's batch, which may make it scan its subject map.
     fn before(&self, subject: &Digest, later: &LastEntry) -> Option<LastEntry> {
-        standing_in(&BASE64.decode(later.entry.as_ref()?.as_bytes()).ok()?).filter(has_ended)?;
+        if later.earlier == SubjectEntries::chain(None, &[]).to_string() {
+            return None;
+        }
         let log = OpenedLog::new(self.tiles.clone(), &self.note, self.note.clone()).ok()?;
         let record = self.node.proof_at(subject, start_of_batch(&log, later.index)?).ok()?.last?;
 
