@@ -16,7 +16,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has {{ $value }} problems that need a person"
-          description: "'jurat status' lists them, and says what to do."
+          description: "'jurat status http://{{ $labels.instance }}' lists them, and says what to do."
 
       - alert: JuratNoQuorum
         expr: jurat_has_quorum == 0
@@ -100,14 +100,14 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} has found damage in its stored log"
-          description: "'jurat status' names the file and the remedy. Check the disk."
+          description: "'jurat status http://{{ $labels.instance }}' names the file and the remedy. Check the disk."
 
       - alert: JuratPublishingBehind
         expr: jurat_publish_lag_seconds > 300
         labels: {severity: warning}
         annotations:
           summary: "The log that {{ $labels.instance }} publishes is behind"
-          description: "Its readers miss new entries, withdrawals among them. 'jurat status' gives the reason."
+          description: "Its readers miss new entries, withdrawals among them. 'jurat status http://{{ $labels.instance }}' gives the reason."
 
       - alert: JuratFaultyMember
         # A reason has no series before its first message, so increase() alone would miss that one.
@@ -154,7 +154,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'The allowance of {{ or $labels.federation "strangers" }} is almost used up for today'
-          description: "'jurat log tail' shows who writes. The council can raise an allowance by a proposal."
+          description: "'jurat log tail --node http://{{ $labels.instance }}' shows who writes. The council can raise an allowance by a proposal."
 
       - alert: JuratVoteWaits
         expr: jurat_waiting_votes > 0
@@ -162,7 +162,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "A proposal waits for the vote of {{ $labels.instance }}"
-          description: "'jurat status' names it. Read it with 'jurat proposal show', then approve or reject it."
+          description: "'jurat status http://{{ $labels.instance }}' names it, with the commands that show, approve and reject it."
 
       - alert: JuratVersionsDiffer
         # Most organisations scrape only their own node, which reports the versions of the others.
@@ -178,11 +178,11 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} and another member run programs that can't talk"
-          description: "'jurat status' at either of them says which program to upgrade."
+          description: "'jurat status http://{{ $labels.instance }}' says which program to upgrade."
 
       - alert: JuratOtherNetwork
         expr: increase(jurat_links_total{event="other_network"}[10m]) > 0
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} and another member have different genesis files"
-          description: "'jurat status' at either of them names both networks and says what to do."
+          description: "'jurat status http://{{ $labels.instance }}' names both networks and says what to do."

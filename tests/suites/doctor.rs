@@ -276,7 +276,9 @@ fn the_reason_of_a_stop_is_named_until_the_node_runs_again() {
     (1..4).for_each(|member| council.run(member));
     council.run_with(0, |command| Calendar { ahead: 600 }.give(command));
     assert_eq!(council.wait_for_end(0).code(), Some(3));
-    assert_wrong(&doctor(dir), "last stop", "clock");
+    let stopped = doctor(dir);
+    assert_wrong(&stopped, "last stop", "clock");
+    assert_eq!(["clock", "data"].map(|check| finding(&stopped, check).0), ["warning", "ok"]);
 
     council.run(0);
     council.until_connected();

@@ -6,7 +6,10 @@ use axum::http::StatusCode;
 use jurat_engine::{Handle, Outcome, SubmitError, Timeouts};
 use jurat_member::{EntryBytes, internal::Denial};
 
-use crate::{Answer, Bodies, HttpStats, Problem, Wait, delay::Delay, refusals, submission::NodeDestination};
+use crate::{
+    Answer, Bodies, HttpStats, Problem, Wait, delay::Delay, refusals, submission::NodeDestination,
+    submitted_operations::SubmittedOperations,
+};
 
 /// The destination of a member's submissions.
 #[derive(Debug)]
@@ -15,12 +18,26 @@ pub struct OwnCouncil {
     timeouts: Timeouts,
     bodies: Bodies,
     stats: Arc<HttpStats>,
+    operations: SubmittedOperations,
 }
 
 impl OwnCouncil {
     /// Creates the destination for a running member.
     pub fn new(member: Arc<Handle>, timeouts: Timeouts, stats: Arc<HttpStats>) -> Self {
-        Self { member, timeouts, bodies: Bodies::default(), stats }
+        Self {
+            member,
+            timeouts,
+            bodies: Bodies::default(),
+            stats,
+            operations: SubmittedOperations::default(),
+        }
+    }
+
+    /// Returns the queue of the registry operations that the member accepts.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn operations(&self) -> SubmittedOperations {
+        self.operations.clone()
     }
 
     fn answer(&self, outcome: Outcome, wait: Option<Wait>) -> Answer {
@@ -48,7 +65,8 @@ impl OwnCouncil {
                     format!("{reason}. The entry is not in the copy yet: submit it again")
                 } else {
                     format!(
-                        "{reason}. The entry is kept and will be ordered; ask for its receipt at /api/v1/receipts/{leaf}, or submit it again"
+                        "{reason}. This node keeps the entry, but the council may still refuse it: ask for its receipt at \
+                         /api/v1/receipts/{leaf}, or submit it again"
                     )
                 };
                 let error = Problem::new(StatusCode::SERVICE_UNAVAILABLE, "no receipt yet", detail);
@@ -107,11 +125,17 @@ impl NodeDestination for OwnCouncil {
                 Err(problem) => malformed.push((place, problem)),
             }
         }
+        let operations = SubmittedOperations::among(&entries);
         let outcomes = self
             .member
             .submit_stamped(entries, wait.map(|Wait::Receipt| self.timeouts), stamp, Delay::until)
             .await;
         let mut outcomes = outcomes.map_err(|error| self.problem(&error))?.into_iter();
+        for (position, entry) in operations {
+            if let Some(Ok(outcome)) = outcomes.as_slice().get(position) {
+                self.operations.push(entry, outcome);
+            }
+        }
         // A stamp covers the whole request.
         if let Some(Err(unpaid)) =
             outcomes.as_slice().iter().find(|outcome| matches!(outcome, Err(Denial::Unpaid(_))))

@@ -17,6 +17,7 @@ mod refusals;
 mod server;
 mod startup;
 mod submission;
+mod submitted_operations;
 
 use std::pin::Pin;
 
@@ -38,6 +39,7 @@ pub mod internal {
     pub use crate::server::{RequestHook, serve_with};
     pub use crate::startup::Routes;
     pub use crate::submission::NodeDestination;
+    pub use crate::submitted_operations::{Submission, SubmittedOperations};
 }
 
 /// A future on the heap, which a trait object can return.

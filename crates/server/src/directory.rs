@@ -2,6 +2,7 @@
 
 pub(crate) mod admin_keys;
 pub(crate) mod council_files;
+pub(crate) mod enrolment;
 pub(crate) mod last_backup;
 pub(crate) mod last_run;
 pub(crate) mod last_stop;

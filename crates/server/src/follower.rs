@@ -50,7 +50,7 @@ use super::{
     version,
     witness::{NodeWitness, WitnessedLog, follower_witness},
 };
-use crate::directory::last_run::LastRun;
+use crate::directory::{last_run::LastRun, last_stop};
 use copy::{Copy, keep_copying};
 
 /// State shared by a follower's request handlers.
@@ -169,7 +169,7 @@ pub(crate) async fn run_follower_with(
         council_screens: AtomicBool::default(),
     });
     let publisher_thread = publisher.map(|publisher| publisher.start(stopped.clone())).transpose()?;
-    crate::directory::last_stop::clear(&config);
+    last_stop::clear(&config);
     let news = mirrors.news();
     let guest = later.guest.then(|| {
         Guest::start((&config, &later), (&dir, &seed), following.clone(), outgoing, stopped.clone())
@@ -206,7 +206,7 @@ pub(crate) async fn run_follower_with(
         .into_iter()
         .try_for_each(|task| task.map_err(|error| error.to_string())?)
         .map_err(RunError::Stopped)
-        .inspect_err(|reason| crate::directory::last_stop::record(&config, reason))
+        .inspect_err(|reason| last_stop::record(&config, reason, last_stop::Suspect::Unknown))
 }
 
 /// Checks a follower's files without starting it. Returns the origin of the followed log.

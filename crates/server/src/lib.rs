@@ -7,6 +7,7 @@ mod batches;
 mod bulletins;
 mod config;
 mod council_proofs;
+mod deferred;
 mod deprecated;
 mod directory;
 mod error;
@@ -79,6 +80,7 @@ pub mod internal {
     pub use crate::config::{later::LaterSettings, read_settings};
     pub use crate::directory::{
         admin_keys::KnownAdmins,
+        enrolment::{Enrolment, PreparedKey},
         last_backup::{BackupSizes, LastBackup},
         last_run::LastRun,
         layout,
@@ -95,7 +97,7 @@ pub mod internal {
         stored_batches,
     };
     pub use crate::directory::council_files::policy_for_epoch;
-    pub use crate::directory::last_stop::last_stop;
+    pub use crate::directory::last_stop::{LastStop, Suspect};
     pub use crate::directory::new_copy::NewCopy;
     pub use crate::directory::restored::Restored;
     pub use crate::invitations::CallOff;
@@ -103,7 +105,8 @@ pub mod internal {
     pub use crate::on_disk::is_unused;
     pub use crate::pages::{PageSettings, PinnedAttestor, PinnedFederation, PinnedKey};
     pub use crate::problems::{
-        Upkeep, problem_of_disk, problems_of_older_node, problems_of_registry, registration_of,
+        Upkeep, free_federation, problem_of_disk, problems_of_older_node, problems_of_registry,
+        registration_of,
     };
     pub use crate::publisher::{
         BETTER_STORES, BucketReader, BucketTrial, CopyReport, WITHOUT_CONDITIONS, audit_copy, has_other_date,

@@ -16,7 +16,11 @@ use crate::{
     Config, Listening, NodeFiles, RunError,
     bulletins::{Bulletins, OwnerAccess, Standing},
     config::later::LaterSettings,
-    directory::{last_run::LastRun, run_mark},
+    directory::{
+        last_run::LastRun,
+        last_stop::{self, Suspect},
+        run_mark,
+    },
     http::{self, LogView, Shared},
     invitations::{CallOff, Invitations},
     mirror::Mirrors,
@@ -122,6 +126,7 @@ pub async fn run_with(
         no_quorum: crate::config::duration(config.http.no_quorum_timeout),
     };
     let council = Arc::new(OwnCouncil::new(member.clone(), timeouts, stats.clone()));
+    let operations = council.operations();
     let shared = Arc::new(Shared {
         witness: NodeWitness::new(
             witness_named(own.cosign.name().clone(), &seed),
@@ -151,6 +156,7 @@ pub async fn run_with(
         http_stats: stats,
         requests,
     });
+    let deferred = crate::deferred::start(shared.clone(), &config, operations, stopped.clone());
     // The node notes its federation's admins before any operation can change them.
     shared.read_registry();
     bulletins.show_alarms_of(&shared);
@@ -170,10 +176,11 @@ pub async fn run_with(
         history,
         stopped.clone(),
     ));
-    crate::directory::last_stop::clear(&config);
+    last_stop::clear(&config);
     let mirror_task = tokio::spawn(mirrors.run(stopped.clone()));
     let outside_task = tokio::spawn(OutsideWitnesses::run(outside, stopped.clone()));
     let photos_task = tokio::spawn(photos.keep_current(stopped.clone()));
+    let deferred_task = tokio::spawn(deferred);
     let look = move || {
         let status = shared.clone().fresh_status();
         async { status.await.problems }
@@ -195,12 +202,22 @@ pub async fn run_with(
     let _ = stop_tasks.send(true);
     // This also ends the streams, which would keep their connections open.
     bulletins.stop();
-    let _ = tokio::join!(http_task, mirror_task, outside_task, owner_task, problems_task, photos_task);
+    let _ = tokio::join!(
+        http_task,
+        mirror_task,
+        outside_task,
+        owner_task,
+        problems_task,
+        photos_task,
+        deferred_task
+    );
     for thread in [bulletins_thread].into_iter().chain(publisher_thread) {
         let _ = tokio::task::spawn_blocking(move || thread.join()).await;
     }
     info!("node stopped");
-    outcome
-        .map_err(|stopped| RunError::Stopped(stopped.to_string()))
-        .inspect_err(|reason| crate::directory::last_stop::record(&config, reason))
+    outcome.map_err(|stopped| {
+        let reason = RunError::Stopped(stopped.to_string());
+        last_stop::record(&config, &reason, Suspect::of(&stopped));
+        reason
+    })
 }

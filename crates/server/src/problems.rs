@@ -1,5 +1,7 @@
 //! The one list of a node's problems. `/status`, `jurat status`, `jurat doctor`, the node's log and the metric
 //! `jurat_problems` all show it, so that none of them looks fine while another doesn't.
+//!
+//! The list is public, so a command in its advice says `DIR` for the node's directory. `doctor` and `status` fill that in.
 
 mod hung_disk;
 mod of_member;
@@ -19,7 +21,7 @@ pub(crate) use self::{
     of_status::{Alarm, AlarmKind, problems_of_status},
 };
 pub use self::{
-    of_registry::{Upkeep, problems_of_registry, registration_of},
+    of_registry::{Upkeep, free_federation, problems_of_registry, registration_of},
     of_status::problems_of_older_node,
 };
 use crate::mirror::{EMPTY_LOG, Mirrors};
@@ -53,7 +55,7 @@ pub(crate) fn of_mirrors(mirrors: &Mirrors, own: &str) -> Vec<Trouble> {
         let all_errors: Vec<_> = errors.collect::<Option<_>>().unwrap_or_default();
         if let Some(error) = log.error.as_ref().or(all_errors.first().copied()) {
             let found = format!("the copy of {} doesn't grow: {error}", log.origin);
-            problems.push(Urgency::Warning.of("mirror", found, "'jurat peer list' shows its sources"));
+            problems.push(Urgency::Warning.of("mirror", found, "'jurat peer list DIR' shows its sources"));
         }
     }
     problems

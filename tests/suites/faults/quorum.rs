@@ -33,7 +33,7 @@ fn without_a_quorum_submissions_wait_and_are_ordered_when_it_is_back() {
     assert!(answer.header("retry-after").is_some_and(|seconds| seconds.parse::<u32>().is_ok()));
     let detail = problem["detail"].as_str().unwrap();
     for told in
-        ["no quorum", "2 of 4 members are connected", "3 are needed", "node-3, node-4", "will be ordered"]
+        ["no quorum", "2 of 4 members are connected", "3 are needed", "node-3, node-4", "may still refuse it"]
     {
         assert!(detail.contains(told), "{told} in {detail}");
     }

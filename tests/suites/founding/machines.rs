@@ -13,7 +13,7 @@ use jurat_tests::{
     finish, until,
 };
 
-const MANUAL: &str = include_str!("../../../docs/operating.md");
+const MANUAL: &str = include_str!("../../../docs/founding.md");
 /// The organisations, as the manual names them.
 const NAMES: [&str; 4] = ["press", "lab", "court", "archive"];
 /// Set for the process that runs in the namespaces.
@@ -38,13 +38,10 @@ fn four_machines_follow_the_manual() {
     finish(inside).success();
 }
 
-/// The commands of the manual's first example: prepare, found, accept, run.
-fn commands() -> [String; 4] {
-    let section = MANUAL.split("\n## Founding a council\n").nth(1).unwrap();
-    let example = section.split("```sh\n").nth(1).unwrap().split("```").next().unwrap();
-    let joined = example.replace("\\\n", " ");
-    let lines = joined.lines().filter(|line| !line.is_empty() && !line.starts_with('#'));
-    lines.map(str::to_owned).collect::<Vec<_>>().try_into().unwrap()
+/// Returns the first command below a heading of the manual.
+fn command_under(heading: &str) -> String {
+    let section = MANUAL.split(&format!("# {heading}\n")).nth(1).unwrap();
+    section.split("```sh\n").nth(1).unwrap().split("```").next().unwrap().into()
 }
 
 struct Machine {
@@ -87,13 +84,17 @@ impl Machine {
 
 /// The words that `accept` asks people to compare on the phone.
 fn words(accepted: &Finished) -> Vec<&str> {
-    let lines: Vec<&str> = accepted.stdout.lines().filter(|line| line.starts_with("    ")).collect();
+    let lines: Vec<&str> = accepted
+        .stdout
+        .lines()
+        .filter(|line| line.starts_with("    ") && !line.starts_with("     "))
+        .collect();
     assert_eq!(lines.iter().flat_map(|line| line.split_whitespace()).count(), 16, "{accepted:?}");
     lines
 }
 
 fn found_by_the_manual() {
-    let [prepare, found, accept, run] = commands();
+    let [prepare, found, accept] = ["Prepare", "Make the genesis", "Accept it"].map(command_under);
     let dir = tempfile::tempdir().unwrap();
     let places = Network::build(NAMES.len()).places();
     let hosts = NAMES.iter().zip(&places).map(|(name, place)| format!("{} {name}.example\n", place.address));
@@ -108,9 +109,7 @@ fn found_by_the_manual() {
 
     for one in &all {
         one.follow(&prepare).success();
-        let file = format!("{}.member", one.name);
-        fs::copy(one.home.join("disk").join(one.name).join(&file), one.home.join(&file)).unwrap();
-        one.send(&all, &one.home.join(&file));
+        one.send(&all, &one.home.join(format!("disk/{0}/{0}.member", one.name)));
     }
     all[0].run(&found).success();
     let genesis = all[0].home.join("genesis.json");
@@ -128,14 +127,14 @@ fn found_by_the_manual() {
 
     let start = |one: &Machine| {
         let log = fs::File::create(one.home.join("log")).unwrap();
-        let mut command = one.command(&run.replace("press", one.name));
+        let mut command = one.command(&format!("jurat run /var/lib/jurat/{}", one.name));
         Process(command.stdout(Stdio::null()).stderr(log).spawn().unwrap())
     };
     let _nodes: Vec<Process> = all.iter().map(start).collect();
     let (lab, court) = (&all[1], &all[2]);
-    court.run("echo granted > ruling.txt && jurat keygen --name court.example/eva -o eva.key").success();
+    court.run("echo granted > ruling.txt").success();
     until("a receipt", || {
-        let attested = court.run("jurat attest ruling.txt --key eva.key --node http://127.0.0.1:8100");
+        let attested = court.run("jurat attest ruling.txt --key desk.key --node http://127.0.0.1:8100");
         let log = || fs::read_to_string(court.home.join("log")).unwrap();
         if attested.code == Some(0) { Ok(()) } else { Err(attested.stderr + &log()) }
     });

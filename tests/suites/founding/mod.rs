@@ -3,6 +3,8 @@
 
 #![expect(clippy::unwrap_used, reason = "a suite fails by panicking")]
 
+mod advice;
+mod enrolment;
 mod machines;
 mod mistakes;
 
@@ -62,6 +64,22 @@ impl Organisation {
     fn accept(&self, more: &str) -> Finished {
         let files = NAMES.map(|name| format!("{name}.member")).join(" ");
         self.run(&format!("council accept genesis.json {files} --dir node --json {more}"))
+    }
+
+    /// Starts the node, and waits until it answers.
+    fn start(&self) -> Node {
+        let node = Node::start(&[], &self.node(), &self.machine.path().join("log"), |_| {});
+        self.until_status("network", true);
+        node
+    }
+
+    /// Waits until the node's status has these words, or lacks them.
+    #[track_caller]
+    fn until_status(&self, words: &str, is_there: bool) {
+        until(words, || match self.run("status node") {
+            status if status.code == Some(0) && status.stdout.contains(words) == is_there => Ok(()),
+            status => Err(status.stdout + &status.stderr),
+        });
     }
 
     fn receive(&self, file: &Path) {

@@ -3,6 +3,7 @@
 
 #![expect(clippy::unwrap_used, reason = "a suite fails by panicking")]
 
+mod founding;
 mod operating;
 mod releases;
 mod reticulum;

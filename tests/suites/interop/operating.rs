@@ -8,7 +8,7 @@ use std::{
     time::UNIX_EPOCH,
 };
 
-use jurat_tests::{Attestor, Council, Http, Ports, binary, finish, jurat_in, path, until_true};
+use jurat_tests::{Attestor, Council, Http, Node, Ports, binary, finish, jurat_in, path, until_true};
 
 use super::skipped;
 
@@ -30,7 +30,7 @@ impl Nginx {
             .replace("ssl_certificate", "#")
             .replace("/srv/www/log", path(&dir.join("public")))
             .replace("20r/s", "1r/m")
-            .replace("http://127.0.0.1:8100", node);
+            .replace("127.0.0.1:8100", node.trim_start_matches("http://"));
         Self::serve(&site, dir)
     }
 
@@ -100,6 +100,46 @@ fn nginx_limits_every_submission_and_passes_events() {
         let text = fs::read_to_string(council.dir().join(log)).unwrap();
         assert!(!text.contains("127.0.0.1"), "{log} has a client's address: {text}");
     }
+}
+
+#[test]
+fn two_logs_of_one_name_share_nginx_which_keeps_its_connections() {
+    if !is_installed("nginx") {
+        return;
+    }
+    let (dir, ports) = (tempfile::tempdir().unwrap(), Ports::reserve());
+    let name = "a-long.name".repeat(4);
+    let logs = [0, 3].map(|offset| ports.base() + offset);
+    let mut sites = String::new();
+    let _nodes = logs.map(|port| {
+        let places = format!("--public https://localhost:{port} --base-port {} --copy {port}.copy", port + 1);
+        let init = format!("init {port} --name {name} {places} --key {port}.desk --spare {port}.spare");
+        jurat_in(dir.path(), init.split(' ')).success();
+        let node = dir.path().join(port.to_string());
+        sites += &fs::read_to_string(node.join("nginx.conf"))
+            .unwrap()
+            .replace("listen [::]", "# listen [::]")
+            .replace(&format!("{port} ssl"), &format!("127.0.0.1:{port}"))
+            .replace("ssl_certificate", "#");
+        Node::start(&[], &node, &node.with_extension("log"), |_| {})
+    });
+    let _nginx = Nginx::serve(&sites, dir.path());
+
+    for port in logs {
+        let front = Http::new(([127, 0, 0, 1], port).into());
+        until_true("nginx and the node", || {
+            front.get("/status").is_ok_and(|answer| {
+                answer.status == 200 && answer.json()["origin"] == format!("localhost:{port}")
+            })
+        });
+        let to_node = format!("0100007F:{:04X} 01 ", port + 1);
+        until_true("an open connection to the node after a response", || {
+            assert_eq!(front.get("/checkpoint").unwrap().status, 200);
+            fs::read_to_string("/proc/net/tcp").unwrap().contains(&to_node)
+        });
+    }
+    let log = fs::read_to_string(dir.path().join("nginx.log")).unwrap();
+    assert!(!log.contains("[warn]"), "{log}");
 }
 
 /// Returns the values of a key in a unit, as systemd expands them for a node on a machine whose files are in `root`.

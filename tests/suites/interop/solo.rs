@@ -10,7 +10,7 @@ const PAGE: &str = include_str!("../../../docs/solo.md");
 const BACKUP: &str = include_str!("../../../packaging/jurat-backup@.service");
 
 /// Stands in for the programs that need a booted system or the internet. The test starts the two services itself.
-const MACHINE: &str = r#"
+pub(super) const MACHINE: &str = r#"
     mkdir -p var/lib/jurat mnt/jurat etc/credstore.encrypted etc/nginx/conf.d
     program() { printf '#!/bin/sh -e\n%s\n' "$2" > .bin/$1; chmod +x .bin/$1; }
     program systemctl true
@@ -23,13 +23,13 @@ const MACHINE: &str = r#"
     echo 'The report' > report.pdf"#;
 
 /// Starts a node as its unit does, with the passphrase only in a credential.
-fn launch(guide: &Guide, dir: &str) -> Node {
+pub(super) fn launch(guide: &Guide, dir: &str) -> Node {
     Node::start(&[], &guide.path(dir), &guide.path("node.log"), |command| {
         command.env("CREDENTIALS_DIRECTORY", guide.path("etc"));
     })
 }
 
-fn start(guide: &Guide, dir: &str) -> Node {
+pub(super) fn start(guide: &Guide, dir: &str) -> Node {
     let node = launch(guide, dir);
     until_true("the node", || guide.shell(&format!("jurat status {dir}")).code == Some(0));
     node
@@ -86,7 +86,7 @@ fn the_page_leads_to_a_verdict_over_https() {
     guide.follow("Put nginx in front");
     let has_ipv6 = std::net::TcpListener::bind("[::1]:0").is_ok();
     let serve = |guide: &Guide| {
-        let site = fs::read_to_string(guide.path("etc/nginx/conf.d/jurat.conf")).unwrap();
+        let site = fs::read_to_string(guide.path("etc/nginx/conf.d/jurat-paper.conf")).unwrap();
         let site = site.replace(" /etc/", " etc/").replacen("listen ", "listen 127.0.0.1:", 1);
         let site = site.replace("listen [::]", if has_ipv6 { "listen [::1]" } else { "#" });
         Nginx::serve(&site, &guide.path(""))
@@ -131,9 +131,9 @@ fn the_page_leads_to_a_verdict_over_https() {
     assert_eq!(outcome(&guide, "--online"), "withdrawn");
 
     // The successor gets its predecessor's port, as it does at every second change behind a proxy.
-    let site = fs::read_to_string(guide.path("etc/nginx/conf.d/jurat.conf")).unwrap();
-    let taken = site.split("proxy_pass ").nth(1).unwrap().split(';').next().unwrap();
-    guide.replace(&format!("--http {url}"), &format!("--http {taken}"));
+    let site = fs::read_to_string(guide.path("etc/nginx/conf.d/jurat-paper.conf")).unwrap();
+    let taken = site.split("    server ").nth(1).unwrap().split(';').next().unwrap();
+    guide.replace(&format!("--http {url}"), &format!("--http http://{taken}"));
     guide.follow("Change the key");
     let _successor = launch(&guide, "var/lib/jurat/paper-2");
     until_true("the successor", || {
@@ -185,7 +185,7 @@ fn a_refused_setup_leaves_nothing_behind_and_removes_nothing_else() {
 #[test]
 fn doctor_notes_what_a_plain_log_lacks_and_its_advice_works() {
     let guide = Guide::new("");
-    guide.shell("jurat init DIR --name lab; jurat keygen --name you; jurat keygen --name spare").success();
+    guide.shell("jurat init DIR --name lab").success();
     let all = lacks(&guide, "DIR");
     let expected = ["enrolled", "open to all writers", "no spare", "not sealed", "no published copy"];
     assert!(
@@ -195,7 +195,11 @@ fn doctor_notes_what_a_plain_log_lacks_and_its_advice_works() {
 
     let _node = start(&guide, "DIR");
     assert_eq!(lacks(&guide, "--strict DIR"), all);
-    for advice in guide.shell("jurat doctor DIR").stdout.split('\'').filter(|text| text.contains("--key DIR"))
+    for advice in guide
+        .shell("jurat doctor DIR")
+        .stdout
+        .split('\'')
+        .filter(|text| text.contains("--key DIR") || text.starts_with("jurat keygen"))
     {
         guide.shell(advice).success();
     }

@@ -42,8 +42,9 @@ pub(crate) use self::{
 };
 use crate::{
     Failure, names,
+    node::{council, init::steps},
     shared::{
-        files,
+        advice, files,
         keys::passphrase::{self, PassphraseArguments},
         node_dir::{NodeDir, Settings, variables},
         output::Output,
@@ -152,9 +153,15 @@ pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     sync_folders(staging.path())?;
     fs::rename(staging.path(), out).map_err(unwritable)?;
     files::sync_directory_of(out)?;
-    if let Some(log) = examined.log
-        && !stays_on_disk(out, config)
-        && let Err(failure) = record_new(config, out, log.size)
+    let is_first = LastBackup::of(config).read().is_none();
+    let recorded_size = match examined.log {
+        Some(log) if !stays_on_disk(out, config) => Some(log.size),
+        // A newcomer's backup doesn't know of its seat yet.
+        None if config.follow.is_none() && !examined.lacks_seat => Some(0),
+        _ => None,
+    };
+    if let Some(size) = recorded_size
+        && let Err(failure) = record_new(config, out, size)
     {
         output.complain(&format!("warning: the node won't know of this backup: {failure}"));
     }
@@ -171,6 +178,9 @@ pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         log_size: examined.log.map(|log| log.size),
     };
     output.result(&saved, || describe(&saved));
+    if is_first && let Some(left) = council::steps_after_backup(&node) {
+        output.say(&steps::describe(&left));
+    }
     Ok(())
 }
 
@@ -181,7 +191,7 @@ fn stays_on_disk(backup: &Path, config: &Config) -> bool {
         && files::is_same_disk(backup, &config.data)
 }
 
-/// Tells a solo node of a new backup with this number of entries.
+/// Tells a node of a new backup with this number of entries.
 fn record_new(config: &Config, backup: &Path, size: u64) -> Result<(), Failure> {
     let off_disk = if files::is_same_disk(backup, &config.data) {
         LastBackup::of(config).read().and_then(|earlier| earlier.off_disk)
@@ -294,9 +304,10 @@ fn describe(saved: &Saved) -> String {
     };
     let key = match (saved.sealed, saved.key_checked) {
         (true, true) => "its key is sealed: keep the passphrase in another place",
-        (true, false) => {
-            "its key is sealed, and was not opened: 'jurat doctor' checks it with the passphrase"
-        }
+        (true, false) => &format!(
+            "its key is sealed, and was not opened: 'jurat doctor {}' checks it with the passphrase",
+            advice::path(&saved.dir)
+        ),
         _ => {
             "its key is not sealed, so whoever has the backup can act as the node; --new-passphrase-file seals it"
         }

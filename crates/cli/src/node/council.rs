@@ -1,9 +1,11 @@
 //! `jurat council`
 
 mod accept;
+mod addresses;
 mod agreement;
 mod cancel;
 mod change_file;
+mod federation_name;
 mod former_data;
 mod found;
 mod invitation;
@@ -18,6 +20,7 @@ mod presence;
 mod reachable;
 mod rejoin;
 mod replace;
+mod setup;
 mod show;
 mod sign;
 mod submit;
@@ -28,10 +31,12 @@ mod work;
 
 use clap::Subcommand;
 
+pub(crate) use addresses::Addresses;
 pub(crate) use change_file::read_request;
 pub(crate) use invitation::invited;
 pub(crate) use new::{Founded, FoundedMember, found_alone, found_at, ports};
 pub(crate) use rejoin::rehearsal::{Rehearsal, rehearse};
+pub(crate) use setup::steps_after_backup;
 
 use crate::{
     Failure,

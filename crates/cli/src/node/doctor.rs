@@ -2,6 +2,7 @@
 
 mod backup;
 mod checks;
+mod member;
 mod reports;
 mod solo;
 
@@ -14,7 +15,7 @@ use serde::Serialize;
 
 use crate::{
     Failure,
-    shared::{keys::passphrase::PassphraseArguments, node_dir::NodeDir, output::Output},
+    shared::{advice, keys::passphrase::PassphraseArguments, node_dir::NodeDir, output::Output},
 };
 
 /// Check a node's configuration, clock, disk, ports, members and evidence
@@ -57,9 +58,9 @@ struct Finding {
     /// running, `HTTP port` and `link port` if it is not, `network` (only if a member has another genesis),
     /// `member` for each other member, or instead `proxy`, `witnesses` (only if wrong), `alarm` for each other
     /// alarm, `ready` if the node is not, `owner port`, `last stop` if it stopped by itself, `registry`, `mirror`
-    /// for each mirrored log, `recovery`, `evidence`, `federation`, `succession`, `mail` if a member or a guest is
+    /// for each mirrored log, `recovery`, `evidence`, `federation`, `enrolment`, `operation`, `succession`, `mail` if a member or a guest is
     /// running, `unread mail` if it has any, `guests` if a solo log holds mail for them,
-    /// `solo log` for each safeguard that one lacks, `backup` if it lacks one. A
+    /// `solo log` for each safeguard that one lacks, `key`, `backup` and `address` if they need care. A
     /// backup has only `backup`, `key`, `log`, and `restore` if it is a solo log's with a published copy.
     check: String,
     /// `ok`, `warning` (worth knowing; the node works) or `wrong`.
@@ -123,14 +124,15 @@ impl Finding {
 pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
     // The variables and the ports in a backup's settings are those of the node from which it was made.
     let written = NodeDir::as_written(&arguments.dir)?.config;
-    let findings = match Restored::of(&written) {
+    let mut findings = match Restored::of(&written) {
         Some(mark) => {
             backup::all(&arguments.dir, &mark, arguments.passphrase.read_for(&written.key)?.as_ref(), output)
         }
         None => of_node(arguments)?,
     };
-    for finding in &findings {
-        output.result(finding, || finding.describe());
+    for finding in &mut findings {
+        finding.advice = finding.advice.as_deref().map(|text| advice::for_directory(text, &arguments.dir));
+        output.result(&*finding, || finding.describe());
     }
 
     if arguments.strict {
@@ -151,16 +153,17 @@ pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
 fn of_node(arguments: &Arguments) -> Result<Vec<Finding>, Failure> {
     // A running node doesn't mind a wrong variable, but its next start would.
     NodeDir::as_written(&arguments.dir)?.with_variables()?;
-    let node = NodeDir::in_force(&arguments.dir)?;
-    let NodeDir { mut config, later, .. } = node.clone();
-    config.outgoing.proxy = arguments.outgoing_proxy.or(config.outgoing.proxy);
+    let mut node = NodeDir::in_force(&arguments.dir)?;
+    node.config.outgoing.proxy = arguments.outgoing_proxy.or(node.config.outgoing.proxy);
+    let NodeDir { config, later, .. } = &node;
     let passphrase = arguments.passphrase.read_for(&config.key)?;
-    let mut findings = checks::all(&config, passphrase.as_ref().map(|passphrase| passphrase.as_slice()))?;
+    let mut findings = checks::all(config, passphrase.as_ref().map(|passphrase| passphrase.as_slice()))?;
     findings.extend(reports::mail(&arguments.dir, &findings));
     findings.extend(backup::of_node(&node, &findings));
     findings.extend(solo::notes(&node));
+    findings.extend(member::findings(&node, &findings));
 
-    if let Err(error) = later.check_data(&arguments.dir, &config) {
+    if let Err(error) = later.check_data(&arguments.dir, config) {
         for finding in
             findings.iter_mut().filter(|finding| finding.check == "data" && finding.verdict == Verdict::Ok)
         {

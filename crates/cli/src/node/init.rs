@@ -1,13 +1,14 @@
 //! `jurat init`
 
 mod copy;
-mod enrolment;
+pub(super) mod enrolment;
 mod follower;
+pub(super) mod keys;
 mod mail;
 mod public;
-mod site;
+pub(super) mod site;
 pub(super) mod steps;
-mod undo;
+pub(super) mod undo;
 
 use std::path::PathBuf;
 
@@ -132,7 +133,7 @@ pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
             made.origin,
             made.node.http,
             names::shown(&made.policy),
-            names::shown(&made.node.dir)
+            crate::shared::advice::path(&made.node.dir)
         )
     });
     Ok(())

@@ -14,7 +14,7 @@ use jurat_server::{
 use crate::{
     Failure,
     names::printable,
-    shared::{client::Client, context::Context, node_dir::NodeDir, output::Output},
+    shared::{advice, client::Client, context::Context, node_dir::NodeDir, output::Output},
 };
 
 /// Show the state of a node and its council
@@ -48,6 +48,10 @@ pub(crate) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
         loop {
             let status = fetch_whole(&client).await?;
             let problems: String = problems(&client, &status).await.iter().map(describe_problem).collect();
+            let problems = match arguments.place.as_deref().filter(|place| place.is_dir()) {
+                Some(dir) => advice::for_directory(&problems, dir),
+                None => advice::for_url(&problems, &client.to_string()),
+            };
             let writers = writers(&client, &status).await;
             let writers = writers.map_or_else(String::new, |writers| format!("\n  writers    {writers}"));
             output.result(&status, || describe(&status) + &writers + &problems);

@@ -11,6 +11,7 @@ use crate::{
     Failure,
     registry::proposal::Checked,
     shared::{
+        advice::quoted,
         context::Context,
         operation_arguments::By,
         output::Output,
@@ -73,7 +74,11 @@ pub(crate) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
     if status == Status::Dissolved {
         pending.decide.retain(|waiting| waiting.is_vote);
     }
-    output.result(&pending, || describe(&pending));
+    let source = match &registry {
+        OpenRegistry::Node(client) => Some(format!("--node {}", quoted(&client.to_string()))),
+        OpenRegistry::Replayed(_) => None,
+    };
+    output.result(&pending, || describe(&pending, source.as_deref()));
     Ok(())
 }
 
@@ -140,7 +145,8 @@ fn look(registry: &OpenRegistry, brief: ProposalBrief) -> Result<(Checked, Waiti
     Ok((checked, Waiting { proposal, proposer, action, description, expires_at, waits_for, is_vote }))
 }
 
-fn describe(pending: &Pending) -> String {
+/// Lists the proposals. `source` is the flag with which another command asks the same node.
+fn describe(pending: &Pending, source: Option<&str>) -> String {
     let Pending { federation, decide, witness, proposed } = pending;
     let groups = [
         ("to decide, with 'jurat proposal approve' or 'reject'", decide),
@@ -149,7 +155,9 @@ fn describe(pending: &Pending) -> String {
     ];
     let groups = groups.into_iter().filter(|(_, waiting)| !waiting.is_empty());
     let groups: Vec<String> = groups
-        .map(|(title, waiting)| format!("{title}:{}", waiting.iter().map(row).collect::<String>()))
+        .map(|(title, waiting)| {
+            format!("{title}:{}", waiting.iter().map(|waiting| row(waiting, source)).collect::<String>())
+        })
         .collect();
     if groups.is_empty() {
         return format!("nothing waits for {federation}");
@@ -157,11 +165,13 @@ fn describe(pending: &Pending) -> String {
     groups.join("\n")
 }
 
-fn row(waiting: &Waiting) -> String {
+fn row(waiting: &Waiting, source: Option<&str>) -> String {
     let Waiting { proposal, proposer, action, description, expires_at, waits_for, .. } = waiting;
     let first = description.as_str().lines().next().unwrap_or_default();
+    let id = short(proposal);
+    let reading = source.map(|source| format!("\n    read it with: jurat proposal show {id} {source}"));
     format!(
-        "\n  {}  {proposer}: {action}, until {expires_at}\n    {first}\n    waits for {waits_for}",
-        short(proposal)
+        "\n  {id}  {proposer}: {action}, until {expires_at}\n    {first}\n    waits for {waits_for}{}",
+        reading.unwrap_or_default()
     )
 }

@@ -1,6 +1,10 @@
 //! The library's advice, in terms of commands and flags.
 
+use std::path::Path;
+
 use jurat_verify::internal::Advice;
+
+use crate::names;
 
 const WORDINGS: &[(Advice, &str)] = &[
     (
@@ -27,6 +31,21 @@ const WORDINGS: &[(Advice, &str)] = &[
 /// Rewords the advice in a message of the library.
 pub(crate) fn with_flags(message: &str) -> String {
     WORDINGS.iter().fold(message.into(), |text, (advice, wording)| text.replace(&advice.to_string(), wording))
+}
+
+/// Puts a node's directory into the commands in its advice.
+pub(crate) fn for_directory(advice: &str, dir: &Path) -> String {
+    advice.replace(" DIR", &format!(" {}", path(dir)))
+}
+
+/// Puts a node's URL into those commands in its advice that don't need its directory.
+pub(crate) fn for_url(advice: &str, url: &str) -> String {
+    advice.replace(" --node DIR", &format!(" --node {}", quoted(url)))
+}
+
+/// Writes a path as one word for a shell.
+pub(crate) fn path(path: &Path) -> String {
+    quoted(&names::shown(path))
 }
 
 /// Writes a text as one word for a shell.

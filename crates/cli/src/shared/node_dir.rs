@@ -4,7 +4,7 @@ mod overrides;
 mod settings;
 
 use std::{
-    net::{IpAddr, Ipv4Addr, Ipv6Addr},
+    net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr},
     path::{Path, PathBuf},
     time::Duration,
 };
@@ -210,11 +210,16 @@ impl NodeDir {
 
 /// Returns the URL at which a node is reached from its own machine.
 pub(crate) fn local_url(config: &Config) -> String {
+    format!("http://{}", local_address(config))
+}
+
+/// Returns the HTTP address at which a node is reached from its own machine.
+pub(crate) fn local_address(config: &Config) -> SocketAddr {
     let mut address = config.http.listen;
     match address.ip() {
         IpAddr::V4(Ipv4Addr::UNSPECIFIED) => address.set_ip(Ipv4Addr::LOCALHOST.into()),
         IpAddr::V6(Ipv6Addr::UNSPECIFIED) => address.set_ip(Ipv6Addr::LOCALHOST.into()),
         _ => {}
     }
-    format!("http://{address}")
+    address
 }

@@ -44,6 +44,8 @@ pub struct LaterSettings {
     pub witness_interval: Option<u64>,
     /// True if a solo log without a backup on another disk needs a person.
     pub needs_backup: bool,
+    /// True if a council's member needs a person while it lacks a safeguard, such as an encrypted key.
+    pub needs_safeguards: bool,
     /// True if a solo log's signatures wait for its published copy.
     /// With either value, a missing copy is an error.
     pub synchronous: Option<bool>,
@@ -130,8 +132,9 @@ pub(super) fn read_both(path: &Path) -> Result<(Config, LaterSettings), ConfigEr
 fn parse(text: &str) -> Result<(Config, LaterSettings), toml::de::Error> {
     let mut file = DeTable::parse(text)?;
     let mut later = DeTable::parse("")?;
-    later.get_mut().extend(file.get_mut().remove_entry("needs_data"));
-    later.get_mut().extend(file.get_mut().remove_entry("needs_backup"));
+    for key in ["needs_data", "needs_backup", "needs_safeguards"] {
+        later.get_mut().extend(file.get_mut().remove_entry(key));
+    }
     for (section, key) in KEYS {
         if let Some(DeValue::Table(section)) = file.get_mut().get_mut(*section).map(toml::Spanned::get_mut) {
             later.get_mut().extend(section.remove_entry(*key));

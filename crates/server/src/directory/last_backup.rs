@@ -1,6 +1,6 @@
-//! The record of a solo log's backups, and the one check of them.
+//! The record of a node's backups, and the one check of a solo log's. The backup of a council's member has no entries.
 //!
-//! No other copy has the node's key or a withheld entry. A node with a new key inherits no record, so every recorded
+//! No other copy has a solo node's key or a withheld entry. A node with a new key inherits no record, so every recorded
 //! backup has the current key.
 
 use std::{fmt, path::PathBuf};
@@ -76,7 +76,7 @@ impl LastBackup {
             _ => return None,
         };
 
-        let mut advice = "make a new backup on another disk with 'jurat backup'".to_owned();
+        let mut advice = "make a new backup on another disk with 'jurat backup DIR FOLDER'".to_owned();
         if is_required {
             advice += "; if you copy backups off this disk yourself, remove needs_backup from node.toml";
         }

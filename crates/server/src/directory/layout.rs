@@ -42,8 +42,10 @@ pub const RELEASED: Sibling = Sibling::OfWitness("released");
 pub(crate) const WITHHELD: Sibling = Sibling::OfWitness("withheld");
 pub(crate) const LAST_BACKUP: Sibling = Sibling::OfWitness("last-backup");
 pub(crate) const LAST_STOP: Sibling = Sibling::OfWitness("last-stop");
+pub(crate) const KEPT_OPERATIONS: Sibling = Sibling::OfWitness("kept-operations.json");
 pub(crate) const NEW_COPY: Sibling = Sibling::OfWitness("new-copy");
 pub(crate) const ADMIN_KEYS: Sibling = Sibling::OfCouncil("admin-keys");
+pub(crate) const ENROLMENT: Sibling = Sibling::OfCouncil("enrolment.json");
 pub(crate) const CALLED_OFF: Sibling = Sibling::OfCouncil("called-off");
 pub(crate) const PREDECESSOR: Sibling = Sibling::OfCouncil("predecessor");
 pub(crate) const NOT_CARRIED_OVER: Sibling = Sibling::OfCouncil("not-carried-over");
@@ -63,21 +65,23 @@ pub const FILES: &[NodeFile] = &[
     file("witness", Named(Setting::Witness), "the witness's records").taken(Whole, Whole),
     file("mirrors", Named(Setting::Mirrors), "copies of other logs").taken(MirrorSettings, MirrorSettings),
     ADMIN_KEYS.file("the admin keys that the operator knows").taken(Whole, No),
+    ENROLMENT.file("a new member's first operations").only_read().taken(Whole, No),
     WITHHELD.file("the list of withheld entries").taken(Merged, Merged),
     RELEASED.file("the entries that were released from that list"),
     WITHHELD_LOCK.file("the lock of `log withhold`"),
 
     file(LAST_RUN, Directory, "the places that the node last used"),
     file(LAST_RUN, InData, "that record, if the directory is read-only"),
-    LAST_BACKUP.file("the size of a solo log at its last backup").only_read(),
+    LAST_BACKUP.file("the record of the last backup").only_read(),
     LAST_STOP.file("the reason why the node stopped by itself"),
+    KEPT_OPERATIONS.file("accepted operations without a receipt"),
     file("has-run-*", Beside(Setting::Key), "the mark of a key that has signed"),
     file("has-run-*", Beside(Setting::Witness), "that mark, if the key's folder is read-only"),
     NEW_COPY.file("the permission to start a solo log's copy in an empty place"),
     CALLED_OFF.file("the time up to which invitations are void").taken(Whole, No),
     PREDECESSOR.file("the node that this one replaces").taken(Whole, No),
     NOT_CARRIED_OVER.file("the mark of a successor that has not inherited yet").taken(Whole, No),
-    file(PROXY, Directory, "the configuration for nginx, from `init --public`").only_read().taken(Whole, Whole),
+    file(PROXY, Directory, "the configuration for nginx").only_read().taken(Whole, Whole),
     file("*.member", Directory, "the request to found a council").only_read(),
     file("*.change", Directory, "the request to join a council").only_read(),
     file(".node.toml.*", Directory, "settings that a successor had before it inherited").only_read(),

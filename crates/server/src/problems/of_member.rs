@@ -16,6 +16,7 @@ use super::{
 };
 use crate::{
     Config,
+    deferred::DeferredProblems,
     directory::{admin_keys::KnownAdmins, last_backup::LastBackup},
     http::{Shared, read, upkeep},
     succession::Succession,
@@ -27,6 +28,7 @@ const REGISTRY_WAIT: Duration = Duration::from_millis(500);
 /// The state that a member keeps for its list of problems.
 pub(crate) struct MemberProblems {
     pub(crate) disk: DiskWatch,
+    pub(crate) deferred: DeferredProblems,
     admins: KnownAdmins,
     succession: Succession,
     last_backup: LastBackup,
@@ -41,6 +43,7 @@ impl MemberProblems {
     pub(crate) fn new(config: &Config, dir: &DataDir, needs_backup: bool) -> Self {
         Self {
             disk: DiskWatch::new(dir),
+            deferred: DeferredProblems::default(),
             admins: KnownAdmins::of(config),
             succession: Succession::of(config),
             last_backup: LastBackup::of(config),
@@ -85,6 +88,7 @@ impl Shared {
                     own,
                     &self.problems.succession,
                     &self.problems.admins,
+                    self.problems.deferred.is_enrolling(),
                 ));
             }
         }
@@ -144,6 +148,7 @@ impl Shared {
         if status.role == "solo" {
             problems.extend(self.problem_of_backup());
         }
+        problems.extend(self.problems.deferred.all());
         problems.extend_from_slice(&self.problems.of_registry.lock().unwrap_or_else(PoisonError::into_inner));
         NodeStatus { status, recovery: detail.recovery.clone(), problems: Some(problems) }
     }

@@ -20,6 +20,10 @@ use crate::{
 
 /// Number of digits by which commands name a proposal.
 const SHORT_ID: usize = 12;
+/// Maximum number of characters of a member's name in a suggested id with a suffix.
+const MAX_STEM: usize = 32;
+/// Highest number in the suffix of a suggested id.
+const MAX_SUFFIX: u32 = 9;
 
 /// The fields of a member's summary that call for action. Earlier programs report only the first.
 #[derive(Debug, Deserialize)]
@@ -39,8 +43,11 @@ pub struct Upkeep {
 #[must_use]
 pub fn problems_of_registry(upkeep: &Upkeep) -> Vec<Trouble> {
     let latest = RulesVersion::LATEST;
-    let adopt =
-        |rules| format!("upgrade all members, then run 'jurat proposal create --adopt-rules {rules}'");
+    let adopt = |rules| {
+        format!(
+            "upgrade all members, then run 'jurat proposal create --adopt-rules {rules} --description upgrade --key DIR'"
+        )
+    };
 
     let mut problems: Vec<_> = upkeep.waiting_votes.iter().map(waiting).collect();
     if !upkeep.members_without_vote.is_empty() {
@@ -67,17 +74,21 @@ fn waiting(WaitingVote { proposal, proposer, action, expires_at }: &WaitingVote)
     Warning.of(
         "registry",
         format!("{proposer} proposes {action}, and this member can vote until {expires_at}"),
-        format!("read 'jurat proposal show {id}', then approve or reject it"),
+        format!(
+            "read 'jurat proposal show {id} --node DIR', then run 'jurat proposal approve {id} --key DIR' or 'jurat proposal \
+             reject {id} --key DIR'"
+        ),
     )
 }
 
-/// Returns the problems of a present member's admin keys.
+/// Returns the problems of a present member's admin keys. While it `is_enrolling`, the enrolment reports the missing ones.
 pub(super) fn of_federation(
     registry: &Registry,
     history: &CouncilHistory,
     own: &Seat,
     succession: &Succession,
     known: &KnownAdmins,
+    is_enrolling: bool,
 ) -> Vec<Trouble> {
     let link = |seat: &Seat| KeyBytes::from(seat.member.link.key());
     let federation_of = |seat: &Seat| {
@@ -90,9 +101,11 @@ pub(super) fn of_federation(
         }
         let is_ours = |former: &&Seat| former.member.name == own.member.name || succession.has_begun();
         let inherited = predecessor_of(history, own).filter(is_ours).and_then(federation_of);
-        return vec![
-            inherited.map_or_else(|| no_federation(own), |inherited| Succession::unmoved(&inherited.id)),
-        ];
+        return match inherited {
+            Some(inherited) => vec![Succession::unmoved(&inherited.id)],
+            None if is_enrolling => Vec::new(),
+            None => vec![no_federation(registry, own)],
+        };
     };
 
     let is_admin = |seat: &&Seat| federation.admin_keys.contains(&link(seat).to_string());
@@ -128,8 +141,9 @@ pub(super) fn of_federation(
     // A solo log ends if its key is lost, whatever becomes of its federation. `doctor` notes its need in case of theft.
     let nodes = history.seats().filter(|seat| seat.left.is_some()).filter(is_admin).count() + 1;
     let spares = federation.admin_keys.len().saturating_sub(nodes);
-    if is_admin(&own) && spares < usize::from(federation.threshold) && history.council().size() > 1 {
-        problems.push(no_spare(&federation));
+    let lacks_spare = is_admin(&own) && spares < usize::from(federation.threshold);
+    if lacks_spare && history.council().size() > 1 && !is_enrolling {
+        problems.push(no_spare(&federation, own));
     }
     problems
 }
@@ -169,27 +183,40 @@ fn taken(
     ))
 }
 
-fn no_federation(own: &Seat) -> Trouble {
+fn no_federation(registry: &Registry, own: &Seat) -> Trouble {
+    let name = own.member.name.as_str();
+    let id = free_federation(name, |id| registry.federation(id).is_some());
     Note.of(
         "federation",
         "this member has no federation, so it can vote, but neither propose nor vouch for its staff",
         format!(
-            "register one with a spare admin key: '{}'; docs/registry.md, \"Who votes\"",
-            registration_of(own.member.name.as_str(), "DIR")
+            "register one with a spare admin key: run 'jurat keygen --name {name}/spare -o spare.key' and '{}'. If you have \
+             one already: docs/registry.md, \"Who votes\"",
+            registration_of(&id, name, "spare.key")
         ),
     )
 }
 
-/// Returns the command that registers a federation for the member in a directory.
+/// Returns an id for a member's federation that nobody has registered: `fed:NAME`, or else one with a suffix.
+pub fn free_federation(name: &str, is_taken: impl Fn(&FederationId) -> bool) -> String {
+    // An id has no room for a suffix after the longest name.
+    let stem: String = name.chars().take(MAX_STEM).collect();
+    let numbered = (2..=MAX_SUFFIX).map(|number| format!("fed:{stem}-{number}"));
+    let is_free = |id: &String| FederationId::new(id.as_str()).is_ok_and(|id| !is_taken(&id));
+    // A squatter can't take the last resort in advance.
+    let last_resort = || format!("fed:{stem}-{:08x}", rand::random::<u32>());
+    std::iter::once(format!("fed:{name}")).chain(numbered).find(is_free).unwrap_or_else(last_resort)
+}
+
+/// Returns the command that registers a federation for the member in `DIR`, with the key in the file `spare`.
 #[must_use]
-pub fn registration_of(name: &str, dir: &str) -> String {
+pub fn registration_of(id: &str, name: &str, spare: &str) -> String {
     format!(
-        "jurat federation register fed:{name} --name {name} --recoverable --admin {dir} --admin spare.key --key {dir} \
-         --key spare.key --node URL"
+        "jurat federation register {id} --name {name} --recoverable --admin DIR --admin {spare} --key DIR --key {spare}"
     )
 }
 
-fn no_spare(FederationShown { id, threshold, recoverable, .. }: &FederationShown) -> Trouble {
+fn no_spare(FederationShown { id, threshold, recoverable, .. }: &FederationShown, own: &Seat) -> Trouble {
     let (level, fate) = if *recoverable {
         (Note, "only a vote of the council gives it new keys")
     } else {
@@ -199,8 +226,9 @@ fn no_spare(FederationShown { id, threshold, recoverable, .. }: &FederationShown
         "federation",
         format!("{id} has no spare admin key: if node.key is lost, {fate}"),
         format!(
-            "make a key with 'jurat keygen', run 'jurat federation add-keys spare.pub --threshold {threshold} --key DIR \
-             --key spare.key', and keep it on another machine"
+            "run 'jurat keygen --name {}/spare -o spare.key' and 'jurat federation add-keys spare.key --threshold {threshold} \
+             --key DIR --key spare.key', and keep that key on another machine",
+            own.member.name
         ),
     )
 }

@@ -61,7 +61,7 @@ impl Alarm {
                 Warning.of("alarm", text, "ask a federation's admin to vouch for this node: docs/guests.md")
             }
             AlarmKind::Rejoining | AlarmKind::Other => {
-                Wrong.of("alarm", text, "'jurat doctor' and the node's log have the details")
+                Wrong.of("alarm", text, "'jurat doctor DIR' and the node's log have the details")
             }
         }
     }
@@ -150,7 +150,7 @@ fn council(status: &Status, alarms: &[Alarm]) -> Option<Trouble> {
         "former member" => Warning.of(
             "council",
             "this node was removed from the council",
-            "it only serves what it has. Its mail stays here: run 'jurat doctor' before you stop it",
+            "it only serves what it has. Its mail stays here: run 'jurat doctor DIR' before you stop it",
         ),
         _ if !status.has_quorum => {
             let missing = status.waiting_for.join(", ");

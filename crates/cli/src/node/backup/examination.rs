@@ -28,7 +28,7 @@ pub(crate) struct Examined {
     /// The public link key, if the key was opened.
     pub(crate) link: Option<VerifyingKey>,
     /// True if the backup's history doesn't list that key as a present member's.
-    lacks_seat: bool,
+    pub(super) lacks_seat: bool,
     /// Only for a solo log.
     pub(crate) log: Option<CopiedLog>,
 }

@@ -16,12 +16,19 @@ pub(crate) fn keep_disk(former: &Path, successor: &NodeDir, output: Output) {
     if !is_backup_there && !place_of_backups(former).is_some_and(|used| used.is_dir()) {
         return;
     }
-    match create(&folder, successor) {
-        Ok(()) => output.say(&format!("the new node's daily backups go to {}", names::shown(&folder))),
-        Err(failure) => output.complain(&format!(
-            "warning: {failure}. Create that folder for the node's user, or the daily backups stay on the node's own disk"
-        )),
+    if use_second_disk(successor, output) {
+        output.say(&format!("the new node's daily backups go to {}", names::shown(&folder)));
     }
+}
+
+/// Gives a node its folder on the second disk. Returns false if there is no such disk, or after a warning.
+pub(crate) fn use_second_disk(node: &NodeDir, output: Output) -> bool {
+    let Some(folder) = place_of_backups(&node.path) else { return false };
+    let Err(failure) = create(&folder, node) else { return true };
+    output.complain(&format!(
+        "warning: {failure}. Create that folder for the node's user, or the daily backups stay on the node's own disk"
+    ));
+    false
 }
 
 #[cfg_attr(not(unix), expect(unused_variables, reason = "only Unix has owners"))]

@@ -7,7 +7,11 @@ use std::{
 
 use clap::Args;
 use jurat_member::{Genesis, MAX_HISTORY_BYTES, Member};
-use jurat_server::{Config, internal::layout};
+use jurat_server::{
+    Config,
+    internal::{Enrolment, LastBackup, layout},
+};
+use jurat_trust::{FederationId, internal::WriterMode};
 use serde::Serialize;
 
 use super::{
@@ -15,11 +19,13 @@ use super::{
     former_data::DataMoves,
     member_file::{self, Expiry, MemberFile},
     node_files::genesis_json,
+    setup::{NewMember, SetupArguments},
 };
 use crate::{
     Failure, names,
+    node::init::steps,
     shared::{
-        files,
+        advice, files,
         history::TypedNetwork,
         keys::passphrase::PassphraseArguments,
         node_dir::{NodeDir, Settings},
@@ -29,11 +35,13 @@ use crate::{
 
 /// Verify a new council's genesis, and install it in your node's directory
 #[derive(Debug, Args)]
-#[command(after_help = "Example: jurat council accept genesis.json *.member --dir press\n\
+#[command(
+    after_help = "Example: jurat council accept genesis.json *.member --dir press --key desk.key --spare spare.key\n\
     Take each member file from the member itself, not from whoever made the genesis. Then compare the\n\
     network id, printed as words, with every other founder by phone. If it matches, you all have the\n\
     same members, keys and rules. If the node has run with a wrong genesis, stop it and accept the right\n\
-    one in the same way.")]
+    one in the same way."
+)]
 pub(crate) struct Arguments {
     /// The genesis from 'jurat council found'
     genesis: PathBuf,
@@ -46,6 +54,8 @@ pub(crate) struct Arguments {
     /// Require this network id, as hex or quoted words. Also accepts expired member files
     #[arg(long, value_name = "ID", value_parser = TypedNetwork::new)]
     network: Option<TypedNetwork>,
+    #[command(flatten)]
+    setup: SetupArguments,
     #[command(flatten)]
     passphrase: PassphraseArguments,
 }
@@ -64,12 +74,16 @@ struct Accepted {
     /// Only if the node had run with another genesis: where that data was moved.
     #[serde(serialize_with = "crate::names::serialize_optional", skip_serializing_if = "Option::is_none")]
     put_aside: Option<PathBuf>,
+    /// Only with `--key`: the steps that are left to do, for people.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    remaining: Vec<String>,
     #[serde(flatten)]
     agreement: Agreement,
 }
 
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
-    let config = NodeDir::in_force(&arguments.dir)?.config;
+    let node = NodeDir::in_force(&arguments.dir)?;
+    let config = &node.config;
     config.links().map_err(Failure::unreachable)?;
     let genesis = read_genesis(&arguments.genesis)?;
     if arguments.network.is_some_and(|typed| !typed.is(genesis.network())) {
@@ -81,10 +95,11 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         )));
     }
     let passphrase = arguments.passphrase.read_for(&config.key)?;
-    let seed = config.read_seed(passphrase.as_ref().map(|passphrase| passphrase.as_slice()));
-    let own = Member::of_seed(config.name.clone(), genesis.origin(), &seed.map_err(Failure::unreachable)?)
+    let passphrase = passphrase.as_deref().map(Vec::as_slice);
+    let seed = config.read_seed(passphrase).map_err(Failure::unreachable)?;
+    let own = Member::of_seed(config.name.clone(), genesis.origin(), &seed)
         .map_err(|error| Failure::False(error.to_string()))?;
-    let members = read_members(arguments, &config, output)?;
+    let members = read_members(arguments, config, output)?;
     let wrong = differences(&genesis, &own, &members, &arguments.genesis);
     for message in &wrong {
         output.complain(message);
@@ -94,18 +109,67 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         return Err(Failure::False(format!("{path} is not accepted; nothing in {dir} was changed")));
     }
     let is_new = config.read_genesis().ok().is_none_or(|known| known != genesis);
-    let moves = DataMoves::plan(&config, &genesis, &own)?;
+    let moves = DataMoves::plan(config, &genesis, &own)?;
+    let url = own_url(&node, &members);
+    let setup = arguments.setup.begin(
+        NewMember {
+            dir: &arguments.dir,
+            name: &own.name,
+            seed: &seed,
+            passphrase,
+            url: &url,
+            genesis: &genesis,
+            federation: FederationId::new(format!("fed:{}", own.name)).map_err(Failure::unreachable)?,
+        },
+        output,
+    )?;
 
-    let policy = complete(&arguments.dir, &config, &genesis, &members)?;
+    if is_new {
+        // A backup with another genesis doesn't restore this member. Usually there is no record to remove.
+        let _ = std::fs::remove_file(LastBackup::of(config).0);
+    }
+    let policy = complete(&arguments.dir, config, &genesis, &members)?;
     let put_aside = moves.apply()?;
     if is_new && !config.data.join("format").exists() {
         super::node_files::create_solo_data(&arguments.dir, &genesis)?;
     }
     let agreement = Agreement::new(&genesis, &members).map_err(|error| Failure::False(error.to_string()))?;
+    let remaining = setup.map(|setup| setup.install(&arguments.dir, &url, None, output)).transpose()?;
+    warn_of_gaps(arguments, config, &genesis, output);
+
     let (dir, name) = (arguments.dir.clone(), own.name.to_string());
-    let accepted = Accepted { dir, name, policy, put_aside, agreement };
+    let accepted =
+        Accepted { dir, name, policy, put_aside, remaining: remaining.unwrap_or_default(), agreement };
     output.result(&accepted, || describe(&accepted));
     Ok(())
+}
+
+/// Returns the command that accepts a genesis, and sets a public member up. Both arguments are words for a shell.
+pub(super) fn command(genesis: &str, dir: &str) -> String {
+    format!("jurat council accept {genesis} *.member --dir {dir} --key desk.key --spare spare.key")
+}
+
+/// Returns the node's URL. The file in its directory comes first, since a copy may be older than a correction.
+fn own_url(node: &NodeDir, members: &[MemberFile]) -> String {
+    let own = member_file::read_own(node);
+    let file = own.iter().chain(members).find(|file| *file.name() == node.config.name);
+    file.map(|file| file.founder.description().http.to_string()).unwrap_or_default()
+}
+
+/// Warns a member that was set up for the public of a genesis that doesn't suit that.
+fn warn_of_gaps(arguments: &Arguments, config: &Config, genesis: &Genesis, output: Output) {
+    let Ok(Some(enrolment)) = Enrolment::read(config) else { return };
+    if enrolment.network != genesis.network().to_string() {
+        output.complain(
+            "warning: your first keys have signed for another genesis: repeat this with --key and --spare",
+        );
+    }
+    if arguments.setup.is_given() && genesis.writers().mode != WriterMode::Known {
+        output.complain(
+            "warning: strangers can write to this log, and take the name of a later member's federation. Unless you all \
+             want that, have the genesis made again with --writers known",
+        );
+    }
 }
 
 fn read_genesis(path: &Path) -> Result<Genesis, Failure> {
@@ -192,16 +256,23 @@ fn complete(
 }
 
 fn describe(accepted: &Accepted) -> String {
-    let Accepted { dir, name, policy, put_aside, agreement } = accepted;
-    let dir = names::shown(dir);
+    let Accepted { dir, name, policy, put_aside, remaining, agreement } = accepted;
+    let dir = advice::path(dir);
     let aside = put_aside.as_ref().map_or_else(String::new, |aside| {
         format!("the node began with another genesis; its data is in {} now\n", names::shown(aside))
     });
+    let next = if remaining.is_empty() {
+        format!(
+            "start the node with:  jurat run {dir}\n\
+             for a spare admin key and a first writer, repeat this command with --key desk.key --spare spare.key"
+        )
+    } else {
+        steps::describe(remaining)
+    };
     format!(
         "{name} accepts the {}\n{aside}\
          read these words to each of the others on the phone; if theirs differ, don't start the node\n\
-         policy for verifiers: {}\nstart the node with:  jurat run {dir}\n\
-         then give your federation a spare admin key, or it is lost with node.key: 'jurat doctor {dir}' says how",
+         policy for verifiers: {}\n{next}",
         agreement.describe(),
         names::shown(policy)
     )

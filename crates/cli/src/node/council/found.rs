@@ -14,13 +14,13 @@ use super::{
     work::WorkArguments,
 };
 use crate::{
-    Failure, names,
-    shared::{files, output::Output, writers::WriterArguments},
+    Failure,
+    shared::{advice, files, node_dir::NodeDir, output::Output, writers::WriterArguments},
 };
 
 /// Build a council's genesis from the founders' member files; needs no key
 #[derive(Debug, Args)]
-#[command(after_help = "Example: jurat council found *.member -o genesis.json\n\
+#[command(after_help = "Example: jurat council found press/press.member *.member --writers known\n\
     Send the genesis to all founders, and the member files to those who don't have them. Each of them\n\
     checks it with 'jurat council accept'. The order of the files doesn't matter. Writers are limited by\n\
     default: all strangers together may add 256 MiB a day.")]
@@ -66,11 +66,16 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     files::write_result(&arguments.out, json.as_bytes(), "a genesis of this log", is_earlier)?;
     let founded = Founded { genesis: arguments.out.clone(), agreement };
     output.result(&founded, || {
-        let path = names::shown(&founded.genesis);
+        let path = advice::path(&founded.genesis);
+        let own_dir = arguments.members.iter().map(|file| files::directory_of(file)).filter(|dir| NodeDir::exists(dir));
+        let dir = match own_dir.collect::<Vec<_>>()[..] {
+            [dir] => advice::path(dir),
+            _ => "DIR".into(),
+        };
         format!(
-            "{}\nsend {path} to all of them; each runs, with the member files beside it:\n    \
-             jurat council accept {path} *.member --dir DIR",
-            founded.agreement.describe()
+            "{}\nsend {path} to all of them; each runs this with its own directory, and the others' member files here:\n    {}",
+            founded.agreement.describe(),
+            super::accept::command(&path, &dir)
         )
     });
     Ok(())

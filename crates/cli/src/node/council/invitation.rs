@@ -15,11 +15,11 @@ use jurat_server::{
     unix_millis,
 };
 
-use super::change_file;
+use super::{change_file, federation_name};
 use crate::{
     Failure, names,
     node::status,
-    shared::{client::Client, output::Output},
+    shared::{advice, client::Client, output::Output},
 };
 
 /// Number of newcomers in an invitation.
@@ -63,16 +63,16 @@ pub(super) fn check_request(change: &CouncilChange, history: &CouncilHistory) ->
 }
 
 /// Tells a solo log's newcomer how to go on.
-pub(super) fn next_steps(name: &str, request: &Path, dir: &Path) -> String {
-    let dir = names::shown(dir);
+pub(super) fn next_steps(name: &str, federation: &str, request: &Path, dir: &Path) -> String {
     format!(
         "request: {}\nsend it to the log's operator, who signs it together with those of two other organisations\n\
-         start the node, and keep it running: jurat run {dir}\n\
+         start the node, and keep it running: jurat run {}\n\
          once it is a member, compare its history with both other partners': docs/growing.md, \"Afterwards\"\n\
          it can then vote; to propose as well, register a federation with a spare admin key:\n  \
          jurat keygen --name {name}-spare -o spare.key\n  {}",
         names::shown(request),
-        registration_of(name, &dir)
+        advice::path(dir),
+        advice::for_directory(&registration_of(federation, name, "spare.key"), dir)
     )
 }
 
@@ -137,9 +137,9 @@ pub(super) async fn conclude(client: &Client, history: &CouncilHistory, limit: D
             break;
         }
         if began.elapsed() >= limit {
-            output.complain(
-                "warning: not all newcomers vote yet: keep the founder running, and watch 'jurat status'",
-            );
+            output.complain(&format!(
+                "warning: not all newcomers vote yet: keep the founder running, and watch 'jurat status {client}'"
+            ));
             break;
         }
         tokio::time::sleep(POLL).await;
@@ -155,11 +155,17 @@ pub(super) async fn conclude(client: &Client, history: &CouncilHistory, limit: D
              there says that it is copying"
         ));
     }
+}
+
+/// Tells the newcomers of an invitation how to get a federation.
+pub(super) fn advise_federations(client: &Client, change: &CouncilChange, output: Output) {
     output.say(
-        "note: each newcomer can vote; to propose as well, it registers a federation with a spare admin key:",
+        "note: each newcomer can vote. Unless it has joined with --spare, it registers a federation with a spare admin key \
+         to propose as well:",
     );
-    for newcomer in step.change.newcomers() {
-        output.say(&format!("  {}", registration_of(newcomer.name.as_str(), "DIR")));
+    for Newcomer { name, .. } in change.newcomers() {
+        let federation = federation_name::free(Some(client), name.as_str());
+        output.say(&format!("  {}", registration_of(&federation, name.as_str(), "spare.key")));
     }
 }
 

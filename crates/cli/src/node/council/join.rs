@@ -3,6 +3,7 @@
 use std::{
     collections::BTreeMap,
     ffi::OsString,
+    net::SocketAddr,
     path::{Path, PathBuf},
 };
 
@@ -11,21 +12,28 @@ use jurat_api::internal::counts;
 use jurat_client::{internal::is_url, url::check_peer};
 use jurat_crypto::{KeyUse, Seed};
 use jurat_member::{CouncilChange, CouncilHistory, Member, MemberName, MembershipChange, Newcomer, Seat};
-use jurat_server::internal::predecessor_of;
+use jurat_server::internal::{Enrolment, predecessor_of};
+use jurat_trust::FederationId;
 use serde::Serialize;
 
 use super::{
-    change_file, invitation, leave, new,
-    node_files::{genesis_json, new_seed, node_toml, require_data, reuse_seed, write_key},
+    change_file, federation_name, invitation, leave, new,
+    node_files::{
+        NEW_PASSPHRASE_HELP, genesis_json, move_listeners, new_seed, node_toml, require_data, reuse_seed,
+        write_key,
+    },
+    setup::{self, NewMember, SetupArguments},
     succession::{PredecessorArguments, Progress, Successor},
     typed_places::Places,
 };
 use crate::{
     Failure, names,
+    node::init::steps,
     registry::operation::client_of,
     shared::{
-        context::Context, files, history::read_history, keys::passphrase::PassphraseArguments,
-        node_dir::NodeDir, output::Output,
+        advice, client::Client, context::Context, files, history::read_history,
+        keys::passphrase::PassphraseArguments, node_dir::NodeDir, operation_arguments::federation_id,
+        output::Output,
     },
 };
 
@@ -33,13 +41,32 @@ use crate::{
 #[derive(Debug, Args)]
 #[command(
     after_help = "Example: jurat council join node-5 --name node-5 --council council/node-1 --peer 10.0.0.5:8101 \\\n    \
-    --http 10.0.0.5:8100\n\
+    --http https://log.example --key desk.key --spare spare.key\n\
     Rerun it on the same directory to write a new request for the current epoch.\n\
     A solo log takes three newcomers at once: docs/growing.md."
 )]
+#[command(mut_arg("passphrase_file", |arg| arg.help(NEW_PASSPHRASE_HELP)))]
 pub(crate) struct Arguments {
     #[command(flatten)]
     newcomer: NewcomerArguments,
+    #[command(flatten)]
+    joining: JoinArguments,
+}
+
+/// The arguments that `join` has beside those of `replace`.
+#[derive(Debug, Default, Args)]
+pub(super) struct JoinArguments {
+    /// Listen address for peer links [default: the port in --peer]
+    #[arg(long, value_name = "ADDRESS")]
+    peer_listen: Option<SocketAddr>,
+    /// HTTP listen address [default: the port in --http; 127.0.0.1:8100 for a reverse proxy]
+    #[arg(long, value_name = "ADDRESS")]
+    http_listen: Option<SocketAddr>,
+    #[command(flatten)]
+    setup: SetupArguments,
+    /// The federation to register for these keys [default: fed:NAME]
+    #[arg(long, value_name = "ID", requires = "key", value_parser = federation_id)]
+    federation: Option<FederationId>,
 }
 
 /// A node that wants to join, and the council that it wants to join.
@@ -87,18 +114,19 @@ struct Requested {
     peer: String,
     /// The URL at which it serves the log.
     http: String,
-    /// Only if you replace your own node: the work that is left to you, in words.
+    /// Only with `--key`, or if you replace your own node: the work that is left to you, in words.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     remaining: Vec<String>,
 }
 
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
-    request(&arguments.newcomer, None, output)
+    request(&arguments.newcomer, &arguments.joining, None, output)
 }
 
 /// Creates the node's directory if there is none, and its request: to join, or to take a member's place.
 pub(super) fn request(
     arguments: &NewcomerArguments,
+    joining: &JoinArguments,
     replaces: Option<(&str, &PredecessorArguments)>,
     output: Output,
 ) -> Result<(), Failure> {
@@ -107,7 +135,14 @@ pub(super) fn request(
     let history = read_history(&arguments.council)?;
     let path = arguments.dir.join(format!("{name}.change"));
     let again = NodeDir::exists(&arguments.dir);
-    let known_seed = again.then(|| own_seed(arguments, &name, &history, output)).transpose()?;
+    let existing = again.then(|| own_node(arguments, &name, &history)).transpose()?;
+    let passphrase = match &existing {
+        Some(node) => arguments.passphrase.read_for(&node.config.key)?,
+        None => arguments.passphrase.read()?,
+    };
+    let passphrase = passphrase.as_deref().map(Vec::as_slice);
+    let known_seed =
+        existing.as_ref().map(|node| reuse_seed(&node.config, passphrase, output)).transpose()?;
     if let Some((_, given)) = replaces
         && let Some(seed) = &known_seed
         && let Some(seat) = history.seat_with_link(&seed.signing_key(KeyUse::Link).verifying_key())
@@ -135,11 +170,86 @@ pub(super) fn request(
     let addresses = addresses(arguments, &history)?;
     // An operator who comes back with --from or --key means the request that is there.
     let continues = again && succession.is_some_and(|(given, _)| given.is_given());
-    let earlier = continues.then(|| change_file::read_request(&path).ok()).flatten();
+    let places = places(arguments, joining, continues.then_some(&*path))?;
+
+    let seed = known_seed.map_or_else(new_seed, Ok)?;
+    let (network, epoch) = (history.genesis().network(), history.epoch());
+    let newcomer =
+        Newcomer::of_seed(name.clone(), places.peer.clone(), places.http.clone(), &seed, network, epoch);
+    let change = match leaves {
+        None => MembershipChange::Add(newcomer),
+        Some(leave) => MembershipChange::Replace { leave, join: newcomer },
+    };
+    let change = CouncilChange::new(epoch, change);
+    // Before writing anything, refuse a request that would be invalid whoever signs it.
+    invitation::check_request(&change, &history).map_err(|refusal| Failure::False(refusal.to_string()))?;
+    let (dir, url) = (&*arguments.dir, places.http.as_str());
+    let setup = if joining.setup.is_given() {
+        let federation = choose_federation(arguments, joining, existing.as_ref())?;
+        let genesis = history.genesis();
+        joining.setup.begin(
+            NewMember { dir, name: &name, seed: &seed, passphrase, url, genesis, federation },
+            output,
+        )?
+    } else {
+        None
+    };
+
+    if let Some(node) = &existing {
+        update(arguments, joining, node, &places, output)?;
+    } else {
+        let config = node_toml(&name, places.http_listen, places.peer_listen, &addresses);
+        make(dir, &name, (&seed, passphrase), &history, &config, leaves.is_some())?;
+    }
+    files::write_whole(&NodeDir::as_written(dir)?.config.council, history.to_json().as_bytes())?;
+    change_file::write_request(&path, &history, &change, output)?;
+    change_file::warn_of_older_readers(&change, &history, output);
+    change_file::warn_of_lost_seat(&change, &history, output);
+    let progress =
+        succession.map(|(given, former)| take_over(arguments, given, &seed, former, &history, output));
+    let progress = progress.transpose()?.unwrap_or_default();
+    let seating = || Some(seating(&path, &change, &history));
+    let left = setup.map(|setup| setup.install(dir, url, seating(), output)).transpose()?;
+    let requested = Requested {
+        dir: dir.into(),
+        change: path.clone(),
+        name: name.to_string(),
+        replaces: replaces.map(|(name, _)| name.to_owned()),
+        epoch: epoch.0,
+        peer: places.peer.to_string(),
+        http: url.into(),
+        remaining: left.clone().unwrap_or_else(|| progress.lines()),
+    };
+    output.result(&requested, || {
+        let next =
+            left.as_deref().map_or_else(|| next_steps(arguments, &path, &change, &history), steps::describe);
+        format!("{}\n{next}", change_file::describe(&change, &history))
+    });
+
+    match succession {
+        Some((given, former)) if given.is_given() || former.member.name == name => {
+            return conclude(progress, given, output);
+        }
+        _ if left.is_some() || invitation::needs_companions(&change, &history) => {}
+        _ => output.say(&format!(
+            "once it is a member, give it a federation with a spare admin key: 'jurat doctor {}' says how",
+            advice::path(dir)
+        )),
+    }
+    Ok(())
+}
+
+/// Returns the new node's addresses: the typed ones, those of the request that it `continues`, or free local ports.
+fn places(
+    arguments: &NewcomerArguments,
+    joining: &JoinArguments,
+    continues: Option<&Path>,
+) -> Result<Places, Failure> {
+    let earlier = continues.and_then(|path| change_file::read_request(path).ok());
     let earlier = earlier.as_ref().and_then(|change| change.change().joins());
     let peer = arguments.peer.clone().or_else(|| earlier.map(|newcomer| newcomer.peer.to_string()));
     let http = arguments.http.clone().or_else(|| earlier.map(|newcomer| newcomer.http.to_string()));
-    if again && (peer.is_none() || http.is_none()) {
+    if NodeDir::exists(&arguments.dir) && (peer.is_none() || http.is_none()) {
         let dir = names::shown(&arguments.dir);
         return Err(Failure::Usage(format!(
             "{dir} is a node already: for a new request, give --peer and --http"
@@ -149,77 +259,109 @@ pub(super) fn request(
     let peer = peer.unwrap_or_else(|| free_peer.to_string());
     let http = http.unwrap_or_else(|| free_http.to_string());
     let url = if http.contains("://") { http } else { format!("http://{http}") };
-    let Places { peer, http: url, peer_listen, http_listen } = Places::new(&peer, &url, None, None)?;
+    Places::new(&peer, &url, joining.peer_listen, joining.http_listen)
+}
 
-    let seed = known_seed.map_or_else(new_seed, Ok)?;
-    let (network, epoch) = (history.genesis().network(), history.epoch());
-    let newcomer = Newcomer::of_seed(name.clone(), peer.clone(), url.clone(), &seed, network, epoch);
-    let change = match leaves {
-        None => MembershipChange::Add(newcomer),
-        Some(leave) => MembershipChange::Replace { leave, join: newcomer },
-    };
-    let change = CouncilChange::new(epoch, change);
-    // Before writing anything, refuse a request that would be invalid whoever signs it.
-    invitation::check_request(&change, &history).map_err(|refusal| Failure::False(refusal.to_string()))?;
-    if again {
-        // The owner may have chosen other listeners, behind a router or a proxy.
-        let config = NodeDir::as_last_run(&arguments.dir)?.config;
-        let listens = (config.http.listen, config.links().map_err(Failure::unreachable)?.listen);
-        let file = names::shown(&arguments.dir.join("node.toml"));
-        if listens != (http_listen, peer_listen) {
-            output.complain(&format!(
-                "the node listens on {} and {}, but this request leads to {http_listen} and {peer_listen}: check {file}",
-                listens.0, listens.1
-            ));
-        }
-        if !arguments.peer_address.is_empty() {
-            output.complain(&format!("--peer-address counts only for a new directory: write it into {file}"));
-        }
+/// Brings an existing node in line with its new request, or says where it differs.
+fn update(
+    arguments: &NewcomerArguments,
+    joining: &JoinArguments,
+    node: &NodeDir,
+    places: &Places,
+    output: Output,
+) -> Result<(), Failure> {
+    let Places { http_listen, peer_listen, .. } = *places;
+    let listens = (node.config.http.listen, node.config.links().map_err(Failure::unreachable)?.listen);
+    let file = names::shown(&node.path.join("node.toml"));
+    if listens == (http_listen, peer_listen) {
+        // The node listens where the request leads.
+    } else if joining.setup.is_given() || joining.http_listen.is_some() || joining.peer_listen.is_some() {
+        move_listeners(&node.path, http_listen, peer_listen)?;
+        output.complain(&format!("the node listens on {http_listen} and {peer_listen} from its next start"));
     } else {
-        let config = node_toml(&name, http_listen, peer_listen, &addresses);
-        make(arguments, &name, &seed, &history, &config, leaves.is_some())?;
+        // The owner may have chosen other listeners, behind a router or a proxy.
+        output.complain(&format!(
+            "the node listens on {} and {}, but this request leads to {http_listen} and {peer_listen}: check {file}",
+            listens.0, listens.1
+        ));
     }
-    files::write_whole(&NodeDir::as_written(&arguments.dir)?.config.council, history.to_json().as_bytes())?;
-    change_file::write_request(&path, &history, &change, output)?;
-    change_file::warn_of_older_readers(&change, &history, output);
-    change_file::warn_of_lost_seat(&change, &history, output);
-    let progress =
-        succession.map(|(given, former)| take_over(arguments, given, &seed, former, &history, output));
-    let progress = progress.transpose()?.unwrap_or_default();
-    let requested = Requested {
-        dir: arguments.dir.clone(),
-        change: path.clone(),
-        name: name.to_string(),
-        replaces: replaces.map(|(name, _)| name.to_owned()),
-        epoch: epoch.0,
-        peer: peer.to_string(),
-        http: url.to_string(),
-        remaining: progress.lines(),
+    if !arguments.peer_address.is_empty() {
+        output.complain(&format!("--peer-address counts only for a new directory: write it into {file}"));
+    }
+    if Enrolment::path(&node.config).exists() {
+        setup::write_proxy(&NodeDir::as_written(&node.path)?, places.http.as_str())?;
+    }
+    Ok(())
+}
+
+/// Returns the federation that the newcomer will register, unless the council's node knows it already.
+fn choose_federation(
+    arguments: &NewcomerArguments,
+    joining: &JoinArguments,
+    existing: Option<&NodeDir>,
+) -> Result<FederationId, Failure> {
+    let earlier = || Some(Enrolment::read(&existing?.config).ok()??.federation);
+    let id = match joining.federation.clone().or_else(earlier) {
+        Some(id) => id,
+        None => FederationId::new(format!("fed:{}", arguments.name)).map_err(Failure::unreachable)?,
     };
-    if invitation::needs_companions(&change, &history) {
-        let steps = invitation::next_steps(name.as_str(), &path, &arguments.dir);
-        output.result(&requested, || format!("{}\n{steps}", change_file::describe(&change, &history)));
-        return Ok(());
+    let node = council_node(arguments)?;
+    if federation_name::is_taken(node.as_ref(), &id) {
+        return Err(Failure::False(format!(
+            "{id} is registered already: add --federation {}. If it is yours, join without --key and --spare, and make \
+             the node one of its admins: docs/registry.md, \"Who votes\"",
+            federation_name::free(node.as_ref(), &arguments.name)
+        )));
     }
-    output.result(&requested, || {
-        format!(
-            "{}\nrequest: {path}\n{} to sign it, each with: jurat council sign {path} DIR\n\
-             start the node before the request is submitted: jurat run {}",
-            change_file::describe(&change, &history),
-            counts::counted(history.council().quorum(), "member has", "members have"),
-            names::shown(&arguments.dir),
-            path = names::shown(&path)
-        )
-    });
-    match succession {
-        Some((given, former)) if given.is_given() || former.member.name == name => {
-            conclude(progress, given, output)
-        }
-        _ => {
-            output.say("once it is a member, give it a federation with a spare admin key: docs/registry.md, \"Who votes\"");
-            Ok(())
-        }
+    Ok(id)
+}
+
+/// Returns the step by which a newcomer gets its seat.
+fn seating(request: &Path, change: &CouncilChange, history: &CouncilHistory) -> String {
+    let file = advice::path(request.file_name().unwrap_or_default().as_ref());
+    let request = names::shown(request);
+    if invitation::needs_companions(change, history) {
+        return format!(
+            "Send {request} to the log's operator, who signs it with two others. Once you are a member, compare your \
+             history with theirs: docs/growing.md, \"Afterwards\"."
+        );
     }
+    format!(
+        "Send {request} to the members. {} to sign it in turn, each with its own directory, and the last submits it:\n\
+         jurat council sign {file} DIR",
+        counts::counted(history.council().quorum(), "member has", "members have")
+    )
+}
+
+/// Tells a newcomer without `--key` and `--spare` how to go on.
+fn next_steps(
+    arguments: &NewcomerArguments,
+    request: &Path,
+    change: &CouncilChange,
+    history: &CouncilHistory,
+) -> String {
+    if invitation::needs_companions(change, history) {
+        let federation =
+            federation_name::free(council_node(arguments).ok().flatten().as_ref(), &arguments.name);
+        return invitation::next_steps(&arguments.name, &federation, request, &arguments.dir);
+    }
+    format!(
+        "request: {}\n{} to sign it, each with: jurat council sign {} DIR\n\
+         start the node before the request is submitted: jurat run {}",
+        names::shown(request),
+        counts::counted(history.council().quorum(), "member has", "members have"),
+        advice::path(request),
+        advice::path(&arguments.dir),
+    )
+}
+
+/// Returns a client of the node in `--council`, unless that names a file.
+fn council_node(arguments: &NewcomerArguments) -> Result<Option<Client>, Failure> {
+    let url = match NodeDir::at(Path::new(&arguments.council)) {
+        Some(member) => Some(member.url()),
+        None => arguments.council.to_str().filter(|source| is_url(source)).map(str::to_owned),
+    };
+    client_of(&Context::default(), url.as_deref())
 }
 
 fn take_over(
@@ -230,11 +372,7 @@ fn take_over(
     history: &CouncilHistory,
     output: Output,
 ) -> Result<Progress, Failure> {
-    let url = match NodeDir::at(Path::new(&arguments.council)) {
-        Some(member) => Some(member.url()),
-        None => arguments.council.to_str().filter(|source| is_url(source)).map(str::to_owned),
-    };
-    let node = client_of(&Context::default(), url.as_deref())?;
+    let node = council_node(arguments)?;
     let NewcomerArguments { dir, passphrase, .. } = arguments;
     Successor { dir, seed, former, history, node, given, passphrase, output }.take_over()
 }
@@ -277,34 +415,31 @@ fn addresses<'a>(
     Ok(founders.filter_map(|name| Some((name, known.remove(name)?))).collect())
 }
 
-/// Returns the seed of a directory with an earlier request, if that is for this name and council.
-fn own_seed(
+/// Opens a directory with an earlier request, if that is for this name and council.
+fn own_node(
     arguments: &NewcomerArguments,
     name: &MemberName,
     history: &CouncilHistory,
-    output: Output,
-) -> Result<Seed, Failure> {
-    let dir = &arguments.dir;
-    let config = NodeDir::as_last_run(dir)?.config;
-    let genesis = config.read_genesis().map_err(Failure::unreachable)?;
-    if config.name != *name || genesis != *history.genesis() {
-        let dir = names::shown(dir);
+) -> Result<NodeDir, Failure> {
+    let node = NodeDir::as_last_run(&arguments.dir)?;
+    let genesis = node.config.read_genesis().map_err(Failure::unreachable)?;
+    if node.config.name != *name || genesis != *history.genesis() {
+        let dir = names::shown(&arguments.dir);
         return Err(Failure::Usage(format!("{dir} belongs to another node: choose another directory")));
     }
-    reuse_seed(&config, &arguments.passphrase, output)
+    Ok(node)
 }
 
 fn make(
-    arguments: &NewcomerArguments,
+    dir: &Path,
     name: &MemberName,
-    seed: &Seed,
+    (seed, passphrase): (&Seed, Option<&[u8]>),
     history: &CouncilHistory,
     config: &str,
     is_successor: bool,
 ) -> Result<(), Failure> {
-    let (dir, passphrase) = (&arguments.dir, arguments.passphrase.read()?);
     files::make_empty_dir(dir)?;
-    write_key(dir, name, seed, passphrase.as_ref().map(|passphrase| passphrase.as_slice()))?;
+    write_key(dir, name, seed, passphrase)?;
     files::write_whole(&dir.join("genesis.json"), genesis_json(history.genesis())?.as_bytes())?;
     files::write_whole(&dir.join("node.toml"), config.as_bytes())?;
     if is_successor && history.council().size() == 1 {

@@ -72,7 +72,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
             change_file::describe(&change, &history),
             names::shown(&arguments.out),
             counts::counted(history.council().quorum(), "member has", "members have"),
-            names::shown(&arguments.out)
+            crate::shared::advice::path(&arguments.out)
         )
     });
     Ok(())

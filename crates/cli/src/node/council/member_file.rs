@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use super::reachable;
 use crate::{
     Failure,
-    shared::{files, output::Output},
+    shared::{files, node_dir::NodeDir, output::Output},
 };
 
 const MAX_BYTES: usize = 16 << 10;
@@ -56,6 +56,13 @@ pub(super) struct MemberFile {
 impl MemberFile {
     pub(super) fn name(&self) -> &MemberName {
         &self.founder.description().name
+    }
+
+    /// Returns true for the same file under the same name in another directory.
+    fn is_same_elsewhere(&self, other: &Self) -> bool {
+        self.founder == other.founder
+            && self.path != other.path
+            && self.path.file_name() == other.path.file_name()
     }
 
     /// Returns the reason why the two can't be in one council, if there is one.
@@ -105,11 +112,15 @@ pub(super) fn read_all(
 ) -> Result<Vec<MemberFile>, Failure> {
     let (mut all, mut wrong) = (Vec::<MemberFile>::new(), 0);
     for path in paths {
-        let file =
-            read(path, expiry).and_then(|file| match all.iter().find_map(|earlier| file.conflict(earlier)) {
-                Some(conflict) => Err(conflict),
-                None => Ok(file),
-            });
+        let file = read(path, expiry);
+        // A founder's own file is in its node's directory, and often also among those that it has collected.
+        if file.as_ref().is_ok_and(|file| all.iter().any(|earlier| file.is_same_elsewhere(earlier))) {
+            continue;
+        }
+        let file = file.and_then(|file| match all.iter().find_map(|earlier| file.conflict(earlier)) {
+            Some(conflict) => Err(conflict),
+            None => Ok(file),
+        });
         match file {
             Ok(file) => all.push(file),
             Err(message) => {
@@ -123,6 +134,11 @@ pub(super) fn read_all(
     }
     all.sort_by(|one, other| one.name().cmp(other.name()));
     Ok(all)
+}
+
+/// Reads the member file in a founder's directory, even if it has expired.
+pub(super) fn read_own(node: &NodeDir) -> Option<MemberFile> {
+    read(&node.path.join(format!("{}.member", node.config.name)), Expiry::Ignored).ok()
 }
 
 fn read(path: &Path, expiry: Expiry) -> Result<MemberFile, String> {

@@ -15,13 +15,16 @@ use jurat_store::{DataDir, StdFs};
 use zeroize::Zeroizing;
 
 use crate::{
-    Failure, names,
+    Failure,
     shared::{
-        keys::passphrase::PassphraseArguments,
+        advice,
         node_dir::{NodeDir, Settings},
         output::Output,
     },
 };
+
+/// The help of `--passphrase-file` where it encrypts a new node's key. Such a command doesn't prompt.
+pub(super) const NEW_PASSPHRASE_HELP: &str = "Encrypt new keys with the passphrase in this file's first line; or set JURAT_PASSPHRASE. Without either, they stay unencrypted";
 
 /// The address at which a node serves HTTP for a reverse proxy.
 const BEHIND_PROXY: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 8100);
@@ -48,16 +51,13 @@ pub(super) fn write_key(
 /// first call would have sealed the key with it.
 pub(super) fn reuse_seed(
     config: &Config,
-    passphrase: &PassphraseArguments,
+    passphrase: Option<&[u8]>,
     output: Output,
 ) -> Result<Seed, Failure> {
-    let passphrase = passphrase.read_for(&config.key)?;
-    let seed = config
-        .read_seed(passphrase.as_ref().map(|passphrase| passphrase.as_slice()))
-        .map_err(Failure::unreachable)?;
+    let seed = config.read_seed(passphrase).map_err(Failure::unreachable)?;
     if passphrase.is_some() && !key_file::is_sealed(&config.key) {
-        let key = names::shown(&config.key);
-        output.complain(&format!("{key} stays unsealed: 'jurat passphrase' seals an existing key"));
+        let key = advice::path(&config.key);
+        output.complain(&format!("{key} stays unsealed: 'jurat passphrase {key}' seals it"));
     }
     Ok(seed)
 }

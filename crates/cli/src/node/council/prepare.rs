@@ -3,7 +3,7 @@
 use std::{net::SocketAddr, path::PathBuf};
 
 use clap::Args;
-use jurat_client::time::rfc3339_seconds;
+use jurat_client::{key_file, time::rfc3339_seconds};
 use jurat_crypto::Seed;
 use jurat_log::UnixSeconds;
 use jurat_member::{Founder, Genesis, MemberName, RulesVersion};
@@ -12,12 +12,19 @@ use serde::Serialize;
 
 use super::{
     member_file,
-    node_files::{move_listeners, new_seed, node_toml, reuse_seed, write_key},
+    node_files::{NEW_PASSPHRASE_HELP, move_listeners, new_seed, node_toml, reuse_seed, write_key},
+    setup,
     typed_places::{self, Places},
 };
 use crate::{
     Failure, names,
-    shared::{files, keys::passphrase::PassphraseArguments, node_dir::NodeDir, output::Output},
+    node::init::steps,
+    shared::{
+        advice, files,
+        keys::passphrase::PassphraseArguments,
+        node_dir::{NodeDir, Settings},
+        output::Output,
+    },
 };
 
 const DAY: u64 = 24 * 60 * 60;
@@ -30,8 +37,9 @@ const DAY: u64 = 24 * 60 * 60;
     after_help = "Example: jurat council prepare press --name press --origin log.example/council \\\n    \
     --peer press.example:8101 --http https://log.press.example\n\
     Send press/press.member to the other founders. Keep the key on this machine.\n\
-    Rerunning it keeps the key, writes a new member file, and updates the listen addresses."
+    Rerunning it keeps the key, and corrects the member file and the addresses."
 )]
+#[command(mut_arg("passphrase_file", |arg| arg.help(NEW_PASSPHRASE_HELP)))]
 pub(crate) struct Arguments {
     /// The directory to create; the member file is NAME.member in it
     dir: PathBuf,
@@ -117,37 +125,78 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         http: described.http.to_string(),
         expires: rfc3339_seconds(until.value()),
     };
-    let config = NodeDir::as_last_run(&arguments.dir)?.config;
-    output.result(&prepared, || describe(&prepared, &config));
+    let node = NodeDir::as_last_run(&arguments.dir)?;
+    let next = if is_set_up(&node, &prepared.origin) {
+        correct(&prepared)?
+    } else {
+        next_steps(&prepared, &node.config)
+    };
+    output.result(&prepared, || format!("{}\n{next}", describe(&prepared, &node.config)));
     Ok(())
+}
+
+/// Returns true if the node was set up with `--key` and `--spare` as a member of this log.
+fn is_set_up(node: &NodeDir, origin: &str) -> bool {
+    node.later.needs_safeguards
+        && node.config.read_genesis().is_ok_and(|genesis| genesis.origin().as_str() == origin)
+}
+
+/// Gives new addresses to a member whose old ones the others may have already. Returns the steps that are left.
+fn correct(Prepared { dir, member, peer, http, .. }: &Prepared) -> Result<String, Failure> {
+    let mut settings = Settings::read(dir)?;
+    settings.set("peer.announce", peer.as_str())?;
+    settings.write(dir)?;
+
+    // The record of the last run would still show the old listener.
+    let site = setup::write_proxy(&NodeDir::as_written(dir)?, http)?;
+    let mut left = vec!["Start or restart the node. It tells the other members its address.".to_owned()];
+    left.extend(site.map(|site| steps::serve(&site, dir)));
+    left.push(format!(
+        "If the URL has changed, tell your readers. Send {} to the founders who have yet to accept the genesis.",
+        names::shown(member)
+    ));
+    Ok(steps::describe(&left))
 }
 
 /// Returns the seed of a directory that was prepared before.
 fn own_seed(arguments: &Arguments, name: &MemberName, output: Output) -> Result<Seed, Failure> {
-    let config = NodeDir::as_last_run(&arguments.dir)?.config;
+    let node = NodeDir::as_last_run(&arguments.dir)?;
+    let config = &node.config;
     let dir = names::shown(&arguments.dir);
     if config.name != *name || config.follow.is_some() {
         return Err(Failure::Usage(format!("{dir} belongs to another node: choose another directory")));
     }
-    if config.data.exists() {
+    if config.data.exists() && !is_set_up(&node, &arguments.origin) {
         return Err(Failure::Usage(format!(
-            "{dir} already has the data of a council: use another directory to found a new one"
+            "{dir} already has the data of a council. To correct its address, set announce = \"{}\" under [peer] in \
+             {dir}/node.toml, check listen there, and restart the node. Another council needs another directory",
+            arguments.peer
         )));
     }
-    reuse_seed(&config, &arguments.passphrase, output)
+    let passphrase = arguments.passphrase.read_for(&config.key)?;
+    reuse_seed(config, passphrase.as_deref().map(Vec::as_slice), output)
 }
 
-fn describe(prepared: &Prepared, config: &Config) -> String {
-    let Prepared { dir, member, name, origin, peer, http, expires } = prepared;
-    let (dir, member) = (names::shown(dir), names::shown(member));
+fn describe(Prepared { name, origin, peer, http, .. }: &Prepared, config: &Config) -> String {
     let peer_listen = config.peer.as_ref().map_or_else(String::new, |peer| peer.listen.to_string());
     format!(
-        "{name} is ready to found the council of {origin}\n  \
+        "{name} is prepared for the council of {origin}\n  \
          members reach it at  {peer}; it listens on {peer_listen}\n  \
-         readers reach it at  {http}; it listens on {}\n\
-         send {member} to the other founders before {expires}\n\
-         {dir}/node.key is the node's only secret: nobody else needs it\n\
-         when all files are there, one of you runs: jurat council found *.member -o genesis.json",
+         readers reach it at  {http}; it listens on {}",
         config.http.listen
     )
+}
+
+fn next_steps(Prepared { dir, member, expires, .. }: &Prepared, config: &Config) -> String {
+    let (dir, member) = (advice::path(dir), advice::path(member));
+    let mut left = Vec::new();
+    if !key_file::is_sealed(&config.key) {
+        left.push(format!("Encrypt the node's key, since you gave no passphrase:\njurat passphrase {dir}"));
+    }
+    left.extend([
+        format!("Send {member} to the other founders before {expires}. Nobody else needs node.key."),
+        format!("One of you makes the genesis, with the others' member files here:\njurat council found {member} *.member --writers known"),
+        format!("With the genesis and the others' member files here, accept it:\n{}", super::accept::command("genesis.json", &dir)),
+    ]);
+    steps::describe(&left)
 }

@@ -3,7 +3,8 @@
 use clap::Args;
 
 use super::{
-    join::{self, NewcomerArguments},
+    join::{self, JoinArguments, NewcomerArguments},
+    node_files::NEW_PASSPHRASE_HELP,
     succession::PredecessorArguments,
 };
 use crate::{Failure, shared::output::Output};
@@ -19,6 +20,7 @@ use crate::{Failure, shared::output::Output};
     gives your own node new keys, and moves your federation to it. Repeat the command to finish any\n\
     remaining steps."
 )]
+#[command(mut_arg("passphrase_file", |arg| arg.help(NEW_PASSPHRASE_HELP)))]
 pub(crate) struct Arguments {
     /// The member to replace; it need not be running
     #[arg(long, value_name = "NAME")]
@@ -30,5 +32,6 @@ pub(crate) struct Arguments {
 }
 
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
-    join::request(&arguments.newcomer, Some((&arguments.member, &arguments.predecessor)), output)
+    let replaces = Some((arguments.member.as_str(), &arguments.predecessor));
+    join::request(&arguments.newcomer, &JoinArguments::default(), replaces, output)
 }

@@ -11,7 +11,11 @@ use super::{change_file, invitation};
 use crate::{
     Failure, names,
     shared::{
-        history::read_history, keys::passphrase::PassphraseArguments, node_dir::NodeDir, output::Output,
+        advice,
+        history::read_history,
+        keys::passphrase::PassphraseArguments,
+        node_dir::{NodeDir, local_url},
+        output::Output,
     },
 };
 
@@ -108,8 +112,12 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     output.result(&signed, || {
         let (have, of) = (signed.signed_by.len(), history.council().size());
         let next = if have >= quorum {
-            let files: Vec<_> = paths.iter().map(|path| names::shown(path)).collect();
-            format!("submit it with: jurat council submit {} --node URL", files.join(" "))
+            let files: Vec<_> = paths.iter().map(|path| advice::path(path)).collect();
+            format!(
+                "submit it with: jurat council submit {} --node {}",
+                files.join(" "),
+                advice::quoted(&local_url(&config))
+            )
         } else {
             format!("{} more must sign, of {}", quorum - have, signed.missing.join(", "))
         };

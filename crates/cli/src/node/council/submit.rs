@@ -15,8 +15,8 @@ use crate::{
     node::status,
     shared::registry,
     shared::{
-        client::Client, confirmation::confirm, context::Context, history::fetch_history, output::Output,
-        registry::TypedProposal,
+        advice::for_url, client::Client, confirmation::confirm, context::Context, history::fetch_history,
+        output::Output, registry::TypedProposal,
     },
 };
 
@@ -79,10 +79,11 @@ pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
 
     show::print(&history, output);
     succession::continue_after(&change, &arguments.changes, &history, &client, output);
+    if change.invited_at().is_some() {
+        runtime.block_on(invitation::conclude(&client, &history, timeout, output));
+        invitation::advise_federations(&client, &change, output);
+    }
     runtime.block_on(async {
-        if change.invited_at().is_some() {
-            invitation::conclude(&client, &history, timeout, output).await;
-        }
         advise(&client, &change, output).await;
         advise_federation(&client, &change, &history, output).await;
     });
@@ -106,7 +107,7 @@ async fn review(
     {
         return Err(Failure::False(format!(
             "a member keeps its name only from version {fourth} of the rules on: adopt them first ('jurat proposal \
-             create --adopt-rules {fourth}'), or choose another name"
+             create --adopt-rules {fourth} --description upgrade --key DIR'), or choose another name"
         )));
     }
 
@@ -173,7 +174,7 @@ async fn advise(client: &Client, change: &CouncilChange, output: Output) {
     }
     output.say("note: give readers the new history or policy, and make your own pages again");
     for Trouble { found, advice, .. } in registry::upkeep(client).await {
-        output.say(&format!("note: {found}; {advice}"));
+        output.say(&format!("note: {found}; {}", for_url(&advice, &client.to_string())));
     }
 }
 
@@ -194,8 +195,8 @@ async fn advise_federation(
         && serde_json::from_slice::<KeyShown>(&body).is_ok_and(|key| key.federation.is_none())
     {
         output.say(&format!(
-            "note: this member can vote, but needs a federation to propose: {}; make this link key an admin key \
-             of one: docs/registry.md, \"Who votes\"",
+            "note: this member can vote, but needs a federation to propose: {}; unless it has joined with --spare, \
+             make this link key an admin key of one: docs/registry.md, \"Who votes\"",
             seat.member.link
         ));
     }

@@ -160,7 +160,8 @@ pub(super) fn continue_after(
     };
 
     let passphrase = PassphraseArguments::default();
-    let attempt = super::node_files::reuse_seed(&config, &passphrase, output).and_then(|seed| {
+    let attempt = passphrase.read_for(&config.key).and_then(|given| {
+        let seed = super::node_files::reuse_seed(&config, given.as_deref().map(Vec::as_slice), output)?;
         // The given node may be the one that has just left.
         let mut node = client.clone();
         node.add_spare(&crate::shared::node_dir::local_url(&config));

@@ -61,7 +61,7 @@ pub(super) fn all(
 
     let mut findings = vec![if backup::is_in_place_of_node(dir, mark) {
         let found = format!("{name} is restored from a backup of {time}, and doesn't start yet");
-        Finding::wrong("backup", found, "run 'jurat council rejoin': docs/recovery.md")
+        Finding::wrong("backup", found, "run 'jurat council rejoin DIR': docs/recovery.md")
     } else {
         let sound = "its files are sound, and a copy starts after 'jurat council rejoin'";
         Finding::ok("backup", format!("this is a backup of {name} as of {time}: {sound}"))
@@ -71,7 +71,7 @@ pub(super) fn all(
             .of(
                 "key",
                 "it is not sealed, so whoever has the backup can act as the node",
-                "'jurat passphrase' seals it",
+                "'jurat passphrase DIR' seals it",
             )
             .into(),
         KeyState::Opened => Finding::ok("key", "it is sealed, and this passphrase opens it"),

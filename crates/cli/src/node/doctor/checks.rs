@@ -8,7 +8,7 @@ use std::{
     time::Duration,
 };
 
-use jurat_api::internal::{Trouble, counts};
+use jurat_api::internal::{Trouble, Urgency, counts};
 use jurat_client::{key_file, outgoing::Outgoing, time::rfc3339};
 use jurat_log::{BatchStamp, Checkpoint, MAX_NOTE_BYTES, Note};
 use jurat_member::{CouncilHistory, Limits};
@@ -19,11 +19,12 @@ use jurat_server::{
 };
 use jurat_store::DataDirError;
 
-use super::{Finding, reports};
+use super::{Finding, Verdict, reports};
 use crate::{
     Failure, names,
     node::status,
     shared::{
+        advice,
         client::Client,
         files,
         history::fetch_history,
@@ -54,6 +55,9 @@ pub(super) fn all(config: &Config, passphrase: Option<&[u8]>) -> Result<Vec<Find
     findings.push(process(config, status));
     match &running {
         Some(Running { status, problems, writers, .. }) => {
+            // The node sees more of its clock and its disk than these checks do.
+            let is_disputed = |check: &str| problems.iter().any(|problem| problem.check == check);
+            findings.retain(|finding| finding.verdict != Verdict::Ok || !is_disputed(&finding.check));
             findings.extend(reports::of_status(status, problems));
             findings.extend(writers.iter().map(|writers| Finding::ok("writers", writers)));
         }
@@ -64,7 +68,7 @@ pub(super) fn all(config: &Config, passphrase: Option<&[u8]>) -> Result<Vec<Find
             let owner =
                 config.owner.listen.filter(|owner| config.follow.is_none() && owner.ip().is_loopback());
             findings.extend(owner.map(|owner| port("owner port", owner, "owner.listen")));
-            findings.extend(reports::stop(config));
+            reports::add_stop(config, &mut findings);
             findings.extend(Succession::of(config).not_carried_over().map(Finding::from));
         }
     }
@@ -126,7 +130,7 @@ fn configuration(config: &Config, passphrase: Option<&[u8]>, runs: bool) -> Find
             "give --passphrase-file, or set JURAT_PASSPHRASE; without it, the node's data is not checked",
         ),
         // The error already says what to do.
-        Err(error) => Finding::wrong("configuration", error, "'jurat run --check' reads it again"),
+        Err(error) => Finding::wrong("configuration", error, "'jurat run DIR --check' reads it again"),
     }
 }
 
@@ -243,7 +247,7 @@ fn process(config: &Config, status: Option<&Status>) -> Finding {
         None => Finding::warning(
             "process",
             format!("nobody answers at http://{}", config.http.listen),
-            "if its data is in order, start it with 'jurat run'; if it runs, its log says why it does not answer",
+            "if its data is in order, start it with 'jurat run DIR'; if it runs, its log says why it does not answer",
         ),
     }
 }
@@ -258,43 +262,55 @@ fn port(check: &'static str, address: SocketAddr, key: &str) -> Finding {
     }
 }
 
-/// Checks that the other members are connected, or can be reached where the node would dial them.
-fn members(config: &Config, history: Option<&CouncilHistory>, status: Option<&Status>) -> Vec<Finding> {
-    let reach = |address: &str| -> io::Result<()> {
-        jurat_client::internal::check_reachable(
-            address.rsplit_once(':').map_or(address, |(host, _)| host),
-            false,
-        )?;
-        let mut last = io::Error::new(io::ErrorKind::NotFound, "the name has no address");
-        for address in address.to_socket_addrs()? {
-            match TcpStream::connect_timeout(&address, CONNECT) {
-                Ok(_) => return Ok(()),
-                Err(error) => last = error,
-            }
+/// Connects to a `HOST:PORT`, and closes the connection at once.
+pub(super) fn reach(address: &str) -> io::Result<()> {
+    jurat_client::internal::check_reachable(
+        address.rsplit_once(':').map_or(address, |(host, _)| host),
+        false,
+    )?;
+    let mut last = io::Error::new(io::ErrorKind::NotFound, "the name has no address");
+    for address in address.to_socket_addrs()? {
+        match TcpStream::connect_timeout(&address, CONNECT) {
+            Ok(_) => return Ok(()),
+            Err(error) => last = error,
         }
-        Err(last)
-    };
+    }
+    Err(last)
+}
+
+/// Checks that the other members are connected, and can be reached where the node would dial them.
+fn members(config: &Config, history: Option<&CouncilHistory>, status: Option<&Status>) -> Vec<Finding> {
     let finding = |(name, addresses): (String, Vec<String>)| {
         let is_it = |member: &MemberStatus| member.connected && member.name == name;
-        if status.is_some_and(|status| status.members.iter().any(is_it)) {
-            return Some(Finding::ok("member", format!("{name} is connected")));
-        }
+        let is_connected = status.is_some_and(|status| status.members.iter().any(is_it));
+        let connected = || Finding::ok("member", format!("{name} is connected"));
         let mut failures = Vec::new();
         for address in &addresses {
             match reach(address) {
+                Ok(()) if is_connected => return Some(connected()),
                 Ok(()) => return Some(Finding::ok("member", format!("{name} listens at {address}"))),
                 Err(error) => failures.push(format!("{address}: {error}")),
             }
         }
         // Members call a newcomer, which may not know where they are.
-        let advice =
-            "is it down, or a firewall between? If it has moved, its operator announces the new address";
-        (!failures.is_empty()).then(|| {
-            Finding::warning(
-                "member",
-                format!("{name} can't be reached at {}", failures.join(", nor at ")),
-                advice,
-            )
+        if failures.is_empty() {
+            return is_connected.then(connected);
+        }
+
+        let failures = failures.join(", nor at ");
+        Some(if is_connected {
+            let advice = "unless it is behind NAT, its address is wrong: ask its operator to correct it, as 'jurat doctor' says there";
+            Urgency::Note
+                .of(
+                    "member",
+                    format!("{name} has called this node, but doesn't answer at {failures}"),
+                    advice,
+                )
+                .into()
+        } else {
+            let advice =
+                "is it down, or a firewall between? If it has moved, its operator announces the new address";
+            Finding::warning("member", format!("{name} can't be reached at {failures}"), advice)
         })
     };
     if let Some(proxy) = config.outgoing.proxy {
@@ -343,7 +359,10 @@ fn evidence(config: &Config) -> Finding {
                 counts::counted(found.len(), "file that proves", "files that prove"),
                 names::shown(first)
             ),
-            "'jurat evidence show' says whose; send it to all who rely on the log",
+            format!(
+                "'jurat evidence show {}' says whose; send it to all who rely on the log",
+                advice::path(first)
+            ),
         ),
     }
 }
@@ -370,7 +389,7 @@ fn damaged_peers(config: &Config) -> Option<Finding> {
     Some(Finding::wrong(
         "peers",
         format!("{} peer files were damaged and set aside, such as {}", aside.len(), names::shown(first)),
-        "'jurat peer list' shows who is left; add the others again, then remove the file",
+        "'jurat peer list DIR' shows who is left; add the others again, then remove the file",
     ))
 }
 

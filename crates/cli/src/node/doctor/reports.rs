@@ -5,10 +5,10 @@ use std::path::Path;
 use jurat_api::internal::{Trouble, Urgency, counts};
 use jurat_server::{
     Config, Status,
-    internal::{Health, last_stop},
+    internal::{Health, LastStop, Suspect},
 };
 
-use super::Finding;
+use super::{Finding, Verdict};
 use crate::shared::owner;
 
 /// Returns a running node's problems, after the parts of its status that have none.
@@ -35,8 +35,9 @@ pub(super) fn of_status(status: &Status, problems: &[Trouble]) -> Vec<Finding> {
         findings.push(Finding::ok("publishing", found));
     }
 
-    // The check of the disk has the exact figure, which the node doesn't publish.
-    findings.extend(problems.iter().filter(|problem| problem.check != "disk").cloned().map(Finding::from));
+    // The check of the disk has the exact figure for one that fills up, which the node doesn't publish.
+    let is_filling = |problem: &Trouble| problem.check == "disk" && problem.level != Urgency::Wrong;
+    findings.extend(problems.iter().filter(|problem| !is_filling(problem)).cloned().map(Finding::from));
     findings
 }
 
@@ -109,8 +110,25 @@ fn unread(health: &Health) -> Option<Finding> {
     )
 }
 
-/// Returns the reason for which a node stopped by itself.
-pub(super) fn stop(config: &Config) -> Option<Finding> {
-    let found = format!("the node stopped by itself at {}", last_stop(config)?);
-    Some(Finding::wrong("last stop", found, "remove the cause; this finding stays until the node runs again"))
+/// Adds the reason for which a node stopped by itself. The checks of its cause are no longer `ok`, since they can't see
+/// all that the node saw, such as the other members' clocks.
+pub(super) fn add_stop(config: &Config, findings: &mut Vec<Finding>) {
+    let Some(LastStop { reason, suspect }) = LastStop::of(config) else { return };
+    let suspects: &[&str] = match suspect {
+        Suspect::Clock => &["clock"],
+        Suspect::Storage => &["disk", "data"],
+        Suspect::Unknown => &["clock", "disk", "data"],
+    };
+    for finding in findings.iter_mut() {
+        if finding.verdict == Verdict::Ok && suspects.contains(&finding.check.as_str()) {
+            let advice = "this check can't rule out the cause of the last stop: see below";
+            *finding = Urgency::Note.of(&finding.check, &finding.found, advice).into();
+        }
+    }
+    let found = format!("the node stopped by itself at {reason}");
+    findings.push(Finding::wrong(
+        "last stop",
+        found,
+        "remove the cause; this finding stays until the node runs again",
+    ));
 }

@@ -1,4 +1,4 @@
-//! The first two operations of a public log, which add the spare admin key and enrol the first writer.
+//! The first two operations of a federation, which add the spare admin key and enrol the first writer.
 
 use std::{
     net::{Ipv4Addr, SocketAddr},
@@ -7,12 +7,14 @@ use std::{
 
 use jurat_attest::Signer;
 use jurat_crypto::{NetworkId, SecretKey};
+use jurat_member::MemberName;
 use jurat_server::{
     Config, NodeFiles,
     internal::{KnownAdmins, LaterSettings, run_with},
 };
 use jurat_trust::{
-    Act, EnrolmentRequest, FederationId, KeyGroup, Operation, OperationSignature, SignedOperation,
+    Act, EnrolmentRequest, FederationId, KeyGroup, KeySet, Name, Operation, OperationSignature, Registration,
+    Settings, SignedOperation,
 };
 use tokio::sync::{oneshot, watch};
 
@@ -27,7 +29,61 @@ use crate::{
 /// Time limit for an entry's receipt.
 const TIMEOUT: Duration = Duration::from_mins(1);
 
-/// Logs both operations at a node that has never run.
+/// A node that signs for its federation, which has made no operation yet.
+pub(crate) struct Author<'a> {
+    pub(crate) network: NetworkId,
+    pub(crate) federation: &'a FederationId,
+    pub(crate) node: &'a Signer,
+}
+
+impl Author<'_> {
+    /// Signs the operation that gives a founder's federation a spare admin key.
+    pub(crate) fn add_spare(&self, spare: &Signer) -> Result<SignedOperation, Failure> {
+        let act = Act::ChangeKeys { group: KeyGroup::Admin, add: vec![spare.verifying_key()], threshold: 1 };
+        self.sign(1, act, Some(spare))
+    }
+
+    /// Signs the registration of a newcomer's federation. It is recoverable, which it can't choose later.
+    pub(crate) fn register(&self, name: &MemberName, spare: &Signer) -> Result<SignedOperation, Failure> {
+        let admin =
+            KeySet::new([self.node, spare].map(Signer::verifying_key), 1).map_err(Failure::unreachable)?;
+        let settings =
+            Settings::new(Name::new(name.as_str()).map_err(Failure::unreachable)?).with_recovery(true);
+        self.sign(1, Act::Register(Registration { admin, teams: Vec::new(), settings }), Some(spare))
+    }
+
+    /// Signs the operation that enrols the first writer. Unlike its signature on the operation, a request gives the
+    /// registry the key's name.
+    pub(crate) fn enrol(&self, writer: &Signer, by_request: bool) -> Result<SignedOperation, Failure> {
+        let key = writer.verifying_key();
+        let act = Act::AddAttestors { keys: vec![key] };
+        if !by_request {
+            return self.sign(2, act, Some(writer));
+        }
+
+        let name = writer.vkey()?.name().clone();
+        let message = EnrolmentRequest::message(&name, &key, self.network, self.federation);
+        let request = EnrolmentRequest::new(name, key, writer.sign_for(self.network, &message)?);
+        let mut enrolment = self.sign(2, act, None)?;
+        enrolment.add_request(request).map_err(Failure::unreachable)?;
+        Ok(enrolment)
+    }
+
+    fn sign(&self, sequence: u64, act: Act, new_key: Option<&Signer>) -> Result<SignedOperation, Failure> {
+        let operation = Operation { federation: self.federation.clone(), sequence, act };
+        let message = operation.message(self.network);
+        let mut complete = SignedOperation::new(operation).map_err(Failure::unreachable)?;
+        for signer in [self.node].into_iter().chain(new_key) {
+            let signature = signer.sign_for(self.network, &message)?;
+            complete
+                .add(OperationSignature { key: signer.verifying_key(), signature })
+                .map_err(Failure::unreachable)?;
+        }
+        Ok(complete)
+    }
+}
+
+/// Logs both operations at a solo node that has never run.
 pub(super) fn log(
     config: &Config,
     files: NodeFiles,
@@ -38,31 +94,11 @@ pub(super) fn log(
     let network = files.genesis.network();
     let node =
         Signer::from(SecretKey::Seed { name: files.member.link.name().clone(), seed: files.seed.clone() });
-    let operation = |sequence, act| Operation { federation: federation.clone(), sequence, act };
+    let author = Author { network, federation, node: &node };
+    let operations = [author.add_spare(spare)?, author.enrol(writer, true)?];
 
-    let act = Act::ChangeKeys { group: KeyGroup::Admin, add: vec![spare.verifying_key()], threshold: 1 };
-    let addition = sign(&operation(1, act), network, &[&node, spare])?;
-
-    // Unlike a signature on the operation, a request gives the registry the key's name.
-    let key = writer.verifying_key();
-    let name = writer.vkey()?.name().clone();
-    let signature = writer.sign_for(network, &EnrolmentRequest::message(&name, &key, network, federation))?;
-    let mut enrolment = sign(&operation(2, Act::AddAttestors { keys: vec![key] }), network, &[&node])?;
-    enrolment.add_request(EnrolmentRequest::new(name, key, signature)).map_err(Failure::unreachable)?;
-
-    crate::runtime()?.block_on(submit(unlisted(config), files, [addition, enrolment]))?;
+    crate::runtime()?.block_on(submit(unlisted(config), files, operations))?;
     KnownAdmins::of(config).add(&[hex(&spare.verifying_key())]).map_err(Failure::unreachable)
-}
-
-fn sign(operation: &Operation, network: NetworkId, signers: &[&Signer]) -> Result<SignedOperation, Failure> {
-    let mut complete = SignedOperation::new(operation.clone()).map_err(Failure::unreachable)?;
-    for signer in signers {
-        let signature = signer.sign_for(network, &operation.message(network))?;
-        complete
-            .add(OperationSignature { key: signer.verifying_key(), signature })
-            .map_err(Failure::unreachable)?;
-    }
-    Ok(complete)
 }
 
 /// Returns the settings for a brief run on ports that nobody knows.

@@ -13,7 +13,7 @@ use crate::{
 const DISCOUNT: u32 = 3;
 
 /// The notice about tips for the owner of a public log.
-pub(super) const TIPS: &str = "anyone can send you encrypted tips, which 'jurat dm inbox' shows. To refuse them, set \
+pub(super) const TIPS: &str = "anyone can send you encrypted tips, which 'jurat dm inbox DIR' shows. To refuse them, set \
     from_anybody = 0 under [mail] in node.toml";
 
 /// Writes a difficulty for tips at which a source can afford a document.

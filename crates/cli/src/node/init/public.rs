@@ -7,22 +7,16 @@ use std::{
 };
 
 use clap::Args;
-use jurat_attest::Signer;
-use jurat_client::key_file;
-use jurat_crypto::KeyName;
 use jurat_server::{NodeFiles, internal::layout};
 use jurat_trust::FederationId;
 use serde::Serialize;
 
-use super::{Arguments, Made, copy, enrolment, mail, site::Site, steps, undo::Undo};
+use super::{Arguments, Made, copy, enrolment, keys, mail, site::Site, steps, undo::Undo};
 use crate::{
-    Failure,
-    files::keygen,
-    names,
+    Failure, names,
     node::council,
     shared::{
-        files,
-        keys::{passphrase, signer},
+        advice, files,
         node_dir::{NodeDir, Settings},
         output::Output,
     },
@@ -107,22 +101,26 @@ pub(super) fn make(arguments: &Arguments, output: Output) -> Result<(), Failure>
     }
     let further_dirs = || copy_dir.iter().chain(&backups);
     for file in [key, spare] {
-        further_dirs().chain([&own_dir]).try_for_each(|place| check_outside(file, place))?;
+        further_dirs().chain([&own_dir]).try_for_each(|place| keys::check_outside(file, place))?;
     }
 
     let is_new = !key.exists();
-    let writer = if is_new { new_key(key, site, passphrase, &mut undo)? } else { open_key(key, arguments)? };
-    let admin = new_key(spare, site, passphrase, &mut undo)?;
+    let writer = if is_new {
+        keys::generate(key, &site.host, passphrase, &mut undo)?
+    } else {
+        keys::open(key, passphrase)?
+    };
+    let admin = keys::generate(spare, &site.host, passphrase, &mut undo)?;
     let origin = arguments.origin.clone().unwrap_or_else(|| site.authority());
     let writers = arguments.writers.clone().known_by_default();
     let mut made = Made::of(council::found_alone(dir, name, Some(origin), *base_port, writers, passphrase)?)?;
 
     let copy = copy_dir.as_ref().map_or_else(|| copy.clone(), |dir| dir.display().to_string());
     configure_copy(dir, &copy, public)?;
-    let proxy = dir.join(layout::PROXY);
-    files::write_whole(&proxy, site.nginx(&made.node.http).as_bytes())?;
-
     let config = NodeDir::as_written(dir)?.config;
+    let proxy = dir.join(layout::PROXY);
+    files::write_whole(&proxy, site.nginx(&config).as_bytes())?;
+
     let node = config.read_files(passphrase).map_err(Failure::unreachable)?;
     jurat_server::check(&config, &node).map_err(Failure::unreachable)?;
     let is_reachable = copy::try_place(&config, output)?;
@@ -175,35 +173,6 @@ fn check_copy_dir(copy: &Path, node: &Path, arguments: &PublicArguments) -> Resu
     Ok(())
 }
 
-/// Refuses a key that would be published with the copy, or stolen with the node.
-fn check_outside(key: &Path, place: &Path) -> Result<(), Failure> {
-    if files::directory_of(key).canonicalize().is_ok_and(|folder| folder.starts_with(place)) {
-        let [key, place] = [key, place].map(names::shown);
-        return Err(Failure::Usage(format!("{key} is a secret of yours: keep it outside {place}")));
-    }
-    Ok(())
-}
-
-/// Writes a new key, which is named after the site and the file.
-fn new_key(path: &Path, site: &Site, passphrase: Option<&[u8]>, undo: &mut Undo) -> Result<Signer, Failure> {
-    let name = format!("{}/{}", site.host, path.file_stem().unwrap_or_default().display());
-    let name = KeyName::new(name).map_err(|error| {
-        Failure::Usage(format!("can't name a key after the file {}: {error}", names::shown(path)))
-    })?;
-    let (secret, _) = keygen::generate(name)?;
-    key_file::write(path, &secret, passphrase).map_err(Failure::unreachable)?;
-    undo.add_file(path);
-    Ok(secret.into())
-}
-
-/// Opens the writer's key, whose passphrase need not be the node's.
-fn open_key(path: &Path, arguments: &Arguments) -> Result<Signer, Failure> {
-    signer::open(path, &arguments.passphrase).or_else(|failure| match passphrase::ask_for(path)? {
-        Some(typed) => Signer::open_with(path, || Ok(Some(typed))),
-        None => Err(failure),
-    })
-}
-
 fn configure_copy(dir: &Path, copy: &str, arguments: &PublicArguments) -> Result<(), Failure> {
     let mut settings = Settings::read(dir)?;
     settings.set("needs_backup", true)?;
@@ -243,15 +212,11 @@ fn describe(made: &Made, log: &PublicLog, terms: &str, key: &str) -> String {
         ("address", format!("{}, through nginx to {}", log.url, made.node.http)),
         ("writers", terms.into()),
         ("enrolled", format!("{key}: {}", log.writer)),
-        ("tips", mail::TIPS.into()),
+        ("tips", advice::for_directory(mail::TIPS, &made.node.dir)),
         ("new keys", sealing.into()),
         ("copy", log.copy.clone()),
     ];
     let mut text = format!("{} keeps the log {} alone\n", made.node.name, made.origin);
     text.extend(facts.map(|(label, fact)| format!("  {label:<10}{fact}\n")));
-    text += "left to do:";
-    for (number, step) in (1..).zip(&log.left_to_do) {
-        text += &format!("\n  {number}. {}", step.replace('\n', "\n       "));
-    }
-    text
+    text + &steps::describe(&log.left_to_do)
 }

@@ -1,4 +1,4 @@
-//! The public address of a solo log, and the reverse proxy that serves it.
+//! The public address of a node, and the reverse proxy that serves it.
 
 use std::{
     fmt,
@@ -6,20 +6,25 @@ use std::{
     num::NonZeroU16,
 };
 
+use jurat_crypto::Digest;
+use jurat_server::Config;
+
+use crate::shared::node_dir::local_address;
+
 /// The manual's configuration for nginx.
 const NGINX: &str = include_str!("nginx.conf");
 const HTTPS_PORT: u16 = 443;
 
 /// An address of the form `https://HOST[:PORT]`.
 #[derive(Debug, Clone)]
-pub(super) struct Site {
+pub(crate) struct Site {
     /// It has no character with a meaning to nginx or a shell.
-    pub(super) host: String,
+    pub(crate) host: String,
     port: u16,
 }
 
 impl Site {
-    pub(super) fn parse(url: &str) -> Result<Self, &'static str> {
+    pub(crate) fn parse(url: &str) -> Result<Self, &'static str> {
         const FORM: &str =
             "give https://HOST or https://HOST:PORT without a path, such as https://log.example";
 
@@ -43,18 +48,24 @@ impl Site {
         if self.port == HTTPS_PORT { self.host.clone() } else { format!("{}:{}", self.host, self.port) }
     }
 
-    /// Returns the configuration with which nginx serves this address from a node's URL.
-    pub(super) fn nginx(&self, node: &str) -> String {
+    /// Returns the configuration with which nginx serves this address from a node.
+    pub(crate) fn nginx(&self, node: &Config) -> String {
         let has_ipv6 = UdpSocket::bind((Ipv6Addr::UNSPECIFIED, 0)).is_ok();
-        self.nginx_for_kernel(node, has_ipv6)
+        self.nginx_for_kernel(node.name.as_str(), &local_address(node).to_string(), has_ipv6)
     }
 
-    fn nginx_for_kernel(&self, node: &str, has_ipv6: bool) -> String {
+    fn nginx_for_kernel(&self, name: &str, address: &str, has_ipv6: bool) -> String {
         // nginx has no optional listeners: it fails to start if the kernel lacks an address family.
         let comment = if has_ipv6 { "" } else { "# " };
+        // An organisation may have one name in two logs, but not one address.
+        let tag: String = Digest::of(self.authority().as_bytes()).to_string().chars().take(4).collect();
+        let name: String = name.chars().filter(char::is_ascii_alphanumeric).collect();
         NGINX
+            // With variables of over 14 characters, nginx warns that it can't build its hash table.
+            .replace("$jurat_", &format!("$j{tag}_"))
+            .replace("jurat_", &format!("jurat_{name}_{tag}_"))
             .replace("listen [::]:443", &format!("{comment}listen [::]:{}", self.port))
-            .replace("http://127.0.0.1:8100", node)
+            .replace("127.0.0.1:8100", address)
             .replace("listen 443", &format!("listen {}", self.port))
             .replace("log.example", &self.host)
     }
@@ -74,7 +85,7 @@ mod tests {
     fn nginx_listens_on_ipv6_only_if_the_kernel_has_it() {
         let site = Site::parse("https://log.example:8443").unwrap();
         for (has_ipv6, expected) in [(true, &["8443", "[::]:8443"][..]), (false, &["8443"])] {
-            let text = site.nginx_for_kernel("http://127.0.0.1:8100", has_ipv6);
+            let text = site.nginx_for_kernel("paper", "127.0.0.1:8100", has_ipv6);
             let listeners =
                 text.lines().filter_map(|line| line.trim().strip_prefix("listen ")?.split(' ').next());
             assert_eq!(listeners.collect::<Vec<_>>(), expected);

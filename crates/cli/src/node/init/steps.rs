@@ -1,11 +1,13 @@
-//! The steps that `jurat init --public` leaves to its user.
+//! The steps that setting up a public node leaves to its operator. Each is a sentence, with its commands on further lines.
 
 use std::path::{Path, PathBuf};
+
+use jurat_server::internal::layout;
 
 use super::{public::PublicLog, site::Site};
 use crate::{
     names,
-    shared::{advice, files::is_same_disk},
+    shared::{advice::path as quoted, files::is_same_disk},
 };
 
 /// The directory whose nodes the packaged service runs.
@@ -23,7 +25,7 @@ pub(crate) fn place_of_backups(dir: &Path) -> Option<PathBuf> {
     disk.is_dir().then(|| disk.join(name))
 }
 
-/// Returns each step as a sentence, with its commands on further lines. All directories are real paths.
+/// Returns the steps for a solo log. All directories are real paths.
 pub(super) fn left(
     log: &PublicLog,
     site: &Site,
@@ -31,12 +33,7 @@ pub(super) fn left(
     copy: Option<&Path>,
     backups: Option<&Path>,
 ) -> Vec<String> {
-    let PublicLog { url, network, federation, .. } = log;
-    let node = quoted(dir);
-    let mut steps = vec![format!(
-        "Take {} off this machine. It can retire the node's key if that is stolen.",
-        names::shown(&log.spare)
-    )];
+    let mut steps = vec![remove_spare(&log.spare)];
     let at_risk: Vec<_> =
         copy.into_iter().chain(backups).filter(|place| is_same_disk(place, dir)).map(names::shown).collect();
     if !at_risk.is_empty() {
@@ -45,32 +42,48 @@ pub(super) fn left(
             at_risk.join(" and ")
         ));
     }
-    let backup = backups.map_or_else(|| "BACKUP".into(), |backups| quoted(&backups.join("first")));
-    steps.push(format!("Back up to another disk, since the copy has no key:\njurat backup {node} {backup}"));
-
-    let nodes = Path::new(SERVICE_NODES).canonicalize().ok();
-    match dir.file_name() {
-        Some(instance) if dir.parent() == nodes.as_deref() => {
-            steps.extend(of_service(&quoted(instance.as_ref()), log.sealed, copy));
-        }
-        _ => steps.push(format!("Start the node:\njurat run {node}")),
-    }
-
-    steps.push(format!(
-        "Get a certificate, and let nginx serve the log:\n\
-         certbot certonly --nginx -d {} --deploy-hook 'systemctl reload nginx'\n\
-         cp {} /etc/nginx/conf.d/jurat.conf\n\
-         systemctl reload nginx",
-        site.host,
-        quoted(&log.proxy)
-    ));
-    steps.push(format!(
-        "Publish this command for your readers:\njurat use {url} --network {network} --federation {federation}"
-    ));
+    steps.push(format!("Back up to another disk, since the copy has no key:\n{}", backup_command(dir)));
+    steps.extend(start(dir, log.sealed, copy));
+    steps.push(serve(site, dir));
+    steps.push(publish(&log.url, &log.network, log.federation.as_str()));
     steps
 }
 
-fn of_service(instance: &str, is_sealed: bool, copy: Option<&Path>) -> Vec<String> {
+/// Numbers the steps for people.
+pub(crate) fn describe(steps: &[String]) -> String {
+    let numbered =
+        (1..).zip(steps).map(|(number, step)| format!("\n  {number}. {}", step.replace('\n', "\n       ")));
+    format!("left to do:{}", numbered.collect::<String>())
+}
+
+pub(crate) fn remove_spare(spare: &Path) -> String {
+    format!("Take {} off this machine. It can retire the node's key if that is stolen.", names::shown(spare))
+}
+
+/// Returns the command that backs a node up to a free place: on the second disk, or else in the current directory.
+pub(crate) fn backup_command(dir: &Path) -> String {
+    let first = match place_of_backups(dir) {
+        Some(folder) if folder.is_dir() => folder.join("first"),
+        Some(folder) => folder.with_extension("first"),
+        None => format!("{}-backup", instance(dir)).into(),
+    };
+    let mut place = first.clone();
+    for number in 2..u16::MAX {
+        if !place.exists() {
+            break;
+        }
+        place = format!("{}-{number}", first.display()).into();
+    }
+    format!("jurat backup {} {}", quoted(dir), quoted(&place))
+}
+
+/// Returns the steps that start the node in a real path: as a service, if the package has one for it.
+pub(crate) fn start(dir: &Path, is_sealed: bool, copy: Option<&Path>) -> Vec<String> {
+    if dir.parent() != Path::new(SERVICE_NODES).canonicalize().ok().as_deref() {
+        return vec![format!("Start the node:\njurat run {}", quoted(dir))];
+    }
+
+    let instance = quoted(instance(dir).as_ref());
     let mut steps = Vec::new();
     if is_sealed {
         steps.push(format!(
@@ -94,7 +107,26 @@ fn of_service(instance: &str, is_sealed: bool, copy: Option<&Path>) -> Vec<Strin
     steps
 }
 
-/// Writes a path as one word for a shell.
-fn quoted(path: &Path) -> String {
-    advice::quoted(&names::shown(path))
+pub(crate) fn serve(site: &Site, dir: &Path) -> String {
+    format!(
+        "Get a certificate, and let nginx serve the log:\n\
+         certbot certonly --nginx -d {} --deploy-hook 'systemctl reload nginx'\n\
+         cp {} {}\n\
+         systemctl reload nginx",
+        site.host,
+        quoted(&dir.join(layout::PROXY)),
+        quoted(format!("/etc/nginx/conf.d/jurat-{}.conf", instance(dir)).as_ref())
+    )
+}
+
+pub(crate) fn publish(url: &str, network: &str, federation: &str) -> String {
+    format!(
+        "Publish this command for your readers:\njurat use {url} --network {network} --federation {federation}"
+    )
+}
+
+/// Returns the name of a node's directory, which tells the nodes of one machine apart.
+fn instance(dir: &Path) -> String {
+    let real = dir.canonicalize();
+    real.as_deref().unwrap_or(dir).file_name().unwrap_or_default().to_string_lossy().into()
 }

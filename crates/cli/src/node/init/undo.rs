@@ -1,4 +1,4 @@
-//! The removal of a log that could not be set up, so that the corrected command can run.
+//! The removal of a node that could not be set up, so that the corrected command can run.
 
 use std::{
     fs,
@@ -9,7 +9,7 @@ use crate::{Failure, shared::files};
 
 /// The files that a command has made. They are removed unless it [keeps](Self::keep) them.
 #[derive(Debug, Default)]
-pub(super) struct Undo {
+pub(crate) struct Undo {
     files: Vec<PathBuf>,
     /// Directories that were empty, or missing.
     filled: Vec<PathBuf>,
@@ -37,7 +37,7 @@ impl Undo {
         self.files.push(file.into());
     }
 
-    pub(super) fn keep(mut self) {
+    pub(crate) fn keep(mut self) {
         self.files.clear();
         self.filled.clear();
         self.created.clear();

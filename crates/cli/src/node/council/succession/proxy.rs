@@ -1,4 +1,4 @@
-//! The nginx configuration that a successor inherits from `init --public`.
+//! The nginx configuration that a successor inherits.
 
 use std::fs;
 
@@ -9,7 +9,7 @@ use crate::{
     node::council::new,
     shared::{
         files,
-        node_dir::{NodeDir, Settings, local_url},
+        node_dir::{NodeDir, Settings, local_address},
         output::Output,
     },
 };
@@ -18,7 +18,7 @@ use crate::{
 pub(super) fn redirect(former: &NodeDir, successor: &NodeDir, output: Output) -> Result<(), Failure> {
     let path = successor.path.join(layout::PROXY);
     let text = fs::read_to_string(&path).unwrap_or_default();
-    let old = format!("{};", local_url(&former.config));
+    let old = format!("{};", local_address(&former.config));
     if !text.contains(&old) {
         return Ok(());
     }
@@ -31,7 +31,7 @@ pub(super) fn redirect(former: &NodeDir, successor: &NodeDir, output: Output) ->
         settings.set("http.listen", config.http.listen.to_string())?;
         settings.write(&successor.path)?;
     }
-    files::write_whole(&path, text.replace(&old, &format!("{};", local_url(&config))).as_bytes())?;
+    files::write_whole(&path, text.replace(&old, &format!("{};", local_address(&config))).as_bytes())?;
     output.say(&format!("note: after the change, install {} and reload nginx", names::shown(&path)));
     Ok(())
 }
