@@ -77,6 +77,17 @@ impl OwnCouncil {
         }
     }
 
+    fn problem_of_denial(&self, denial: &Denial) -> Problem {
+        let mut problem = refusals::of_denial(denial);
+        // Without a quorum, the node won't catch up in a moment.
+        if *denial == Denial::Behind
+            && let Some(reason) = self.member.detail().lacking_quorum()
+        {
+            problem.detail = format!("{reason}; {}", problem.detail);
+        }
+        problem
+    }
+
     fn problem(&self, error: &SubmitError) -> Problem {
         let unavailable = |title| Problem::new(StatusCode::SERVICE_UNAVAILABLE, title, error.to_string());
         match error {
@@ -148,7 +159,7 @@ impl NodeDestination for OwnCouncil {
             Some((_, problem)) => Some(self.stats.refuse(problem)),
             None => Some(match outcomes.next()? {
                 Ok(outcome) => self.answer(outcome, wait),
-                Err(denial) => self.stats.refuse(refusals::of_denial(&denial)),
+                Err(denial) => self.stats.refuse(self.problem_of_denial(&denial)),
             }),
         }));
         Ok(answers)

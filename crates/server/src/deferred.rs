@@ -76,6 +76,7 @@ async fn enrol(shared: Arc<Shared>, config: Arc<Config>) {
     let mut last_error = None;
     // The file's time when it was last found to be finished or missing.
     let mut settled = None;
+    let mut attempted = None;
     loop {
         let look = {
             let (shared, config) = (shared.clone(), config.clone());
@@ -91,6 +92,11 @@ async fn enrol(shared: Arc<Shared>, config: Arc<Config>) {
         };
         let Ok((modified, progress)) = spawn_blocking(look).await else { return };
         settled = progress.is_finished().then_some(modified);
+        if progress.next != attempted {
+            attempted.clone_from(&progress.next);
+            backoff = INTERVAL;
+            next_attempt = Instant::now();
+        }
         // The first attempts may fail while the council starts, which needs no person.
         let lasting_error = last_error.as_deref().filter(|_| backoff == MAX_BACKOFF);
         publish(&shared.problems.deferred.enrolment, progress.problems(lasting_error));
@@ -102,7 +108,6 @@ async fn enrol(shared: Arc<Shared>, config: Arc<Config>) {
             last_error = enrolment::submit(&shared, &config, operation).await.err();
             let Some(error) = &last_error else {
                 info!("an operation of the enrolment is in the log");
-                backoff = INTERVAL;
                 continue;
             };
             warn!(error, "an operation of the enrolment has to wait");

@@ -22,7 +22,7 @@ pub(super) fn follow_advice(one: &Organisation, check: &str) {
     let commands: Vec<_> = advice.flat_map(commands_in).collect();
     assert!(!commands.is_empty(), "{check}: {findings:?}");
     for command in commands {
-        one.run(command).success();
+        one.shell(&format!("jurat {command}")).success();
     }
 }
 
@@ -61,11 +61,19 @@ fn the_advice_to_a_plain_founder_makes_it_safe() {
     follow_advice(press, "backup");
     until_true("the key and the disk", || is(&[("key", true), ("backup", false)]));
 
+    // The backup has the key from before its encryption.
+    press
+        .shell("printenv JURAT_PASSPHRASE > phrase; jurat passphrase node --new-passphrase-file phrase")
+        .success();
+    until_true("the old backup", || is(&[("backup", true)]));
+    follow_advice(press, "backup");
+    until_true("the disk", || is(&[("backup", false)]));
+
     let refused = archive.prepare("");
     assert!(refused.code == Some(2) && refused.stderr.contains("set announce = \"127.0.0.1:"), "{refused:?}");
 
     // A vote's advice works from the node's directory, and as far as it can from its URL.
-    press.run("proposal create --writers known --description closed --key node").success();
+    press.shell("jurat proposal create --writers known --description closed --key node").success();
     for one in [archive, lab] {
         one.until_status("jurat proposal show", true);
         let remote = one.run(&format!("status {}", one.url())).stdout;
@@ -89,6 +97,6 @@ fn the_help_of_a_new_node_promises_no_prompt() {
     let press = Organisation::new("press");
     for command in ["council prepare", "council join", "council replace", "init"] {
         let help = press.run(&format!("{command} --help")).stdout;
-        assert!(help.contains("--passphrase-file") && !help.contains("or a prompt"), "{help}");
+        assert!(help.contains("--passphrase-file") && !help.contains("prompt"), "{help}");
     }
 }

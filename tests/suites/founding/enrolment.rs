@@ -4,7 +4,7 @@ use std::{fs, os::unix::fs::PermissionsExt as _, process::Stdio};
 
 use jurat_tests::{Process, until_true};
 
-use super::{Organisation, advice::follow_advice, founded};
+use super::{ORIGIN, Organisation, advice::follow_advice, founded};
 
 const KEYS: &str = "--key desk.key --spare spare.key";
 
@@ -40,7 +40,7 @@ fn repeating_a_command_never_replaces_a_key() {
     assert_eq!(enrolment(), first);
 
     fs::rename(at("spare.key"), at("safe")).unwrap();
-    press.accept(KEYS).success();
+    assert!(press.accept(KEYS).success().stderr.contains("spare.key is not here"));
     assert!(enrolment() == first && !at("spare.key").exists());
 
     let genesis = fs::read_to_string(at("genesis.json")).unwrap();
@@ -51,6 +51,47 @@ fn repeating_a_command_never_replaces_a_key() {
     fs::rename(at("safe"), at("spare.key")).unwrap();
     assert!(!press.accept(KEYS).success().stderr.contains("another genesis"));
     assert_ne!(enrolment(), first);
+    assert!(
+        press
+            .accept("--key desk.key --spare other.key")
+            .success()
+            .stderr
+            .contains("takes the role of the earlier spare.key")
+    );
+}
+
+#[test]
+fn a_correction_keeps_the_operators_choices_and_a_backup_its_addresses() {
+    let [press, ..] = &founded();
+    let read = |file: &str| fs::read_to_string(press.machine.path().join(file)).unwrap();
+    let prepare =
+        |places: &str| press.run(&format!("council prepare node --name press --origin {ORIGIN} {places}"));
+    prepare("--peer 127.0.0.1:1 --http https://localhost:2 --http-listen 127.0.0.1:3").success();
+    press
+        .run(&format!("council accept genesis.json lab.member court.member archive.member --dir node {KEYS}"))
+        .success();
+    fs::write(press.node().join("nginx.conf"), read("node/nginx.conf") + "# mine\n").unwrap();
+
+    let corrected = prepare("--peer 127.0.0.1:4 --http https://localhost:2");
+    assert!(!corrected.success().stdout.contains("nginx") && read("node/nginx.conf").ends_with("# mine\n"));
+    for line in ["listen = \"127.0.0.1:3\"", "listen = \"127.0.0.1:4\"", "announce = \"127.0.0.1:4\""] {
+        assert!(read("node/node.toml").contains(line), "{line}");
+    }
+    assert!(
+        prepare("--peer 127.0.0.1:4 --http https://localhost:5")
+            .success()
+            .stdout
+            .contains("jurat-localhost-5.conf")
+    );
+    assert!(
+        read("node/nginx.conf").contains("server 127.0.0.1:3;")
+            && read("node/nginx.conf").contains("listen 5 ")
+    );
+
+    // The node has no data yet by which to tell its disk.
+    press.run("backup node first").success();
+    assert_eq!(read("first/press.member"), read("node/press.member"));
+    assert_eq!(read("node/last-backup"), "0\non another disk: none\n");
 }
 
 #[test]
@@ -59,7 +100,7 @@ fn a_refused_operation_is_a_problem_until_its_remedy() {
     for one in [press, archive, court] {
         one.accept("").success();
     }
-    lab.accept(KEYS).success();
+    lab.shell(&format!("jurat council accept genesis.json *.member --dir node {KEYS}")).success();
 
     // Without a quorum, both operations get the first sequence number. The node keeps them through a crash.
     press.run("keygen --name one").success();
@@ -69,6 +110,7 @@ fn a_refused_operation_is_a_problem_until_its_remedy() {
     let settings = press.node().join("node.toml");
     let impatient =
         fs::read_to_string(&settings).unwrap().replace("no_quorum_timeout = 5", "no_quorum_timeout = 1");
+    assert!(impatient.contains("no_quorum_timeout = 1"));
     fs::write(&settings, impatient).unwrap();
     let node = press.start();
     for (earlier, key) in ["one", "two"].into_iter().enumerate() {
@@ -103,6 +145,13 @@ fn a_refused_operation_is_a_problem_until_its_remedy() {
     follow_advice(lab, "enrolment");
     lab.until_status("the registry refuses", false);
     lab.until_status("no spare", false);
+
+    // New keys can't take the place of those in the registry.
+    for keys in ["--key desk.key --spare second.key", "--key spare.key --spare desk.key"] {
+        let refused = lab.shell(&format!("jurat council accept genesis.json *.member --dir node {keys}"));
+        assert!(refused.code == Some(2) && refused.stderr.contains("the log has begun"), "{refused:?}");
+    }
+    assert!(!lab.machine.path().join("second.key").exists());
 }
 
 #[test]
@@ -121,7 +170,10 @@ fn a_newcomer_whose_name_is_taken_gets_another() {
     };
     let join = |more: &str| {
         let places = format!("--http {} --peer 127.0.0.1:{}", paper.url(), paper.ports.base() + 1);
-        paper.run(&format!("council join node --name paper --council {} {places} {KEYS} {more}", press.url()))
+        paper.shell(&format!(
+            "jurat council join node --name paper --council {} {places} {KEYS} {more}",
+            press.url()
+        ))
     };
 
     squat("paper");
@@ -147,9 +199,10 @@ fn a_newcomer_whose_name_is_taken_gets_another() {
     fs::rename(paper.machine.path().join("aside"), &enrolment).unwrap();
     paper.until_status("the registry refuses", true);
 
+    assert!(join("").stderr.contains("paper is a member already"));
     follow_advice(&paper, "enrolment");
     paper.until_status("the registry refuses", false);
     fs::write(paper.machine.path().join("report"), "news").unwrap();
-    paper.run("attest report --key desk.key --node node").success();
+    paper.shell("jurat attest report --key desk.key --node node").success();
     paper.run("verify report --federation fed:paper-3 --council node --node node --strict").success();
 }

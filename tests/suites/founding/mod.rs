@@ -11,6 +11,7 @@ mod mistakes;
 use std::{
     fs,
     path::{Path, PathBuf},
+    process::Command,
 };
 
 use data_encoding::BASE64;
@@ -20,7 +21,7 @@ use jurat::{
 };
 use jurat_crypto::Seed;
 use jurat_log::{Origin, UnixSeconds};
-use jurat_tests::{Finished, Node, Ports, jurat_in, until};
+use jurat_tests::{Finished, Node, Ports, binary, finish, jurat_in, until};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
@@ -66,9 +67,22 @@ impl Organisation {
         self.run(&format!("council accept genesis.json {files} --dir node --json {more}"))
     }
 
+    /// Runs a line in a shell that has the passphrase, as the manual's has. It is that of all encrypted keys.
+    fn shell(&self, line: &str) -> Finished {
+        let mut shell = Command::new("sh");
+        shell.args(["-ec", &format!("jurat() {{ \"$0\" \"$@\"; }}; {line}")]).arg(binary());
+        shell
+            .current_dir(self.machine.path())
+            .env("JURAT_PASSPHRASE", "open sesame")
+            .env("JURAT_CONFIG", "/dev/null");
+        finish(shell)
+    }
+
     /// Starts the node, and waits until it answers.
     fn start(&self) -> Node {
-        let node = Node::start(&[], &self.node(), &self.machine.path().join("log"), |_| {});
+        let node = Node::start(&[], &self.node(), &self.machine.path().join("log"), |node| {
+            node.env("JURAT_PASSPHRASE", "open sesame");
+        });
         self.until_status("network", true);
         node
     }

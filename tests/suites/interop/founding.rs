@@ -80,8 +80,7 @@ impl Organisation {
 
     /// Returns the file that the page has put into nginx's folder, with its listeners on this machine only.
     fn site(&self) -> String {
-        let site = fs::read_to_string(self.guide.path(&format!("etc/nginx/conf.d/jurat-{}.conf", self.name)))
-            .unwrap();
+        let site = fs::read_to_string(self.guide.path("etc/nginx/conf.d/jurat-localhost.conf")).unwrap();
         site.replace(" /etc/", &format!(" {}/", path(&self.guide.path("etc"))))
             .replacen("listen ", "listen 127.0.0.1:", 1)
             .replace("listen [::]", "#")
@@ -187,9 +186,9 @@ fn four_found_a_council_in_any_order_and_a_fifth_joins() {
     let nginx = serve(&mut all);
 
     // The late founders have no backup yet, and `doctor` gives the court the command that corrects its address.
-    let advice = until("the court's faults alone", || {
+    let advice = until("the court's links and keys", || {
         let found = all[2].doctor();
-        let is_settled = found.stderr.split("; ").count() == 2 && !found.stdout.contains("enrolment");
+        let is_settled = found.stdout.contains("4 of 4 members") && !found.stdout.contains("enrolment");
         if is_settled { Ok(found) } else { Err(found.stdout) }
     });
     assert!(advice.stderr.contains("no record of a backup") && advice.stderr.contains(&typo), "{advice:?}");

@@ -86,7 +86,7 @@ fn the_page_leads_to_a_verdict_over_https() {
     guide.follow("Put nginx in front");
     let has_ipv6 = std::net::TcpListener::bind("[::1]:0").is_ok();
     let serve = |guide: &Guide| {
-        let site = fs::read_to_string(guide.path("etc/nginx/conf.d/jurat-paper.conf")).unwrap();
+        let site = fs::read_to_string(guide.path("etc/nginx/conf.d/jurat-localhost.conf")).unwrap();
         let site = site.replace(" /etc/", " etc/").replacen("listen ", "listen 127.0.0.1:", 1);
         let site = site.replace("listen [::]", if has_ipv6 { "listen [::1]" } else { "#" });
         Nginx::serve(&site, &guide.path(""))
@@ -131,7 +131,7 @@ fn the_page_leads_to_a_verdict_over_https() {
     assert_eq!(outcome(&guide, "--online"), "withdrawn");
 
     // The successor gets its predecessor's port, as it does at every second change behind a proxy.
-    let site = fs::read_to_string(guide.path("etc/nginx/conf.d/jurat-paper.conf")).unwrap();
+    let site = fs::read_to_string(guide.path("etc/nginx/conf.d/jurat-localhost.conf")).unwrap();
     let taken = site.split("    server ").nth(1).unwrap().split(';').next().unwrap();
     guide.replace(&format!("--http {url}"), &format!("--http http://{taken}"));
     guide.follow("Change the key");

@@ -153,7 +153,7 @@ pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     sync_folders(staging.path())?;
     fs::rename(staging.path(), out).map_err(unwritable)?;
     files::sync_directory_of(out)?;
-    let is_first = LastBackup::of(config).read().is_none();
+    let is_first = LastBackup::of(config).read().is_none() && !examined.lacks_seat;
     let recorded_size = match examined.log {
         Some(log) if !stays_on_disk(out, config) => Some(log.size),
         // A newcomer's backup doesn't know of its seat yet.
@@ -188,12 +188,17 @@ pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
 /// it must not end the request for a backup of a withheld entry.
 fn stays_on_disk(backup: &Path, config: &Config) -> bool {
     backup.ancestors().nth(2).is_some_and(|folder| folder.ends_with(TIMER_FOLDER))
-        && files::is_same_disk(backup, &config.data)
+        && is_on_own_disk(backup, config)
+}
+
+fn is_on_own_disk(backup: &Path, config: &Config) -> bool {
+    // A member has no data before its first start.
+    files::is_same_disk(backup, if config.data.exists() { &config.data } else { &config.key })
 }
 
 /// Tells a node of a new backup with this number of entries.
 fn record_new(config: &Config, backup: &Path, size: u64) -> Result<(), Failure> {
-    let off_disk = if files::is_same_disk(backup, &config.data) {
+    let off_disk = if is_on_own_disk(backup, config) {
         LastBackup::of(config).read().and_then(|earlier| earlier.off_disk)
     } else {
         Some(size)
@@ -271,7 +276,10 @@ fn check_place(config: &Config, out: &Path) -> Result<(), Failure> {
     }
 
     // Web servers are pointed at most of these folders, and the others would be copied into themselves.
-    let parent = files::directory_of(out).canonicalize().map_err(|error| files::unwritable(out, &error))?;
+    let folder = files::directory_of(out);
+    let parent = folder.canonicalize().map_err(|error| {
+        files::unwritable(out, &error).map(|reason| format!("{reason}; is {} there?", names::shown(folder)))
+    })?;
     let published = config.publish.iter().map(|publish| &publish.to);
     let mut own = published.chain([&config.data, &config.mirrors, &config.witness]);
     if own.any(|folder| folder.canonicalize().is_ok_and(|folder| parent.starts_with(folder))) {
@@ -288,6 +296,10 @@ fn copy_settings(mut settings: Settings, node: &NodeDir, to: &Path) -> Result<Co
     settings.write(to)?;
     let copied = NodeDir::as_written(to)?;
     carry_over(node, &copied, |file| file.backup)?;
+
+    // It has a founder's addresses, which the history lacks.
+    let member_file = format!("{}.member", node.config.name);
+    copying::copy(&node.path.join(&member_file), &to.join(&member_file))?;
 
     let variables = variables();
     if !variables.is_empty() {

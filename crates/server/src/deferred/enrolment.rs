@@ -9,7 +9,7 @@ use jurat_api::internal::{
 use jurat_engine::{Outcome, Timeouts, unix_millis};
 use jurat_log::{Entry, OpaqueOperation};
 use jurat_member::EntryBytes;
-use jurat_trust::{Act, KeyBytes, KeyStanding, OrderedTime, Registry, SignedOperation};
+use jurat_trust::{Act, KeyBytes, KeyRole, KeyStanding, OrderedTime, Registry, SignedOperation};
 use tokio::task::spawn_blocking;
 
 use super::added_keys;
@@ -35,6 +35,8 @@ const DISMISSAL: &str = "remove enrolment.json from the node's directory";
 pub(super) struct Progress {
     /// The first operation that the registry would accept.
     pub(super) next: Option<SignedOperation>,
+    /// The way to do that operation's work by hand.
+    remedy: String,
     /// The problems of the earlier operations, which it refuses.
     refusals: Vec<Trouble>,
 }
@@ -55,7 +57,7 @@ impl Progress {
             Some(error) => Warning.of(
                 CHECK,
                 format!("this member's first keys can't be submitted: {error}"),
-                format!("the node keeps trying; to give up, {DISMISSAL}"),
+                format!("if the node's further attempts fail too, {}", self.remedy),
             ),
         });
         self.refusals.iter().cloned().chain(waiting).collect()
@@ -91,6 +93,7 @@ pub(super) fn progress(shared: &Shared, config: &Config) -> Progress {
         }
         let Err(reason) = member.check(&key.operation) else {
             progress.next = Some(key.operation.clone());
+            progress.remedy = member.remedy(key);
             break;
         };
         let found = format!("the registry refuses the operation for this member's {role}: {reason}");
@@ -107,13 +110,14 @@ struct Member<'a> {
 }
 
 impl Member<'_> {
-    /// Returns true if the member's federation has got the operation's keys, by whichever operation.
+    /// Returns true if the member's federation has got the operation's keys in their role, by whichever operation.
     fn has_keys_of(&self, operation: &SignedOperation) -> bool {
         let Some(own) = self.registry.seat_holder(&self.link) else { return false };
-        let holder = |key: &KeyBytes| self.registry.key_report(key).federation;
-        added_keys(&operation.operation().act)
-            .iter()
-            .all(|key| holder(key).is_some_and(|holder| holder.id == *own))
+        let act = &operation.operation().act;
+        let role = if matches!(act, Act::AddAttestors { .. }) { KeyRole::Attestor } else { KeyRole::Admin };
+        added_keys(act).iter().map(|key| self.registry.key_report(key)).all(|report| {
+            report.role == Some(role) && report.federation.is_some_and(|holder| holder.id == *own)
+        })
     }
 
     fn check(&self, operation: &SignedOperation) -> Result<(), String> {
@@ -125,28 +129,28 @@ impl Member<'_> {
         self.registry.check(&checked, now).map_err(|rejection| rejection.to_string())
     }
 
-    /// Returns the command that does a refused operation's work.
+    /// Returns the command that does an operation's work. It names the key in hex, since the file may be encrypted.
     fn remedy(&self, PreparedKey { file, operation }: &PreparedKey) -> String {
         let act = &operation.operation().act;
-        let is_used = |key: &KeyBytes| {
-            *key != self.link && !matches!(self.registry.key_report(key).standing, KeyStanding::Unknown)
-        };
-        if added_keys(act).iter().any(is_used) {
+        let key = added_keys(act).into_iter().find(|key| *key != self.link);
+        let Some(key) =
+            key.filter(|key| matches!(self.registry.key_report(key).standing, KeyStanding::Unknown))
+        else {
             return format!("the registry takes a key only once: {DISMISSAL}, and follow 'jurat doctor DIR'");
-        }
+        };
 
         let federation = self.registry.seat_holder(&self.link).and_then(|id| self.registry.federation(id));
         let command = match (act, federation) {
             (Act::AddAttestors { .. }, _) => {
-                format!("jurat federation add-attestors {file} --key DIR --key {file}")
+                format!("jurat federation add-attestors {key} --key DIR --key {file}")
             }
             (_, Some(federation)) => format!(
-                "jurat federation add-keys {file} --threshold {} --key DIR --key {file}",
+                "jurat federation add-keys {key} --threshold {} --key DIR --key {file}",
                 federation.threshold
             ),
             (_, None) => {
                 let id = free_federation(self.name, |id| self.registry.federation(id).is_some());
-                registration_of(&id, self.name, file)
+                registration_of(&id, self.name, &key.to_string(), file)
             }
         };
         format!("fetch {file}, and run '{command}'; to do without that key, {DISMISSAL}")

@@ -34,6 +34,8 @@ const STATUS_DELAY_MILLIS: u64 = 5_000;
 pub(super) struct KeptOperations {
     path: PathBuf,
     submitted: SubmittedOperations,
+    /// The records, while the file can't be written.
+    unsaved: Option<Vec<Record>>,
 }
 
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -64,7 +66,7 @@ struct Refusal {
 
 impl KeptOperations {
     pub(super) fn new(config: &Config, submitted: SubmittedOperations) -> Self {
-        Self { path: KEPT_OPERATIONS.path(config), submitted }
+        Self { path: KEPT_OPERATIONS.path(config), submitted, unsaved: None }
     }
 
     /// Brings the file up to date, and returns the problems in it. This may wait for the registry's readers.
@@ -74,7 +76,8 @@ impl KeptOperations {
             .ok()
             .and_then(|json| serde_json::from_slice(&json).ok())
             .unwrap_or_default();
-        let mut records = stored.clone();
+        let was_saved = self.unsaved.is_none();
+        let mut records = self.unsaved.take().unwrap_or_else(|| stored.clone());
         for submission in self.submitted.take() {
             note(&mut records, &submission, shared);
         }
@@ -85,7 +88,10 @@ impl KeptOperations {
         if records != stored
             && let Err(error) = self.store(&records)
         {
-            warn!(%error, path = %self.path.display(), "a refusal of a kept operation would go unreported");
+            if was_saved {
+                warn!(%error, path = %self.path.display(), "the records of kept operations won't survive a restart");
+            }
+            self.unsaved = Some(records.clone());
         }
         records.iter().filter_map(Record::problem).collect()
     }
@@ -158,22 +164,22 @@ impl Record {
         {
             return false;
         }
-        if let Some(refusal) = &self.refusal {
-            return now.saturating_sub(refusal.at) < REPORT_MILLIS;
-        }
 
         // This is read before the log, since an operation leaves the queue on its way there.
         let is_queue_empty = member.detail().status.waiting_entries == 0;
-        let reason = match member.reader.index_of(&self.leaf) {
-            Ok(Some(index)) => match member.reader.leaf_hash(index) {
-                Ok(logged) if logged == self.leaf => return false,
-                // A refused operation is logged in a wrapper, which has another hash.
-                Ok(_) => Some(
-                    member.why_refused(&self.leaf).map_or("it was refused".into(), |why| why.to_string()),
-                ),
-                Err(_) => None,
-            },
-            Ok(None) => match member.entrance.denial_of(&self.leaf) {
+        let logged = member
+            .reader
+            .index_of(&self.leaf)
+            .and_then(|index| index.map(|index| member.reader.leaf_hash(index)).transpose());
+        let reason = match (logged, &self.refusal) {
+            // Another member may log an operation that this one has dropped.
+            (Ok(Some(logged)), _) if logged == self.leaf => return false,
+            (_, Some(refusal)) => return now.saturating_sub(refusal.at) < REPORT_MILLIS,
+            // A refused operation is logged in a wrapper, which has another hash.
+            (Ok(Some(_)), None) => {
+                Some(member.why_refused(&self.leaf).map_or("it was refused".into(), |why| why.to_string()))
+            }
+            (Ok(None), None) => match member.entrance.denial_of(&self.leaf) {
                 Some(denial) => Some(denial.to_string()),
                 // A restart forgets the reason.
                 None if is_queue_empty && now.abs_diff(self.kept_at) > STATUS_DELAY_MILLIS => {
@@ -181,7 +187,7 @@ impl Record {
                 }
                 None => None,
             },
-            Err(_) => None,
+            (Err(_), None) => None,
         };
         if let Some(reason) = reason {
             // Admission calls an operation with an old number a stranger's, which would mislead its author.
@@ -202,13 +208,14 @@ impl Record {
     }
 
     fn problem(&self) -> Option<Trouble> {
-        let Self { federation, does, .. } = self;
+        let Self { federation, does, key, .. } = self;
+        let key = key.map(|key| format!(" (key {})", KeyBytes(key))).unwrap_or_default();
         let Refusal { reason, .. } = self.refusal.as_ref()?;
         let level = if self.is_own { Urgency::Warning } else { Urgency::Note };
         Some(level.of(
             "operation",
             format!(
-                "this node kept an operation of {federation} at {}, to {does}, and it had no effect: {reason}",
+                "this node kept an operation of {federation} at {}, to {does}{key}, and it had no effect: {reason}",
                 rfc3339(self.kept_at)
             ),
             "repeat the command that made it; to dismiss this, remove kept-operations.json from the node's directory",

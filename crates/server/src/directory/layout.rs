@@ -82,7 +82,7 @@ pub const FILES: &[NodeFile] = &[
     PREDECESSOR.file("the node that this one replaces").taken(Whole, No),
     NOT_CARRIED_OVER.file("the mark of a successor that has not inherited yet").taken(Whole, No),
     file(PROXY, Directory, "the configuration for nginx").only_read().taken(Whole, Whole),
-    file("*.member", Directory, "the request to found a council").only_read(),
+    file("*.member", Directory, "the request to found a council").only_read().taken(Adapted, No),
     file("*.change", Directory, "the request to join a council").only_read(),
     file(".node.toml.*", Directory, "settings that a successor had before it inherited").only_read(),
     file(".*.change.*", Directory, "earlier requests").only_read(),

@@ -190,9 +190,9 @@ fn no_federation(registry: &Registry, own: &Seat) -> Trouble {
         "federation",
         "this member has no federation, so it can vote, but neither propose nor vouch for its staff",
         format!(
-            "register one with a spare admin key: run 'jurat keygen --name {name}/spare -o spare.key' and '{}'. If you have \
+            "register one with a spare admin key: run 'jurat keygen --name {name}/spare -o spare.key > spare.pub' and '{}'. If you have \
              one already: docs/registry.md, \"Who votes\"",
-            registration_of(&id, name, "spare.key")
+            registration_of(&id, name, "spare.pub", "spare.key")
         ),
     )
 }
@@ -208,11 +208,11 @@ pub fn free_federation(name: &str, is_taken: impl Fn(&FederationId) -> bool) -> 
     std::iter::once(format!("fed:{name}")).chain(numbered).find(is_free).unwrap_or_else(last_resort)
 }
 
-/// Returns the command that registers a federation for the member in `DIR`, with the key in the file `spare`.
+/// Returns the command that registers a federation for the member in `DIR`, with a spare's public key and its file.
 #[must_use]
-pub fn registration_of(id: &str, name: &str, spare: &str) -> String {
+pub fn registration_of(id: &str, name: &str, spare: &str, file: &str) -> String {
     format!(
-        "jurat federation register {id} --name {name} --recoverable --admin DIR --admin {spare} --key DIR --key {spare}"
+        "jurat federation register {id} --name {name} --recoverable --admin DIR --admin {spare} --key DIR --key {file}"
     )
 }
 
@@ -226,8 +226,8 @@ fn no_spare(FederationShown { id, threshold, recoverable, .. }: &FederationShown
         "federation",
         format!("{id} has no spare admin key: if node.key is lost, {fate}"),
         format!(
-            "run 'jurat keygen --name {}/spare -o spare.key' and 'jurat federation add-keys spare.key --threshold {threshold} \
-             --key DIR --key spare.key', and keep that key on another machine",
+            "run 'jurat keygen --name {}/spare -o new-spare.key > new-spare.pub' and 'jurat federation add-keys new-spare.pub \
+             --threshold {threshold} --key DIR --key new-spare.key', and keep that key on another machine",
             own.member.name
         ),
     )

@@ -145,7 +145,7 @@ fn council(status: &Status, alarms: &[Alarm]) -> Option<Trouble> {
         "newcomer" => Warning.of(
             "council",
             format!("not a member yet; linked to {}", counts::counted(connected, "member", "members")),
-            "links begin once its request is submitted; the members must reach its address, or it needs theirs in [peer.addresses]",
+            "links begin once members have signed and submitted its .change file; the members must reach its address, or it needs theirs in [peer.addresses]",
         ),
         "former member" => Warning.of(
             "council",

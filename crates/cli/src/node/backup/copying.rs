@@ -71,7 +71,7 @@ pub(super) fn read_withheld(config: &Config) -> Result<Withheld, Failure> {
 }
 
 /// Copies a file or a folder, if it exists. The node replaces each of its files at once, so every copy is whole.
-fn copy(from: &Path, to: &Path) -> Result<(), Failure> {
+pub(super) fn copy(from: &Path, to: &Path) -> Result<(), Failure> {
     if from.is_dir() {
         return names_in(from)?.iter().try_for_each(|name| copy(&from.join(name), &to.join(name)));
     }

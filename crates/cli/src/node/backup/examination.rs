@@ -54,7 +54,7 @@ impl Examined {
     pub(crate) fn doubts(&self) -> Vec<(&'static str, String)> {
         let mut doubts = Vec::new();
         if self.lacks_seat {
-            let found = "its key has no seat in its history: the node is a former member, or had yet to join";
+            let found = "its key has no seat in its history: the node is a former member, or had yet to join and needs another backup then";
             doubts.push(("key", found.into()));
         }
         if let Some(CopiedLog { size, dated }) = self.log

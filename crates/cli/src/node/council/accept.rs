@@ -18,7 +18,7 @@ use super::{
     agreement::Agreement,
     former_data::DataMoves,
     member_file::{self, Expiry, MemberFile},
-    node_files::genesis_json,
+    node_files::{genesis_json, read_seed},
     setup::{NewMember, SetupArguments},
 };
 use crate::{
@@ -96,7 +96,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     }
     let passphrase = arguments.passphrase.read_for(&config.key)?;
     let passphrase = passphrase.as_deref().map(Vec::as_slice);
-    let seed = config.read_seed(passphrase).map_err(Failure::unreachable)?;
+    let seed = read_seed(config, passphrase)?;
     let own = Member::of_seed(config.name.clone(), genesis.origin(), &seed)
         .map_err(|error| Failure::False(error.to_string()))?;
     let members = read_members(arguments, config, output)?;

@@ -92,7 +92,7 @@ fn rename(from: &Path, to: &Path) -> Result<(), Failure> {
 }
 
 /// Returns true if the node's log has stored entries. After a crash, the latest ones are only in the journal.
-fn has_logged(config: &Config) -> bool {
+pub(super) fn has_logged(config: &Config) -> bool {
     let note = files::read_up_to(&config.data.join("log").join("checkpoint"), MAX_NOTE_BYTES, "checkpoint");
     let size =
         note.ok().and_then(|bytes| Some(Checkpoint::parse(Note::parse(&bytes).ok()?.text()).ok()?.size()));

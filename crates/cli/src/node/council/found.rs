@@ -73,7 +73,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
             _ => "DIR".into(),
         };
         format!(
-            "{}\nsend {path} to all of them; each runs this with its own directory, and the others' member files here:\n    {}",
+            "{}\nsend {path} to all of them; each then runs this beside the others' member files, with its own directory in --dir:\n    {}",
             founded.agreement.describe(),
             super::accept::command(&path, &dir)
         )

@@ -69,10 +69,10 @@ pub(super) fn next_steps(name: &str, federation: &str, request: &Path, dir: &Pat
          start the node, and keep it running: jurat run {}\n\
          once it is a member, compare its history with both other partners': docs/growing.md, \"Afterwards\"\n\
          it can then vote; to propose as well, register a federation with a spare admin key:\n  \
-         jurat keygen --name {name}-spare -o spare.key\n  {}",
+         jurat keygen --name {name}-spare -o spare.key > spare.pub\n  {}",
         names::shown(request),
         advice::path(dir),
-        advice::for_directory(&registration_of(federation, name, "spare.key"), dir)
+        advice::for_directory(&registration_of(federation, name, "spare.pub", "spare.key"), dir)
     )
 }
 
@@ -165,7 +165,7 @@ pub(super) fn advise_federations(client: &Client, change: &CouncilChange, output
     );
     for Newcomer { name, .. } in change.newcomers() {
         let federation = federation_name::free(Some(client), name.as_str());
-        output.say(&format!("  {}", registration_of(&federation, name.as_str(), "spare.key")));
+        output.say(&format!("  {}", registration_of(&federation, name.as_str(), "spare.pub", "spare.key")));
     }
 }
 

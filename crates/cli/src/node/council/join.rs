@@ -17,6 +17,7 @@ use jurat_trust::FederationId;
 use serde::Serialize;
 
 use super::{
+    addresses::ChosenListeners,
     change_file, federation_name, invitation, leave, new,
     node_files::{
         NEW_PASSPHRASE_HELP, genesis_json, move_listeners, new_seed, node_toml, require_data, reuse_seed,
@@ -164,6 +165,10 @@ pub(super) fn request(
         return conclude(progress, given, output);
     }
 
+    known_seed
+        .as_ref()
+        .filter(|_| replaces.is_none())
+        .map_or(Ok(()), |seed| check_unseated(seed, &arguments.dir, &history))?;
     let leaves = replaces.map(|(name, _)| leave::member(name, &history)).transpose()?;
     let succession = replaces.map(|(_, given)| given).zip(leaves.and_then(|id| history.seat(id)));
     succession.map_or(Ok(()), |(given, former)| given.check(former, &history))?;
@@ -239,6 +244,18 @@ pub(super) fn request(
     Ok(())
 }
 
+/// Refuses a request of a node that has its seat.
+fn check_unseated(seed: &Seed, dir: &Path, history: &CouncilHistory) -> Result<(), Failure> {
+    match history.seat_with_link(&seed.signing_key(KeyUse::Link).verifying_key()) {
+        Some(seat) if seat.left.is_none() => Err(Failure::False(format!(
+            "{} is a member already; if an address is wrong, 'jurat doctor {}' says how to correct it",
+            seat.member.name,
+            advice::path(dir)
+        ))),
+        _ => Ok(()),
+    }
+}
+
 /// Returns the new node's addresses: the typed ones, those of the request that it `continues`, or free local ports.
 fn places(
     arguments: &NewcomerArguments,
@@ -259,7 +276,8 @@ fn places(
     let peer = peer.unwrap_or_else(|| free_peer.to_string());
     let http = http.unwrap_or_else(|| free_http.to_string());
     let url = if http.contains("://") { http } else { format!("http://{http}") };
-    Places::new(&peer, &url, joining.peer_listen, joining.http_listen)
+    let chosen = ChosenListeners::of(&arguments.dir);
+    Places::new(&peer, &url, joining.peer_listen.or(chosen.peer), joining.http_listen.or(chosen.http))
 }
 
 /// Brings an existing node in line with its new request, or says where it differs.
@@ -327,7 +345,7 @@ fn seating(request: &Path, change: &CouncilChange, history: &CouncilHistory) -> 
         );
     }
     format!(
-        "Send {request} to the members. {} to sign it in turn, each with its own directory, and the last submits it:\n\
+        "Send {request} to the members. {} to sign it in turn, each with its own directory, and the last runs the command that this prints:\n\
          jurat council sign {file} DIR",
         counts::counted(history.council().quorum(), "member has", "members have")
     )

@@ -24,7 +24,8 @@ use crate::{
 };
 
 /// The help of `--passphrase-file` where it encrypts a new node's key. Such a command doesn't prompt.
-pub(super) const NEW_PASSPHRASE_HELP: &str = "Encrypt new keys with the passphrase in this file's first line; or set JURAT_PASSPHRASE. Without either, they stay unencrypted";
+pub(super) const NEW_PASSPHRASE_HELP: &str =
+    "Encrypt new keys with the passphrase in this file's first line; or set JURAT_PASSPHRASE";
 
 /// The address at which a node serves HTTP for a reverse proxy.
 const BEHIND_PROXY: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 8100);
@@ -47,6 +48,13 @@ pub(super) fn write_key(
     key_file::write(&dir.join("node.key"), &secret, passphrase).map_err(Failure::unreachable)
 }
 
+/// Reads a node's seed, and says how to give a missing passphrase.
+pub(super) fn read_seed(config: &Config, passphrase: Option<&[u8]>) -> Result<Seed, Failure> {
+    let is_missing = passphrase.is_none() && key_file::is_sealed(&config.key);
+    let advice = if is_missing { ": set JURAT_PASSPHRASE, or give --passphrase-file" } else { "" };
+    config.read_seed(passphrase).map_err(|error| Failure::Unreachable(format!("{error}{advice}")))
+}
+
 /// Reads the seed of a node that was made earlier. Warns if a passphrase was given for an unsealed key, since the
 /// first call would have sealed the key with it.
 pub(super) fn reuse_seed(
@@ -54,7 +62,7 @@ pub(super) fn reuse_seed(
     passphrase: Option<&[u8]>,
     output: Output,
 ) -> Result<Seed, Failure> {
-    let seed = config.read_seed(passphrase).map_err(Failure::unreachable)?;
+    let seed = read_seed(config, passphrase)?;
     if passphrase.is_some() && !key_file::is_sealed(&config.key) {
         let key = advice::path(&config.key);
         output.complain(&format!("{key} stays unsealed: 'jurat passphrase {key}' seals it"));

@@ -11,6 +11,7 @@ use jurat_server::{Config, unix_millis};
 use serde::Serialize;
 
 use super::{
+    addresses::ChosenListeners,
     member_file,
     node_files::{NEW_PASSPHRASE_HELP, move_listeners, new_seed, node_toml, reuse_seed, write_key},
     setup,
@@ -93,8 +94,13 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     let usage = |error: &dyn std::fmt::Display| Failure::Usage(error.to_string());
     let name = MemberName::new(arguments.name.as_str()).map_err(|error| usage(&error))?;
     let origin = typed_places::origin(&arguments.origin)?;
-    let Places { peer, http, peer_listen, http_listen } =
-        Places::new(&arguments.peer, &arguments.http, arguments.peer_listen, arguments.http_listen)?;
+    let chosen = ChosenListeners::of(&arguments.dir);
+    let Places { peer, http, peer_listen, http_listen } = Places::new(
+        &arguments.peer,
+        &arguments.http,
+        arguments.peer_listen.or(chosen.peer),
+        arguments.http_listen.or(chosen.http),
+    )?;
     let until = unix_millis() / 1000 + arguments.days * DAY;
     let until = UnixSeconds::new(until).map_err(Failure::unreachable)?;
 
@@ -125,9 +131,10 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         http: described.http.to_string(),
         expires: rfc3339_seconds(until.value()),
     };
-    let node = NodeDir::as_last_run(&arguments.dir)?;
+    // The record of the last run would still show the old listeners.
+    let node = NodeDir::as_written(&arguments.dir)?;
     let next = if is_set_up(&node, &prepared.origin) {
-        correct(&prepared)?
+        correct(&prepared, &node)?
     } else {
         next_steps(&prepared, &node.config)
     };
@@ -142,15 +149,16 @@ fn is_set_up(node: &NodeDir, origin: &str) -> bool {
 }
 
 /// Gives new addresses to a member whose old ones the others may have already. Returns the steps that are left.
-fn correct(Prepared { dir, member, peer, http, .. }: &Prepared) -> Result<String, Failure> {
+fn correct(Prepared { dir, member, peer, http, .. }: &Prepared, node: &NodeDir) -> Result<String, Failure> {
     let mut settings = Settings::read(dir)?;
     settings.set("peer.announce", peer.as_str())?;
     settings.write(dir)?;
 
-    // The record of the last run would still show the old listener.
-    let site = setup::write_proxy(&NodeDir::as_written(dir)?, http)?;
+    let site = setup::write_proxy(node, http)?.filter(|(_, is_new)| *is_new);
     let mut left = vec!["Start or restart the node. It tells the other members its address.".to_owned()];
-    left.extend(site.map(|site| steps::serve(&site, dir)));
+    left.extend(site.map(|(site, _)| {
+        format!("Remove the file of a former URL from /etc/nginx/conf.d. {}", steps::serve(&site, dir))
+    }));
     left.push(format!(
         "If the URL has changed, tell your readers. Send {} to the founders who have yet to accept the genesis.",
         names::shown(member)
@@ -166,10 +174,18 @@ fn own_seed(arguments: &Arguments, name: &MemberName, output: Output) -> Result<
     if config.name != *name || config.follow.is_some() {
         return Err(Failure::Usage(format!("{dir} belongs to another node: choose another directory")));
     }
+    if let Some(genesis) = config.read_genesis().ok().filter(|_| config.data.exists())
+        && genesis.origin().as_str() != arguments.origin
+    {
+        return Err(Failure::Usage(format!(
+            "{dir} already has the data of the log {}, whose origin can't change: give that one, or use another directory",
+            genesis.origin()
+        )));
+    }
     if config.data.exists() && !is_set_up(&node, &arguments.origin) {
         return Err(Failure::Usage(format!(
             "{dir} already has the data of a council. To correct its address, set announce = \"{}\" under [peer] in \
-             {dir}/node.toml, check listen there, and restart the node. Another council needs another directory",
+             {dir}/node.toml, check listen there, and restart the node",
             arguments.peer
         )));
     }
@@ -180,7 +196,7 @@ fn own_seed(arguments: &Arguments, name: &MemberName, output: Output) -> Result<
 fn describe(Prepared { name, origin, peer, http, .. }: &Prepared, config: &Config) -> String {
     let peer_listen = config.peer.as_ref().map_or_else(String::new, |peer| peer.listen.to_string());
     format!(
-        "{name} is prepared for the council of {origin}\n  \
+        "{name} is ready for the council of {origin}\n  \
          members reach it at  {peer}; it listens on {peer_listen}\n  \
          readers reach it at  {http}; it listens on {}",
         config.http.listen

@@ -10,7 +10,7 @@ use jurat_member::{Genesis, MemberName, RulesVersion};
 use jurat_server::internal::{Enrolment, LastBackup, PreparedKey, layout};
 use jurat_trust::{FederationId, SignedOperation};
 
-use super::addresses::Addresses;
+use super::{addresses::Addresses, former_data::has_logged};
 use crate::{
     Failure, names,
     node::{
@@ -24,13 +24,16 @@ use crate::{
     },
 };
 
+/// Maximum size of nginx's configuration, in bytes.
+const MAX_PROXY_BYTES: usize = 1 << 20;
+
 /// Arguments for a member that faces the public.
 #[derive(Debug, Default, Args)]
 pub(super) struct SetupArguments {
-    /// Enrol the key in this file as your first writer, and write an nginx configuration. Generates a missing key
+    /// Enrol this key as your first writer, and write nginx.conf. Generates a missing key
     #[arg(short = 'k', long, value_name = "FILE", requires = "spare")]
     key: Option<PathBuf>,
-    /// Make the key in this file a spare admin key; store it on another machine. Generates a missing key
+    /// Make this key a spare admin key, to store elsewhere. Generates a missing key
     #[arg(long, value_name = "FILE", requires = "key")]
     spare: Option<PathBuf>,
 }
@@ -83,8 +86,25 @@ impl SetupArguments {
         let author = Author { network: genesis.network(), federation: &member.federation, node: &node };
         let is_founder = genesis.members().iter().any(|founder| *founder.link.key() == node.verifying_key());
 
-        let mut signing =
-            Signing { member: &member, earlier: earlier.as_ref(), undo: Undo::default(), keys: Vec::new() };
+        let has_entries = |node: NodeDir| {
+            has_logged(&node.config) || node.status().is_some_and(|status| status.log_size > 0)
+        };
+        let is_in_use = is_founder && NodeDir::at(dir).is_some_and(has_entries);
+        if is_in_use && earlier.is_none() {
+            output.complain(&format!(
+                "warning: the log has entries, so the registry may refuse these keys: check with 'jurat doctor {}'",
+                advice::path(dir)
+            ));
+        }
+
+        let mut signing = Signing {
+            member: &member,
+            earlier: earlier.as_ref(),
+            is_in_use,
+            output,
+            undo: Undo::default(),
+            keys: Vec::new(),
+        };
         let prepared_spare = signing.prepare(
             spare,
             |earlier| &earlier.spare,
@@ -116,6 +136,9 @@ struct Signing<'a> {
     member: &'a NewMember<'a>,
     /// The enrolment from an earlier run of the command.
     earlier: Option<&'a Enrolment>,
+    /// True if the node may have submitted that enrolment.
+    is_in_use: bool,
+    output: Output,
     undo: Undo,
     /// The keys so far.
     keys: Vec<VerifyingKey>,
@@ -137,6 +160,10 @@ impl Signing<'_> {
             && !path.exists()
         {
             if earlier.network == genesis.network().to_string() && earlier.federation == *federation {
+                self.output.complain(&format!(
+                    "{} is not here, so the key that has signed earlier stays; if that is lost, name another file",
+                    names::shown(path)
+                ));
                 return Ok(part(earlier).clone());
             }
             return Err(Failure::Usage(format!(
@@ -158,7 +185,27 @@ impl Signing<'_> {
             ));
         }
         self.keys.push(signer.verifying_key());
-        Ok(PreparedKey { file, operation: sign(&signer)? })
+        let prepared = PreparedKey { file, operation: sign(&signer)? };
+        if let Some(earlier) = self.earlier.map(part)
+            && earlier.operation.operation().act != prepared.operation.operation().act
+        {
+            self.allow_replacement(earlier, path)?;
+        }
+        Ok(prepared)
+    }
+
+    /// Lets the key in a file take the place of an earlier one, unless that may be in the registry.
+    fn allow_replacement(&self, earlier: &PreparedKey, path: &Path) -> Result<(), Failure> {
+        let (earlier, path) = (&earlier.file, names::shown(path));
+        if self.is_in_use {
+            return Err(Failure::Usage(format!(
+                "{path} is not the key that was set up as {earlier}, and the log has begun: add and retire keys as in \
+                 docs/registry.md, \"Enrolling and retiring keys\" and \"Key rotation\"; nothing was changed"
+            )));
+        }
+        self.output
+            .complain(&format!("{path} takes the role of the earlier {earlier}, whose key won't get it"));
+        Ok(())
     }
 }
 
@@ -199,7 +246,7 @@ impl Setup {
             .filter(|key| files::holds_secret(key) && !key_file::is_sealed(key));
         let commands: String = plain.map(|key| format!("\njurat passphrase {}", advice::path(key))).collect();
         if !commands.is_empty() {
-            left.push(format!("Encrypt the keys that have no passphrase:{commands}"));
+            left.push(format!("Encrypt these keys. The service will need the node's passphrase:{commands}"));
         }
         if spare.exists() {
             left.push(steps::remove_spare(&spare));
@@ -207,28 +254,38 @@ impl Setup {
         left.extend(steps::start(&dir, true, None));
         left.push(site.map_or_else(
             || format!("Put a reverse proxy in front of the node, if {url} is public. Only https://HOST gets a configuration for nginx."),
-            |site| steps::serve(&site, &dir),
+            |(site, _)| steps::serve(&site, &dir),
         ));
+        let when = if seating.is_some() { "Once you have your seat, back" } else { "Back" };
         left.extend(seating);
         if LastBackup::of(&node.config).read().is_none() {
-            left.push(format!("Back up to another disk:\n{}", steps::backup_command(&dir)));
+            left.push(format!(
+                "{when} the node up, and keep the backup on another disk:\n{}",
+                steps::backup_command(&dir)
+            ));
         }
         left.extend(last_steps(&enrolment, &advice::path(&writer), url));
         Ok(left)
     }
 }
 
-/// Writes nginx's configuration for a node, if its URL has the form that nginx can serve.
-pub(super) fn write_proxy(node: &NodeDir, url: &str) -> Result<Option<Site>, Failure> {
+/// Gives a node nginx's configuration, if its URL has the form that nginx can serve. Returns the site, with true if the
+/// file is new. One that has the right addresses stays, since the operator may have edited it.
+pub(super) fn write_proxy(node: &NodeDir, url: &str) -> Result<Option<(Site, bool)>, Failure> {
     let Ok(site) = Site::parse(url) else { return Ok(None) };
-    files::write_whole(&node.path.join(layout::PROXY), site.nginx(&node.config).as_bytes())?;
-    Ok(Some(site))
+    let path = node.path.join(layout::PROXY);
+    let present = files::read_text(&path, MAX_PROXY_BYTES, "configuration").unwrap_or_default();
+    let is_new = !site.is_served_by(&String::from_utf8_lossy(&present), &node.config);
+    if is_new {
+        files::write_whole(&path, site.nginx(&node.config).as_bytes())?;
+    }
+    Ok(Some((site, is_new)))
 }
 
 /// Returns the steps that follow the first backup of a member that was set up here.
 pub(crate) fn steps_after_backup(node: &NodeDir) -> Option<[String; 2]> {
     let enrolment = Enrolment::read(&node.config).ok()??;
-    Some(last_steps(&enrolment, &enrolment.writer.file, &Addresses::of(node)?.url))
+    Some(last_steps(&enrolment, &enrolment.writer.file, &Addresses::of(node)?.url?))
 }
 
 fn last_steps(Enrolment { network, federation, .. }: &Enrolment, writer: &str, url: &str) -> [String; 2] {

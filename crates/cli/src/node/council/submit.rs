@@ -195,9 +195,9 @@ async fn advise_federation(
         && serde_json::from_slice::<KeyShown>(&body).is_ok_and(|key| key.federation.is_none())
     {
         output.say(&format!(
-            "note: this member can vote, but needs a federation to propose: {}; unless it has joined with --spare, \
-             make this link key an admin key of one: docs/registry.md, \"Who votes\"",
-            seat.member.link
+            "note: {} can vote. If it has joined with --spare, its node registers a federation; otherwise it needs a federation to \
+             propose: {}; make this link key an admin key of one: docs/registry.md, \"Who votes\"",
+            seat.member.name, seat.member.link
         ));
     }
 }

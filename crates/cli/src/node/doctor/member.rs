@@ -1,6 +1,6 @@
 //! The safeguards that a council's member lacks. They need a person only with `needs_safeguards`.
 
-use std::io::ErrorKind;
+use std::{io::ErrorKind, path::Path};
 
 use jurat_api::internal::Urgency;
 use jurat_client::key_file;
@@ -27,7 +27,10 @@ pub(super) fn findings(node: &NodeDir, earlier: &[Finding]) -> Vec<Finding> {
     let member =
         Member { node, level: if node.later.needs_safeguards { Urgency::Warning } else { Urgency::Note } };
     let mut findings = Vec::from_iter(member.key());
-    findings.extend(member.backup());
+    // A newcomer's backup would lack its seat.
+    if history.members_of(history.epoch()).any(|seat| seat.member.name == node.config.name) {
+        findings.extend(member.backup());
+    }
     if let Some(status) = node.status() {
         // The node itself reports a writer that waits for a quorum, or that the registry has refused.
         if earlier.iter().all(|finding| finding.check != "enrolment") {
@@ -61,7 +64,14 @@ impl Member<'_> {
 
     fn backup(&self) -> Option<Finding> {
         let command = backup_command(&self.node.path);
-        let problem = match LastBackup::of(&self.node.config).read() {
+        let record = LastBackup::of(&self.node.config);
+        let modified = |path: &Path| path.metadata().and_then(|file| file.modified()).ok();
+        let problem = match record.read() {
+            Some(_) if modified(&self.node.config.key) > modified(&record.0) => self.level.of(
+                "backup",
+                "the last backup is older than node.key, so it has the key with another passphrase or none",
+                format!("run '{command}', and delete the older backups"),
+            ),
             None => self.level.of(
                 "backup",
                 "there is no record of a backup, so a lost disk would cost this member its key",
@@ -87,7 +97,7 @@ impl Member<'_> {
             return None;
         }
         let advice = format!(
-            "run 'jurat keygen --name {}/writer -o writer.key' and 'jurat federation add-attestors writer.key --key DIR \
+            "run 'jurat keygen --name {}/writer -o writer.key > writer.pub' and 'jurat federation add-attestors writer.pub --key DIR \
              --key writer.key'",
             self.node.config.name
         );
@@ -100,7 +110,7 @@ impl Member<'_> {
             if status.role == "newcomer" && self.node.path.join(format!("{}.change", status.name)).exists() {
                 "repeat the command that made this node's request, with the right --peer".into()
             } else if self.node.later.needs_safeguards {
-                self.correction("HOST:PORT", &quoted(url), status)
+                self.correction("HOST:PORT", &url.as_deref().map_or("URL".into(), quoted), status)
             } else {
                 "set announce = \"HOST:PORT\" under [peer] in node.toml, and restart the node".into()
             };
@@ -114,6 +124,7 @@ impl Member<'_> {
     }
 
     fn public_url(&self, Addresses { peer, url }: &Addresses, own: &Status) -> Option<Finding> {
+        let url = url.as_ref()?;
         let (level, fault) = match reach(&authority_of(url)) {
             Err(error) => (self.level_of(error.kind()), error.to_string()),
             Ok(()) => {

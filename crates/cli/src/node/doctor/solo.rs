@@ -115,7 +115,7 @@ impl Registered {
         if !self.has_writer {
             notes.push(note(
                 "no writer is enrolled in its federation",
-                "run 'jurat keygen --name you' and 'jurat federation add-attestors you.key --key DIR --key you.key'",
+                "run 'jurat keygen --name you > you.pub' and 'jurat federation add-attestors you.pub --key DIR --key you.key'",
             ));
         }
         if self.is_open {
@@ -127,7 +127,7 @@ impl Registered {
         if !self.has_spare {
             notes.push(note(
                 "it has no spare admin key, which the remedy for a stolen node key needs",
-                "run 'jurat keygen --name spare' and 'jurat federation add-keys spare.key --threshold 1 --key DIR --key \
+                "run 'jurat keygen --name spare > spare.pub' and 'jurat federation add-keys spare.pub --threshold 1 --key DIR --key \
                  spare.key', and keep that key on another machine",
             ));
         }

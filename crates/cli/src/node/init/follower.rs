@@ -15,7 +15,6 @@ use super::{Arguments, mail};
 use crate::{
     Failure,
     logs::mirror::{chosen_log, mirror_dir},
-    names,
     node::council,
     shared::{files, output::Output},
 };
@@ -120,7 +119,7 @@ fn describe(made: &Made) -> String {
         made.origin,
         made.http,
         made.vkey,
-        names::shown(&made.dir)
+        crate::shared::advice::path(&made.dir)
     )
 }
 

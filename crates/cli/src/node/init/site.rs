@@ -54,6 +54,21 @@ impl Site {
         self.nginx_for_kernel(node.name.as_str(), &local_address(node).to_string(), has_ipv6)
     }
 
+    /// Returns true if a configuration of nginx leads from this address to a node.
+    pub(crate) fn is_served_by(&self, nginx: &str, node: &Config) -> bool {
+        let directives = [
+            format!("server_name {};", self.host),
+            format!("listen {} ", self.port),
+            format!("{};", local_address(node)),
+        ];
+        directives.iter().all(|directive| nginx.contains(directive))
+    }
+
+    /// Returns the configuration's place in nginx. A successor's file takes the same one.
+    pub(super) fn place_in_nginx(&self) -> String {
+        format!("/etc/nginx/conf.d/jurat-{}.conf", self.authority().replace(':', "-"))
+    }
+
     fn nginx_for_kernel(&self, name: &str, address: &str, has_ipv6: bool) -> String {
         // nginx has no optional listeners: it fails to start if the kernel lacks an address family.
         let comment = if has_ipv6 { "" } else { "# " };

@@ -115,7 +115,7 @@ pub(crate) fn serve(site: &Site, dir: &Path) -> String {
          systemctl reload nginx",
         site.host,
         quoted(&dir.join(layout::PROXY)),
-        quoted(format!("/etc/nginx/conf.d/jurat-{}.conf", instance(dir)).as_ref())
+        site.place_in_nginx()
     )
 }
 

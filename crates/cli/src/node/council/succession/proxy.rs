@@ -32,6 +32,9 @@ pub(super) fn redirect(former: &NodeDir, successor: &NodeDir, output: Output) ->
         settings.write(&successor.path)?;
     }
     files::write_whole(&path, text.replace(&old, &format!("{};", local_address(&config))).as_bytes())?;
-    output.say(&format!("note: after the change, install {} and reload nginx", names::shown(&path)));
+    output.say(&format!(
+        "note: after the change, copy {} over the old node's file in /etc/nginx/conf.d, and reload nginx",
+        names::shown(&path)
+    ));
     Ok(())
 }
