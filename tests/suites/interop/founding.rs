@@ -247,8 +247,8 @@ fn join(all: &mut [Organisation]) {
     all[2].guide.shell(signed.split("submit it with: ").nth(1).unwrap().lines().next().unwrap()).success();
 
     let paper = &mut all[4];
-    until_true("the seat", || {
-        paper.guide.path("var/lib/jurat/paper/policy").exists() && paper.status().contains("(member)")
+    until_true("the seat in the node's files", || {
+        paper.guide.shell("jurat council show var/lib/jurat/paper/council.json").stdout.contains("paper")
     });
     paper.guide.follow("Back up");
     until("a safe member", || match paper.doctor() {
