@@ -42,8 +42,9 @@ pub(crate) use self::{
 };
 use crate::{
     Failure, names,
+    node::{council, init::steps},
     shared::{
-        files,
+        advice, files,
         keys::passphrase::{self, PassphraseArguments},
         node_dir::{NodeDir, Settings, variables},
         output::Output,
@@ -152,9 +153,15 @@ pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     sync_folders(staging.path())?;
     fs::rename(staging.path(), out).map_err(unwritable)?;
     files::sync_directory_of(out)?;
-    if let Some(log) = examined.log
-        && !stays_on_disk(out, config)
-        && let Err(failure) = record_new(config, out, log.size)
+    let is_first = LastBackup::of(config).read().is_none() && !examined.lacks_seat;
+    let recorded_size = match examined.log {
+        Some(log) if !stays_on_disk(out, config) => Some(log.size),
+        // A newcomer's backup doesn't know of its seat yet.
+        None if config.follow.is_none() && !examined.lacks_seat => Some(0),
+        _ => None,
+    };
+    if let Some(size) = recorded_size
+        && let Err(failure) = record_new(config, out, size)
     {
         output.complain(&format!("warning: the node won't know of this backup: {failure}"));
     }
@@ -171,6 +178,9 @@ pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         log_size: examined.log.map(|log| log.size),
     };
     output.result(&saved, || describe(&saved));
+    if is_first && let Some(left) = council::steps_after_backup(&node) {
+        output.say(&steps::describe(&left));
+    }
     Ok(())
 }
 
@@ -178,12 +188,17 @@ pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
 /// it must not end the request for a backup of a withheld entry.
 fn stays_on_disk(backup: &Path, config: &Config) -> bool {
     backup.ancestors().nth(2).is_some_and(|folder| folder.ends_with(TIMER_FOLDER))
-        && files::is_same_disk(backup, &config.data)
+        && is_on_own_disk(backup, config)
 }
 
-/// Tells a solo node of a new backup with this number of entries.
+fn is_on_own_disk(backup: &Path, config: &Config) -> bool {
+    // A member has no data before its first start.
+    files::is_same_disk(backup, if config.data.exists() { &config.data } else { &config.key })
+}
+
+/// Tells a node of a new backup with this number of entries.
 fn record_new(config: &Config, backup: &Path, size: u64) -> Result<(), Failure> {
-    let off_disk = if files::is_same_disk(backup, &config.data) {
+    let off_disk = if is_on_own_disk(backup, config) {
         LastBackup::of(config).read().and_then(|earlier| earlier.off_disk)
     } else {
         Some(size)
@@ -261,7 +276,10 @@ fn check_place(config: &Config, out: &Path) -> Result<(), Failure> {
     }
 
     // Web servers are pointed at most of these folders, and the others would be copied into themselves.
-    let parent = files::directory_of(out).canonicalize().map_err(|error| files::unwritable(out, &error))?;
+    let folder = files::directory_of(out);
+    let parent = folder.canonicalize().map_err(|error| {
+        files::unwritable(out, &error).map(|reason| format!("{reason}; is {} there?", names::shown(folder)))
+    })?;
     let published = config.publish.iter().map(|publish| &publish.to);
     let mut own = published.chain([&config.data, &config.mirrors, &config.witness]);
     if own.any(|folder| folder.canonicalize().is_ok_and(|folder| parent.starts_with(folder))) {
@@ -279,6 +297,10 @@ fn copy_settings(mut settings: Settings, node: &NodeDir, to: &Path) -> Result<Co
     let copied = NodeDir::as_written(to)?;
     carry_over(node, &copied, |file| file.backup)?;
 
+    // It has a founder's addresses, which the history lacks.
+    let member_file = format!("{}.member", node.config.name);
+    copying::copy(&node.path.join(&member_file), &to.join(&member_file))?;
+
     let variables = variables();
     if !variables.is_empty() {
         files::write_whole(&to.join(VARIABLES), variables.as_bytes())?;
@@ -294,9 +316,10 @@ fn describe(saved: &Saved) -> String {
     };
     let key = match (saved.sealed, saved.key_checked) {
         (true, true) => "its key is sealed: keep the passphrase in another place",
-        (true, false) => {
-            "its key is sealed, and was not opened: 'jurat doctor' checks it with the passphrase"
-        }
+        (true, false) => &format!(
+            "its key is sealed, and was not opened: 'jurat doctor {}' checks it with the passphrase",
+            advice::path(&saved.dir)
+        ),
         _ => {
             "its key is not sealed, so whoever has the backup can act as the node; --new-passphrase-file seals it"
         }

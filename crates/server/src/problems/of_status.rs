@@ -61,7 +61,7 @@ impl Alarm {
                 Warning.of("alarm", text, "ask a federation's admin to vouch for this node: docs/guests.md")
             }
             AlarmKind::Rejoining | AlarmKind::Other => {
-                Wrong.of("alarm", text, "'jurat doctor' and the node's log have the details")
+                Wrong.of("alarm", text, "'jurat doctor DIR' and the node's log have the details")
             }
         }
     }
@@ -145,12 +145,12 @@ fn council(status: &Status, alarms: &[Alarm]) -> Option<Trouble> {
         "newcomer" => Warning.of(
             "council",
             format!("not a member yet; linked to {}", counts::counted(connected, "member", "members")),
-            "links begin once its request is submitted; the members must reach its address, or it needs theirs in [peer.addresses]",
+            "links begin once members have signed and submitted its .change file; the members must reach its address, or it needs theirs in [peer.addresses]",
         ),
         "former member" => Warning.of(
             "council",
             "this node was removed from the council",
-            "it only serves what it has. Its mail stays here: run 'jurat doctor' before you stop it",
+            "it only serves what it has. Its mail stays here: run 'jurat doctor DIR' before you stop it",
         ),
         _ if !status.has_quorum => {
             let missing = status.waiting_for.join(", ");
