@@ -2,6 +2,7 @@
 
 mod collusion;
 pub mod counts;
+mod forecast;
 mod photos;
 mod records;
 mod redactions;
@@ -12,6 +13,7 @@ mod submissions;
 mod summary;
 
 pub use collusion::WholeCollusionReport;
+pub use forecast::{BarShown, WithBars};
 pub use photos::{
     MAX_PHOTO_KEYS, MAX_RENDITIONS, PHOTO_PAGE_ROWS, PhotoFile, PhotoKind, PhotoList, PhotoSigner,
     PhotoSigners, PhotoStatement,

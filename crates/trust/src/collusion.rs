@@ -3,6 +3,8 @@
 //! Recent activity of each pair is kept as times, oldest first, indexed by exact ids. Counting the events of
 //! a window is a binary search. None of this is part of the state: it is derived from the recorded proposals.
 
+pub(crate) mod forecast;
+
 use alloc::{
     collections::{BTreeMap, BTreeSet, VecDeque},
     vec::Vec,

@@ -59,7 +59,7 @@ mod writers;
 pub use action::{Action, ActionError, MAX_PAYLOAD_BYTES, NewMember, Recovery};
 pub use admission::Admission;
 pub use bootstrap::{BootstrapStatus, Caps, NextLevel};
-pub use collusion::{CollusionReport, Figures, Health, Reciprocity, Risk};
+pub use collusion::{CollusionReport, Figures, Health, Reciprocity, Risk, forecast::Bar};
 pub use council::{CouncilSeat, MAX_COUNCIL, MAX_SEATS, MIN_COUNCIL};
 pub use enrolment::EnrolmentRequest;
 pub use event::Event;

@@ -8,6 +8,7 @@ mod collusion;
 mod defaults;
 mod enrolment;
 mod later_rules;
+mod partners;
 mod people;
 mod replay;
 mod signing;

@@ -5,7 +5,7 @@ use jurat_trust::{
 };
 use serde::{Deserialize, Serialize};
 
-use crate::internal::WholeCollusionReport;
+use crate::internal::{WholeCollusionReport, WithBars};
 
 /// The collusion report of all federations.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -103,16 +103,18 @@ pub(super) fn report(registry: &Registry) -> WholeCollusionReport {
 pub(super) fn reciprocity(
     registry: &Registry,
     federation: &FederationId,
-) -> Result<ReciprocityReport, Rejection> {
+) -> Result<WithBars<ReciprocityReport>, Rejection> {
     let partners = registry.reciprocity_of(federation)?.into_iter().map(PartnerReport::from).collect();
-    Ok(ReciprocityReport { federation: federation.clone(), window_days: window_days(registry), partners })
+    let report =
+        ReciprocityReport { federation: federation.clone(), window_days: window_days(registry), partners };
+    Ok(WithBars::new(report, registry.bars_of(federation)?, registry.now()))
 }
 
 pub(super) fn risk(
     registry: &Registry,
     proposal: &ProposalId,
     approver: &FederationId,
-) -> Result<RiskAnswer, Rejection> {
+) -> Result<WithBars<RiskAnswer>, Rejection> {
     let (risk, ratio) = match registry.approval_risk(approver, proposal)? {
         Risk::None => ("none", None),
         Risk::LowNotEnoughHistory => ("low-not-enough-history", None),
@@ -120,7 +122,21 @@ pub(super) fn risk(
         Risk::Medium { ratio } => ("medium", Some(ratio)),
         Risk::High { ratio } => ("high", Some(ratio)),
     };
-    Ok(RiskAnswer { proposal: proposal.to_string(), approver: approver.clone(), risk: risk.into(), ratio })
+    let own = registry.bars_after(proposal)?;
+    let if_pending = own.is_empty();
+    let bars = if if_pending { registry.bars_after_pending(proposal)? } else { own };
+    // The ratio of approvals refuses nothing, so a refusal outranks it.
+    let risk = match risk {
+        _ if bars.is_empty() => risk,
+        "none" | "high" => risk,
+        _ if if_pending => "medium",
+        _ => "high",
+    };
+    let answer =
+        RiskAnswer { proposal: proposal.to_string(), approver: approver.clone(), risk: risk.into(), ratio };
+    let mut answer = WithBars::new(answer, bars, registry.now());
+    answer.bars.iter_mut().flatten().for_each(|bar| bar.if_pending = if_pending);
+    Ok(answer)
 }
 
 fn window_days(registry: &Registry) -> u32 {

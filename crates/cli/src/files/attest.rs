@@ -52,8 +52,8 @@ pub(crate) const DEFAULT_PREDICATE_TYPE: &str = jurat_verify::PLAIN_TYPE;
     both.\n\n\
     Example: jurat attest --photo a.jpg --rendition a-640.jpg --url https://images.example/2026/\n\
     logs one statement for both sizes, which 'jurat find --similar' finds from a copy.\n\n\
-    PUBLIC FOR EVER: file names, digests, caption, predicate, attestor. --no-names leaves the file names\n\
-    out.")]
+    PUBLIC FOR EVER: file names, digests, caption, finding, predicate, URL, attestor, and whole DSSE\n\
+    envelopes. --no-names leaves the file names out.")]
 #[expect(clippy::struct_excessive_bools, reason = "each is a flag")]
 pub(crate) struct Arguments {
     /// Files to attest, or their digests as sha256:HEX; with -r, --manifest or --private also directories
@@ -232,11 +232,14 @@ impl Arguments {
 /// Reads `--predicate`: JSON, or the name of a file with or without `@`.
 fn read_predicate(typed: &str) -> Result<Claim, Failure> {
     let typed = typed.trim_start_matches('\u{feff}').trim();
-    match typed.strip_prefix('@') {
-        Some(path) => Claim::predicate_in(path),
-        None if !typed.starts_with('{') && Path::new(typed).exists() => Claim::predicate_in(typed),
-        None => Ok(Claim::predicate(typed)),
-    }
+    predicate_file(typed).map_or_else(|| Ok(Claim::predicate(typed)), Claim::predicate_in)
+}
+
+/// Returns the file that `--predicate` names, unless it is JSON.
+fn predicate_file(typed: &str) -> Option<&Path> {
+    let typed = typed.trim_start_matches('\u{feff}').trim();
+    let is_file = !typed.starts_with('{') && Path::new(typed).exists();
+    typed.strip_prefix('@').or(is_file.then_some(typed)).map(Path::new)
 }
 
 /// Warns of a text like `@FILE`, which only `--predicate` reads. Elsewhere it may be someone's handle, so it stays as it is.
@@ -310,6 +313,10 @@ fn submit(
         Batch::of_files(signer, &arguments.files(), &arguments.claim(output)?, &on_event)?
     };
 
+    let predicate = arguments.predicate.as_deref().filter(|_| !arguments.writes_manifests());
+    if let Some(path) = arguments.dsse.as_deref().or_else(|| predicate.and_then(predicate_file)) {
+        output.complain(&format!("the content of {} becomes public for ever", path.display()));
+    }
     if batch.count() > 1 {
         interruption::watch(batch.pause());
     }

@@ -21,7 +21,7 @@ use crate::{
 #[command(after_help = "Example: jurat keygen --name lab.example/ana -o ana.key\n\
     The key is unencrypted unless you give a passphrase. Only --ask-passphrase prompts for one.")]
 pub(crate) struct Arguments {
-    /// The attestor's name, such as lab.example/ana: no spaces, no '+'
+    /// The attestor's name, such as lab.example/ana: no spaces, no '+'; public once the key attests
     #[arg(long)]
     name: String,
     /// Where to write the key [default: the last part of NAME, with .key]

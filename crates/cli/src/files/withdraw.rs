@@ -43,7 +43,7 @@ pub(crate) struct Arguments {
     /// The file, its digest as sha256:HEX, or the receipt of one statement
     #[arg(value_name = "RECEIPT|FILE")]
     receipt: PathBuf,
-    /// The reason, which readers are shown
+    /// The reason, which readers are shown; public for ever
     #[arg(long, value_name = "TEXT", value_parser = NonEmptyStringValueParser::new())]
     reason: String,
     /// Retract the file for your whole federation: every key, caption and size. Without an admin key, it withdraws

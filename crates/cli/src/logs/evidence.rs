@@ -93,7 +93,7 @@ pub(crate) struct MakeArguments {
     Every member verifies the evidence. An approved --reinstate proposal ends the quarantine."
 )]
 pub(crate) struct SubmitArguments {
-    /// An evidence file from a node's data directory
+    /// An evidence file from a node's data directory; public for ever
     file: PathBuf,
     #[command(flatten)]
     by: By,

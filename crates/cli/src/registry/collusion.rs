@@ -1,12 +1,13 @@
 //! `jurat collusion`
 
 use clap::{Args, Subcommand};
-use jurat_api::internal::{WholeCollusionReport, counts};
+use jurat_api::internal::{WholeCollusionReport, WithBars, counts};
 use jurat_client::registry_json::{
     AsOf, CollusionReport, PartnerReport, ProposalShown, Query, ReciprocityReport, RiskAnswer,
 };
 use jurat_trust::{FederationId, ProposalId};
 
+use super::bars;
 use crate::{
     Failure,
     shared::{
@@ -44,7 +45,7 @@ pub(crate) struct ShowArguments {
     registry: RegistryArguments,
 }
 
-/// Show the collusion risk of approving a proposal
+/// Show the collusion risk of approving a deal, and whether the next one is then refused
 #[derive(Debug, Args)]
 #[command(
     after_help = "Example: jurat collusion risk PROPOSAL --approver fed:press --node http://127.0.0.1:8100"
@@ -74,16 +75,25 @@ pub(crate) fn run(context: &Context, command: &Command, output: Output) -> Resul
         Command::Show(arguments) => {
             let query = Query::Reciprocity(arguments.federation.clone());
             let registry = arguments.registry.open(context)?;
-            let report: AsOf<ReciprocityReport> = registry.ask(&query)?;
-            output.result(&report, || describe_partners(&report.answer));
+            let report: AsOf<WithBars<ReciprocityReport>> = registry.ask(&query)?;
+            output.result(&report, || describe_partners(&report.answer.figures));
+            for bar in bars::describe(report.answer.bars.as_deref().unwrap_or_default(), &registry) {
+                output.say(&bar);
+            }
             warn_of_rings(&registry, |one, _| *one == arguments.federation, output)?;
         }
         Command::Risk(arguments) => {
             let registry = arguments.registry.open(context)?;
             let (proposal, approver) = (arguments.proposal.find(&registry)?, arguments.approver.clone());
-            let risk: AsOf<RiskAnswer> = registry.ask(&Query::Risk { proposal, approver })?;
-            output.result(&risk, || describe_risk(&risk.answer));
-            warn_of_uncounted_risks(&registry, proposal, &[risk.answer], output)?;
+            let risk: AsOf<WithBars<RiskAnswer>> = registry.ask(&Query::Risk { proposal, approver })?;
+            output.result(&risk, || describe_risk(&risk.answer.figures));
+            match &risk.answer.bars {
+                Some(bars) => bars::after_deal(bars, &registry).iter().for_each(|bar| output.say(bar)),
+                None => output.complain(
+                    "this node is too old to forecast whether the next deal is refused: use --log and --council instead of --node",
+                ),
+            }
+            warn_of_uncounted_risks(&registry, proposal, &[risk.answer.figures], output)?;
         }
     }
     Ok(())

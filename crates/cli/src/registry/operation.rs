@@ -3,6 +3,7 @@
 mod asking;
 mod file;
 mod needs;
+mod obstacle;
 mod show;
 mod sign;
 mod submit;

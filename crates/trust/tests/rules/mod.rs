@@ -12,6 +12,7 @@ mod collusion;
 mod enrolment;
 mod federations;
 mod fifth_rules;
+mod forecast;
 mod fourth_rules;
 mod graph;
 mod growth;

@@ -20,7 +20,7 @@ use crate::{
     },
 };
 
-/// Submit a signed or approved membership change, and wait for it to take effect
+/// Submit a signed or approved membership change, which becomes public, and wait for it to take effect
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat council submit node-5.change --node http://127.0.0.1:8100\n\
     Example: jurat council submit node-5.change --proposal $PROPOSAL --node http://127.0.0.1:8100")]

@@ -141,7 +141,7 @@ pub(crate) fn show_request(
     ana.json --sign ana.key --node URL'."
 )]
 pub(crate) struct AddArguments {
-    /// A request to enrol; or a vkey, hex, or a file with either
+    /// A request to enrol, whose name becomes public for ever; or a vkey, hex, or a file with either
     #[arg(value_name = "KEY", value_parser = Attestor::read, required = true)]
     attestors: Vec<Attestor>,
     #[command(flatten)]

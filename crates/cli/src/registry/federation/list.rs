@@ -2,6 +2,7 @@
 
 use clap::Args;
 use jurat_client::registry_json::{AsOf, FederationBrief, FederationPage, MAX_PAGE, Query};
+use jurat_trust::Status;
 
 use crate::{
     Failure,
@@ -39,7 +40,10 @@ pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
 }
 
 fn row(federation: &FederationBrief) -> [String; 6] {
-    let notes = [(federation.on_council, "on the council"), (!federation.operational, "not operational")];
+    // Only deals need teams, so a federation without any lacks nothing.
+    let lacks_teams =
+        !federation.operational && federation.active_teams > 0 && federation.status == Status::Active;
+    let notes = [(federation.on_council, "on the council"), (lacks_teams, "too few teams for deals")];
     let notes: Vec<&str> = notes.into_iter().filter(|(holds, _)| *holds).map(|(_, note)| note).collect();
     [
         federation.id.to_string(),

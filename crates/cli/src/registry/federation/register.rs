@@ -31,10 +31,10 @@ fn name(text: &str) -> Result<Name, TextError> {
     A key can be registered only once per network. With --sign-only the others sign after you."
 )]
 pub(crate) struct Arguments {
-    /// The federation's permanent id, such as fed:lab
+    /// The federation's id, such as fed:lab; public for ever, like its teams' ids
     #[arg(value_name = "FEDERATION", value_parser = federation_id)]
     federation: FederationId,
-    /// The display name
+    /// The display name, public for ever
     #[arg(long, value_parser = name)]
     name: Name,
     /// An admin key: a vkey, hex, or a file with either; repeatable
@@ -83,7 +83,7 @@ pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
 pub(crate) struct ConfigureArguments {
     #[command(flatten)]
     by: By,
-    /// The display name
+    /// The display name, public for ever
     #[arg(long, value_parser = name)]
     name: Option<Name>,
     /// Minimum number of active teams for proposing, approving and witnessing

@@ -70,10 +70,7 @@ fn describe(
     let operational = if federation.operational {
         String::new()
     } else {
-        format!(
-            ", not operational: it needs {} active teams for deals with others",
-            federation.min_team_count
-        )
+        format!(", needs {} active teams for deals with others", federation.min_team_count)
     };
     let council = if federation.on_council {
         ", on the council"

@@ -21,7 +21,7 @@ use crate::{
     --threshold 2 --key ana.key --node http://127.0.0.1:8100 --sign-only team.json"
 )]
 pub(crate) struct AddArguments {
-    /// The team's id, unique within the federation
+    /// The team's id, unique within the federation; public for ever
     #[arg(value_parser = team_id)]
     team: TeamId,
     /// A team key: a vkey, hex, or a file with either; repeatable

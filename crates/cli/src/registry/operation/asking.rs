@@ -13,7 +13,7 @@ use data_encoding::HEXLOWER;
 use jurat_attest::{Signer, internal::check_receipt_place};
 use jurat_client::{
     Refusal,
-    registry_json::{AsOf, FederationShown, Query, Sequences, Summary},
+    registry_json::{AsOf, FederationShown, Query, Summary},
 };
 use jurat_crypto::Digest;
 use jurat_member::CouncilHistory;
@@ -27,13 +27,16 @@ use serde::Serialize;
 use super::{
     file::OperationFile,
     needs::{Need, needs},
+    obstacle::{self, UNCHECKED, last_sequence},
     theft::{AddedKey, Theft},
 };
 use crate::{
     Failure,
     files::attest::write_receipt,
     names,
+    registry::{bars, payload},
     shared::{
+        advice::quoted,
         client::{Client, LoggedReceipt},
         context::Context,
         files::directory_of,
@@ -41,7 +44,7 @@ use crate::{
         keys::{key_names::hex, passphrase::PassphraseArguments, signer},
         node_dir::NodeDir,
         output::Output,
-        registry::ask_node,
+        registry::{OpenRegistry, ask_node},
         target::Demand,
     },
 };
@@ -66,7 +69,7 @@ pub(crate) struct AskArguments {
     /// The network, for offline use: council.json, genesis.json or a directory with one of them
     #[arg(short = 'c', long, value_name = "SOURCE")]
     council: Option<OsString>,
-    /// The operation's sequence number [default: the next, from the node]
+    /// The operation's sequence number; files that circulate at once need different ones [default: the next]
     #[arg(long, value_name = "N")]
     sequence: Option<u64>,
     /// Save the receipt to this file
@@ -224,12 +227,22 @@ impl AskArguments {
         match (&self.sign_only, client) {
             (Some(path), client) => {
                 file.write_new(path, output)?;
-                show_written(path, file, client.as_ref(), output)
+                show_written(path, file, client.as_ref(), output)?;
+                advise_on_other_files(file, output);
+                Ok(())
             }
             (None, Some(_)) => {
                 let node = self.node.as_deref().unwrap_or_default();
                 let admins = if file.has_federation() { &self.keys[..] } else { &[] };
-                submit(context, file, admins, node, self.receipt.as_deref(), self.policy.as_deref(), output)
+                submit(
+                    context,
+                    file,
+                    Origin::Command { admins },
+                    node,
+                    self.receipt.as_deref(),
+                    self.policy.as_deref(),
+                    output,
+                )
             }
             (None, None) => Err(Failure::Usage("say where it goes: --node URL, or --sign-only FILE".into())),
         }
@@ -249,12 +262,14 @@ impl AskArguments {
     }
 
     /// Returns the given sequence, or the one after the last.
-    fn sequence(&self, client: Option<&Client>, by: &FederationId, act: &Act) -> Result<u64, Failure> {
+    fn sequence(&self, client: Option<&Client>, operation: &Operation) -> Result<u64, Failure> {
         match (self.sequence, client) {
             (Some(sequence), _) => Ok(sequence),
             // A registration has no earlier operation.
-            (None, _) if matches!(act, Act::Register(_)) => Ok(1),
-            (None, Some(client)) => Ok(last_sequence(client, by, act)?.saturating_add(1)),
+            (None, _) if matches!(operation.act, Act::Register(_)) => Ok(1),
+            (None, Some(client)) => {
+                Ok(last_sequence(&OpenRegistry::Node(client.clone()), operation)?.saturating_add(1))
+            }
             (None, None) => Err(Failure::Usage(
                 "say the operation's sequence: --node URL to ask for the next one, or --sequence N".into(),
             )),
@@ -280,12 +295,6 @@ pub(crate) fn history_of(
     }
 }
 
-/// Returns the federation's last sequence in the domain of an act, or 0.
-fn last_sequence(client: &Client, by: &FederationId, act: &Act) -> Result<u64, Failure> {
-    let last: AsOf<Sequences> = ask_node(client, &Query::Sequences(by.clone()))?;
-    Ok(last.answer.sequences.get(&act.domain()).copied().unwrap_or(0))
-}
-
 /// Submits an act of a federation.
 pub(crate) fn ask(
     context: &Context,
@@ -308,8 +317,8 @@ pub(crate) fn ask_with_requests(
 ) -> Result<Digest, Failure> {
     let client = arguments.client(context)?;
     let network = arguments.history(context)?.genesis().network();
-    let sequence = arguments.sequence(client.as_ref(), by, &act)?;
-    let operation = Operation { federation: by.clone(), sequence, act };
+    let mut operation = Operation { federation: by.clone(), sequence: 0, act };
+    operation.sequence = arguments.sequence(client.as_ref(), &operation)?;
     let signed = SignedOperation::new(operation).map_err(|error| Failure::Usage(error.to_string()))?;
     let mut file = OperationFile { network, signed };
     for request in requests {
@@ -430,12 +439,20 @@ file.key_names().describe(key),
             ));
         }
     }
+    let registry = client.cloned().map(OpenRegistry::Node);
+    let obstacle = obstacle::of_file(path, file, registry.as_ref());
     let written = Written { file: path.into(), identity: Identity::of(file), signed_by: file.signers() };
     output.result(&written, || {
         let (needs, names) = (needs(file, known.as_ref()), file.key_names());
         let mut text = file.describe();
         text += &needs.iter().map(|need| format!("\n  {}", need.describe(&names))).collect::<String>();
-        let path = names::shown(path);
+        if obstacle.is_some() {
+            return text;
+        }
+        if client.is_none() && file.has_federation() {
+            text += &format!("\n{UNCHECKED}");
+        }
+        let path = quoted(&path.to_string_lossy());
         // Without the federation, more signatures may be needed than those of the keys in the operation.
         let act = &file.operation().act;
         let complete = known.is_some() || !file.has_federation() || matches!(act, Act::RotateKey(_));
@@ -444,7 +461,27 @@ file.key_names().describe(key),
         }
         text + &format!("\nsubmit it with:   jurat operation submit {path} --node URL")
     });
+    output.complain_of(obstacle.map_or_else(|| consequences(file, registry.as_ref()), |why| vec![why]));
     Ok(())
+}
+
+/// Says how another file of the same federation and domain can circulate beside this one.
+pub(super) fn advise_on_other_files(file: &OperationFile, output: Output) {
+    let Operation { federation, sequence, act } = file.operation();
+    if file.has_federation() {
+        output.say(&format!(
+            "another file of {federation} for {} needs --sequence {}; submit them in the order of their numbers",
+            act.domain(),
+            sequence.saturating_add(1)
+        ));
+    }
+}
+
+/// Returns the warnings for those who are about to sign an operation.
+pub(super) fn consequences(file: &OperationFile, registry: Option<&OpenRegistry>) -> Vec<String> {
+    let operation = file.operation();
+    let bars = registry.map(|registry| bars::before_approval(operation, registry));
+    payload::notice(&operation.act).into_iter().chain(bars.unwrap_or_default()).collect()
 }
 
 /// Returns advice on an operation that the registry has refused. It follows from the federation's present state.
@@ -467,22 +504,35 @@ fn remedy(file: &OperationFile, node: &Client) -> &'static str {
 }
 
 /// Describes a node's refusal of an operation for people.
-fn describe_refusal(file: &OperationFile, node: &Client, refusal: &Refusal) -> String {
+fn describe_refusal(file: &OperationFile, origin: Origin<'_>, node: &Client, refusal: &Refusal) -> String {
     let mut text = refusal.to_string();
     if file.operation().as_ballot().is_some() {
         text = format!("the vote of this member, which has no federation ('-'): {text}");
     }
     if refusal.title() == "refused by the registry" {
-        text += remedy(file, node);
+        let path = if let Origin::File(path) = origin { Some(path) } else { None };
+        match obstacle::way_out(path, file, &OpenRegistry::Node(node.clone())) {
+            Some(way_out) => text += &format!("; {way_out}"),
+            None => text += remedy(file, node),
+        }
     }
     file.with_fingerprints(text)
 }
 
-/// Submits an operation and waits for its receipt. Advice on further steps names the key files in `admins`.
+/// The place from which a submitted operation comes. Advice on further steps names it.
+#[derive(Clone, Copy)]
+pub(super) enum Origin<'a> {
+    /// The command has made the operation, and signed it with these key files of admins.
+    Command { admins: &'a [PathBuf] },
+    /// The operation has circulated in this file.
+    File(&'a Path),
+}
+
+/// Submits an operation and waits for its receipt.
 pub(super) fn submit(
     context: &Context,
     file: &OperationFile,
-    admins: &[PathBuf],
+    origin: Origin<'_>,
     node: &str,
     receipt: Option<&Path>,
     policy: Option<&Path>,
@@ -493,15 +543,17 @@ pub(super) fn submit(
     let runtime = crate::runtime()?;
     let log = context.council(node, anchor)?.check(None)?;
     let client = &log.node()?;
-    let Operation { federation, sequence, act } = file.operation();
+    let registry = OpenRegistry::Node(client.clone());
+    let Operation { sequence, act, .. } = file.operation();
     if matches!(act, Act::RevokeKey { grace_until, .. } if RevocationTerms::read(*grace_until).is_some()) {
         require_fourth_rules(ask_node::<Summary>(client, &Query::Summary)?.answer.rules, "this revocation")?;
     }
     let is_repeated =
-        *sequence > 0 && last_sequence(client, federation, act).is_ok_and(|last| last >= *sequence);
+        *sequence > 0 && last_sequence(&registry, file.operation()).is_ok_and(|last| last >= *sequence);
     if crate::shared::confirmation::is_final(act) && !is_repeated {
         crate::shared::confirmation::confirm(&file.summary())?;
     }
+    output.complain_of(consequences(file, Some(&registry)));
     let body = file.signed.encode();
     let leaf = file.to_entry().map_err(|error| Failure::Usage(error.to_string()))?.leaf_hash();
     let path = "/api/v1/operations?wait=receipt";
@@ -513,7 +565,7 @@ pub(super) fn submit(
     let line = log.submit(|node| {
         let reply = runtime.block_on(node.post_reply(path, "application/octet-stream", body.clone()))?;
         let accepted = reply.success().map_err(|refusal| {
-            Failure::from(refusal.problem().clone()).map(|_| describe_refusal(file, node, &refusal))
+            Failure::from(refusal.problem().clone()).map(|_| describe_refusal(file, origin, node, &refusal))
         })?;
         Ok(receipt_in(&accepted))
     })?;
@@ -548,6 +600,11 @@ pub(super) fn submit(
     }
     // People see the result at once, since the search for a theft's damage may be long.
     output.say(&text);
+    // A deal has a forecast only once it is proposed.
+    if matches!(act, Act::Propose(draft) if !draft.affected().is_empty()) {
+        output.complain_of(bars::warnings(ProposalId(file.id()), &file.operation().federation, &registry));
+    }
+    let admins = if let Origin::Command { admins } = origin { admins } else { &[] };
     taken.added_keys =
         Theft::of(&file.signed, node, admins).and_then(|theft| theft.show_damage(context, client, output));
     if output.is_json() {

@@ -130,6 +130,17 @@ impl OperationFile {
         self.signed.add(signature).map_err(|error| Failure::Usage(error.to_string()))
     }
 
+    /// Returns the same operation with another sequence. Its signatures cover the sequence, so only requests to enrol stay.
+    pub(super) fn renewed(&self, sequence: u64) -> Result<Self, Failure> {
+        let operation = Operation { sequence, ..self.operation().clone() };
+        let mut signed =
+            SignedOperation::new(operation).map_err(|error| Failure::Usage(error.to_string()))?;
+        for request in self.signed.requests() {
+            signed.add_request(request.clone()).map_err(Failure::unreachable)?;
+        }
+        Ok(Self { network: self.network, signed })
+    }
+
     /// Returns the log entry with the operation and its signatures.
     pub(super) fn to_entry(&self) -> Result<Entry, EntryError> {
         OpaqueOperation::new(self.signed.encode()).map(Entry::RegistryOperation)

@@ -3,13 +3,15 @@
 use std::path::PathBuf;
 
 use clap::Args;
-use jurat_client::registry_json::{FederationShown, Query, Summary};
+use jurat_client::registry_json::{FederationShown, Query};
 use jurat_trust::{FederationId, SequenceDomain};
 use serde::Serialize;
 
 use super::{
+    asking::consequences,
     file::OperationFile,
     needs::{Need, needs},
+    obstacle::{self, UNCHECKED},
     words,
 };
 use crate::{
@@ -21,7 +23,7 @@ use crate::{
 /// Explain an operation in a file, and show who signed it
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat operation show approve.json --node http://127.0.0.1:8100\n\
-    Give --node or --log to see the federation's keys and thresholds.")]
+    Give --node or --log to see the federation's keys and thresholds, and whether it can still pass.")]
 pub(crate) struct Arguments {
     /// An operation file from --sign-only, or an enrolment request
     file: PathBuf,
@@ -48,6 +50,9 @@ struct Shown {
     signed_by: Vec<String>,
     /// The signatures that it needs, as far as they are known.
     needs: Vec<Need>,
+    /// Only if it is known that the operation can't pass: the reason.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    obstacle: Option<String>,
 }
 
 pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> Result<(), Failure> {
@@ -59,16 +64,10 @@ pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
     let file = OperationFile::read(&arguments.file)?;
     let operation = file.operation();
     let registry = arguments.source.open_if_given(context)?;
-    if let Some(registry) = &registry {
-        let network = registry.ask::<Summary>(&Query::Summary)?.answer.network;
-        if network != file.network.to_string() {
-            output.complain(&format!(
-                "the operation is for network {}, and can't be submitted to this one, {network}",
-                file.network
-            ));
-        }
-    }
-    let federation = match registry {
+    let obstacle = obstacle::of_file(&arguments.file, &file, registry.as_ref());
+    // This comes first, since the next query fails in another network.
+    output.complain_of(obstacle.clone());
+    let federation = match &registry {
         Some(registry) if file.has_federation() => {
             Some(registry.ask::<FederationShown>(&Query::Federation(operation.federation.clone()))?.answer)
         }
@@ -83,12 +82,17 @@ pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
         does: words::explain(operation),
         signed_by: file.signers(),
         needs: needs(&file, federation.as_ref()),
+        obstacle: obstacle.clone(),
     };
     output.result(&shown, || {
         let names = file.key_names();
         let signed = shown.signed_by.iter().map(|key| format!("\n  signed by {}", names.describe(key)));
         let needs = shown.needs.iter().map(|need| format!("\n  {}", need.describe(&names)));
-        file.describe() + &signed.chain(needs).collect::<String>()
+        let unchecked = (registry.is_none() && file.has_federation()).then(|| format!("\n{UNCHECKED}"));
+        file.describe() + &signed.chain(needs).chain(unchecked).collect::<String>()
     });
+    if obstacle.is_none() {
+        output.complain_of(consequences(&file, registry.as_ref()));
+    }
     Ok(())
 }

@@ -6,7 +6,7 @@ use clap::Args;
 use jurat_trust::Act;
 
 use super::{
-    asking::{sign, submit},
+    asking::{Origin, sign, submit},
     file::OperationFile,
 };
 use crate::{
@@ -69,5 +69,13 @@ pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
     sign(&mut file, &arguments.signers, &arguments.passphrase)?;
 
     let receipt = arguments.receipt.clone().unwrap_or_else(|| files::receipt_path(first));
-    submit(context, &file, &[], &arguments.node, Some(&receipt), arguments.policy.as_deref(), output)
+    submit(
+        context,
+        &file,
+        Origin::File(first),
+        &arguments.node,
+        Some(&receipt),
+        arguments.policy.as_deref(),
+        output,
+    )
 }

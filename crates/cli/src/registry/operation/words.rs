@@ -8,6 +8,8 @@ use jurat_trust::{
     OrderedTime, RevocationTerms, RulesVersion, Settings, TeamId, WitnessRule, internal::WriterSetting,
 };
 
+use crate::registry::payload::document_in;
+
 /// Like [`describe`], with the distinctions that the fixed words of a file don't make.
 pub(super) fn explain(operation: &Operation) -> Vec<String> {
     let mut lines = describe(operation);
@@ -16,6 +18,9 @@ pub(super) fn explain(operation: &Operation) -> Vec<String> {
             if let Some(effect) = resolution_in_words(&draft.action, draft.payload()) {
                 lines.pop();
                 lines.push(format!("once approved: {effect}"));
+            } else if let Some(digest) = document_in(draft.payload()) {
+                lines.pop();
+                lines.push(format!("names the document with SHA-256 {digest}; recorded only"));
             }
         }
         // One rejection does not end a vote.

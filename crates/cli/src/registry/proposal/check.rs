@@ -2,7 +2,7 @@
 
 use clap::Args;
 use data_encoding::BASE64;
-use jurat_api::internal::counts;
+use jurat_api::internal::{WithBars, counts};
 use jurat_client::registry_json::{
     AsOf, EligibleWitnesses, ProposalShown, Query, RequirementsWithVote, RiskAnswer, VoteShown, WitnessScore,
 };
@@ -14,6 +14,7 @@ use serde::Serialize;
 use crate::{
     Failure,
     registry::{
+        bars,
         collusion::{describe_risk, warn_of_uncounted_risks},
         operation::AskArguments,
     },
@@ -191,13 +192,17 @@ pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
     let registry = arguments.registry.open(context)?;
     let proposal = arguments.proposal.find(&registry)?;
     let mut checked = Checked::read(&registry, proposal)?;
+    let mut barred = None;
     // Votes never count as collusion.
     if checked.is_pending() && checked.vote().is_none() {
         for approver in checked.needs().missing.clone() {
-            checked.risks.push(registry.ask(&Query::Risk { proposal, approver })?.answer);
+            let risk = registry.ask::<WithBars<RiskAnswer>>(&Query::Risk { proposal, approver })?.answer;
+            checked.risks.push(risk.figures);
+            barred = risk.bars;
         }
     }
     output.result(&checked, || describe(&checked));
+    output.complain_of(bars::after_deal(&barred.unwrap_or_default(), &registry));
     warn_of_uncounted_risks(&registry, proposal, &checked.risks, output)?;
     match checked.needs().status {
         ProposalStatus::Approved => Ok(()),

@@ -21,7 +21,10 @@ use super::{
 use crate::{
     Failure,
     node::council::read_request,
-    registry::operation::{AskArguments, ask_with_requests},
+    registry::{
+        operation::{AskArguments, ask_with_requests},
+        payload,
+    },
     shared::{
         context::Context,
         files,
@@ -54,7 +57,7 @@ pub(crate) struct Arguments {
     /// Another affected federation; repeatable; not needed for council votes
     #[arg(long = "affects", value_name = "FEDERATION", value_parser = federation_id)]
     pub(super) affects: Vec<FederationId>,
-    /// A human-readable description
+    /// A human-readable description, public for ever
     #[arg(long, value_parser = description, value_name = "TEXT")]
     pub(super) description: Description,
     /// Whether an outside witness is needed [default: for a deal, if an affected federation asks for one]
@@ -129,7 +132,7 @@ enum Witness {
 const ACTIONS: [&[&str]; 12] = [
     &["admit"],
     &["end_admission"],
-    &["action", "payload"],
+    &["action", "payload", "document"],
     &["suspend"],
     &["reinstate"],
     &["set_policy"],
@@ -155,10 +158,13 @@ fn actions_except(own: &'static str) -> impl Iterator<Item = &'static str> {
     group = clap::ArgGroup::new("any").args(ACTIONS.map(|flags| flags[0])).args(writers::FLAGS).multiple(true).required(true),
 )]
 struct What {
-    /// A deal's action type, such as data.share; recorded but not enforced
+    /// A deal's action type, such as data.share; public, and recorded but not enforced
     #[arg(long, value_name = "TYPE", value_parser = action_type, group = "what")]
     action: Option<ActionType>,
-    /// The action's payload, as bytes
+    /// The deal's contract or other document; only its SHA-256 digest is logged
+    #[arg(long, value_name = "FILE", requires = "action", conflicts_with_all = actions_except("action").chain(["payload"]))]
+    document: Option<PathBuf>,
+    /// The action's payload, as bytes; the whole file is public for ever
     #[arg(long, value_name = "FILE", requires = "action", conflicts_with_all = actions_except("action"))]
     payload: Option<PathBuf>,
     /// Admit a federation: its keys may write, and readers see that the council knows it
@@ -241,9 +247,10 @@ impl What {
     /// Returns the action's type and payload.
     fn read(&self) -> Result<(ActionType, Vec<u8>), Failure> {
         let action = if let Some(action) = &self.action {
-            let payload = match &self.payload {
-                Some(path) => files::read_bounded(path, MAX_PAYLOAD_BYTES, "payload")?,
-                None => Vec::new(),
+            let payload = match (&self.payload, &self.document) {
+                (Some(path), _) => files::read_bounded(path, MAX_PAYLOAD_BYTES, "payload")?,
+                (None, Some(path)) => payload::of_document(&files::digest(path)?),
+                (None, None) => Vec::new(),
             };
             return Ok((action.clone(), payload));
         } else if let Some(effort) = self.bulletin_price {

@@ -136,7 +136,7 @@ impl Answer {
     after_help = "Example: jurat proposal approve PROPOSAL --as fed:press --key /var/lib/jurat/press \\\n    \
     --node http://127.0.0.1:8100\n\
     Your vote is final, so read 'jurat proposal show' first. A deal also needs a --team and its --key,\n\
-    and 'jurat collusion risk' shows the approval's collusion risk."
+    and 'jurat collusion risk' shows whether it bars your next deal."
 )]
 pub(crate) struct ApproveArguments {
     #[command(flatten)]

@@ -5,12 +5,16 @@ use data_encoding::BASE64;
 use jurat_api::internal::counts;
 use jurat_client::registry_json::{AsOf, ProposalShown, Query};
 use jurat_crypto::Digest;
-use jurat_trust::{Action, FederationId, Outcome, TeamId};
+use jurat_trust::{Action, FederationId, Outcome, ProposalStatus, TeamId};
 
 use super::Checked;
 use crate::{
     Failure,
-    registry::operation::{action_in_words, resolution_in_words},
+    registry::{
+        bars,
+        operation::{action_in_words, resolution_in_words},
+        payload::document_in,
+    },
     shared::{
         context::Context,
         keys::key_names::{KeyNames, hex},
@@ -36,6 +40,9 @@ pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
     let shown: AsOf<ProposalShown> = registry.ask(&Query::Proposal(proposal))?;
     let ballots = Checked::read(&registry, proposal)?.ballots().unwrap_or_default();
     output.result(&shown, || describe(&shown, &ballots));
+    if shown.answer.status == ProposalStatus::Pending && ballots.is_empty() {
+        output.complain_of(bars::warnings(proposal, &shown.answer.proposer, &registry));
+    }
     Ok(())
 }
 
@@ -86,6 +93,9 @@ fn effect(proposal: &ProposalShown) -> String {
     let payload = BASE64.decode(proposal.payload.as_bytes()).unwrap_or_default();
     if let Some(effect) = resolution_in_words(&proposal.action, &payload) {
         return format!("{}: {effect}", proposal.action);
+    }
+    if let Some(digest) = document_in(&payload) {
+        return format!("{}, recorded only, for the document with SHA-256 {digest}", proposal.action);
     }
     match Action::read(&proposal.action, &payload) {
         Ok(Some(action)) => {
