@@ -10,6 +10,7 @@
 mod catching_up;
 mod delivery;
 mod file_handle;
+mod gap_handle;
 mod gate_handle;
 pub(crate) mod guests;
 mod item;
@@ -127,6 +128,8 @@ pub struct BulletinExchange {
     guests: Guests,
     /// Latest time at which new gate messages are given to their gates.
     feed_by: u64,
+    /// The last second in which the gates were checked for outages.
+    outages_tracked: UnixSeconds,
     /// Letters on their way to other members.
     offers: Offers,
     /// Time at which letters that are not in the log yet are submitted again.
@@ -157,6 +160,7 @@ impl BulletinExchange {
             guests: Guests::new(rules, key.clone()),
             gates: GateExchange::new(rules.network, key),
             feed_by: 0,
+            outages_tracked: UnixSeconds(0),
             offers: Offers::default(),
             order_at: 0,
             prekeys_at: mail_handle::PREKEYS_MILLIS,

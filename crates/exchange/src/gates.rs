@@ -11,11 +11,14 @@
 mod answered;
 mod answers;
 mod following;
+mod gap_notice;
 mod guests;
 mod held;
 mod inviting;
 mod key_packages;
 mod numbering;
+mod outage;
+mod readers;
 mod reading;
 mod refusal;
 mod removing;
@@ -41,10 +44,14 @@ use answered::Answered;
 pub use answered::{answer_number, expired_answers};
 pub use answers::{AnswerLetter, MAX_ANSWER_BYTES, NotAnswered, open_answers};
 pub use following::Stretch;
+pub use gap_notice::{GapNotice, GapScope, open_gap_notices};
 use held::HeldGate;
 pub use held::{GateNote, MAX_UNREAD, MAX_UNREAD_BYTES, Said};
 use inviting::Joining;
 use key_packages::MemberPackages;
+pub(crate) use outage::GateNews;
+pub use outage::OpenGap;
+pub use readers::ReaderTrouble;
 pub use refusal::{ItemRefusal, NotDone, PackageRefusal};
 pub use reports::{TipReport, open_reports};
 use room::Purpose;
@@ -127,6 +134,7 @@ pub enum GateState {
 
 /// The gates of a node, and the items that it keeps for the gates of others.
 #[derive(Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
 pub struct GateExchange {
     network: NetworkId,
     key: SigningKey,
@@ -150,6 +158,8 @@ pub struct GateExchange {
     untried: Vec<Digest>,
     /// Opened invitations for this node that wait for the log.
     joining: BTreeMap<Digest, Joining>,
+    /// The sender, gate and log index of each invitation that this node could not use, until the sender is told.
+    unused_invitations: Vec<(VerifyingKey, GateId, u64)>,
     rows: SealedRows,
     /// Time for which read posts are kept, in seconds.
     read_life: u32,
@@ -157,6 +167,8 @@ pub struct GateExchange {
     packages_to_publish: bool,
     /// Time at which this node's changes that wait for the log are submitted again.
     order_at: u32,
+    /// The second of the last wake.
+    woken: UnixSeconds,
     counts: GateCounts,
     changes: Vec<PlainRow>,
     order: Vec<PrivateCommitment>,
@@ -164,6 +176,10 @@ pub struct GateExchange {
     fresh: Vec<Digest>,
     /// Removed items.
     gone: Vec<Digest>,
+    /// Events that the mail has yet to record.
+    pub(crate) news: Vec<GateNews>,
+    /// True while this guest's copy of the log has stopped at a withheld entry.
+    pub(crate) is_log_stalled: bool,
 }
 
 impl GateExchange {
@@ -186,16 +202,20 @@ impl GateExchange {
             unfed: BTreeSet::new(),
             untried: Vec::new(),
             joining: BTreeMap::new(),
+            unused_invitations: Vec::new(),
             rows: SealedRows::default(),
             read_life: READ_LIFE,
             packages_dirty: false,
             packages_to_publish: false,
             order_at: 0,
+            woken: UnixSeconds(0),
             counts: GateCounts::default(),
             changes: Vec::new(),
             order: Vec::new(),
             fresh: Vec::new(),
             gone: Vec::new(),
+            news: Vec::new(),
+            is_log_stalled: false,
         }
     }
 
@@ -332,6 +352,7 @@ impl GateExchange {
         self.changes.push(PlainRow::removed(GateRow::Gate(*id)));
         self.changes.push(PlainRow::removed(GateRow::Read(*id)));
         self.rows.spend();
+        self.news.extend(held.outage.end(self.woken));
         self.drop_invitations(id, held.cursor);
         self.forgotten.truncate(MAX_GATES - 1);
         self.forgotten.push_front((*id, held.last_note));

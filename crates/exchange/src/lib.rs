@@ -42,7 +42,10 @@ pub mod internal {
             FileSealer, FileState, MAX_FILE_BYTES, Need, NotPaid, Offer, Payment, SEALED_CHUNK_BYTES, Shelf,
             Sweep, Tally,
         },
-        gates::{TipReport, answer_number, expired_answers, open_reports},
+        gates::{
+            GapNotice, GapScope, OpenGap, ReaderTrouble, TipReport, answer_number, expired_answers,
+            open_gap_notices, open_reports,
+        },
         mail::{Gap, GapCause, Loss, LossReason, RecordChange, RecordName, end_of_use},
         secrets::{SEALED_SECRET_BYTES, SecretSeal},
     };

@@ -11,6 +11,7 @@
 mod attachments;
 mod contact;
 mod filings;
+mod gap_notices;
 mod gaps;
 mod guests;
 mod inbox;
@@ -388,6 +389,7 @@ impl MailExchange {
         let now = self.agreed_time(now);
         self.expire_losses(now);
         self.expire_gaps(now);
+        self.expire_gap_notices(now);
         self.records.unsent.expire(|written| written.saturating_add(INBOX_LIFE) < now.0);
         self.expire_sent(now);
         self.turned_away.retain(|_, (until, _)| *until >= now);

@@ -73,7 +73,7 @@ pub use witness::{follower_witness, witness_named};
 pub mod internal {
     pub use crate::bulletins::{
         files::{FileContent, FileError, Files, MAX_CHUNKS_AT_ONCE, files_dir, intact_chunks, write_chunks},
-        health::{Health, LossJson, SentReport},
+        health::{Health, LossJson, SentReport, TroubledReader},
         reader_requests::{HeldFile, HeldNote, Outlook, ReaderAnswer, ReaderRequest, Selection},
     };
     pub use crate::config::{later::LaterSettings, read_settings};

@@ -3,7 +3,7 @@
 use jurat::core::{GateExchange, open_answers};
 use jurat_bulletin::UnixSeconds;
 use jurat_crypto::{Digest, NetworkId, Phrase, SigningKey};
-use jurat_exchange::internal::open_reports;
+use jurat_exchange::internal::{open_gap_notices, open_reports};
 use rand::{SeedableRng, rngs::StdRng};
 
 use super::{Seed, fixtures, seed};
@@ -32,6 +32,7 @@ pub(super) fn answers(input: &[u8]) -> Option<()> {
         assert_eq!(answer.author, fixtures::attestor_key().verifying_key());
     }
     assert_eq!(open_reports(input, &reader(1)), Some(Vec::new()), "an answer passes for a report");
+    assert!(open_gap_notices(input).is_some(), "the readers disagree on where items end");
     assert!(open_answers(input, &reader(9)).is_some_and(|answers| answers.is_empty()));
     Some(())
 }

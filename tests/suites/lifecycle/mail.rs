@@ -2,15 +2,17 @@
 
 use std::fs;
 
-use jurat_tests::until_true;
+use jurat_tests::{until, until_true};
 
 use super::{
-    check_mail, play,
+    check_mail,
+    operations::HOLIDAY_DAYS,
+    play,
     world::{COPY, Disk, World},
 };
 use crate::mail::room::{
     Mailroom,
-    Person::{Ana, Host},
+    Person::{Ana, Ben, Host},
     STALLED,
 };
 
@@ -83,6 +85,11 @@ fn a_guest_that_lacks_a_withheld_entry_says_so_and_continues_when_it_is_erased_o
         room.insist(&format!("dm send Host --to ana@fed:mail-guests --text plain-{index}"));
         room.until_prints("dm inbox Ana", &format!("plain-{index}"));
         assert!(!room.read(Ana), "a post waits");
+        room.until_prints("gate read Ana --keep", "can't read the gate 'gate-1' until its copy of the log");
+        room.until_prints(
+            "gate list Host",
+            "ana@fed:mail-guests can't read the gate 'gate-1' until the log's operator",
+        );
 
         if is_erased {
             assert!(room.post(Ana).unwrap_err().contains(STALLED));
@@ -93,5 +100,48 @@ fn a_guest_that_lacks_a_withheld_entry_says_so_and_continues_when_it_is_erased_o
             check_mail(&mut world, &mut room);
         }
         assert_eq!(room.check(), 0);
+    }
+}
+
+#[test]
+fn members_that_miss_a_change_or_are_restored_have_a_gap_until_the_printed_commands_let_them_in() {
+    let mut world = World::new();
+    let mut room = Mailroom::open(&world.path("HOME"), &world.expand("NODE"));
+    room.switch_off(Ana);
+    room.insist("gate rotate Host gate-1");
+    room.until_prints("gate list Ben", "epoch 2");
+    room.set_day(HOLIDAY_DAYS);
+    play(&mut world, &["take a holiday"]);
+    room.until_prints("gate list Host", "ana@fed:mail-guests has been away since");
+    room.post(Host).unwrap();
+    assert_eq!(room.check(), 1);
+
+    for author in [Host, Ben] {
+        room.until_prints(
+            &format!("gate list {author:?}"),
+            "ana@fed:mail-guests can't read the gate 'gate-1'",
+        );
+    }
+    room.post(Host).unwrap();
+    assert_eq!(room.check(), 2, "the gap stays open");
+    assert_eq!(room.follow_advice(Host), [Ana]);
+    until("Ana to be back in", || room.post(Ana));
+    assert_eq!(room.check(), 2);
+
+    room.tip(Ana).unwrap();
+    assert_eq!(room.check(), 2);
+    play(&mut world, &["lose the disk"]);
+    room.follow(&world.path("HOME"), &world.expand("NODE"));
+    room.until_prints("gate list Ana", "paper probably can't read the gate 'gate-1': it was restored");
+    until("a post", || room.post(Ana));
+    assert_eq!(room.check(), 3);
+    room.check_sources();
+    assert_eq!(room.follow_advice(Ana), [Host]);
+    until("the host to be back in", || room.post(Host));
+    assert_eq!(room.check(), 3);
+
+    for person in [Host, Ana, Ben] {
+        let read = room.insist(&format!("gate read {person:?}"));
+        assert!(!read.stdout.contains("later ones") && !read.stderr.contains("can't read"), "{read:?}");
     }
 }

@@ -23,7 +23,7 @@ mod world;
 use rand::{RngExt as _, SeedableRng as _, rngs::StdRng, seq::IndexedRandom as _};
 
 use self::{
-    operations::{OPERATIONS, Operation},
+    operations::{HOLIDAY_DAYS, OPERATIONS, Operation},
     world::{Disk, World},
 };
 use crate::mail::room::Mailroom;
@@ -51,6 +51,7 @@ fn check_mail(world: &mut World, mail: &mut Mailroom) {
             world.run(&format!("log withhold HOME {index} --undo")).success();
         }
     });
+    mail.check_sources();
 }
 
 fn play_seed(seed: u64) {
@@ -60,12 +61,17 @@ fn play_seed(seed: u64) {
     let mut mail = Mailroom::open(&world.path("HOME"), &world.expand("NODE"));
     for _ in 0..STEPS {
         if world.disk == Disk::Sound {
-            (0..2).for_each(|_| mail.act(rng.random_range(0..30)));
+            mail.act(rng.random_range(0..30));
+            mail.change(rng.random_range(0..18));
+            mail.act(rng.random_range(0..30));
         }
         let weight = |operation: &Operation| operation.weight * u32::from((operation.is_possible)(&world));
         let operation = OPERATIONS.choose_weighted(&mut rng, weight).unwrap();
         if operation.name == "grow" {
             check_mail(&mut world, &mut mail);
+        }
+        if operation.name == "take a holiday" {
+            mail.set_day(world.day + HOLIDAY_DAYS);
         }
         step(&mut world, operation);
         if world.has_ended {

@@ -8,6 +8,8 @@ use super::world::{COPY, Disk, World};
 
 /// The nodes with which the log grows.
 pub(super) const PARTNERS: [&str; 3] = ["x", "y", "z"];
+/// Length of a holiday, which is longer than posts are kept.
+pub(super) const HOLIDAY_DAYS: i64 = 9;
 
 pub(super) struct Operation {
     pub(super) name: &'static str,
@@ -40,6 +42,7 @@ pub(super) const OPERATIONS: &[Operation] = &[
     }),
     operation("fill the copy", 2, has_copy, |world| world.under_load(|world| world.set_disk(Disk::Full))),
     operation("repair the copy", 8, |world| !has_copy(world), repair_copy),
+    operation("take a holiday", 3, |world| has_copy(world) && world.day < 3 * HOLIDAY_DAYS, take_holiday),
     operation("change the key", 2, |world| has_copy(world) && world.generation < 2, change_key),
     operation("grow", 2, |world| has_copy(world) && world.trace.len() > 8, grow),
 ];
@@ -106,6 +109,12 @@ fn take_snapshot(world: &mut World) {
 fn roll_back(world: &mut World) {
     world.under_load(World::kill);
     world.replace("HOME", "snapshot");
+    world.start();
+}
+
+fn take_holiday(world: &mut World) {
+    world.stop();
+    world.day += HOLIDAY_DAYS;
     world.start();
 }
 

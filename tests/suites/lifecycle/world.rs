@@ -3,6 +3,7 @@
 use std::{
     fs, io,
     path::PathBuf,
+    process::Command,
     sync::{
         Arc,
         atomic::{AtomicUsize, Ordering::Relaxed},
@@ -11,7 +12,9 @@ use std::{
     time::Duration,
 };
 
-use jurat_tests::{Answer, Attestor, Finished, Http, Node, Ports, jurat_in, until, until_true};
+use jurat_tests::{
+    Answer, Attestor, Calendar, Finished, Http, Node, Ports, command, finish, until, until_true,
+};
 use serde_json::Value;
 use tempfile::TempDir;
 
@@ -43,6 +46,8 @@ pub(super) struct World {
     /// Number of key changes so far. Each gives the node another directory and other ports.
     pub(super) generation: u16,
     pub(super) disk: Disk,
+    /// Number of days by which holidays have moved the calendar.
+    pub(super) day: i64,
     /// The generation in the directory `backup`.
     pub(super) backed_up: u16,
     /// True if an entry was withheld since the last backup.
@@ -68,6 +73,7 @@ impl World {
             ports: Ports::reserve(),
             generation: 0,
             disk: Disk::Sound,
+            day: 0,
             backed_up: 0,
             has_new_withholding: false,
             has_ended: false,
@@ -120,7 +126,9 @@ impl World {
     /// Runs a command, which must not panic.
     #[track_caller]
     pub(super) fn run(&self, line: &str) -> Finished {
-        let finished = jurat_in(self.dir.path(), self.expand(line).split_whitespace());
+        let mut command = command();
+        self.set_clock(command.current_dir(self.dir.path()).args(self.expand(line).split_whitespace()));
+        let finished = finish(command);
         assert!(
             matches!(finished.code, Some(0..100)) && !finished.stderr.contains("panicked"),
             "{finished:?}"
@@ -183,7 +191,13 @@ impl World {
     }
 
     pub(super) fn launch(&self, dir: &str) -> Node {
-        Node::start(&[], &self.path(dir), &self.path("nodes.log"), |_| {})
+        Node::start(&[], &self.path(dir), &self.path("nodes.log"), |command| self.set_clock(command))
+    }
+
+    fn set_clock(&self, command: &mut Command) {
+        if self.day > 0 {
+            Calendar { ahead: self.day * 86_400 }.give(command);
+        }
     }
 
     pub(super) fn start(&mut self) {

@@ -101,6 +101,7 @@ fn a_month_with_a_restore_a_key_change_and_a_holiday() {
     (0..15).for_each(|dice| paper.room.act(dice));
     paper.set_day(3);
     assert_eq!(paper.room.check(), 0, "restarts lose nothing");
+    paper.room.check_sources();
 
     paper.set_day(5);
     paper.write_to(Ana);
@@ -109,6 +110,7 @@ fn a_month_with_a_restore_a_key_change_and_a_holiday() {
     paper.restore();
     assert_eq!(paper.room.unaccounted().len(), 5, "nobody has been told yet");
     assert_eq!(paper.room.check(), 5);
+    paper.room.check_sources();
     paper.room.open_gate();
 
     paper.set_day(10);
@@ -119,6 +121,7 @@ fn a_month_with_a_restore_a_key_change_and_a_holiday() {
     // Some of Ana's three items may still reach the new node.
     let lost = paper.room.check();
     assert!(lost <= 5 + 3);
+    paper.room.check_sources();
     // The guests remove the replaced node. Both need that change, which would expire during the holiday.
     for guest in [Ana, Ben] {
         for gate in ["gate-1", "gate-2"] {
@@ -216,6 +219,7 @@ fn a_restored_guest_names_its_gap_and_its_answers_keep_their_order() {
     });
 
     let fetched = answer(&paper.room, "third");
+    assert!(fetched.contains("write again"), "{fetched}");
     let places = ["first", "second", "third"].map(|text| fetched.find(text).unwrap());
     assert!(places.is_sorted() && !fetched.contains("gap"), "{fetched}");
     assert!(!paper.room.insist("dm inbox Ana").stdout.contains("may be missing"));

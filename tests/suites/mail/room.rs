@@ -1,6 +1,10 @@
 //! The mail of a log's node and two guests, for tests that put that node through trouble.
 //!
 //! The invariant: each accepted tip, letter and post is read, or its reader is told of a period that has it, or of its loss.
+//! Only of a member that never got its invitation to a gate is the author told instead.
+
+mod changes;
+mod sources;
 
 use std::{
     collections::BTreeMap,
@@ -14,6 +18,8 @@ use jurat::time::parse_rfc3339;
 use jurat_tests::{Calendar, Finished, Node, Ports, command, finish, path, unix_seconds, until};
 use tempfile::TempDir;
 
+use self::sources::Tips;
+
 /// Pause between two attempts, which keeps the commands from starving the nodes.
 const PAUSE: Duration = Duration::from_millis(300);
 /// Part of the warning of a guest whose copy of the log has stopped.
@@ -26,6 +32,16 @@ pub(crate) enum Person {
     Host,
     Ana,
     Ben,
+}
+
+impl Person {
+    const fn name(self) -> &'static str {
+        match self {
+            Self::Host => "paper",
+            Self::Ana => "ana@fed:mail-guests",
+            Self::Ben => "ben@fed:mail-guests",
+        }
+    }
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -76,8 +92,14 @@ pub(crate) struct Mailroom {
     url: String,
     addresses: BTreeMap<Person, String>,
     gates: usize,
-    /// The members of the latest gate whose nodes still have it.
+    /// The members of the latest gate.
     in_gate: Vec<Person>,
+    /// True if the host was restored since it joined the latest gate.
+    is_host_restored: bool,
+    /// The tips to each address.
+    tips: BTreeMap<String, Tips>,
+    /// The warnings at each reader's last look.
+    warned: BTreeMap<(Person, View), String>,
     items: Vec<Item>,
     /// All that each reader was ever shown.
     shown: BTreeMap<(Person, View), String>,
@@ -98,6 +120,9 @@ impl Mailroom {
             addresses: BTreeMap::new(),
             gates: 0,
             in_gate: Vec::new(),
+            is_host_restored: false,
+            tips: BTreeMap::new(),
+            warned: BTreeMap::new(),
             items: Vec::new(),
             shown: BTreeMap::new(),
             may_have_gaps: false,
@@ -144,10 +169,12 @@ impl Mailroom {
     /// Follows the host after a restore, a rollback or a key change. It must be running.
     pub(crate) fn follow(&mut self, host: &Path, url: &str) {
         self.may_have_gaps = true;
-        // Its gap tells the host that it misses all posts until it is invited again.
-        self.in_gate.retain(|person| *person != Person::Host);
+        self.is_host_restored = true;
+        self.tips.values_mut().for_each(|tips| tips.endangered = tips.last);
         self.host = host.into();
         if self.url != url {
+            // The successor has another key, which was never in the gate.
+            self.in_gate.retain(|person| *person != Person::Host);
             self.url = url.into();
             for guest in GUESTS {
                 self.insist(&format!("peer add {guest:?} URL"));
@@ -185,7 +212,8 @@ impl Mailroom {
             }
             Err(format!("{behind:?} are behind; {missing:?} are not in {:#?}", self.shown))
         });
-        let has_gaps = self.shown.values().any(|shown| shown.contains("may be missing"));
+        let mut lines = self.shown.values().flat_map(|shown| shown.lines());
+        let has_gaps = lines.any(|line| line.contains("may be missing") && !line.contains("withheld entry"));
         assert!(self.may_have_gaps || !has_gaps, "a gap without a cause: {:#?}", self.shown);
         self.unread().count()
     }
@@ -203,7 +231,13 @@ impl Mailroom {
         let tells =
             |item: &Item, line| item.is_in_gap(line) || (self.may_have_gaps && item.is_named_as_lost(line));
         let untold = self.unread().filter(|(item, shown)| !shown.lines().any(|line| tells(item, line)));
-        untold.map(|(item, _)| format!("{item:?}")).collect()
+        let is_uninvited = |item: &Item| {
+            let names_reader =
+                |line: &str| line.contains(item.reader.name()) && line.contains("its invitation");
+            item.view == View::Gates
+                && self.warned.values().flat_map(|warnings| warnings.lines()).any(names_reader)
+        };
+        untold.filter(|(item, _)| !is_uninvited(item)).map(|(item, _)| format!("{item:?}")).collect()
     }
 
     /// Reads a person's inbox and gates. Returns true if the node is up to date.
@@ -213,6 +247,7 @@ impl Mailroom {
             let read = self.run(&format!("{command} {person:?}"));
             is_current &= read.code == Some(0) && !read.stderr.contains("mail may be waiting");
             self.shown.entry((person, view)).or_default().push_str(&read.stdout);
+            self.warned.insert((person, view), read.stderr);
         }
         is_current
     }
@@ -227,10 +262,13 @@ impl Mailroom {
             self.insist(&format!("gate members {guest:?} {gate}"));
         }
         self.in_gate = PEOPLE.into();
+        self.is_host_restored = false;
     }
 
     pub(crate) fn tip(&mut self, to: Person) -> Result<(), String> {
-        self.send(&format!("dm write --node URL --to {}", self.address(to)), &[to], View::Inbox)
+        self.send(&format!("dm write --node URL --to {}", self.address(to)), &[to], View::Inbox)?;
+        self.tips.entry(self.address(to).into()).or_default().last = self.items.last().map(|item| item.time);
+        Ok(())
     }
 
     pub(super) fn letter(&mut self, from: Person, to: Person) -> Result<(), String> {
@@ -238,7 +276,7 @@ impl Mailroom {
     }
 
     pub(crate) fn post(&mut self, from: Person) -> Result<(), String> {
-        if !self.in_gate.contains(&from) {
+        if !self.may_act_in_gate(from) {
             return Err(format!("{from:?} has lost the gate"));
         }
         let readers: Vec<_> = self.in_gate.iter().copied().filter(|reader| *reader != from).collect();

@@ -8,6 +8,7 @@ mod fetch;
 mod host;
 mod inbox;
 mod line;
+mod losses;
 mod metrics;
 mod send;
 mod sent;

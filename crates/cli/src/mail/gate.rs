@@ -9,10 +9,11 @@ mod list;
 mod members;
 mod post;
 mod read;
+mod readers;
 mod remove;
 mod rotate;
 
-use std::path::Path;
+use std::{collections::BTreeSet, path::Path};
 
 use clap::Subcommand;
 use jurat_server::{
@@ -57,6 +58,15 @@ pub(crate) fn run(command: &Command, output: Output) -> Result<(), Failure> {
         Command::Members(arguments) => (&arguments.dir, members::run(arguments, output)),
         Command::Forget(arguments) => (&arguments.dir, forget::run(arguments, output)),
     };
+    if !matches!(result, Err(Failure::NodeAbsent(_))) {
+        let gate = match command {
+            Command::Post(arguments) => Some(arguments.gate.as_str()),
+            Command::Members(arguments) => Some(arguments.gate.as_str()),
+            Command::Read(arguments) => arguments.gate.as_deref(),
+            _ => None,
+        };
+        readers::warn(dir, gate, &mut BTreeSet::new(), output);
+    }
     with_warnings(dir, result, output)
 }
 

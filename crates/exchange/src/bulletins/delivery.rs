@@ -34,7 +34,7 @@ impl BulletinExchange {
         self.mail.update_gap(id, |gap| {
             let seen = *gap.seen_in_gates.get_or_insert(unix_seconds(now).0);
             // Any other gap also concerns messages, and stays until the inbox has shown it.
-            if gap.cause == GapCause::PostsExpired {
+            if matches!(gap.cause, GapCause::PostsExpired | GapCause::CutOff | GapCause::InvitedLate) {
                 gap.seen_in_inbox.get_or_insert(seen);
             }
         });

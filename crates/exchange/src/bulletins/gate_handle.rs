@@ -153,6 +153,7 @@ impl BulletinExchange {
             self.gates.feed_new(unix_seconds(now));
         }
         self.gates.wake(&self.mail, unix_seconds(now), &mut self.entropy);
+        self.wake_gaps(now);
         for id in self.gates.take_gone() {
             self.items.remove(&id);
         }

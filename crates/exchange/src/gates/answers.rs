@@ -12,10 +12,10 @@
 
 use jurat_bulletin::UnixSeconds;
 use jurat_crypto::{
-    Digest, Letter, LetterId, MAX_LETTER_BYTES, NetworkId, OpenError, SealContext, SealError, SealingKey,
-    SealingPublicKey, SigningKey, VerifyingKey, open, seal,
+    Digest, Letter, LetterId, MAX_LETTER_BYTES, NetworkId, OpenError, Opened, SealContext, SealError,
+    SealingKey, SealingPublicKey, SigningKey, VerifyingKey, open, seal,
 };
-use rand::rngs::StdRng;
+use rand::{RngExt as _, rngs::StdRng};
 use zeroize::Zeroizing;
 
 use super::{GateExchange, ITEM_LIFE, Purpose, answer_number, answered::EXPIRED, spool};
@@ -79,7 +79,11 @@ impl std::fmt::Debug for AnswerLetter {
 
 impl AnswerLetter {
     fn open(sealed: &[u8], key: &SealingKey, context: &SealContext) -> Result<Self, OpenError> {
-        let opened = open(sealed, key, context)?;
+        Self::of(open(sealed, key, context)?)
+    }
+
+    /// Takes the padding off an opened letter.
+    pub(super) fn of(opened: Opened) -> Result<Self, OpenError> {
         let Letter { id, created, content, .. } = opened.letter;
         let (length, rest) = content.split_first_chunk().ok_or(OpenError)?;
         let length = usize::try_from(u32::from_be_bytes(*length)).map_err(|_| OpenError)?;
@@ -140,6 +144,41 @@ impl GateExchange {
         Ok(self.keep_own(spool::INVITATION, &sealed, now))
     }
 
+    /// Seals a short text so that only its reader can tell it from an answer.
+    pub(super) fn seal_like_answer(
+        &self,
+        topic: &[u8],
+        text: &[u8],
+        readers: &[SealingPublicKey],
+        now: UnixSeconds,
+        entropy: &mut StdRng,
+    ) -> Option<Vec<u8>> {
+        let letter = Letter {
+            id: LetterId(entropy.random()),
+            created: now.0,
+            expires: now.0.saturating_add(ITEM_LIFE),
+            content: padded(text).ok()?,
+        };
+        seal(&letter, &self.key, readers, &context(self.network, topic), entropy).ok()
+    }
+
+    /// Spreads a short text among the answers. Returns false if this node has no room for it, or is not a member.
+    pub(super) fn spread_like_answer(
+        &mut self,
+        purpose: Purpose,
+        topic: &[u8],
+        text: &[u8],
+        readers: &[SealingPublicKey],
+        now: UnixSeconds,
+        entropy: &mut StdRng,
+    ) -> bool {
+        if !self.is_member || !self.has_room(purpose) {
+            return false;
+        }
+        let sealed = self.seal_like_answer(topic, text, readers, now, entropy);
+        sealed.map(|sealed| self.keep_own(spool::INVITATION, &sealed, now)).is_some()
+    }
+
     /// Returns the network's id (32), and all kept items that are sealed to a single key, each after its length
     /// (u32): answers, and invitations that look the same. Their order reveals nothing about their times.
     #[must_use]
@@ -179,7 +218,7 @@ pub(super) fn context(network: NetworkId, topic: &[u8]) -> SealContext {
     SealContext { network, topic: Digest::of(topic), epoch: 0 }
 }
 
-pub(super) fn padded(text: &[u8]) -> Result<Zeroizing<Vec<u8>>, NotAnswered> {
+fn padded(text: &[u8]) -> Result<Zeroizing<Vec<u8>>, NotAnswered> {
     let too_long = NotAnswered::TooLong(text.len());
     if text.len() > MAX_ANSWER_BYTES {
         return Err(too_long);

@@ -9,8 +9,8 @@ use jurat_log::PrivateCommitment;
 use rand::rngs::StdRng;
 
 use super::{
-    Answered, GateChange, GateExchange, GateRow, GateView, ITEM_LIFE, ItemRefusal, MemberPackages, NotDone,
-    PlainRow, StorageKey, entry_of,
+    Answered, GateChange, GateExchange, GateNews, GateRow, GateView, ITEM_LIFE, ItemRefusal, MemberPackages,
+    NotDone, PlainRow, StorageKey, entry_of,
     held::{HeldGate, Unsent, decode_note},
     inviting::Logged,
     spool::{self, Kind},
@@ -108,6 +108,11 @@ impl GateExchange {
             Err(refusal) => {
                 // A commit that stops the gate also changes it.
                 held.is_dirty |= matches!(refusal, Refusal::Stopped(_));
+                // An author that was rolled back uses a key again, which its readers have erased.
+                if is_new && refusal == Refusal::Doubled {
+                    let made = self.spool.until(id).map_or(now.0, spool::made);
+                    self.news.push(GateNews::Missed { from: made, until: made });
+                }
                 if is_new || matches!(refusal, Refusal::Stopped(_)) {
                     self.counts.refuse(refusal.reason());
                 }
@@ -151,6 +156,11 @@ impl GateExchange {
             let to = advance.added.iter().map(|key| *key.as_bytes()).collect();
             held.unsent.push(Unsent { to, invitation: invitation.encode() });
         }
+        // The commit is about the last message of the former epoch. It may be days older than its arrival here.
+        let former = advance.epoch.saturating_sub(1);
+        let made = self.spool.times(id, former..=former).max().unwrap_or(now.0);
+        let index = held.gate.as_ref().map_or(0, Gate::next_place).saturating_sub(1);
+        held.readers.note_change(&advance, index, made.min(now.0));
         held.note_advance(advance, &self.key.verifying_key(), now.0);
         held.is_dirty = true;
         held.cursor = held.gate.as_ref().map_or(0, Gate::next_place).max(held.cursor);
@@ -240,7 +250,9 @@ impl GateExchange {
 
     /// Does the work that is due.
     pub fn wake(&mut self, mail: &MailExchange, now: UnixSeconds, entropy: &mut StdRng) {
+        self.woken = now;
         let over = self.spool.expire(now);
+        self.note_expired();
         self.changes.extend(over.iter().map(|id| PlainRow::removed(GateRow::Item(*id))));
         self.gone.extend(over);
         self.expire_read(now);
@@ -340,7 +352,7 @@ impl GateExchange {
         }
         for (gate, marks) in marks {
             let held = self.gates.get_mut(&gate);
-            unreadable += usize::from(!held.is_some_and(|held| held.restore_read(&marks)));
+            unreadable += usize::from(!held.is_some_and(|held| held.restore_read(&marks, now.0)));
         }
         self.packages_to_publish = true;
         unreadable

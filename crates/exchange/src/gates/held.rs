@@ -13,6 +13,8 @@ use zeroize::Zeroizing;
 use super::{
     GateRow, GateState, GateView, PlainRow,
     numbering::Numbering,
+    outage::Outage,
+    readers::Readers,
     reading::{MAX_FILES, MAX_FILES_BYTES, OWN},
     removing::{Expulsion, Removal},
 };
@@ -109,6 +111,8 @@ pub(super) struct HeldGate {
     /// This node's own posts, by numbers with the bit [`OWN`].
     pub(super) own: BTreeMap<u64, GateNote>,
     pub(super) numbering: Numbering,
+    pub(super) outage: Outage,
+    pub(super) readers: Readers,
     pub(super) expulsion: Expulsion,
     /// The last successful changes of this node.
     pub(super) won: VecDeque<[u8; 32]>,
@@ -179,6 +183,8 @@ impl HeldGate {
             aside: BTreeSet::new(),
             own: BTreeMap::new(),
             numbering: Numbering::default(),
+            outage: Outage::default(),
+            readers: Readers::default(),
             expulsion: Expulsion::default(),
             won: VecDeque::new(),
             unsent: Vec::new(),
@@ -266,13 +272,20 @@ impl HeldGate {
         over.map(|(number, _)| number).max().unwrap_or_default().max(old)
     }
 
-    /// Returns the row that stores which notes were read, and which posts are missing.
+    /// Returns the row that stores which notes were read, which posts are missing, and who can't follow the gate.
     pub(super) fn read_row(&self, id: &GateId) -> PlainRow {
-        PlainRow::open(GateRow::Read(*id), codec::encode(&(&self.read, &self.aside, &self.numbering)))
+        let stored = (&self.read, &self.aside, &self.numbering, &self.outage, &self.readers);
+        PlainRow::open(GateRow::Read(*id), codec::encode(&stored))
     }
 
-    pub(super) fn restore_read(&mut self, value: &[u8]) -> bool {
-        // Earlier versions stored only the marks.
+    pub(super) fn restore_read(&mut self, value: &[u8], now: u32) -> bool {
+        if let Ok(stored) = codec::decode(value) {
+            (self.read, self.aside, self.numbering, self.outage, self.readers) = stored;
+            return true;
+        }
+        // Earlier versions stored fewer fields, and didn't note who was invited again.
+        self.readers.joined = now;
+        self.is_dirty = true;
         codec::decode(value).map(|stored| (self.read, self.aside, self.numbering) = stored).is_ok()
             || codec::decode(value).map(|read| self.read = read).is_ok()
     }
@@ -319,6 +332,7 @@ impl HeldGate {
     pub(super) fn note_post(&mut self, mut post: Post, time: u32) {
         self.numbering.receive(&mut post);
         let Post { id, author: by, epoch, written, content } = post;
+        self.readers.note_activity(&by, epoch, written.map_or(time, |written| written.second.min(time)));
         self.note(GateNote { id: Some(id), time, written, epoch, by, said: Said::Post(content) });
     }
 
@@ -407,6 +421,8 @@ impl HeldGate {
             aside: BTreeSet::new(),
             own: BTreeMap::new(),
             numbering: Numbering::default(),
+            outage: Outage::default(),
+            readers: Readers::default(),
             expulsion: Expulsion::default(),
             won: header.won,
             unsent: header.unsent,

@@ -10,7 +10,7 @@ use jurat_log::PrivateCommitment;
 use rand::{Rng as _, rngs::StdRng};
 
 use super::{
-    GateExchange, ITEM_LIFE, MAX_GATES,
+    GateExchange, GateNews, ITEM_LIFE, MAX_GATES,
     held::{GateNote, HeldGate, Said, Unsent},
     spool,
 };
@@ -18,12 +18,16 @@ use crate::MailExchange;
 
 /// Maximum number of invitations waiting for the log. Each was opened, so members of gates made them.
 const MAX_JOINING: usize = 64;
+/// The first epoch to which a node can be invited again: it was in the gate with another, and was removed.
+const FIRST_RETURN: u64 = 3;
 
 /// An invitation for this node that waits for the log here, or for the end of a former membership.
 #[derive(Debug)]
 pub(super) struct Joining {
     from: VerifyingKey,
     invitation: Invitation,
+    /// True if its sender was told that this node can't use it.
+    is_reported: bool,
 }
 
 /// The log's entry at an index.
@@ -97,14 +101,15 @@ impl GateExchange {
         let Some((spool::Kind::Invitation, bytes)) = self.spool.undone(&id) else { return };
         let opened = mail.open_sealed(spool::body(&bytes), &self.context());
         let opened = opened.filter(|opened| opened.letter.expires >= now.0);
-        // An invitation that does not open is for another node.
+        // An invitation that does not open is for another node, or only looks like an invitation.
         let Some(opened) = opened else {
+            self.hear_of_trouble(spool::body(&bytes), mail);
             self.set_done(&id);
             return;
         };
         match Invitation::decode(&opened.letter.content) {
             Ok(invitation) if self.joining.len() < MAX_JOINING => {
-                self.joining.insert(id, Joining { from: opened.author, invitation });
+                self.joining.insert(id, Joining { from: opened.author, invitation, is_reported: false });
             }
             Ok(_) => self.counts.refuse("too_many_invitations"),
             Err(_) => {
@@ -115,6 +120,9 @@ impl GateExchange {
     }
 
     /// Joins the gates to which this node was invited, as far as the log here goes.
+    ///
+    /// Strangers see a gate's id too, and can name it in an invitation. Each of theirs that fails is reported to them,
+    /// whatever the reason, or silence would tell them that this node has the gate.
     pub(super) fn join<E>(
         &mut self,
         logged: impl Fn(u64) -> Result<Logged, E>,
@@ -122,24 +130,32 @@ impl GateExchange {
     ) -> Result<(), E> {
         let ids: Vec<Digest> = self.joining.keys().copied().collect();
         for id in ids {
-            let Some(Joining { from, invitation }) = self.joining.get(&id) else { continue };
-            if self.spool.undone(&id).is_none() {
-                self.joining.remove(&id);
-                continue;
-            }
+            let Some(Joining { from, invitation, .. }) = self.joining.get(&id) else { continue };
             let held = self.gates.get(&invitation.gate());
+            let present = held.and_then(|held| held.gate.as_ref());
+            let is_of_member = present.is_some_and(|gate| gate.members().contains(from));
             // The epoch of this invitation is over here: joining would lead back to it, and nobody is there any
             // more.
             if held.is_some_and(|held| invitation.index() < held.cursor) {
+                if !is_of_member {
+                    self.report_unused(&id);
+                }
                 self.drop_invitation(&id, "invitation_over");
                 continue;
             }
-            if held.is_none() && self.gates.len() >= MAX_GATES {
-                self.drop_invitation(&id, "too_many_gates");
+            if self.spool.undone(&id).is_none() {
+                self.report_unused(&id);
+                self.joining.remove(&id);
                 continue;
             }
-            // A member that is invited again was removed before, and has yet to hear of that.
-            if held.is_some_and(|held| held.gate.is_some()) {
+            if held.is_none() && self.gates.len() >= MAX_GATES {
+                self.miss_invitation(&id, "too_many_gates", now);
+                continue;
+            }
+            // A member that is invited again was removed before, and has yet to hear of that. One that is cut off never
+            // will, and follows any member that it knows.
+            let is_cut_off = held.is_some_and(|held| held.outage.is_cut_off());
+            if present.is_some() && !is_cut_off {
                 continue;
             }
             let logged = match logged(invitation.index())? {
@@ -147,16 +163,45 @@ impl GateExchange {
                 Logged::Other => None,
                 Logged::Commitment(entry) => Some((CommitTag(*entry.tag.as_bytes()), entry.commitment)),
             };
-            let joined = self.packages.join(invitation, from, logged);
+            if present.is_some() && !is_of_member {
+                // The invitation waits, in case the owner forgets the gate.
+                self.report_unused(&id);
+                continue;
+            }
             let from = *from;
-            self.joining.remove(&id);
-            self.set_done(&id);
-            match joined {
-                Ok(joined) => self.has_joined(joined, from, now),
-                Err(error) => self.counts.refuse(reason(error)),
+            match self.packages.join(invitation, &from, logged) {
+                Ok(joined) => {
+                    self.joining.remove(&id);
+                    self.set_done(&id);
+                    let invited = self.spool.until(&id).map_or(now.0, spool::made);
+                    self.has_joined(joined, from, invited, now);
+                }
+                Err(error) => self.miss_invitation(&id, reason(error), now),
             }
         }
         Ok(())
+    }
+
+    /// Has the sender of an invitation told, once, that this node can't use it.
+    fn report_unused(&mut self, id: &Digest) {
+        if let Some(joining) = self.joining.get_mut(id)
+            && !std::mem::replace(&mut joining.is_reported, true)
+        {
+            self.unused_invitations.push((
+                joining.from,
+                joining.invitation.gate(),
+                joining.invitation.index(),
+            ));
+        }
+    }
+
+    /// Drops an invitation, and has the reader and the sender told. It may be honest: its key package may have been used
+    /// by another sender, or lost in a restore.
+    fn miss_invitation(&mut self, id: &Digest, reason: &'static str, now: UnixSeconds) {
+        let made = self.spool.until(id).map_or(now.0, spool::made);
+        self.news.push(GateNews::Missed { from: made, until: now.0 });
+        self.report_unused(id);
+        self.drop_invitation(id, reason);
     }
 
     fn drop_invitation(&mut self, id: &Digest, reason: &'static str) {
@@ -176,16 +221,30 @@ impl GateExchange {
         }
     }
 
-    fn has_joined(&mut self, gate: Gate, from: VerifyingKey, now: UnixSeconds) {
+    fn has_joined(&mut self, gate: Gate, from: VerifyingKey, invited: u32, now: UnixSeconds) {
+        let members = gate.members();
         let (id, epoch, cursor) = (gate.id(), gate.epoch(), gate.next_place());
         let mut held = HeldGate::new(gate, cursor);
         held.numbering.joined = epoch;
-        if let Some(former) = self.gates.remove(&id) {
+        held.readers.joined = invited.min(now.0);
+        let former = self.gates.remove(&id);
+        let missed = former.as_ref().and_then(|former| former.outage.end(now));
+        self.news.push(GateNews::Joined { may_have_been_member: missed.is_none() && epoch >= FIRST_RETURN });
+        self.news.extend(missed);
+        let before = former.as_ref().and_then(|former| former.gate.as_ref()).map(Gate::members);
+        if let Some(former) = former {
             held.follow(former);
         } else if let Some((_, last)) = self.forgotten.iter().find(|(gate, _)| *gate == id) {
             held.last_note = *last;
         }
         held.note(GateNote { id: None, written: None, time: now.0, epoch, by: from, said: Said::Joined });
+        // The reader has missed the changes that led here, and has only the inviter's word for the members.
+        if let Some(before) = before.filter(|before| *before != members) {
+            let added = members.iter().filter(|member| !before.contains(member)).copied().collect();
+            let removed = before.into_iter().filter(|member| !members.contains(member)).collect();
+            let said = Said::Change { added, removed };
+            held.note(GateNote { id: None, written: None, time: now.0, epoch, by: from, said });
+        }
         self.gates.insert(id, held);
         self.counts.joined += 1;
         self.packages_dirty = true;

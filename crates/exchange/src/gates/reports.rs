@@ -5,13 +5,10 @@
 //! ```
 
 use jurat_bulletin::UnixSeconds;
-use jurat_crypto::{Digest, Letter, LetterId, SealingPublicKey, SigningKey, VerifyingKey, seal};
-use rand::{RngExt as _, rngs::StdRng};
+use jurat_crypto::{Digest, SealingPublicKey, SigningKey, VerifyingKey};
+use rand::rngs::StdRng;
 
-use super::{
-    AnswerLetter, GateExchange, ITEM_LIFE,
-    answers::{context, open_all, padded},
-};
+use super::{AnswerLetter, GateExchange, answers::open_all};
 use crate::mail::{LossReason, TipOutcome};
 
 /// The topic under which reports are sealed.
@@ -56,13 +53,6 @@ impl GateExchange {
 
     fn seal_report(&self, tip: &TipOutcome, now: UnixSeconds, entropy: &mut StdRng) -> Option<Vec<u8>> {
         let text = [tip.id.as_bytes().as_slice(), &[tip.lost.map_or(0, LossReason::code)]].concat();
-        let letter = Letter {
-            id: LetterId(entropy.random()),
-            created: now.0,
-            expires: now.0.saturating_add(ITEM_LIFE),
-            content: padded(&text).ok()?,
-        };
-        let readers = [SealingPublicKey::of_signer(&tip.source).ok()?];
-        seal(&letter, &self.key, &readers, &context(self.network, REPORT), entropy).ok()
+        self.seal_like_answer(REPORT, &text, &[SealingPublicKey::of_signer(&tip.source).ok()?], now, entropy)
     }
 }

@@ -11,6 +11,7 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
+    ops::RangeInclusive,
     sync::Arc,
 };
 
@@ -66,6 +67,8 @@ pub(super) struct Spool {
     shares: BTreeMap<[u8; 32], (usize, usize)>,
     /// Number of times that an item was added or removed.
     version: u64,
+    /// The kind and the second of making of each item that has expired before it was done.
+    undelivered: Vec<(Kind, u32)>,
 }
 
 impl Spool {
@@ -130,11 +133,24 @@ impl Spool {
         let (introducer, done) = header.split_first_chunk::<32>()?;
         let (until, kind, _) = decode(bytes).filter(|_| Digest::of(bytes) == id)?;
         let is_done = done == [1];
+        let item = Item { introducer: *introducer, until, kind, is_done, bytes: bytes.into() };
         if until < now {
+            self.note_expiry(&item);
             return None;
         }
-        self.insert(id, Item { introducer: *introducer, until, kind, is_done, bytes: bytes.into() });
+        self.insert(id, item);
         Some(())
+    }
+
+    fn note_expiry(&mut self, item: &Item) {
+        if !item.is_done {
+            self.undelivered.push((item.kind, made(item.until)));
+        }
+    }
+
+    /// Returns the kind and the second of making of each item that has expired before it was done, and clears them.
+    pub(super) fn take_undelivered(&mut self) -> Vec<(Kind, u32)> {
+        std::mem::take(&mut self.undelivered)
     }
 
     /// Returns the row to store for an item.
@@ -174,6 +190,18 @@ impl Spool {
         rest.map(|message| message.3).collect()
     }
 
+    /// Returns the seconds in which a gate's messages of some epochs were made.
+    pub(super) fn times(&self, gate: GateId, epochs: RangeInclusive<u64>) -> impl Iterator<Item = u32> {
+        let low = (gate, *epochs.start(), UnixSeconds(0), Digest::from_bytes([0; 32]));
+        let high = (gate, *epochs.end(), UnixSeconds(u32::MAX), Digest::from_bytes([u8::MAX; 32]));
+        self.messages.range(low..=high).map(|message| made(message.2))
+    }
+
+    /// Returns the gate of each message.
+    pub(super) fn gates(&self) -> impl Iterator<Item = GateId> {
+        self.messages.iter().map(|message| message.0)
+    }
+
     /// Marks the messages of a gate from an epoch on as not done. A node that joins needs them, although its
     /// former membership, which ended earlier, did not.
     pub(super) fn set_undone(&mut self, gate: GateId, from: u64) {
@@ -191,6 +219,7 @@ impl Spool {
         for id in &over {
             let Some(item) = self.items.remove(id) else { continue };
             self.version += 1;
+            self.note_expiry(&item);
             if let Kind::Message(head) = item.kind {
                 self.messages.remove(&(head.gate, head.epoch, item.until, *id));
             }
@@ -206,7 +235,7 @@ impl Spool {
         let is_to_one = move |item: &&Item| {
             matches!(item.kind, Kind::Invitation)
                 && recipients_of(body(&item.bytes)) == Some(1)
-                && item.until.0.saturating_sub(ITEM_LIFE) <= made_by
+                && made(item.until) <= made_by
         };
         self.items.values().filter(is_to_one).map(|item| item.bytes.clone())
     }
@@ -222,6 +251,11 @@ impl Spool {
     pub(super) fn len(&self) -> usize {
         self.items.len()
     }
+}
+
+/// Returns the second in which an item was made.
+pub(super) const fn made(until: UnixSeconds) -> u32 {
+    until.0.saturating_sub(ITEM_LIFE)
 }
 
 /// Encodes a new item, to be kept for the maximum time.

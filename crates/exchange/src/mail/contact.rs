@@ -30,6 +30,8 @@ pub(crate) struct Contact {
     reached: Option<u32>,
     /// The stored contact that the first one of this run has replaced.
     reached_before: Option<u32>,
+    /// True if the next contact is to be stored, however recent the stored one is.
+    pub(super) must_store: bool,
     /// True if this run is known to have begun without some of its mail.
     pub(super) has_own_gap: bool,
     /// True if this node has left the council, so that it could answer no source.
@@ -91,7 +93,9 @@ impl MailExchange {
 
         self.contact.reached_before = self.reached_before_start();
         self.contact.reached = Some(now.0);
-        if self.records.reached.get(&ONLY).is_none_or(|stored| stored.abs_diff(now.0) >= STORED_EVERY) {
+        let is_old =
+            self.records.reached.get(&ONLY).is_none_or(|stored| stored.abs_diff(now.0) >= STORED_EVERY);
+        if std::mem::take(&mut self.contact.must_store) || is_old {
             self.records.reached.insert(ONLY, now.0);
         }
         // A member sends all that it has over each new link.

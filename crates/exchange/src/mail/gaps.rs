@@ -8,9 +8,13 @@ use jurat_crypto::Digest;
 use serde::{Deserialize, Serialize};
 
 use super::{EARLY, MailExchange, SENT_LIFE};
+use crate::ITEM_LIFE;
 
 /// Maximum number of gaps with one cause. A further one absorbs the oldest.
 const MAX_GAPS_ALIKE: usize = 16;
+/// Time after its end for which a gap explains a missing change of a gate, in seconds. The gap of an absence ends a week
+/// before the node's return, and the log may need another hour to arrive.
+const RECENT: u32 = ITEM_LIFE + 3_600;
 
 /// The cause of a gap.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -25,6 +29,10 @@ pub enum GapCause {
     MessagesExpired,
     /// This node was away for longer than posts are kept.
     PostsExpired,
+    /// This node could not follow one of its gates.
+    CutOff,
+    /// This node has joined a gate after another gap, in which it may have lost that gate or its invitation.
+    InvitedLate,
 }
 
 /// The beginning of the gap that a host's loss makes for its guests.
@@ -55,6 +63,22 @@ pub struct Gap {
     pub seen_in_gates: Option<u32>,
     /// The gap of the guests, if no other member had the mail that this node held for them.
     of_guests: Option<GapStart>,
+}
+
+impl Gap {
+    /// Returns true if this node's guests and their sources have the gap too.
+    pub(super) const fn is_shared(&self) -> bool {
+        self.of_guests.is_some()
+    }
+
+    /// Returns true while sources and gates are still told of the gap.
+    pub(super) const fn is_remembered(&self, now: UnixSeconds) -> bool {
+        now.0 <= self.until.saturating_add(SENT_LIFE)
+    }
+
+    const fn concerns_posts(&self) -> bool {
+        !matches!(self.cause, GapCause::MessagesExpired | GapCause::Replaced | GapCause::InvitedLate)
+    }
 }
 
 impl MailExchange {
@@ -109,6 +133,41 @@ impl MailExchange {
         if let Some(contact) = last.or(self.introduced().filter(|introduced| *introduced < until)) {
             self.note_gap((start == GapStart::LastContact).then_some(contact), until, GapCause::HostRestored);
         }
+    }
+
+    /// Records that a gate may lack the posts of a period. They expire one by one, so a gap grows until it is seen.
+    pub(crate) fn note_missed_posts(&mut self, mut from: u32, mut until: u32) {
+        for (_, gap) in
+            self.records.gaps.expire(|gap| gap.cause == GapCause::CutOff && gap.seen_in_gates.is_none())
+        {
+            from = from.min(gap.from.unwrap_or(0).saturating_add(EARLY));
+            until = until.max(gap.until);
+        }
+        self.note_gap(Some(from), until, GapCause::CutOff);
+    }
+
+    /// Records that this node has joined a gate.
+    pub(crate) fn note_joined(&mut self, may_have_been_member: bool, now: UnixSeconds) {
+        // The notice of a later absence must not seem to cover the invitation.
+        self.contact.must_store = true;
+        let earlier = self.records.gaps.values().filter(|gap| gap.concerns_posts() && gap.is_remembered(now));
+        if may_have_been_member && let Some(from) = earlier.map(|gap| gap.until).min() {
+            self.note_gap(Some(from), now.0, GapCause::InvitedLate);
+        }
+    }
+
+    /// Returns the earliest second of the gaps in which this node may have missed a change that it has just heard of.
+    pub(crate) fn start_of_recent_gaps(&self, now: UnixSeconds) -> Option<u32> {
+        let is_recent = |gap: &&Gap| {
+            gap.concerns_posts() && gap.cause != GapCause::CutOff && now.0 <= gap.until.saturating_add(RECENT)
+        };
+        self.records.gaps.values().filter(is_recent).map(|gap| gap.from.unwrap_or(gap.until)).min()
+    }
+
+    /// Returns the second of this node's last restore, unless that was long ago.
+    pub(crate) fn last_restore(&self, now: UnixSeconds) -> Option<u32> {
+        let is_restore = |gap: &&Gap| gap.cause == GapCause::Restored && gap.is_remembered(now);
+        self.records.gaps.values().filter(is_restore).map(|gap| gap.until).max()
     }
 
     /// Returns the end of the latest gap that this member's guests share.

@@ -13,6 +13,7 @@ use jurat_crypto::Digest;
 use serde::{Serialize, de::DeserializeOwned};
 
 use super::{Gap, Loss, LossReason};
+use crate::gates::GapNotice;
 
 /// The name of a record's row: the kind of the row, and its subject.
 pub type RecordName = (u8, Digest);
@@ -99,11 +100,15 @@ pub(crate) struct Records {
     pub(super) introduced: Table<u32>,
     /// The periods for which this node can't account.
     pub(super) gaps: Table<Gap>,
+    /// The time at which the notice of a gap was last spread.
+    pub(super) announced: Table<u32>,
+    /// The notices of other nodes' gaps, by their link keys.
+    pub(super) notices: Table<Vec<GapNotice>>,
 }
 
 impl Records {
     /// Returns each table with the kind of its rows. Lower kinds belong to mail, gates and notices.
-    fn tables(&mut self) -> [(u8, &mut dyn Stored); 10] {
+    fn tables(&mut self) -> [(u8, &mut dyn Stored); 12] {
         [
             (33, &mut self.reached),
             (34, &mut self.replaced),
@@ -115,6 +120,8 @@ impl Records {
             (40, &mut self.unsent),
             (41, &mut self.gaps),
             (42, &mut self.introduced),
+            (43, &mut self.announced),
+            (44, &mut self.notices),
         ]
     }
 

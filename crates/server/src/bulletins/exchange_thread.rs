@@ -144,6 +144,7 @@ impl ExchangeThread {
     fn prepare(&mut self, jobs: &[Job], exchange: &mut BulletinExchange, now: Now) {
         self.company.update_council(&self.standing, &self.name, exchange, now);
         exchange.set_left(self.standing.is_former_member(&self.own));
+        exchange.set_log_stalled(self.standing.guest().is_some_and(|guest| guest.stall().is_some()));
         if self.bulletins.is_rolled_back.swap(false, Relaxed) {
             exchange.note_lost_store(now);
         }
@@ -228,7 +229,9 @@ impl ExchangeThread {
         self.bulletins.syncs.fetch_add(is_public.into(), Relaxed);
         self.bulletins.private_syncs.fetch_add((!changes.mail.is_empty()).into(), Relaxed);
         let is_news = effects.mail.iter().any(|(row, _)| matches!(row, MailRow::Kept(_) | MailRow::Sent(_)))
-            || effects.gates.iter().any(|(row, _)| matches!(row, GateRow::Note(_)));
+            || effects.gates.iter().any(|(row, _)| matches!(row, GateRow::Note(_) | GateRow::Read(_)))
+            // These records have the gaps, and the notices of other nodes' gaps.
+            || records.iter().any(|((kind, _), _)| *kind != rows::NOTICE);
         if is_news {
             self.bulletins.changed.send_replace(());
         }

@@ -8,7 +8,7 @@ use std::{
 
 use jurat_client::time::rfc3339_seconds;
 use jurat_crypto::{Digest, VerifyingKey};
-use jurat_exchange::internal::{Gap, GapCause};
+use jurat_exchange::internal::{Gap, GapCause, OpenGap};
 use jurat_member::{BulletinExchange, CouncilHistory};
 use jurat_pbft::{Epoch, Now};
 use jurat_store::DataDir;
@@ -96,6 +96,12 @@ pub(super) fn to_json(id: &Digest, gap: &Gap) -> LossJson {
         GapCause::PostsExpired => {
             ("posts and invitations", "this node was away for longer than they are kept")
         }
+        GapCause::CutOff => {
+            ("posts", "this node could not follow one of its gates, or could not use an invitation")
+        }
+        GapCause::InvitedLate => {
+            ("posts", "this node has joined a gate, and could not read it if it was a member before")
+        }
     };
     let time = rfc3339_seconds(gap.from.unwrap_or(0).into());
     let until = rfc3339_seconds(gap.until.into());
@@ -109,5 +115,37 @@ pub(super) fn to_json(id: &Digest, gap: &Gap) -> LossJson {
         seen: gap.seen_in_inbox.is_some(),
         until: Some(until),
         seen_in_gates: gap.seen_in_gates.is_some(),
+        open: false,
     }
+}
+
+/// Describes the gaps that last until this node is back in its gates.
+pub(super) fn open_gaps(exchange: &BulletinExchange, now: Now) -> Vec<LossJson> {
+    let to_json = |subject: &[u8], since: u32, cause: &str| {
+        let time = rfc3339_seconds(since.into());
+        let until = rfc3339_seconds(now.wall.0 / 1_000);
+        LossJson {
+            id: Digest::of_parts(&[b"open gap", subject, &since.to_be_bytes()]).to_string(),
+            reason: format!("posts from {time} to {until} may be missing, and so may later ones: {cause}"),
+            time,
+            from: None,
+            // The inbox can't clear this gap, so it has no part in it.
+            seen: true,
+            until: Some(until),
+            seen_in_gates: false,
+            open: true,
+        }
+    };
+    let of_gate = |OpenGap { gate, name, since, is_stalled }| {
+        let end =
+            if is_stalled { "its copy of the log gets past a withheld entry" } else { "it is invited again" };
+        to_json(
+            gate.0.as_bytes(),
+            since,
+            &format!("this node can't read the gate '{}' until {end}", name.as_str()),
+        )
+    };
+    let restored = "this node was restored. If it was in a gate that `jurat gate list` doesn't show, it needs a new invitation";
+    let restored = exchange.lacks_gates_since(now).map(|since| to_json(&[], since, restored));
+    exchange.gates().open_gaps().map(of_gate).chain(restored).collect()
 }

@@ -5,7 +5,7 @@ use std::sync::Weak;
 use jurat_bulletin::UnixSeconds;
 use jurat_client::time::rfc3339_seconds;
 use jurat_crypto::{Digest, VerifyingKey};
-use jurat_exchange::internal::{Loss, LossReason};
+use jurat_exchange::internal::{Loss, LossReason, ReaderTrouble};
 use jurat_member::{BulletinExchange, GateView, SentView};
 use jurat_pbft::Now;
 use serde::{Deserialize, Serialize};
@@ -42,6 +42,24 @@ pub struct Health {
     /// True if the node has left the council.
     #[serde(default)]
     pub has_left: bool,
+    /// The other members of this node's gates that can't read them, or may not be able to.
+    #[serde(default)]
+    pub troubled_readers: Vec<TroubledReader>,
+}
+
+/// Another member of a gate that can't read it, or may not be able to.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct TroubledReader {
+    /// The gate's id, in hexadecimal.
+    pub gate: String,
+    /// The gate's name.
+    pub name: String,
+    /// The member's name.
+    pub member: String,
+    /// The reason.
+    pub trouble: ReaderTrouble,
+    /// The time from which that is known.
+    pub since: String,
 }
 
 /// A lost message to this node, or a gap: a period whose mail may be missing.
@@ -63,6 +81,9 @@ pub struct LossJson {
     /// True if the reader has seen the gap in the gates.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub seen_in_gates: bool,
+    /// True if the gap goes on, so that `until` is the present.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub open: bool,
 }
 
 /// A message that this node sent, with the details of its state.
@@ -94,6 +115,7 @@ impl ExchangeThread {
         let is_solo = self.standing.member().is_some() && self.standing.history().council().size() == 1;
         let mut losses: Vec<_> = mail.losses().iter().map(|(id, loss)| self.loss_json(id, loss)).collect();
         losses.extend(mail.gaps().iter().map(|(id, gap)| gaps::to_json(id, gap)));
+        losses.extend(gaps::open_gaps(exchange, now));
         losses.sort_by(|one, other| one.time.cmp(&other.time));
 
         Health {
@@ -108,7 +130,24 @@ impl ExchangeThread {
             unread_posts: exchange.gates().views().map(|gate| gate.unread).sum(),
             held_for_guests: if is_solo { exchange.held_for_others() } else { 0 },
             has_left: self.standing.is_former_member(&self.own),
+            troubled_readers: self.troubled_readers(exchange, now),
         }
+    }
+
+    fn troubled_readers(&self, exchange: &BulletinExchange, now: Now) -> Vec<TroubledReader> {
+        let gates = exchange.gates();
+        let mut readers = Vec::new();
+        for gate in gates.views() {
+            let troubled = gates.troubled_readers(&gate.id, exchange.mail(), UnixSeconds(seconds(now)));
+            readers.extend(troubled.into_iter().map(|(member, trouble, since)| TroubledReader {
+                gate: gate.id.0.to_string(),
+                name: gate.name.as_str().into(),
+                member: self.name_of_member(&member),
+                trouble,
+                since: rfc3339_seconds(since.into()),
+            }));
+        }
+        readers
     }
 
     /// Returns true if this node reaches no other member.
@@ -158,7 +197,8 @@ impl ExchangeThread {
     pub(super) fn way_back(&self, gate: &GateView) -> String {
         format!(
             "the gate '{}' lacks a change, which members keep for only a week. If this lasts while the node is online, \
-             read its posts, run `jurat gate forget`, and ask somebody in the gate to remove {} and to invite it again",
+             ask somebody in the gate to remove {} and to invite it again. If that has \
+             no effect, or the node was removed for good, run `jurat gate forget`",
             gate.name.as_str(),
             self.name_of_member(&self.own)
         )
@@ -180,6 +220,7 @@ impl ExchangeThread {
             seen: loss.seen.is_some(),
             until: None,
             seen_in_gates: false,
+            open: false,
         }
     }
 }

@@ -4,13 +4,16 @@ use std::{path::PathBuf, time::Duration};
 
 use clap::Args;
 use data_encoding::HEXLOWER;
-use jurat_client::time::rfc3339_seconds;
+use hyper::body::Bytes;
+use jurat_client::{internal::without_passwords, time::rfc3339_seconds};
 use jurat_crypto::{SigningKey, VerifyingKey};
-use jurat_exchange::internal::{Attachment, TipReport, answer_number, expired_answers, open_reports};
-use jurat_member::{AnswerLetter, Incoming, open_answers};
+use jurat_exchange::internal::{
+    Attachment, GapNotice, TipReport, answer_number, expired_answers, open_gap_notices, open_reports,
+};
+use jurat_member::{AnswerLetter, CouncilHistory, Incoming, open_answers};
 use serde::Serialize;
 
-use super::{download::download, line::Line, words::WordsArguments};
+use super::{download::download, line::Line, losses, words::WordsArguments};
 use crate::{
     Failure,
     mail::common::{received::Received, saved_files::make_dir, text::short_id},
@@ -33,7 +36,8 @@ const TIMEOUT: Duration = Duration::from_mins(5);
     The command downloads all answers and decrypts yours locally, so no node learns which are yours.\n\
     Fetching deletes nothing. A file over 55 KiB needs --save, and the node sees that download. A\n\
     guest also reports each message as delivered or lost. A report expires after a week, and is\n\
-    republished only while the guest is online, so fetch weekly."
+    republished only while the guest is online, so fetch weekly. After a restore or a key change, the\n\
+    command says to write again."
 )]
 pub(crate) struct Arguments {
     /// A member's node, such as http://127.0.0.1:8100; repeat it to ask several, in case one withholds something
@@ -78,10 +82,13 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     };
     let mut found = Found::default();
     let mut result = Ok(());
-    for node in &arguments.node {
-        result = found.fetch(node, &key, output).inspect_err(|failure| output.complain(failure.message()));
+    // The time for opening depends on the reader's answers, so no node may see it between two requests.
+    let downloads: Vec<_> = arguments.node.iter().map(|node| Download::of(node, output)).collect();
+    for download in downloads {
+        let opened = download.and_then(|download| found.open(download, &key));
+        result = opened.inspect_err(|failure| output.complain(failure.message()));
     }
-    let Found { mut lines, mut answers, mut notices, mut reports } = found;
+    let Found { mut lines, mut answers, mut notices, mut reports, gaps, histories } = found;
     if lines.is_empty() {
         return result;
     }
@@ -136,6 +143,9 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         None if answers.is_empty() => output.say("there is no answer"),
         None => {}
     }
+    if let Some(warning) = losses::warning(&arguments.from, &gaps, &histories) {
+        remark(&warning, output);
+    }
     result
 }
 
@@ -153,20 +163,51 @@ struct Found {
     /// Notices of answers that have expired.
     notices: Vec<AnswerLetter>,
     reports: Vec<TipReport>,
+    gaps: Vec<GapNotice>,
+    histories: Vec<CouncilHistory>,
 }
 
 impl Found {
-    fn fetch(&mut self, node: &str, key: &SigningKey, output: Output) -> Result<(), Failure> {
-        let mut line = Line::new(Context::default().client(node, TIMEOUT)?, output)?;
-        // A line repeats requests only once the node has answered one, and a short answer is the likeliest to arrive.
-        line.get("/healthz")?;
-        let sealed = line.get("/api/v1/answers")?.success()?;
+    /// Opens the reader's part of a download.
+    fn open(
+        &mut self,
+        Download { node, line, sealed, history }: Download<'_>,
+        key: &SigningKey,
+    ) -> Result<(), Failure> {
         let cut_short = || Failure::Unreachable(format!("the answers from {node} are cut short"));
         self.answers.extend(open_answers(&sealed, key).ok_or_else(cut_short)?);
         self.notices.extend(expired_answers(&sealed, key).ok_or_else(cut_short)?);
         self.reports.extend(open_reports(&sealed, key).ok_or_else(cut_short)?);
+        self.gaps.extend(open_gap_notices(&sealed).ok_or_else(cut_short)?);
+        self.histories.extend(history);
         self.lines.push(line);
         Ok(())
+    }
+}
+
+/// The responses that one node gives to every source.
+struct Download<'a> {
+    node: &'a str,
+    line: Line,
+    sealed: Bytes,
+    history: Option<CouncilHistory>,
+}
+
+impl<'a> Download<'a> {
+    fn of(node: &'a str, output: Output) -> Result<Self, Failure> {
+        let mut line = Line::new(Context::default().client(node, TIMEOUT)?, output)?;
+        // A line repeats requests only once the node has answered one, and a short answer is the likeliest to arrive.
+        line.get("/healthz")?;
+        let sealed = line.get("/api/v1/answers")?.success()?;
+        // The history shows a key change. A proxy for sources may not pass it on, and the answers count without it.
+        let history = line.get_once("/api/v1/council").and_then(|json| CouncilHistory::from_json(&json).ok());
+        if history.is_none() {
+            output.complain(&format!(
+                "{} gave no history of its council, so a key change can't be seen",
+                without_passwords(node)
+            ));
+        }
+        Ok(Self { node, line, sealed, history })
     }
 }
 

@@ -11,8 +11,8 @@ use crate::{Failure, shared::output::Output};
 /// Delete a gate from your node, with its unread posts
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat gate forget council/node-3 'snow on the pass'\n\
-    The other members are not told: they keep sending to this node until one removes it. If a gate has\n\
-    stopped working on your node, you must forget it before you can be invited again.")]
+    The other members are not told: they keep sending to this node until one removes it. A node that is\n\
+    cut off from a gate must forget it only to be invited by a member that joined later.")]
 pub(crate) struct Arguments {
     /// Your running node's directory
     pub(super) dir: PathBuf,

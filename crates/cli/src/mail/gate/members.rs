@@ -17,7 +17,7 @@ pub(crate) struct Arguments {
     /// Your running node's directory
     pub(super) dir: PathBuf,
     /// The gate: its name, or an id prefix
-    gate: String,
+    pub(super) gate: String,
 }
 
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {

@@ -26,7 +26,7 @@ pub(crate) struct Arguments {
     /// Your running node's directory
     pub(super) dir: PathBuf,
     /// The gate: its name, or an id prefix
-    gate: String,
+    pub(super) gate: String,
     #[command(flatten)]
     content: ContentArguments,
     /// The post that this one answers: its id, or a prefix

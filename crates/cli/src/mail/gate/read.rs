@@ -13,7 +13,7 @@ use jurat_server::{
 };
 use serde::Serialize;
 
-use super::{aside, ask_gates, gates, id_of, other_answer, set_aside};
+use super::{aside, ask_gates, gates, id_of, other_answer, readers, set_aside};
 use crate::{
     Failure,
     mail::common::{
@@ -42,7 +42,7 @@ pub(crate) struct Arguments {
     /// Your running node's directory
     pub(super) dir: PathBuf,
     /// Only this gate: its name, or an id prefix
-    gate: Option<String>,
+    pub(super) gate: Option<String>,
     /// Include read posts and changes
     #[arg(long)]
     all: bool,
@@ -99,7 +99,10 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     gaps.show(&arguments.dir, arguments.all || arguments.own, output)?;
     let failures = show_new(arguments, named.as_deref(), &mut places, output)?;
     if arguments.follow {
+        let mut warned = BTreeSet::new();
+        readers::warn(&arguments.dir, named.as_deref(), &mut warned, output);
         watch(&arguments.dir, output, || {
+            readers::warn(&arguments.dir, named.as_deref(), &mut warned, output);
             gaps.show(&arguments.dir, true, output)?;
             show_new(arguments, named.as_deref(), &mut places, output).map(drop)
         })?;

@@ -3,6 +3,7 @@
 //! Each seed draws absences, wrong clocks, restores, full disks and replaced members. After each step, every acknowledged
 //! message is [checked](Tracked::check). `JURAT_MAIL_SEEDS=100..200` plays other seeds.
 
+mod gate;
 mod world;
 
 use std::collections::BTreeSet;
@@ -346,14 +347,18 @@ impl History {
     }
 }
 
+fn seeds(default: &str) -> std::ops::Range<u64> {
+    #[expect(clippy::disallowed_methods, reason = "only the choice of seeds comes from outside")]
+    let seeds = std::env::var("JURAT_MAIL_SEEDS").unwrap_or_else(|_| default.into());
+    let (first, end) = seeds.split_once("..").unwrap();
+    first.parse().unwrap()..end.parse().unwrap()
+}
+
 #[test]
 fn every_acknowledged_message_is_delivered_or_lost_or_expires_and_both_ends_know() {
-    #[expect(clippy::disallowed_methods, reason = "only the choice of seeds comes from outside")]
-    let seeds = std::env::var("JURAT_MAIL_SEEDS").unwrap_or_else(|_| "0..6".into());
-    let (first, end) = seeds.split_once("..").unwrap();
     let mut fates = BTreeSet::new();
     let mut faults = Vec::new();
-    for seed in first.parse().unwrap()..end.parse().unwrap() {
+    for seed in seeds("0..6") {
         let mut history = History::new(seed, None);
         faults.extend(history.play().err().map(|fault| format!("seed {seed}: {fault}")));
         fates.append(&mut history.fates);

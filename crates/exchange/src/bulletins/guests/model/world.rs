@@ -4,12 +4,13 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use jurat_bulletin::{BoardLimits, Effort};
 use jurat_crypto::{Digest, SealingKey};
+use jurat_log::PrivateCommitment;
 use jurat_pbft::{BatchTime, Now};
 use rand::{RngExt as _, SeedableRng as _, rngs::StdRng};
 
 use super::{DAY, Plant};
 use crate::{
-    BulletinExchange, BulletinMessage, GateRow, MailRow, StorageKey,
+    BulletinExchange, BulletinMessage, GateRow, MailRow, StorageKey, Stretch,
     bulletins::guests::{
         GuestStanding, Session,
         tests::{address, key, rules, seat},
@@ -41,6 +42,8 @@ pub(super) struct Node {
     pub(super) offset: i64,
     /// True if the node stalls when it next stores mail or a notice, and is then switched off.
     pub(super) is_full: bool,
+    /// The index of the withheld entry at which a guest's copy of the log has stopped.
+    pub(super) stalled_at: Option<usize>,
     sessions: BTreeMap<usize, Session>,
 }
 
@@ -52,6 +55,8 @@ pub(super) struct World {
     elapsed: u64,
     /// The files that their recipients can fetch.
     pub(super) files: BTreeSet<FileId>,
+    /// The log, if the guests follow it.
+    log: Option<Vec<PrivateCommitment>>,
     wire: VecDeque<(usize, usize, BulletinMessage)>,
     pub(super) dice: StdRng,
     plant: Option<Plant>,
@@ -59,12 +64,26 @@ pub(super) struct World {
 
 impl World {
     pub(super) fn new(seed: u64, plant: Option<Plant>) -> Self {
+        Self::start_all(seed, plant, None)
+    }
+
+    /// Creates a world in which gates work.
+    pub(super) fn with_log(seed: u64) -> Self {
+        Self::start_all(seed, None, Some(Vec::new()))
+    }
+
+    pub(super) fn log_size(&self) -> usize {
+        self.log.as_ref().map_or(0, Vec::len)
+    }
+
+    fn start_all(seed: u64, plant: Option<Plant>, log: Option<Vec<PrivateCommitment>>) -> Self {
         let mut world = Self {
             nodes: (0..6).map(|_| Node::default()).collect(),
             members: (0..4).collect(),
             second: 1_700_000_000,
             elapsed: 0,
             files: BTreeSet::new(),
+            log,
             wire: VecDeque::new(),
             dice: StdRng::seed_from_u64(seed),
             plant,
@@ -149,7 +168,7 @@ impl World {
         let others = self.members.iter().filter(|member| **member != node);
         let others = others.map(|member| (seat(*member), address(*member))).collect();
         if GUESTS.contains(&node) {
-            exchange.set_hosts(&others, &format!("guest-{node}"), false, self.now(node));
+            exchange.set_hosts(&others, &format!("guest-{node}"), self.log.is_some(), self.now(node));
         } else {
             exchange.set_council(Some(seat(node)), &others, self.now(node));
         }
@@ -176,13 +195,23 @@ impl World {
         act: impl FnOnce(&mut BulletinExchange, Now) -> T,
     ) -> Option<T> {
         let now = self.now(node);
-        let Node { running, disk, is_full, .. } = &mut self.nodes[node];
+        let Node { running, disk, is_full, stalled_at, .. } = &mut self.nodes[node];
         let exchange = running.as_mut()?;
         if let Some(until) =
             exchange.wants_prekey(now).filter(|until| !*is_full && !disk.secrets.contains_key(until))
         {
             let secret = disk.secrets.entry(until).or_insert(self.dice.random());
             exchange.publish_prekey(SealingKey::from_bytes(secret), now);
+        }
+        if let Some(log) = &self.log {
+            let log = &log[..stalled_at.unwrap_or(log.len())];
+            let read = |from| {
+                let commitments =
+                    (0..).zip(log.iter().copied()).filter(|(index, _)| *index >= from).collect();
+                Ok::<_, ()>(Stretch { commitments, end: from.max(log.len() as u64) })
+            };
+            exchange.set_log_stalled(stalled_at.is_some());
+            exchange.follow_log(read, now).unwrap();
         }
         let result = act(exchange, now);
         let is_hasty = self.plant == Some(Plant::FilesAreTakenForGranted);
@@ -201,6 +230,10 @@ impl World {
         let needed = exchange.mail().needed_secrets();
         disk.secrets.retain(|until, _| needed.contains(until));
 
+        if let Some(log) = self.log.as_mut().filter(|_| !GUESTS.contains(&node)) {
+            let new: Vec<_> = effects.order.into_iter().filter(|order| !log.contains(order)).collect();
+            log.extend(new);
+        }
         self.wire.extend(effects.send.into_iter().map(|(to, message)| (node, to.0.into(), message)));
         Some(result)
     }

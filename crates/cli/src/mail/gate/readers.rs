@@ -1,0 +1,45 @@
+//! Warnings about the other members of a gate that can't read it.
+
+use std::{collections::BTreeSet, path::Path};
+
+use jurat_exchange::internal::ReaderTrouble;
+use jurat_server::internal::TroubledReader;
+
+use crate::shared::{advice::quoted, output::Output, owner::health};
+
+/// Number of digits of a gate's id in a printed command. A name could be ambiguous.
+const ID_DIGITS: usize = 16;
+
+/// Prints the warnings about one gate, or all, that are not among the `known` ones. Any trouble with the node is reported elsewhere.
+pub(super) fn warn(dir: &Path, gate: Option<&str>, known: &mut BTreeSet<String>, output: Output) {
+    let readers = health(dir).ok().flatten().unwrap_or_default().troubled_readers;
+    let is_asked_for = |reader: &&TroubledReader| {
+        gate.is_none_or(|gate| reader.name == gate || reader.gate.starts_with(gate))
+    };
+    let warnings = readers.iter().filter(is_asked_for).map(|reader| describe(dir, reader));
+    output.complain_of(warnings.filter(|warning| known.insert(warning.clone())));
+}
+
+fn describe(dir: &Path, TroubledReader { gate, name, member, trouble, since }: &TroubledReader) -> String {
+    let arguments =
+        [&dir.to_string_lossy(), gate.get(..ID_DIGITS).unwrap_or(gate), member].map(quoted).join(" ");
+    let way_back =
+        format!("To let it back in, run: jurat gate remove {arguments} && jurat gate invite {arguments}");
+    match trouble {
+        ReaderTrouble::MissedChange => {
+            format!("{member} can't read the gate '{name}': it has missed a change. {way_back}")
+        }
+        ReaderTrouble::Restored => {
+            format!("{member} probably can't read the gate '{name}': it was restored at {since}. {way_back}")
+        }
+        ReaderTrouble::MissedInvitation => format!(
+            "{member} probably can't read the gate '{name}': it has missed its invitation of {since}. {way_back}"
+        ),
+        ReaderTrouble::Stalled => format!(
+            "{member} can't read the gate '{name}' until the log's operator erases a withheld entry, or serves it again"
+        ),
+        ReaderTrouble::Away => format!(
+            "{member} has been away since about {since}, and will miss each post in the gate '{name}' that it doesn't collect within a week"
+        ),
+    }
+}
