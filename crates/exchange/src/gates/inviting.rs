@@ -152,8 +152,7 @@ impl GateExchange {
                 self.miss_invitation(&id, "too_many_gates", now);
                 continue;
             }
-            // A member that is invited again was removed before, and has yet to hear of that. One that is cut off never
-            // will, and follows any member that it knows.
+            // A member that is invited again was removed before, and has yet to hear of that.
             let is_cut_off = held.is_some_and(|held| held.outage.is_cut_off());
             if present.is_some() && !is_cut_off {
                 continue;
@@ -163,18 +162,22 @@ impl GateExchange {
                 Logged::Other => None,
                 Logged::Commitment(entry) => Some((CommitTag(*entry.tag.as_bytes()), entry.commitment)),
             };
-            if present.is_some() && !is_of_member {
-                // The invitation waits, in case the owner forgets the gate.
+            if present.is_some() {
+                // The missed change may have removed the inviter, so the invitation waits until the owner forgets the gate.
                 self.report_unused(&id);
                 continue;
             }
             let from = *from;
             match self.packages.join(invitation, &from, logged) {
                 Ok(joined) => {
-                    self.joining.remove(&id);
+                    let is_reported = self.joining.remove(&id).is_some_and(|joining| joining.is_reported);
                     self.set_done(&id);
                     let invited = self.spool.until(&id).map_or(now.0, spool::made);
+                    let gate = joined.id();
                     self.has_joined(joined, from, invited, now);
+                    if is_reported && let Some(held) = self.gates.get_mut(&gate) {
+                        held.outage.note_told(&from, now);
+                    }
                 }
                 Err(error) => self.miss_invitation(&id, reason(error), now),
             }
@@ -222,7 +225,6 @@ impl GateExchange {
     }
 
     fn has_joined(&mut self, gate: Gate, from: VerifyingKey, invited: u32, now: UnixSeconds) {
-        let members = gate.members();
         let (id, epoch, cursor) = (gate.id(), gate.epoch(), gate.next_place());
         let mut held = HeldGate::new(gate, cursor);
         held.numbering.joined = epoch;
@@ -231,20 +233,12 @@ impl GateExchange {
         let missed = former.as_ref().and_then(|former| former.outage.end(now));
         self.news.push(GateNews::Joined { may_have_been_member: missed.is_none() && epoch >= FIRST_RETURN });
         self.news.extend(missed);
-        let before = former.as_ref().and_then(|former| former.gate.as_ref()).map(Gate::members);
         if let Some(former) = former {
             held.follow(former);
         } else if let Some((_, last)) = self.forgotten.iter().find(|(gate, _)| *gate == id) {
             held.last_note = *last;
         }
         held.note(GateNote { id: None, written: None, time: now.0, epoch, by: from, said: Said::Joined });
-        // The reader has missed the changes that led here, and has only the inviter's word for the members.
-        if let Some(before) = before.filter(|before| *before != members) {
-            let added = members.iter().filter(|member| !before.contains(member)).copied().collect();
-            let removed = before.into_iter().filter(|member| !members.contains(member)).collect();
-            let said = Said::Change { added, removed };
-            held.note(GateNote { id: None, written: None, time: now.0, epoch, by: from, said });
-        }
         self.gates.insert(id, held);
         self.counts.joined += 1;
         self.packages_dirty = true;

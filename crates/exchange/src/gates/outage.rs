@@ -71,6 +71,11 @@ impl Outage {
         self.since.is_some()
     }
 
+    /// Records that a member was told of trouble before this node joined, so that it hears of the end too.
+    pub(super) fn note_told(&mut self, member: &VerifyingKey, now: UnixSeconds) {
+        self.reported.insert(*member.as_bytes(), (Report { epoch: 0, status: Status::CutOff }, now.0));
+    }
+
     /// Returns the gap that remains when the node gives up this state of the gate.
     pub(super) fn end(&self, now: UnixSeconds) -> Option<GateNews> {
         Some(GateNews::Missed { from: self.since?, until: now.0 })

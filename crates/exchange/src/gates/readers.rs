@@ -109,7 +109,8 @@ impl Readers {
         let unknown = Reader::default();
         let Reader { added, is_uninvited, active, report, .. } =
             self.members.get(member.as_bytes()).unwrap_or(&unknown);
-        if *is_uninvited && active.epoch == 0 {
+        let has_shown_up = active.epoch > 0 || report.is_some_and(|(report, _)| report.epoch >= added.epoch);
+        if *is_uninvited && !has_shown_up {
             return Some((ReaderTrouble::MissedInvitation, added.second));
         }
         let reported = report.and_then(|(report, second)| match report.status {
@@ -120,7 +121,6 @@ impl Readers {
         });
 
         let last_sign = self.joined.max(added.second).max(active.second);
-        let has_shown_up = active.epoch > 0 || report.is_some_and(|(report, _)| report.epoch >= added.epoch);
         let concluded = notices.iter().find_map(|notice| match notice.scope {
             GapScope::Own | GapScope::Everybody => {
                 (notice.until > last_sign).then_some((ReaderTrouble::Restored, notice.until))

@@ -4,7 +4,7 @@ use crate::json::shape::{Field, Shape};
 
 const MARKER: &str = "<!-- fields of ";
 /// Minimum number of consecutive repeated fields that are replaced by a link.
-const MIN_SHARED_FIELDS: usize = 3;
+const MIN_SHARED_FIELDS: usize = 2;
 
 /// Returns the type that the first table in a text describes.
 pub(crate) fn shape_in(text: &str) -> Option<Shape> {

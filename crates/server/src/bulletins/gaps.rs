@@ -137,8 +137,11 @@ pub(super) fn open_gaps(exchange: &BulletinExchange, now: Now) -> Vec<LossJson> 
         }
     };
     let of_gate = |OpenGap { gate, name, since, is_stalled }| {
-        let end =
-            if is_stalled { "its copy of the log gets past a withheld entry" } else { "it is invited again" };
+        let end = if is_stalled {
+            "its copy of the log gets past a withheld entry"
+        } else {
+            "it forgets that gate and is invited again"
+        };
         to_json(
             gate.0.as_bytes(),
             since,

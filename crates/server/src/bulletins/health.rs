@@ -197,8 +197,7 @@ impl ExchangeThread {
     pub(super) fn way_back(&self, gate: &GateView) -> String {
         format!(
             "the gate '{}' lacks a change, which members keep for only a week. If this lasts while the node is online, \
-             ask somebody in the gate to remove {} and to invite it again. If that has \
-             no effect, or the node was removed for good, run `jurat gate forget`",
+             read its posts, run `jurat gate forget`, and ask somebody in the gate to remove {} and to invite it again",
             gate.name.as_str(),
             self.name_of_member(&self.own)
         )

@@ -57,6 +57,10 @@ impl Mailroom {
             let (remove, invite) = commands.split_once(" && jurat ").unwrap();
             let member = PEOPLE.into_iter().find(|person| invite.ends_with(person.name())).unwrap();
             self.in_gate.retain(|person| *person != member);
+            if line.contains("must first forget") {
+                self.read(member);
+                _ = self.attempt(&format!("gate forget {member:?} gate-{}", self.gates));
+            }
             if [remove, invite].iter().all(|command| self.attempt(command).is_ok()) {
                 self.has_invited(member);
                 invited.push(member);

@@ -12,7 +12,7 @@ use crate::{Failure, shared::output::Output};
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat gate forget council/node-3 'snow on the pass'\n\
     The other members are not told: they keep sending to this node until one removes it. A node that is\n\
-    cut off from a gate must forget it only to be invited by a member that joined later.")]
+    cut off from a gate must forget it before it can join again.")]
 pub(crate) struct Arguments {
     /// Your running node's directory
     pub(super) dir: PathBuf,

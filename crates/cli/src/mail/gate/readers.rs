@@ -26,14 +26,15 @@ fn describe(dir: &Path, TroubledReader { gate, name, member, trouble, since }: &
     let way_back =
         format!("To let it back in, run: jurat gate remove {arguments} && jurat gate invite {arguments}");
     match trouble {
-        ReaderTrouble::MissedChange => {
-            format!("{member} can't read the gate '{name}': it has missed a change. {way_back}")
-        }
+        ReaderTrouble::MissedChange => format!(
+            "{member} can't read the gate '{name}': it has missed a change, and must first forget the gate. {way_back}"
+        ),
         ReaderTrouble::Restored => {
             format!("{member} probably can't read the gate '{name}': it was restored at {since}. {way_back}")
         }
         ReaderTrouble::MissedInvitation => format!(
-            "{member} probably can't read the gate '{name}': it has missed its invitation of {since}. {way_back}"
+            "{member} probably can't read the gate '{name}': it has missed its invitation of {since}, or has yet to forget \
+             an old state of the gate. {way_back}"
         ),
         ReaderTrouble::Stalled => format!(
             "{member} can't read the gate '{name}' until the log's operator erases a withheld entry, or serves it again"

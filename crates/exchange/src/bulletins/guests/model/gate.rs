@@ -80,6 +80,15 @@ impl Story {
         self.pass(0);
     }
 
+    fn is_cut_off(&self, node: usize) -> bool {
+        self.world.well(node).unwrap().gates().open_gaps().any(|gap| !gap.is_stalled)
+    }
+
+    fn forget(&mut self, node: usize) {
+        self.world.turn(node, |exchange, _| exchange.forget_gate(&self.gate).unwrap());
+        self.pass(0);
+    }
+
     fn restore(&mut self, node: usize) {
         self.world.stop(node);
         self.world.nodes[node].disk = Disk::default();
@@ -219,6 +228,9 @@ impl Story {
         }
 
         for node in OTHERS {
+            if self.is_cut_off(node) {
+                self.forget(node);
+            }
             if troubles.iter().any(|(troubled, _)| *troubled == node) {
                 self.remove(node);
             }
@@ -362,4 +374,26 @@ fn a_newcomer_hears_of_a_member_that_never_saw_it_join() {
     let troubled =
         exchange.gates().troubled_readers(&story.gate, exchange.mail(), UnixSeconds(story.world.second));
     assert!(matches!(troubled[..], [(member, ReaderTrouble::MissedChange, _)] if member == address(ANA)));
+}
+
+/// The change that a node has missed may have removed the inviter.
+#[test]
+fn a_node_that_is_cut_off_joins_only_once_its_owner_forgets_the_gate() {
+    let mut story = Story::new(0);
+    story.world.stop(ANA);
+    story.rotate();
+    story.pass(9);
+    story.world.start(ANA);
+    (0..2).for_each(|_| story.pass(0));
+    story.remove(ANA);
+    assert!(story.invite(&[ANA]));
+    story.post(EDITOR);
+    story.pass(0);
+    assert!(story.is_cut_off(ANA));
+    assert_eq!(story.troubles(), [(ANA, ReaderTrouble::MissedInvitation)]);
+
+    story.forget(ANA);
+    story.look(ANA);
+    assert_eq!(story.troubles(), []);
+    assert!(story.read.contains(&(ANA, story.posts[0].id)));
 }
