@@ -5,7 +5,10 @@ use std::{path::Path, time::Duration};
 use jurat_pbft::Message;
 use jurat_pbft_net::{Counter, Error, MAX_UPDATE_BYTES, StopReason, internal::Frame};
 use jurat_store::{Fault, Operation, Survivors, Vfs};
-use tokio::{task::JoinSet, time::timeout};
+use tokio::{
+    task::JoinSet,
+    time::{Instant, timeout, timeout_at},
+};
 
 use crate::harness::{Harness, List, TIMEOUT, Update, eventually};
 
@@ -106,6 +109,9 @@ async fn a_minority_commits_nothing_and_catches_up_after_the_partition() {
 #[tokio::test]
 async fn a_stalled_bundle_is_announced_again_but_not_sent_again() {
     let harness = Harness::start(4).await;
+    // A member whose first status is lost counts as far behind, and gets no announcements.
+    harness.append(1, 1).await;
+    eventually("the first update at the primary", async || harness.status(0).await.applied >= 1).await;
     let (report, mut frames) = tokio::sync::mpsc::unbounded_channel();
     harness.network.filter(move |from, to, frame| {
         if (from, to) == (1, 0) {
@@ -117,8 +123,9 @@ async fn a_stalled_bundle_is_announced_again_but_not_sent_again() {
     let commit = tokio::spawn(async move { node.commit(Update::Length).await });
     let mut copies = 0;
     let mut announcements = 0;
+    let deadline = Instant::now() + TIMEOUT;
     while announcements < 4 {
-        match timeout(TIMEOUT, frames.recv()).await.unwrap().unwrap() {
+        match timeout_at(deadline, frames.recv()).await.unwrap().unwrap() {
             Frame::Bundle(_) => copies += 1,
             Frame::Waiting(_) => announcements += 1,
             _ => {}
