@@ -78,8 +78,12 @@ impl KeptOperations {
             .unwrap_or_default();
         let was_saved = self.unsaved.is_none();
         let mut records = self.unsaved.take().unwrap_or_else(|| stored.clone());
+        let mut left_out = 0;
         for submission in self.submitted.take() {
-            note(&mut records, &submission, shared);
+            left_out += usize::from(note(&mut records, &submission, shared));
+        }
+        if left_out > 0 {
+            warn!(operations = left_out, "refusals of these kept operations would go unreported");
         }
         if is_in_step(shared) {
             records.retain_mut(|record| record.follow(shared));
@@ -105,24 +109,24 @@ impl KeptOperations {
 }
 
 /// Records a kept operation. Any submission replaces the refusal of the operation that it repeats.
-fn note(records: &mut Vec<Record>, submission: &Submission, shared: &Shared) {
+/// Returns true if there is no room for one of the member's own.
+fn note(records: &mut Vec<Record>, submission: &Submission, shared: &Shared) -> bool {
     if records.is_empty() && submission.has_receipt {
-        return;
+        return false;
     }
-    let Some(new) = Record::of(submission, shared) else { return };
+    let Some(new) = Record::of(submission, shared) else { return false };
     records.retain(|old| old.refusal.is_none() || old.intent != new.intent);
 
     // Others' operations are followed only without a quorum, so that a flood of them causes no writes to the disk.
     let is_followed = !submission.has_receipt && (new.is_own || !is_in_step(shared));
     if !is_followed || records.iter().any(|old| old.leaf == new.leaf) {
-        return;
+        return false;
     }
-    let has_room = records.iter().filter(|old| old.is_own == new.is_own).count() < MAX_RECORDS;
-    if has_room {
-        records.push(new);
-    } else if new.is_own {
-        warn!(leaf = %new.leaf, "a refusal of a kept operation would go unreported");
+    if records.iter().filter(|old| old.is_own == new.is_own).count() >= MAX_RECORDS {
+        return new.is_own;
     }
+    records.push(new);
+    false
 }
 
 impl Record {

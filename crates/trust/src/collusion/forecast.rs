@@ -78,6 +78,11 @@ impl Registry {
         });
         // The first rules also flag a pair for its share alone.
         let least = if self.rules.are_second() { self.policy.value(Parameter::MUTUAL_PROPOSALS) } else { 1 };
+        // Most pairs have too few deals, and each window below costs as much as the registry has known federations.
+        let from = self.now().minus_days(self.policy.value(Parameter::WINDOW_DAYS).into());
+        if Figures::of(Some(&there), Some(&back), 0, (self.rules, from)).mutual_proposals < least.into() {
+            return Vec::new();
+        }
 
         let mut bars = Vec::new();
         let mut barred_from = None;
