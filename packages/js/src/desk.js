@@ -13,7 +13,7 @@ import { inquire } from "./inquiry.js";
 import { provenStanding } from "./lookup.js";
 import { stands } from "./outcome.js";
 import { NO_SUBJECT } from "./photo-lists.js";
-import { unusable } from "./source.js";
+import { isBrowser, unusable } from "./source.js";
 
 /** @import { Known } from "./account.js" */
 /** @import { Claim } from "./claim.js" */
@@ -50,6 +50,12 @@ const isVouched = (statement) => statement.claim.verdict.attestor_key?.role === 
 
 /** @param {Known} statement */
 export const captionIn = ({ claim }) => wordsIn(claim.verdict).caption;
+
+/** Whether a node says that its log has no entries. @param {Lookup} lookup */
+async function isEmpty({ source }) {
+  const checkpoint = await source.file("checkpoint");
+  return checkpoint !== null && fromUtf8(checkpoint)?.split("\n")[1] === "0";
+}
 
 export class Desk {
   /** @param {string} vkey @param {Nodes} nodes */
@@ -142,11 +148,12 @@ export class Desk {
 
   /** Returns `null` for an empty log, which can prove nothing. @param {Lookup} lookup @param {string} sha256 */
   async search(lookup, sha256) {
+    // Browsers report each refused request as an error, so there the checkpoint comes first.
+    if (isBrowser() && (await isEmpty(lookup))) return null;
     try {
       return await lookup.open(sha256);
     } catch (error) {
-      const checkpoint = error instanceof Failure && (await lookup.source.file("checkpoint"));
-      if (checkpoint && fromUtf8(checkpoint)?.split("\n")[1] === "0") return null;
+      if (error instanceof Failure && (await isEmpty(lookup))) return null;
       throw error;
     }
   }

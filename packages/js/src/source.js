@@ -18,6 +18,8 @@ const MISSING = [403, 404, 451];
 /** The log gave no usable answer, which says nothing about a file. @param {string} reason */
 export const unusable = (reason) => new Unreadable("registry", reason);
 
+export const isBrowser = () => globalThis.location !== undefined;
+
 /** A node has refused an entry. */
 export class Refusal extends Unreadable {}
 
@@ -125,8 +127,7 @@ function retryAfterIn(headers) {
  * @returns {RequestInit}
  */
 function caching({ pathname }) {
-  const isBrowser = globalThis.location !== undefined;
-  return isBrowser ? { cache: pathname.includes("/tile/") ? "no-cache" : "no-store" } : {};
+  return isBrowser() ? { cache: pathname.includes("/tile/") ? "no-cache" : "no-store" } : {};
 }
 
 /** @param {string} address @param {string | undefined} body @param {AbortSignal} signal */
