@@ -283,7 +283,7 @@ impl HeldGate {
             (self.read, self.aside, self.numbering, self.outage, self.readers) = stored;
             return true;
         }
-        // Earlier versions stored fewer fields, and didn't note who was invited again.
+        // A row with fewer fields doesn't say who was invited again, so only later restores count.
         self.readers.joined = now;
         self.is_dirty = true;
         codec::decode(value).map(|stored| (self.read, self.aside, self.numbering) = stored).is_ok()

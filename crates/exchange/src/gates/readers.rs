@@ -99,7 +99,7 @@ impl Readers {
         }
     }
 
-    /// Returns a member's trouble in the current `epoch`, and the second from which that is known.
+    /// Returns a member's trouble in the current `epoch`, and the time at which it began or was reported.
     fn trouble(
         &self,
         member: &VerifyingKey,
@@ -141,8 +141,8 @@ impl Readers {
 }
 
 impl GateExchange {
-    /// Returns the members of a gate that can't read it, or may not be able to. Each has its trouble, and the second from
-    /// which that is known.
+    /// Returns the members of a gate that can't read it, or may not be able to. Each comes with the reason, and the
+    /// time at which the trouble began or was reported.
     #[doc(hidden)]
     #[must_use]
     pub fn troubled_readers(

@@ -1,7 +1,7 @@
 //! The operations that give a new member's federation its spare admin key and its first writer.
 //!
 //! `council accept` and `council join` sign them while the keys are at hand, and the node submits them once it has a seat
-//! and a quorum. The file has no secret, and stays afterwards: the registry shows which operations have taken effect.
+//! and a quorum. The file contains no secret. The node keeps it, and checks in the registry which operations have taken effect.
 
 use std::{
     io::{self, ErrorKind},

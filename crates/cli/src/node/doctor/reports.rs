@@ -110,8 +110,8 @@ fn unread(health: &Health) -> Option<Finding> {
     )
 }
 
-/// Adds the reason for which a node stopped by itself. The checks of its cause are no longer `ok`, since they can't see
-/// all that the node saw, such as the other members' clocks.
+/// Adds the reason why a node stopped by itself. Checks of that cause must not report `ok`, since they can't see
+/// everything that the node saw, such as the other members' clocks.
 pub(super) fn add_stop(config: &Config, findings: &mut Vec<Finding>) {
     let Some(LastStop { reason, suspect }) = LastStop::of(config) else { return };
     let suspects: &[&str] = match suspect {
