@@ -244,6 +244,26 @@ fn another_authors_later_caption_is_shown_beside_the_first() {
 }
 
 #[test]
+fn a_node_revives_no_caption_in_silence_by_withholding_the_date_of_its_correction() {
+    let story = Story::of(&[Enrol(Ana), Vouch(Ana), Vouch(Ana), Vouch(Stranger), ReportTheft(Ana, 2)]);
+    let [first, correction] = [0, 1].map(|number| story.said[number].0 as u64);
+    let honest = story.at_node();
+    assert_eq!(honest.statement().unwrap().index(), correction);
+    assert!(honest.warnings().is_empty(), "{:?}", honest.warnings());
+
+    let mut node = story.node(None);
+    node.0.retain(|path, _| !path.contains("receipts/"));
+    let undated = story.verdict(node, false, Duration::ZERO);
+    assert_eq!(undated.statement().unwrap().index(), first);
+    assert_eq!(
+        undated.warnings(),
+        [format!(
+            "entry {correction} may be a correction, but doesn't count, since a thief may have signed it"
+        )]
+    );
+}
+
+#[test]
 fn the_end_of_a_federation_needs_the_record_before_it() {
     let mut story = Story::of(&[Enrol(Ana), Vouch(Ana)]);
     let topics = [Topic::Federation(paper())];
