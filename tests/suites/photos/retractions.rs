@@ -65,6 +65,11 @@ fn a_terminal_warns_first_and_ends_with_what_readers_see() {
         0,
         &["readers now see: withdrawn, \"consent\" (a-s.png, a.png)"],
     );
+    for named in ["archive/a.png", "day/a.png.jurat"] {
+        let again = format!("withdraw {named} --reason again --key day.key");
+        desk.shows(&again, "n", 1, &["is withdrawn already. If your reason is new"]);
+    }
+    desk.shows("withdraw archive --reason all --key day.key", "n", 3, &["withdraw its files one by one"]);
     desk.shows("attest archive/a.png --caption new --key day.key", "n", 1, &["was withdrawn (\"consent\")"]);
 
     desk.draw("archive/b", 2);

@@ -117,7 +117,12 @@ impl Choice {
 impl Chooser<'_> {
     pub(super) fn by_receipt(&self, held: &Held) -> Result<Choice, Failure> {
         self.check_authority(held)?;
-        Ok(Choice { statements: vec![held.to_found()], ..Choice::default() })
+        let warnings = self.log.is_withdrawn(&held.attestation).then_some(Warning::AlreadyWithdrawn);
+        Ok(Choice {
+            statements: vec![held.to_found()],
+            warnings: Vec::from_iter(warnings),
+            ..Choice::default()
+        })
     }
 
     pub(super) fn by_digest(&self, digest: &Digest) -> Result<Choice, Failure> {

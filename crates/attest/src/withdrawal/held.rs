@@ -58,6 +58,12 @@ impl Named {
 
         let mut evidence = Evidence::default();
         let receipts = evidence.receipts_of(path);
+        if receipts.is_empty() && path.is_dir() {
+            return Err(Failure::Unreachable(format!(
+                "{} is a folder, and has no manifest with a receipt: withdraw its files one by one",
+                names::shown(path)
+            )));
+        }
         if receipts.is_empty() {
             // A receipt can have any name. Otherwise only the log knows of the file, and must not learn a key's digest.
             match Held::read(path) {

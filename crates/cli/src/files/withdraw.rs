@@ -318,8 +318,13 @@ fn choose<'a>(
 
 fn announce(withdrawal: &Withdrawal<'_>) -> String {
     let mut lines = Vec::new();
+    let fate = if withdrawal.warnings.contains(&Warning::AlreadyWithdrawn) {
+        "is withdrawn already. If your reason is new, it will be added"
+    } else {
+        "will be withdrawn"
+    };
     for target in &withdrawal.targets {
-        lines.push(format!("Entry {} will be withdrawn, publicly.", target.index));
+        lines.push(format!("Entry {} {fate}, publicly.", target.index));
         if withdrawal.targets.len() > 1 {
             if !target.names.is_empty() {
                 let names: Vec<_> = target.names.iter().map(|name| shortened(name)).collect();
