@@ -9,7 +9,7 @@ mod list;
 mod members;
 mod post;
 mod read;
-mod readers;
+pub(crate) mod readers;
 mod remove;
 mod rotate;
 

@@ -82,6 +82,7 @@ fn a_note_and_its_files_outlast_a_holiday_and_a_missed_gate_says_how_to_get_back
 
     room.until_warned("gate list ana", "to remove ana@fed:node-1 and to invite it again");
     room.until_warned("gate list DIR1", "ana@fed:node-1 can't read the gate 'news'");
+    room.until_ends("doctor DIR1", |ran| ran.stdout.contains("ana@fed:node-1 can't read the gate 'news'"));
     room.run("gate forget ana news").success();
     room.until("gate remove DIR1 news ana@fed:node-1", "");
     room.until("gate invite DIR1 news ana@fed:node-1", "");

@@ -20,7 +20,11 @@ pub(super) fn warn(dir: &Path, gate: Option<&str>, known: &mut BTreeSet<String>,
     output.complain_of(warnings.filter(|warning| known.insert(warning.clone())));
 }
 
-fn describe(dir: &Path, TroubledReader { gate, name, member, trouble, since }: &TroubledReader) -> String {
+/// Returns one member's trouble in words, with the way back in.
+pub(crate) fn describe(
+    dir: &Path,
+    TroubledReader { gate, name, member, trouble, since }: &TroubledReader,
+) -> String {
     let arguments =
         [&dir.to_string_lossy(), gate.get(..ID_DIGITS).unwrap_or(gate), member].map(quoted).join(" ");
     let way_back =

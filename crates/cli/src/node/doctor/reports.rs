@@ -9,7 +9,7 @@ use jurat_server::{
 };
 
 use super::{Finding, Verdict};
-use crate::shared::owner;
+use crate::{mail::gate::readers, shared::owner};
 
 /// Returns a running node's problems, after the parts of its status that have none.
 pub(super) fn of_status(status: &Status, problems: &[Trouble]) -> Vec<Finding> {
@@ -65,6 +65,10 @@ pub(super) fn mail(dir: &Path, earlier: &[Finding]) -> Vec<Finding> {
         });
     }
     findings.extend(notes);
+    // These are notes, or any member of a gate could set off the operator's alarm.
+    findings.extend(health.troubled_readers.iter().map(|reader| {
+        Finding::from(Urgency::Note.of("gate", readers::describe(dir, reader), "see docs/messages.md"))
+    }));
     findings
 }
 
