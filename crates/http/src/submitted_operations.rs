@@ -5,6 +5,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use jurat_engine::Outcome;
 use jurat_log::{Entry, is_attestation};
 use jurat_member::EntryBytes;
+use tracing::warn;
 
 /// Maximum number of submissions between two calls of [`SubmittedOperations::take`]. Later ones are left out.
 const CAPACITY: usize = 256;
@@ -20,13 +21,20 @@ pub struct Submission {
 
 /// A queue of submissions. Clones share it.
 #[derive(Debug, Clone, Default)]
-pub struct SubmittedOperations(Arc<Mutex<Vec<Submission>>>);
+pub struct SubmittedOperations(Arc<Mutex<Queue>>);
+
+#[derive(Debug, Default)]
+struct Queue {
+    submissions: Vec<Submission>,
+    /// Number of submissions that have found the queue full.
+    dropped: u64,
+}
 
 impl SubmittedOperations {
     /// Empties the queue.
     #[must_use]
     pub fn take(&self) -> Vec<Submission> {
-        std::mem::take(&mut self.0.lock().unwrap_or_else(PoisonError::into_inner))
+        std::mem::take(&mut self.0.lock().unwrap_or_else(PoisonError::into_inner).submissions)
     }
 
     /// Returns the operations among a request's entries, each with its position.
@@ -46,8 +54,16 @@ impl SubmittedOperations {
             _ => return,
         };
         let mut queue = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        if queue.len() < CAPACITY {
-            queue.push(Submission { entry, has_receipt });
+        if queue.submissions.len() < CAPACITY {
+            return queue.submissions.push(Submission { entry, has_receipt });
+        }
+        queue.dropped += 1;
+        // Anyone can cause these, so the lines must become rare.
+        if queue.dropped.is_power_of_two() {
+            warn!(
+                operations = queue.dropped,
+                "operations arrived too fast for their refusals to be reported"
+            );
         }
     }
 }
