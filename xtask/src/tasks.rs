@@ -379,11 +379,11 @@ fn bench(arguments: &[String]) -> Result<Vec<Step>, String> {
     let words = |text: &str| text.split(' ').map(String::from).collect::<Vec<_>>();
     let measuring = match arguments.iter().map(String::as_str).collect::<Vec<_>>()[..] {
         ["--commit"] => {
-            // The quick form of `log` leaves out the growth of a tree.
+            // The quick forms of `log` and `trust` leave out the growth of a tree, and the registry's queries.
             let quick = measure(&words(
-                "--quick attest bulletin clients commands consensus etcd folders gossip photos publish replicated replication trust",
+                "--quick age attest bulletin clients commands consensus etcd folders gossip photos publish replicated replication",
             ))?;
-            [quick, measure(&words("log"))?].concat()
+            [quick, measure(&words("log trust"))?].concat()
         }
         ["--commit", "scale"] => measure(&words("scale"))?,
         ref others if others.contains(&"--commit") => {
