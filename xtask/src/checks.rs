@@ -7,8 +7,8 @@ use crate::{
     selection::{self, Package, SAME_FEATURES, Touched},
     steps::Step,
     tasks::{
-        build_program, build_tests, chaos, install, integration, none, package, packages_beside, peers, step,
-        tests_of, tests_with_peers, with_binary,
+        build_program, chaos, install, integration, none, package, packages_beside, peers, step, tests_of,
+        tests_with_peers, with_binary,
     },
     tools::{CXX, cargo_deny},
 };
@@ -30,7 +30,7 @@ pub(crate) fn check(arguments: &[String]) -> Result<Vec<Step>, String> {
 pub(crate) fn test(arguments: &[String]) -> Result<Vec<Step>, String> {
     match arguments {
         [] => Ok(vec![
-            build_tests(),
+            step("build", "cargo test --workspace --tests --no-run"),
             Step::new("tests", tests_of("quick")),
             Step::new("examples", with_binary("cargo test --workspace --doc --no-fail-fast")),
         ]),

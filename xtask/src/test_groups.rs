@@ -7,7 +7,7 @@ pub(crate) enum Group {
     Quick,
     /// Sweeps over every step or situation, which compute for minutes. They run with their own crate, and in `full`.
     Sweeps,
-    /// Suites with real processes.
+    /// Suites with real processes, and further seeds of the slowest quick tests.
     Integration,
     /// Tests that wait minutes for Tor or Reticulum.
     Overlays,
@@ -27,6 +27,8 @@ const ROWS: &[(&str, &str, Group)] = &[
     ("disk", "faults::a_fault_while_recovering", Group::Sweeps),
     ("disk", "faults::a_full_disk_breaks", Group::Sweeps),
     ("disk", "faults::a_step_that_fails", Group::Sweeps),
+    ("disk", "faults::a_power_cut_at_any_other_step", Group::Integration),
+    ("replicas", "further_seeds::", Group::Integration),
     ("gossip", "node::limits::a_full_outbox", Group::Sweeps),
     ("gossip", "node::limits::a_late_node", Group::Sweeps),
     ("gossip", "node::limits::more_messages", Group::Sweeps),

@@ -139,8 +139,10 @@ fn build(selection: &[String]) -> Result<Vec<Program>, String> {
 }
 
 /// Like [`build`] for the whole workspace, and checks that each row of the groups still has a test.
-fn build_all() -> Result<Vec<Program>, String> {
-    let programs = build(&["--workspace".into()])?;
+fn build_all(groups: &[Group]) -> Result<Vec<Program>, String> {
+    // No quick test runs an example, and some examples take long to optimise.
+    let targets = (groups == [Group::Quick]).then_some("--tests");
+    let programs = build(&["--workspace"].into_iter().chain(targets).map(Into::into).collect::<Vec<_>>())?;
     let tests: Vec<_> = programs
         .iter()
         .flat_map(|program| program.tests.iter().map(|test| (program.name.as_str(), test.as_str())))
@@ -186,7 +188,7 @@ pub(crate) fn run(arguments: &[String]) -> Result<bool, String> {
     let named = |name| Group::named(name).ok_or_else(|| format!("there is no group {name:?}"));
     let groups = groups.split(',').map(named).collect::<Result<Vec<_>, _>>()?;
     let councils = councils()?;
-    let programs = select(parts.next().map_or_else(build_all, build)?, &groups, start)?;
+    let programs = select(parts.next().map_or_else(|| build_all(&groups), build)?, &groups, start)?;
 
     let (waiting, computing): (Vec<_>, Vec<_>) = programs.iter().partition(|program| program.has_deadlines());
     let passed = thread::scope(|scope| {

@@ -1,6 +1,8 @@
 //! Councils under network faults, crashes and lies. Honest members always execute the same order, and once
 //! the faults end, they execute everything.
 
+use std::ops::Range;
+
 use jurat_pbft::{Config, RequestDigest};
 use rand::RngExt;
 
@@ -76,7 +78,11 @@ fn the_same_seed_gives_the_same_history() {
 
 #[test]
 fn loss_repetition_and_reordering_cost_time_but_nothing_else() {
-    for seed in 0..40 {
+    play_losses(0..8);
+}
+
+pub(crate) fn play_losses(seeds: Range<u64>) {
+    for seed in seeds {
         let weather = Weather { loss: 0.15, repeat: 0.1, latency: 1..80, sync: 1..30, skew: 5_000 };
         let mut cluster = Cluster::new(4 + usize::try_from(seed % 4).unwrap(), seed, weather, config());
         let mut requests = Vec::new();
@@ -91,7 +97,11 @@ fn loss_repetition_and_reordering_cost_time_but_nothing_else() {
 
 #[test]
 fn crashes_lose_nothing_that_was_promised() {
-    for seed in 100..160 {
+    play_crashes(100..115);
+}
+
+pub(crate) fn play_crashes(seeds: Range<u64>) {
+    for seed in seeds {
         let weather = Weather { loss: 0.02, repeat: 0.02, latency: 1..20, sync: 1..40, skew: 1_000 };
         let mut cluster = Cluster::new(4, seed, weather, config());
         let mut requests = Vec::new();
@@ -122,7 +132,11 @@ fn crashes_lose_nothing_that_was_promised() {
 
 #[test]
 fn partitions_heal() {
-    for seed in 200..240 {
+    play_partitions(200..210);
+}
+
+pub(crate) fn play_partitions(seeds: Range<u64>) {
+    for seed in seeds {
         let weather = Weather { loss: 0.01, repeat: 0.0, latency: 1..20, sync: 1..10, skew: 1_000 };
         let mut cluster = Cluster::new(7, seed, weather, config());
         let mut requests = Vec::new();
@@ -215,7 +229,7 @@ fn a_network_slower_than_the_timeout_costs_few_view_changes() {
 
 /// Disconnects member 3 of 4 while the others decide some hundred batches. Returns the time that it then
 /// takes to catch up, and the number of messages sent by each of the others.
-fn catch_up(lie: Option<Lie>, link: std::ops::Range<u64>) -> (u64, Vec<usize>) {
+fn catch_up(lie: Option<Lie>, link: Range<u64>) -> (u64, Vec<usize>) {
     let mut cluster =
         Cluster::new(4, 11, Weather::calm(), Config { max_batch_requests: 1, ..Config::default() });
     for other in 0..3 {
@@ -254,7 +268,11 @@ fn who_drips_decisions_holds_nobody_up() {
 
 #[test]
 fn f_liars_divide_nobody_and_stop_nobody() {
-    for seed in 300..360 {
+    play_liars(300..312);
+}
+
+pub(crate) fn play_liars(seeds: Range<u64>) {
+    for seed in seeds {
         let weather = Weather { loss: 0.02, repeat: 0.02, latency: 1..20, sync: 1..10, skew: 1_000 };
         let n = if seed % 2 == 0 { 4 } else { 7 };
         let mut cluster = Cluster::new(n, seed, weather, config());

@@ -9,6 +9,7 @@ mod complaints;
 mod conditions;
 mod faulty_member;
 mod forge;
+mod further_seeds;
 mod membership;
 mod model;
 mod model_check;

@@ -1,17 +1,11 @@
 //! Councils that change during operation: members join and leave under load and network faults.
 
+use std::ops::Range;
+
 use jurat_pbft::{Change, Config, RequestDigest};
 use rand::RngExt;
 
 use crate::cluster::{Cluster, Lie, Weather};
-
-/// Number of seeds if it differs from that in CI: `PBFT_SEEDS=2000 cargo test -p jurat-pbft --test
-/// replicas membership`.
-const SEEDS: Option<&str> = option_env!("PBFT_SEEDS");
-
-fn seeds(usual: u64) -> std::ops::Range<u64> {
-    0..SEEDS.map_or(usual, |seeds| seeds.parse().unwrap())
-}
 
 fn config() -> Config {
     Config {
@@ -181,7 +175,11 @@ fn an_epoch_begins_in_view_0_whatever_the_one_before_ended_in() {
 
 #[test]
 fn councils_change_under_load_with_loss_crashes_and_a_liar() {
-    for seed in seeds(40) {
+    play_changes(0..20);
+}
+
+pub(crate) fn play_changes(seeds: Range<u64>) {
+    for seed in seeds {
         let weather = Weather { loss: 0.03, repeat: 0.03, latency: 1..30, sync: 1..20, skew: 1_000 };
         let n = 4 + usize::try_from(seed % 4).unwrap();
         let mut story = Story::new(n, seed, weather);

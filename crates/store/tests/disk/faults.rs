@@ -222,8 +222,9 @@ fn outcomes_of(fault: Fault, fs: &MemFs, seed: u64) -> Vec<(String, MemFs)> {
     outcomes
 }
 
-fn a_fault_at_any_step_breaks_no_promise(fault: Fault) {
-    for at in 0.. {
+/// `steps` must go on beyond the end of the script.
+fn a_fault_breaks_no_promise(fault: Fault, steps: impl Iterator<Item = u64>) {
+    for at in steps {
         let (fs, mut promised) = (MemFs::new(), Promised::default());
         let Some((step, result)) = disturb(&fs, at, fault, || script(&fs, &mut promised)) else {
             assert!(at > 300, "the script is too short to show anything");
@@ -297,22 +298,28 @@ fn a_power_cut_in_a_large_flush_breaks_no_promise() {
 
 #[test]
 fn a_step_that_fails_breaks_no_promise() {
-    a_fault_at_any_step_breaks_no_promise(Fault::NoEffect);
+    a_fault_breaks_no_promise(Fault::NoEffect, 0..);
 }
 
 #[test]
 fn a_step_that_fails_after_it_took_effect_breaks_no_promise() {
-    a_fault_at_any_step_breaks_no_promise(Fault::Unreported);
+    a_fault_breaks_no_promise(Fault::Unreported, 0..);
 }
 
 #[test]
 fn a_full_disk_breaks_no_promise() {
-    a_fault_at_any_step_breaks_no_promise(Fault::DiskFull);
+    a_fault_breaks_no_promise(Fault::DiskFull, 0..);
 }
 
 #[test]
 fn a_power_cut_breaks_no_promise() {
-    a_fault_at_any_step_breaks_no_promise(Fault::PowerCut);
+    a_fault_breaks_no_promise(Fault::PowerCut, (0..).filter(|at| at % 5 == 0));
+}
+
+/// This runs with the integration suites, which keeps a first test run short.
+#[test]
+fn a_power_cut_at_any_other_step_breaks_no_promise() {
+    a_fault_breaks_no_promise(Fault::PowerCut, (0..).filter(|at| at % 5 != 0));
 }
 
 /// A start after a power cut meets another fault, at each of its steps.
