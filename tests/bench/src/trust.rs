@@ -20,7 +20,10 @@ const FEDERATIONS: usize = 1_000;
 /// Number of federations for measuring the memory of one.
 const MANY: usize = 5_000;
 const EDGES: usize = 100_000;
-const PROPOSALS: usize = 1_000_000;
+/// Four deals a day for each federation. A deal and a query cost more for each deal of their parties in the window.
+const PROPOSALS: usize = 100_000;
+/// Distance between the proposals that are queried.
+const STRIDE: usize = 97;
 const MIXED: usize = 100_000;
 const REPLAYED: usize = 1_000_000;
 const BATCH: usize = 1_000;
@@ -91,10 +94,10 @@ fn queries(report: &mut Report) -> Result<(), String> {
     slowest("a federation with its reputation", &mut |i| drop(black_box(registry.federation(name(i)))));
     slowest("bootstrap status", &mut |i| drop(black_box(registry.bootstrap_status(name(i), name(i + 1)))));
     slowest("eligible witnesses", &mut |i| drop(black_box(registry.eligible_witnesses(name(i), &[], None))));
-    slowest("requirements check", &mut |i| drop(black_box(registry.requirements(&proposals[i * 997]))));
+    slowest("requirements check", &mut |i| drop(black_box(registry.requirements(&proposals[i * STRIDE]))));
     slowest("reciprocity of one federation", &mut |i| drop(black_box(registry.reciprocity_of(name(i)))));
     slowest("risk of an approval", &mut |i| {
-        drop(black_box(registry.approval_risk(name(affected(i * 997)), &proposals[i * 997])));
+        drop(black_box(registry.approval_risk(name(affected(i * STRIDE)), &proposals[i * STRIDE])));
     });
     let start = Instant::now();
     let rings = black_box(registry.collusion_report()).rings.len();
