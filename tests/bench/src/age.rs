@@ -1,8 +1,10 @@
 //! Costs that could grow with a log's age or its registry. Each build has a solo log of its own, and is its own client.
 
 use std::{
+    cell::Cell,
     fs,
     path::{Path, PathBuf},
+    slice,
     sync::atomic::{AtomicBool, Ordering},
     thread,
     time::{Duration, Instant},
@@ -10,13 +12,13 @@ use std::{
 
 use jurat_crypto::{Digest, KeyUse, NetworkId, SecretKey, SigningKey};
 use jurat_trust::{
-    Act, FederationId, KeySet, Name, Operation, OrderedTime, Registration, Relationship, Score, Settings,
-    SignedOperation,
+    Act, ActionType, Description, Draft, FederationId, KeySet, Name, NewTeam, Operation, OrderedTime,
+    ProposalId, Registration, Relationship, Score, Settings, SignedOperation, TeamId,
 };
 
 use crate::{
     commands::{Desk, Fallible, submit},
-    council::{binary, other_binary},
+    council::{Council, binary, other_binary},
     http,
     report::Report,
     trust::admission,
@@ -28,9 +30,14 @@ const SPACING: usize = 300;
 /// Numbers of federations at which the registry's queries are timed.
 const FEDERATIONS: [usize; 2] = [200, 2000];
 const QUERIES: [&str; 2] = ["trust/graph", "collusion"];
-const REPETITIONS: usize = 21;
+/// A federation needs three teams to make a deal.
+const TEAMS: [&str; 3] = ["desk", "legal", "board"];
+const REPETITIONS: usize = 11;
+const RECEIPTS: u32 = 30;
+/// Time between two receipts. Without it, they would all arrive before the first long query.
+const PAUSE: Duration = Duration::from_millis(50);
 /// Number of verdicts whose CPU time is added up, since the system counts it in steps of 10 ms.
-const VERDICTS: usize = 5;
+const VERDICTS: usize = 10;
 
 /// A figure's name, value and unit.
 type Figures = Vec<(String, f64, &'static str)>;
@@ -46,14 +53,14 @@ pub fn run(report: &mut Report) -> Result<(), String> {
 }
 
 fn measure(program: PathBuf) -> Fallible<Figures> {
-    let mut desk = Desk::with_nodes_of(program.clone(), 1)?;
-    let mut figures = scattered_files(&desk, &program)?;
-    figures.push((
-        "node's CPU time, ended federation to active".into(),
-        ended_federation(&mut desk, &program)?,
-        "",
-    ));
-    figures.extend(large_registry(&Desk::with_nodes_of(program, 1)?)?);
+    // Only a log that limits its writers asks the registry about each entry.
+    let limited = Council::founded_with(program.clone(), 1, &["--writers", "limited", "--free-text", "yes"])?;
+    let mut figures = large_registry(&Desk::at(limited)?)?;
+
+    let mut desk = Desk::at(Council::of_program(program.clone(), 1)?)?;
+    figures.extend(scattered_files(&desk, &program)?);
+    let ended = ended_federation(&mut desk, &program)?;
+    figures.push(("node's CPU time, ended federation to active".into(), ended, ""));
     Ok(figures)
 }
 
@@ -106,15 +113,17 @@ fn ended_federation(desk: &mut Desk, program: &Path) -> Fallible<f64> {
     }
 
     let mut seconds = [0.0; 2];
-    for _ in 0..VERDICTS {
+    for round in 0..VERDICTS {
         // A restart empties the node's caches, as other readers and writers would.
         desk.council.restart(0)?;
         desk.council.wait_until_ready()?;
         desk.council.wait_until_stored(1)?;
-        for (name, seconds) in names.iter().zip(&mut seconds) {
+        // The first verdict fills the caches that both need, so they take turns.
+        for place in [round % 2, 1 - round % 2] {
+            let name = names[place];
             let before = desk.council.cpu_seconds();
             desk.run(program, &format!("verify {name}/0 --online --strict --federation fed:{name}"))?;
-            *seconds += desk.council.cpu_seconds() - before;
+            seconds[place] += desk.council.cpu_seconds() - before;
         }
     }
     Ok(seconds[1].max(0.01) / seconds[0].max(0.01))
@@ -129,7 +138,7 @@ fn large_registry(desk: &Desk) -> Fallible<Figures> {
         registrar.add(from, to)?;
         desk.council.wait_until_stored(1)?;
         for query in QUERIES {
-            times.push(median(|_| read(desk.address(), query))?);
+            times.push(median(|| read(desk.address(), query))?);
         }
     }
     let growth = QUERIES.iter().zip(times.iter().zip(&times[QUERIES.len()..]));
@@ -138,15 +147,28 @@ fn large_registry(desk: &Desk) -> Fallible<Figures> {
         .collect();
 
     let address = desk.address();
-    let receipts =
-        |name: &str| median(|number| submit(address, "lone", [format!("{name} {number}")].into_iter()));
+    // The mean includes the few receipts that may wait for a whole query.
+    let receipts = |name: &str| -> Fallible<f64> {
+        let mut total = Duration::ZERO;
+        for number in 0..RECEIPTS {
+            thread::sleep(PAUSE);
+            let start = Instant::now();
+            submit(address, "lone", [format!("{name} {number}")].into_iter())?;
+            total += start.elapsed();
+        }
+        Ok((total / RECEIPTS).as_secs_f64())
+    };
     let alone = receipts("alone")?;
     let is_done = AtomicBool::new(false);
     let beside = thread::scope(|scope| {
         // The short query is there because a reader that waits for a long one can hold up a writer in turn.
         for query in [QUERIES[0], "federations/fed:node-1"] {
             let is_done = &is_done;
-            scope.spawn(move || while !is_done.load(Ordering::Relaxed) && read(address, query).is_ok() {});
+            scope.spawn(move || {
+                while !is_done.load(Ordering::Relaxed) && read(address, query).is_ok() {
+                    thread::sleep(PAUSE / 5);
+                }
+            });
         }
         let beside = receipts("beside");
         is_done.store(true, Ordering::Relaxed);
@@ -161,6 +183,8 @@ struct Registrar<'a> {
     address: &'a str,
     network: NetworkId,
     founder: SigningKey,
+    /// The last sequence number of any federation. Numbers may be skipped.
+    sequence: Cell<u64>,
 }
 
 impl<'a> Registrar<'a> {
@@ -173,40 +197,59 @@ impl<'a> Registrar<'a> {
         let SecretKey::Seed { seed, .. } = SecretKey::parse(&key, None)? else {
             return Err("not a node's key".into());
         };
-        Ok(Self { address, network, founder: seed.signing_key(KeyUse::Link) })
+        Ok(Self { address, network, founder: seed.signing_key(KeyUse::Link), sequence: Cell::new(1) })
     }
 
-    /// Adds the federations with these numbers. Each trusts the two after it.
+    /// Adds the federations with these numbers. Each trusts the two after it, and has a deal with the first of them.
     fn add(&self, from: usize, to: usize) -> Fallible<()> {
         let id = |number: usize| FederationId::new(format!("fed:number-{number}"));
-        let key = |number: usize| SigningKey::from_seed(Digest::of(&number.to_be_bytes()).as_bytes());
+        let key = |role: &str, number: usize| {
+            SigningKey::from_seed(Digest::of(format!("{role} {number}").as_bytes()).as_bytes())
+        };
+        let team = TeamId::new(TEAMS[0])?;
         let now = OrderedTime(std::time::UNIX_EPOCH.elapsed()?.as_millis().try_into()?);
+        let alone = |number, act| self.submit(id(number)?, act, &[key("admin", number)]);
+        let with_team =
+            |number, act| self.submit(id(number)?, act, &[key("admin", number), key(TEAMS[0], number)]);
+
         for number in from..to {
-            let admin = KeySet::new([key(number).verifying_key()], 1)?;
-            let act = Act::Register(Registration {
-                admin,
-                teams: vec![],
+            let set = |role| KeySet::new([key(role, number).verifying_key()], 1);
+            let teams = TEAMS.map(|name| Ok(NewTeam { id: TeamId::new(name)?, keys: set(name)? }));
+            let registration = Registration {
+                admin: set("admin")?,
+                teams: teams.into_iter().collect::<Fallible<_>>()?,
                 settings: Settings::new(Name::new("Partner")?),
-            });
-            self.submit(Operation { federation: id(number)?, sequence: 1, act }, &key(number))?;
-            let vote = admission(FederationId::new("fed:node-1")?, number as u64 + 1, id(number)?, now)?;
-            self.submit(vote, &self.founder)?;
+            };
+            let keys: Vec<_> = TEAMS.into_iter().chain(["admin"]).map(|role| key(role, number)).collect();
+            self.submit(id(number)?, Act::Register(registration), &keys)?;
+            let vote = admission(FederationId::new("fed:node-1")?, 0, id(number)?, now)?;
+            self.submit(vote.federation, vote.act, slice::from_ref(&self.founder))?;
         }
-        for (number, step) in (from..to).flat_map(|number| [(number, 1), (number, 2)]) {
-            let target = id((number + step) % to)?;
-            let relationship = Relationship::Trusted;
-            let act = Act::EstablishTrust { target, relationship, witness_allowed: true, score: Score::HALF };
-            self.submit(Operation { federation: id(number)?, sequence: step as u64, act }, &key(number))?;
+        for number in from..to {
+            let [partner, other] = [1, 2].map(|step| (number + step) % to);
+            for target in [id(partner)?, id(other)?] {
+                let (relationship, score) = (Relationship::Trusted, Score::HALF);
+                alone(number, Act::EstablishTrust { target, relationship, witness_allowed: true, score })?;
+            }
+            let (action, description) = (ActionType::new("data.share")?, Description::new("Share the data")?);
+            let deal =
+                Draft::new(team.clone(), vec![id(partner)?], action, description, vec![], now.plus_days(1))?;
+            let proposal = ProposalId(with_team(number, Act::Propose(deal))?);
+            with_team(partner, Act::Approve { proposal, teams: vec![team.clone()] })?;
         }
         Ok(())
     }
 
-    fn submit(&self, operation: Operation, key: &SigningKey) -> Fallible<()> {
-        let mut signed = SignedOperation::new(operation)?;
-        signed.sign(key, self.network)?;
+    /// Logs an operation, and returns its id.
+    fn submit(&self, federation: FederationId, act: Act, keys: &[SigningKey]) -> Fallible<Digest> {
+        self.sequence.update(|sequence| sequence + 1);
+        let mut signed = SignedOperation::new(Operation { federation, sequence: self.sequence.get(), act })?;
+        for key in keys {
+            signed.sign(key, self.network)?;
+        }
         let path = "/api/v1/operations?wait=receipt";
         match http::post(self.address, path, "application/octet-stream", &signed.encode())? {
-            (200, _) => Ok(()),
+            (200, _) => Ok(signed.assume_checked(self.network).id()),
             (status, body) => Err(format!("an operation got {status}: {body:.600}").into()),
         }
     }
@@ -223,12 +266,12 @@ fn read_body(address: &str, route: &str) -> Fallible<String> {
     }
 }
 
-/// Returns the median duration of an action, in seconds. The action gets the number of each repetition.
-fn median(action: impl Fn(usize) -> Fallible<()>) -> Fallible<f64> {
+/// Returns the median duration of an action, in seconds.
+fn median(action: impl Fn() -> Fallible<()>) -> Fallible<f64> {
     let mut times = Vec::new();
-    for number in 0..REPETITIONS {
+    for _ in 0..REPETITIONS {
         let start = Instant::now();
-        action(number)?;
+        action()?;
         times.push(start.elapsed());
     }
     times.sort_unstable();

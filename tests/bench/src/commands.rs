@@ -164,15 +164,12 @@ fn times(report: &mut Report) -> Fallible<()> {
 
 impl Desk {
     fn start(members: u8) -> Fallible<Self> {
-        Self::with_nodes_of(binary()?, members)
+        Self::at(Council::of_program(binary()?, members)?)
     }
 
-    /// Starts a council whose nodes run this program.
-    pub fn with_nodes_of(program: PathBuf, members: u8) -> Fallible<Self> {
-        let desk = Self {
-            council: Council::of_program(program, members)?,
-            builds: [("other", other_binary()?), ("this", binary()?)],
-        };
+    /// Enrols a key at a running council.
+    pub fn at(council: Council) -> Fallible<Self> {
+        let desk = Self { council, builds: [("other", other_binary()?), ("this", binary()?)] };
         let first = &desk.council.members[0];
         fs::write(
             desk.council.path().join("desk.pub"),

@@ -64,9 +64,15 @@ impl Council {
 
     /// Starts a council whose nodes run this program.
     pub fn of_program(program: PathBuf, members: u8) -> Result<Self, String> {
+        Self::founded_with(program, members, &[])
+    }
+
+    /// Like [`of_program`](Self::of_program), with further flags for `council new`.
+    pub fn founded_with(program: PathBuf, members: u8, flags: &[&str]) -> Result<Self, String> {
         let dir = tempfile::tempdir().map_err(|error| error.to_string())?;
         let founded = Command::new(&program)
             .args(["council", "new", "--json", "--members", &members.to_string()])
+            .args(flags)
             .arg(dir.path().join("council"))
             .output()
             .map_err(|error| format!("can't run {}: {error}", program.display()))?;
