@@ -70,6 +70,9 @@ fn a_terminal_warns_first_and_ends_with_what_readers_see() {
         desk.shows(&again, "n", 1, &["is withdrawn already. If your reason is new"]);
     }
     desk.shows("withdraw archive --reason all --key day.key", "n", 3, &["withdraw its files one by one"]);
+    desk.write("album/may/note.txt", "a note");
+    desk.run("attest --manifest album --key day.key").success();
+    desk.shows("withdraw album/may --reason all --key day.key", "n", 3, &["album, which has one"]);
     desk.shows("attest archive/a.png --caption new --key day.key", "n", 1, &["was withdrawn (\"consent\")"]);
 
     desk.draw("archive/b", 2);

@@ -59,8 +59,12 @@ impl Named {
         let mut evidence = Evidence::default();
         let receipts = evidence.receipts_of(path);
         if receipts.is_empty() && path.is_dir() {
+            let advice = match evidence.enclosing(path).first() {
+                Some(above) => format!("withdraw all of {}, which has one", names::shown(&above.folder)),
+                None => "name that receipt, or withdraw its files one by one".into(),
+            };
             return Err(Failure::Unreachable(format!(
-                "{} is a folder, and has no manifest with a receipt: withdraw its files one by one",
+                "{} is a folder, and has no manifest with a receipt beside it: {advice}",
                 names::shown(path)
             )));
         }

@@ -11,7 +11,7 @@ use jurat_member::MemberName;
 #[derive(Debug, thiserror::Error)]
 pub enum ConfigError {
     /// A file can't be read.
-    #[error("can't read {path}: {error}; is this a node's directory, made by 'jurat council new'?", path = path.display())]
+    #[error("can't read {path}: {error}; is this a node's directory, made by 'jurat init' or 'jurat council'?", path = path.display())]
     Read {
         /// The file.
         path: PathBuf,
