@@ -79,12 +79,17 @@ export class Knowledge {
       const own = this.inOrder(statements).filter((one) => this.authorOf(one) === author);
       const [current, ...earlier] = this.captions(own);
       const first = own.find((one) => this.stands(one) || this.withdrawalsOf(one).length > 0);
+      const voided = own.findLast(
+        (one) => one.says === "caption" && this.withdrawalsOf(one).length === 0 && this.mayBeStolen(one),
+      );
+      const mayCorrect = voided && own.indexOf(voided) > own.indexOf(current) && voided.words !== current?.words;
       const ownLinks = links.filter(({ link }) => this.authorOf(link) === author);
       return {
         federation: this.federationOf(own[0]),
         first: first ? this.placeOf(first) : null,
         current: current ? this.said(current) : null,
         replaced: this.list(earlier.filter(({ words }) => words !== current.words)),
+        doubtful: mayCorrect ? this.said(voided) : null,
         withdrawals: this.reasons(own),
         sizes: sizesIn(ownLinks).map((size) => ({ size, stands: firmSizesIn(ownLinks).includes(size) })),
       };

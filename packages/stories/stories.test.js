@@ -74,11 +74,12 @@ function retold(account, stage) {
   });
   return {
     isAsked: account.corrections_asked,
-    authors: account.authors.map(({ federation, first_logged, current, replaced, withdrawals, sizes }) => ({
+    authors: account.authors.map(({ federation, first_logged, current, replaced, withdrawals, sizes, ...rest }) => ({
       federation,
       first: first_logged && eventOf(first_logged, stage),
       current: current && said(current),
       replaced: replaced.map(said),
+      doubtful: rest.doubtful_correction && said(rest.doubtful_correction),
       withdrawals: withdrawals.map(({ reason, index, by, statements }) => ({
         reason,
         at: stage.entries.get(index).at,

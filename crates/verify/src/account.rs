@@ -49,6 +49,9 @@ pub struct Author {
     pub current: Option<Statement>,
     /// The earlier standing statements with another caption, newest first.
     pub replaced: Vec<Statement>,
+    /// The last caption that a thief may have signed, if it is newer than [`current`](Self::current) and differs. A node can
+    /// make an honest correction look like a thief's, by withholding its date or giving a late one.
+    pub doubtful_correction: Option<Statement>,
     /// The reasons for which statements were withdrawn, newest first, even if another one stands.
     pub withdrawals: Vec<Retraction>,
     /// The files in the author's photo statements with the same original.
@@ -158,6 +161,8 @@ impl Author {
         let mut captions = captioned(with(Fate::Stands));
         let current = captions.pop();
         let words = current.and_then(Statement::caption);
+        let is_correction =
+            |it: &&Statement| current.is_none_or(|current| current.index < it.index) && it.caption() != words;
         Self {
             is_trusted: facts.has_pins,
             first_logged: first_logged.cloned(),
@@ -166,6 +171,10 @@ impl Author {
                 .map(Into::into),
             current: current.cloned(),
             replaced: captions.into_iter().rev().filter(|old| old.caption() != words).cloned().collect(),
+            doubtful_correction: with(Fate::Stolen)
+                .rfind(|it| it.caption().is_some())
+                .filter(is_correction)
+                .cloned(),
             withdrawals: answers
                 .map(|answers| retractions(with(Fate::Withdrawn), answers))
                 .unwrap_or_default(),

@@ -96,9 +96,21 @@ function authorIn(own, links) {
     first_logged: firstLogged(own),
     current,
     replaced: earlier.filter(({ caption }) => caption !== current?.caption),
+    doubtful_correction: doubtfulCorrection(own, current),
     withdrawals: retractionsOf(own),
     sizes: sizesOf(links.filter((link) => link.author === author)),
   };
+}
+
+/**
+ * A node can make an honest correction look like a thief's, by withholding its date or giving a late one.
+ * @param {Known[]} own
+ * @param {api.Said | null} current
+ */
+function doubtfulCorrection(own, current) {
+  const stolen = newestFirst(own.filter(({ isStolen, withdrawn }) => isStolen && withdrawn === "no"));
+  const last = stolen.map(saidIn).find(({ caption }) => caption);
+  return last && last.index > (current?.index ?? -1) && last.caption !== current?.caption ? last : null;
 }
 
 /** @param {Known[]} own The oldest first. @returns {api.Logged | null} */

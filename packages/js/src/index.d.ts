@@ -98,6 +98,8 @@ export interface Author {
   current: Said | null;
   /** The earlier standing statements with another caption. */
   replaced: Said[];
+  /** A newer, different caption that a thief may have signed. A node can make an honest correction look like that. */
+  doubtful_correction?: Said | null;
   /** One for each reason, even if the file was vouched for again. */
   withdrawals: Retraction[];
   /** The files in the author's photo statements with the same original, this one included. */

@@ -150,6 +150,7 @@ export class AccountView {
   /** @param {Author} author @param {{ index: number } | null} dated The statement whose date the reader has. */
   history(author, dated) {
     return block(
+      author.first_logged && author.doubtful_correction && hint(say("words.doubtfulCorrection")),
       ...author.withdrawals.map((one) => this.retraction(one)),
       ...author.replaced.slice(0, SHOWN_EARLIER).map(this.replaced),
       author.first_logged?.index !== dated?.index && this.firstLogged(author),

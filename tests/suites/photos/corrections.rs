@@ -250,9 +250,13 @@ fn new_sizes_shed_no_finding_and_a_thief_adds_none() {
     let (outcome, account) = desk.account("new.png");
     assert_eq!(outcome, "trusted");
     assert_eq!(each(&account["authors"][0]["sizes"], "name"), ["a.png", "new.png", "a-s.png"]);
+    assert_eq!(desk.account("a.png").1["authors"][0]["doubtful_correction"]["caption"], "forged");
+    let details = desk.run("verify a.png --online --details");
+    assert!(details.success().stdout.contains("may be a correction, but doesn't count"), "{details:?}");
 
     desk.refuses("attest new.png --caption two --key day.key -o two.jurat", 0, "earlier sizes: thief.png");
     assert_eq!(desk.account("a-s.png").1["authors"][0]["current"]["caption"], "two");
+    assert_eq!(desk.account("a.png").1["authors"][0]["doubtful_correction"], json!(null));
     desk.run("withdraw two.jurat --reason back --key day.key").success();
 
     desk.run("attest a-s.png --finding ship --key day.key -o finding.jurat").success();

@@ -32,6 +32,8 @@ struct AuthorShown {
     current: Option<WordsShown>,
     /// The earlier standing statements with another caption, newest first.
     replaced: Vec<WordsShown>,
+    /// A newer, different caption that a thief may have signed, or null.
+    doubtful_correction: Option<WordsShown>,
     /// Each reason for which a statement was withdrawn, newest first.
     withdrawals: Vec<RetractionShown>,
     /// The files in the author's photo statements with the same original.
@@ -120,6 +122,7 @@ impl From<&Author> for AuthorShown {
             first_logged: author.first_logged.as_ref().map(date),
             current: author.current.as_ref().map(Into::into),
             replaced: all(&author.replaced),
+            doubtful_correction: author.doubtful_correction.as_ref().map(Into::into),
             withdrawals: all(&author.withdrawals),
             sizes: all(&author.sizes),
         }

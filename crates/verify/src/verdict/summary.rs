@@ -137,9 +137,7 @@ impl Verdict {
         {
             warnings.push(format!("a later statement stands too: entry {} says {words}", last.index));
         }
-        warnings.extend(self.voided_words().map(|index| {
-            format!("entry {index} may be a correction, but doesn't count, since a thief may have signed it")
-        }));
+        warnings.extend(self.doubtful_corrections());
 
         for line in &self.lines {
             let report = &line.report;
@@ -166,14 +164,16 @@ impl Verdict {
         warnings
     }
 
-    /// Returns the index of the last statement that would have other words than the deciding one, but for a theft. A node
-    /// can make an honest correction look like a thief's, by withholding its date or giving a late one.
-    fn voided_words(&self) -> Option<u64> {
-        let decisive = self.statement().filter(|_| self.outcome() == Outcome::Trusted)?;
-        let later = self.facts.with(Fate::Stolen).filter(|stolen| stolen.index > decisive.index);
-        let words = decisive.words();
-        let different = later.filter(|stolen| stolen.words().is_some_and(|own| Some(own) != words));
-        different.last().map(Statement::index)
+    /// The [warnings](Self::warnings) about a trusted file's [doubtful corrections](crate::Author::doubtful_correction).
+    #[doc(hidden)]
+    pub fn doubtful_corrections(&self) -> impl Iterator<Item = String> {
+        let authors = self.account.authors.iter().filter(|_| self.outcome() == Outcome::Trusted);
+        authors.filter_map(|author| author.doubtful_correction.as_ref()).map(|it| {
+            format!(
+                "entry {} may be a correction, but doesn't count, since a thief may have signed it",
+                it.index
+            )
+        })
     }
 
     /// Returns the statements of trusted keys, oldest first, each with its fate.

@@ -89,6 +89,8 @@ class Author:
     """One for each reason, even if the file was vouched for again."""
     sizes: tuple[Size, ...]
     """The files in the author's photo statements with the same original, this one included."""
+    doubtful_correction: Said | None = None
+    """A newer, different caption that a thief may have signed. A node can make an honest correction look like that."""
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -54,15 +54,25 @@ def captioned(own: Iterable[Known]) -> list[Known]:
 
 def _author_in(own: list[Known], links: Sequence[Link]) -> Author:
     captions = _words_of(captioned(own))
+    current = captions[0] if captions else None
     return Author(
         federation=own[0].federation,
         trusted=own[0].is_theirs,
         first_logged=_first_logged(own),
-        current=captions[0] if captions else None,
+        current=current,
         replaced=tuple(each for each in captions if each.caption != captions[0].caption),
         withdrawals=_retractions_of(own),
         sizes=sizes_of(link for link in links if link.statement.author == own[0].author),
+        doubtful_correction=_doubtful_correction(own, current),
     )
+
+
+def _doubtful_correction(own: list[Known], current: Said | None) -> Said | None:
+    stolen = _words_of(each for each in own if each.is_stolen and each.withdrawn == "no")
+    last = next((each for each in stolen if each.caption), None)
+    if last and current and (last.index < current.index or last.caption == current.caption):
+        return None
+    return last
 
 
 def _first_logged(own: list[Known]) -> Logged | None:

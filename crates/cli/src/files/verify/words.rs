@@ -32,6 +32,7 @@ pub(super) fn texts(verdict: &Verdict, lines: &[Assessment], refused: Option<&No
         ending += &line("see also", &statement.to_string());
         ending.extend(verdict.vouchers().map(|words| line("backed by", &words)));
     }
+    ending.extend(verdict.doubtful_corrections().map(|warning| line("WARNING", &warning)));
     if verdict.strangers() > 0 && lines.iter().any(|line| line.report.pinned) {
         ending += &line("others", &format!("statements that don't count: {}", verdict.strangers()));
     }
