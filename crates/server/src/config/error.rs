@@ -11,7 +11,7 @@ use jurat_member::MemberName;
 #[derive(Debug, thiserror::Error)]
 pub enum ConfigError {
     /// A file can't be read.
-    #[error("can't read {path}: {error}; is this a node's directory, made by 'jurat init' or 'jurat council'?", path = path.display())]
+    #[error("can't read {path}: {error}; is this a node's directory, as from 'jurat init', 'jurat council prepare' or 'jurat council new'?", path = path.display())]
     Read {
         /// The file.
         path: PathBuf,
@@ -62,7 +62,7 @@ pub enum ConfigError {
     #[error(transparent)]
     KeyFile(#[from] KeyFileIoError),
     /// The key file contains a single key instead of a node's seed.
-    #[error("{path} holds a single key, not a node's seed: put back the node.key that 'jurat council new' made", path = path.display())]
+    #[error("{path} holds a single key, not a node's seed: put back the node's own key file", path = path.display())]
     NotASeed {
         /// The file.
         path: PathBuf,
