@@ -20,8 +20,6 @@ const COUNTER: &str = "allocated";
 const SIZES: [u64; 2] = [30, 300];
 /// Number of attestations for each federation.
 const ATTESTATIONS: u64 = 10;
-/// Number of requests of which the cheapest counts, since the node's other threads allocate too.
-const REPEATS: usize = 5;
 
 /// Queries beside those in [`ROUTES`], whose cost would grow with what they skip or pass over.
 const MORE_QUERIES: [&str; 9] = [
@@ -173,7 +171,10 @@ impl Log {
                 }
             };
             let first = request();
-            let allocated = (0..REPEATS).map(|_| request().allocated).min().unwrap();
+            // The cheapest request counts, since other threads allocate too. Each thread fills its own cache of keys,
+            // so there are enough requests for one thread to get a second.
+            let threads = self.counter("status", "Threads:");
+            let allocated = (0..threads).map(|_| request().allocated).min().unwrap();
             assert!(allocated > 0, "allocations are not counted");
             (query, Cost { allocated, ..first })
         };
