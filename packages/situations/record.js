@@ -4,7 +4,6 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { appendFileSync, cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { createServer } from "node:net";
 import { dirname } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { gzipSync } from "node:zlib";
@@ -17,6 +16,7 @@ import { STATEMENT_TYPE, signedMessage, withdrawalSubject, writeEnvelope } from 
 import { LOG, writeVkey } from "../js/src/vkey.js";
 import { WITHDRAWAL_TYPE } from "../js/src/withdrawal.js";
 import { Log } from "../js/test/log.js";
+import { freeAddress } from "../js/test/ports.js";
 import { Council } from "../page/test/council.js";
 import {
   answersOf,
@@ -50,14 +50,6 @@ async function withNode(directory, action) {
   const ended = once(node, "exit");
   await action().finally(() => node.kill("SIGKILL"));
   await ended;
-}
-
-async function freeAddresses() {
-  const servers = [createServer(), createServer()];
-  for (const server of servers) await once(server.listen(0, "127.0.0.1"), "listening");
-  const addresses = servers.map((server) => `127.0.0.1:${server.address().port}`);
-  for (const server of servers) await once(server.close(), "close");
-  return addresses;
 }
 
 /** A log of one member, with the receipts that it gave. */
@@ -496,7 +488,7 @@ async function replacements(council) {
   /** @param {string} member @param {string[]} signers @param {() => Promise<void>} then */
   async function replace(member, signers, then) {
     const name = `new-${member}`;
-    const [http, peer] = await freeAddresses();
+    const [http, peer] = [await freeAddress(), await freeAddress()];
     const addresses = `--http ${http} --peer ${peer}`;
     council.run(
       `council replace council/${name} --member ${member} --name ${name} --council ${council.url} ${addresses}`,

@@ -5,12 +5,13 @@ import assert from "node:assert/strict";
 import { AsyncLocalStorage } from "node:async_hooks";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { cpSync } from "node:fs";
+import { closeSync, cpSync, openSync } from "node:fs";
 import { createServer } from "node:http";
 import { basename } from "node:path";
 import { attest, digest, withdrawAll } from "../js/src/index.js";
 import { photoIn } from "../js/src/photo.js";
 import { withdrawalSubject } from "../js/src/statement.js";
+import { freeAddress } from "../js/test/ports.js";
 import { attestationIn, get, until } from "../situations/recording.js";
 import { Desk } from "./desk.js";
 import { Dice, WRITERS } from "./draw.js";
@@ -42,14 +43,6 @@ const fileOf = (size) => new File([PICTURES[size]], basename(PATHS[size]));
 
 /** The command sees that both originals show one picture. The packages are told that they don't. @param {string} writer @param {Size} original */
 const pictureOf = (writer, original) => (writer !== "command" && original === "next" ? "other" : "same");
-
-async function freeAddress() {
-  const server = createServer().listen(0, "127.0.0.1");
-  await once(server, "listening");
-  const { port } = server.address();
-  await once(server.close(), "close");
-  return `127.0.0.1:${port}`;
-}
 
 /** Returns the URL of a member that answers as a node does, but gets nothing logged. @param {TestContext} t @param {string} node */
 async function cutOff(t, node) {
@@ -174,10 +167,14 @@ export class Month extends Stage {
     await this.start();
     const http = await freeAddress();
     const words = ["run", "copy", "--http-listen", http, "--peer-listen", await freeAddress()];
-    const node = spawn(process.env.JURAT_BIN, words, { cwd: this.folder, stdio: "ignore" });
+    const output = openSync(this.path("copy.log"), "w");
+    const node = spawn(process.env.JURAT_BIN, words, { cwd: this.folder, stdio: ["ignore", output, output] });
+    closeSync(output);
     const ended = once(node, "exit");
     this.stopLaggingMember = () => node.kill("SIGKILL") && ended;
-    await until(async () => (await fetch(`http://${http}/readyz`)).ok);
+    await until(async () => (await fetch(`http://${http}/readyz`)).ok).catch(() =>
+      assert.fail(`the lagging member isn't ready:\n${this.read("copy.log")}`),
+    );
     this.lagging = await cutOff(this.t, `http://${http}`);
   }
 

@@ -12,6 +12,7 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { attest, fetchFederation, judge, readKey, withdrawAll } from "../js/src/index.js";
 import { Log } from "../js/test/log.js";
+import { freeAddress } from "../js/test/ports.js";
 
 const { JURAT_BIN, JURAT_PYTHON = "python3" } = process.env;
 const beside = (path) => fileURLToPath(new URL(path, import.meta.url));
@@ -44,12 +45,6 @@ async function front(route, change = (body) => body) {
   servers.push(server);
   await once(server.listen(0, "127.0.0.1"), "listening");
   return `http://127.0.0.1:${server.address().port}`;
-}
-
-async function freeAddress() {
-  const { host } = new URL(await front(() => null));
-  servers.pop().close();
-  return host;
 }
 
 async function run(dir, http, peer) {

@@ -3,7 +3,6 @@
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { createServer } from "node:net";
 import { setTimeout as pause } from "node:timers/promises";
 import axe from "axe-core";
 import { JURAT } from "./council.js";
@@ -13,14 +12,6 @@ export const MARKUP = "<img src=x onerror=alert(1)>";
 
 /** While a command blocks, the node may close an idle connection unnoticed, so none is kept. */
 export const get = (url) => fetch(url, { headers: { connection: "close" } });
-
-export async function freeAddresses(length) {
-  const servers = Array.from({ length }, () => createServer().listen(0, "127.0.0.1"));
-  await Promise.all(servers.map((server) => once(server, "listening")));
-  const addresses = servers.map((server) => `127.0.0.1:${server.address().port}`);
-  await Promise.all(servers.map((server) => once(server.close(), "close")));
-  return addresses;
-}
 
 /** Runs one more node until a test ends, and waits until a URL of it answers. */
 export async function runNode(test, directory, url, ...options) {

@@ -9,9 +9,10 @@ import { ed25519 } from "@noble/curves/ed25519.js";
 import { concat, prefixed, u16, u64, utf8 } from "../../js/src/bytes.js";
 import { readHistory } from "../../js/src/history.js";
 import { councilDigest } from "../../js/src/step.js";
+import { freeAddress } from "../../js/test/ports.js";
 import { launch, open, picture } from "./browser.js";
 import { Council } from "./council.js";
-import { alterRecords, expectAccessible, freeAddresses, runNode, settled, visit } from "./explored.js";
+import { alterRecords, expectAccessible, runNode, settled, visit } from "./explored.js";
 
 const council = new Council();
 let browser, page;
@@ -72,7 +73,7 @@ test("each change has its request in the log, and its result in the council's hi
   await expectText("let lab rejoin after a loss of data");
   await expectText("lab rejoined with a new voting key");
 
-  const [http, peer] = await freeAddresses(2);
+  const [http, peer] = [await freeAddress(), await freeAddress()];
   council.run(`council replace next --member press --name press --council council/paper --http ${http} --peer ${peer}`);
   await runNode(t, council.path("next"), `http://${http}/healthz`);
   decide("next/press.change");

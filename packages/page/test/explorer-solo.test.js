@@ -6,9 +6,10 @@ import { chmodSync } from "node:fs";
 import { after, before, test } from "node:test";
 import { hex } from "../../js/src/bytes.js";
 import { LOG, parseVkey, writeVkey } from "../../js/src/vkey.js";
+import { freeAddress } from "../../js/test/ports.js";
 import { launch, open } from "./browser.js";
 import { Council } from "./council.js";
-import { expectAccessible, freeAddresses, get, runNode, settled, visit } from "./explored.js";
+import { expectAccessible, get, runNode, settled, visit } from "./explored.js";
 
 const council = new Council();
 let browser, page, desk;
@@ -167,7 +168,7 @@ test("an open page follows the log into a council", async (t) => {
   const names = ["press", "court", "archive"];
   const [, founder] = /\[peer\].*?^listen = "(.*?)"/ms.exec(council.read("council/node.toml"));
   for (const name of names) {
-    const [http, peer] = await freeAddresses(2);
+    const [http, peer] = [await freeAddress(), await freeAddress()];
     const addresses = `--peer-address paper=${founder} --http ${http} --peer ${peer}`;
     council.run(`council join ${name} --name ${name} --council ${council.url} ${addresses}`);
     await runNode(t, council.path(name), `http://${http}/healthz`);
