@@ -13,7 +13,8 @@ const given = new Set();
  * @returns {Promise<string>}
  */
 export async function freeAddress() {
-  const port = randomInt(20_000, 32_000);
+  // `jurat init` and the suites in Rust take higher ports, and `fetch` refuses some lower ones.
+  const port = randomInt(7_000, 10_000);
   if (given.has(port)) return freeAddress();
   given.add(port);
 

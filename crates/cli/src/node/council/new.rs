@@ -198,12 +198,13 @@ pub(crate) fn ports(members: usize, base: Option<u16>) -> Result<Vec<(SocketAddr
 }
 
 /// Returns unused addresses of this machine. Their ports are below those that systems give to outgoing
-/// connections (32 768 and up, at the least), one of which could take a node's port while that is down.
+/// connections (32 768 and up, at the least), one of which could take a node's port while that is down. They
+/// are above 10 080, the highest port that browsers refuse.
 fn free_addresses(number: usize) -> std::io::Result<Vec<SocketAddr>> {
     // All of them are held at once, so that none is returned twice.
     let mut listeners = Vec::new();
     while listeners.len() < number {
-        match TcpListener::bind((Ipv4Addr::LOCALHOST, rand::random_range(10_000..20_000))) {
+        match TcpListener::bind((Ipv4Addr::LOCALHOST, rand::random_range(10_100..20_000))) {
             Ok(listener) => listeners.push(listener),
             Err(error) if error.kind() == std::io::ErrorKind::AddrInUse => {}
             Err(error) => return Err(error),
