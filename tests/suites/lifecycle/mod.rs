@@ -89,7 +89,13 @@ fn play_seed(seed: u64) {
 fn generated_lives_keep_every_promise() {
     let seeds = std::env::var("JURAT_LIFECYCLE_SEEDS").unwrap_or_else(|_| "0..3".into());
     let (first, end) = seeds.split_once("..").unwrap();
-    (first.parse().unwrap()..end.parse().unwrap()).for_each(play_seed);
+    let seeds: Vec<u64> = (first.parse().unwrap()..end.parse().unwrap()).collect();
+    // A life mostly waits, so a long sweep plays four at once.
+    std::thread::scope(|scope| {
+        for some in seeds.chunks(seeds.len().div_ceil(4).max(5)) {
+            scope.spawn(|| some.iter().copied().for_each(play_seed));
+        }
+    });
 }
 
 #[test]

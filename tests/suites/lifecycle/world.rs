@@ -226,7 +226,8 @@ impl World {
     pub(super) fn settle(&mut self) {
         if !self.comes_up() {
             let reason = fs::read_to_string(self.path("HOME/last-stop")).unwrap_or_default();
-            assert!(reason.contains("behind its published copy") && reason.contains("jurat council rejoin"));
+            let is_behind = reason.contains("behind its published copy");
+            assert!(is_behind && reason.contains("jurat council rejoin"), "{reason}");
             self.restore();
         }
     }
