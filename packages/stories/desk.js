@@ -21,9 +21,10 @@ function familyOf(file, photos) {
 const photosIn = (statements) => statements.filter(({ isPhoto }) => isPhoto).map(({ files }) => files);
 
 export class Desk {
-  /** @param {Model} model @param {string} key @param {string | null} federation The one that the writer knows of. */
-  constructor(model, key, federation = model.key(key).federation) {
+  /** @param {Model} model @param {string} key */
+  constructor(model, key) {
     Object.assign(this, { model, key });
+    const { federation } = model.key(key);
     const pins = { attestors: [], federations: federation ? [federation] : [] };
     /** Whether the federation's readers trust a statement. @param {Statement} one */
     this.isVouched = (one) => model.isByTrustedKey(one, pins);

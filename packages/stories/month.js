@@ -284,16 +284,17 @@ export class Month extends Stage {
     this.told.push(`${key} makes a routine run over [${files}] with ${caption} by ${writer}: ${surroundings}`);
     const { url, undo } = await this.surround(surroundings, writer);
 
-    const plan = (/** @type {Desk} */ desk) => desk.routine(files, caption, pictureOf(writer, files[0]));
-    const { action: expected, current } = plan(new Desk(this.model, key));
-    // Without proofs, a writer can't tell a colleague from a stranger, so its own retraction may be all that counts.
-    const maySkip = surroundings === "closed" && plan(new Desk(this.model, key, null)).action === "skip";
+    const { action: expected, current } = new Desk(this.model, key).routine(
+      files,
+      caption,
+      pictureOf(writer, files[0]),
+    );
     const size = await this.size();
     const told = await this.sign({ writer, key, files, caption, routine: true }, url);
     await undo?.();
 
     if (told.result !== "done") this.expect((await this.size()) === size, "nothing may be logged", told.said);
-    this.judge(told, { expected: maySkip ? "skip" : expected, current, caption, surroundings });
+    this.judge(told, { expected, current, caption, surroundings });
     return expected;
   }
 
