@@ -122,6 +122,13 @@ export class Month extends Stage {
     for (const files of [["next", "small"], ["tiny"]]) {
       this.expect((await night(files, "newest")) === "skip", "the erased entry's files must be skipped", "");
     }
+
+    // A node that serves no proofs changes nothing about that, and a colleague's statement still outlives a withdrawal.
+    await this.publish("night", ["photo", "tiny"], "command");
+    this.expect((await night(["photo", "tiny"], "unproven", "proofless")) !== "skip", "the size must stand", "");
+    for (const own of this.model.statements.filter(({ key }) => key === "cms")) await this.regret(own);
+    await this.publish("night", ["photo", "small"], "command");
+    this.expect((await night(["photo", "small"], "again", "proofless")) !== "skip", "the file must stand", "");
   }
 
   async hire() {
@@ -301,7 +308,7 @@ export class Month extends Stage {
   judge({ result, isNew, words, said }, { expected, current, caption, surroundings }) {
     const mayFail = surroundings === "outage" || surroundings === "garbage";
     if (result === "failed") return this.expect(mayFail && said.includes("skipped"), "the run fails", said);
-    if (surroundings === "closed" && result === "done") return undefined;
+    if (["closed", "proofless"].includes(surroundings) && result === "done") return undefined;
     if (expected === "skip") {
       return this.expect(result === "skipped" && /withdrawn/.test(said), "the file must be skipped", said);
     }
@@ -320,6 +327,7 @@ export class Month extends Stage {
     if (kind === "healthy") return {};
     if (kind === "lagging") return { url: this.lagging };
     if (kind === "searchless") return { url: await this.proxy(t, /subject=/, () => 403) };
+    if (kind === "proofless") return { url: await this.proxy(t, /\/proof/, () => 404) };
     if (kind === "withheld") return { undo: await this.withholdOne() };
 
     const route = dice.pick(kind === "closed" ? ROUTES.slice(0, 2) : ROUTES);

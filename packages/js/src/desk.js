@@ -25,6 +25,8 @@ import { isBrowser, unusable } from "./source.js";
 /**
  * @typedef {object} Past What the log has about one file.
  * @property {Known[]} statements Those of the key and its colleagues, without findings, the oldest first.
+ * @property {Known[]} [presumed] Those of keys that are colleagues only by the node's word. They can show that a file
+ * still stands, but their words and sizes are never signed.
  * @property {Ruling} [ruling]
  * @property {api.Standing} [standing] That of the key, if it was needed and is proven.
  * @property {string} [gap] Why a statement may be missing.
@@ -35,6 +37,8 @@ import { isBrowser, unusable } from "./source.js";
 
 /** Maximum number of strangers' statements that are read, to tell a key outside any federation whose file it is. */
 const MAX_STRANGERS = 10;
+/** Maximum number of statements that are read to find a colleague's, if the log doesn't prove whose a key is. */
+const MAX_PRESUMED = 256;
 
 /** The grade of an answer that another node may improve on. */
 const OPEN = { ...FINAL, isUsable: false, isProven: false, reach: 0 };
@@ -76,10 +80,11 @@ export class Desk {
    * Whether the author has taken a file back: in all of its statements, or in all that its federation's readers trust.
    * @param {Past} past
    */
-  isRetracted({ statements }) {
-    return [statements, statements.filter(isVouched)].some(
-      (some) => some.some(({ withdrawn }) => withdrawn !== "no") && !some.filter(this.counts).some(stands),
-    );
+  isRetracted({ statements, presumed = [] }) {
+    /** @param {Known[]} some */
+    const areTakenBack = (some) =>
+      some.some(({ withdrawn }) => withdrawn !== "no") && !some.filter(this.counts).some(stands);
+    return [statements, [...statements, ...presumed]].every((all) => [all, all.filter(isVouched)].some(areTakenBack));
   }
 
   /**
@@ -218,15 +223,29 @@ export class Desk {
       const ruling = await inquire({ sha256, claims }, lookup, options, "all-keys");
       const statements = ruling.statements.filter(({ isTheirs, isFinding }) => isTheirs && !isFinding);
       const gap = ruling.list?.complete ? undefined : (ruling.list?.reason ?? "the node doesn't list them all");
-      const { hidden, hasFailed } = await gapsIn(sha256, statements, lookup.passes, publicKey(vkey));
+      const passes = [...lookup.passes];
+      const maySkip = this.isRetracted({ statements }) || ruling.list?.redacted.length;
+      const presumed = maySkip && !standing ? await this.presumedColleagues(lookup, sha256) : [];
+      const { hidden, hasFailed } = await gapsIn(sha256, { statements, presumed }, passes, publicKey(vkey));
       const outage = hasFailed || search.records?.failures ? (gap ?? "a request has failed") : undefined;
       const isWhole = !gap && !outage && ruling.doubt !== "incomplete" && hidden.length === 0;
       const entries = isWhole ? (ruling.list?.entries ?? undefined) : undefined;
-      return { statements, ruling, standing, gap, hidden, outage, entries };
+      return { statements, presumed, ruling, standing, gap, hidden, outage, entries };
     } catch (error) {
       const { reason } = reportOf(error);
       return { statements: [], gap: reason, outage: reason };
     }
+  }
+
+  /** Returns the statements of the keys that a node calls colleagues. @param {Lookup} lookup @param {string} sha256 */
+  async presumedColleagues(lookup, sha256) {
+    const own = await lookup.standing({ key: publicKey(this.vkey) }).catch((error) => reportOf(error) && null);
+    const id = own?.federation?.id;
+    if (!id) return [];
+    const options = { attestors: [this.vkey], limit: MAX_PRESUMED };
+    const { statements } = await inquire({ sha256, claims: [] }, lookup, options);
+    const others = statements.filter((one) => !this.isOwn(one) && !one.isFinding);
+    return others.filter(({ claim }) => claim.verdict.attestor_key?.federation?.id === id);
   }
 
   /** @param {Known} statement */

@@ -9,6 +9,7 @@ import { stands } from "./outcome.js";
 import { NO_SUBJECT } from "./photo-lists.js";
 import { readStandIn, signerIn } from "./redaction.js";
 import { photosAmong } from "./sizes.js";
+import { ONLY_A_COPY } from "./withdrawal.js";
 
 /** @import { Known } from "./account.js" */
 /** @import { Redacted } from "./index.js" */
@@ -32,14 +33,14 @@ export async function offersLookups({ source }) {
 /**
  * Explains the gaps in an inquiry about a file.
  * @param {string} sha256
- * @param {Known[]} statements The author's.
+ * @param {{ statements: Known[], presumed: Known[] }} past The author's statements, and those of presumed colleagues.
  * @param {Listing[]} passes All that the inquiry has begun.
  * @param {Uint8Array} key The writer's.
  * @returns {Promise<{ hidden: Hidden[], hasFailed: boolean }>}
  */
-export async function gapsIn(sha256, statements, passes, key) {
+export async function gapsIn(sha256, { statements, presumed }, passes, key) {
   const open = statements.filter(({ claim }) => claim.verdict.withdrawal?.status === "unknown");
-  const photos = photosAmong(statements.filter((one) => one.isPlain && stands(one) && one.claim.verdict.valid));
+  const photos = photosAmong([...statements, ...presumed].filter((one) => one.isPlain && isSeenToStand(one)));
   const hidden = [];
   let hasFailed = passes.some(({ search }) => search.records?.failures);
   for (const subject of [sha256, ...open.map(({ claim }) => claim.signed.id)]) {
@@ -56,6 +57,12 @@ export async function gapsIn(sha256, statements, passes, key) {
     }
   }
   return { hidden, hasFailed };
+}
+
+/** Whether a statement stands, by a proof or by a whole search of a log that gives none. @param {Known} one */
+function isSeenToStand(one) {
+  const { valid, withdrawal } = one.claim.verdict;
+  return stands(one) && (valid || withdrawal?.reason === ONLY_A_COPY);
 }
 
 /** Whether a stand-in has several files, but not this original. @param {Uint8Array} item @param {string} original */

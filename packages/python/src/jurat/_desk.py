@@ -21,6 +21,8 @@ from ._text import Failure
 
 # Maximum number of strangers' statements that are read, to tell a key outside any federation whose file it is.
 MAX_STRANGERS = 10
+# Maximum number of statements that are read to find a colleague's, if the log doesn't prove whose a key is.
+MAX_PRESUMED = 256
 
 
 @dataclass(frozen=True)
@@ -41,6 +43,11 @@ class Past:
     entries: int | None = None
     """The number of entries about the file, if all that matter were read, with their fates."""
     log_size: int = 0
+    presumed: Sequence[Known] = ()
+    """The statements of keys that are colleagues only by the node's word.
+
+    They can show that a file still stands, but their words and sizes are never signed.
+    """
 
 
 class Desk:
@@ -63,7 +70,10 @@ class Desk:
 
         That holds for all of its statements, or for all that its federation's readers trust.
         """
-        return any(map(self._are_taken_back, (past.statements, list(filter(_is_vouched, past.statements)))))
+        return all(
+            self._are_taken_back(some) or self._are_taken_back(list(filter(_is_vouched, some)))
+            for some in (past.statements, [*past.statements, *past.presumed])
+        )
 
     def _are_taken_back(self, statements: Sequence[Known]) -> bool:
         has_withdrawn = any(each.withdrawn != "no" for each in statements)
@@ -188,14 +198,31 @@ class Desk:
         statements = [each for each in conclusion.statements if each.is_theirs and not each.is_finding]
 
         gap = _gap_in(inquiry.answer)
-        hidden, has_failed = gaps_in(sha256, statements, lookup.passes, self._key)
+        passes = list(lookup.passes)
+        has_redacted = isinstance(inquiry.answer, Listing) and inquiry.answer.redacted
+        may_skip = has_redacted or self.is_retracted(Past(statements))
+        presumed = self._presumed_colleagues(lookup, sha256) if may_skip and not standing else []
+        hidden, has_failed = gaps_in(sha256, statements, presumed, passes, self._key)
         outage = (gap or "a request has failed") if has_failed or search.has_missed_records else None
-        past = Past(statements, conclusion, standing, gap, outage, hidden)
+        past = Past(statements, conclusion, standing, gap, outage, hidden, presumed=presumed)
         is_whole = not (gap or outage or hidden) and conclusion.judgement.doubt != "incomplete"
         if not is_whole or not isinstance(inquiry.answer, Listing):
             return past
         read = inquiry.answer.search
         return replace(past, entries=read.proven.entries, log_size=read.checkpoint.size)
+
+    def _presumed_colleagues(self, lookup: Lookup, sha256: str) -> list[Known]:
+        """The statements of the keys that a node calls colleagues."""
+        try:
+            federation = _federation_in(lookup.standing(self._key))
+        except Failure:
+            return []
+        if not federation:
+            return []
+        inquiry = Inquiry((), Pins([self._key.hex()], []), None, MAX_PRESUMED)
+        inquiry.ask(lookup, sha256, None)
+        others = (each for each in inquiry.conclude().statements if not self.is_own(each) and not each.is_finding)
+        return [each for each in others if _federation_in(each.claim.verdict.attestor_key) == federation]
 
     def _stands_by_colleague(self, statement: Known) -> bool:
         return statement.stands and not self.is_own(statement)
@@ -216,6 +243,10 @@ class Desk:
         pasts = [self.past_of(each) for each in changed]
         statements = newest_first(each for past in pasts for each in past.statements if self._stands_by_colleague(each))
         return Past(statements[::-1], gap=next((past.gap for past in pasts if past.gap), None))
+
+
+def _federation_in(standing: Standing | None) -> str | None:
+    return standing.federation.id if standing and standing.federation else None
 
 
 def _is_vouched(statement: Known) -> bool:

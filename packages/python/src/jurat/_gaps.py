@@ -13,6 +13,7 @@ from ._lookup import Keys, Listing, Lookup
 from ._redaction import Redacted, is_other_photo, signer_in
 from ._sizes import photos_among
 from ._text import Failure
+from ._withdrawal import ONLY_A_COPY
 
 # Any proof comes with a checkpoint, and this subject tells the source nothing.
 NO_SUBJECT = "0" * 64
@@ -38,11 +39,11 @@ def offers_lookups(lookup: Lookup) -> bool:
 
 
 def gaps_in(
-    sha256: str, statements: Sequence[Known], passes: Sequence[Listing], key: bytes
+    sha256: str, statements: Sequence[Known], presumed: Sequence[Known], passes: Sequence[Listing], key: bytes
 ) -> tuple[list[Hidden], bool]:
     """The hidden entries of a key's author, and whether an inquiry with these passes over lists has failed."""
     fates = ((each.id, each.claim.verdict.withdrawal) for each in statements)
-    photos = photos_among(each for each in statements if each.is_plain and each.stands and each.claim.verdict.valid)
+    photos = photos_among(each for each in (*statements, *presumed) if each.is_plain and _is_seen_to_stand(each))
     hidden = []
     has_failed = any(each.search.has_missed_records for each in passes)
     for subject in (sha256, *(id for id, fate in fates if fate and fate.status == "unknown")):
@@ -57,6 +58,13 @@ def gaps_in(
                     is_shared = any(is_other_photo(item, entry.index, photo.digests[0]) for photo in photos)
                     hidden.append(Hidden(entry, is_shared))
     return hidden, has_failed
+
+
+def _is_seen_to_stand(statement: Known) -> bool:
+    """Whether a statement stands, by a proof or by a whole search of a log that gives none."""
+    verdict = statement.claim.verdict
+    is_unopposed = verdict.withdrawal is not None and verdict.withdrawal.reason == ONLY_A_COPY
+    return statement.stands and (verdict.valid or is_unopposed)
 
 
 def _is_faulty(listing: Listing, *, may_be_pruned: bool) -> bool:
