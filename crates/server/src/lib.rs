@@ -110,6 +110,7 @@ pub mod internal {
     };
     pub use crate::publisher::{
         BETTER_STORES, BucketReader, BucketTrial, CopyReport, WITHOUT_CONDITIONS, audit_copy, has_other_date,
+        read_redactions,
     };
     pub use crate::redactions::Withheld;
     pub use crate::salvage::{

@@ -63,6 +63,46 @@ fn only_the_logs_own_signature_in_the_copy_stops_a_node() {
 }
 
 #[test]
+fn a_clones_stray_commit_costs_no_receipt() {
+    for has_tiles in [false, true] {
+        let mut world = World::new();
+        world.stop();
+        world.replace("snapshot", "HOME");
+        world.replace("earlier", COPY);
+
+        // No client learns of this clone's entries.
+        world.start();
+        for file in ["stray", "astray"] {
+            assert_eq!(submit(world.http(), file, true).unwrap().status, 200);
+        }
+        world.stop();
+        world.replace("stray", COPY);
+        world.replace("HOME", "snapshot");
+        world.replace(COPY, "earlier");
+        world.start();
+        world.attest();
+        world.stop();
+
+        // The copy goes back, and then gets the clone's decisions, but never its checkpoint.
+        world.replace(COPY, if has_tiles { "stray" } else { "earlier" });
+        for file in ["earlier/checkpoint", "stray/decisions/0"] {
+            fs::copy(world.path(file), world.path(COPY).join(file.split_once('/').unwrap().1)).unwrap();
+        }
+        assert!(!world.launch("HOME").wait().success());
+        let refused = world.run("council rejoin HOME --accept-risk");
+        assert!(refused.code != Some(0) && refused.stderr.contains("start a new copy"), "{refused:?}");
+
+        fs::rename(world.path(COPY), world.path("aside")).unwrap();
+        fs::write(world.path("HOME/new-copy"), "").unwrap();
+        world.start();
+        world.attest();
+        world.check();
+        world.stop();
+        world.check();
+    }
+}
+
+#[test]
 fn a_restore_takes_each_file_from_any_source_and_sums_up_in_three_lines() {
     let mut world = World::new();
     let bo = Attestor::named("bo");

@@ -23,8 +23,9 @@ use tracing::debug;
 
 use super::{
     HISTORY, PAGE,
+    list::is_current,
     place::{Fetched, File, PublishError, Writer, tile_at},
-    redactions::{Applied, rows_in},
+    redactions::Applied,
     source::{Source, end_of_run},
     tip::{Tip, Void, file_of},
 };
@@ -93,7 +94,7 @@ impl Committer {
             source.recall_stand_ins(writer, &tip)?;
         }
         let rows = source.rows_for(&tip.list)?;
-        let is_listed = rows.all == rows_in(tip.list.bytes());
+        let is_listed = is_current(tip.list.bytes(), &rows.all);
         source.obey(&rows);
         let start = match self.written {
             Some((start, reached)) if shown >= reached => start,

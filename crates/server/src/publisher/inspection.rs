@@ -13,8 +13,8 @@ use jurat_store::LogError;
 use super::{
     CHECKPOINT, HISTORY, PAGE,
     commit::{Committed, has_same_entries},
+    list::{LIST, has_rows, is_list},
     place::{Fetched, PublishError, Writer, tile_at},
-    redactions::{LIST, is_list, rows_in},
     source::Source,
     tip::{Void, file_of},
 };
@@ -139,7 +139,7 @@ impl Source {
                 Ok(shown) => (shown < round.size).then_some(Fault::Outdated),
                 Err(_) => Some(Fault::Damaged),
             },
-            LIST if rows_in(file.bytes()) == round.rows.all => None,
+            LIST if has_rows(file.bytes(), &round.rows.all) => None,
             LIST => Some(if is_list(file.bytes()) { Fault::Outdated } else { Fault::Damaged }),
             HISTORY => {
                 let own = self.history()?;

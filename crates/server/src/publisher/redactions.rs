@@ -3,24 +3,19 @@
 //! The place has a public list of them, which is replaced after the bundles, so an interrupted round is repeated.
 //! Nodes that share a place obey each other's rows in it: one's next bundle would otherwise restore what another removed.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
-use jurat_api::internal::{RedactedEntry, RedactionList};
 use jurat_log::{
     LeafIndex, TILE_WIDTH, TileCoord, TileKind, TreeSize,
-    internal::{bundle_widths, is_reason, redacted_path},
+    internal::{bundle_widths, redacted_path},
 };
 
 use super::{
+    list::{LIST, Rows, is_current, is_list, list_of, rows_in},
     place::{Fetched, PublishError, Writer},
     source::{Source, There},
 };
 use crate::redactions::Withheld;
-
-/// File with the list of redacted entries.
-pub(super) const LIST: &str = "api/v1/redactions";
-
-pub(super) type Rows = BTreeMap<u64, RedactedEntry>;
 
 /// The rows with which this node last brought the place up to date.
 #[derive(Clone, PartialEq, Eq)]
@@ -67,8 +62,10 @@ impl Source {
 
     /// Replaces the published bundles whose redactions have changed.
     pub(super) fn redact(&mut self, writer: &mut dyn Writer, there: &There) -> Result<(), PublishError> {
-        let listed = rows_in(&writer.page(LIST)?.unwrap_or_default());
-        let rows = self.merge_rows(&listed)?;
+        let list = writer.page(LIST)?.unwrap_or_default();
+        let listed = rows_in(&list);
+        // A damaged list releases nothing that another node withholds.
+        let rows = self.merge_rows(if list.is_empty() || is_list(&list) { &listed } else { &self.obeyed })?;
         self.obey(&rows);
         let Applied { own, all } = rows;
 
@@ -86,7 +83,7 @@ impl Source {
         }
         self.redact_photos(writer, &changed)?;
 
-        if listed != all {
+        if !is_current(&list, &all) {
             writer.put_page(LIST, list_of(&all))?;
         }
         self.applied = Some(Applied { own, all });
@@ -126,22 +123,6 @@ impl Source {
             _ => Ok(()),
         }
     }
-}
-
-/// Returns true if a file is a well-formed list.
-pub(super) fn is_list(json: &[u8]) -> bool {
-    serde_json::from_slice::<RedactionList>(json).is_ok()
-}
-
-/// Parses the list at a place. A damaged one counts as empty, so each node puts its own rows back.
-pub(super) fn rows_in(json: &[u8]) -> Rows {
-    let list: RedactionList = serde_json::from_slice(json).unwrap_or_default();
-    list.redacted.into_iter().filter(|row| is_reason(&row.reason)).map(|row| (row.index, row)).collect()
-}
-
-/// Returns the content of a list.
-pub(super) fn list_of(rows: &Rows) -> Vec<u8> {
-    serde_json::json!(RedactionList { redacted: rows.values().cloned().collect() }).to_string().into_bytes()
 }
 
 pub(super) fn changed_entries<'a>(old: &'a Rows, new: &'a Rows) -> impl Iterator<Item = u64> + 'a {

@@ -7,6 +7,8 @@
 //!   suspend this for a pass of the scrubber. It must then hold again, or the node must report a problem.
 //! - A withheld or erased entry leaves the copy, and a node that scrubs takes it out again after any late write, or
 //!   reports a problem.
+//! - A node withholds no entry unless an operator has ordered that.
+//! - The last node stops only for a whole copy, or for another writer's commit that has arrived after the copy was hurt.
 //! - Once the faults end and the operator has followed the advice, the log takes entries and has no problem.
 //!
 //! `JURAT_COPY_SEEDS=7..8` plays other seeds.
@@ -44,8 +46,8 @@ use self::{
 };
 use super::{
     CHECKPOINT,
-    place::tile_at,
-    redactions::{LIST, rows_in},
+    list::{LIST, rows_in},
+    place::{PublishError, tile_at},
 };
 
 /// Number of operations for one seed.
@@ -73,6 +75,8 @@ struct World {
     bug: Option<Bug>,
     /// The nodes that have not stopped.
     nodes: Vec<Node>,
+    /// The last node, with its error, if a stray commit has stopped it.
+    stopped: Option<(Node, String)>,
     /// The batches up to each checkpoint that was ever signed, by its root and time. A restore continues one of them.
     branches: BTreeMap<String, Vec<Arc<Batch>>>,
     /// The receipts that any node has issued.
@@ -80,6 +84,8 @@ struct World {
     /// The entries that must stay out of the copy, and those that an operator has ever released.
     redacted: BTreeSet<u64>,
     released: BTreeSet<u64>,
+    /// The entries that an operator has ever withheld or erased.
+    ordered: BTreeSet<u64>,
     /// A source of unique numbers, for nodes, entries and times.
     counter: u64,
     /// A node that never runs, from which restored ones are made.
@@ -99,10 +105,12 @@ impl World {
             rng: StdRng::seed_from_u64(!seed),
             bug,
             nodes: vec![Node::new(0, &identity, &cloud, bug)],
+            stopped: None,
             branches: BTreeMap::new(),
             receipts: Vec::new(),
             redacted: BTreeSet::new(),
             released: BTreeSet::new(),
+            ordered: BTreeSet::new(),
             counter: 0,
             blank: Node::new(0, &identity, &cloud, bug),
             snapshot: Files::new(),
@@ -132,6 +140,7 @@ impl World {
 
     fn decide(&mut self, node: usize, entries: Vec<Vec<u8>>) {
         let time = 1_700_000_000_000 + self.unique();
+        self.ordered.extend(entries.iter().filter_map(|entry| erased_by(entry)));
         let node = &mut self.nodes[node];
         node.decide(entries, time);
         let last = &node.batches[node.batches.len() - 1].checkpoint;
@@ -163,7 +172,13 @@ impl World {
                 self.note(format!("node {}: {error}", node.id));
             }
             self.acknowledge(&mut node);
-            if failure.is_some_and(|error| error.is_fatal()) {
+            for index in node.withheld().0.keys() {
+                assert!(self.ordered.contains(&index.value()), "entry {index} is withheld without an order");
+            }
+            if let Some(error) = failure.filter(PublishError::is_fatal) {
+                if self.cloud.state().has_stray_commit && node.acknowledged() == self.receipts.len() {
+                    self.stopped = Some((node, error.to_string()));
+                }
                 continue;
             }
             if crashes.contains_key(&node.id) {
@@ -171,6 +186,7 @@ impl World {
             }
             self.nodes.push(node);
         }
+        self.stopped.take_if(|_| !self.nodes.is_empty());
         let listed = self.cloud.state().files.get(LIST).map(|list| rows_in(list)).unwrap_or_default();
         self.redacted.extend(listed.keys().filter(|index| !self.released.contains(index)));
     }
@@ -297,7 +313,7 @@ impl World {
     }
 
     fn problem(&self) -> Option<String> {
-        self.nodes.iter().find_map(Node::problem)
+        self.nodes.iter().find_map(Node::problem).or_else(|| Some(self.stopped.as_ref()?.1.clone()))
     }
 
     /// Ends the network's faults, and checks that the nodes repair the copy or report that they can't.
@@ -332,6 +348,17 @@ impl World {
     fn follow_advice(&mut self) {
         self.cloud.state().read_only.clear();
         self.idle(2);
+        // `rejoin` refuses a copy that can't be read, or that lacks the node's receipts, and advises a new one.
+        if let Some((mut node, _)) = self.stopped.take()
+            && self.loss().is_some()
+        {
+            self.note("the operator moves the copy aside, and starts a new one".into());
+            self.cloud.state().replace_all(&Files::new());
+            node.crash();
+            node.allow_new_copy();
+            self.nodes.push(node);
+            self.idle(2);
+        }
         if self
             .problem()
             .is_some_and(|problem| problem.contains("name another place") || problem.contains("not signed"))
@@ -374,6 +401,7 @@ impl World {
         assert_eq!(self.nodes.len(), 1);
         let mut state = self.cloud.state();
         state.is_hurt = false;
+        state.has_stray_commit = false;
         state.faults = faults;
     }
 
@@ -406,12 +434,7 @@ impl World {
     /// Takes the copy back to its snapshot.
     fn roll_back(&mut self) {
         let mut state = self.cloud.state();
-        let names: BTreeSet<_> = state.files.keys().chain(self.snapshot.keys()).cloned().collect();
-        for name in names {
-            if state.files.get(&name) != self.snapshot.get(&name) {
-                state.set(&name, self.snapshot.get(&name).cloned());
-            }
-        }
+        state.replace_all(&self.snapshot);
         state.is_hurt = true;
         state.trace.push("the copy goes back".into());
     }
@@ -431,6 +454,7 @@ impl World {
     fn withhold(&mut self, node: usize, index: LeafIndex) {
         let mut list = self.nodes[node].withheld();
         list.0.insert(index, "order".into());
+        self.ordered.insert(index.value());
         self.nodes[node].set_withheld(&list);
         self.note(format!("node {} withholds {index}", self.nodes[node].id));
     }

@@ -17,9 +17,10 @@ use tokio::sync::watch;
 use super::{
     CHECKPOINT, HISTORY, PAGE, STORED,
     decisions::OpenFile,
+    list::Rows,
     photos::PhotoFiles,
     place::{File, PublishError, Writer},
-    redactions::{Applied, Rows},
+    redactions::Applied,
     tip::has_other_date,
 };
 use crate::{

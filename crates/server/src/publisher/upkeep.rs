@@ -18,8 +18,9 @@ use super::{
     Place, Progress,
     commit::{Committed, Start},
     inspection::{FILES_AT_ONCE, Flaw, Repair, versions_of},
+    list::{LIST, is_current, list_of, rows_in},
     place::{PublishError, Writer},
-    redactions::{Applied, LIST, changed_entries, list_of, rows_in},
+    redactions::{Applied, changed_entries},
     scrubber::{Scrubber, key_of},
     source::Source,
 };
@@ -205,7 +206,7 @@ impl Upkeep {
             changed.extend(all.keys());
         }
         self.source.redact_photos(writer, &changed)?;
-        if listed != *all {
+        if !is_current(list.bytes(), all) {
             writer.swap(&mut list, list_of(all))?;
         }
         self.applied = Some(round.rows.clone());

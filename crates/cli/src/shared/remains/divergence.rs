@@ -20,11 +20,13 @@ pub(crate) struct Divergence {
 }
 
 impl Divergence {
-    /// Compares a node's data with its copy. Fails if following the copy would give up the longer signed branch.
+    /// Compares a node's data with its copy. Fails if following the copy would give up the branch with more receipts.
+    /// The copy's branch may have receipts for `acknowledged` entries.
     pub(crate) fn find(
         config: &Config,
         files: &NodeFiles,
         copy: &OpenedLog,
+        acknowledged: TreeSize,
         withheld: &Withheld,
     ) -> Result<Option<Self>, Failure> {
         let Some(own) = Salvage::replayed_log(config, files).map_err(Failure::unreachable)? else {
@@ -41,18 +43,19 @@ impl Divergence {
 
         let served = own.latest_checkpoint().map_err(Failure::unreachable)?;
         let served = served.map_or(TreeSize::EMPTY, |(size, _)| size);
-        if served > copy.size() {
+        let was_served = differs_at(served);
+        if was_served && served > acknowledged.min(copy.size()) {
             return Err(Failure::False(format!(
                 "the log has forked: this node has signed {}, which contradict the {} of its published copy. To continue \
-                 the node's branch, start a new copy; to continue the copy's, restore a backup from before the fork: \
-                 docs/recovery.md, \"A solo log\"",
+                 the node's branch, which has more receipts, start a new copy; to continue the copy's, restore a backup \
+                 from before the fork: docs/recovery.md, \"A solo log\"",
                 counts::entries(served),
                 copy.size()
             )));
         }
         let entries = withheld.0.keys().filter_map(|index| own.entry(*index).ok());
         let entries = entries.map(|entry| (leaf_hash(&entry), entry.to_vec())).collect();
-        Ok(Some(Self { was_served: differs_at(served), entries }))
+        Ok(Some(Self { was_served, entries }))
     }
 }
 

@@ -15,7 +15,7 @@ use crate::{
     publisher::{
         CHECKPOINT,
         bucket_reader::unless_shadow,
-        redactions::{LIST, rows_in},
+        list::{LIST, rows_in},
     },
     redactions::Withheld,
     salvage::{LogCopy, LogEnd, Survey, certified_checkpoint},

@@ -177,6 +177,57 @@ fn a_lost_list_does_not_release_what_another_node_withholds() {
 }
 
 #[test]
+fn a_flipped_bit_in_the_list_withholds_no_other_entry() {
+    let mut world = World::new(Provider::Conditional, 0, None, 1, 4);
+    world.withhold(0, index(2));
+    world.idle(0);
+    let sound = world.cloud.state().files["api/v1/redactions"].clone();
+    let damaged = str::from_utf8(&sound).unwrap().replace(r#""index":2"#, r#""index":3"#);
+    assert_ne!(damaged.as_bytes(), sound);
+
+    for is_restored in [false, true] {
+        world.cloud.state().set("api/v1/redactions", Some(damaged.clone().into()));
+        if is_restored {
+            world.lose_disk(0);
+        }
+        let damage =
+            |world: &World| (world.cloud.state().files["api/v1/redactions"] != sound).then(String::new);
+        assert_eq!(world.wait(PASS, damage), None);
+        assert_eq!(Vec::from_iter(world.nodes[0].withheld().0.into_keys()), [index(2)]);
+    }
+}
+
+#[test]
+fn a_new_copy_keeps_all_receipts_after_a_clones_commit_has_met_a_rollback() {
+    for (has_tiles, is_overtaken) in [(false, false), (false, true), (true, true)] {
+        let mut world = World::new(Provider::Conditional, 0, None, 1, 3);
+        let rightful = world.nodes[0].cloned(1);
+
+        // The clone's commit is on its way when it stops for good.
+        let before = world.cloud.state().files.clone();
+        let version = world.cloud.state().version("decisions/0");
+        world.attest(0, 1);
+        world.nodes[0].jobs().into_iter().take(1).for_each(|round| round());
+        let mut files = world.cloud.state().files.clone();
+        let commit = Request::Put(files["decisions/0"].clone(), version);
+        files.extend(before.clone());
+        world.snapshot = if has_tiles { files } else { before };
+        world.roll_back();
+
+        world.nodes = vec![rightful];
+        if is_overtaken {
+            world.attest(0, 1);
+            world.idle(0);
+        }
+        world.roll_back();
+        world.cloud.state().late.push(("decisions/0".into(), commit));
+        world.settle();
+        assert!(world.cloud.state().trace.iter().any(|line| line.contains("moves the copy aside")));
+        assert_eq!(world.loss(), None);
+    }
+}
+
+#[test]
 fn a_losers_bundle_does_not_hide_the_one_with_stand_ins() {
     let mut world = World::new(Provider::Conditional, 0, None, 1, 3);
     let mut late = world.cloud.state().files["tile/entries/000.p/3"].clone();

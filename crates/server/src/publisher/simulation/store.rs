@@ -68,6 +68,8 @@ pub(super) struct State {
     pub(super) late: Vec<(String, Request)>,
     /// True if the copy has suffered something that no protocol can prevent: damage, or a late write without a condition.
     pub(super) is_hurt: bool,
+    /// True if a late commit has met a copy that was hurt, whose condition may be true again.
+    pub(super) has_stray_commit: bool,
     /// The number of round trips after which a node's process dies.
     pub(super) crashes: BTreeMap<usize, u32>,
     pub(super) round_trips: usize,
@@ -98,9 +100,14 @@ fn refused(name: &str, status: StatusCode) -> PublishError {
 }
 
 impl State {
+    /// Returns the condition that a file is as it is.
+    pub(super) fn version(&self, name: &str) -> PutMode {
+        self.tags.get(name).cloned().unwrap_or(PutMode::Create)
+    }
+
     fn apply(&mut self, name: &str, request: &Request) -> Result<Option<Fetched>, PublishError> {
         let response = |version| Fetched { name: name.into(), content: None, version };
-        let version = self.tags.get(name).cloned().unwrap_or(PutMode::Create);
+        let version = self.version(name);
         let (content, mode) = match request {
             Request::Get => {
                 return Ok(Some(Fetched { content: self.files.get(name).cloned(), ..response(version) }));
@@ -145,6 +152,16 @@ impl State {
         self.changes += 1;
     }
 
+    /// Replaces the whole copy.
+    pub(super) fn replace_all(&mut self, files: &Files) {
+        let names: BTreeSet<_> = self.files.keys().chain(files.keys()).cloned().collect();
+        for name in names {
+            if self.files.get(&name) != files.get(&name) {
+                self.set(&name, files.get(&name).cloned());
+            }
+        }
+    }
+
     /// Lets one of the late writes arrive.
     pub(super) fn deliver(&mut self) {
         let place = self.rng.random_range(0..self.late.len());
@@ -154,6 +171,8 @@ impl State {
         let has_changed = before.as_ref() != self.files.get(&name);
         self.trace.push(format!("  late write of {name}, with effect: {has_changed}"));
         let is_conditional = matches!(request, Request::Put(_, mode) if mode != PutMode::Overwrite);
+        self.has_stray_commit |=
+            self.is_hurt && has_changed && is_conditional && name.starts_with("decisions/");
         // Even a write without effect may swap with the next one.
         self.is_hurt |= (has_changed && !is_conditional) || self.provider == Provider::Refusing;
     }
@@ -171,6 +190,7 @@ impl Cloud {
             faults: 0.0,
             late: Vec::new(),
             is_hurt: false,
+            has_stray_commit: false,
             crashes: BTreeMap::new(),
             round_trips: 0,
             read_only: BTreeSet::new(),

@@ -2,11 +2,11 @@
 
 use std::path::Path;
 
-use jurat_api::internal::{RedactionList, counts};
+use jurat_api::internal::counts;
 use jurat_crypto::VerifyingKey;
 use jurat_log::{MAX_NOTE_BYTES, Note};
 use jurat_member::CouncilHistory;
-use jurat_server::internal::{Restored, Succession, layout::BACKUP_LOG};
+use jurat_server::internal::{Restored, Succession, layout::BACKUP_LOG, read_redactions};
 use jurat_verify::Source as _;
 
 use super::solo::{MAX_LIST_BYTES, Restoration, SoloNode};
@@ -125,13 +125,8 @@ pub(crate) fn rehearse(
 
 /// Returns the first entry from an index on that a copy withholds.
 fn first_withheld(copy: &Published, from: u64) -> Option<u64> {
-    let list: RedactionList =
-        serde_json::from_slice(&copy.get("api/v1/redactions", MAX_LIST_BYTES).ok()??).ok()?;
-    list.redacted
-        .iter()
-        .filter(|row| row.decision.is_none())
-        .map(|row| row.index)
-        .find(|index| *index >= from)
+    let rows = read_redactions(&copy.get("api/v1/redactions", MAX_LIST_BYTES).ok()??).ok()?;
+    rows.iter().filter(|row| row.decision.is_none()).map(|row| row.index).find(|index| *index >= from)
 }
 
 /// Returns the link key of a solo log's operator.

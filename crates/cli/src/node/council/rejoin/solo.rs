@@ -3,14 +3,14 @@
 use std::{path::Path, sync::Arc};
 
 use jurat_api::{
-    internal::{RedactedEntry, RedactionList, counts},
+    internal::{RedactedEntry, counts},
     time::rfc3339,
 };
 use jurat_log::{BatchStamp, Checkpoint, LeafIndex, TreeSize, internal::is_reason};
 use jurat_member::{CouncilHistory, internal::Absence};
 use jurat_server::{
     Config, NodeFiles, RunError,
-    internal::{LastBackup, NewCopy, Restored, Salvage, Withheld, has_other_date},
+    internal::{LastBackup, NewCopy, Restored, Salvage, Withheld, has_other_date, read_redactions},
 };
 use jurat_verify::Source;
 
@@ -149,7 +149,10 @@ impl Restoration {
             {
                 Ok(Some((log, withheld))) => {
                     copied = log.size();
-                    let branch = files.map(|files| Divergence::find(config, files, log, &withheld));
+                    // A synchronous writer issues no receipt before the copy shows its checkpoint.
+                    let acknowledged = copy.shown_size().filter(|_| node.is_synchronous).unwrap_or(copied);
+                    let branch =
+                        files.map(|files| Divergence::find(config, files, log, acknowledged, &withheld));
                     let branch = branch.transpose()?.flatten();
                     let is_redated = match files {
                         Some(files) if branch.is_none() && node.is_synchronous => {
@@ -257,9 +260,7 @@ fn accept_missing(copy: &Published, config: &Config) -> Result<String, Failure> 
 
 fn redactions(source: &dyn Source) -> Result<Vec<RedactedEntry>, Failure> {
     let Some(json) = source.get("api/v1/redactions", MAX_LIST_BYTES)? else { return Ok(Vec::new()) };
-    let list = serde_json::from_slice::<RedactionList>(&json);
-    list.map(|list| list.redacted)
-        .map_err(|error| Failure::False(format!("api/v1/redactions is damaged: {error}")))
+    read_redactions(&json).map_err(|error| Failure::False(format!("api/v1/redactions is damaged: {error}")))
 }
 
 /// Selects the listed entries that the restored log would otherwise serve.
