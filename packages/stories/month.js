@@ -129,6 +129,15 @@ export class Month extends Stage {
     for (const own of this.model.statements.filter(({ key }) => key === "cms")) await this.regret(own);
     await this.publish("night", ["photo", "small"], "command");
     this.expect((await night(["photo", "small"], "again", "proofless")) !== "skip", "the file must stand", "");
+
+    // The packages then search the tiles, where a colleague's withheld withdrawal must not pass for none.
+    if (client === "command") return;
+    const colleagues = this.model.statements.findLast(({ key }) => key === "night");
+    for (const statement of this.model.statements) await this.regret(statement);
+    await this.withholdOne(colleagues, this.evidence[colleagues.number].withdrawal);
+    const { url } = await this.surround("proofless", client);
+    const told = await this.sign({ writer: client, key: "cms", files: ["small"], caption: "last", routine: true }, url);
+    this.expect(told.result === "skipped", "the withdrawn file must be skipped", told.said);
   }
 
   async hire() {
@@ -342,10 +351,9 @@ export class Month extends Stage {
   }
 
   /** Withholds a statement or a withdrawal, and returns the function that serves it again. */
-  async withholdOne() {
-    const statement = this.dice.pick(this.model.statements.filter(({ isErased }) => !isErased));
+  async withholdOne(statement = this.dice.pick(this.model.statements.filter(({ isErased }) => !isErased)), given) {
     const { index, withdrawal } = this.evidence[statement.number];
-    const entry = this.dice.pick([index, withdrawal ?? index]);
+    const entry = given ?? this.dice.pick([index, withdrawal ?? index]);
     this.told.push(`  entry ${entry} is withheld`);
     const change = async (flag, isWithheld) => {
       const { code, said } = await this.command(`log withhold log ${entry} ${flag}`);

@@ -7,7 +7,7 @@ import { captioned, wordsIn } from "./account.js";
 import { FINAL } from "./answers.js";
 import { fromUtf8 } from "./bytes.js";
 import { Failure, reportOf } from "./failure.js";
-import { gapsIn, offersLookups } from "./gaps.js";
+import { gapsIn, isSeenToStand, offersLookups } from "./gaps.js";
 import { fingerprint, publicKey } from "./identity.js";
 import { inquire } from "./inquiry.js";
 import { provenStanding } from "./lookup.js";
@@ -245,7 +245,9 @@ export class Desk {
     const options = { attestors: [this.vkey], limit: MAX_PRESUMED };
     const { statements } = await inquire({ sha256, claims: [] }, lookup, options);
     const others = statements.filter((one) => !this.isOwn(one) && !one.isFinding);
-    return others.filter(({ claim }) => claim.verdict.attestor_key?.federation?.id === id);
+    // A withheld entry or a failed request may hide a withdrawal.
+    const settled = others.filter((one) => one.withdrawn !== "no" || isSeenToStand(one));
+    return settled.filter(({ claim }) => claim.verdict.attestor_key?.federation?.id === id);
   }
 
   /** @param {Known} statement */

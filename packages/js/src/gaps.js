@@ -60,7 +60,7 @@ export async function gapsIn(sha256, { statements, presumed }, passes, key) {
 }
 
 /** Whether a statement stands, by a proof or by a whole search of a log that gives none. @param {Known} one */
-function isSeenToStand(one) {
+export function isSeenToStand(one) {
   const { valid, withdrawal } = one.claim.verdict;
   return stands(one) && (valid || withdrawal?.reason === ONLY_A_COPY);
 }

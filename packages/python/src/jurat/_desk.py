@@ -9,7 +9,7 @@ from dataclasses import dataclass, replace
 from itertools import takewhile
 
 from ._claim import Claim
-from ._gaps import NO_SUBJECT, Hidden, gaps_in, offers_lookups
+from ._gaps import NO_SUBJECT, Hidden, gaps_in, is_seen_to_stand, offers_lookups
 from ._identity import Pins, Standing, is_in_term, public_key
 from ._inquiry import Conclusion, Inquiry
 from ._known import Known, newest_first
@@ -222,7 +222,9 @@ class Desk:
         inquiry = Inquiry((), Pins([self._key.hex()], []), None, MAX_PRESUMED)
         inquiry.ask(lookup, sha256, None)
         others = (each for each in inquiry.conclude().statements if not self.is_own(each) and not each.is_finding)
-        return [each for each in others if _federation_in(each.claim.verdict.attestor_key) == federation]
+        # A withheld entry or a failed request may hide a withdrawal.
+        settled = (each for each in others if each.withdrawn != "no" or is_seen_to_stand(each))
+        return [each for each in settled if _federation_in(each.claim.verdict.attestor_key) == federation]
 
     def _stands_by_colleague(self, statement: Known) -> bool:
         return statement.stands and not self.is_own(statement)

@@ -43,7 +43,7 @@ def gaps_in(
 ) -> tuple[list[Hidden], bool]:
     """The hidden entries of a key's author, and whether an inquiry with these passes over lists has failed."""
     fates = ((each.id, each.claim.verdict.withdrawal) for each in statements)
-    photos = photos_among(each for each in (*statements, *presumed) if each.is_plain and _is_seen_to_stand(each))
+    photos = photos_among(each for each in (*statements, *presumed) if each.is_plain and is_seen_to_stand(each))
     hidden = []
     has_failed = any(each.search.has_missed_records for each in passes)
     for subject in (sha256, *(id for id, fate in fates if fate and fate.status == "unknown")):
@@ -60,7 +60,7 @@ def gaps_in(
     return hidden, has_failed
 
 
-def _is_seen_to_stand(statement: Known) -> bool:
+def is_seen_to_stand(statement: Known) -> bool:
     """Whether a statement stands, by a proof or by a whole search of a log that gives none."""
     verdict = statement.claim.verdict
     is_unopposed = verdict.withdrawal is not None and verdict.withdrawal.reason == ONLY_A_COPY
