@@ -104,6 +104,24 @@ fn assert_unsettled_is_not_served(follower: &Publisher, origin: &Digest, source:
 }
 
 #[test]
+fn a_damaged_list_releases_nothing_that_a_stopped_member_withholds() {
+    const LIST: &str = "api/v1/redactions";
+    let (council, bucket) = (Council::found(), Bucket::start());
+    start_publishing(&council, &[&bucket.url, &bucket.url]);
+    submit(council.http(0), &Attestor::named("eve").attest(MARKER));
+    until_published(|| council.status(1).unwrap(), 1);
+    run(&council, &format!("log withhold {} 0 --reason order", path(&council.members()[0].dir))).success();
+    until_true("the list", || bucket.state().files.contains_key(LIST));
+    council.stop(0);
+
+    let damaged = String::from_utf8(bucket.state().files[LIST].clone()).unwrap().replace("order", "ordes");
+    bucket.state().files.insert(LIST.into(), damaged.into());
+    attest(council.http(1), 1..2);
+    until_published(|| council.status(1).unwrap(), 2);
+    assert!(!is_in(&bucket));
+}
+
+#[test]
 fn a_withheld_entry_is_served_nowhere_by_its_node_and_everywhere_else() {
     let (council, bucket) = (Council::found(), Bucket::start());
     start_publishing(&council, &[&bucket.url, &bucket.url]);

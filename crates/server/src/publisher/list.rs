@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 
-use jurat_api::internal::RedactedEntry;
+use jurat_api::internal::{RedactedEntry, RedactionList};
 use jurat_crypto::Digest;
 use jurat_log::internal::is_reason;
 use serde::{Deserialize, de::Error as _};
@@ -41,9 +41,17 @@ pub(super) fn is_list(json: &[u8]) -> bool {
     read_redactions(json).is_ok()
 }
 
-/// Parses the list at a place. A damaged one counts as empty, so each node puts its own rows back.
+/// Parses the list at a place. A damaged one counts as empty.
 pub(super) fn rows_in(json: &[u8]) -> Rows {
-    let rows = read_redactions(json).unwrap_or_default();
+    by_index(read_redactions(json).unwrap_or_default())
+}
+
+/// Like [`rows_in`], but ignores the checksum, so any row may be wrong.
+pub(super) fn legible_rows_in(json: &[u8]) -> Rows {
+    by_index(serde_json::from_slice::<RedactionList>(json).unwrap_or_default().redacted)
+}
+
+fn by_index(rows: Vec<RedactedEntry>) -> Rows {
     rows.into_iter().filter(|row| is_reason(&row.reason)).map(|row| (row.index, row)).collect()
 }
 
@@ -66,8 +74,6 @@ pub(super) fn list_of(rows: &Rows) -> Vec<u8> {
 
 #[cfg(test)]
 mod tests {
-    use jurat_api::internal::RedactionList;
-
     use super::*;
 
     const UNCHECKED: &[u8] = br#"{"redacted":[{"index":269,"decision":null,"reason":"order","by":"solo"}]}"#;

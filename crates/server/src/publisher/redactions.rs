@@ -9,9 +9,10 @@ use jurat_log::{
     LeafIndex, TILE_WIDTH, TileCoord, TileKind, TreeSize,
     internal::{bundle_widths, redacted_path},
 };
+use tracing::warn;
 
 use super::{
-    list::{LIST, Rows, is_current, is_list, list_of, rows_in},
+    list::{LIST, Rows, is_current, is_list, legible_rows_in, list_of, rows_in},
     place::{Fetched, PublishError, Writer},
     source::{Source, There},
 };
@@ -64,8 +65,13 @@ impl Source {
     pub(super) fn redact(&mut self, writer: &mut dyn Writer, there: &There) -> Result<(), PublishError> {
         let list = writer.page(LIST)?.unwrap_or_default();
         let listed = rows_in(&list);
-        // A damaged list releases nothing that another node withholds.
-        let rows = self.merge_rows(if list.is_empty() || is_list(&list) { &listed } else { &self.obeyed })?;
+        let rows = if list.is_empty() || is_list(&list) {
+            self.merge_rows(&listed)?
+        } else {
+            // Other nodes' rows must not be lost. A wrong one hides an entry only here, until its node corrects it.
+            warn!("the copy's list of redactions is damaged, and is written again");
+            self.merge_rows(&self.obeyed.clone().into_iter().chain(legible_rows_in(&list)).collect())?
+        };
         self.obey(&rows);
         let Applied { own, all } = rows;
 
