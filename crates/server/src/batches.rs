@@ -163,7 +163,17 @@ pub fn published_batches(
 
 /// Returns the last checkpoint in a published copy's batches, unverified. The search begins at the batch of `from`.
 pub fn last_decided(from: Option<&Checkpoint>, get: impl Fn(&str, usize) -> Option<Vec<u8>>) -> Option<Note> {
-    Note::parse(search(from, get).filter_map(|batch| batch.checkpoint).last()?.as_bytes()).ok()
+    last_decided_below(u64::MAX, from, get)
+}
+
+/// Like [`last_decided`], among the batches that begin below an index.
+pub(crate) fn last_decided_below(
+    index: u64,
+    from: Option<&Checkpoint>,
+    get: impl Fn(&str, usize) -> Option<Vec<u8>>,
+) -> Option<Note> {
+    let batches = search(from, get).take_while(|batch| batch.first < index);
+    Note::parse(batches.filter_map(|batch| batch.checkpoint).last()?.as_bytes()).ok()
 }
 
 /// Returns the last history in a published copy's batches, if it is valid. The search begins at the batch of `from`.

@@ -62,44 +62,80 @@ fn only_the_logs_own_signature_in_the_copy_stops_a_node() {
     world.check();
 }
 
+/// Returns a running log that has issued a receipt, and in the folder `stray` the copy of a clone that has two other entries
+/// in its place. The folder `earlier` has the copy from before both.
+fn overtake_a_clone() -> (World, String) {
+    let mut world = World::new();
+    world.stop();
+    world.replace("snapshot", "HOME");
+    world.replace("earlier", COPY);
+
+    world.start();
+    assert_eq!(submit(world.http(), "stray", true).unwrap().status, 200);
+    let receipt =
+        submit(world.http(), "astray", true).unwrap().json()["receipt"].as_str().unwrap().to_owned();
+    world.stop();
+    world.replace("stray", COPY);
+    world.replace("HOME", "snapshot");
+    world.replace(COPY, "earlier");
+    world.start();
+    world.attest();
+    (world, receipt)
+}
+
+/// Takes the copy to the state of a folder, with the clone's decisions and without its checkpoint.
+fn land_stray_commit(world: &World, folder: &str) {
+    world.replace(COPY, folder);
+    for (folder, file) in [("earlier", "checkpoint"), ("stray", "decisions/0")] {
+        fs::copy(world.path(folder).join(file), world.path(COPY).join(file)).unwrap();
+    }
+}
+
+fn assert_rejoin_advises_a_new_copy(world: &World) {
+    let refused = world.run("council rejoin HOME --accept-risk");
+    assert!(refused.code != Some(0) && refused.stderr.contains("start a new copy"), "{refused:?}");
+}
+
 #[test]
 fn a_clones_stray_commit_costs_no_receipt() {
-    for has_tiles in [false, true] {
-        let mut world = World::new();
-        world.stop();
-        world.replace("snapshot", "HOME");
-        world.replace("earlier", COPY);
-
-        // No client learns of this clone's entries.
-        world.start();
-        for file in ["stray", "astray"] {
-            assert_eq!(submit(world.http(), file, true).unwrap().status, 200);
-        }
-        world.stop();
-        world.replace("stray", COPY);
-        world.replace("HOME", "snapshot");
-        world.replace(COPY, "earlier");
-        world.start();
-        world.attest();
-        world.stop();
-
-        // The copy goes back, and then gets the clone's decisions, but never its checkpoint.
-        world.replace(COPY, if has_tiles { "stray" } else { "earlier" });
-        for file in ["earlier/checkpoint", "stray/decisions/0"] {
-            fs::copy(world.path(file), world.path(COPY).join(file.split_once('/').unwrap().1)).unwrap();
-        }
-        assert!(!world.launch("HOME").wait().success());
-        let refused = world.run("council rejoin HOME --accept-risk");
-        assert!(refused.code != Some(0) && refused.stderr.contains("start a new copy"), "{refused:?}");
-
-        fs::rename(world.path(COPY), world.path("aside")).unwrap();
-        fs::write(world.path("HOME/new-copy"), "").unwrap();
-        world.start();
-        world.attest();
-        world.check();
-        world.stop();
-        world.check();
+    // The node may lose its last checkpoint by this, and then can't know that it has issued a receipt.
+    let (mut world, _) = overtake_a_clone();
+    world.kill();
+    for folder in ["earlier", "stray"] {
+        land_stray_commit(&world, folder);
+        assert_rejoin_advises_a_new_copy(&world);
     }
+    fs::remove_file(world.path(COPY).join("checkpoint")).unwrap();
+    assert_rejoin_advises_a_new_copy(&world);
+
+    fs::rename(world.path(COPY), world.path("aside")).unwrap();
+    fs::write(world.path("HOME/new-copy"), "").unwrap();
+    world.start();
+    world.attest();
+    world.check();
+    world.stop();
+    world.check();
+
+    // After a clean stop, it knows.
+    land_stray_commit(&world, "stray");
+    assert!(world.run("log fsck HOME").stdout.contains("create the file new-copy"));
+    assert!(!world.launch("HOME").wait().success());
+    assert!(fs::read_to_string(world.path("HOME/last-stop")).unwrap().contains("create the file new-copy"));
+}
+
+#[test]
+fn a_later_receipt_makes_a_restore_follow_the_copy_although_its_checkpoint_is_behind() {
+    let (mut world, receipt) = overtake_a_clone();
+    world.stop();
+    land_stray_commit(&world, "stray");
+    assert_rejoin_advises_a_new_copy(&world);
+
+    fs::write(world.path("astray.jurat"), receipt).unwrap();
+    let restored = world.run("council rejoin HOME --accept-risk --reach astray.jurat");
+    assert!(restored.success().stderr.contains("proves that the log forked"), "{restored:?}");
+    world.start();
+    let index = |file| submit(world.http(), file, true).unwrap().json()["index"].as_u64().unwrap();
+    assert!(index("astray") + 1 < index("later"));
 }
 
 #[test]

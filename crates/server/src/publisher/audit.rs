@@ -41,7 +41,7 @@ pub struct CopyReport {
     pub findings: Vec<(String, String)>,
     /// The size of the copy, if it is ahead of the stored log. Its last bundles are then only known to exist.
     pub ahead: Option<u64>,
-    /// True if the checkpoint is missing, damaged or another writer's, so that nothing was compared or may be written.
+    /// True if the checkpoint is missing or damaged, or the copy is another writer's, so that nothing was compared or may be written.
     pub is_unusable: bool,
 }
 
@@ -144,6 +144,12 @@ impl Audit {
                 });
             }
         };
+        let found =
+            source.compare(|name| Ok(self.fetch(&[name.into()])?.pop().and_then(|file| file.content)));
+        if let Err(fork @ PublishError::Forked) = found {
+            let findings = vec![("decisions".into(), fork.to_string())];
+            return Ok(CopyReport { findings, is_unusable: true, ..report });
+        }
         report.ahead = ahead.map(TreeSize::value);
         if shown < own.size() {
             report.findings.push((CHECKPOINT.into(), Fault::Outdated.to_string()));

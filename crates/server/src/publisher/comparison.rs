@@ -3,11 +3,14 @@
 use std::cell::RefCell;
 
 use jurat_engine::Cosigners;
-use jurat_log::{Checkpoint, Note, TreeSize};
+use jurat_log::{Note, TreeSize};
 use jurat_member::CouncilHistory;
 
 use super::{CHECKPOINT, HISTORY, place::PublishError, source::Source};
-use crate::{batches::last_decided, salvage::certified_checkpoint};
+use crate::{
+    batches::{last_decided, last_decided_below},
+    salvage::certified_checkpoint,
+};
 
 /// The state of a copy that is not ahead of its node.
 pub(super) enum Found {
@@ -42,16 +45,31 @@ impl Source {
         {
             return Ok(Found::Checkpoint(size, None));
         }
-        shown.iter().try_for_each(|shown| self.check_contains(shown))?;
+        if let Some(shown) = &shown
+            && !self.has(shown)?
+        {
+            return Err(PublishError::Behind(shown.size()));
+        }
 
         // Decisions are public before the checkpoint is, and a restore takes them too.
         let reading = RefCell::new((read, Ok(())));
-        let original = last_decided(shown.as_ref(), |path, _| {
+        let get = |path: &str, _| {
             let (read, outcome) = &mut *reading.borrow_mut();
             read(path).map_err(|error| *outcome = Err(error)).ok()?
-        });
+        };
+        let original = last_decided(shown.as_ref(), get);
         let decided = original.as_ref().and_then(|note| certified_checkpoint(note, history));
-        decided.iter().try_for_each(|decided| self.check_contains(decided))?;
+        if let Some(decided) = &decided
+            && !self.has(decided)?
+        {
+            // A synchronous node has released only what the copy had, so another batch in its place came after a rollback.
+            let released = self.log.latest_checkpoint()?.map_or(0, |(size, _)| size.value());
+            let rival = last_decided_below(released, shown.as_ref(), get);
+            return Err(match rival.and_then(|note| certified_checkpoint(&note, history)) {
+                Some(rival) if self.is_exclusive && !self.has(&rival)? => PublishError::Forked,
+                _ => PublishError::Behind(decided.size()),
+            });
+        }
         reading.into_inner().1?;
 
         Ok(match (shown, decided) {
@@ -60,9 +78,5 @@ impl Source {
             (None, Some(_)) => Found::Decisions,
             (None, None) => Found::Nothing,
         })
-    }
-
-    fn check_contains(&self, checkpoint: &Checkpoint) -> Result<(), PublishError> {
-        if self.has(checkpoint)? { Ok(()) } else { Err(PublishError::Behind(checkpoint.size())) }
     }
 }

@@ -155,6 +155,12 @@ pub(super) enum PublishError {
     )]
     Behind(TreeSize),
     #[error(
+        "the published copy has gone back, and has a clone's decisions in the place of entries for which this node has \
+         issued receipts. Stop the clone, move the copy aside, create the file new-copy in the node's directory, and \
+         start the node: docs/recovery.md, \"A new copy\""
+    )]
+    Forked,
+    #[error(
         "another node with this log's key has taken over the published copy, and has replaced this node's {0}, for \
          which no receipt was issued. If that clone is running, leave this node stopped; otherwise restore a backup: \
          docs/recovery.md, \"A solo log\""
@@ -178,7 +184,7 @@ impl PublishError {
 
     /// Returns true if another node has the copy, so that this one must sign nothing more.
     pub(super) const fn is_fatal(&self) -> bool {
-        matches!(self, Self::Behind(_) | Self::Evicted(_))
+        matches!(self, Self::Behind(_) | Self::Forked | Self::Evicted(_))
     }
 
     /// Returns the delay that the place requests before the next attempt.

@@ -32,7 +32,7 @@ use std::{
 
 use jurat_crypto::Digest;
 use jurat_log::{
-    Checkpoint, Entry, LeafIndex, PrivateCommitment, TileCoord,
+    Checkpoint, Entry, LeafIndex, Note, PrivateCommitment, TileCoord,
     internal::{Erasure, Tombstone},
     leaf_hash,
 };
@@ -176,7 +176,12 @@ impl World {
                 assert!(self.ordered.contains(&index.value()), "entry {index} is withheld without an order");
             }
             if let Some(error) = failure.filter(PublishError::is_fatal) {
-                if self.cloud.state().has_stray_commit && node.acknowledged() == self.receipts.len() {
+                let is_rightful = node.acknowledged() == self.receipts.len();
+                assert!(
+                    is_rightful || !matches!(error, PublishError::Forked),
+                    "a clone is told to start a new copy"
+                );
+                if self.cloud.state().has_stray_commit && is_rightful {
                     self.stopped = Some((node, error.to_string()));
                 }
                 continue;
@@ -344,13 +349,23 @@ impl World {
         );
     }
 
+    /// Returns true if `rejoin` would advise a new copy: this one can't be read, or it contradicts the node without showing a
+    /// checkpoint of its own branch. Like `rejoin`, this knows nothing of the receipts.
+    fn needs_new_copy(&self, node: &Node) -> bool {
+        let Ok(last) = self.read(|log| log.receipts().map(|_| log.checkpoint.to_text())) else { return true };
+        let mut pairs = self.branches[last.as_str()].iter().zip(&node.batches);
+        let is_continued = pairs.all(|(copied, own)| copied.checkpoint == own.checkpoint);
+        let shown = self.cloud.state().files.get(CHECKPOINT).and_then(|note| Note::parse(note).ok());
+        let is_own = |shown: Note| node.batches.iter().any(|own| own.checkpoint.to_text() == *shown.text());
+        !is_continued && shown.is_none_or(is_own)
+    }
+
     /// Does what the problems ask of an operator.
     fn follow_advice(&mut self) {
         self.cloud.state().read_only.clear();
         self.idle(2);
-        // `rejoin` refuses a copy that can't be read, or that lacks the node's receipts, and advises a new one.
-        if let Some((mut node, _)) = self.stopped.take()
-            && self.loss().is_some()
+        if let Some((mut node, advice)) = self.stopped.take()
+            && (advice.contains("new-copy") || self.needs_new_copy(&node))
         {
             self.note("the operator moves the copy aside, and starts a new one".into());
             self.cloud.state().replace_all(&Files::new());

@@ -176,8 +176,16 @@ impl Publisher {
         self.comparison.rollback = None;
 
         let outcome = self.publish_among_others(tasks, stop);
-        if matches!(outcome, Err(PublishError::OtherHistory(_))) {
-            self.compare(replication, tasks, stop)?;
+        match outcome {
+            Err(PublishError::OtherHistory(_)) => self.compare(replication, tasks, stop)?,
+            // The node stops in any case, but a fork needs other advice.
+            Err(PublishError::Behind(_)) => {
+                let found = self.source.compare(|name| self.place.read(name, &self.progress, tasks, stop));
+                if matches!(found, Err(PublishError::Forked)) {
+                    return Err(PublishError::Forked);
+                }
+            }
+            _ => {}
         }
         outcome
     }

@@ -70,19 +70,14 @@ impl Published {
     }
 
     /// Returns the checkpoint that the copy shows, unverified.
-    fn checkpoint(&self) -> Option<Checkpoint> {
+    pub(crate) fn checkpoint(&self) -> Option<Checkpoint> {
         let note = Note::parse(&self.get("checkpoint", MAX_NOTE_BYTES).ok()??).ok()?;
         Checkpoint::parse(note.text()).ok()
     }
 
-    /// Returns the size of that checkpoint. The copy's decisions may go further.
-    pub(crate) fn shown_size(&self) -> Option<TreeSize> {
-        self.checkpoint().map(|shown| shown.size())
-    }
-
     /// Compares the copy's end with a change of the council. A missing or unreadable copy ends before it.
     pub(crate) fn compare_end(&self, step: &EpochStep) -> Ordering {
-        if self.shown_size() > Some(step.size) {
+        if self.checkpoint().is_some_and(|shown| shown.size() > step.size) {
             return Ordering::Greater;
         }
         let last_change = self.history().and_then(|history| history.steps().last().map(|last| last.size));

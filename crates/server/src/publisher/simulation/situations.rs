@@ -222,7 +222,9 @@ fn a_new_copy_keeps_all_receipts_after_a_clones_commit_has_met_a_rollback() {
         world.roll_back();
         world.cloud.state().late.push(("decisions/0".into(), commit));
         world.settle();
-        assert!(world.cloud.state().trace.iter().any(|line| line.contains("moves the copy aside")));
+        let trace = world.cloud.state().trace.join("\n");
+        assert!(trace.contains("moves the copy aside"));
+        assert_eq!(trace.contains("this node has issued receipts"), is_overtaken);
         assert_eq!(world.loss(), None);
     }
 }

@@ -6,11 +6,11 @@ use jurat_api::{
     internal::{RedactedEntry, counts},
     time::rfc3339,
 };
-use jurat_log::{BatchStamp, Checkpoint, LeafIndex, TreeSize, internal::is_reason};
+use jurat_log::{BatchStamp, LeafIndex, TreeSize, internal::is_reason};
 use jurat_member::{CouncilHistory, internal::Absence};
 use jurat_server::{
-    Config, NodeFiles, RunError,
-    internal::{LastBackup, NewCopy, Restored, Salvage, Withheld, has_other_date, read_redactions},
+    Config, NodeFiles,
+    internal::{LastBackup, NewCopy, Restored, Salvage, Withheld, read_redactions},
 };
 use jurat_verify::Source;
 
@@ -143,6 +143,7 @@ impl Restoration {
                 Err(failure) if copy.check().is_ok() => output.complain(&format!("warning: {failure}")),
                 Err(_) => {}
             }
+            let mut released = remains.checkpoints.clone();
             match remains
                 .add_published(copy, history)
                 .and_then(|log| log.map(|log| Ok((log, copy.withheld_in(log)?))).transpose())
@@ -150,17 +151,15 @@ impl Restoration {
                 Ok(Some((log, withheld))) => {
                     copied = log.size();
                     // A synchronous writer issues no receipt before the copy shows its checkpoint.
-                    let acknowledged = copy.shown_size().filter(|_| node.is_synchronous).unwrap_or(copied);
-                    let branch =
-                        files.map(|files| Divergence::find(config, files, log, acknowledged, &withheld));
-                    let branch = branch.transpose()?.flatten();
-                    let is_redated = match files {
-                        Some(files) if branch.is_none() && node.is_synchronous => {
-                            has_redated(config, files, &log.checkpoint).map_err(Failure::unreachable)?
-                        }
-                        _ => false,
+                    released.extend(if node.is_synchronous {
+                        copy.checkpoint()
+                    } else {
+                        Some(log.checkpoint.clone())
+                    });
+                    let find = |files| {
+                        Divergence::find(config, files, log, &released, &withheld, node.is_synchronous)
                     };
-                    remains.abandons_own_log |= is_redated;
+                    let branch = files.map(find).transpose()?.flatten();
                     if let Some(branch) = branch {
                         if branch.was_served || !node.is_synchronous {
                             losses.push(FORKED.into());
@@ -234,14 +233,6 @@ impl Restoration {
         withhold_also(self.withheld.clone(), config)?;
         record_backup(config, self.backed_up)
     }
-}
-
-/// Returns true if a node has its copy's last entries from a batch of its own, as a clone may, and has served nothing
-/// later. Its roots are the copy's, but its dates are not, so it must follow the copy.
-fn has_redated(config: &Config, files: &NodeFiles, copied: &Checkpoint) -> Result<bool, RunError> {
-    let Some(own) = Salvage::replayed_log(config, files)? else { return Ok(false) };
-    let served = own.latest_checkpoint()?.map_or(TreeSize::EMPTY, |(size, _)| size);
-    Ok(served <= copied.size() && copied.size() <= own.head().size && has_other_date(&own, copied)?)
 }
 
 /// Returns the line about a copy that is missing. Fails unless the operator has asked for a new one.
