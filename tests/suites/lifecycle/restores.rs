@@ -105,6 +105,8 @@ fn a_clones_stray_commit_costs_no_receipt() {
         land_stray_commit(&world, folder);
         assert_rejoin_advises_a_new_copy(&world);
     }
+    let checked = world.run("log fsck HOME");
+    assert!(checked.code == Some(1) || checked.stderr.contains("its end was not compared"), "{checked:?}");
     fs::remove_file(world.path(COPY).join("checkpoint")).unwrap();
     assert_rejoin_advises_a_new_copy(&world);
 
@@ -121,6 +123,36 @@ fn a_clones_stray_commit_costs_no_receipt() {
     assert!(world.run("log fsck HOME").stdout.contains("create the file new-copy"));
     assert!(!world.launch("HOME").wait().success());
     assert!(fs::read_to_string(world.path("HOME/last-stop")).unwrap().contains("create the file new-copy"));
+
+    // Neither a backup nor an asynchronous node takes the decisions for receipts.
+    world.run("backup HOME forked").success();
+    let settings = fs::read_to_string(world.path("HOME/node.toml")).unwrap();
+    fs::write(world.path("HOME/node.toml"), settings.replace("synchronous = true", "synchronous = false"))
+        .unwrap();
+    assert_rejoin_advises_a_new_copy(&world);
+    world.replace("HOME", "forked");
+    assert_rejoin_advises_a_new_copy(&world);
+}
+
+#[test]
+fn a_snapshot_that_has_repeated_an_entry_follows_its_longer_copy() {
+    let mut world = World::new();
+    world.reconfigure("synchronous = true", "synchronous = false");
+    world.stop();
+    world.replace("snapshot", "HOME");
+    world.start();
+    assert_eq!(submit(world.http(), "repeated", true).unwrap().status, 200);
+    play(&mut world, &["withdraw"]);
+    world.stop();
+
+    world.replace("HOME", "snapshot");
+    world.set_disk(Disk::Unmounted);
+    world.start();
+    assert_eq!(submit(world.http(), "repeated", true).unwrap().status, 200);
+    world.stop();
+    world.set_disk(Disk::Sound);
+    world.restore();
+    world.check();
 }
 
 #[test]

@@ -20,7 +20,11 @@ use jurat_store::{DataDir, Journal, LogError, LogStore, StdFs};
 use jurat_verify::Source;
 
 use self::pool::Pool;
-pub(crate) use self::{divergence::Divergence, plan::Plan, published::Published};
+pub(crate) use self::{
+    divergence::{CopiedBranch, Divergence},
+    plan::Plan,
+    published::Published,
+};
 use crate::{
     Failure, names,
     shared::{

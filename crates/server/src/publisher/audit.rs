@@ -146,11 +146,15 @@ impl Audit {
         };
         let found =
             source.compare(|name| Ok(self.fetch(&[name.into()])?.pop().and_then(|file| file.content)));
-        if let Err(fork @ PublishError::Forked) = found {
-            let findings = vec![("decisions".into(), fork.to_string())];
-            return Ok(CopyReport { findings, is_unusable: true, ..report });
-        }
-        report.ahead = ahead.map(TreeSize::value);
+        let decided = match found {
+            Err(PublishError::Behind(size)) if size > source.log.head().size => Some(size),
+            Err(fork @ (PublishError::Forked | PublishError::Behind(_))) => {
+                let findings = vec![("decisions".into(), fork.to_string())];
+                return Ok(CopyReport { findings, is_unusable: true, ..report });
+            }
+            _ => None,
+        };
+        report.ahead = ahead.or(decided).map(TreeSize::value);
         if shown < own.size() {
             report.findings.push((CHECKPOINT.into(), Fault::Outdated.to_string()));
         }

@@ -156,8 +156,9 @@ pub(super) enum PublishError {
     Behind(TreeSize),
     #[error(
         "the published copy has gone back, and has a clone's decisions in the place of entries for which this node has \
-         issued receipts. Stop the clone, move the copy aside, create the file new-copy in the node's directory, and \
-         start the node: docs/recovery.md, \"A new copy\""
+         issued receipts. Stop the clone. If it has issued receipts too, run 'jurat council rejoin' with its latest in \
+         --reach; otherwise move the copy aside, create the file new-copy in the node's directory, and start the node: \
+         docs/recovery.md, \"A new copy\""
     )]
     Forked,
     #[error(

@@ -220,7 +220,8 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     output.result(&report, || describe(&report, matches!(copy, Some(Err(_)))));
     if let (true, [finding]) = (is_unusable, &report.findings[..]) {
         return Err(Failure::False(format!(
-            "the synchronous copy was not compared: checkpoint: {}",
+            "the synchronous copy was not compared: {}: {}",
+            finding.path.file_name().unwrap_or_default().display(),
             finding.problem
         )));
     }

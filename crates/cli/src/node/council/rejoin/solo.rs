@@ -24,7 +24,7 @@ use crate::{
         advice::quoted,
         confirmation::confirm,
         output::Output,
-        remains::{Divergence, Plan, Published, Remains},
+        remains::{CopiedBranch, Divergence, Plan, Published, Remains},
     },
 };
 
@@ -36,6 +36,9 @@ const FORKED: &str = "lost: the entries that this node took after it fell behind
 const MAY_HAVE_GROWN: &str = "warning: if this log has grown into a council since, this command forks it: name a member with --council";
 const IF_UNREADABLE: &str = "nothing was changed. Try again, name another copy with --reach, or start a new copy: \
     docs/recovery.md, \"A solo log\"";
+const SOURCES_HAVE_FORKED: &str = "the log has forked, and nothing was changed: the backup, the published copy and the \
+    sources in --reach contradict each other. Leave out those of the branch that you give up. If the copy is one, start a \
+    new copy, and repeat this: docs/recovery.md, \"A new copy\"";
 const IF_GROWTH_IS_MISSING: &str = "the partners may need it to become members: mount its disk, or correct publish.to. If \
     they are members already, name the URL of one with --council, or a later receipt with --reach";
 const GROWTH_IS_INCOMPLETE: &str = "the copy lacks entries of the solo period: name the URL of a partner that is a \
@@ -143,24 +146,18 @@ impl Restoration {
                 Err(failure) if copy.check().is_ok() => output.complain(&format!("warning: {failure}")),
                 Err(_) => {}
             }
-            let mut released = remains.checkpoints.clone();
+            let named = remains.checkpoints.clone();
             match remains
                 .add_published(copy, history)
                 .and_then(|log| log.map(|log| Ok((log, copy.withheld_in(log)?))).transpose())
             {
                 Ok(Some((log, withheld))) => {
                     copied = log.size();
-                    // A synchronous writer issues no receipt before the copy shows its checkpoint.
-                    released.extend(if node.is_synchronous {
-                        copy.checkpoint()
-                    } else {
-                        Some(log.checkpoint.clone())
-                    });
-                    let find = |files| {
-                        Divergence::find(config, files, log, &released, &withheld, node.is_synchronous)
-                    };
-                    let branch = files.map(find).transpose()?.flatten();
-                    if let Some(branch) = branch {
+                    let is_synchronous = node.is_synchronous;
+                    let copy =
+                        CopiedBranch { log, files: copy, history, withheld: &withheld, is_synchronous };
+                    let branch = files.map(|files| Divergence::find(config, files, &copy, &named));
+                    if let Some(branch) = branch.transpose()?.flatten() {
                         if branch.was_served || !node.is_synchronous {
                             losses.push(FORKED.into());
                         }
@@ -194,6 +191,9 @@ impl Restoration {
         if let Some(missed) = plan.missed
             && (remains.abandons_own_log || !Salvage::has_journal(config))
         {
+            if published.is_some() && remains.have_forked() {
+                return Err(Failure::Unreachable(SOURCES_HAVE_FORKED.into()));
+            }
             let size = counts::entries(plan.size());
             return Err(Failure::Unreachable(format!(
                 "the log has {size}, and {}",
