@@ -193,7 +193,7 @@ fn a_flipped_bit_in_the_list_withholds_no_other_entry() {
         let damage =
             |world: &World| (world.cloud.state().files["api/v1/redactions"] != sound).then(String::new);
         assert_eq!(world.wait(PASS, damage), None);
-        assert_eq!(Vec::from_iter(world.nodes[0].withheld().0.into_keys()), [index(2)]);
+        assert_eq!(world.nodes[0].withheld().0.into_keys().collect::<Vec<_>>(), [index(2)]);
     }
 }
 
