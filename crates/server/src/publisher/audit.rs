@@ -15,9 +15,9 @@ use super::{
     CHECKPOINT, PAGE, Place,
     commit::{Committed, Committer, Start},
     inspection::{FILES_AT_ONCE, Fault, PAGES, versions_of, with_twin},
-    list::{LIST, rows_in},
     offline::Offline,
     place::{Fetched, PublishError, tile_at},
+    redaction_list::{LIST, rows_in},
     source::Source,
     upkeep::Upkeep,
 };

@@ -23,8 +23,8 @@ use tracing::debug;
 
 use super::{
     HISTORY, PAGE,
-    list::is_current,
     place::{Fetched, File, PublishError, Writer, tile_at},
+    redaction_list::is_current,
     redactions::Applied,
     source::{Source, end_of_run},
     tip::{Tip, Void, file_of},

@@ -13,8 +13,8 @@ use jurat_store::LogError;
 use super::{
     CHECKPOINT, HISTORY, PAGE,
     commit::{Committed, has_same_entries},
-    list::{LIST, has_rows, is_list},
     place::{Fetched, PublishError, Writer, tile_at},
+    redaction_list::{LIST, has_rows, is_list},
     source::Source,
     tip::{Void, file_of},
 };

@@ -12,8 +12,8 @@ use jurat_log::{
 use tracing::warn;
 
 use super::{
-    list::{LIST, Rows, is_current, is_list, legible_rows_in, list_of, rows_in},
     place::{Fetched, PublishError, Writer},
+    redaction_list::{LIST, Rows, is_current, is_list, legible_rows_in, list_of, rows_in},
     source::{Source, There},
 };
 use crate::redactions::Withheld;

@@ -195,7 +195,7 @@ fn is_binary(name: &str) -> bool {
 
 fn kind_of(name: &str) -> header::HeaderValue {
     match name {
-        "api/v1/council" | super::list::LIST | "photos/signers" => JSON,
+        "api/v1/council" | super::redaction_list::LIST | "photos/signers" => JSON,
         "verify.html" => HTML,
         name if is_binary(name) || (name.starts_with("photos/") && !name.ends_with("/runs")) => OCTETS,
         _ => TEXT,

@@ -46,8 +46,8 @@ use self::{
 };
 use super::{
     CHECKPOINT,
-    list::{LIST, rows_in},
     place::{PublishError, tile_at},
+    redaction_list::{LIST, rows_in},
 };
 
 /// Number of operations for one seed.

@@ -216,7 +216,8 @@ impl Publisher {
                 rollback.run(&checkpoint);
             }
             if self.comparison.is_strict
-                && let Some(list) = self.place.read(super::list::LIST, &self.progress, tasks, stop)?
+                && let Some(list) =
+                    self.place.read(super::redaction_list::LIST, &self.progress, tasks, stop)?
             {
                 self.source.recall_withholdings(&list)?;
             }

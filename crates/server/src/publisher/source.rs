@@ -17,9 +17,9 @@ use tokio::sync::watch;
 use super::{
     CHECKPOINT, HISTORY, PAGE, STORED,
     decisions::OpenFile,
-    list::Rows,
     photos::PhotoFiles,
     place::{File, PublishError, Writer},
+    redaction_list::Rows,
     redactions::Applied,
     tip::has_other_date,
 };

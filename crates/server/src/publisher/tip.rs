@@ -9,8 +9,8 @@ use jurat_store::{LogError, LogReader};
 
 use super::{
     CHECKPOINT,
-    list::LIST,
     place::{Fetched, PublishError, Writer},
+    redaction_list::LIST,
     source::Source,
 };
 use crate::batches::{PUBLISHED_BATCHES, StoredBatch, published_path, read_run};

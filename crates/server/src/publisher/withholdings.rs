@@ -8,8 +8,8 @@ use tracing::warn;
 
 use super::{
     inspection::FILES_AT_ONCE,
-    list::rows_in,
     place::{PublishError, Writer},
+    redaction_list::rows_in,
     source::Source,
     tip::Tip,
 };

@@ -15,7 +15,7 @@ use crate::{
     publisher::{
         CHECKPOINT,
         bucket_reader::unless_shadow,
-        list::{LIST, rows_in},
+        redaction_list::{LIST, rows_in},
     },
     redactions::Withheld,
     salvage::{LogCopy, LogEnd, Survey, certified_checkpoint},
