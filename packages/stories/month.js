@@ -123,14 +123,14 @@ export class Month extends Stage {
       this.expect((await night(files, "newest")) === "skip", "the erased entry's files must be skipped", "");
     }
 
-    // A node that serves no proofs changes nothing about that, and a colleague's statement still outlives a withdrawal.
+    // Without proofs too, an erased photo stops no other, and a colleague's statement outlives a withdrawal.
     await this.publish("night", ["photo", "tiny"], "command");
     this.expect((await night(["photo", "tiny"], "unproven", "proofless")) !== "skip", "the size must stand", "");
     for (const own of this.model.statements.filter(({ key }) => key === "cms")) await this.regret(own);
     await this.publish("night", ["photo", "small"], "command");
     this.expect((await night(["photo", "small"], "again", "proofless")) !== "skip", "the file must stand", "");
 
-    // The packages then search the tiles, where a colleague's withheld withdrawal must not pass for none.
+    // Without proofs, the packages search the tiles, where a colleague's withheld withdrawal must not pass for none.
     if (client === "command") return;
     const colleagues = this.model.statements.findLast(({ key }) => key === "night");
     for (const statement of this.model.statements) await this.regret(statement);

@@ -63,7 +63,7 @@ impl Source {
             && !self.has(decided)?
         {
             // A synchronous node has released only what the copy had, so another batch in its place came after a rollback.
-            // That batch got no receipt if the copy's checkpoint is still this node's.
+            // Without the copy's checkpoint, nothing suggests that the other batch got no receipt.
             let released = self.log.latest_checkpoint()?.map_or(0, |(size, _)| size.value());
             let rival = last_decided_below(released, shown.as_ref(), get);
             return Err(match rival.and_then(|note| certified_checkpoint(&note, history)) {
