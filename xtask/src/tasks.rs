@@ -288,6 +288,7 @@ pub(crate) fn packages_beside(builds: Vec<Step>) -> Vec<Step> {
         Step::new("browser", with_binary("npm --prefix packages test --workspace page")).without_skipping(),
         Step::new("stories", stories()),
         Step::new("several nodes", in_both_packages("nodes")),
+        Step::new("old keys", in_both_packages("old-keys")),
         Step::new("requests", in_both_packages("requests")),
         // A step on one core waits for the background, and so for the altered receipts.
         with_cases("JavaScript", "npm --prefix packages test --workspace js").on_one_core(),

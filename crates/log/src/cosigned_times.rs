@@ -1,11 +1,14 @@
-//! The times that a council's cosignatures prove. The batch time proves none, since the primary chooses it.
+//! The times that a council's cosignatures prove. The batch time alone proves none, since the primary chooses it.
 
 use alloc::{
     collections::{BTreeMap, BTreeSet},
     vec::Vec,
 };
 
-use crate::{Endorsement, Policy, UnixMillis, UnixSeconds, council_faults};
+use crate::{BatchStamp, Endorsement, Policy, UnixMillis, UnixSeconds, council_faults};
+
+/// Time by which a batch may be dated ahead of the clock of an honest member that votes for it, in milliseconds.
+pub const MAX_BATCH_LEAD: u64 = 30_000;
 
 /// Bounds that hold whenever the clocks of the honest members are right: one of any f + 1 members is honest.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -18,12 +21,15 @@ pub struct CosignedTimes {
 }
 
 impl CosignedTimes {
-    /// Returns the bounds of a checkpoint that the policy accepted, if more than f members have dated it.
+    /// Returns the bounds of an accepted checkpoint, if more than f of the policy's members have dated it.
+    ///
+    /// The policy may be that of a later epoch than the checkpoint's. Only the members that have kept their keys count then.
     #[must_use]
     pub fn of(endorsement: &Endorsement, policy: &Policy) -> Option<Self> {
         let origin = endorsement.checkpoint.origin();
-        let witnesses = policy.witnesses().iter().map(|witness| witness.vkey.name());
-        let members: BTreeSet<_> = witnesses.filter(|name| policy.is_member(name, origin)).collect();
+        let witnesses = policy.witnesses().iter().map(|witness| &witness.vkey);
+        let keys: Vec<_> = witnesses.filter(|key| policy.is_member(key.name(), origin)).collect();
+        let members: BTreeSet<_> = keys.iter().map(|key| key.name()).collect();
         let seats = policy.log_members(origin.as_str()).max(members.len());
         // A policy that relies on outside witnesses may name just one member of a larger council.
         if seats == 1 && !endorsement.extensions_agreed {
@@ -33,12 +39,13 @@ impl CosignedTimes {
         // A member that cosigns with keys of two types still has one clock.
         let mut dates = BTreeMap::new();
         for cosigner in &endorsement.cosigners {
-            if cosigner.time != UnixSeconds::UNDATED && members.contains(cosigner.vkey.name()) {
+            if cosigner.time != UnixSeconds::UNDATED && keys.contains(&&cosigner.vkey) {
                 let date = dates.entry(cosigner.vkey.name()).or_insert(u64::MAX);
                 *date = cosigner.time.value().min(*date);
             }
         }
-        Self::of_dates(dates.into_values().collect(), council_faults(seats))
+        let times = Self::of_dates(dates.into_values().collect(), council_faults(seats))?;
+        Some(Self { no_later_than: times.no_later_than.max(earliest_date(endorsement)), ..times })
     }
 
     fn of_dates(mut seconds: Vec<u64>, faults: usize) -> Option<Self> {
@@ -49,6 +56,19 @@ impl CosignedTimes {
             no_later_than: millis(seconds.get(faults)?.saturating_add(1)),
             as_of: millis(*seconds.iter().nth_back(faults)?),
         })
+    }
+}
+
+/// Returns the earliest time at which an honest member can have voted for a checkpoint's batch, in whole seconds.
+///
+/// Once f + 1 keys of an epoch have leaked, they can give a genuine checkpoint any date. It takes a whole quorum to
+/// change its batch time.
+fn earliest_date(endorsement: &Endorsement) -> UnixMillis {
+    match BatchStamp::of(&endorsement.checkpoint) {
+        Ok(Some(stamp)) if endorsement.extensions_agreed => {
+            UnixMillis(stamp.time.0.saturating_sub(MAX_BATCH_LEAD) / 1000 * 1000)
+        }
+        _ => UnixMillis(0),
     }
 }
 

@@ -75,7 +75,7 @@ mod witness_client;
 #[doc(hidden)]
 pub mod internal {
     pub use crate::attribution::{WITHDRAWAL_TYPE, fingerprint, key_and_payload, withdrawal_subject};
-    pub use crate::cosigned_times::CosignedTimes;
+    pub use crate::cosigned_times::{CosignedTimes, MAX_BATCH_LEAD};
     pub use crate::subject_trie::{
         SubjectRow, SubjectRows, SubjectTop, SubjectTrie, TrieNode, prove_subject,
     };

@@ -1,5 +1,6 @@
 //! The signatures that count: always the same, or those of the members of the checkpoint's epoch.
 
+mod recency;
 mod verified_notes;
 
 use std::{
@@ -14,6 +15,7 @@ use jurat_log::{
 };
 use jurat_pbft::Epoch;
 
+pub use self::recency::Recency;
 use self::verified_notes::VerifiedNotes;
 use crate::{Failure, Source, advice::Advice, secrets::without_values, witnesses::Witnesses};
 

@@ -16,6 +16,10 @@ pub struct DatedBy {
     pub operator: Option<String>,
     /// The outside witnesses that the reader demands, and that have cosigned.
     pub witnesses: Vec<WitnessDate>,
+    /// Present and true if the time up to which a pack or a proof holds is the word of a council that has changed since.
+    /// Its former members could have chosen any time.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub former_members: bool,
 }
 
 /// An outside witness's own date.
@@ -70,21 +74,28 @@ impl DatedBy {
         // A council's date takes the clocks of at least two members.
         let is_alone = times.is_some() && members.len() == 1;
         let operator = if is_alone { members.pop_first().map(Into::into) } else { None };
-        Self { operator, witnesses }
+        Self { operator, witnesses, former_members: false }
     }
 
     /// Describes them for people, in labelled lines below the date. A council's date without witnesses needs none.
     pub fn lines(&self) -> Vec<(&'static str, String)> {
-        let operator =
-            self.operator.iter().map(|name| ("dated by", format!("one operator alone, {}", shortened(name))));
-        operator.chain(self.witnesses.iter().map(|witness| ("witnessed", witness.words()))).collect()
+        let mut lines = Vec::new();
+        if let Some(name) = &self.operator {
+            lines.push(("dated by", format!("one operator alone, {}", shortened(name))));
+        }
+        if self.former_members {
+            lines.push(("dated by", "former members: the council has changed since".into()));
+        }
+        lines.extend(self.witnesses.iter().map(|witness| ("witnessed", witness.words())));
+        lines
     }
 
     /// Like [`lines`](Self::lines), as clauses that continue a sentence about the date. Each begins with a comma.
     pub fn clauses(&self) -> String {
         let operator = self.operator.iter().map(|name| format!(", on the word of {} alone", shortened(name)));
         let witnesses = self.witnesses.iter().map(|witness| format!(", witnessed {}", witness.words()));
-        operator.chain(witnesses).collect()
+        let former = self.former_members.then(|| ", on the word of former members".into());
+        operator.chain(former).chain(witnesses).collect()
     }
 }
 

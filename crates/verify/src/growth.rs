@@ -12,13 +12,10 @@ use crate::{
     report::Report,
 };
 
-/// The reason why the latest checkpoint of a source proves no time.
-pub(crate) const BEFORE_COUNCIL: &str = "the source shows the log only from before its council took over, which is one \
-    operator's word; try another node or a newer copy";
-
 impl Anchor {
     /// Returns the name of the operator who alone signed a checkpoint, if the log has grown into a council since.
-    pub(crate) fn sole_operator(&self, checkpoint: &Checkpoint) -> Option<&str> {
+    #[doc(hidden)]
+    pub fn sole_operator(&self, checkpoint: &Checkpoint) -> Option<&str> {
         Some(self.history()?.sole_operator(checkpoint.size())?.member.name.as_str())
     }
 

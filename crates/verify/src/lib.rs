@@ -102,7 +102,7 @@ pub mod internal {
     pub use crate::{
         account::json::AccountShown,
         advice::Advice,
-        anchor::{FailedCheck, Rule, Signers, checkpoint, first_conflict, parse_history},
+        anchor::{FailedCheck, Recency, Rule, Signers, checkpoint, first_conflict, parse_history},
         assessment::{Assessment, Holds},
         dated_by::dated_by,
         lookup::{
@@ -110,7 +110,7 @@ pub mod internal {
             describe_federation,
         },
         replay::{Refusal, Replayed},
-        report::{Conclusion, Report, as_of, cosigner_name, no_later_than},
+        report::{Conclusion, Report, cosigner_name, no_later_than},
         search::{Matches, What},
         tiles::{
             Layout, OpenedLog, Tiles, proof_failure, prove_failure,

@@ -40,7 +40,7 @@ use self::{
 use crate::{
     Anchor, DatedBy, Failure, Statement,
     advice::Advice,
-    anchor::checkpoint,
+    anchor::{Recency, checkpoint},
     dated_by::Date,
     replay::Replayed,
     search::Search,
@@ -73,8 +73,10 @@ pub struct Lookup {
     pub node: Node,
     keys: Keys,
     search: RefCell<Search>,
-    /// The time for which the members vouch, if their signatures were checked.
+    /// The time for which the present members vouch, if their signatures were checked.
     pub(crate) as_of: Option<UnixMillis>,
+    /// The reason why the checkpoint is not fresh, if only an ended epoch vouches for it.
+    superseded: Option<&'static str>,
     /// The size that the log is known to have, from the checkpoints of all nodes.
     target: u64,
     /// Number of answers so far that the source has refused, withheld or failed to prove.
@@ -115,11 +117,11 @@ impl Lookup {
 
     fn at(tiles: Tiles, node: Node, note: &Note, anchor: Option<&Anchor>) -> Result<Self, Failure> {
         let log = OpenedLog::new(tiles, note, note.clone())?;
-        let endorsed = anchor.map(|anchor| anchor.endorse(&log.note)).transpose()?;
-        // A former sole operator could give its last checkpoint a fresh date, and so hide the council's entries.
-        let is_outgrown = anchor.is_some_and(|anchor| anchor.sole_operator(&log.checkpoint).is_some());
-        let as_of = if is_outgrown { None } else { endorsed.and_then(|(_, times)| Some(times?.as_of)) };
-        Ok(Self::new(log, node, as_of))
+        let recency = match anchor {
+            Some(anchor) => anchor.recency(&anchor.endorse(&log.note)?.0),
+            None => Recency::default(),
+        };
+        Ok(Self { superseded: recency.superseded, ..Self::new(log, node, recency.by_present_council()) })
     }
 
     fn new(log: OpenedLog, node: Node, as_of: Option<UnixMillis>) -> Self {
@@ -129,6 +131,7 @@ impl Lookup {
             claims: Claims::Partial(Seen::default()),
             node,
             as_of,
+            superseded: None,
             search: RefCell::default(),
             bundle: RefCell::default(),
             bundles: Arc::default(),
@@ -241,6 +244,9 @@ impl Lookup {
 
     /// Returns a warning if the checkpoint's date doesn't show that it is recent.
     pub fn staleness(&self, now: UnixMillis) -> Option<String> {
+        if let Some(reason) = self.superseded {
+            return Some(reason.into());
+        }
         let is_stale = is_stale(self.as_of?, now);
         let as_of = self.as_of().filter(|_| is_stale)?;
         let fault = if self.as_of > Some(now) {

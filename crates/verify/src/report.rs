@@ -310,8 +310,3 @@ pub fn cosigner_name(cosigner: &Cosigner, policy: &Policy) -> String {
 pub fn no_later_than(endorsement: &Endorsement, policy: &Policy) -> Option<String> {
     CosignedTimes::of(endorsement, policy).map(|times| rfc3339_seconds(times.no_later_than.0 / 1000))
 }
-
-/// Returns the time up to which a checkpoint shows the whole log, if enough members have dated it.
-pub fn as_of(endorsement: &Endorsement, policy: &Policy) -> Option<String> {
-    CosignedTimes::of(endorsement, policy).map(|times| rfc3339_seconds(times.as_of.0 / 1000))
-}

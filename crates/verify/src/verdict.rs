@@ -24,7 +24,7 @@ use crate::{
     Account, DatedBy, Doubt, Failure, Log, Outcome, Question, Statement, Verifier,
     advice::Advice,
     assessment::Assessment,
-    growth::{BEFORE_COUNCIL, Early},
+    growth::Early,
     lookup::{Answers, Keys, Lookup, Need},
     names,
     outcome::{Decision, Facts, Fate},
@@ -128,17 +128,20 @@ impl Verifier {
     pub(crate) fn confirm_at_one_node(&self, verdict: Verdict, log: &Log, now: SystemTime) -> Verdict {
         let lookup = log.lookup.as_ref().map_err(Failure::clone);
         let mut dated_by = DatedBy::default();
+        let mut superseded = None;
         let lookup = lookup.and_then(|lookup| {
             // The log may have been opened for a reader who relies on another council.
             let (endorsement, times) = self.anchor.endorse(&lookup.log.note)?;
             Self::check_source(lookup, &verdict.case)?;
             dated_by = DatedBy::of(&endorsement, times);
+            superseded = self.anchor.recency(&endorsement).superseded;
             Ok(lookup)
         });
-        let staleness = lookup.as_ref().ok().and_then(|lookup| match lookup.as_of {
-            _ if self.anchor.sole_operator(&lookup.log.checkpoint).is_some() => Some(BEFORE_COUNCIL.into()),
-            Some(_) => lookup.staleness(unix_millis(now)),
-            None => Some("the policy proves no time of the log's answer".into()),
+        let staleness = superseded.map(String::from).or_else(|| {
+            let lookup = lookup.as_ref().ok()?;
+            let undated =
+                lookup.as_of.is_none().then(|| "the policy proves no time of the log's answer".into());
+            lookup.staleness(unix_millis(now)).or(undated)
         });
         let asked = Asked {
             answers: lookup.as_ref().map(|lookup| *lookup as &dyn Answers),

@@ -32,6 +32,8 @@ export class Anchor {
     this.digest = hash(bytes);
     this.network = this.history?.network ?? null;
     this.epoch = this.history ? this.history.epochs.length - 1 : null;
+    /** The log's size at the last change of the council, or 0 if it has never changed. */
+    this.sizeAtLastChange = this.history?.epochs[this.history.epochs.length - 1].size ?? 0n;
 
     this.policy = this.history ? policyOf(this.history, this.history.epochs.length - 1) : readPolicy(bytes);
     this.origins = [...new Set(this.policy.logs.map(({ name }) => name))];
@@ -70,13 +72,8 @@ export class Anchor {
     return (/** @type {Note} */ note) => {
       try {
         const policy = epoch === this.epoch ? this.policy : policyOf(history, epoch);
-        // A former sole operator could give an early checkpoint a fresh date, and so hide the council's entries.
-        const undated = soleOperator(history, checkpoint.size) && { asOf: null };
-        return {
-          ...endorse(note, checkpoint, policy, "", this.required),
-          ...undated,
-          council: { epoch, network: history.network },
-        };
+        const endorsed = endorse(note, checkpoint, policy, "", this.required);
+        return { ...endorsed, ...recency(this, checkpoint, endorsed), council: { epoch, network: history.network } };
       } catch (error) {
         if (!(error instanceof TooFewSigners) || claimed <= epoch) throw error;
         const problem = `the checkpoint claims epoch ${claimed}, and this history ends with epoch ${epoch}`;
@@ -123,13 +120,33 @@ export function describePolicy(anchor) {
 }
 
 /**
+ * Returns the time at which a checkpoint was the log's latest. The keys of an ended epoch may have leaked since, and can
+ * cosign a genuine checkpoint with today's date. So `asOf` rests on present members alone, and the word of the others
+ * is only good for a saved proof, as `formerAsOf`.
+ * @param {Anchor} anchor
+ * @param {Checkpoint} checkpoint
+ * @param {ReturnType<typeof endorse>} endorsed
+ * @returns {{ asOf: string | null, formerAsOf: string | null }}
+ */
+function recency({ history, policy, sizeAtLastChange }, checkpoint, { asOf, cosigned, isAgreed }) {
+  const { size } = checkpoint;
+  if (sizeAtLastChange === 0n || size > sizeAtLastChange) return { asOf, formerAsOf: null };
+
+  // An idle log's head stays in the ended epoch, and the members that have stayed keep cosigning it.
+  const present = size === sizeAtLastChange ? provenTimes(policy, checkpoint, cosigned, isAgreed).asOf : null;
+  // The one key of a grown log's founder can sign any tree for the solo days, so its date is not even reported.
+  return { asOf: present, formerAsOf: present || soleOperator(history, size) ? null : asOf };
+}
+
+/**
  * Checks that the log and a quorum of the policy's witnesses have signed, and returns what that proves.
  * @param {Note} note
  * @param {Checkpoint} checkpoint
  * @param {Policy} policy
  * @param {Witnesses | null} required
  */
-function endorse(note, { origin, size, batch }, policy, hint = "", required = null) {
+function endorse(note, checkpoint, policy, hint = "", required = null) {
+  const { origin, size, batch } = checkpoint;
   if (!policy.logs.some(({ name }) => name === origin)) {
     throw new Unrelated("log-signature", `the policy lists no log ${origin}`);
   }
@@ -156,7 +173,7 @@ function endorse(note, { origin, size, batch }, policy, hint = "", required = nu
   for (const [{ name, text }, time] of witnessed) {
     if (!policy.witnesses.some((member) => member.text === text)) lines.push({ name, time });
   }
-  const times = provenTimes(policy, origin, [...cosigned], isAgreed);
+  const times = provenTimes(policy, checkpoint, [...cosigned], isAgreed);
   const fields = {
     origin,
     log_size: Number(size),
@@ -165,7 +182,7 @@ function endorse(note, { origin, size, batch }, policy, hint = "", required = nu
     cosigners: lines.map(({ name }) => name),
     cosignatures: lines.map(({ name, time }) => ({ name, time: time ? formatSeconds(time) : null })),
   };
-  return { fields, isAgreed, ...times };
+  return { fields, isAgreed, cosigned: [...cosigned], ...times, formerAsOf: /** @type {string | null} */ (null) };
 }
 
 /** @param {string} check @returns {(key: { text: string }) => Failure} */

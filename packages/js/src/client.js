@@ -17,9 +17,9 @@ import {
 } from "./correction.js";
 import { Desk } from "./desk.js";
 import { digest } from "./digest.js";
+import { checkLeadsToPresent } from "./ended-epoch.js";
 import { Failure } from "./failure.js";
 import { filesIn } from "./family.js";
-import { checkTakenOver } from "./growth.js";
 import { fieldsOf } from "./json.js";
 import { receiptIn } from "./lookup.js";
 import { MANIFEST_TYPE, parseManifest } from "./manifest.js";
@@ -325,7 +325,7 @@ class Writer {
         verdict = await check();
       }
       if (!verdict.valid) throw new Failure(verdict.failed, `the node's receipt can't be accepted: ${verdict.reason}`);
-      await checkTakenOver(lookup, receipt);
+      await checkLeadsToPresent(lookup, receipt);
       return { receipt, verdict };
     });
   }

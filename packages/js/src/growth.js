@@ -8,7 +8,6 @@ import { soloSize } from "./history.js";
 import { textOf } from "./json.js";
 import { parseNote } from "./note.js";
 import { readReceipt } from "./receipt.js";
-import { Tiles } from "./tiles.js";
 
 /** @import { Lookup, Search } from "./lookup.js" */
 
@@ -35,23 +34,4 @@ export async function councilSince({ anchor, source }, { checkpoint, note, tiles
     if (!(error instanceof Failure)) throw error;
   }
   return times.filter(Boolean).sort()[0] ?? undefined;
-}
-
-/**
- * Refuses a new receipt that only the founder has signed, unless the council's log extends its checkpoint.
- * @param {Lookup} lookup
- * @param {string} receipt
- */
-export async function checkTakenOver(lookup, receipt) {
-  const solo = soloSize(lookup.anchor.history);
-  const { size, root } = parseCheckpoint(readReceipt(utf8(receipt)).note.text);
-  if (solo === undefined || size > solo) return;
-
-  const { checkpoint } = await lookup.latest("checkpoint?certified");
-  if (checkpoint.size < solo || !equal(await new Tiles(lookup.source, checkpoint).rootAt(size), root)) {
-    throw new Failure(
-      "epoch",
-      "only the log's founder has signed the receipt, and not its council; ask another member",
-    );
-  }
 }

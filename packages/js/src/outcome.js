@@ -36,7 +36,9 @@ const DOUBTS = {
   incomplete: "a statement or a withdrawal may be missing",
   "voided-finding": "a trusted key's finding is void, but a thief may have brought that about",
   erased: "a trusted key's last statement was erased",
-  stale: "the log's answer is over an hour old or dated over a day ahead, or this device's clock is wrong",
+  stale:
+    "the log's answer is over an hour old, dated over a day ahead or not dated by its present members, or this " +
+    "device's clock is wrong",
   "key-unproven": "the standing of the signer's key is not proven",
 };
 

@@ -51,8 +51,9 @@ function headOf(bytes, anchor, now) {
     const { size, origin } = checkpoint;
     // Nobody cosigns the checkpoint of an empty log.
     const asOf = size === 0n ? null : anchor.ruleFor(checkpoint)(note).asOf;
-    const isSuperseded = anchor.history?.epochs.some((epoch) => size < epoch.size);
-    return anchor.origins.includes(origin) ? { size, isFresh: !isSuperseded && !(asOf && isStale(asOf, now)) } : null;
+    // After a change, a checkpoint without a date has none by present members.
+    const isFresh = asOf ? !isStale(asOf, now) : anchor.sizeAtLastChange === 0n;
+    return anchor.origins.includes(origin) ? { size, isFresh } : null;
   } catch (error) {
     if (error instanceof Failure) return null;
     throw error;
@@ -99,8 +100,10 @@ export class Poll {
     /** @param {string} url */
     const lag = (url) => Math.max(0, compare(this.heads.get(url) ?? target, target));
     const [preferred] = asked.filter((url) => this.heads.get(url));
+    // A node certifies the checkpoint of a change just after it has learnt of that change.
+    const isBeforeChange = () => (this.heads.get(preferred) ?? target).size < this.trust.anchor().sizeAtLastChange;
     const catchUp = async () => {
-      for (let waited = 0; waited < MOMENT_MS && lag(preferred) > 0; waited += PAUSE_MS) {
+      for (let waited = 0; waited < MOMENT_MS && (lag(preferred) > 0 || isBeforeChange()); waited += PAUSE_MS) {
         await atMost(PAUSE_MS);
         await this.request(preferred);
       }

@@ -22,7 +22,7 @@ export const UNPROVEN = {
 export async function verifyProof(file, proof, anchor, options = {}) {
   const sha256 = await digest(file, options);
   try {
-    const { proven, signed } = checkProof(sha256, toBytes(proof), readAnchor(anchor, options));
+    const { proven, signed } = checkSavedProof(sha256, toBytes(proof), readAnchor(anchor, options));
     return { sha256, valid: true, checked: true, failed: null, ...signed, ...proven };
   } catch (error) {
     return { sha256, ...reportOf(error), ...UNPROVEN, batch_time: null, cosigners: [] };
@@ -31,12 +31,31 @@ export async function verifyProof(file, proof, anchor, options = {}) {
 
 /** @param {string} sha256 @param {Uint8Array} bytes @param {Anchor} anchor */
 export function checkProof(sha256, bytes, anchor) {
+  const { formerAsOf: _, ...checked } = check(sha256, bytes, anchor);
+  return checked;
+}
+
+/**
+ * Like `checkProof`, for a file. That claims nothing about today, so it keeps a date that only former members have given.
+ * @param {string} sha256
+ * @param {Uint8Array} bytes
+ * @param {Anchor} anchor
+ */
+export function checkSavedProof(sha256, bytes, anchor) {
+  const { formerAsOf, ...checked } = check(sha256, bytes, anchor);
+  if (!formerAsOf) return checked;
+  const dated_by = { ...checked.proven.dated_by, former_members: true };
+  return { ...checked, proven: { ...checked.proven, as_of: formerAsOf, dated_by } };
+}
+
+/** @param {string} sha256 @param {Uint8Array} bytes @param {Anchor} anchor */
+function check(sha256, bytes, anchor) {
   const proof = readProof(bytes, anchor.epoch !== null);
   const { checkpoint } = proof;
   const endorse = anchor.ruleFor(checkpoint);
   if (proof.sha256 !== sha256) throw new Failure("subject", `the proof is about another file, ${proof.sha256}`);
   checkPath(proof);
-  const { fields, isAgreed, asOf } = endorse(proof.note);
+  const { fields, isAgreed, asOf, formerAsOf } = endorse(proof.note);
   if (!isAgreed) throw new Failure("policy", "under this policy, no quorum of members vouches for the subject map");
 
   const entries = proof.end?.entries;
@@ -49,5 +68,5 @@ export function checkProof(sha256, bytes, anchor) {
     as_of: asOf,
     dated_by: fields.dated_by,
   };
-  return { checkpoint, chain: entries?.chain ?? new Uint8Array(32), proven, signed: fields };
+  return { checkpoint, chain: entries?.chain ?? new Uint8Array(32), proven, signed: fields, formerAsOf };
 }

@@ -26,7 +26,7 @@ pub struct CheckedLog {
     size: u64,
     location: Location,
     view: View,
-    /// The council's tree, once a receipt from the days of a sole operator has needed it.
+    /// The council's tree, once a receipt of an ended epoch has needed it.
     tree: Mutex<Option<Result<Lookup, Failure>>>,
     /// The node's tree, once an earlier receipt has been compared with it.
     present: Mutex<Option<Result<Lookup, Failure>>>,
@@ -103,8 +103,12 @@ impl CheckedLog {
             let receipt = Receipt::parse(line.receipt.as_bytes()).map_err(|error| wrong(&error))?;
             let note = Note::parse(receipt.checkpoint().as_bytes()).map_err(|error| wrong(&error))?;
             let (endorsement, _) = anchor.endorse(&note).map_err(|failure| failure.about(&WRONG))?;
-            self.check_taken_over(anchor, &endorsement.checkpoint)
-                .map_err(|failure| failure.about(&"only the log's founder has signed the receipt"))?;
+            self.check_leads_to_present(anchor, &endorsement.checkpoint).map_err(|failure| {
+                failure.about(&match anchor.sole_operator(&endorsement.checkpoint) {
+                    Some(_) => "only the log's founder has signed the receipt",
+                    None => "only an earlier council has signed the receipt",
+                })
+            })?;
             proven_size = endorsement.checkpoint.size().value();
         }
         if !self.had(line.index) {
@@ -126,18 +130,18 @@ impl CheckedLog {
         tree.as_ref().is_ok_and(|tree| tree.has_in_history(checkpoint) == Ok(false))
     }
 
-    /// Refuses a checkpoint that only the founder has signed, unless the council's log extends it. The founder's key can
-    /// still sign any tree for those days, and so does an old copy of its node.
-    fn check_taken_over(&self, anchor: &Anchor, checkpoint: &Checkpoint) -> Result<(), Failure> {
-        let Some(solo) = checks::solo_size(anchor) else { return Ok(()) };
-        if checkpoint.size().value() > solo {
+    /// Refuses a checkpoint of an ended epoch, unless the present council's log extends it. The keys of that epoch can
+    /// still sign any tree for its sizes, and so does an old copy of a solo log's node.
+    fn check_leads_to_present(&self, anchor: &Anchor, checkpoint: &Checkpoint) -> Result<(), Failure> {
+        // At the size of the change itself, the anchor has compared the root.
+        let Some(change) = anchor.size_at_last_change().filter(|change| checkpoint.size() < *change) else {
             return Ok(());
-        }
+        };
 
         let mut tree = self.tree.lock().unwrap_or_else(PoisonError::into_inner);
         let tree = tree.get_or_insert_with(|| {
             let open = |node: &Candidate| {
-                let tree = Lookup::of_log(node.source.clone(), Some(anchor))?.with_target(solo);
+                let tree = Lookup::of_log(node.source.clone(), Some(anchor))?.with_target(change.value());
                 tree.lag().map_or(Ok(tree), Err)
             };
             self.view.read(open, |_| true)

@@ -39,6 +39,7 @@ pub(super) async fn check_log(view: &View) -> Result<u64, Failure> {
         Some(note) if anchor.history().is_some() => size_in(note),
         _ => checked_size(client, node, anchor).await?,
     };
+    // An old copy of the founder's node would log the entry on a fork. A member that lags behind a change catches up.
     if solo_size(anchor).is_some_and(|solo| size < solo) {
         return Err(Failure::Unreachable(format!(
             "{client} shows the log only from before its council took over: ask another member; nothing was sent"
@@ -48,7 +49,7 @@ pub(super) async fn check_log(view: &View) -> Result<u64, Failure> {
 }
 
 /// Returns the size of a solo log at the moment when it grew into a council, if it did.
-pub(super) fn solo_size(anchor: &Anchor) -> Option<u64> {
+fn solo_size(anchor: &Anchor) -> Option<u64> {
     Some(anchor.history()?.growth()?.size.value())
 }
 

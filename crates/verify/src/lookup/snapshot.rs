@@ -20,6 +20,7 @@ pub(crate) struct Snapshot {
     note: Note,
     node: Node,
     as_of: Option<UnixMillis>,
+    superseded: Option<&'static str>,
     target: u64,
     proves_keys: bool,
     bundles: Arc<Bundles>,
@@ -37,6 +38,7 @@ impl Snapshot {
         }
         Ok(Lookup {
             claims: Claims::Node,
+            superseded: self.superseded,
             bundles: self.bundles.clone(),
             redactions: self.redactions.clone(),
             copies: self.copies.clone(),
@@ -54,6 +56,7 @@ impl Lookup {
             note: self.log.note.clone(),
             node: self.node.clone(),
             as_of: self.as_of,
+            superseded: self.superseded,
             target: self.target,
             proves_keys: self.keys.records.is_some(),
             bundles: self.bundles.clone(),

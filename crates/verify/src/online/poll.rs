@@ -73,6 +73,8 @@ struct Poll<'a> {
     offers: BTreeMap<usize, Option<Result<Offer, ClientError>>>,
     heads: BTreeMap<usize, Head>,
     histories: Vec<CouncilHistory>,
+    /// The least that a node must show once the council has changed. It certifies that checkpoint just after the change.
+    last_change: Option<Head>,
     /// Time that the first good answer took.
     latency: Duration,
 }
@@ -99,6 +101,7 @@ pub(super) async fn rank(
         offers: BTreeMap::new(),
         heads: BTreeMap::new(),
         histories: Vec::new(),
+        last_change: None,
         latency: Duration::ZERO,
     };
     if own.len() + spares.len() < 2 {
@@ -118,7 +121,7 @@ pub(super) async fn rank(
     }
 
     let target = poll.best();
-    poll.await_preferred(target).await;
+    poll.await_preferred(target.max(poll.last_change)).await;
     poll.finish(target)
 }
 
@@ -129,6 +132,7 @@ impl Poll<'_> {
             let offer = Offer::fetch(self.client, self.anchor.cloned()).await?;
             self.offers.insert(0, Some(Ok(offer)));
             self.judge();
+            self.await_preferred(self.last_change).await;
         }
         let only = self.candidate(0, 0, self.client, self.best());
         Ok(Ranking { histories: self.offered_histories(), ..Ranking::of(only) })
@@ -262,6 +266,8 @@ impl Poll<'_> {
                 let _ = anchor.extend(history.clone());
             }
         }
+        let last_change = anchor.as_ref().and_then(Anchor::size_at_last_change);
+        self.last_change = last_change.map(|size| Head { size: size.value(), is_fresh: false });
         self.heads = offers.filter_map(|(node, offer)| Some((node, offer.head(anchor.as_ref())?))).collect();
     }
 
@@ -357,11 +363,12 @@ impl Offer {
         }
 
         // Nobody cosigns the checkpoint of an empty log.
-        let times = if size == 0 { None } else { anchor.endorse(note).ok()?.1 };
-        let is_old = times.is_some_and(|times| is_stale(times.as_of, unix_millis(SystemTime::now())));
-        let last_change = anchor.history().and_then(|history| history.steps().last());
-        let is_superseded = last_change.is_some_and(|step| checkpoint.size() < step.size);
-        Some(Head { size, is_fresh: !is_old && !is_superseded })
+        if size == 0 {
+            return Some(Head { size, is_fresh: anchor.size_at_last_change().is_none() });
+        }
+        let recency = anchor.recency(&anchor.endorse(note).ok()?.0);
+        let is_old = recency.time.is_some_and(|time| is_stale(time, unix_millis(SystemTime::now())));
+        Some(Head { size, is_fresh: !is_old && recency.superseded.is_none() })
     }
 }
 

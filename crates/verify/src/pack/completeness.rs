@@ -10,7 +10,7 @@ use jurat_crypto::Digest;
 use jurat_log::{
     Attestation, Checkpoint, Endorsement, EndorsementError, Failed, Note, Receipt, Subject, SubjectProof,
     SubjectRoot,
-    internal::{CosignedTimes, Redaction, Tombstone, verify_receipt_with, withdrawal_subject},
+    internal::{Redaction, Tombstone, verify_receipt_with, withdrawal_subject},
     validate_attestation, verify_subject,
 };
 
@@ -23,10 +23,9 @@ use crate::{
     Anchor, Failure, PackScope,
     anchor::{Rule, checkpoint, has_only_members},
     assessment::Holds,
-    dated_by::{Date, dated_by},
+    dated_by::Date,
     evidence::MAX_CANDIDATES,
     lookup::Keys,
-    report::as_of,
     statement::Nature,
 };
 
@@ -168,7 +167,7 @@ fn proven_stand_in(index: u64, bytes: &[u8], checkpoint: &Checkpoint) -> Option<
 fn begin(contents: &Contents, anchor: &Anchor) -> Result<Recording, Failure> {
     let (subject, bytes) = contents.proofs.first_key_value().ok_or_else(|| wrong("it has no proofs"))?;
     let proof = SubjectProof::parse(bytes).map_err(wrong)?;
-    let (verified, rule) = under_anchor(
+    let (verified, _) = under_anchor(
         anchor,
         proof.checkpoint().unwrap_or_default(),
         |rule| verify_subject(bytes, subject, &rule.policy),
@@ -176,21 +175,19 @@ fn begin(contents: &Contents, anchor: &Anchor) -> Result<Recording, Failure> {
     )?;
 
     let checkpoint = verified.endorsement.checkpoint.clone();
-    // A former sole operator could give an early checkpoint a fresh date.
-    let is_dated = anchor.sole_operator(&checkpoint).is_none();
+    let recency = anchor.recency(&verified.endorsement);
+    let time = recency.time;
     let scope = PackScope {
         files: contents.files.len(),
         statements: contents.receipts.len(),
         origin: checkpoint.origin().to_string(),
         log_size: checkpoint.size().value(),
-        as_of: as_of(&verified.endorsement, &rule.policy).filter(|_| is_dated),
-        dated_by: dated_by(&verified.endorsement, &rule.policy),
+        as_of: recency.as_of(),
+        dated_by: recency.dated_by,
         has_keys: !contents.records.is_empty(),
         redacted: Vec::new(),
     };
 
-    let time =
-        CosignedTimes::of(&verified.endorsement, &rule.policy).filter(|_| is_dated).map(|times| times.as_of);
     let records = contents.records.clone();
     let mut keys = Keys::new(checkpoint.clone(), time, None);
     keys.prove_with(move |subject| {

@@ -21,6 +21,11 @@ class DatedBy:
     """The operator who alone gives the date, and could have chosen any; `None` for a council's, or without a date."""
     witnesses: tuple[WitnessDate, ...] = ()
     """The outside witnesses that you demand, and that have cosigned."""
+    former_members: bool = False
+    """`True` if the time up to which a saved proof holds is the word of a council that has changed since.
+
+    Its former members could have chosen any time.
+    """
 
 
 @dataclass(frozen=True, kw_only=True)

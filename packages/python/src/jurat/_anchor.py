@@ -34,8 +34,12 @@ class Endorsement:
     batch_time: str | None
     no_later_than: str | None
     as_of: str | None
+    """The time at which the checkpoint was the log's latest, by the word of present members."""
     dated_by: DatedBy
+    cosigned: dict[Vkey, int]
     epoch: int | None = None
+    former_as_of: str | None = None
+    """In place of `as_of`, the word of an ended epoch's members. It is only good for a saved proof."""
 
 
 class Anchor:
@@ -100,6 +104,11 @@ def solo_size(anchor: Anchor) -> int | None:
     return anchor._history.solo_size() if anchor._history else None
 
 
+def size_at_last_change(anchor: Anchor) -> int:
+    """The log's size at the last change of the council, or 0 if it has never changed."""
+    return anchor._history.epochs[-1].size if anchor._history else 0
+
+
 def sole_operator(anchor: Anchor, checkpoint: Checkpoint) -> str | None:
     return anchor._history.sole_operator(checkpoint.size) if anchor._history else None
 
@@ -118,8 +127,7 @@ def rule_for(anchor: Anchor, checkpoint: Checkpoint) -> Callable[[Note], Endorse
     def endorse(note: Note) -> Endorsement:
         try:
             endorsed = replace(_endorse(note, checkpoint, history.policy_of(epoch), "", anchor._required), epoch=epoch)
-            # A former sole operator could give an early checkpoint a fresh date, and so hide the council's entries.
-            return replace(endorsed, as_of=None) if history.sole_operator(checkpoint.size) else endorsed
+            return _with_recency(anchor, checkpoint, endorsed)
         except TooFewSigners:
             if (checkpoint.epoch or 0) <= epoch:
                 raise
@@ -127,6 +135,20 @@ def rule_for(anchor: Anchor, checkpoint: Checkpoint) -> Callable[[Note], Endorse
         raise Unreadable("epoch", f"{problem}: don't rely on it yet; get a newer history from /api/v1/council")
 
     return endorse
+
+
+def _with_recency(anchor: Anchor, checkpoint: Checkpoint, endorsed: Endorsement) -> Endorsement:
+    """The keys of an ended epoch may have leaked since, and can cosign a genuine checkpoint with today's date."""
+    change = size_at_last_change(anchor)
+    if not change or checkpoint.size > change:
+        return endorsed
+    if checkpoint.size == change:
+        # An idle log's head stays in the ended epoch, and the members that have stayed keep cosigning it.
+        _, as_of = proven_times(anchor._policy, checkpoint, endorsed.cosigned, endorsed.is_agreed)
+        if as_of:
+            return replace(endorsed, as_of=as_of)
+    # The one key of a grown log's founder can sign any tree for the solo days, so its date is not even reported.
+    return replace(endorsed, as_of=None, former_as_of=None if sole_operator(anchor, checkpoint) else endorsed.as_of)
 
 
 def _endorse(
@@ -156,9 +178,9 @@ def _endorse(
         for key, time in lines.items()
     )
     batch_time = format_milliseconds(checkpoint.batch_time) if is_agreed and checkpoint.batch_time is not None else None
-    no_later_than, as_of = proven_times(policy, origin, cosigned, is_agreed)
+    no_later_than, as_of = proven_times(policy, checkpoint, cosigned, is_agreed)
     backers = dated_by(origin, lines, no_later_than is not None)
-    return Endorsement(is_agreed, cosignatures, batch_time, no_later_than, as_of, backers)
+    return Endorsement(is_agreed, cosignatures, batch_time, no_later_than, as_of, backers, cosigned)
 
 
 def _refusal(check: str) -> Callable[[Vkey], Failure]:

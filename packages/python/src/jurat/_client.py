@@ -468,7 +468,7 @@ def _status_of(logged: Attested, sha256: str, desk: Desk) -> Status:
 def _submit(envelope: bytes, sha256: str, nodes: WriterNodes, checker: Checker) -> Attested:
     def submit(lookup: Lookup) -> Attested:
         receipt = receipt_in(submit_and_pay(lookup.source, envelope), envelope)
-        lookup.check_taken_over(receipt)
+        lookup.check_leads_to_present(receipt)
         try:
             return _accept(receipt, sha256, replace(checker, anchor=nodes.anchor))
         except Failure as failure:

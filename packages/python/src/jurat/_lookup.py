@@ -7,7 +7,7 @@ import urllib.parse
 from collections.abc import Collection, Iterable, Iterator
 from dataclasses import dataclass
 
-from ._anchor import Anchor, requiring, rule_for, solo_size
+from ._anchor import Anchor, requiring, rule_for, size_at_last_change, sole_operator, solo_size
 from ._checkpoint import Checkpoint, parse_checkpoint
 from ._identity import Standing, read_standing
 from ._json import fields_of, items_of, object_in, text_of
@@ -70,18 +70,24 @@ class Lookup:
         """A reader can answer that it doesn't know. A writer would sign, so it does all to read a list whole."""
         return self.passes is not None
 
-    def check_taken_over(self, receipt: bytes) -> None:
-        """Refuses a new receipt that only the founder has signed, unless the council's log extends its checkpoint."""
-        solo = solo_size(self.anchor)
+    def check_leads_to_present(self, receipt: bytes) -> None:
+        """Refuses a new receipt of an ended epoch, unless the present council's log extends its checkpoint.
+
+        That epoch's keys can still sign any tree for its sizes, and so does an old copy of a solo log's node.
+        """
+        change = size_at_last_change(self.anchor)
         early = parse_checkpoint(read_receipt(receipt).note.text)
-        if solo is None or early.size > solo:
+        # At the size of the change itself, the anchor has compared the root.
+        if early.size >= change:
             return
 
         note = parse_note(from_utf8(self.source.file("checkpoint?certified") or b"") or "")
         latest = parse_checkpoint(note.text)
         rule_for(self.anchor, latest)(note)
-        if latest.size < solo or self.tiles(latest).root_at(early.size) != early.root:
-            problem = "only the log's founder has signed the receipt, and not its council"
+        if latest.size < change or self.tiles(latest).root_at(early.size) != early.root:
+            problem = "only an earlier council has signed the receipt, and not the present one"
+            if sole_operator(self.anchor, early):
+                problem = "only the log's founder has signed the receipt, and not its council"
             raise Failure("epoch", f"{problem}; ask another member")
 
     def standing(self, key: bytes) -> Standing | None:

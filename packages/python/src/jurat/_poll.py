@@ -12,7 +12,7 @@ from collections.abc import Callable, Sequence
 from concurrent.futures import Future
 from typing import NamedTuple, TypeVar
 
-from ._anchor import Anchor, rule_for, update_anchor
+from ._anchor import Anchor, rule_for, size_at_last_change, update_anchor
 from ._checkpoint import parse_checkpoint
 from ._note import parse_note
 from ._source import Source
@@ -78,7 +78,9 @@ class Poll:
         self.target = max(self._heads.values())
         preferred = next(url for url in own + spares if url in self._heads)
         deadline = time.monotonic() + MOMENT_SECONDS
-        while self._heads.get(preferred, self.target) < self.target and time.monotonic() < deadline:
+        # A node certifies the checkpoint of a change just after it has learnt of that change.
+        awaited = max(self.target, Head(size_at_last_change(self.anchor), is_fresh=False))
+        while self._heads.get(preferred, awaited) < awaited and time.monotonic() < deadline:
             time.sleep(PAUSE_SECONDS)
             self._request(preferred)
             self._receive(deadline)
@@ -196,5 +198,5 @@ def _head_of(data: bytes | None, anchor: Anchor) -> Head | None:
         return None
     if all(log.name != checkpoint.origin for log in anchor._policy.logs):
         return None
-    is_superseded = anchor._history and checkpoint.size < anchor._history.epochs[-1].size
-    return Head(checkpoint.size, not is_superseded and not (as_of and is_stale(as_of, None)))
+    # After a change, a checkpoint without a date has none by present members.
+    return Head(checkpoint.size, not is_stale(as_of, None) if as_of else not size_at_last_change(anchor))

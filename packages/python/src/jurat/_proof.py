@@ -1,6 +1,6 @@
 """The verdict on a subject proof."""
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 from ._account import DatedBy
 from ._anchor import Anchor, read_anchor, rule_for
@@ -50,13 +50,15 @@ def verify_proof(
     sha256 = digest(file)
     try:
         trusted = read_anchor(anchor, network=network)
-        return check_proof(sha256, read_proof(read(proof, MAX_RECEIPT_BYTES), trusted.epoch is not None), trusted)
+        parsed = read_proof(read(proof, MAX_RECEIPT_BYTES), trusted.epoch is not None)
+        return check_proof(sha256, parsed, trusted, is_saved=True)
     except Failure as failure:
         checked = not isinstance(failure, Unreadable)
         return ProofVerdict(sha256=sha256, valid=False, checked=checked, failed=failure.check, reason=str(failure))
 
 
-def check_proof(sha256: str, proof: SubjectProof, anchor: Anchor) -> ProofVerdict:
+def check_proof(sha256: str, proof: SubjectProof, anchor: Anchor, *, is_saved: bool = False) -> ProofVerdict:
+    """A saved proof claims nothing about today, so it keeps a date that only former members have given."""
     endorse = rule_for(anchor, proof.checkpoint)
     if proof.sha256 != sha256:
         raise Failure("subject", f"the proof is about another file, {proof.sha256}")
@@ -65,7 +67,7 @@ def check_proof(sha256: str, proof: SubjectProof, anchor: Anchor) -> ProofVerdic
     if not endorsement.is_agreed:
         raise Failure("policy", "under this policy, no quorum of members vouches for the subject map")
 
-    return ProofVerdict(
+    verdict = ProofVerdict(
         sha256=sha256,
         valid=True,
         first_index=proof.entries.first if proof.entries else None,
@@ -79,3 +81,6 @@ def check_proof(sha256: str, proof: SubjectProof, anchor: Anchor) -> ProofVerdic
         batch_time=endorsement.batch_time,
         cosigners=[cosignature.name for cosignature in endorsement.cosignatures],
     )
+    if is_saved and endorsement.former_as_of:
+        return replace(verdict, as_of=endorsement.former_as_of, dated_by=replace(verdict.dated_by, former_members=True))
+    return verdict

@@ -3,6 +3,7 @@
 import datetime
 
 from ._account import DatedBy, WitnessDate
+from ._checkpoint import Checkpoint
 from ._policy import Policy, is_member_of
 from ._vkey import Vkey
 
@@ -10,6 +11,8 @@ from ._vkey import Vkey
 LAST_DATE = 253402207200
 # The program keeps proven times as milliseconds in 64 bits.
 MAX_SECONDS = 2**64 // 1000
+# Time by which a batch may be dated ahead of the clock of an honest member that votes for it.
+MAX_BATCH_LEAD_MILLIS = 30_000
 STALE_AFTER = datetime.timedelta(hours=1)
 # This allows for a reader whose clock is set to another time zone.
 MAX_AHEAD = datetime.timedelta(days=1)
@@ -48,15 +51,17 @@ def is_stale(time: str | None, now: datetime.datetime | None) -> bool:
 
 
 def proven_times(
-    policy: Policy, origin: str, cosigned: dict[Vkey, int], is_agreed: bool
+    policy: Policy, checkpoint: Checkpoint, cosigned: dict[Vkey, int], is_agreed: bool
 ) -> tuple[str | None, str | None]:
     """Returns "no later than" and "as of".
 
-    Of any f + 1 members one is honest, so f liars can't move these times past all honest clocks.
+    Of any f + 1 members one is honest, so f liars can't move these times past all honest clocks. The policy may be of a
+    later epoch than the checkpoint. Only the members that have kept their keys count then.
     """
+    origin = checkpoint.origin
     earliest: dict[str, int] = {}
     for key, time in cosigned.items():
-        if time and is_member_of(origin, key):
+        if time and key in policy.witnesses and is_member_of(origin, key):
             earliest[key.name] = min(time, earliest.get(key.name, time))
     times = sorted(earliest.values())
 
@@ -66,7 +71,11 @@ def proven_times(
         return None, None
 
     # A cosignature's time is rounded down to the second.
-    return format_seconds(min(times[faulty] + 1, MAX_SECONDS)), format_seconds(min(times[-1 - faulty], MAX_SECONDS))
+    no_later_than = times[faulty] + 1
+    if is_agreed and checkpoint.batch_time is not None:
+        # With f + 1 leaked keys of its epoch, a genuine checkpoint can get any date, but not another batch time.
+        no_later_than = max(no_later_than, (checkpoint.batch_time - MAX_BATCH_LEAD_MILLIS) // 1000)
+    return format_seconds(min(no_later_than, MAX_SECONDS)), format_seconds(min(times[-1 - faulty], MAX_SECONDS))
 
 
 def dated_by(origin: str, cosigned: dict[Vkey, int], is_dated: bool) -> DatedBy:

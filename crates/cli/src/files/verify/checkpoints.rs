@@ -12,8 +12,8 @@ use crate::{
     shared::{advice::with_flags, keys::secrets::without_values},
 };
 
-/// The thing that was verified, with the policy that applied, and its sole operator if the log has grown since.
-type Checked<T> = Result<(T, Policy, Option<String>), FailedCheck>;
+/// The thing that was verified, with the policy that applied, and the anchor that it is from.
+type Checked<T> = Result<(T, Policy, Anchor), FailedCheck>;
 
 /// Something that was verified under a checkpoint.
 pub(super) trait Endorsed {
@@ -66,15 +66,10 @@ fn check_in<T: Endorsed>(
         Ok(rule) => rule,
         Err(reason) => return Ok(Err(FailedCheck { check: "epoch", reason, checked: true })),
     };
-    let operator = anchor
-        .history()
-        .zip(checkpoint.as_ref())
-        .and_then(|(history, own)| history.sole_operator(own.size()));
-    let operator = operator.map(|seat| seat.member.name.to_string());
     let checked = match verify(&rule.policy) {
         Ok(mut verified) => rule
             .check_witnesses(note, verified.endorsement())
-            .map(|()| (verified, rule.policy.clone(), operator)),
+            .map(|()| (verified, rule.policy.clone(), anchor.clone())),
         Err(failed) => Err(anchor.explain(&failed, checkpoint.as_ref())),
     };
     Ok(checked.map_err(|failed| FailedCheck { reason: with_flags(&failed.reason), ..failed }))

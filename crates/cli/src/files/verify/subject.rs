@@ -9,7 +9,7 @@ use serde::Serialize;
 
 use super::{
     Trust, absence, checkpoints,
-    lines::{as_of, backers, complaint, cosigned_by, dated_by, name},
+    lines::{backers, complaint, cosigned_by, name},
 };
 use crate::{
     Failure,
@@ -79,7 +79,7 @@ pub(super) fn run(what: &Path, proof: &Path, trust: &Trust<'_>, output: Output) 
         dated_by: DatedBy::default(),
         cosigners: Vec::new(),
     };
-    let (verified, policy, sole_operator) = match verified {
+    let (verified, policy, anchor) = match verified {
         Ok(verified) => verified,
         Err(mut failed) => {
             if failed.check == "receipt" && files::is_receipt(&text) {
@@ -117,13 +117,13 @@ pub(super) fn run(what: &Path, proof: &Path, trust: &Trust<'_>, output: Output) 
     verdict.log_size = Some(endorsement.checkpoint.size().value());
     verdict.origin = Some(endorsement.checkpoint.origin().to_string());
     verdict.batch_time = batch.map(|batch| rfc3339(batch.time.0));
-    // A former sole operator could give an early checkpoint a fresh date.
-    verdict.as_of = as_of(endorsement, &policy).filter(|_| sole_operator.is_none());
-    verdict.dated_by = dated_by(endorsement, &policy);
+    let recency = anchor.recency(endorsement);
+    verdict.as_of = recency.as_of();
+    verdict.dated_by = recency.dated_by;
     verdict.cosigners = endorsement.cosigners.iter().map(|cosigner| name(cosigner, &policy)).collect();
     output.result(&verdict, || {
-        let text = describe(what, &verified, &policy, verdict.as_of.as_deref());
-        let Some(name) = &sole_operator else { return text };
+        let text = describe(what, &verified, &policy, &verdict);
+        let Some(name) = anchor.sole_operator(&endorsement.checkpoint) else { return text };
         format!(
             "{}\n  backed by    ONE OPERATOR, {name}: the proof is older than the council",
             text.trim_end()
@@ -137,10 +137,10 @@ pub(super) fn run(what: &Path, proof: &Path, trust: &Trust<'_>, output: Output) 
     }
 }
 
-fn describe(what: &Path, verified: &VerifiedSubject, policy: &Policy, as_of: Option<&str>) -> String {
+fn describe(what: &Path, verified: &VerifiedSubject, policy: &Policy, verdict: &SubjectVerdict) -> String {
     let VerifiedSubject { entries, endorsement, .. } = verified;
     let size = endorsement.checkpoint.size();
-    let time = as_of.map_or_else(String::new, |time| format!(", as of {time}"));
+    let time = verdict.as_of.as_ref().map_or_else(String::new, |time| format!(", as of {time}"));
     let finding = match entries {
         None => format!("no attestation in this log names its SHA-256 digest before size {size}{time}"),
         Some(entries) => {
@@ -152,7 +152,7 @@ fn describe(what: &Path, verified: &VerifiedSubject, policy: &Policy, as_of: Opt
     format!(
         "{}: {finding}\n{}  scope        {NOT_DISCOVERED}\n  log          {log}\n{}",
         names::shown(what),
-        backers(&dated_by(endorsement, policy)),
+        backers(&verdict.dated_by),
         cosigned_by(endorsement, policy)
     )
 }

@@ -1,0 +1,295 @@
+// The command and both packages against the keys of an ended epoch. A real council of four replaces a member. The
+// adversary holds that member's keys and those of present members, and speaks through a relay.
+
+import assert from "node:assert/strict";
+import { execFile, spawn } from "node:child_process";
+import { createPrivateKey, hkdfSync, sign } from "node:crypto";
+import { once } from "node:events";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { createServer } from "node:http";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { buffer } from "node:stream/consumers";
+import { after, test } from "node:test";
+import { setTimeout as pause } from "node:timers/promises";
+import { fileURLToPath } from "node:url";
+import { promisify } from "node:util";
+import { attest, judge, readKey, verify, verifyProof } from "../js/src/index.js";
+import { leafHash, parseAttestation } from "../js/src/statement.js";
+import { freeAddress } from "../js/test/ports.js";
+
+const { JURAT_BIN, JURAT_PYTHON = "python3" } = process.env;
+const ORIGIN = "log.example/council";
+const FOUNDERS = ["node-1", "node-2", "node-3", "node-4"];
+const [RETIRED, FAULTY, HONEST] = FOUNDERS;
+const PKCS8_PREFIX = Buffer.from("302e020100300506032b657004220420", "hex");
+
+const beside = (path) => fileURLToPath(new URL(path, import.meta.url));
+const get = (url, options) => fetch(url, { headers: { connection: "close" }, ...options });
+const folder = mkdtempSync(join(tmpdir(), "jurat-"));
+const read = (name) => readFileSync(join(folder, name));
+const write = (name, content) => writeFileSync(join(folder, name), content);
+const now = () => Math.floor(Date.now() / 1000);
+
+const servers = [];
+const processes = [];
+after(async () => {
+  for (const server of servers) server.close().closeAllConnections();
+  await Promise.all(processes.map((node) => node.kill("SIGKILL") && once(node, "exit")));
+  rmSync(folder, { recursive: true });
+});
+
+/** Runs the command without blocking the relays, whatever its exit code. */
+const command = (line) =>
+  promisify(execFile)(JURAT_BIN, line.split(" "), { cwd: folder }).then(
+    (done) => ({ ...done, code: 0 }),
+    (failed) => failed,
+  );
+
+async function run(line) {
+  const { code, stdout, stderr } = await command(line);
+  assert.equal(code, 0, `${line}: ${stdout}${stderr}`);
+  return stdout;
+}
+
+const jsonOf = async (line) => JSON.parse((await command(`--json ${line}`)).stdout.split("\n")[0]);
+
+async function until(condition) {
+  while (!(await condition().catch(() => false))) {
+    for (const node of processes.slice(1)) assert.equal(node.exitCode, null);
+    await pause(50);
+  }
+}
+
+/** Returns the URL of a server that answers each request with `respond(path, body)`. */
+async function relay(respond) {
+  const server = createServer(async (request, response) => {
+    const { status, body } = await respond(request.url, request.method === "POST" ? await buffer(request) : undefined);
+    response.writeHead(status, { connection: "close" }).end(body);
+  });
+  servers.push(server);
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  return `http://127.0.0.1:${server.address().port}`;
+}
+
+await run(`council new council --origin ${ORIGIN}`);
+await run("keygen --name desk.example -o desk.key");
+const key = await readKey(read("desk.key"));
+
+/** Returns a founder's address for `http` or for its `peer` links. */
+const addressOf = (name, section) =>
+  new RegExp(`^\\[${section}\\][^[]*^listen = "(.*)"`, "m").exec(read(`council/${name}/node.toml`))[1];
+const honest = `http://${addressOf(HONEST, "http")}`;
+
+async function forward(path, body) {
+  const answer = await get(honest + path, { method: body ? "POST" : "GET", body });
+  return { status: answer.status, body: Buffer.from(await answer.arrayBuffer()) };
+}
+
+function start(name) {
+  processes.push(spawn(JURAT_BIN, ["run", `council/${name}`], { cwd: folder, stdio: "ignore" }));
+}
+
+/** Returns a founder's signature by its key for the log or for cosigning, with the key's id. */
+function signAs(name, use, message) {
+  const seed = Buffer.from(/^JURAT\+SEED\+[^+]*\+(.*)$/m.exec(read(`council/${name}/node.key`))[1], "base64");
+  const secret = Buffer.from(hkdfSync("sha256", seed, "", `jurat/v1/key/${use}`, 32));
+  const key = createPrivateKey({ key: Buffer.concat([PKCS8_PREFIX, secret]), format: "der", type: "pkcs8" });
+  const member = JSON.parse(read("council/genesis.json")).members.find((member) => member.name === name);
+  return { id: Buffer.from(member[use].split("+")[1], "hex"), signature: sign(null, Buffer.from(message), key) };
+}
+
+/** Returns a checkpoint's note with one cosignature for each founder in `dates`, in seconds. */
+function noteOf(text, dates) {
+  const line = (name, ...parts) => `\u2014 ${name} ${Buffer.concat(parts).toString("base64")}\n`;
+  const log = signAs(FAULTY, "log", text);
+  const cosignatures = Object.entries(dates).map(([name, seconds]) => {
+    const { id, signature } = signAs(name, "cosign", `cosignature/v1\ntime ${seconds}\n${text}`);
+    return line(`${ORIGIN}/${name}`, id, Buffer.from(seconds.toString(16).padStart(16, "0"), "hex"), signature);
+  });
+  return `${text}\n${line(ORIGIN, log.id, log.signature)}${cosignatures.join("")}`;
+}
+
+/** Replaces the signatures of the note with which a receipt, a proof or a checkpoint ends. */
+function redated(document, dates) {
+  const start = document.search(new RegExp(`^${ORIGIN}\n`, "m"));
+  if (start < 0) return document;
+  return document.slice(0, start) + noteOf(document.slice(start, document.indexOf("\n\n", start) + 1), dates);
+}
+
+/** Returns a relay that gives other dates to all checkpoints in the responses of `respond`. */
+const redating = (respond, dates) =>
+  relay(async (path) => {
+    const { status, body } = await respond(path);
+    if (status === 200 && path.startsWith("/checkpoint")) return { status, body: redated(String(body), dates) };
+    if (status !== 200 || !path.startsWith("/api/v1/subjects/")) return { status, body };
+    const change = (_, value) => (typeof value === "string" ? redated(value, dates) : value);
+    return { status, body: JSON.stringify(JSON.parse(body), change) };
+  });
+
+FOUNDERS.forEach(start);
+for (const name of FOUNDERS) await until(async () => (await get(`http://${addressOf(name, "http")}/readyz`)).ok);
+const learnHistory = async () => write("council.json", (await forward("/api/v1/council")).body);
+await learnHistory();
+const sizeAtChange = () => JSON.parse(read("council.json")).epochs[0].after_size;
+
+/** Each client reports on a receipt's date, a file's standing, a saved proof, or a new attestation. */
+const clients = {
+  command: {
+    date: async (file, receipt) =>
+      (await jsonOf(`verify ${file} --receipt ${receipt} --council council.json`)).no_later_than,
+    async judge(file, nodes) {
+      const line = `verify ${file} --strict --attestor ${key.vkey} --council council.json --node ${nodes}`;
+      const { outcome, doubt } = await jsonOf(line);
+      return doubt ?? outcome;
+    },
+    async proof(file, proof) {
+      const { as_of, dated_by } = await jsonOf(`verify ${file} --proof ${proof} --council council.json`);
+      return [as_of, dated_by.former_members ?? false];
+    },
+    async attest(file, node) {
+      const done = await command(`--json attest ${file} --key desk.key --council council.json --node ${node}`);
+      return done.code === 0 ? JSON.parse(done.stdout).index : done.stdout + done.stderr;
+    },
+  },
+  js: {
+    date: async (file, receipt) => (await verify(read(file), read(receipt), read("council.json"))).no_later_than,
+    async judge(file, nodes) {
+      const options = { attestors: [key.vkey], node: nodes.split(",") };
+      const { outcome, doubt } = await judge(
+        read(file),
+        [{ receipt: read(`${file}.jurat`) }],
+        read("council.json"),
+        options,
+      );
+      return doubt ?? outcome;
+    },
+    async proof(file, proof) {
+      const { as_of, dated_by } = await verifyProof(read(file), read(proof), read("council.json"));
+      return [as_of, dated_by.former_members ?? false];
+    },
+    attest: (file, node) =>
+      attest(read(file), key, node, read("council.json")).then(
+        ({ verdict }) => verdict.index,
+        ({ message }) => message,
+      ),
+  },
+  python: {},
+};
+for (const action of Object.keys(clients.js)) {
+  clients.python[action] = async (...words) => {
+    const options = { cwd: folder, env: { ...process.env, PYTHONPATH: beside("../python/src") } };
+    const line = [beside("old_keys_client.py"), action, ...words];
+    return JSON.parse((await promisify(execFile)(JURAT_PYTHON, line, options)).stdout);
+  };
+}
+
+async function assertAll(action, words, expected) {
+  for (const [name, client] of Object.entries(clients))
+    assert.deepEqual(await client[action](...words), expected, name);
+}
+
+/** Gives each submission a receipt in a log of one entry, which a whole quorum of the founders has signed. */
+const forger = await relay(async (path, envelope) => {
+  const answer = await forward(path, envelope);
+  if (!envelope || answer.status >= 300) return answer;
+  const genuine = JSON.parse(answer.body);
+  const [head, extra] = genuine.receipt.split("\n");
+  const root = Buffer.from(leafHash(parseAttestation(Buffer.from(extra.slice("extra ".length), "base64"))));
+  const stamp = `jurat.batch 0 1 ${Date.parse(genuine.batch_time)}\njurat.registry ${Buffer.alloc(32).toString("base64")}\n`;
+  const dates = { [RETIRED]: now(), [FAULTY]: now(), [HONEST]: now() };
+  const note = noteOf(`${ORIGIN}\n1\n${root.toString("base64")}\n${stamp}`, dates);
+  const receipt = `${head}\n${extra}\nindex 0\n\n${note}`;
+  return { status: answer.status, body: JSON.stringify({ ...genuine, index: 0, log_size: 1, receipt }) };
+});
+
+async function attestThroughForger(name, round) {
+  const file = `${round}-${name}.txt`;
+  write(file, file);
+  return clients[name].attest(file, forger);
+}
+
+/** Repeats the responses from before the change. */
+const recorded = new Map();
+async function replay(path) {
+  if (!recorded.has(path)) recorded.set(path, await forward(path));
+  return recorded.get(path);
+}
+
+write("photo.txt", "a photo");
+await clients.command.attest("photo.txt", honest);
+const genuineDate = await clients.command.date("photo.txt", "photo.txt.jurat");
+let savedAsOf;
+
+test("until the council changes, its quorum is believed", async () => {
+  for (const name of Object.keys(clients)) assert.equal(await attestThroughForger(name, "before"), 0, name);
+  await assertAll("judge", ["photo.txt", await relay(replay)], "trusted");
+
+  await run(`find photo.txt --prove -o photo.proof --council council.json --node ${honest}`);
+  await run(`pack photo.txt -o photo.zip --council council.json --node ${honest}`);
+  [savedAsOf] = await clients.command.proof("photo.txt", "photo.proof");
+  await assertAll("proof", ["photo.txt", "photo.proof"], [savedAsOf, false]);
+});
+
+/** Returns the outcome of the pack's file with its time, and whether the pack's time is the word of former members. */
+async function readPack() {
+  const printed = await run(`--json verify --pack photo.zip --strict --attestor ${key.vkey} --council council.json`);
+  const lines = printed.trim().split("\n").map(JSON.parse);
+  const { outcome, as_of } = lines.find((line) => line.outcome);
+  return { outcome, as_of, isFormer: lines.find((line) => line.pack).pack.dated_by.former_members };
+}
+
+test("an idle log stays fresh after a change, and saved evidence keeps its dates", async () => {
+  const packed = await readPack();
+  const peers = FOUNDERS.map((name) => `--peer-address ${name}=${addressOf(name, "peer")}`).join(" ");
+  const own = `--http ${await freeAddress()} --peer ${await freeAddress()}`;
+  await run(`council replace council/node-5 --name node-5 --member ${RETIRED} --council ${honest} ${own} ${peers}`);
+  for (const name of FOUNDERS.slice(1)) await run(`council sign council/node-5/node-5.change council/${name}`);
+  start("node-5");
+  await run(`council submit council/node-5/node-5.change --node ${honest} --yes`);
+  await learnHistory();
+  await until(async () => String((await forward("/checkpoint?certified")).body).split("\n")[1] === `${sizeAtChange()}`);
+
+  await assertAll("judge", ["photo.txt", honest], "trusted");
+  await assertAll("date", ["photo.txt", "photo.txt.jurat"], genuineDate);
+  await assertAll("proof", ["photo.txt", "photo.proof"], [savedAsOf, true]);
+  assert.deepEqual(packed, { outcome: "trusted", as_of: savedAsOf, isFormer: undefined });
+  assert.deepEqual(await readPack(), { ...packed, isFormer: true });
+  assert.match(await run("verify --pack photo.zip --council council.json"), /dated by +former members/);
+});
+
+test("at the change, f + 1 present members make a checkpoint fresh, and a retired key doesn't help", async () => {
+  const yesterday = now() - 86_400;
+  const judgeBy = async (dates) => ["photo.txt", await redating(forward, dates)];
+  await assertAll("judge", await judgeBy({ [RETIRED]: yesterday, [FAULTY]: now(), [HONEST]: now() }), "trusted");
+  await assertAll("judge", await judgeBy({ [RETIRED]: now(), [FAULTY]: now(), [HONEST]: yesterday }), "stale");
+  await assertAll("judge", await judgeBy({ [RETIRED]: now(), [FAULTY]: now(), [HONEST]: 0 }), "stale");
+});
+
+test("no number of keys makes a checkpoint from before the change fresh", async () => {
+  await run(`withdraw photo.txt --reason staged --key desk.key --node ${honest}`);
+  const liar = await redating(replay, Object.fromEntries(FOUNDERS.map((name) => [name, now()])));
+  await assertAll("judge", ["photo.txt", liar], "stale");
+  await assertAll("judge", ["photo.txt", `${liar},${honest}`], "withdrawn");
+});
+
+test("f + 1 keys date a genuine receipt no earlier than its batch allows", async () => {
+  const genuine = String(read("photo.txt.jurat"));
+  write("backdated.jurat", redated(genuine, { [RETIRED]: 1_500_000_000, [FAULTY]: 1_500_000_000, [HONEST]: now() }));
+  const batchSeconds = Math.floor(Number(/^jurat\.batch \d+ \d+ (\d+)$/m.exec(genuine)[1]) / 1000);
+  const earliest = new Date((batchSeconds - 30) * 1000).toISOString().replace(".000", "");
+  await assertAll("date", ["photo.txt", "backdated.jurat"], earliest);
+});
+
+test("a writer refuses an old quorum's receipt in a false log, and takes an old receipt in the true one", async () => {
+  // The command fails over to the newcomer, whose address is in the history.
+  assert.ok((await attestThroughForger("command", "after")) >= sizeAtChange());
+  assert.equal(await clients.command.judge("after-command.txt", honest), "trusted");
+  for (const name of ["js", "python"]) {
+    assert.match(String(await attestThroughForger(name, "after")), /only an earlier council has signed/, name);
+  }
+  for (const [name, client] of Object.entries(clients)) {
+    const index = await client.attest(`before-${name}.txt`, honest);
+    assert.ok(index > 0 && index <= Object.keys(clients).length, `${name}: ${index}`);
+  }
+});

@@ -1,0 +1,32 @@
+"""One call of the Python package for old-keys.test.js: ACTION FILE ARGUMENT. It prints the result as JSON."""
+
+import json
+import pathlib
+import sys
+
+import jurat
+
+
+def call(action: str, file: pathlib.Path, argument: str) -> object:
+    key = jurat.read_key("desk.key")
+    if action == "date":
+        return jurat.verify(file, argument, "council.json").no_later_than
+    if action == "judge":
+        judged = jurat.judge(
+            file,
+            [jurat.Evidence(receipt=f"{file}.jurat")],
+            "council.json",
+            attestors=[key.vkey],
+            node=argument.split(","),
+        )
+        return judged.doubt or judged.outcome
+    if action == "proof":
+        proven = jurat.verify_proof(file, argument, "council.json")
+        return [proven.as_of, proven.dated_by.former_members]
+    try:
+        return jurat.attest(file, key, argument, "council.json").verdict.index
+    except jurat.Failure as failure:
+        return str(failure)
+
+
+print(json.dumps(call(sys.argv[1], pathlib.Path(sys.argv[2]), sys.argv[3])))
