@@ -10,7 +10,7 @@ use crate::{
 };
 
 /// The commit of the last release.
-pub(crate) const LAST_RELEASE: &str = "9474618";
+pub(crate) const LAST_RELEASE: &str = "7de4f6f";
 const PROTOCOL: &str = "crates/member/src/protocol.rs";
 
 fn folder_of(commit: &str) -> String {

@@ -19,7 +19,8 @@ macro_rules! of_all_releases {
             include_str!(concat!("../../compat/eb3a74d/", $file)),
             include_str!(concat!("../../compat/2453f7d/", $file)),
             include_str!(concat!("../../compat/5be78aa/", $file)),
-            include_str!(concat!("../../compat/9474618/", $file))
+            include_str!(concat!("../../compat/9474618/", $file)),
+            include_str!(concat!("../../compat/7de4f6f/", $file))
         )
     };
 }
@@ -207,6 +208,7 @@ fn configurations_are_read() {
         include_str!("../../compat/eb3a74d/member.toml"),
         include_str!("../../compat/2453f7d/member.toml"),
         include_str!("../../compat/9474618/member.toml"),
+        include_str!("../../compat/7de4f6f/member.toml"),
     ] {
         std::fs::write(dir.path().join("node.toml"), text).unwrap();
         Config::read(dir.path()).unwrap();
