@@ -21,6 +21,7 @@ jobs:
           - check
           - test
           - ci crates
+          - ci book
           - ci suites
           - ci packages
           - ci fuzz

@@ -38,10 +38,31 @@ jobs:
     with:
       profile: dist
 
+  book:
+    runs-on: ubuntu-latest
+    timeout-minutes: 30
+    container: rust:1.95-bookworm
+    steps:
+      - uses: actions/checkout@v4
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      - run: cargo xtask book --base "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/blob/$GITHUB_REF_NAME"
+      - name: Pack the book
+        run: |
+          name=jurat-${GITHUB_REF_NAME#v}-manual
+          mv target/book/html "$name"
+          tar --create --gzip --file "$name.tar.gz" --owner=0 --group=0 --sort=name "$name"
+      - uses: actions/upload-artifact@v4
+        with:
+          name: manual
+          path: jurat-*-manual.tar.gz
+          if-no-files-found: error
+
   draft:
-    needs: [package, systems]
+    needs: [package, book, systems]
     # A failure on another system leaves out only its program.
-    if: ${{ !cancelled() && needs.package.result == 'success' }}
+    if: ${{ !cancelled() && needs.package.result == 'success' && needs.book.result == 'success' }}
     runs-on: ubuntu-latest
     permissions:
       contents: write
@@ -50,6 +71,9 @@ jobs:
         with:
           pattern: program-*
           merge-multiple: true
+      - uses: actions/download-artifact@v4
+        with:
+          name: manual
       - run: sha256sum jurat* >SHA256SUMS
       - run: gh release create "$GITHUB_REF_NAME" --draft --verify-tag --repo "$GITHUB_REPOSITORY" jurat* SHA256SUMS
         env:

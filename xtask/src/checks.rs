@@ -14,7 +14,7 @@ use crate::{
 };
 
 /// The parts of `ci`, which a hosted workflow runs on separate machines.
-const PARTS: [&str; 4] = ["crates", "suites", "packages", "fuzz"];
+const PARTS: [&str; 5] = ["crates", "book", "suites", "packages", "fuzz"];
 
 pub(crate) fn check(arguments: &[String]) -> Result<Vec<Step>, String> {
     none(arguments)?;
@@ -96,6 +96,9 @@ pub(crate) fn ci(names: &[String]) -> Result<Vec<Step>, String> {
         // With a target directory of their own, these lints can fill the time in which the suites wait.
         let benchmarks = "cargo clippy --manifest-path tests/bench/Cargo.toml -- --deny warnings";
         steps.push(step("benchmarks", benchmarks).in_background());
+    }
+    if is_wanted("book") {
+        steps.push(step("book", "cargo xtask book"));
     }
     let mut builds = Vec::new();
     if is_wanted("fuzz") {

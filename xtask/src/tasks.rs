@@ -55,7 +55,7 @@ pub(crate) const TASKS: &[Task] = &[
     Task {
         name: "ci",
         arguments: "[PART]...",
-        about: "the short checks that need tools, installed if missing: crates, suites, packages, fuzz",
+        about: "the short checks that need tools, installed if missing: crates, book, suites, packages, fuzz",
         run: Run::Steps(ci),
     },
     Task {
@@ -141,6 +141,12 @@ pub(crate) const TASKS: &[Task] = &[
         arguments: "",
         about: "the house rules that no linter knows",
         run: Run::Here(|arguments| none(arguments).map(|()| tidy::run(root()))),
+    },
+    Task {
+        name: "book",
+        arguments: "[--base URL]",
+        about: "the manual as a book with a search, in target/book/html; links to the source begin with URL, or lead to this checkout",
+        run: Run::Here(crate::book::run),
     },
     Task {
         name: "bench",

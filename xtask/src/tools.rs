@@ -15,6 +15,10 @@ pub(crate) struct Tool {
 const CARGO_DENY: Tool =
     Tool { name: "cargo-deny", probe: "cargo deny --version", install: "cargo install --locked cargo-deny" };
 
+/// Builds the manual as a book. It runs for seconds, so it needs no optimisation.
+const MDBOOK: Tool =
+    Tool { name: "mdbook", probe: "mdbook --version", install: "cargo install --locked --debug mdbook" };
+
 /// Builds and runs fuzz targets. It only starts other programs, so it needs no optimisation.
 pub(crate) const CARGO_FUZZ: Tool = Tool {
     name: "cargo-fuzz",
@@ -176,6 +180,22 @@ pub(crate) fn geckodriver() -> (Vec<Step>, &'static str) {
     }
     let download = "micromamba create --yes --prefix ./target/gecko --channel conda-forge geckodriver";
     (vec![Step::new("install geckodriver", CommandLine::new(download))], "target/gecko/bin/geckodriver")
+}
+
+/// Returns the steps that install mdBook if it is missing, and the command that runs it. It comes from conda-forge where
+/// micromamba is present.
+pub(crate) fn mdbook() -> (Vec<Step>, &'static str) {
+    let downloaded = "target/mdbook/bin/mdbook";
+    // A second build must work offline.
+    if root().join(downloaded).exists() {
+        return (Vec::new(), downloaded);
+    }
+    let compile = MDBOOK.install_if_missing();
+    if compile.is_empty() || !CommandLine::new("micromamba --version").succeeds() {
+        return (compile, "mdbook");
+    }
+    let download = "micromamba create --yes --prefix ./target/mdbook --channel conda-forge mdbook";
+    (vec![Step::new("install mdBook", CommandLine::new(download))], downloaded)
 }
 
 /// Returns the step that installs SeaweedFS, unless it is present. Debian lacks it, so this needs micromamba.

@@ -81,7 +81,7 @@ fn leads_somewhere(repository: &Repository, from: &str, target: &str) -> bool {
     repository.page(from, file).is_some_and(|page| anchors(page).contains(anchor))
 }
 
-/// Returns the anchors of a page's headings, as GitHub spells them.
+/// Returns the anchors of a page: those of its headings, as GitHub spells them, and those that it sets with `<a id>`.
 fn anchors(page: &str) -> BTreeSet<String> {
     let prose = page.split("\n```").step_by(2).flat_map(str::lines);
     let headings = prose.filter_map(|line| line.strip_prefix('#')?.trim_start_matches('#').strip_prefix(' '));
@@ -94,6 +94,8 @@ fn anchors(page: &str) -> BTreeSet<String> {
         let unused = [anchor.clone()].into_iter().chain(repeats).find(|name| !anchors.contains(name));
         anchors.extend(unused);
     }
+    anchors
+        .extend(page.split("<a id=\"").skip(1).filter_map(|rest| rest.split('"').next()).map(String::from));
     anchors
 }
 
@@ -178,9 +180,9 @@ mod tests {
 
     #[test]
     fn an_anchor_needs_its_heading() {
-        let page = "# Don't `run_it`\n```sh\n# comment\n```\n## Twice\n### Twice\n";
+        let page = "# Don't `run_it`\n```sh\n# comment\n```\n## Twice\n### Twice\n<a id=\"set\"></a>\n";
         let repository = Repository::of([("a.md", "# Own\n"), ("docs/README.md", page)]);
-        for alive in ["#own", "docs#dont-run_it", "docs/README.md#twice", "docs#twice-1"] {
+        for alive in ["#own", "docs#dont-run_it", "docs/README.md#twice", "docs#twice-1", "docs#set"] {
             assert!(leads_somewhere(&repository, "a.md", alive), "{alive}");
         }
         for dead in ["#twice", "docs#comment", "docs#twice-2", "gone.md#own"] {
