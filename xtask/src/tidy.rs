@@ -5,6 +5,7 @@ mod crates;
 mod figures;
 mod fuzzing;
 mod manifest;
+mod numbers;
 mod publishing;
 mod repository;
 mod text;
@@ -51,6 +52,7 @@ const RULES: &[fn(&Repository) -> Vec<Finding>] = &[
     crates::all_tests_are_built,
     commands::shared_code_imports_no_command,
     figures::tables_match_the_records,
+    numbers::guides_state_the_numbers_of_the_code,
     fuzzing::targets_are_complete,
     fuzzing::decoders_are_fuzzed,
 ];
