@@ -18,10 +18,10 @@ use crate::{
 
 /// Maximum size of a preimage, in bytes.
 const MAX_PREIMAGE_BYTES: usize = 64 << 20;
-/// Number of attempts after which the Python package gives up.
+/// Number of attempts after which `tapehash`, the Python package that defines these functions, gives up.
 const MAX_ATTEMPTS: u64 = 10_000_000_000;
 
-/// Compute and check proofs of work: tapehash, as in the Python package, and Equihash
+/// Compute and check proofs of work, with tapehash or Equihash
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
     Digest(DigestArguments),
