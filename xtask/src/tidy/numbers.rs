@@ -93,6 +93,8 @@ const NUMBERS: &[Stated] = &[
             ("internals/membership.md", "more than {} seconds ahead"),
         ],
     ),
+    stated("server/src/bulletins", "static MAX_FILE:", MIB, &[("messages.md", "up to {} MiB")]),
+    stated("server/src/mirror", "const RETRY:", MINUTE, &[("withholding.md", "about {} minutes")]),
     stated("trust", "bounds(\"collusion.window-days\",", 1, &[("registry.md", "within {} days")]),
     stated("trust", "bounds(\"trust.initial-most\",", 1, &[("registry.md", "at most {} at first")]),
     stated("trust", "bounds(\"trust.witness-least\",", 1, &[("registry.md", "score of at least {}")]),
@@ -152,12 +154,18 @@ impl Stated {
     }
 }
 
-/// Evaluates a product, a shift or a `Duration` of whole numbers.
+/// Evaluates a product or a shift of whole numbers, which may be inside a `Duration` or an atomic.
 fn evaluate(expression: &str) -> Option<u64> {
     let expression = expression.trim();
-    for (constructor, seconds) in [("secs", 1), ("mins", MINUTE), ("hours", HOUR)] {
-        if let Some(argument) = expression.strip_prefix(&format!("Duration::from_{constructor}(")) {
-            return Some(evaluate(argument.strip_suffix(')')?)? * seconds);
+    let constructors = [
+        ("Duration::from_secs(", 1),
+        ("Duration::from_mins(", MINUTE),
+        ("Duration::from_hours(", HOUR),
+        ("AtomicU64::new(", 1),
+    ];
+    for (constructor, unit) in constructors {
+        if let Some(argument) = expression.strip_prefix(constructor) {
+            return Some(evaluate(argument.strip_suffix(')')?)? * unit);
         }
     }
     if let Some((value, bits)) = expression.split_once("<<") {
