@@ -45,7 +45,9 @@ impl CosignedTimes {
             }
         }
         let times = Self::of_dates(dates.into_values().collect(), council_faults(seats))?;
-        Some(Self { no_later_than: times.no_later_than.max(earliest_date(endorsement)), ..times })
+        // A sole operator's key can sign any batch time too, so that time protects nothing.
+        let earliest = if seats > 1 { earliest_date(endorsement) } else { UnixMillis(0) };
+        Some(Self { no_later_than: times.no_later_than.max(earliest), ..times })
     }
 
     fn of_dates(mut seconds: Vec<u64>, faults: usize) -> Option<Self> {

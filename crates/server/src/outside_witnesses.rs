@@ -6,6 +6,7 @@
 //!
 //! Public witnesses ration their requests, so each request is followed by an interval of rest. The next candidate waits
 //! until the witnesses have rested, since they must all cosign the same one, and refuse one that is out of date.
+//! A change of the council ends that rest once, because readers take every earlier checkpoint for stale.
 
 mod request;
 mod served;
@@ -63,6 +64,8 @@ pub(crate) struct OutsideWitnesses {
     peers: BTreeMap<String, Peer>,
     requests: JoinSet<Reply>,
     candidate: Option<Candidate>,
+    /// The log's size at the last change of the council for which the witnesses' rest was ended.
+    last_change: Option<TreeSize>,
     /// True if the present lack of cosignatures is in the node's log.
     has_warned: bool,
 }
@@ -85,6 +88,8 @@ struct Peer {
     settled: Option<Arc<str>>,
     backoff: Backoff,
     rests_until: Instant,
+    /// The end of the pause that the witness has asked for.
+    paused_until: Instant,
     asked: Instant,
     /// Duration of the last request that succeeded; zero before the first.
     took: Duration,
@@ -120,6 +125,7 @@ impl OutsideWitnesses {
             peers: BTreeMap::new(),
             requests: JoinSet::new(),
             candidate: None,
+            last_change: None,
             has_warned: false,
         })
     }
@@ -148,6 +154,7 @@ impl OutsideWitnesses {
     /// Makes the latest certified checkpoint the candidate, unless the present one may yet succeed. Witnesses that
     /// are slower than the log would otherwise never cosign the same checkpoint.
     fn advance(&mut self) -> Result<(), Failure> {
+        self.end_rests_after_change()?;
         if let Some(candidate) = &self.candidate
             && lacks_only_rest(&self.peers, &candidate.certified, Instant::now())
         {
@@ -174,6 +181,22 @@ impl OutsideWitnesses {
         let note = Note::parse(certified.as_bytes())?;
         self.list_peers(&note);
         self.candidate = Some(Candidate { certified, size, note, is_served: false });
+        Ok(())
+    }
+
+    /// Makes the working witnesses due at once, if the log has passed a change of the council that the served checkpoint lacks.
+    fn end_rests_after_change(&mut self) -> Result<(), Failure> {
+        let change = self.served.size_at_last_change();
+        // A reply that is still on its way would begin another rest.
+        if change <= self.last_change.max(self.served.size()) || self.awaits_reply() {
+            return Ok(());
+        }
+        if self.reader.latest_checkpoint()?.map(|(size, _)| size) >= change {
+            self.last_change = change;
+            for peer in self.peers.values_mut().filter(|peer| peer.backoff.failures() == 0) {
+                peer.rests_until = peer.paused_until;
+            }
+        }
         Ok(())
     }
 
@@ -223,7 +246,8 @@ impl OutsideWitnesses {
         peer.failure = reply.lines.as_ref().err().map(ToString::to_string);
         let is_inside = peer.is_inside(&self.served.origin);
         let earned = if is_inside { Duration::ZERO } else { self.interval * reply.cost.requests };
-        peer.rests_until = (peer.asked + earned).max(Instant::now() + reply.cost.retry_after);
+        peer.paused_until = Instant::now() + reply.cost.retry_after;
+        peer.rests_until = (peer.asked + earned).max(peer.paused_until);
 
         let lines = match reply.lines {
             Ok(lines) => lines,
@@ -293,6 +317,7 @@ impl Peer {
             settled: None,
             backoff: Backoff::new(FIRST_REST, LONGEST_REST),
             rests_until: Instant::now(),
+            paused_until: Instant::now(),
             failure: None,
             asked: Instant::now(),
             took: Duration::ZERO,

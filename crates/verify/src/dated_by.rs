@@ -82,9 +82,11 @@ impl DatedBy {
         let mut lines = Vec::new();
         if let Some(name) = &self.operator {
             lines.push(("dated by", format!("one operator alone, {}", shortened(name))));
-        }
-        if self.former_members {
-            lines.push(("dated by", "former members: the council has changed since".into()));
+        } else if self.former_members {
+            lines.push((
+                "dated by",
+                "former members: the council of that time, whose members or keys have changed".into(),
+            ));
         }
         lines.extend(self.witnesses.iter().map(|witness| ("witnessed", witness.words())));
         lines
@@ -92,10 +94,14 @@ impl DatedBy {
 
     /// Like [`lines`](Self::lines), as clauses that continue a sentence about the date. Each begins with a comma.
     pub fn clauses(&self) -> String {
-        let operator = self.operator.iter().map(|name| format!(", on the word of {} alone", shortened(name)));
-        let witnesses = self.witnesses.iter().map(|witness| format!(", witnessed {}", witness.words()));
-        let former = self.former_members.then(|| ", on the word of former members".into());
-        operator.chain(former).chain(witnesses).collect()
+        let daters = match &self.operator {
+            Some(name) => format!(", on the word of {} alone", shortened(name)),
+            None if self.former_members => ", on the word of the former council".into(),
+            None => String::new(),
+        };
+        self.witnesses
+            .iter()
+            .fold(daters, |clauses, witness| format!("{clauses}, witnessed {}", witness.words()))
     }
 }
 

@@ -41,7 +41,8 @@ export function provenTimes(policy, { origin, batch }, lines, isAgreed) {
   // A cosignature's time is rounded down to the second.
   const cosigned = times[faulty] + 1n;
   // Once f + 1 keys of an epoch have leaked, they can give a genuine checkpoint any date, but not another batch time.
-  const earliest = batch && isAgreed ? (batch.time - MAX_BATCH_LEAD_MS) / 1000n : 0n;
+  // A sole operator's key can sign both.
+  const earliest = batch && isAgreed && seats > 1 ? (batch.time - MAX_BATCH_LEAD_MS) / 1000n : 0n;
   const format = (/** @type {bigint} */ time) => formatSeconds(time < MAX_SECONDS ? time : MAX_SECONDS);
   return {
     noLaterThan: format(cosigned > earliest ? cosigned : earliest),

@@ -127,7 +127,10 @@ impl CheckedLog {
         // The log grows during a batch. A node that has failed is not asked again.
         present.take_if(|tree| tree.as_ref().is_ok_and(|tree| tree.mismatch(checkpoint).is_some()));
         let tree = present.get_or_insert_with(|| Lookup::of_log(node.source.clone(), self.anchor.as_ref()));
-        tree.as_ref().is_ok_and(|tree| tree.has_in_history(checkpoint) == Ok(false))
+        // The keys of an ended epoch can sign a false tree below the change.
+        let change = self.anchor.as_ref().and_then(Anchor::size_at_last_change);
+        let is_present = |tree: &Lookup| change.is_none_or(|change| tree.size() >= change.value());
+        tree.as_ref().is_ok_and(|tree| is_present(tree) && tree.has_in_history(checkpoint) == Ok(false))
     }
 
     /// Refuses a checkpoint of an ended epoch, unless the present council's log extends it. The keys of that epoch can

@@ -125,6 +125,12 @@ impl Served {
         policies.entry((epoch, history.epoch())).or_insert_with(adapt).clone()
     }
 
+    /// Returns the log's size at the last change of its council, if it has one that has changed.
+    pub(super) fn size_at_last_change(&self) -> Option<TreeSize> {
+        let Cosigners::Council(history) = &self.cosigners else { return None };
+        history.borrow().steps().last().map(|step| step.size)
+    }
+
     pub(super) fn size(&self) -> Option<TreeSize> {
         self.state().checkpoint.as_ref().map(|(size, _)| *size)
     }

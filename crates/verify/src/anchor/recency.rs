@@ -14,8 +14,8 @@ use crate::DatedBy;
 
 const BEFORE_COUNCIL: &str = "the source shows the log only from before its council took over, which is one operator's \
     word; try another node or a newer copy";
-const BEFORE_CHANGE: &str = "the source shows the log only from before a change of its council, which is the word of \
-    former members; try another node or a newer copy";
+const BEFORE_CHANGE: &str = "the source shows the log only from before a change of its council's members or \
+    keys; try another node or a newer copy";
 const AT_CHANGE: &str = "too few present members have dated the source's checkpoint since the council changed; try \
     another node, or again after the log's next entry";
 

@@ -72,8 +72,9 @@ def proven_times(
 
     # A cosignature's time is rounded down to the second.
     no_later_than = times[faulty] + 1
-    if is_agreed and checkpoint.batch_time is not None:
+    if is_agreed and members > 1 and checkpoint.batch_time is not None:
         # With f + 1 leaked keys of its epoch, a genuine checkpoint can get any date, but not another batch time.
+        # A sole operator's key can sign both.
         no_later_than = max(no_later_than, (checkpoint.batch_time - MAX_BATCH_LEAD_MILLIS) // 1000)
     return format_seconds(min(no_later_than, MAX_SECONDS)), format_seconds(min(times[-1 - faulty], MAX_SECONDS))
 
