@@ -5,6 +5,7 @@
 mod addresses;
 mod batches;
 mod bulletins;
+mod comparison;
 mod config;
 mod council_proofs;
 mod deferred;

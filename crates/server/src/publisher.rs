@@ -6,8 +6,9 @@
 //! files. During long copies, such as the first one, the file `stored` records the size after each run of 65
 //! 536 entries.
 //!
-//! The synchronous copy of a solo log has one rightful writer, whose receipts depend on it. Its rounds follow a
-//! [commit protocol](commit) instead, and a second thread does its [upkeep].
+//! There are two [modes](mode). The rounds of an asynchronous copy simply [overwrite] it. The synchronous copy of a solo
+//! log has one rightful writer, whose receipts depend on it. Its rounds follow a [commit protocol](commit), and a second
+//! thread does its [upkeep].
 
 mod audit;
 mod bucket;
@@ -19,7 +20,9 @@ mod decisions;
 mod directory;
 mod inspection;
 mod keys;
+mod mode;
 mod offline;
+mod overwrite;
 mod photos;
 mod place;
 mod progress;
@@ -47,10 +50,10 @@ use std::{
 
 use jurat_engine::Cosigners;
 use jurat_gossip::Backoff;
-use jurat_log::{Checkpoint, Note, TreeSize};
+use jurat_log::{Checkpoint, Note};
 use jurat_store::LogReader;
 use tokio::{runtime::Handle, sync::watch, time::sleep};
-use tracing::{info, warn};
+use tracing::warn;
 
 pub use audit::{CopyReport, audit_copy};
 pub use bucket_reader::{BucketReader, BucketTrial};
@@ -62,10 +65,12 @@ pub(crate) use rollback::RollbackCheck;
 pub use tip::has_other_date;
 
 use crate::{Config, outside_witnesses::Witnessed, photos::PhotoLists};
-use commit::{Committed, Committer};
-use place::{PublishError, Writer};
+use commit::Committed;
+use mode::{Mode, Writers};
+use overwrite::Overwrite;
+use place::PublishError;
 use solo::Comparison;
-use source::{Source, There, end_of_run};
+use source::Source;
 use upkeep::Upkeep;
 
 /// Longest delay after failures, in milliseconds.
@@ -103,7 +108,7 @@ pub(crate) struct Publisher {
     /// Rounds since the node last looked at the place.
     idle_rounds: u32,
     comparison: Comparison,
-    committer: Committer,
+    mode: Mode,
     /// The upkeep of a synchronous copy, until its thread starts.
     upkeep: Option<Upkeep>,
     /// The last round for the upkeep to follow; `None` while the copy is down or not synchronous.
@@ -131,7 +136,7 @@ impl Publisher {
             shown: None,
             idle_rounds: 0,
             comparison,
-            committer: Committer::default(),
+            mode: Mode::Asynchronous,
             upkeep: None,
             rounds: watch::Sender::new(None),
         }
@@ -193,14 +198,16 @@ impl Publisher {
                 Err(error) => {
                     warn!(to = %self.place, %error, "the log can't be published");
                     self.progress.failed(error.to_string());
-                    let mut rest = Duration::from_millis(backoff.failed(rand::random()));
-                    if self.is_synchronous() {
-                        // Writers wait for the next attempt, so the interval doesn't apply.
-                        let failures = self.progress.report().status.failures;
-                        rest = SYNCHRONOUS_REST.saturating_mul(failures).min(LONGEST_SOLO_REST);
-                    } else if self.source.is_solo() {
-                        rest = rest.min(LONGEST_SOLO_REST.max(self.interval));
-                    }
+                    let grown = Duration::from_millis(backoff.failed(rand::random()));
+                    let failures = self.progress.report().status.failures;
+                    let rest = match self.mode.writers(&self.source) {
+                        Writers::Many => grown,
+                        Writers::Solo => grown.min(LONGEST_SOLO_REST.max(self.interval)),
+                        // Clients wait for the next attempt, so the interval doesn't apply.
+                        Writers::Synchronous => {
+                            SYNCHRONOUS_REST.saturating_mul(failures).min(LONGEST_SOLO_REST)
+                        }
+                    };
                     rest.max(error.retry_after())
                 }
             };
@@ -246,7 +253,7 @@ impl Publisher {
 
     /// Returns true if a round is needed although the log may be idle.
     fn has_work(&self) -> bool {
-        self.source.has_new_redactions() || (self.is_synchronous() && self.progress.has_request())
+        self.source.has_new_redactions() || self.mode.has_request(&self.progress)
     }
 
     /// Copies everything that is certified and not published yet.
@@ -254,7 +261,7 @@ impl Publisher {
         let Some((size, text)) = self.latest()? else { return Ok(()) };
         let is_known = self.shown.as_ref() == Some(&text) && !self.has_new_epoch();
         let is_idle = is_known && !self.has_work() && !self.source.photos.is_behind;
-        if is_idle && self.idle_rounds < IDLE_ROUNDS && !self.has_vanished() {
+        if is_idle && self.idle_rounds < IDLE_ROUNDS && !self.mode.has_vanished(&self.place) {
             self.idle_rounds += 1;
             return Ok(());
         }
@@ -263,10 +270,22 @@ impl Publisher {
         let note = Note::parse(text.as_bytes()).map_err(|_| PublishError::Damaged(size))?;
         let checkpoint = Checkpoint::parse(note.text()).map_err(|_| PublishError::Damaged(size))?;
         let mut writer = self.place.open(self.must_exist(), &self.progress, tasks, stop)?;
-        let reached = if self.source.is_exclusive {
-            self.commit(&mut *writer, &text, &checkpoint, stop)?
-        } else {
-            self.overwrite(&mut *writer, &text, &checkpoint, is_known, stop)?
+        let least = self.least_size();
+        let reached = match &mut self.mode {
+            Mode::Synchronous(committer) => {
+                if let Some(flawed) = self.progress.take_request() {
+                    committer.recheck(flawed);
+                }
+                let round =
+                    committer.commit(&mut self.source, &mut *writer, &text, &checkpoint, least, stop)?;
+                let reached = round.size;
+                self.rounds.send_replace(Some(round));
+                reached
+            }
+            Mode::Asynchronous => {
+                let round = Overwrite { note: &text, checkpoint: &checkpoint, least, is_known };
+                round.run(&mut self.source, &mut *writer, &self.progress, stop)?
+            }
         };
         // A successor needs the directory's lock as soon as it learns of this checkpoint.
         drop(writer);
@@ -275,76 +294,5 @@ impl Publisher {
         self.shown = Some(text);
         self.idle_rounds = 0;
         Ok(())
-    }
-
-    /// Makes a round of a synchronous copy, and returns the copy's size.
-    fn commit(
-        &mut self,
-        writer: &mut dyn Writer,
-        note: &str,
-        checkpoint: &Checkpoint,
-        stop: &watch::Receiver<bool>,
-    ) -> Result<TreeSize, PublishError> {
-        if let Some(flawed) = self.progress.take_request() {
-            self.committer.recheck(flawed);
-        }
-        let least = self.least_size();
-        let round = self.committer.commit(&mut self.source, writer, note, checkpoint, least, stop)?;
-        let size = round.size;
-        self.rounds.send_replace(Some(round));
-        Ok(size)
-    }
-
-    /// Makes a round of a copy that other nodes may share, and returns the copy's size.
-    fn overwrite(
-        &mut self,
-        writer: &mut dyn Writer,
-        note: &str,
-        checkpoint: &Checkpoint,
-        is_known: bool,
-        stop: &watch::Receiver<bool>,
-    ) -> Result<TreeSize, PublishError> {
-        let size = checkpoint.size();
-        let there = self.source.there(writer, checkpoint.origin())?;
-        if there.shown < self.least_size() {
-            return Err(PublishError::too_short(there.shown, self.least_size()));
-        }
-        self.source.redact(writer, &there)?;
-        let There { shown, stored } = there;
-        match self.source.add_photos(writer, shown, size) {
-            Ok(()) => {}
-            Err(error @ (PublishError::Stopped | PublishError::Overtaken(_))) => return Err(error),
-            // The checkpoint must not wait for the lists.
-            Err(error) => {
-                warn!(%error, "the lists of photos can't be published");
-                self.progress.retried();
-                self.source.photos.is_behind = true;
-            }
-        }
-        if shown < size || (shown == size && !is_known) {
-            // Tiles that another node stored beyond this size don't include the partial tiles of this size.
-            let mut at = if stored <= size { stored } else { shown };
-            while at < size {
-                let end = end_of_run(at).min(size);
-                self.source.copy(writer, at, end, stop)?;
-                if end < size {
-                    self.source.mark_stored(writer, checkpoint.origin(), end)?;
-                }
-                at = end;
-            }
-            if self.source.replication.as_ref().is_some_and(|replication| replication.needs_decisions(size)) {
-                self.source.add_decisions(writer, shown, size, stop)?;
-            }
-            // Publish the pages before the first checkpoint of a new epoch, and where somebody has emptied the place.
-            if shown == TreeSize::EMPTY {
-                self.source.published_epochs = None;
-            }
-            self.source.put_pages(writer)?;
-            writer.put_page(CHECKPOINT, note.into())?;
-            writer.remove_partials(shown, size)?;
-            self.source.remove_partials(writer, shown, size)?;
-            info!(old = %shown, new = %size, "published");
-        }
-        Ok(shown.max(size))
     }
 }

@@ -3,10 +3,9 @@
 use std::{collections::BTreeSet, sync::Arc, time::Instant};
 
 use jurat_api::internal::PhotoSigners;
+use jurat_crypto::Digest;
 use jurat_engine::Cosigners;
-use jurat_log::{
-    Checkpoint, LeafIndex, Note, TILE_WIDTH, TileCoord, TileKind, TreeSize, internal::redacted_path,
-};
+use jurat_log::{Checkpoint, Note, TILE_WIDTH, TileCoord, TileKind, TreeSize, internal::redacted_path};
 use jurat_member::CouncilHistory;
 use jurat_store::LogReader;
 use tokio::sync::watch;
@@ -15,13 +14,20 @@ use super::{
     CHECKPOINT, PAGE, Place,
     commit::{Committed, Committer, Start},
     inspection::{FILES_AT_ONCE, Fault, PAGES, versions_of, with_twin},
+    mode::Writers,
     offline::Offline,
     place::{Fetched, PublishError, tile_at},
     redaction_list::{LIST, rows_in},
     source::Source,
     upkeep::Upkeep,
 };
-use crate::{Config, RunError, batches::published_path, directory::new_copy::NewCopy, photos::PhotoLists};
+use crate::{
+    Config, RunError,
+    batches::published_path,
+    comparison::{Branch, Relation, compare, last_index},
+    directory::new_copy::NewCopy,
+    photos::PhotoLists,
+};
 
 /// Number of rounds in a repair: one for the copy's end, and one each for what the files around it have shown.
 const REPAIR_ROUNDS: u32 = 3;
@@ -64,9 +70,7 @@ pub fn audit_copy(
     let scratch = tempfile::tempdir()?;
     let photos = PhotoLists::new(log.clone(), scratch.path());
     photos.read_all()?;
-    let source = || {
-        Source::new(config, log.clone(), Cosigners::Council(cosigners.clone()), photos.clone()).exclusive()
-    };
+    let source = || Source::new(config, log.clone(), Cosigners::Council(cosigners.clone()), photos.clone());
     let mut audit = Audit { place, offline, note, latest };
     let mut report = audit.check(source(), NewCopy::of(config).is_allowed()).map_err(failed)?;
     if repair && !report.findings.is_empty() && report.ahead.is_none() && !report.is_unusable {
@@ -98,22 +102,20 @@ impl Audit {
         Ok(self.fetch(&[name.into()])?.iter().any(|file| file.content.is_some()))
     }
 
-    /// Returns true if a longer copy has another leaf in the place of the log's last one.
-    fn contradicts(&mut self, log: &LogReader, shown: TreeSize) -> Result<bool, PublishError> {
-        let Ok(last) = LeafIndex::new(log.head().size.value().saturating_sub(1)) else { return Ok(false) };
+    /// Compares the log with a longer copy, whose checkpoint doesn't show its root at the log's size.
+    fn relation_to_longer(&mut self, log: &LogReader, shown: TreeSize) -> Result<Relation, PublishError> {
+        let mut node = Branch::of_size(log.head().size);
+        let mut copy = Branch::of_size(shown);
         let width = TILE_WIDTH as u64;
-        let Some(tile) = TileCoord::in_tree(TileKind::Hashes(0), last.value() / width, shown) else {
-            return Ok(false);
-        };
-        let own = log.leaf_hash(last)?;
-        let place = usize::try_from(last.value() % width).unwrap_or(usize::MAX);
-        let differs = |file: &Fetched| {
-            file.bytes()
-                .chunks_exact(own.as_bytes().len())
-                .nth(place)
-                .is_some_and(|leaf| leaf != own.as_bytes())
-        };
-        Ok(self.fetch(&[tile.path()])?.iter().any(differs))
+        if let Some(last) = last_index(node.size)
+            && let Some(tile) = TileCoord::in_tree(TileKind::Hashes(0), last.value() / width, shown)
+        {
+            let place = usize::try_from(last.value() % width).unwrap_or(usize::MAX);
+            let hashes = self.fetch(&[tile.path()])?.pop().and_then(|file| file.content).unwrap_or_default();
+            copy.leaf = hashes.as_chunks().0.get(place).copied().map(Digest::from_bytes);
+            node.leaf = Some(log.leaf_hash(last)?);
+        }
+        Ok(compare(&node, Some(&copy)))
     }
 
     fn check(&mut self, mut source: Source, may_be_empty: bool) -> Result<CopyReport, PublishError> {
@@ -126,11 +128,17 @@ impl Audit {
         let certified = checkpoint.as_ref().and_then(|note| source.certified(note));
         let is_certified = certified.is_some();
         let ahead = certified.map(|shown| shown.size()).filter(|shown| *shown > source.log.head().size);
-        let shown = match ahead.map_or_else(|| source.shown(checkpoint.as_deref(), own.origin()), Ok) {
+        let shown = match ahead
+            .map_or_else(|| source.shown(checkpoint.as_deref(), own.origin(), Writers::Synchronous), Ok)
+        {
             Ok(TreeSize::EMPTY) if may_be_empty => return Ok(report),
             Ok(TreeSize::EMPTY) if self.has(&published_path(0))? => Err(LOST_CHECKPOINT.into()),
             Ok(TreeSize::EMPTY) => Err(PublishError::Missing.to_string()),
-            Ok(shown) if ahead.is_some() && self.contradicts(&source.log, shown)? => Err(FORKED.into()),
+            Ok(shown)
+                if ahead.is_some() && self.relation_to_longer(&source.log, shown)? == Relation::Forked =>
+            {
+                Err(FORKED.into())
+            }
             Err(PublishError::OtherHistory(_)) if is_certified => Err(FORKED.into()),
             shown => shown.map_err(|error| error.to_string()),
         };
@@ -144,8 +152,9 @@ impl Audit {
                 });
             }
         };
-        let found =
-            source.compare(|name| Ok(self.fetch(&[name.into()])?.pop().and_then(|file| file.content)));
+        let found = source.compare(Writers::Synchronous, |name| {
+            Ok(self.fetch(&[name.into()])?.pop().and_then(|file| file.content))
+        });
         let decided = match found {
             Err(PublishError::Behind(size)) if size > source.log.head().size => Some(size),
             Err(fork @ (PublishError::Forked | PublishError::Behind(_))) => {
@@ -208,10 +217,7 @@ impl Audit {
                 stop,
             )?;
             upkeep.follow(&mut *writer, &round)?;
-            in_chunks(&mut source, round.size, |_, names| {
-                let (flaws, _) = upkeep.inspect(&mut *writer, names, &round)?;
-                upkeep.repair(&mut *writer, flaws, &round).map(drop)
-            })?;
+            in_chunks(&mut source, round.size, |_, names| upkeep.check(&mut *writer, names, &round))?;
             let Some(flawed) = progress.take_request() else { break };
             committer.recheck(flawed);
         }

@@ -23,6 +23,7 @@ use tracing::debug;
 
 use super::{
     HISTORY, PAGE,
+    mode::Writers,
     place::{Fetched, File, PublishError, Writer, tile_at},
     redaction_list::is_current,
     redactions::Applied,
@@ -150,8 +151,8 @@ fn store_tiles(
     let mut at = tip.shown;
     // Another writer may have replaced some of the tiles that the record counts.
     if is_long && tip.voids.is_empty() {
-        at =
-            at.max(source.stored(writer, checkpoint.origin())?.filter(|stored| *stored < size).unwrap_or(at));
+        let stored = source.stored(writer, checkpoint.origin(), Writers::Synchronous)?;
+        at = at.max(stored.filter(|stored| *stored < size).unwrap_or(at));
     }
 
     let mut inner = inner_tiles(source, tip, size)?;

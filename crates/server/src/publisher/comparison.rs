@@ -6,7 +6,7 @@ use jurat_engine::Cosigners;
 use jurat_log::{Note, TreeSize};
 use jurat_member::CouncilHistory;
 
-use super::{CHECKPOINT, HISTORY, place::PublishError, source::Source};
+use super::{CHECKPOINT, HISTORY, mode::Writers, place::PublishError, source::Source};
 use crate::{
     batches::{last_decided, last_decided_below},
     salvage::certified_checkpoint,
@@ -27,6 +27,7 @@ impl Source {
     /// since they can't sign one.
     pub(super) fn compare(
         &self,
+        writers: Writers,
         mut read: impl FnMut(&str) -> Result<Option<Vec<u8>>, PublishError>,
     ) -> Result<Found, PublishError> {
         let Cosigners::Council(own) = &self.cosigners else { return Ok(Found::Nothing) };
@@ -46,7 +47,7 @@ impl Source {
             return Ok(Found::Checkpoint(size, None));
         }
         if let Some(shown) = &shown
-            && !self.has(shown)?
+            && !self.has(shown, writers)?
         {
             return Err(PublishError::Behind(shown.size()));
         }
@@ -60,14 +61,18 @@ impl Source {
         let original = last_decided(shown.as_ref(), get);
         let decided = original.as_ref().and_then(|note| certified_checkpoint(note, history));
         if let Some(decided) = &decided
-            && !self.has(decided)?
+            && !self.has(decided, writers)?
         {
             // A synchronous node has released only what the copy had, so another batch in its place came after a rollback.
             // Without the copy's checkpoint, nothing suggests that the other batch got no receipt.
             let released = self.log.latest_checkpoint()?.map_or(0, |(size, _)| size.value());
             let rival = last_decided_below(released, shown.as_ref(), get);
             return Err(match rival.and_then(|note| certified_checkpoint(&note, history)) {
-                Some(rival) if self.is_exclusive && shown.is_some() && !self.has(&rival)? => {
+                Some(rival)
+                    if writers == Writers::Synchronous
+                        && shown.is_some()
+                        && !self.has(&rival, writers)? =>
+                {
                     PublishError::Forked
                 }
                 _ => PublishError::Behind(decided.size()),

@@ -13,6 +13,7 @@ use jurat_store::LogError;
 use super::{
     CHECKPOINT, HISTORY, PAGE,
     commit::{Committed, has_same_entries},
+    mode::Writers,
     place::{Fetched, PublishError, Writer, tile_at},
     redaction_list::{LIST, has_rows, is_list},
     source::Source,
@@ -111,6 +112,19 @@ impl Source {
         end <= size.value() && end > self.minimum.value()
     }
 
+    /// Reads some files. Returns the flawed ones, and the number of bytes that were read.
+    pub(super) fn inspect_all(
+        &mut self,
+        writer: &mut dyn Writer,
+        names: &[String],
+        round: &Committed,
+    ) -> Result<(Vec<Flaw>, usize), PublishError> {
+        let files = writer.fetch(names)?;
+        let bytes = files.iter().map(|file| file.bytes().len()).sum();
+        let flaws = files.into_iter().filter_map(|file| self.inspect(file, round).transpose());
+        Ok((flaws.collect::<Result<_, _>>()?, bytes))
+    }
+
     /// Compares a file with what it should be after a round.
     pub(super) fn inspect(&mut self, file: Fetched, round: &Committed) -> Result<Option<Flaw>, PublishError> {
         let number_in = |folder| file.name.strip_prefix(folder)?.split('/').next()?.parse::<u64>().ok();
@@ -134,7 +148,7 @@ impl Source {
 
     fn inspect_page(&self, file: &Fetched, round: &Committed) -> Option<Fault> {
         match &*file.name {
-            CHECKPOINT => match self.shown(file.content.as_deref(), &round.origin) {
+            CHECKPOINT => match self.shown(file.content.as_deref(), &round.origin, Writers::Synchronous) {
                 Ok(_) if self.certified(file.bytes()).is_none() => Some(Fault::Damaged),
                 Ok(shown) => (shown < round.size).then_some(Fault::Outdated),
                 Err(_) => Some(Fault::Damaged),

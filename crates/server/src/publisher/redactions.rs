@@ -9,12 +9,11 @@ use jurat_log::{
     LeafIndex, TILE_WIDTH, TileCoord, TileKind, TreeSize,
     internal::{bundle_widths, redacted_path},
 };
-use tracing::warn;
 
 use super::{
     place::{Fetched, PublishError, Writer},
-    redaction_list::{LIST, Rows, is_current, is_list, legible_rows_in, list_of, rows_in},
-    source::{Source, There},
+    redaction_list::{Rows, is_current, is_list, list_of, rows_in},
+    source::Source,
 };
 use crate::redactions::Withheld;
 
@@ -61,27 +60,29 @@ impl Source {
         self.obeyed.clone_from(&rows.all);
     }
 
-    /// Replaces the published bundles whose redactions have changed.
-    pub(super) fn redact(&mut self, writer: &mut dyn Writer, there: &There) -> Result<(), PublishError> {
-        let list = writer.page(LIST)?.unwrap_or_default();
-        let listed = rows_in(&list);
-        let rows = if list.is_empty() || is_list(&list) {
-            self.merge_rows(&listed)?
-        } else {
-            // Other nodes' rows must not be lost. A wrong one hides an entry only here, until its node corrects it.
-            warn!("the copy's list of redactions is damaged, and is written again");
-            self.merge_rows(&self.obeyed.clone().into_iter().chain(legible_rows_in(&list)).collect())?
-        };
-        self.obey(&rows);
+    /// Brings the bundles, then the lists of photos, and last the place's `list` in line with some rows.
+    ///
+    /// `update` replaces the bundle with a number, or returns false to leave the rest to a later round. It gets the bundles
+    /// whose rows have changed, and those of the `doubtful` entries.
+    pub(super) fn redact(
+        &mut self,
+        writer: &mut dyn Writer,
+        mut list: Fetched,
+        rows: &Applied,
+        doubtful: impl IntoIterator<Item = u64>,
+        mut update: impl FnMut(&mut Self, &mut dyn Writer, u64) -> Result<bool, PublishError>,
+    ) -> Result<(), PublishError> {
         let Applied { own, all } = rows;
-
-        let mut changed: BTreeSet<u64> = changed_entries(&listed, &all).collect();
+        let mut changed: BTreeSet<u64> =
+            changed_entries(&rows_in(list.bytes()), all).chain(doubtful).collect();
         if let Some(applied) = &self.applied {
             // This node may have stored the entry again while another one removed it.
-            changed.extend(changed_entries(&applied.all, &all).chain(changed_entries(&applied.own, &own)));
+            changed.extend(changed_entries(&applied.all, all).chain(changed_entries(&applied.own, own)));
         }
-        for number in changed.iter().map(|index| index / TILE_WIDTH as u64).collect::<BTreeSet<_>>() {
-            self.replace_bundle(writer, number, there)?;
+        for bundle in changed.iter().map(|index| index / TILE_WIDTH as u64).collect::<BTreeSet<_>>() {
+            if !update(self, writer, bundle)? {
+                return Ok(());
+            }
         }
         if self.applied.is_none() {
             // The rows so far may be those of a node that keeps no lists of photos.
@@ -89,30 +90,12 @@ impl Source {
         }
         self.redact_photos(writer, &changed)?;
 
-        if !is_current(&list, &all) {
-            writer.put_page(LIST, list_of(&all))?;
+        if !is_current(list.bytes(), all) {
+            writer.swap(&mut list, list_of(all))?;
+            writer.flush()?;
         }
-        self.applied = Some(Applied { own, all });
+        self.applied = Some(rows.clone());
         Ok(())
-    }
-
-    /// Stores the versions of a bundle that readers need, and removes all others.
-    fn replace_bundle(
-        &self,
-        writer: &mut dyn Writer,
-        number: u64,
-        there: &There,
-    ) -> Result<(), PublishError> {
-        let needed =
-            [there.shown, there.stored].map(|size| TileCoord::in_tree(TileKind::Entries, number, size));
-        let needed: BTreeSet<_> =
-            needed.into_iter().flatten().filter(|coord| !coord.may_be_pruned(self.minimum)).collect();
-        let files = needed.into_iter().map(|coord| self.file(coord)).collect::<Result<Vec<_>, _>>()?;
-
-        let versions = bundle_widths(number).flat_map(|coord| [coord.path(), redacted_path(coord)]);
-        let outdated = versions.filter(|path| files.iter().all(|(kept, _)| kept != path)).collect();
-        writer.put(files)?;
-        writer.remove(outdated)
     }
 
     /// Removes the partial versions of a redacted bundle that became full between two sizes.
@@ -131,6 +114,6 @@ impl Source {
     }
 }
 
-pub(super) fn changed_entries<'a>(old: &'a Rows, new: &'a Rows) -> impl Iterator<Item = u64> + 'a {
+fn changed_entries<'a>(old: &'a Rows, new: &'a Rows) -> impl Iterator<Item = u64> + 'a {
     old.keys().chain(new.keys()).filter(|index| old.get(index) != new.get(index)).copied()
 }

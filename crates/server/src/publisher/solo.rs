@@ -23,8 +23,14 @@ use tokio::{
 };
 
 use super::{
-    CHECKPOINT, Place, Publisher, RollbackCheck, comparison::Found, conditions::Conditions,
-    decisions::OpenFile, place::PublishError, source::Source, upkeep::Upkeep,
+    CHECKPOINT, Place, Publisher, RollbackCheck,
+    comparison::Found,
+    conditions::Conditions,
+    decisions::OpenFile,
+    mode::{Mode, Writers},
+    place::PublishError,
+    source::Source,
+    upkeep::Upkeep,
 };
 use crate::{
     Config,
@@ -87,8 +93,7 @@ impl Publisher {
         {
             self.place.make_synchronous();
             let Source { config, log, cosigners, photos, .. } = &self.source;
-            let source =
-                Source::new(config, log.clone(), cosigners.clone(), photos.lists.clone()).exclusive();
+            let source = Source::new(config, log.clone(), cosigners.clone(), photos.lists.clone());
             self.upkeep = Some(Upkeep::new(source, self.progress.clone(), Instant::now(), rand::random()));
         }
         self.source.replication = replication;
@@ -123,7 +128,8 @@ impl Publisher {
         let outcome = self.replicate(&replication, tasks, stop);
         replication.set_failure(outcome.as_ref().err().map(ToString::to_string));
         let start = self.comparison.start.take();
-        if outcome.is_err() || !self.is_synchronous() {
+        self.mode.follow(&replication);
+        if outcome.is_err() || matches!(self.mode, Mode::Asynchronous) {
             self.rounds.send_replace(None);
         }
         self.note_trial();
@@ -180,8 +186,7 @@ impl Publisher {
             Err(PublishError::OtherHistory(_)) => self.compare(replication, tasks, stop)?,
             // The node stops in any case, but a fork needs other advice.
             Err(PublishError::Behind(_)) => {
-                let found = self.source.compare(|name| self.place.read(name, &self.progress, tasks, stop));
-                if matches!(found, Err(PublishError::Forked)) {
+                if matches!(self.read_copy(tasks, stop), Err(PublishError::Forked)) {
                     return Err(PublishError::Forked);
                 }
             }
@@ -198,6 +203,12 @@ impl Publisher {
             && history.borrow().council().size() == 1
     }
 
+    /// Reads the end of the copy. Fails if it has a valid checkpoint that the log lacks.
+    fn read_copy(&mut self, tasks: &Handle, stop: &watch::Receiver<bool>) -> Result<Found, PublishError> {
+        let writers = self.mode.writers(&self.source);
+        self.source.compare(writers, |name| self.place.read(name, &self.progress, tasks, stop))
+    }
+
     fn compare(
         &mut self,
         replication: &Replication,
@@ -207,8 +218,8 @@ impl Publisher {
         if !replication.is_alone() && !replication.is_synchronous() {
             return Ok(());
         }
-        self.source.is_exclusive = replication.is_synchronous();
-        let found = self.source.compare(|name| self.place.read(name, &self.progress, tasks, stop))?;
+        self.mode.follow(replication);
+        let found = self.read_copy(tasks, stop)?;
         if let Found::Checkpoint(size, note) = &found {
             if let Some(rollback) = &self.comparison.rollback
                 && let Some(checkpoint) = self.place.read(CHECKPOINT, &self.progress, tasks, stop)?
@@ -240,17 +251,15 @@ impl Publisher {
         Ok(())
     }
 
-    pub(super) fn is_synchronous(&self) -> bool {
-        self.source.replication.as_ref().is_some_and(|replication| replication.is_synchronous())
-    }
-
     /// Returns true if a place without a checkpoint is an error.
     pub(super) fn must_exist(&self) -> bool {
         let Comparison { new_copy, is_strict, is_new_log, found, .. } = &self.comparison;
-        (self.is_synchronous() || (*is_strict && self.source.is_solo()))
-            && !is_new_log
-            && !matches!(found, Some(Found::Decisions))
-            && !new_copy.is_allowed()
+        let is_required = match self.mode.writers(&self.source) {
+            Writers::Synchronous => true,
+            Writers::Solo => *is_strict,
+            Writers::Many => false,
+        };
+        is_required && !is_new_log && !matches!(found, Some(Found::Decisions)) && !new_copy.is_allowed()
     }
 
     /// Returns the size below which a place is not this node's copy.
@@ -267,16 +276,11 @@ impl Publisher {
         }
     }
 
-    /// Returns true if a synchronous copy's disk is gone. Unlike a request to a bucket, this check costs nothing.
-    pub(super) fn has_vanished(&self) -> bool {
-        matches!(&self.place, Place::Directory(directory) if self.is_synchronous() && directory.is_missing())
-    }
-
     /// Returns the checkpoint to publish, which may be one that waits for the copy.
     pub(super) fn latest(&mut self) -> Result<Option<(TreeSize, Arc<str>)>, LogError> {
         if let Some(replication) = &self.source.replication {
             self.source.unreplicated = replication.unreplicated();
-            self.source.is_exclusive = replication.is_synchronous();
+            self.mode.follow(replication);
         }
         match self.source.unreplicated.checkpoints.last_key_value() {
             Some((size, note)) => Ok(Some((*size, note.clone()))),

@@ -15,16 +15,17 @@ use jurat_store::{LogError, LogReader};
 use tokio::sync::watch;
 
 use super::{
-    CHECKPOINT, HISTORY, PAGE, STORED,
+    HISTORY, PAGE, STORED,
     decisions::OpenFile,
+    mode::Writers,
     photos::PhotoFiles,
     place::{File, PublishError, Writer},
     redaction_list::Rows,
     redactions::Applied,
-    tip::has_other_date,
 };
 use crate::{
     Config,
+    comparison::{Branch, Date, Relation, compare},
     pages::PageSettings,
     photos::PhotoLists,
     redactions::{Withheld, WithheldFile},
@@ -47,8 +48,6 @@ pub(super) struct Source {
     pub(super) cosigners: Cosigners,
     /// The replication of a solo log; `None` on a follower, and in a council.
     pub(super) replication: Option<Arc<Replication>>,
-    /// True while receipts wait for the copy, so that nobody else may have written to it.
-    pub(super) is_exclusive: bool,
     /// The signed data that waits for the present round.
     pub(super) unreplicated: Unreplicated,
     pub(super) open_decisions: OpenFile,
@@ -59,20 +58,13 @@ pub(super) struct Source {
     pub(super) obeyed: Rows,
     /// The entries that this node itself has kept from the place at any time since the start.
     pub(super) once_withheld: BTreeSet<u64>,
+    /// The redactions that the published bundles are known to have.
     pub(super) applied: Option<Applied>,
     pub(super) photos: PhotoFiles,
     /// Number of epochs covered by the published pages.
     pub(super) published_epochs: Option<usize>,
     /// The look-up files that were last inspected, with their run.
     pub(super) last_lookup: Option<(u64, Vec<File>)>,
-}
-
-/// The state of a published log.
-pub(super) struct There {
-    /// Size of the published checkpoint.
-    pub(super) shown: TreeSize,
-    /// Size up to which all tiles are stored.
-    pub(super) stored: TreeSize,
 }
 
 /// Returns the size at which the run of the next entry is complete.
@@ -94,7 +86,6 @@ impl Source {
             minimum: TreeSize::new(config.http.minimum_index).unwrap_or(TreeSize::MAX),
             cosigners,
             replication: None,
-            is_exclusive: false,
             unreplicated: Unreplicated::default(),
             open_decisions: OpenFile::default(),
             own_list: WithheldFile::of(config),
@@ -108,27 +99,20 @@ impl Source {
         }
     }
 
-    /// Makes this the source of a synchronous copy.
-    pub(super) fn exclusive(self) -> Self {
-        Self { is_exclusive: true, ..self }
-    }
-
-    /// Reads the state of the log at a place. Fails if another log is published there, which is left
-    /// unchanged.
-    pub(super) fn there(&self, writer: &mut dyn Writer, origin: &Origin) -> Result<There, PublishError> {
-        let shown = self.shown(writer.page(CHECKPOINT)?.as_deref(), origin)?;
-        Ok(There { shown, stored: self.stored(writer, origin)?.unwrap_or_default().max(shown) })
-    }
-
     /// Returns the size of a place's checkpoint, if it belongs to this log.
-    pub(super) fn shown(&self, note: Option<&[u8]>, origin: &Origin) -> Result<TreeSize, PublishError> {
+    pub(super) fn shown(
+        &self,
+        note: Option<&[u8]>,
+        origin: &Origin,
+        writers: Writers,
+    ) -> Result<TreeSize, PublishError> {
         let Some(note) = note else { return Ok(TreeSize::EMPTY) };
         let note = Note::parse(note).map_err(|_| PublishError::NotALog)?;
         let checkpoint = Checkpoint::parse(note.text()).map_err(|_| PublishError::NotALog)?;
         if checkpoint.origin() != origin {
             return Err(PublishError::OtherLog(checkpoint.origin().clone()));
         }
-        if !self.has(&checkpoint)? {
+        if !self.has(&checkpoint, writers)? {
             return Err(PublishError::OtherHistory(checkpoint.size()));
         }
         Ok(checkpoint.size())
@@ -139,10 +123,11 @@ impl Source {
         &self,
         writer: &mut dyn Writer,
         origin: &Origin,
+        writers: Writers,
     ) -> Result<Option<TreeSize>, PublishError> {
         Ok(writer.page(STORED)?.and_then(|text| {
             let checkpoint = Checkpoint::parse(&NoteText::new(String::from_utf8(text).ok()?).ok()?).ok()?;
-            let is_ours = checkpoint.origin() == origin && self.has(&checkpoint).ok()?;
+            let is_ours = checkpoint.origin() == origin && self.has(&checkpoint, writers).ok()?;
             is_ours.then_some(checkpoint.size())
         }))
     }
@@ -158,14 +143,24 @@ impl Source {
         writer.put_page(STORED, reached.as_str().into())
     }
 
-    /// Returns false if a checkpoint is known not to belong to this log.
-    pub(super) fn has(&self, checkpoint: &Checkpoint) -> Result<bool, LogError> {
-        if checkpoint.size() > self.log.head().size {
-            // Nobody is ahead of a solo node, unless it has lost entries.
-            return Ok(!self.is_solo() && !self.is_exclusive);
+    /// Compares this log with the one at a checkpoint. Dates count only for a synchronous writer.
+    pub(super) fn relation(&self, checkpoint: &Checkpoint, writers: Writers) -> Result<Relation, LogError> {
+        let mut node = Branch::of_log(&self.log, checkpoint.size())?;
+        let copy = Branch::of_checkpoint(checkpoint, node.size);
+        if writers == Writers::Synchronous && copy.date.is_some() {
+            node.date = Date::in_log(&self.log, copy.size)?;
         }
-        Ok(self.log.root_at(checkpoint.size())? == *checkpoint.root()
-            && !(self.is_exclusive && has_other_date(&self.log, checkpoint)?))
+        Ok(compare(&node, Some(&copy)))
+    }
+
+    /// Returns false if a checkpoint is known not to belong to this log.
+    pub(super) fn has(&self, checkpoint: &Checkpoint, writers: Writers) -> Result<bool, LogError> {
+        Ok(match self.relation(checkpoint, writers)? {
+            Relation::Same | Relation::Ahead | Relation::Missing => true,
+            // Nobody is ahead of a solo node, unless it has lost entries.
+            Relation::Behind => writers == Writers::Many,
+            Relation::Forked => false,
+        })
     }
 
     /// Returns the checkpoint in a note, if this log's council has certified it.

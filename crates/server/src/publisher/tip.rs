@@ -9,6 +9,7 @@ use jurat_store::{LogError, LogReader};
 
 use super::{
     CHECKPOINT,
+    mode::Writers,
     place::{Fetched, PublishError, Writer},
     redaction_list::LIST,
     source::Source,
@@ -94,7 +95,7 @@ impl Source {
 
         let checkpoint = take(CHECKPOINT)?;
         let list = take(LIST)?;
-        let shown = self.shown(checkpoint.content.as_deref(), origin)?;
+        let shown = self.shown(checkpoint.content.as_deref(), origin, Writers::Synchronous)?;
         let mut decided = self.sequence_at(shown)?;
         let mut number = file_of(decided);
         let mut voids = Vec::new();
@@ -134,7 +135,7 @@ impl Source {
                 }
             } else if let Some(certified) =
                 batch.checkpoint.as_ref().and_then(|note| self.certified(note.as_bytes()))
-                && !self.has(&certified)?
+                && !self.has(&certified, Writers::Synchronous)?
             {
                 return Err(PublishError::Behind(certified.size()));
             } else {
@@ -149,7 +150,7 @@ impl Source {
         // A log that was restored from tiles has guessed the ends and the times of its batches.
         let is_same = own.record.is_empty() || (own.end, own.time) == (batch.end, batch.time);
         match note.map(|note| Checkpoint::parse(note.text())) {
-            Some(Ok(checkpoint)) => Ok(is_same && self.has(&checkpoint)?),
+            Some(Ok(checkpoint)) => Ok(is_same && self.has(&checkpoint, Writers::Synchronous)?),
             Some(Err(_)) => Ok(false),
             None => Ok(is_same),
         }

@@ -19,8 +19,7 @@ use super::{
     commit::{Committed, Start},
     inspection::{FILES_AT_ONCE, Flaw, Repair, versions_of},
     place::{PublishError, Writer},
-    redaction_list::{LIST, is_current, list_of, rows_in},
-    redactions::{Applied, changed_entries},
+    redaction_list::LIST,
     scrubber::{Scrubber, key_of},
     source::Source,
 };
@@ -39,8 +38,6 @@ pub(super) struct Upkeep {
     scrubber: Scrubber,
     /// The start of the rounds that the upkeep follows, and the size up to which it has done so.
     reached: Option<(Start, TreeSize)>,
-    /// The redactions that the bundles are known to have.
-    applied: Option<Applied>,
     /// True if the last round needs work.
     has_work: bool,
     failures: u32,
@@ -55,7 +52,6 @@ impl Upkeep {
             progress,
             scrubber: Scrubber::new(now, entropy),
             reached: None,
-            applied: None,
             has_work: false,
             failures: 0,
             failure: String::new(),
@@ -140,7 +136,7 @@ impl Upkeep {
             Some((start, size)) if start == round.start => size,
             _ => round.start.size,
         };
-        if self.applied.as_ref() != Some(&round.rows) || !round.is_listed {
+        if self.source.applied.as_ref() != Some(&round.rows) || !round.is_listed {
             self.redact(writer, round)?;
         }
         match self.source.add_photos(writer, old, round.size) {
@@ -172,45 +168,29 @@ impl Upkeep {
         Ok(())
     }
 
-    /// Brings the bundles, and then the list, in line with a round's redactions.
+    /// Brings the copy in line with a round's redactions.
     fn redact(&mut self, writer: &mut dyn Writer, round: &Committed) -> Result<(), PublishError> {
-        let mut list = writer.fetch_one(LIST)?;
+        let list = writer.fetch_one(LIST)?;
         if self.source.rows_for(&list)? != round.rows {
             self.progress.ask_for_round(Vec::new());
             return Ok(());
         }
-        let listed = rows_in(list.bytes());
-        let all = &round.rows.all;
-        let mut changed: BTreeSet<u64> = changed_entries(&listed, all).collect();
-        match &self.applied {
-            // This node may have stored the entry again while a clone removed it.
-            Some(applied) => changed.extend(changed_entries(&applied.all, all)),
+        let mut doubtful = Vec::new();
+        if self.source.applied.is_none() {
             // A crash may have left a version of the last bundle with an entry that was withheld since.
-            None => {
-                let first = round.size.value() - round.size.value() % TILE_WIDTH as u64;
-                changed.extend(all.range(first..).map(|(index, _)| index));
-            }
+            let first = round.size.value() - round.size.value() % TILE_WIDTH as u64;
+            doubtful.extend(round.rows.all.range(first..).map(|(index, _)| *index));
         }
 
-        let bundles: BTreeSet<u64> = changed.iter().map(|index| index / TILE_WIDTH as u64).collect();
-        for bundle in bundles {
+        self.source.redact(writer, list, &round.rows, doubtful, |source, writer, bundle| {
             for names in versions_of(bundle, round.size).chunks(FILES_AT_ONCE) {
-                let flaws = self.inspect(writer, names, round)?.0;
-                if !self.repair(writer, flaws, round)? {
-                    return Ok(());
+                let (flaws, _) = source.inspect_all(writer, names, round)?;
+                if !repair(source, &self.progress, writer, flaws, round)? {
+                    return Ok(false);
                 }
             }
-        }
-        if self.applied.is_none() {
-            // The rows so far may be those of a node that keeps no lists of photos.
-            changed.extend(all.keys());
-        }
-        self.source.redact_photos(writer, &changed)?;
-        if !is_current(list.bytes(), all) {
-            writer.swap(&mut list, list_of(all))?;
-        }
-        self.applied = Some(round.rows.clone());
-        Ok(())
+            Ok(true)
+        })
     }
 
     /// Reads the files that are due, and repairs them.
@@ -228,14 +208,14 @@ impl Upkeep {
 
         let mut failures = BTreeMap::new();
         let outcome = open().and_then(|mut writer| {
-            let (flaws, bytes) = self.inspect(&mut *writer, &names, round)?;
+            let (flaws, bytes) = self.source.inspect_all(&mut *writer, &names, round)?;
             self.scrubber.count_bytes(bytes, now);
             self.progress.scrubbed(names.len(), flaws.len());
             for Flaw { file, fault, .. } in &flaws {
                 warn!(file = file.name, "a file of the synchronous copy {fault}");
                 failures.insert(key_of(&file.name), format!("{} {fault}", file.name));
             }
-            self.repair(&mut *writer, flaws, round)
+            repair(&mut self.source, &self.progress, &mut *writer, flaws, round)
         });
         match outcome {
             Ok(true) if !failures.is_empty() => self.scrubber.hurry(now),
@@ -259,45 +239,44 @@ impl Upkeep {
         self.report();
     }
 
-    /// Returns the flawed ones among some files, and the number of bytes that were read.
-    pub(super) fn inspect(
+    /// Reads some files at once, whether they are due or not, and repairs them.
+    pub(super) fn check(
         &mut self,
         writer: &mut dyn Writer,
         names: &[String],
         round: &Committed,
-    ) -> Result<(Vec<Flaw>, usize), PublishError> {
-        let files = writer.fetch(names)?;
-        let bytes = files.iter().map(|file| file.bytes().len()).sum();
-        let flaws = files.into_iter().filter_map(|file| self.source.inspect(file, round).transpose());
-        Ok((flaws.collect::<Result<_, _>>()?, bytes))
-    }
-
-    /// Repairs files, or asks for a round that does. Returns false if nothing can be written before that round.
-    pub(super) fn repair(
-        &mut self,
-        writer: &mut dyn Writer,
-        flaws: Vec<Flaw>,
-        round: &Committed,
-    ) -> Result<bool, PublishError> {
-        if flaws.is_empty() {
-            return Ok(true);
-        }
-        match self.source.repair(writer, flaws, round)? {
-            Repair::Done(left) if left.is_empty() => Ok(true),
-            Repair::Done(left) => {
-                self.progress.ask_for_round(left);
-                Ok(true)
-            }
-            Repair::Outdated => {
-                self.progress.ask_for_round(Vec::new());
-                Ok(false)
-            }
-        }
+    ) -> Result<(), PublishError> {
+        let (flaws, _) = self.source.inspect_all(writer, names, round)?;
+        repair(&mut self.source, &self.progress, writer, flaws, round).map(drop)
     }
 
     fn report(&self) {
         let own = (self.failures >= PROBLEM_AFTER).then(|| self.failure.clone());
         self.progress.set_damage(own.or_else(|| self.scrubber.problem()));
+    }
+}
+
+/// Repairs files, or asks for a round that does. Returns false if nothing can be written before that round.
+fn repair(
+    source: &mut Source,
+    progress: &Progress,
+    writer: &mut dyn Writer,
+    flaws: Vec<Flaw>,
+    round: &Committed,
+) -> Result<bool, PublishError> {
+    if flaws.is_empty() {
+        return Ok(true);
+    }
+    match source.repair(writer, flaws, round)? {
+        Repair::Done(left) if left.is_empty() => Ok(true),
+        Repair::Done(left) => {
+            progress.ask_for_round(left);
+            Ok(true)
+        }
+        Repair::Outdated => {
+            progress.ask_for_round(Vec::new());
+            Ok(false)
+        }
     }
 }
 

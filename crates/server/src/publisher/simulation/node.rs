@@ -297,7 +297,7 @@ impl Node {
         let log = self.store.reader();
         let cosigners = Cosigners::Council(watch::channel(self.identity.history.clone()).1);
         let photos = PhotoLists::new(log.clone(), &self.config.data);
-        let source = Source::new(&self.config, log.clone(), cosigners.clone(), photos.clone()).exclusive();
+        let source = Source::new(&self.config, log.clone(), cosigners.clone(), photos.clone());
 
         let overwrites = self.bug == Some(Bug::Overwrites);
         let mode = if overwrites { ReplicationMode::Asynchronous } else { ReplicationMode::Synchronous };
