@@ -162,7 +162,10 @@ pub fn published_batches(
 }
 
 /// Returns the last checkpoint in a published copy's batches, unverified. The search begins at the batch of `from`.
-pub fn last_decided(from: Option<&Checkpoint>, get: impl Fn(&str, usize) -> Option<Vec<u8>>) -> Option<Note> {
+pub(crate) fn last_decided(
+    from: Option<&Checkpoint>,
+    get: impl Fn(&str, usize) -> Option<Vec<u8>>,
+) -> Option<Note> {
     last_decided_below(u64::MAX, from, get)
 }
 
@@ -177,7 +180,7 @@ pub(crate) fn last_decided_below(
 }
 
 /// Returns the last history in a published copy's batches, if it is valid. The search begins at the batch of `from`.
-pub fn decided_history(
+pub(crate) fn decided_history(
     from: Option<&Checkpoint>,
     get: impl Fn(&str, usize) -> Option<Vec<u8>>,
 ) -> Option<CouncilHistory> {

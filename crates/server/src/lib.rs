@@ -28,6 +28,7 @@ mod photos;
 mod problems;
 mod publisher;
 mod redactions;
+mod restore;
 mod salvage;
 mod search;
 mod sockets;
@@ -93,10 +94,7 @@ pub mod internal {
     };
     pub use jurat_engine::internal::DiskSpace;
 
-    pub use crate::batches::{
-        BatchFile, StoredBatch, decided_history, last_decided, published_batches, read_batches,
-        stored_batches,
-    };
+    pub use crate::batches::{BatchFile, StoredBatch, published_batches, read_batches, stored_batches};
     pub use crate::directory::council_files::policy_for_epoch;
     pub use crate::directory::last_stop::{LastStop, Suspect};
     pub use crate::directory::new_copy::NewCopy;
@@ -110,13 +108,14 @@ pub mod internal {
         registration_of,
     };
     pub use crate::publisher::{
-        BETTER_STORES, BucketReader, BucketTrial, CopyReport, WITHOUT_CONDITIONS, audit_copy, has_other_date,
-        read_redactions,
+        BETTER_STORES, BucketReader, BucketTrial, CopyReport, WITHOUT_CONDITIONS, audit_copy,
     };
     pub use crate::redactions::Withheld;
-    pub use crate::salvage::{
-        KeptData, LogCopy, LogEnd, Salvage, Survey, VerifiedBatches, certified_checkpoint,
+    pub use crate::restore::{
+        Backup, Files as LogFiles, OwnLog, Plan, Published, ReadFailure, Rehearsal, Remains, Restoration,
+        RestoreError, RestoreLoss, SoloNode, UsedCopy, Warn, rehearse,
     };
+    pub use crate::salvage::{KeptData, LogCopy, LogEnd, Salvage, VerifiedBatches};
     pub use crate::startup::{Role, Startup};
     pub use crate::succession::{Succession, predecessor_of};
 }

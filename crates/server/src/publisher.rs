@@ -60,9 +60,8 @@ pub use bucket_reader::{BucketReader, BucketTrial};
 pub use conditions::{BETTER_STORES, WITHOUT_CONDITIONS};
 pub(crate) use place::{Place, PlaceError};
 pub(crate) use progress::Progress;
-pub use redaction_list::read_redactions;
+pub(crate) use redaction_list::{LIST, read_redactions};
 pub(crate) use rollback::RollbackCheck;
-pub use tip::has_other_date;
 
 use crate::{Config, outside_witnesses::Witnessed, photos::PhotoLists};
 use commit::Committed;

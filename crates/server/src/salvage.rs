@@ -26,7 +26,8 @@ use jurat_store::{
     DataDir, DataDirError, DiskError, Journal, JournalError, LogError, LogReader, LogStore, ScratchFs, StdFs,
     catch_damage,
 };
-pub use survey::{Survey, VerifiedBatches, certified_checkpoint};
+pub use survey::VerifiedBatches;
+pub(crate) use survey::{Survey, certified_checkpoint};
 
 use crate::{Config, NodeFiles, RunError, bulletins, examine};
 

@@ -70,7 +70,7 @@ impl BucketReader {
     }
 
     /// Returns a file of at most `limit` bytes, or `None` if it doesn't exist.
-    pub fn get(&self, name: &str, limit: usize) -> Result<Option<Vec<u8>>, String> {
+    pub(crate) fn file(&self, name: &str, limit: usize) -> Result<Option<Vec<u8>>, String> {
         match unless_shadow(name, |name| self.read(name)) {
             Ok(Some(content)) if content.len() > limit => Err(format!("{name} has more than {limit} bytes")),
             content => content.map_err(|error| error.to_string()),

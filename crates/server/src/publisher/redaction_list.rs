@@ -11,7 +11,7 @@ use serde::{Deserialize, de::Error as _};
 use serde_json::{Error, json, value::RawValue};
 
 /// The file's path.
-pub(super) const LIST: &str = "api/v1/redactions";
+pub(crate) const LIST: &str = "api/v1/redactions";
 
 pub(super) type Rows = BTreeMap<u64, RedactedEntry>;
 
@@ -24,7 +24,7 @@ struct List<'a> {
 }
 
 /// Parses a list of redactions. Fails if it is damaged.
-pub fn read_redactions(json: &[u8]) -> Result<Vec<RedactedEntry>, Error> {
+pub(crate) fn read_redactions(json: &[u8]) -> Result<Vec<RedactedEntry>, Error> {
     let List { redacted, sha256 } = serde_json::from_slice(json)?;
     if sha256.is_some_and(|sha256| sha256 != checksum_of(redacted.get())) {
         return Err(Error::custom("its checksum is wrong"));

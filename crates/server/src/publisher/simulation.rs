@@ -17,6 +17,7 @@
 
 mod disk;
 mod node;
+mod reader;
 mod restore;
 mod situations;
 mod store;
@@ -32,7 +33,7 @@ use std::{
 
 use jurat_crypto::Digest;
 use jurat_log::{
-    Checkpoint, Entry, LeafIndex, Note, PrivateCommitment, TileCoord,
+    Entry, LeafIndex, PrivateCommitment, TileCoord,
     internal::{Erasure, Tombstone},
     leaf_hash,
 };
@@ -41,7 +42,8 @@ use rand::{RngExt as _, SeedableRng as _, rngs::StdRng, seq::IteratorRandom as _
 pub(super) use self::store::Client;
 use self::{
     node::{Batch, Bug, Identity, Node},
-    restore::{Restored, Tiles},
+    reader::{CopiedLog, Tiles},
+    restore::Restored,
     store::{Cloud, Files, Provider},
 };
 use super::{
@@ -79,6 +81,8 @@ struct World {
     stopped: Option<(Node, String)>,
     /// The batches up to each checkpoint that was ever signed, by its root and time. A restore continues one of them.
     branches: BTreeMap<String, Vec<Arc<Batch>>>,
+    /// The entries that any node has ever ordered.
+    entries: BTreeSet<Vec<u8>>,
     /// The receipts that any node has issued.
     receipts: Receipts,
     /// The entries that must stay out of the copy, and those that an operator has ever released.
@@ -107,6 +111,7 @@ impl World {
             nodes: vec![Node::new(0, &identity, &cloud, bug)],
             stopped: None,
             branches: BTreeMap::new(),
+            entries: BTreeSet::new(),
             receipts: Vec::new(),
             redacted: BTreeSet::new(),
             released: BTreeSet::new(),
@@ -141,6 +146,7 @@ impl World {
     fn decide(&mut self, node: usize, entries: Vec<Vec<u8>>) {
         let time = 1_700_000_000_000 + self.unique();
         self.ordered.extend(entries.iter().filter_map(|entry| erased_by(entry)));
+        self.entries.extend(entries.iter().cloned());
         let node = &mut self.nodes[node];
         node.decide(entries, time);
         let last = &node.batches[node.batches.len() - 1].checkpoint;
@@ -215,20 +221,22 @@ impl World {
         node.release(count);
     }
 
-    /// Reads the copy as a restore does.
-    fn read<T>(&self, read: impl FnOnce(&Restored<'_>) -> Result<T, String>) -> Result<T, String> {
+    /// Reads the copy without the code of the restore.
+    fn read<T>(&self, read: impl FnOnce(&CopiedLog<'_>) -> Result<T, String>) -> Result<T, String> {
         let state = self.cloud.state();
         let tiles = Tiles { files: &state.files, is_bucket: state.disk.is_none() };
-        read(&Restored::open(tiles, &self.blank.identity.history)?)
+        read(&CopiedLog::open(tiles, &self.blank.identity.history)?)
     }
 
-    /// Verifies all that a restore verifies, and returns the checkpoint from which it continues.
-    fn survey(&self) -> Checkpoint {
-        let surveyed = self.read(|log| {
-            log.survey(&self.blank.identity.history);
-            Ok(log.checkpoint.clone())
-        });
-        surveyed.unwrap()
+    /// Restores the log, and compares the result with what the independent reader finds in the copy.
+    fn checked_restore(&self) -> Restored {
+        let restored = self.restore();
+        let found = self.read(|log| Ok((log.checkpoint.clone(), log.receipts()?))).unwrap();
+        assert!(
+            found.0 == restored.checkpoint && found.1 == restored.receipts,
+            "a restore differs from the copy"
+        );
+        restored
     }
 
     /// Returns the reason why the copy doesn't restore every acknowledged entry with its date.
@@ -267,11 +275,11 @@ impl World {
 
     /// Adds a node that is restored from the copy.
     fn restore_node(&mut self) {
-        let checkpoint = self.survey();
+        let Restored { checkpoint, withheld, .. } = self.checked_restore();
         let id = usize::try_from(self.unique()).unwrap();
         let batches = &self.branches[checkpoint.to_text().as_str()];
         let node = self.blank.with_batches(id, batches, batches.len());
-        node.set_withheld(&self.read(|log| Ok(log.withheld())).unwrap());
+        node.set_withheld(&withheld);
         self.nodes.push(node);
         self.note(format!("node {id} is restored"));
         // This entry stands for the record of the restoration.
@@ -347,17 +355,6 @@ impl World {
             None,
             "a redacted entry stays in the copy, and is not reported"
         );
-    }
-
-    /// Returns true if `rejoin` would advise a new copy: this one can't be read, or it contradicts the node without showing a
-    /// checkpoint of its own branch. Like `rejoin`, this knows nothing of the receipts.
-    fn needs_new_copy(&self, node: &Node) -> bool {
-        let Ok(last) = self.read(|log| log.receipts().map(|_| log.checkpoint.to_text())) else { return true };
-        let mut pairs = self.branches[last.as_str()].iter().zip(&node.batches);
-        let is_continued = pairs.all(|(copied, own)| copied.checkpoint == own.checkpoint);
-        let shown = self.cloud.state().files.get(CHECKPOINT).and_then(|note| Note::parse(note).ok());
-        let is_own = |shown: Note| node.batches.iter().any(|own| own.checkpoint.to_text() == *shown.text());
-        !is_continued && shown.is_none_or(is_own)
     }
 
     /// Does what the problems ask of an operator.
@@ -585,7 +582,7 @@ fn play(seed: u64, bug: Option<Bug>) {
     world.cloud.state().faults = [0.0, 0.05, 0.2][rng.random_range(0..3)];
     (0..STEPS).for_each(|_| world.step());
     world.settle();
-    world.survey();
+    world.checked_restore();
 }
 
 #[test]

@@ -4,8 +4,8 @@
 //! first incomplete file of decisions, on the condition that it is the one that the writer has read.
 
 use jurat_crypto::Digest;
-use jurat_log::{BatchStamp, Checkpoint, LeafIndex, Note, Origin, TreeSize};
-use jurat_store::{LogError, LogReader};
+use jurat_log::{Checkpoint, Note, Origin, TreeSize};
+use jurat_store::LogError;
 
 use super::{
     CHECKPOINT,
@@ -166,17 +166,4 @@ impl Source {
             .sequence_record(sequence)?
             .is_some_and(|batch| batch.first.value() < self.minimum.value()))
     }
-}
-
-/// Returns true if a log has the last entry of a checkpoint from another batch than the checkpoint says. Two clones that
-/// get the same entry have the same root, but only one of their dates can be restored.
-pub fn has_other_date(log: &LogReader, checkpoint: &Checkpoint) -> Result<bool, LogError> {
-    let last = checkpoint.size().value().checked_sub(1).and_then(|last| LeafIndex::new(last).ok());
-    let (Some(last), Ok(Some(stamp))) = (last, BatchStamp::of(checkpoint)) else { return Ok(false) };
-    let own = log.batch_of(last)?;
-    if (own.sequence, own.time) == (stamp.sequence, stamp.time) {
-        return Ok(false);
-    }
-    // A log that was restored from tiles has guessed its dates.
-    Ok(log.sequence_record(own.sequence)?.is_some_and(|batch| !batch.record.is_empty()))
 }

@@ -23,8 +23,7 @@ use super::{LogCopy, LogEnd};
 use crate::batches::{StoredBatch, read_run};
 
 /// Returns the checkpoint in a note, if the council of its epoch has certified it.
-#[must_use]
-pub fn certified_checkpoint(note: &Note, history: &CouncilHistory) -> Option<Checkpoint> {
+pub(crate) fn certified_checkpoint(note: &Note, history: &CouncilHistory) -> Option<Checkpoint> {
     let checkpoint = Checkpoint::parse(note.text()).ok()?;
     let policy = history.policy_of(history.epoch_at(checkpoint.size())).ok()??;
     policy.check(note).is_ok().then_some(checkpoint)
@@ -68,7 +67,7 @@ impl VerifiedBatches {
 }
 
 /// A walk through a copy, from the end of the node's own log.
-pub struct Survey<'a> {
+pub(crate) struct Survey<'a> {
     history: &'a CouncilHistory,
     copy: &'a dyn LogCopy,
     /// The end of the verified batches.
@@ -80,19 +79,18 @@ pub struct Survey<'a> {
 
 impl<'a> Survey<'a> {
     /// Begins after the entries that the node has kept. `spool` is an empty temporary file.
-    pub fn new(history: &'a CouncilHistory, copy: &'a dyn LogCopy, kept: LogEnd, spool: File) -> Self {
+    pub(crate) fn new(history: &'a CouncilHistory, copy: &'a dyn LogCopy, kept: LogEnd, spool: File) -> Self {
         let verified = VerifiedBatches { spool, undated: 0, first_undecided: None, refusals: Vec::new() };
         Self { history, copy, end: kept, bundle: None, verified }
     }
 
     /// Returns the sequence of the first missing batch, if any is missing.
-    #[must_use]
-    pub fn wanted(&self) -> Option<u64> {
+    pub(crate) fn wanted(&self) -> Option<u64> {
         (self.end.size < self.copy.checkpoint().size().value()).then_some(self.end.sequence + 1)
     }
 
     /// Takes the missing batches from one source, up to its first flaw.
-    pub fn add(&mut self, batches: impl Iterator<Item = StoredBatch>) -> io::Result<()> {
+    pub(crate) fn add(&mut self, batches: impl Iterator<Item = StoredBatch>) -> io::Result<()> {
         let Some(wanted) = self.wanted() else { return Ok(()) };
         let mut end = self.end;
         let mut unconfirmed = Vec::new();
@@ -124,7 +122,7 @@ impl<'a> Survey<'a> {
     }
 
     /// Fails unless the copy also has all entries after the verified batches.
-    pub fn finish(mut self) -> Result<VerifiedBatches, String> {
+    pub(crate) fn finish(mut self) -> Result<VerifiedBatches, String> {
         for index in self.end.size..self.copy.checkpoint().size().value() {
             self.entry(index)?;
             self.verified.undated += 1;

@@ -7,7 +7,7 @@ use jurat_crypto::{KeyUse, VerifyingKey};
 use jurat_member::CouncilHistory;
 use jurat_server::{
     Config,
-    internal::{BatchFile, Restored, layout::BACKUP_LOG},
+    internal::{BatchFile, Remains, Restored, layout::BACKUP_LOG},
 };
 use jurat_store::{MirrorDir, StdFs, WitnessDir};
 
@@ -17,7 +17,7 @@ use crate::{
     shared::{
         log_source::LogArguments,
         node_dir::NodeDir,
-        remains::{Remains, kept_history},
+        remains::{self, kept_history},
     },
 };
 
@@ -146,7 +146,7 @@ fn check_log(
     if !tiles.exists() {
         return Ok(CopiedLog::default());
     }
-    Remains::default().add(&tiles.join("checkpoint"), history)?;
+    remains::add(&mut Remains::default(), &tiles.join("checkpoint"), history)?;
     let log = LogArguments::latest_of(tiles).open(None)?;
     for bundle in 0..log.bundles() {
         interruption.map_or(Ok(()), Interruption::check)?;

@@ -13,11 +13,13 @@ use jurat_api::internal::counts;
 use jurat_member::{CouncilHistory, MemberName};
 use jurat_server::{
     Config, NodeFiles,
-    internal::{KeptData, Restored, Salvage, layout},
+    internal::{
+        KeptData, Plan, Published, ReadFailure, Remains, Restoration, Restored, Salvage, SoloNode, layout,
+    },
 };
 use serde::Serialize;
 
-use self::solo::{Restoration, SoloNode};
+use self::solo::Report;
 use super::{leave, presence};
 use crate::{
     Failure, names,
@@ -30,7 +32,7 @@ use crate::{
         node_data::denied_access,
         node_dir::NodeDir,
         output::Output,
-        remains::{Plan, Published, Remains, describe_rejoin, kept_history},
+        remains::{self, describe_rejoin, kept_history, stopped, warner},
     },
 };
 
@@ -125,27 +127,35 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
 
     let lost = lost_members(arguments, &files, &history)?;
     check_stopped(arguments, &config, &history, output)?;
-    let mut remains = Remains::open(&arguments.reach, &history)?;
+    let mut remains = remains::open(&arguments.reach, &history)?;
     let tiles =
         Some(arguments.dir.join(layout::BACKUP_LOG)).filter(|tiles| restored.is_some() && tiles.exists());
-    let node = SoloNode { dir: &arguments.dir, config: &config, restored: restored.as_ref(), is_synchronous };
-    let hands_over =
-        node.was_lost_while_growing(&files, &history, published.as_deref(), &remains, arguments.source())?;
+    let node = SoloNode {
+        config: &config,
+        history: &history,
+        is_synchronous,
+        backup: tiles.as_deref(),
+        published: published.as_ref(),
+    };
+    let has_partner = || {
+        presence::has_partner(&config, &history, arguments.source())
+            .map_err(|failure| ReadFailure::Unreadable(failure.to_string()))
+    };
+    let hands_over = node.was_lost_while_growing(&files, &remains, has_partner).map_err(stopped)?;
     if hands_over {
         output.complain(LOST_WHILE_GROWING);
     }
     let mut solo = None;
     if history.council().size() == 1 || hands_over {
-        let restoration = Restoration::survey(
-            &node,
-            Some(&files),
-            &history,
-            tiles.as_deref(),
-            published.as_ref(),
-            &mut remains,
-            output,
-        )?;
-        restoration.announce(output);
+        let own = || Salvage::replayed_log(&config, &files);
+        let restoration = Restoration::survey(&node, &own, &mut remains, &warner(output)).map_err(stopped)?;
+        let report = Report {
+            dir: &arguments.dir,
+            node: &node,
+            restored: restored.as_ref(),
+            restoration: &restoration,
+        };
+        output.complain_of(report.lines());
         solo = Some(restoration);
     } else if let Some(restored) = &restored {
         losses::tell(restored, &arguments.dir, &config, output)?;
@@ -165,8 +175,8 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         }
     }
 
-    if let Some(solo) = &solo {
-        solo.begin(&config)?;
+    if let Some(restoration) = &solo {
+        solo::begin(restoration, &config)?;
     }
     let plan = solo.as_ref().map(|solo| &solo.plan);
     let prepared =
@@ -262,7 +272,7 @@ fn prepare(
         if disaster {
             // An ordinary rejoin may have set the log aside before the disaster was known.
             for log in Salvage::logs_aside(config).into_iter().chain([config.data.join("log")]) {
-                remains.add_own(&log.join("checkpoint"), history, output);
+                remains.add_own_checkpoint(&log, history, &warner(output));
             }
         }
         let kept = match (is_sound, plan) {

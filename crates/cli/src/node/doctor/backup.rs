@@ -91,7 +91,7 @@ pub(super) fn all(
     }));
     let doubts = examined.doubts().into_iter();
     findings.extend(doubts.map(|(check, found)| Finding::warning(check, found, "make a new backup")));
-    findings.extend(of_restore(rehearse(dir, mark, &examined, output)));
+    findings.extend(of_restore(rehearse(dir, &examined, output)));
     findings
 }
 

@@ -8,7 +8,7 @@ use std::{
 };
 
 use jurat_client::{internal::Servers, outgoing::Outgoing};
-use jurat_crypto::{Digest, KeyUse, Seed};
+use jurat_crypto::{KeyUse, Seed};
 use jurat_engine::{
     Cosigners,
     internal::{Replication, ReplicationMode},
@@ -20,7 +20,8 @@ use jurat_member::{CouncilHistory, Genesis, Member, MemberName, RulesVersion};
 use jurat_pbft::{
     BatchTime, CommitProof, Phase, ReplicaId, RequestDigest, Sequence, Statement as _, View, Vote,
 };
-use jurat_store::{DataDir, LogEntry, LogStore, MemFs};
+use jurat_store::{DataDir, LogEntry, LogReader, LogStore, MemFs};
+use jurat_trust::{OrderedTime, Registry};
 use tempfile::TempDir;
 use tokio::{
     runtime::{Builder, Runtime},
@@ -59,6 +60,11 @@ fn config() -> Config {
     toml::from_str("name = 'solo'\n[http]\nlisten = '127.0.0.1:0'").unwrap()
 }
 
+/// Returns the settings of a node that has its files in a directory.
+pub(super) fn config_in(dir: &Path) -> Config {
+    Config { witness: dir.join("witness"), data: dir.join("data"), ..config() }
+}
+
 /// A decided batch.
 pub(super) struct Batch {
     pub(super) entries: Vec<Vec<u8>>,
@@ -88,7 +94,7 @@ pub(super) enum Bug {
 /// The key and the history that all clones share.
 pub(super) struct Identity {
     seed: Seed,
-    member: Member,
+    pub(super) member: Member,
     pub(super) history: Arc<CouncilHistory>,
 }
 
@@ -137,6 +143,7 @@ pub(super) struct Node {
     /// The operator's list.
     config: Config,
     store: LogStore,
+    registry: Registry,
     pub(super) identity: Arc<Identity>,
     cloud: Cloud,
     bug: Option<Bug>,
@@ -157,12 +164,11 @@ struct Process {
 impl Node {
     pub(super) fn new(id: usize, identity: &Arc<Identity>, cloud: &Cloud, bug: Option<Bug>) -> Self {
         let dir = tempfile::tempdir().unwrap();
-        let mut config = config();
-        config.witness = dir.path().join("witness");
-        config.data = dir.path().join("data");
+        let config = config_in(dir.path());
         let data =
             DataDir::open(Arc::new(MemFs::new()), Path::new("/data"), identity.history.genesis().network());
         let store = LogStore::open(&data.unwrap()).unwrap().0;
+        let registry = identity.history.genesis().registry().unwrap();
         let (identity, cloud) = (identity.clone(), cloud.clone());
         Self {
             id,
@@ -170,6 +176,7 @@ impl Node {
             released: 0,
             config,
             store,
+            registry,
             identity,
             cloud,
             bug,
@@ -203,7 +210,8 @@ impl Node {
         let entries = entries.iter().map(|entry| LogEntry::new(entry.as_slice()).unwrap()).collect();
         let (time, record) = (UnixMillis(time), record.into());
         let head = self.store.append(jurat_store::Batch { sequence, time, record, entries }).unwrap();
-        let stamp = BatchStamp { epoch: 0, sequence, time, registry: Digest::of(b"") };
+        self.registry.advance(OrderedTime(time.0)).unwrap();
+        let stamp = BatchStamp { epoch: 0, sequence, time, registry: self.registry.settle() };
         let origin = self.identity.history.genesis().origin().clone();
         Checkpoint::stamped(origin, head.size, head.root, stamp, &head.subjects)
     }
@@ -232,6 +240,10 @@ impl Node {
     /// Returns the number of entries whose checkpoints the node has released.
     pub(super) fn acknowledged(&self) -> usize {
         self.batches[..self.released].iter().map(|batch| batch.entries.len()).sum()
+    }
+
+    pub(super) fn log(&self) -> LogReader {
+        self.store.reader()
     }
 
     pub(super) fn withheld(&self) -> Withheld {

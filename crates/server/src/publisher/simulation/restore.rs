@@ -1,129 +1,97 @@
-//! A copy as `jurat council rejoin` reads it, with the same search for its end, reader of tiles and survey of batches.
+//! The real restore, with the simulation's copy as its source.
 
-use std::convert::Infallible;
+use std::{path::Path, sync::Arc};
 
 use jurat_crypto::Digest;
-use jurat_log::{
-    Checkpoint, Fetch, LeafIndex, LogReader, Note, TILE_WIDTH, TileCoord, TreeSize,
-    internal::{Cause, Redaction, bundle_items, item_hash, redacted_path},
-};
-use jurat_member::CouncilHistory;
+use jurat_log::{Checkpoint, LeafIndex, internal::item_hash};
+use jurat_store::{DataDir, LogReader, LogStore, StdFs};
 
-use super::store::Files;
+use super::{
+    World,
+    node::{Node, config_in},
+    reader::Tiles,
+    store,
+};
 use crate::{
-    batches::{last_decided, published_batches},
-    publisher::{
-        CHECKPOINT,
-        bucket_reader::unless_shadow,
-        redaction_list::{LIST, rows_in},
-    },
+    Config,
     redactions::Withheld,
-    salvage::{LogCopy, LogEnd, Survey, certified_checkpoint},
+    restore::{Files, Published, ReadFailure, Remains, Restoration, RestoreError, SoloNode},
+    salvage::Salvage,
 };
 
-/// The files of a copy, as a source of tiles.
-#[derive(Clone, Copy)]
-pub(super) struct Tiles<'a> {
-    pub(super) files: &'a Files,
-    pub(super) is_bucket: bool,
+/// The copy at one moment.
+struct Snapshot {
+    files: store::Files,
+    is_bucket: bool,
 }
 
-impl Tiles<'_> {
-    fn get(self, name: &str) -> Option<Vec<u8>> {
-        let read = |name: &str| Ok::<_, Infallible>(self.files.get(name).cloned());
-        let Ok(content) = if self.is_bucket { unless_shadow(name, read) } else { read(name) };
-        content
+impl Files for Snapshot {
+    fn get(&self, path: &str, _: usize) -> Result<Option<Vec<u8>>, ReadFailure> {
+        Ok(Tiles { files: &self.files, is_bucket: self.is_bucket }.get(path))
     }
 }
 
-impl Fetch for Tiles<'_> {
-    type Error = Infallible;
-
-    fn fetch(&mut self, path: &str, _: usize) -> Result<Option<Vec<u8>>, Infallible> {
-        Ok(self.get(path).or_else(|| self.get(&redacted_path(path.parse::<TileCoord>().ok()?))))
-    }
-}
-
-/// The log at the last checkpoint of a copy.
-pub(super) struct Restored<'a> {
+/// The log that a restore has written.
+pub(super) struct Restored {
     pub(super) checkpoint: Checkpoint,
-    tiles: Tiles<'a>,
-    reader: LogReader<Tiles<'a>>,
+    /// The leaf hash and the time of each entry.
+    pub(super) receipts: Vec<(Digest, u64)>,
+    pub(super) withheld: Withheld,
 }
 
-impl<'a> Restored<'a> {
-    /// Finds the last certified checkpoint, and verifies the tiles at its edge.
-    pub(super) fn open(tiles: Tiles<'a>, history: &CouncilHistory) -> Result<Self, String> {
-        let decided = |from: Option<&Checkpoint>| last_decided(from, |name, _| tiles.get(name));
-        let shown = tiles.get(CHECKPOINT).and_then(|note| Note::parse(&note).ok()).or_else(|| decided(None));
-        let shown =
-            shown.and_then(|note| certified_checkpoint(&note, history)).ok_or("there is no checkpoint")?;
-        let later = decided(Some(&shown)).and_then(|note| certified_checkpoint(&note, history));
-        let checkpoint = later.filter(|later| later.size() > shown.size()).unwrap_or(shown);
-        let reader = LogReader::open(&checkpoint, tiles).map_err(|error| error.to_string())?;
-        Ok(Self { checkpoint, tiles, reader })
+impl World {
+    /// Plans the restore of a node that has lost its data, or still has its `own` log.
+    fn plan(&self, config: &Config, own: Option<&LogReader>) -> Result<(Remains, Restoration), RestoreError> {
+        let state = self.cloud.state();
+        let files = Snapshot { files: state.files.clone(), is_bucket: state.disk.is_none() };
+        let copy = Published::new("the cloud".into(), Ok(Box::new(files)));
+        let history = &self.blank.identity.history;
+        let node = SoloNode { config, history, is_synchronous: true, backup: None, published: Some(&copy) };
+
+        // The operator has the receipt of each withheld entry.
+        let mut remains = Remains::default();
+        self.entries.iter().for_each(|entry| remains.add_entry(entry.clone()));
+        let restoration = Restoration::survey(&node, &|| Ok(own.cloned()), &mut remains, &|_| ())?;
+        Ok((remains, restoration))
     }
 
-    /// Returns the leaf hash and the time of each entry.
-    pub(super) fn receipts(&self) -> Result<Vec<(Digest, u64)>, String> {
-        let mut leaves = Vec::new();
-        for bundle in 0..self.checkpoint.size().value().div_ceil(TILE_WIDTH as u64) {
-            leaves.extend(self.entries(bundle)?.iter().map(|item| item_hash(item)));
+    /// Restores the log from the copy into an empty directory, which must lose nothing.
+    pub(super) fn restore(&self) -> Restored {
+        let dir = tempfile::tempdir().unwrap();
+        let config = config_in(dir.path());
+        let (mut remains, restoration) = self.plan(&config, None).unwrap();
+        assert!(restoration.losses.is_empty(), "a restore has losses: {:?}", restoration.losses);
+
+        let identity = &self.blank.identity;
+        let network = identity.history.genesis().network();
+        let salvage = Salvage::begin(&config, network, &identity.member.link).unwrap();
+        remains.restore(&restoration.plan, &salvage, &identity.history).unwrap();
+        salvage.check_reached(&remains.checkpoints).unwrap();
+        salvage.finish().unwrap();
+
+        Restored {
+            checkpoint: restoration.plan.target().unwrap().clone(),
+            receipts: self.receipts_in(&config.data),
+            withheld: restoration.withheld,
         }
-        let batches = published_batches(1, |name, _| self.tiles.get(name));
-        let times: Vec<_> =
-            batches.flat_map(|batch| (batch.first..batch.end).map(move |_| batch.time)).collect();
-        if times.len() < leaves.len() {
-            return Err(format!("the dates from entry {} on are lost", times.len()));
-        }
-        Ok(leaves.into_iter().zip(times).collect())
     }
 
-    /// Returns the entries that a restored node starts to withhold: those in the list, and those with a stand-in, unless
-    /// the log has their erasure.
-    pub(super) fn withheld(&self) -> Withheld {
-        let size = self.checkpoint.size();
-        let is_erased = |decision: Option<u64>| decision.is_some_and(|decision| decision < size.value());
-        let mut withheld = Withheld::default();
-        for bundle in TileCoord::entry_tiles(size) {
-            let content = self.tiles.get(&redacted_path(bundle)).unwrap_or_default();
-            for (index, item) in bundle_items(bundle, &content).unwrap_or_default() {
-                if let Some(stand_in) = Redaction::decode(item)
-                    && !is_erased(stand_in.decision().map(LeafIndex::value))
-                    && let Cause::Withheld(reason) = stand_in.unproven().cause
-                {
-                    withheld.0.insert(index, reason);
-                }
-            }
-        }
-        let rows = rows_in(&self.tiles.get(LIST).unwrap_or_default()).into_values();
-        let rows = rows.filter(|row| row.index < size.value() && !is_erased(row.decision));
-        withheld.0.extend(rows.map(|row| (LeafIndex::new(row.index).unwrap(), row.reason)));
-        withheld
+    /// Returns the leaf hash and the time of each entry in a data directory.
+    fn receipts_in(&self, data: &Path) -> Vec<(Digest, u64)> {
+        let network = self.blank.identity.history.genesis().network();
+        let dir = DataDir::open(Arc::new(StdFs), data, network).unwrap();
+        let (store, _) = LogStore::open_existing(&dir).unwrap();
+        let log = store.reader();
+        let indexes = (0..log.head().size.value()).map(|index| LeafIndex::new(index).unwrap());
+        indexes
+            .map(|index| (item_hash(&log.entry(index).unwrap()), log.batch_of(index).unwrap().time.0))
+            .collect()
     }
 
-    /// Verifies the decision and the checkpoint of every batch, which takes too long for each step.
-    pub(super) fn survey(&self, history: &CouncilHistory) {
-        let mut survey = Survey::new(history, self, LogEnd::default(), tempfile::tempfile().unwrap());
-        survey.add(published_batches(1, |name, _| self.tiles.get(name))).unwrap();
-        let batches = survey.finish().unwrap();
-        assert!(
-            batches.undated == 0 && batches.first_undecided.is_none(),
-            "a restore has losses: {batches:?}"
-        );
-    }
-}
-
-impl LogCopy for Restored<'_> {
-    fn checkpoint(&self) -> &Checkpoint {
-        &self.checkpoint
-    }
-
-    fn extends(&self, size: TreeSize, root: &Digest) -> bool {
-        self.reader.confirm(size, root).is_ok()
-    }
-
-    fn entries(&self, bundle: u64) -> Result<Vec<Vec<u8>>, String> {
-        self.reader.items(bundle).map_err(|error| error.to_string())
+    /// Returns true if `rejoin` would stop on a node's data, or lose something, so that the operator starts a new copy.
+    pub(super) fn needs_new_copy(&self, node: &Node) -> bool {
+        let dir = tempfile::tempdir().unwrap();
+        let planned = self.plan(&config_in(dir.path()), Some(&node.log()));
+        !planned.is_ok_and(|(_, restoration)| restoration.losses.is_empty())
     }
 }

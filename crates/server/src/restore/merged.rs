@@ -3,17 +3,19 @@
 use std::{cell::RefCell, collections::BTreeMap};
 
 use jurat_crypto::Digest;
-use jurat_log::{Checkpoint, TILE_WIDTH, TreeSize, internal::Cause};
-use jurat_server::internal::{LogCopy, Withheld};
+use jurat_log::{
+    Checkpoint, TILE_WIDTH, TreeSize,
+    internal::{Cause, Redaction},
+};
 
-use super::Remains;
-use crate::shared::log_source::OpenedLog;
+use super::{Remains, opened::OpenedCopy};
+use crate::{redactions::Withheld, salvage::LogCopy};
 
 /// The log at one checkpoint, with each entry from the first copy that has it.
 pub(super) struct Merged<'a> {
     checkpoint: &'a Checkpoint,
     /// The copies that the checkpoint extends. The shortest comes first, so that a backup saves downloads.
-    copies: Vec<&'a OpenedLog>,
+    copies: Vec<&'a OpenedCopy>,
     in_receipts: &'a BTreeMap<Digest, Vec<u8>>,
     /// Number of entries that the node still has. No copy needs to have them, and they are read as empty.
     kept: u64,
@@ -25,15 +27,15 @@ impl<'a> Merged<'a> {
     pub(super) fn new(remains: &'a Remains, checkpoint: &'a Checkpoint, kept: u64) -> Self {
         let whole: Vec<_> =
             remains.copies.iter().filter(|copy| copy.checkpoint.root() == checkpoint.root()).collect();
-        let is_part = |copy: &&OpenedLog| whole.iter().any(|whole| whole.confirm(&copy.checkpoint).is_ok());
+        let is_part = |copy: &&OpenedCopy| whole.iter().any(|whole| whole.has(&copy.checkpoint));
         let mut copies: Vec<_> = remains.copies.iter().filter(is_part).collect();
         copies.sort_by_key(|copy| copy.size());
         Self { checkpoint, copies, in_receipts: &remains.entries, kept, withheld: RefCell::default() }
     }
 
     /// Returns an entry, or the proven stand-in of an erased one. Nothing proves the stand-in of a withheld one.
-    fn proven(&self, copy: &OpenedLog, item: Vec<u8>) -> Result<Vec<u8>, String> {
-        let Some(stand_in) = copy.redaction(&item) else { return Ok(item) };
+    fn proven(&self, item: Vec<u8>) -> Result<Vec<u8>, String> {
+        let Some(stand_in) = Redaction::decode(&item) else { return Ok(item) };
         let Cause::Withheld(reason) = stand_in.cause else { return Ok(item) };
         let index = stand_in.tombstone.index;
         self.withheld.borrow_mut().0.insert(index, reason);
@@ -49,7 +51,7 @@ impl LogCopy for Merged<'_> {
     }
 
     fn extends(&self, size: TreeSize, root: &Digest) -> bool {
-        self.copies.iter().any(|copy| copy.reader.confirm(size, root).is_ok())
+        self.copies.iter().any(|copy| copy.extends(size, root))
     }
 
     fn entries(&self, bundle: u64) -> Result<Vec<Vec<u8>>, String> {
@@ -61,8 +63,8 @@ impl LogCopy for Merged<'_> {
 
         for copy in self.copies.iter().filter(|copy| bundle < copy.bundles()) {
             let items = match copy.bundle(bundle) {
-                Ok(items) => items.into_iter().map(|item| self.proven(copy, item)).collect(),
-                Err(failure) => vec![Err(failure.message().to_owned()); entries.len()],
+                Ok(items) => items.into_iter().map(|item| self.proven(item)).collect(),
+                Err(failure) => vec![Err(failure.to_string()); entries.len()],
             };
             for (entry, item) in entries.iter_mut().zip(items).filter(|(entry, _)| entry.is_err()) {
                 *entry = item;

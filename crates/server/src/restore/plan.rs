@@ -1,85 +1,109 @@
-//! The plan of a solo log's restoration. Making it changes nothing, so that the operator learns the losses first.
+//! The plan of a solo log's restore. Making it changes nothing, so that the operator learns the losses first.
 
-use std::{cmp::Reverse, collections::BTreeSet, io};
+use std::{cmp::Reverse, collections::BTreeSet, fmt, io, path::Path, rc::Rc};
 
 use jurat_api::internal::counts;
 use jurat_log::Checkpoint;
 use jurat_member::CouncilHistory;
-use jurat_server::{
+
+use super::{Remains, RestoreError, Warn, files::Folder, merged::Merged};
+use crate::{
     Config, RunError,
-    internal::{LogCopy as _, LogEnd, Salvage, Survey, VerifiedBatches, Withheld, published_batches},
+    batches::published_batches,
+    redactions::Withheld,
+    salvage::{LogCopy as _, LogEnd, Salvage, Survey, VerifiedBatches},
 };
 
-use super::{Remains, merged::Merged};
-use crate::{
-    Failure,
-    shared::{files, log_source::source, output::Output},
-};
+/// Something that a restore loses, and that a better source would bring back.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum RestoreLoss {
+    /// The dates of this many entries.
+    Dates(u64),
+    /// The decisions from the entry with this index on.
+    Decisions(u64),
+    /// The entries that only the node's own branch has.
+    OwnBranch,
+    /// The published copy, whose place with this name has no log.
+    MissingCopy(String),
+    /// The published copy, which can't be used for this reason.
+    UnusableCopy(String),
+}
+
+impl fmt::Display for RestoreLoss {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Dates(count) => write!(
+                f,
+                "lost: the dates of {}. Existing receipts keep theirs; new ones may prove later times",
+                counts::entries(count)
+            ),
+            Self::Decisions(index) => write!(
+                f,
+                "lost: the decisions from entry {index} on, so the log can never grow into a council or change its key"
+            ),
+            Self::OwnBranch => f.write_str(
+                "lost: the entries that this node took after it fell behind its copy. A receipt for one proves that the \
+                 log forked",
+            ),
+            Self::MissingCopy(name) => write!(f, "lost: the published copy, since {name} has no log"),
+            Self::UnusableCopy(reason) => write!(f, "lost: {reason}"),
+        }
+    }
+}
 
 /// The part of the log that the remains bring back.
 #[derive(Default)]
-pub(crate) struct Plan {
+pub struct Plan {
     /// The end of the log in the node's data, if that can be continued.
     kept: LogEnd,
     /// The largest checkpoint beyond it whose entries the copies have, with its batches.
     import: Option<(Checkpoint, VerifiedBatches)>,
     /// The size of the largest known checkpoint that the result lacks.
-    pub(crate) missed: Option<u64>,
+    pub(super) missed: Option<u64>,
     /// The entries that a copy was seen to withhold.
-    pub(crate) withheld: Withheld,
+    pub(super) withheld: Withheld,
 }
 
 impl Plan {
     /// Returns the number of entries, without those that only the node's journal has.
-    pub(crate) fn size(&self) -> u64 {
+    pub fn size(&self) -> u64 {
         self.import.as_ref().map_or(self.kept.size, |(checkpoint, _)| checkpoint.size().value())
     }
 
     /// Returns the checkpoint up to which copies extend the node's own log.
-    pub(crate) fn target(&self) -> Option<&Checkpoint> {
+    pub fn target(&self) -> Option<&Checkpoint> {
         self.import.as_ref().map(|(checkpoint, _)| checkpoint)
     }
 
-    /// Returns a line for each thing that the restored entries lack.
-    pub(crate) fn losses(&self) -> Vec<String> {
-        let mut lines = Vec::new();
-        let Some((_, batches)) = &self.import else { return lines };
-        if batches.undated > 0 {
-            lines.push(format!(
-                "lost: the dates of {}. Existing receipts keep theirs; new ones may prove later times",
-                counts::entries(batches.undated)
-            ));
-        }
-        if let Some(index) = batches.first_undecided {
-            lines.push(format!(
-                "lost: the decisions from entry {index} on, so the log can never grow into a council or change its key"
-            ));
-        }
-        lines
+    /// Returns what the restored entries lack.
+    pub fn losses(&self) -> Vec<RestoreLoss> {
+        let Some((_, batches)) = &self.import else { return Vec::new() };
+        let dates = (batches.undated > 0).then_some(RestoreLoss::Dates(batches.undated));
+        dates.into_iter().chain(batches.first_undecided.map(RestoreLoss::Decisions)).collect()
     }
 }
 
 impl Remains {
     /// Finds out how far the copies and the node's own old tiles extend a solo log.
-    pub(crate) fn plan(
+    pub fn plan(
         &mut self,
         config: &Config,
         history: &CouncilHistory,
-        output: Output,
-    ) -> Result<Plan, Failure> {
-        let mut kept =
-            Salvage::usable_log(config, history.genesis().network()).map_err(Failure::unreachable)?;
+        warn: Warn<'_>,
+    ) -> Result<Plan, RestoreError> {
+        let mut kept = Salvage::usable_log(config, history.genesis().network())?;
         let mut old_tiles = Salvage::logs_aside(config);
         if self.abandons_own_log {
             kept = None;
         } else if kept.is_some() {
-            self.pool.0.extend(source(config.data.join("log").as_os_str()).ok());
+            self.pool.0.push(Rc::new(Folder::at(&config.data.join("log"))?));
         } else if config.data.join("log/checkpoint").exists() {
             old_tiles.push(config.data.join("log"));
         }
         // A checkpoint counts even if its tiles are damaged.
-        for place in old_tiles.into_iter().flat_map(|log| [log.join("checkpoint"), log]) {
-            self.add_own(&place, history, output);
+        for tiles in old_tiles {
+            self.add_own_checkpoint(&tiles, history, warn);
+            self.add_own(&tiles, history, warn);
         }
         self.add_pooled();
 
@@ -90,24 +114,23 @@ impl Remains {
         targets.sort_by_key(|target| Reverse(target.size()));
         targets.dedup();
 
-        let folder = files::directory_of(&config.witness);
+        let folder = config.witness.parent().filter(|folder| *folder != "").unwrap_or(Path::new("."));
         for target in targets {
             let copy = Merged::new(self, target, plan.kept.size);
             let survey = tempfile::tempfile_in(folder)
                 .and_then(|spool| self.add_batches(Survey::new(history, &copy, plan.kept, spool), &copy))
-                .map_err(|error| files::unwritable(folder, &error))?;
+                .map_err(|error| RestoreError::Spool { folder: folder.into(), error })?;
             match survey.finish() {
                 Ok(batches) => {
-                    let refusals: BTreeSet<_> = batches.refusals.iter().collect();
-                    output.complain_of(refusals.iter().map(|refusal| format!("warning: {refusal}")));
+                    for refusal in batches.refusals.iter().collect::<BTreeSet<_>>() {
+                        warn(refusal);
+                    }
                     missed.retain(|known| !copy.extends(known.size(), known.root()));
                     plan.withheld = copy.withheld.take();
                     plan.import = Some((target.clone(), batches));
                     break;
                 }
-                Err(reason) => {
-                    output.complain(&format!("warning: a copy of the log can't be used: {reason}"));
-                }
+                Err(reason) => warn(&format!("a copy of the log can't be used: {reason}")),
             }
         }
         plan.missed = missed.iter().map(|known| known.size().value()).max();
@@ -134,7 +157,7 @@ impl Remains {
     }
 
     /// Extends a solo log as planned.
-    pub(crate) fn restore(
+    pub fn restore(
         &mut self,
         plan: &Plan,
         salvage: &Salvage,
@@ -144,7 +167,7 @@ impl Remains {
             salvage.abandon_log()?;
         } else if let Some(moved) = salvage.discard_unusable_log()? {
             // The plan has read these tiles at their former place, and has reported any damage.
-            let _ = self.add(&moved, history);
+            let _ = self.add_folder(&moved, history);
             self.add_pooled();
         }
         let Some((checkpoint, batches)) = &plan.import else { return Ok(()) };

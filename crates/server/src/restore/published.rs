@@ -1,66 +1,55 @@
-//! The copy that a node's `[publish]` names, as a source for its restoration.
+//! The copy that a node's `[publish]` names, as a source for its restore.
 
 use std::{
+    cell::{OnceCell, RefCell},
     cmp::Ordering,
     collections::BTreeSet,
-    sync::{Arc, Mutex, OnceLock, PoisonError},
+    rc::Rc,
 };
 
 use jurat_client::internal::without_passwords;
 use jurat_log::{
     Checkpoint, MAX_ENTRY_BYTES, MAX_NOTE_BYTES, Note, TILE_WIDTH, TileCoord, TreeSize,
-    internal::{Cause, redacted_path},
+    internal::{Cause, Redaction, redacted_path},
     split_bundle,
 };
 use jurat_member::{CouncilHistory, EpochStep, MAX_HISTORY_BYTES};
-use jurat_server::{
-    Config,
-    internal::{BucketReader, Withheld, decided_history},
-};
-use jurat_verify::{Location, Source};
 
-use crate::{Failure, names, shared::log_source::OpenedLog};
+use super::{Files, ReadFailure, files::Folder};
+use crate::{Config, batches::decided_history, publisher::BucketReader, redactions::Withheld};
 
 /// Maximum size of a bundle, in bytes.
 const MAX_BUNDLE_BYTES: usize = TILE_WIDTH * (2 + MAX_ENTRY_BYTES);
 
 /// A node's published copy.
-pub(crate) struct Published {
+pub struct Published {
     /// The directory or URL, for messages.
-    pub(crate) name: String,
-    files: Result<Files, Failure>,
+    pub(super) name: String,
+    files: Result<Box<dyn Files>, ReadFailure>,
     /// The first error. An outage must not pass for missing files, or the log would give up what they hold.
-    failure: OnceLock<Failure>,
+    failure: OnceCell<ReadFailure>,
     /// The files that were requested and not found.
-    missing: Mutex<BTreeSet<String>>,
-}
-
-#[expect(clippy::large_enum_variant, reason = "a command has one")]
-enum Files {
-    Absent,
-    Directory(Location),
-    Bucket(BucketReader),
+    missing: RefCell<BTreeSet<String>>,
 }
 
 impl Published {
     /// Returns `None` if the node doesn't publish.
-    pub(crate) fn of(config: &Config) -> Option<Arc<Self>> {
+    pub fn of(config: &Config) -> Option<Rc<Self>> {
         let to = &config.publish.as_ref()?.to;
-        let files = BucketReader::of(config).map_err(Failure::unreachable).and_then(|bucket| match bucket {
-            Some(bucket) => Ok(Files::Bucket(bucket)),
-            None if matches!(to.try_exists(), Ok(false)) => Ok(Files::Absent),
-            None => Location::new(to).map(Files::Directory),
-        });
-        Some(Arc::new(Self {
-            name: without_passwords(&names::shown(to)),
-            files,
-            failure: OnceLock::new(),
-            missing: Mutex::default(),
-        }))
+        let files: Result<Box<dyn Files>, _> = match BucketReader::of(config) {
+            Ok(Some(bucket)) => Ok(Box::new(bucket)),
+            Ok(None) => Folder::at(to).map(|folder| Box::new(folder) as _),
+            Err(error) => Err(ReadFailure::Unreadable(error.to_string())),
+        };
+        Some(Self::new(without_passwords(&to.to_string_lossy()), files))
+    }
+
+    pub(crate) fn new(name: String, files: Result<Box<dyn Files>, ReadFailure>) -> Rc<Self> {
+        Rc::new(Self { name, files, failure: OnceCell::new(), missing: RefCell::default() })
     }
 
     /// Returns the council's history, if the copy has a valid one.
-    pub(crate) fn history(&self) -> Option<CouncilHistory> {
+    pub fn history(&self) -> Option<CouncilHistory> {
         let get = |path: &str, limit| self.get(path, limit).ok()?;
         let shown =
             get("api/v1/council", MAX_HISTORY_BYTES).and_then(|json| CouncilHistory::from_json(&json).ok());
@@ -70,13 +59,13 @@ impl Published {
     }
 
     /// Returns the checkpoint that the copy shows, unverified.
-    pub(crate) fn checkpoint(&self) -> Option<Checkpoint> {
+    pub(super) fn checkpoint(&self) -> Option<Checkpoint> {
         let note = Note::parse(&self.get("checkpoint", MAX_NOTE_BYTES).ok()??).ok()?;
         Checkpoint::parse(note.text()).ok()
     }
 
     /// Compares the copy's end with a change of the council. A missing or unreadable copy ends before it.
-    pub(crate) fn compare_end(&self, step: &EpochStep) -> Ordering {
+    pub(super) fn compare_end(&self, step: &EpochStep) -> Ordering {
         if self.checkpoint().is_some_and(|shown| shown.size() > step.size) {
             return Ordering::Greater;
         }
@@ -85,19 +74,19 @@ impl Published {
     }
 
     /// Says why this copy can't be used.
-    pub(crate) fn unusable(&self, failure: &Failure) -> String {
+    pub fn unusable(&self, failure: &ReadFailure) -> String {
         format!("the published copy in {} can't be used: {failure}", self.name)
     }
 
-    /// Returns the entries that the bundles of this copy's log withhold. Its list may be lost, or behind them.
-    pub(crate) fn withheld_in(&self, log: &OpenedLog) -> Result<Withheld, Failure> {
+    /// Returns the entries that the bundles of this copy withhold, up to a size. Its list may be lost, or behind them.
+    pub(super) fn withheld_in(&self, size: TreeSize) -> Result<Withheld, ReadFailure> {
         let mut withheld = Withheld::default();
-        for bundle in TileCoord::new_entry_tiles(TreeSize::EMPTY, log.size()) {
+        for bundle in TileCoord::new_entry_tiles(TreeSize::EMPTY, size) {
             let Some(content) = self.get(&redacted_path(bundle), MAX_BUNDLE_BYTES)? else { continue };
             // The backup may have the entries of a damaged bundle, and the list its withholdings.
             let items = split_bundle(bundle, &content).unwrap_or_default();
-            for stand_in in items.iter().filter_map(|item| log.redaction(item)) {
-                let is_erased = stand_in.decision().is_some_and(|decision| log.size().contains(decision));
+            for stand_in in items.iter().filter_map(|item| Redaction::decode(item)) {
+                let is_erased = stand_in.decision().is_some_and(|decision| size.contains(decision));
                 let index = stand_in.tombstone.index;
                 if !is_erased && let Cause::Withheld(reason) = stand_in.unproven().cause {
                     withheld.0.insert(index, reason);
@@ -108,8 +97,8 @@ impl Published {
     }
 
     /// Returns true if the copy was found to lack a tile of its own size. The node only appends, so it won't replace that.
-    pub(crate) fn is_incomplete(&self, size: TreeSize, minimum: TreeSize) -> bool {
-        let missing = self.missing.lock().unwrap_or_else(PoisonError::into_inner);
+    pub(super) fn is_incomplete(&self, size: TreeSize, minimum: TreeSize) -> bool {
+        let missing = self.missing.borrow();
         let bundles = TileCoord::entry_tiles(size).filter(|bundle| missing.contains(&redacted_path(*bundle)));
         TileCoord::tree_tiles(size)
             .chain(bundles)
@@ -117,27 +106,22 @@ impl Published {
     }
 
     /// Records that the copy is unusable, unless there is an earlier reason.
-    pub(crate) fn fail(&self, failure: Failure) {
+    pub(super) fn fail(&self, failure: ReadFailure) {
         self.failure.get_or_init(|| failure);
     }
 
     /// Fails if any file so far could not be read.
-    pub(crate) fn check(&self) -> Result<(), Failure> {
+    pub fn check(&self) -> Result<(), ReadFailure> {
         self.failure.get().cloned().map_or(Ok(()), Err)
     }
 }
 
-impl Source for Published {
-    fn get(&self, path: &str, limit: usize) -> Result<Option<Vec<u8>>, Failure> {
+impl Files for Published {
+    fn get(&self, path: &str, limit: usize) -> Result<Option<Vec<u8>>, ReadFailure> {
         self.check()?;
-        let found = match &self.files {
-            Ok(Files::Absent) => Ok(None),
-            Ok(Files::Directory(directory)) => directory.get(path, limit),
-            Ok(Files::Bucket(bucket)) => bucket.get(path, limit).map_err(Failure::Unreachable),
-            Err(failure) => Err(failure.clone()),
-        };
+        let found = self.files.as_ref().map_err(Clone::clone).and_then(|files| files.get(path, limit));
         if matches!(found, Ok(None)) {
-            self.missing.lock().unwrap_or_else(PoisonError::into_inner).insert(path.into());
+            self.missing.borrow_mut().insert(path.into());
         }
         found.map_err(|failure| self.failure.get_or_init(|| failure).clone())
     }

@@ -1,0 +1,35 @@
+//! The restore of a solo log from its backup, its published copy, and whatever else of it has survived.
+//!
+//! A restore has three steps, and only the last one writes:
+//!
+//! 1. [`Remains`] collects the sources, and verifies their checkpoints.
+//! 2. [`Restoration::survey`] compares them with each other and with the node's own data. It returns a [`Plan`] with
+//!    its losses, or the [reason](RestoreError) why the restore must stop.
+//! 3. [`Remains::restore`] applies the plan to the node's data directory.
+//!
+//! `jurat council rejoin` takes all three steps, and so does the publisher's simulation. A [rehearsal](rehearse) takes
+//! the first two.
+
+mod divergence;
+mod error;
+mod files;
+mod merged;
+mod opened;
+mod plan;
+mod published;
+mod rehearsal;
+mod remains;
+mod restoration;
+
+pub use self::{
+    error::{ReadFailure, RestoreError},
+    files::Files,
+    plan::{Plan, RestoreLoss},
+    published::Published,
+    rehearsal::{Backup, Rehearsal, rehearse},
+    remains::Remains,
+    restoration::{OwnLog, Restoration, SoloNode, UsedCopy},
+};
+
+/// Receives the warnings about sources that a restore can do without.
+pub type Warn<'a> = &'a dyn Fn(&str);

@@ -1,0 +1,98 @@
+//! The places from which a restore reads a log's files. None is trusted.
+
+use std::{path::Path, rc::Rc, time::Duration};
+
+use jurat_api::internal::RedactedEntry;
+use jurat_client::{
+    download::{Getter, Source},
+    outgoing::{Outgoing, OutgoingConfig},
+};
+use jurat_log::{Checkpoint, MAX_NOTE_BYTES, Note, TreeSize};
+use tokio::runtime::{Builder, Runtime};
+
+use super::ReadFailure;
+use crate::publisher::{BucketReader, LIST, read_redactions};
+
+/// Maximum size of a copy's list of redactions, in bytes.
+const MAX_LIST_BYTES: usize = 16 << 20;
+/// Time limit for reading a file from a disk, which may hang.
+const DISK_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// The files of one copy of a log.
+pub trait Files {
+    /// Returns the file at a path such as `checkpoint`, or `None` if it doesn't exist. More than `limit` bytes are an error.
+    fn get(&self, path: &str, limit: usize) -> Result<Option<Vec<u8>>, ReadFailure>;
+}
+
+/// Returns the checkpoint that a copy shows, unverified.
+pub(super) fn latest(files: &dyn Files) -> Result<Note, ReadFailure> {
+    let invalid = |error: &dyn std::error::Error| ReadFailure::Invalid(format!("the checkpoint: {error}"));
+    let bytes = files.get("checkpoint", MAX_NOTE_BYTES)?;
+    let bytes = bytes.ok_or_else(|| ReadFailure::Unreadable("there is no checkpoint".into()))?;
+    let note = Note::parse(&bytes).map_err(|error| invalid(&error))?;
+    if Checkpoint::parse(note.text()).map_err(|error| invalid(&error))?.size() == TreeSize::EMPTY {
+        return Err(ReadFailure::Unreadable("the log is empty: nothing in it is certified yet".into()));
+    }
+    Ok(note)
+}
+
+/// Returns the rows in a copy's list of redactions.
+pub(super) fn redactions(files: &dyn Files) -> Result<Vec<RedactedEntry>, ReadFailure> {
+    let Some(json) = files.get(LIST, MAX_LIST_BYTES)? else { return Ok(Vec::new()) };
+    read_redactions(&json).map_err(|error| ReadFailure::Invalid(format!("{LIST} is damaged: {error}")))
+}
+
+/// A directory of tiles. One that doesn't exist has no files.
+pub(super) struct Folder {
+    place: Source,
+    getter: Getter,
+    runtime: Runtime,
+}
+
+impl Folder {
+    pub(super) fn at(path: &Path) -> Result<Self, ReadFailure> {
+        let failed = |error: &dyn std::error::Error| ReadFailure::Unreadable(error.to_string());
+        let outgoing =
+            Outgoing::new(&OutgoingConfig::default(), DISK_TIMEOUT).map_err(|error| failed(&error))?;
+        Ok(Self {
+            place: Source::Directory(path.into()),
+            getter: Getter::new(outgoing, DISK_TIMEOUT),
+            runtime: Builder::new_current_thread().enable_time().build().map_err(|error| failed(&error))?,
+        })
+    }
+}
+
+impl Files for Folder {
+    fn get(&self, path: &str, limit: usize) -> Result<Option<Vec<u8>>, ReadFailure> {
+        self.runtime.block_on(self.getter.get_exact(&self.place, path, limit)).map_err(|error| {
+            ReadFailure::Unreadable(format!("can't read the log at {}: {}", self.place, error.failure.error))
+        })
+    }
+}
+
+impl Files for BucketReader {
+    fn get(&self, path: &str, limit: usize) -> Result<Option<Vec<u8>>, ReadFailure> {
+        self.file(path, limit).map_err(ReadFailure::Unreadable)
+    }
+}
+
+/// Several copies, read as one. Each file comes from the first copy that has it.
+#[derive(Clone, Default)]
+pub(super) struct Pool(pub(super) Vec<Rc<dyn Files>>);
+
+impl Pool {
+    /// Returns the pool once with each copy in front, since the first file that is found may be damaged.
+    pub(super) fn rotations(&self) -> impl Iterator<Item = Self> {
+        (0..self.0.len()).map(|first| {
+            let mut pool = self.clone();
+            pool.0.rotate_left(first);
+            pool
+        })
+    }
+}
+
+impl Files for Pool {
+    fn get(&self, path: &str, limit: usize) -> Result<Option<Vec<u8>>, ReadFailure> {
+        Ok(self.0.iter().find_map(|files| files.get(path, limit).ok()?))
+    }
+}

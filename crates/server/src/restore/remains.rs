@@ -1,0 +1,181 @@
+//! The remains of a log outside its node: receipts, checkpoints, mirrors, backups and its published copy.
+
+use std::{collections::BTreeMap, path::Path, rc::Rc};
+
+use jurat_crypto::Digest;
+use jurat_log::{Checkpoint, MAX_NOTE_BYTES, Note, leaf_hash};
+use jurat_member::CouncilHistory;
+
+use super::{
+    Files, Published, ReadFailure, Warn,
+    files::{Folder, Pool, latest},
+    opened::OpenedCopy,
+};
+use crate::{
+    batches::{self, BatchFile},
+    comparison::{Branch, Relation, compare},
+    salvage::certified_checkpoint,
+};
+
+/// Checkpoints that the council has certified, and the copies of the log that some of them came with.
+#[derive(Default)]
+pub struct Remains {
+    /// The checkpoints that the restored log must contain.
+    pub checkpoints: Vec<Checkpoint>,
+    pub(super) notes: Vec<Note>,
+    pub(super) copies: Vec<OpenedCopy>,
+    /// The batches of those copies that are backups, each with its checkpoint.
+    pub(super) batches: Vec<(Checkpoint, BatchFile)>,
+    /// The other copies, which may have published batches and a list of redactions.
+    pub(super) sources: Vec<Rc<dyn Files>>,
+    /// The entries in the receipts, by leaf hash.
+    pub(super) entries: BTreeMap<Digest, Vec<u8>>,
+    /// The files of all copies, including those that are too incomplete to be opened alone.
+    pub(super) pool: Pool,
+    /// True if the node's own data contradicts its published copy.
+    pub(super) abandons_own_log: bool,
+}
+
+impl Remains {
+    /// Adds a checkpoint, which the council must have certified.
+    pub fn add_note(&mut self, note: Note, history: &CouncilHistory) -> Result<Checkpoint, ReadFailure> {
+        let uncertified =
+            "this council has not certified the checkpoint; if members have changed, name a newer history";
+        let checkpoint =
+            certified_checkpoint(&note, history).ok_or_else(|| ReadFailure::Invalid(uncertified.into()))?;
+        self.checkpoints.push(checkpoint.clone());
+        self.notes.push(note);
+        Ok(checkpoint)
+    }
+
+    /// Adds a single entry, such as that in a receipt. It takes the place of a stand-in with its hash.
+    pub fn add_entry(&mut self, entry: Vec<u8>) {
+        self.entries.insert(leaf_hash(&entry), entry);
+    }
+
+    /// Adds a log that shows the checkpoint in a note. It is a backup if its file of `batches` exists.
+    pub fn add_log(
+        &mut self,
+        files: Rc<dyn Files>,
+        note: Note,
+        batches: BatchFile,
+        history: &CouncilHistory,
+    ) -> Result<(), ReadFailure> {
+        self.pool.0.push(files.clone());
+        let checkpoint = self.add_note(note, history)?;
+        // Another copy may have the tiles that this one lacks.
+        let copy = OpenedCopy::new(files.clone(), &checkpoint).ok();
+        if batches.0.is_file() {
+            self.batches.push((checkpoint, batches));
+        } else {
+            self.add_source(files, &checkpoint, history);
+        }
+        self.copies.extend(copy);
+        Ok(())
+    }
+
+    /// Adds a directory of tiles.
+    pub(super) fn add_folder(&mut self, tiles: &Path, history: &CouncilHistory) -> Result<(), ReadFailure> {
+        let files = Rc::new(Folder::at(tiles)?);
+        let note = latest(&*files).inspect_err(|_| self.pool.0.push(files.clone()))?;
+        self.add_log(files, note, BatchFile::beside(tiles), history)
+    }
+
+    /// Like [`add_folder`](Self::add_folder), for tiles that the node itself has left, if any. They may be damaged.
+    pub(super) fn add_own(&mut self, tiles: &Path, history: &CouncilHistory, warn: Warn<'_>) {
+        if tiles.exists()
+            && let Err(failure) = self.add_folder(tiles, history)
+        {
+            warn(&format!("{}: {failure}", tiles.display()));
+        }
+    }
+
+    /// Adds only the checkpoint of a directory of tiles that the node itself has left, if it has one.
+    pub fn add_own_checkpoint(&mut self, tiles: &Path, history: &CouncilHistory, warn: Warn<'_>) {
+        let file = tiles.join("checkpoint");
+        if file.exists()
+            && let Err(failure) = Folder::at(tiles).and_then(|files| self.add_note(latest(&files)?, history))
+        {
+            warn(&format!("{}: {failure}", file.display()));
+        }
+    }
+
+    /// Adds only the decisions of the node's published copy, for a node that still has its tiles.
+    pub fn add_decisions_of(&mut self, copy: Rc<Published>) {
+        self.sources.push(copy);
+    }
+
+    /// Adds the node's published copy, and returns its log if it has one.
+    pub(super) fn add_published(
+        &mut self,
+        copy: &Rc<Published>,
+        history: &CouncilHistory,
+    ) -> Result<Option<&OpenedCopy>, ReadFailure> {
+        let backup = self.batches.last().map(|(end, _)| end);
+        let decided = || last_decided(&**copy, backup).or_else(|| last_decided(&**copy, None));
+        let note = match latest(&**copy).or_else(|failure| decided().ok_or(failure)) {
+            Err(_) if copy.get("checkpoint", MAX_NOTE_BYTES)?.is_none() => return Ok(None),
+            note => note?,
+        };
+        let mut end = self.add_note(note, history)?;
+        // The node would refuse to start behind these decisions, so the log must reach them.
+        if let Some((note, _)) = later_decided(&**copy, &end, history) {
+            end = self.add_note(note, history)?;
+        }
+
+        self.pool.0.push(copy.clone());
+        self.sources.push(copy.clone());
+        let log = OpenedCopy::new(copy.clone(), &end)
+            .or_else(|failure| OpenedCopy::pooled(&self.pool, &end).next().ok_or(failure))?;
+        self.copies.push(log);
+        Ok(self.copies.last())
+    }
+
+    /// Adds the log at the largest known checkpoint, with each file from any copy that has it.
+    pub(super) fn add_pooled(&mut self) {
+        let known = self.notes.iter().filter_map(|note| Checkpoint::parse(note.text()).ok());
+        if let Some(largest) = known.max_by_key(Checkpoint::size) {
+            self.copies.extend(OpenedCopy::pooled(&self.pool, &largest));
+        }
+    }
+
+    /// Adds a copy's decisions. They are stored after their tiles and before the checkpoint, so a solo node that died
+    /// while it published may have left more entries than `shown`.
+    fn add_source(&mut self, files: Rc<dyn Files>, shown: &Checkpoint, history: &CouncilHistory) {
+        if history.council().size() == 1
+            && let Some((note, later)) = later_decided(&*files, shown, history)
+            && let Ok(log) = OpenedCopy::new(files.clone(), &later)
+            && log.has(shown)
+        {
+            self.notes.push(note);
+            self.copies.push(log);
+        }
+        self.sources.push(files);
+    }
+
+    /// Returns true if one source has a checkpoint that the log of another rules out.
+    pub(super) fn have_forked(&self) -> bool {
+        self.copies.iter().any(|copy| {
+            self.checkpoints.iter().any(|known| {
+                let known = Branch::of_checkpoint(known, copy.size());
+                compare(&known, Some(&copy.branch(known.size))) == Relation::Forked
+            })
+        })
+    }
+}
+
+/// Returns the last checkpoint in a copy's decisions, unverified. The search begins at the batch of `from`.
+fn last_decided(files: &dyn Files, from: Option<&Checkpoint>) -> Option<Note> {
+    batches::last_decided(from, |path, limit| files.get(path, limit).ok()?)
+}
+
+/// Returns the last checkpoint in a copy's decisions, if it is certified and larger than the one that the copy shows.
+fn later_decided(
+    files: &dyn Files,
+    shown: &Checkpoint,
+    history: &CouncilHistory,
+) -> Option<(Note, Checkpoint)> {
+    let note = last_decided(files, Some(shown))?;
+    let later = certified_checkpoint(&note, history).filter(|later| later.size() > shown.size())?;
+    Some((note, later))
+}

@@ -1,0 +1,251 @@
+//! The decisions of a restore: which branch it follows, what it loses, and when it stops.
+
+use std::{path::Path, rc::Rc};
+
+use jurat_api::internal::RedactedEntry;
+use jurat_log::{BatchStamp, LeafIndex, TreeSize, UnixMillis, internal::is_reason};
+use jurat_member::CouncilHistory;
+use jurat_store::LogReader;
+
+use super::{
+    Plan, Published, ReadFailure, Remains, RestoreError, RestoreLoss, Warn,
+    divergence::CopiedBranch,
+    files::{Folder, latest, redactions},
+};
+use crate::{
+    Config, NodeFiles, RunError,
+    directory::{last_backup::LastBackup, new_copy::NewCopy},
+    redactions::Withheld,
+    salvage::Salvage,
+};
+
+/// Opens the log in a node's own data, if that can be continued.
+pub type OwnLog<'a> = &'a dyn Fn() -> Result<Option<LogReader>, RunError>;
+
+/// The node that is restored.
+pub struct SoloNode<'a> {
+    /// The node's settings.
+    pub config: &'a Config,
+    /// The latest known history of its council.
+    pub history: &'a CouncilHistory,
+    /// True if its settings make receipts wait for the copy.
+    pub is_synchronous: bool,
+    /// The folder of tiles in the backup that it comes from.
+    pub backup: Option<&'a Path>,
+    /// The copy that its settings name.
+    pub published: Option<&'a Rc<Published>>,
+}
+
+impl SoloNode<'_> {
+    /// Returns true if this node invited a council, of which no entry is known. A synchronous copy gets the invitation
+    /// before the newcomers do, so it may be the only place that has it. A history doesn't show who else has it, so
+    /// `has_partner` asks the partners.
+    pub fn was_lost_while_growing(
+        &self,
+        files: &NodeFiles,
+        remains: &Remains,
+        has_partner: impl FnOnce() -> Result<bool, ReadFailure>,
+    ) -> Result<bool, RestoreError> {
+        let history = self.history;
+        let (Some(growth), Some(copy)) = (history.growth(), self.published) else { return Ok(false) };
+        let is_founder =
+            history.sole_operator(growth.size).is_some_and(|seat| seat.member.link == files.member.link);
+        let has_gone_on = history.steps().iter().any(|step| step.size > growth.size)
+            || remains.checkpoints.iter().any(|known| known.size() > growth.size);
+        if !is_founder || has_gone_on {
+            return Ok(false);
+        }
+        let end = copy.compare_end(growth);
+        // A backup's settings can't tell whether the copy was synchronous when the log grew.
+        if end.is_gt() {
+            return Ok(false);
+        }
+        let own = Salvage::usable_log(self.config, history.genesis().network())?;
+        if own.is_some_and(|own| own.size > growth.size.value()) || has_partner()? {
+            return Ok(false);
+        }
+        if end.is_lt() {
+            let reason = copy
+                .check()
+                .err()
+                .unwrap_or_else(|| ReadFailure::Unreadable("it is missing or outdated".into()));
+            return Err(RestoreError::GrowthMissing(copy.unusable(&reason)));
+        }
+        Ok(true)
+    }
+}
+
+/// A restore that is planned, and has changed nothing yet.
+pub struct Restoration {
+    /// The part of the log that comes back.
+    pub plan: Plan,
+    /// The time of the last restored entry, if a checkpoint shows it.
+    pub logged_until: Option<UnixMillis>,
+    /// The entries that the copies withhold.
+    pub withheld: Withheld,
+    /// Number of the restored entries that a backup has.
+    pub backed_up: u64,
+    /// The published copy, if the restore could use it.
+    pub copy: Option<UsedCopy>,
+    /// The things that a better source would bring back.
+    pub losses: Vec<RestoreLoss>,
+}
+
+/// The published copy from which a restore reads.
+pub struct UsedCopy {
+    /// The copy's directory or URL.
+    pub name: String,
+    /// True if it lacks files of its own log.
+    pub is_incomplete: bool,
+}
+
+/// The log in the published copy.
+struct CopiedLog {
+    size: TreeSize,
+    /// The entries that its bundles withhold.
+    withheld: Withheld,
+}
+
+impl Restoration {
+    /// Reads and verifies all sources, and compares the published copy with the node's `own` log.
+    pub fn survey(
+        node: &SoloNode<'_>,
+        own: OwnLog<'_>,
+        remains: &mut Remains,
+        warn: Warn<'_>,
+    ) -> Result<Self, RestoreError> {
+        let SoloNode { config, history, published, .. } = *node;
+        // A copy in --reach may be the published one at another address. Other operators' withholdings are theirs.
+        let has_other_copy = !remains.sources.is_empty();
+        let lists = remains.sources.iter().filter_map(|files| redactions(&**files).ok());
+        let mut rows: Vec<_> = lists.flatten().collect();
+        rows.retain(|row| row.by.as_ref().is_none_or(|node| node == config.name.as_str()));
+
+        let mut backed_up = LastBackup::of(config).size();
+        if let Some(tiles) = node.backup {
+            // The log must reach the backup's checkpoint, even if its tiles are damaged.
+            backed_up = remains.add_note(latest(&Folder::at(tiles)?)?, history)?.size().value();
+            remains.add_own(tiles, history, warn);
+        }
+
+        let mut losses = Vec::new();
+        let mut copied = None;
+        if let Some(copy) = published {
+            match redactions(&**copy) {
+                Ok(listed) => rows.extend(listed),
+                Err(failure) if copy.check().is_ok() => warn(&failure.to_string()),
+                Err(_) => {}
+            }
+            copied = read_published(node, copy, own, remains, &mut losses)?;
+        }
+        let mut plan = remains.plan(config, history, warn)?;
+        losses.extend(plan.losses());
+
+        if let Some(copy) = published
+            && let Err(failure) = copy.check()
+        {
+            if !has_other_copy {
+                return Err(RestoreError::CopyUnusable(copy.unusable(&failure)));
+            }
+            losses.push(RestoreLoss::UnusableCopy(copy.unusable(&failure)));
+            copied = None;
+        }
+        check_reach(node, &plan, remains)?;
+
+        let mut used = None;
+        if let (Some(copy), Some(copied)) = (published, copied) {
+            let minimum = TreeSize::new(config.http.minimum_index).unwrap_or(TreeSize::MAX);
+            used = Some(UsedCopy {
+                name: copy.name.clone(),
+                is_incomplete: copy.is_incomplete(copied.size, minimum),
+            });
+            plan.withheld.0.extend(copied.withheld.0);
+        }
+        let last =
+            remains.checkpoints.iter().chain(plan.target()).find(|known| known.size().value() == plan.size());
+        Ok(Self {
+            logged_until: last.and_then(|last| BatchStamp::of(last).ok()?).map(|stamp| stamp.time),
+            withheld: to_withhold(rows, &plan),
+            backed_up: backed_up.min(plan.size()),
+            copy: used,
+            losses,
+            plan,
+        })
+    }
+}
+
+/// Adds the published copy to the remains, and decides whether the restore gives up the node's own branch for it.
+/// Returns `None` if the copy has no log, or can't be used.
+fn read_published(
+    node: &SoloNode<'_>,
+    copy: &Rc<Published>,
+    own: OwnLog<'_>,
+    remains: &mut Remains,
+    losses: &mut Vec<RestoreLoss>,
+) -> Result<Option<CopiedLog>, RestoreError> {
+    let named = remains.checkpoints.clone();
+    let opened = remains
+        .add_published(copy, node.history)
+        .and_then(|log| log.map(|log| Ok((log, copy.withheld_in(log.size())?))).transpose());
+    let (log, withheld) = match opened {
+        Ok(Some(opened)) => opened,
+        Ok(None) => {
+            let (name, new_copy) = (copy.name.clone(), NewCopy::of(node.config));
+            if !new_copy.is_allowed() {
+                return Err(RestoreError::CopyMissing { name, new_copy: new_copy.0 });
+            }
+            losses.push(RestoreLoss::MissingCopy(name));
+            return Ok(None);
+        }
+        Err(failure) => {
+            copy.fail(failure);
+            return Ok(None);
+        }
+    };
+
+    let size = log.size();
+    let SoloNode { history, is_synchronous, .. } = *node;
+    let branch = CopiedBranch { log, files: copy, history, withheld: &withheld, is_synchronous };
+    if let Some(own) = own()?
+        && let Some(divergence) = branch.divergence(&own, &named)?
+    {
+        if divergence.was_served || !is_synchronous {
+            losses.push(RestoreLoss::OwnBranch);
+        }
+        divergence.entries.into_iter().for_each(|entry| remains.add_entry(entry));
+        remains.abandons_own_log = true;
+    }
+    Ok(Some(CopiedLog { size, withheld }))
+}
+
+/// Fails if a plan lacks the entries of a known checkpoint, and the node's journal can't have them either.
+fn check_reach(node: &SoloNode<'_>, plan: &Plan, remains: &Remains) -> Result<(), RestoreError> {
+    let Some(missed) = plan.missed else { return Ok(()) };
+    // Only a log that continues alone finds out what its journal has.
+    if node.history.council().size() > 1 {
+        return Err(RestoreError::GrowthIncomplete);
+    }
+    if Salvage::has_journal(node.config) && !remains.abandons_own_log {
+        return Ok(());
+    }
+    if node.published.is_some() && remains.have_forked() {
+        return Err(RestoreError::SourcesForked);
+    }
+    Err(RestoreError::Unrecoverable { size: plan.size(), missed })
+}
+
+/// Selects the listed entries that the restored log would otherwise serve.
+fn to_withhold(rows: Vec<RedactedEntry>, plan: &Plan) -> Withheld {
+    let mut withheld = plan.withheld.clone();
+    for RedactedEntry { index, decision, reason, .. } in rows {
+        // The list may be ahead of the checkpoint. An entry whose erasure is lost must stay hidden.
+        let is_erased = decision.is_some_and(|decision| decision < plan.size());
+        if !is_erased && let Ok(index) = LeafIndex::new(index) {
+            let reason = if is_reason(&reason) { reason } else { "the reason was lost".into() };
+            withheld.0.insert(index, reason);
+        }
+    }
+    // A lost entry's index goes to a new one.
+    withheld.0.retain(|index, _| index.value() < plan.size());
+    withheld
+}
