@@ -13,6 +13,7 @@
 mod divergence;
 mod error;
 mod files;
+mod hashes;
 mod merged;
 mod opened;
 mod plan;

@@ -1,6 +1,6 @@
 //! Nodes that are behind their copies, and restores from incomplete sources.
 
-use std::fs;
+use std::{fs, path::Path};
 
 use jurat_tests::{Attestor, until_true};
 
@@ -259,4 +259,71 @@ fn a_key_change_that_only_the_decisions_show_is_restored_with_the_new_key() {
     world.replace("HOME", "next-backup");
     world.restore();
     play(&mut world, &["grow"]);
+}
+
+/// A way to damage a file.
+type Damage = fn(&Path);
+
+const DAMAGES: [Damage; 4] = [
+    |file| fs::remove_file(file).unwrap(),
+    |file| {
+        // In a checkpoint, this is a letter of the last signature.
+        let mut content = fs::read(file).unwrap();
+        let place = content.len() - 9;
+        content[place] = if content[place] == b'A' { b'B' } else { b'A' };
+        fs::write(file, content).unwrap();
+    },
+    |file| fs::write(file, &fs::read(file).unwrap()[..7]).unwrap(),
+    |file| fs::write(file, [fs::read(file).unwrap(), vec![0; 8192]].concat()).unwrap(),
+];
+
+/// Attests a number of files in one request.
+fn attest_many(world: &mut World, count: usize) {
+    let (bo, name) = (Attestor::named("bo"), world.new_name());
+    let lines: String = (0..count).map(|n| bo.attest(&format!("{name}-{n}")).to_envelope() + "\n").collect();
+    let path = "/api/v1/attestations?wait=receipt";
+    assert_eq!(world.http().post(path, "application/x-ndjson", lines.as_bytes()).unwrap().status, 200);
+}
+
+#[test]
+fn no_damage_to_a_file_that_can_be_computed_stops_a_restore() {
+    let mut world = World::new();
+    attest_many(&mut world, 260);
+    play(&mut world, &["withhold", "back up"]);
+    let saved = world.status()["log_size"].as_u64().unwrap();
+    attest_many(&mut world, 260);
+    play(&mut world, &["withdraw"]);
+    let size = world.status()["log_size"].as_u64().unwrap();
+    world.stop();
+    world.replace("HOME", "backup");
+
+    let copy =
+        ["tile/0/000", "tile/0/001", &format!("tile/0/002.p/{}", size % 256), "tile/1/000.p/2", "checkpoint"]
+            .map(|name| format!("{COPY}/{name}"));
+    let backup = ["tile/0/000", &format!("tile/0/001.p/{}", saved % 256), "tile/1/000.p/1", "checkpoint"]
+        .map(|name| format!("HOME/backup-log/{name}"));
+    let files: Vec<_> = copy.iter().chain(&backup).map(|name| world.path(name)).collect();
+    let assert_whole = |world: &World, case: &str| {
+        let said = world.run("council rejoin HOME").stderr;
+        assert!(
+            said.contains(&format!("found: {size} entries")) && !said.contains("lost: the"),
+            "{case}: {said}"
+        );
+    };
+    for file in &files {
+        let sound = fs::read(file).unwrap();
+        for (number, damage) in DAMAGES.iter().enumerate() {
+            damage(file);
+            assert_whole(&world, &format!("damage {number} to {}", file.display()));
+            fs::write(file, &sound).unwrap();
+        }
+    }
+
+    // All tiles of hashes are damaged at once, and so is a bundle that the other source has.
+    let tiles = files.iter().filter(|file| !file.ends_with("checkpoint"));
+    tiles.zip(DAMAGES.iter().cycle()).for_each(|(file, damage)| damage(file));
+    DAMAGES[1](&world.path("disk/copy/tile/entries/000"));
+    assert_whole(&world, "all at once");
+    world.restore();
+    world.check();
 }

@@ -33,7 +33,7 @@ use std::{
 
 use jurat_crypto::Digest;
 use jurat_log::{
-    Entry, LeafIndex, PrivateCommitment, TileCoord,
+    Entry, LeafIndex, PrivateCommitment, TileCoord, TileKind,
     internal::{Erasure, Tombstone},
     leaf_hash,
 };
@@ -228,9 +228,26 @@ impl World {
         read(&CopiedLog::open(tiles, &self.blank.identity.history)?)
     }
 
-    /// Restores the log, and compares the result with what the independent reader finds in the copy.
+    /// Restores the log, and compares the result with what the independent reader finds in the copy. The restore gets a copy
+    /// in which half of the tiles of hashes are missing or damaged, which must make no difference.
     fn checked_restore(&self) -> Restored {
-        let restored = self.restore();
+        let mut rng = StdRng::seed_from_u64(self.counter);
+        let mut files = self.cloud.state().files.clone();
+        files.retain(|name, content| {
+            let is_hashes = tile_at(name).is_some_and(|tile| tile.kind() != TileKind::Entries);
+            if !is_hashes || content.is_empty() {
+                return true;
+            }
+            let place = rng.random_range(0..content.len());
+            match rng.random_range(0..6) {
+                0 => return false,
+                1 => content[place] ^= 1,
+                2 => content.truncate(place),
+                _ => {}
+            }
+            true
+        });
+        let restored = self.restore(files);
         let found = self.read(|log| Ok((log.checkpoint.clone(), log.receipts()?))).unwrap();
         assert!(
             found.0 == restored.checkpoint && found.1 == restored.receipts,

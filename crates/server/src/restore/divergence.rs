@@ -75,7 +75,7 @@ impl CopiedBranch<'_> {
         }
 
         // A synchronous writer issues no receipt before the copy shows its checkpoint, so decisions alone prove none.
-        let shown = self.files.checkpoint();
+        let shown = self.files.certified(self.history).map(|(_, shown)| shown);
         let (copied, others): (Vec<_>, Vec<_>) =
             named.iter().chain(&shown).partition(|known| self.log.has(known) && self.contradicts(own, known));
         let in_copy = copied.iter().map(|known| known.size()).max();

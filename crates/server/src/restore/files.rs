@@ -7,12 +7,17 @@ use jurat_client::{
     download::{Getter, Source},
     outgoing::{Outgoing, OutgoingConfig},
 };
-use jurat_log::{Checkpoint, MAX_NOTE_BYTES, Note, TreeSize};
+use jurat_log::{
+    Checkpoint, Fetch, MAX_ENTRY_BYTES, MAX_NOTE_BYTES, Note, TILE_WIDTH, TileCoord, TileKind, TreeSize,
+    internal::redacted_path,
+};
 use tokio::runtime::{Builder, Runtime};
 
 use super::ReadFailure;
 use crate::publisher::{BucketReader, LIST, read_redactions};
 
+/// Maximum size of a bundle, in bytes.
+pub(super) const MAX_BUNDLE_BYTES: usize = TILE_WIDTH * (2 + MAX_ENTRY_BYTES);
 /// Maximum size of a copy's list of redactions, in bytes.
 const MAX_LIST_BYTES: usize = 16 << 20;
 /// Time limit for reading a file from a disk, which may hang.
@@ -40,6 +45,35 @@ pub(super) fn latest(files: &dyn Files) -> Result<Note, ReadFailure> {
 pub(super) fn redactions(files: &dyn Files) -> Result<Vec<RedactedEntry>, ReadFailure> {
     let Some(json) = files.get(LIST, MAX_LIST_BYTES)? else { return Ok(Vec::new()) };
     read_redactions(&json).map_err(|error| ReadFailure::Invalid(format!("{LIST} is damaged: {error}")))
+}
+
+/// Returns true for the path of a tile of hashes.
+pub(super) fn is_hash_tile(path: &str) -> bool {
+    path.parse::<TileCoord>().is_ok_and(|tile| tile.kind() != TileKind::Entries)
+}
+
+/// The tiles in some files. A bundle with a withheld or erased entry is read from its version with stand-ins.
+pub(super) struct Tiles(pub(super) Rc<dyn Files>);
+
+impl Files for Tiles {
+    fn get(&self, path: &str, limit: usize) -> Result<Option<Vec<u8>>, ReadFailure> {
+        let found = self.0.get(path, limit)?;
+        match path.parse::<TileCoord>() {
+            // A mirror's server may refuse this path in any way.
+            Ok(coord) if found.is_none() && coord.kind() == TileKind::Entries => {
+                Ok(self.0.get(&redacted_path(coord), limit).unwrap_or_default())
+            }
+            _ => Ok(found),
+        }
+    }
+}
+
+impl Fetch for Tiles {
+    type Error = ReadFailure;
+
+    fn fetch(&mut self, path: &str, limit: usize) -> Result<Option<Vec<u8>>, ReadFailure> {
+        self.get(path, limit)
+    }
 }
 
 /// A directory of tiles. One that doesn't exist has no files.

@@ -1,51 +1,57 @@
 //! A copy of the log at a certified checkpoint, against which everything in it is verified.
 
-use std::rc::Rc;
+use std::{cell::OnceCell, rc::Rc};
 
 use jurat_crypto::Digest;
 use jurat_log::{
-    Checkpoint, Fetch, LogReader, Nodes as _, ReadError, TILE_WIDTH, TileCoord, TileKind, TiledNodesError,
-    TreeSize,
-    internal::{Redaction, redacted_path},
+    Checkpoint, LogReader, Nodes as _, ReadError, TILE_WIDTH, TiledNodesError, TreeSize, internal::Redaction,
     tree_root,
 };
 
-use super::{Files, ReadFailure, files::Pool};
+use super::{
+    Files, ReadFailure,
+    files::{Pool, Tiles, is_hash_tile},
+    hashes::SpareTree,
+};
 use crate::comparison::Branch;
 
 /// A log at one of its checkpoints.
 pub(super) struct OpenedCopy {
     pub(super) checkpoint: Checkpoint,
-    reader: LogReader<Tiles>,
-}
-
-/// The tiles in some files. A bundle with a withheld or erased entry is read from its version with stand-ins.
-struct Tiles(Rc<dyn Files>);
-
-impl Fetch for Tiles {
-    type Error = ReadFailure;
-
-    fn fetch(&mut self, path: &str, limit: usize) -> Result<Option<Vec<u8>>, ReadFailure> {
-        let found = self.0.get(path, limit)?;
-        match path.parse::<TileCoord>() {
-            // A mirror's server may refuse this path in any way.
-            Ok(coord) if found.is_none() && coord.kind() == TileKind::Entries => {
-                Ok(self.0.get(&redacted_path(coord), limit).unwrap_or_default())
-            }
-            _ => Ok(found),
-        }
-    }
+    files: Rc<dyn Files>,
+    /// The reader with the copy's own hashes.
+    stored: Result<LogReader<Tiles>, ReadError<ReadFailure>>,
+    pub(super) spare: Rc<SpareTree>,
+    /// The reader with the hashes of the spare tree.
+    repaired: OnceCell<Option<LogReader<Tiles>>>,
 }
 
 impl OpenedCopy {
-    /// Opens the log in some files, and verifies the tiles at its edge.
-    pub(super) fn new(files: Rc<dyn Files>, checkpoint: &Checkpoint) -> Result<Self, ReadFailure> {
-        Ok(Self { reader: LogReader::open(checkpoint, Tiles(files))?, checkpoint: checkpoint.clone() })
+    /// Opens the log in some files at the checkpoint of a `spare` tree, and verifies the tiles at its edge.
+    pub(super) fn new(files: Rc<dyn Files>, spare: Rc<SpareTree>) -> Result<Self, ReadFailure> {
+        let checkpoint = spare.checkpoint.clone();
+        let stored = LogReader::open(&checkpoint, Tiles(files.clone()));
+        let copy = Self { checkpoint, files, stored, spare, repaired: OnceCell::new() };
+        copy.read(|_| Ok(()))?;
+        Ok(copy)
     }
 
     /// Opens the log once with each copy of a pool in front.
-    pub(super) fn pooled(pool: &Pool, checkpoint: &Checkpoint) -> impl Iterator<Item = Self> {
-        pool.rotations().filter_map(|pool| Self::new(Rc::new(pool), checkpoint).ok())
+    pub(super) fn pooled(pool: &Pool, spare: Rc<SpareTree>) -> impl Iterator<Item = Self> {
+        pool.rotations().filter_map(move |pool| Self::new(Rc::new(pool), spare.clone()).ok())
+    }
+
+    /// Reads with the copy's own hashes, and with computed ones if those fail.
+    fn read<T>(
+        &self,
+        read: impl Fn(&LogReader<Tiles>) -> Result<T, ReadError<ReadFailure>>,
+    ) -> Result<T, ReadError<ReadFailure>> {
+        match self.stored.as_ref().map_err(Clone::clone).and_then(&read) {
+            Err(error) if is_about_hashes(&error) => {
+                self.repaired.get_or_init(|| self.spare.open(&self.files)).as_ref().map_or(Err(error), read)
+            }
+            result => result,
+        }
     }
 
     pub(super) const fn size(&self) -> TreeSize {
@@ -62,7 +68,11 @@ impl OpenedCopy {
         if size >= self.size() {
             return (size == self.size()).then_some(*self.checkpoint.root());
         }
-        tree_root(&self.reader, size).ok()
+        let root = self.read(|reader| match tree_root(reader, size) {
+            Err(TiledNodesError::Read(_, error)) => Err(error),
+            root => Ok(root.ok()),
+        });
+        root.ok().flatten()
     }
 
     /// Returns true if this log is known to begin with the tree of a size and a root.
@@ -82,7 +92,17 @@ impl OpenedCopy {
 
     /// Returns the items of a bundle. The stand-in of an erased entry is proven, or else becomes that of a withheld one.
     pub(super) fn bundle(&self, number: u64) -> Result<Vec<Vec<u8>>, ReadFailure> {
-        Ok(proven_items(&self.reader, number)?)
+        Ok(self.read(|reader| proven_items(reader, number))?)
+    }
+}
+
+/// Returns true if a tile of hashes is missing, unreadable or damaged.
+fn is_about_hashes(error: &ReadError<ReadFailure>) -> bool {
+    match error {
+        ReadError::Fetch { path, .. } => is_hash_tile(path),
+        ReadError::Missing(tile) => is_hash_tile(&tile.path()),
+        ReadError::Tile(_) | ReadError::WrongTile(_) | ReadError::WrongRoot(_) => true,
+        _ => false,
     }
 }
 

@@ -9,17 +9,20 @@ use std::{
 
 use jurat_client::internal::without_passwords;
 use jurat_log::{
-    Checkpoint, MAX_ENTRY_BYTES, MAX_NOTE_BYTES, Note, TILE_WIDTH, TileCoord, TreeSize,
+    Checkpoint, MAX_NOTE_BYTES, Note, TileCoord, TreeSize,
     internal::{Cause, Redaction, redacted_path},
     split_bundle,
 };
 use jurat_member::{CouncilHistory, EpochStep, MAX_HISTORY_BYTES};
 
-use super::{Files, ReadFailure, files::Folder};
-use crate::{Config, batches::decided_history, publisher::BucketReader, redactions::Withheld};
-
-/// Maximum size of a bundle, in bytes.
-const MAX_BUNDLE_BYTES: usize = TILE_WIDTH * (2 + MAX_ENTRY_BYTES);
+use super::{
+    Files, ReadFailure,
+    files::{Folder, MAX_BUNDLE_BYTES, is_hash_tile, latest},
+};
+use crate::{
+    Config, batches::decided_history, publisher::BucketReader, redactions::Withheld,
+    salvage::certified_checkpoint,
+};
 
 /// A node's published copy.
 pub struct Published {
@@ -28,6 +31,8 @@ pub struct Published {
     files: Result<Box<dyn Files>, ReadFailure>,
     /// The first error. An outage must not pass for missing files, or the log would give up what they hold.
     failure: OnceCell<ReadFailure>,
+    /// The first error for a tile of hashes, which matters only if the tile can't be computed.
+    hash_failure: OnceCell<ReadFailure>,
     /// The files that were requested and not found.
     missing: RefCell<BTreeSet<String>>,
 }
@@ -45,7 +50,13 @@ impl Published {
     }
 
     pub(crate) fn new(name: String, files: Result<Box<dyn Files>, ReadFailure>) -> Rc<Self> {
-        Rc::new(Self { name, files, failure: OnceCell::new(), missing: RefCell::default() })
+        Rc::new(Self {
+            name,
+            files,
+            failure: OnceCell::new(),
+            hash_failure: OnceCell::new(),
+            missing: RefCell::default(),
+        })
     }
 
     /// Returns the council's history, if the copy has a valid one.
@@ -59,9 +70,21 @@ impl Published {
     }
 
     /// Returns the checkpoint that the copy shows, unverified.
-    pub(super) fn checkpoint(&self) -> Option<Checkpoint> {
+    fn checkpoint(&self) -> Option<Checkpoint> {
         let note = Note::parse(&self.get("checkpoint", MAX_NOTE_BYTES).ok()??).ok()?;
         Checkpoint::parse(note.text()).ok()
+    }
+
+    /// Returns the checkpoint that the copy shows, unless it is missing or the council has not certified it.
+    pub(super) fn certified(&self, history: &CouncilHistory) -> Option<(Note, Checkpoint)> {
+        let note = latest(self).ok()?;
+        let checkpoint = certified_checkpoint(&note, history)?;
+        Some((note, checkpoint))
+    }
+
+    /// Returns true if the copy has a file in the place of its checkpoint that the council has not certified.
+    pub(super) fn has_damaged_checkpoint(&self, history: &CouncilHistory) -> bool {
+        self.certified(history).is_none() && matches!(self.get("checkpoint", MAX_NOTE_BYTES), Ok(Some(_)))
     }
 
     /// Compares the copy's end with a change of the council. A missing or unreadable copy ends before it.
@@ -110,6 +133,13 @@ impl Published {
         self.failure.get_or_init(|| failure);
     }
 
+    /// Records that the copy is unusable if one of its tiles of hashes could not be read.
+    pub(super) fn require_hashes(&self) {
+        if let Some(failure) = self.hash_failure.get() {
+            self.fail(failure.clone());
+        }
+    }
+
     /// Fails if any file so far could not be read.
     pub fn check(&self) -> Result<(), ReadFailure> {
         self.failure.get().cloned().map_or(Ok(()), Err)
@@ -123,6 +153,7 @@ impl Files for Published {
         if matches!(found, Ok(None)) {
             self.missing.borrow_mut().insert(path.into());
         }
-        found.map_err(|failure| self.failure.get_or_init(|| failure).clone())
+        let first = if is_hash_tile(path) { &self.hash_failure } else { &self.failure };
+        found.inspect_err(|failure| drop(first.set(failure.clone())))
     }
 }

@@ -4,7 +4,7 @@ use std::{path::Path, rc::Rc};
 
 use jurat_api::internal::counts;
 use jurat_crypto::VerifyingKey;
-use jurat_log::{MAX_NOTE_BYTES, Note, TreeSize};
+use jurat_log::{MAX_NOTE_BYTES, TreeSize};
 use jurat_member::CouncilHistory;
 
 use super::{Files as _, Published, Remains, Restoration, RestoreError, SoloNode, Warn, files::redactions};
@@ -95,7 +95,7 @@ pub fn rehearse(
         Some((size, Relation::Ahead)) if is_synchronous => {
             Rehearsal::Lossy(format!("the copy has {entries}, and the running node has acknowledged {size}"))
         }
-        _ if checkpoint.is_none_or(|note| Note::parse(&note).is_err()) => Rehearsal::Unknown(format!(
+        _ if copy.certified(history).is_none() => Rehearsal::Unknown(format!(
             "the copy's checkpoint is missing or damaged, so it may have had more than {entries}"
         )),
         Some((_, Relation::Same | Relation::Behind)) => {

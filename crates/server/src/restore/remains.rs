@@ -3,12 +3,13 @@
 use std::{collections::BTreeMap, path::Path, rc::Rc};
 
 use jurat_crypto::Digest;
-use jurat_log::{Checkpoint, MAX_NOTE_BYTES, Note, leaf_hash};
+use jurat_log::{BatchStamp, Checkpoint, MAX_NOTE_BYTES, Note, leaf_hash};
 use jurat_member::CouncilHistory;
 
 use super::{
     Files, Published, ReadFailure, Warn,
     files::{Folder, Pool, latest},
+    hashes::SpareTree,
     opened::OpenedCopy,
 };
 use crate::{
@@ -39,10 +40,7 @@ pub struct Remains {
 impl Remains {
     /// Adds a checkpoint, which the council must have certified.
     pub fn add_note(&mut self, note: Note, history: &CouncilHistory) -> Result<Checkpoint, ReadFailure> {
-        let uncertified =
-            "this council has not certified the checkpoint; if members have changed, name a newer history";
-        let checkpoint =
-            certified_checkpoint(&note, history).ok_or_else(|| ReadFailure::Invalid(uncertified.into()))?;
+        let checkpoint = verify(&note, history)?;
         self.checkpoints.push(checkpoint.clone());
         self.notes.push(note);
         Ok(checkpoint)
@@ -64,7 +62,7 @@ impl Remains {
         self.pool.0.push(files.clone());
         let checkpoint = self.add_note(note, history)?;
         // Another copy may have the tiles that this one lacks.
-        let copy = OpenedCopy::new(files.clone(), &checkpoint).ok();
+        let copy = OpenedCopy::new(files.clone(), SpareTree::new(&self.pool, &checkpoint)).ok();
         if batches.0.is_file() {
             self.batches.push((checkpoint, batches));
         } else {
@@ -79,6 +77,30 @@ impl Remains {
         let files = Rc::new(Folder::at(tiles)?);
         let note = latest(&*files).inspect_err(|_| self.pool.0.push(files.clone()))?;
         self.add_log(files, note, BatchFile::beside(tiles), history)
+    }
+
+    /// Adds the tiles of the backup that the node comes from, and returns the checkpoint that the log must reach.
+    pub(super) fn add_backup(
+        &mut self,
+        tiles: &Path,
+        history: &CouncilHistory,
+        warn: Warn<'_>,
+    ) -> Result<Checkpoint, ReadFailure> {
+        let files = Rc::new(Folder::at(tiles)?);
+        let batches = BatchFile::beside(tiles);
+        let note = match latest(&*files).and_then(|note| verify(&note, history).map(|_| note)) {
+            Ok(note) => note,
+            Err(failure) => {
+                let last = batches.read().filter_map(|batch| batch.checkpoint).last();
+                let note =
+                    last.and_then(|note| Note::parse(note.as_bytes()).ok()).ok_or_else(|| failure.clone())?;
+                warn(&format!("{}: {failure}; using the checkpoint of its last batch", tiles.display()));
+                note
+            }
+        };
+        let checkpoint = verify(&note, history)?;
+        self.add_log(files, note, batches, history)?;
+        Ok(checkpoint)
     }
 
     /// Like [`add_folder`](Self::add_folder), for tiles that the node itself has left, if any. They may be damaged.
@@ -115,6 +137,9 @@ impl Remains {
         let decided = || last_decided(&**copy, backup).or_else(|| last_decided(&**copy, None));
         let note = match latest(&**copy).or_else(|failure| decided().ok_or(failure)) {
             Err(_) if copy.get("checkpoint", MAX_NOTE_BYTES)?.is_none() => return Ok(None),
+            Ok(shown) if certified_checkpoint(&shown, history).is_none() => {
+                decided().filter(|decided| is_damaged(&shown, decided, history)).unwrap_or(shown)
+            }
             note => note?,
         };
         let mut end = self.add_note(note, history)?;
@@ -125,8 +150,9 @@ impl Remains {
 
         self.pool.0.push(copy.clone());
         self.sources.push(copy.clone());
-        let log = OpenedCopy::new(copy.clone(), &end)
-            .or_else(|failure| OpenedCopy::pooled(&self.pool, &end).next().ok_or(failure))?;
+        let spare = SpareTree::new(&self.pool, &end);
+        let log = OpenedCopy::new(copy.clone(), spare.clone())
+            .or_else(|failure| OpenedCopy::pooled(&self.pool, spare).next().ok_or(failure))?;
         self.copies.push(log);
         Ok(self.copies.last())
     }
@@ -135,7 +161,7 @@ impl Remains {
     pub(super) fn add_pooled(&mut self) {
         let known = self.notes.iter().filter_map(|note| Checkpoint::parse(note.text()).ok());
         if let Some(largest) = known.max_by_key(Checkpoint::size) {
-            self.copies.extend(OpenedCopy::pooled(&self.pool, &largest));
+            self.copies.extend(OpenedCopy::pooled(&self.pool, SpareTree::new(&self.pool, &largest)));
         }
     }
 
@@ -144,7 +170,7 @@ impl Remains {
     fn add_source(&mut self, files: Rc<dyn Files>, shown: &Checkpoint, history: &CouncilHistory) {
         if history.council().size() == 1
             && let Some((note, later)) = later_decided(&*files, shown, history)
-            && let Ok(log) = OpenedCopy::new(files.clone(), &later)
+            && let Ok(log) = OpenedCopy::new(files.clone(), SpareTree::new(&self.pool, &later))
             && log.has(shown)
         {
             self.notes.push(note);
@@ -162,6 +188,20 @@ impl Remains {
             })
         })
     }
+}
+
+fn verify(note: &Note, history: &CouncilHistory) -> Result<Checkpoint, ReadFailure> {
+    let uncertified =
+        "this council has not certified the checkpoint; if members have changed, name a newer history";
+    certified_checkpoint(note, history).ok_or_else(|| ReadFailure::Invalid(uncertified.into()))
+}
+
+/// Returns true if damage explains why a copy's checkpoint is not certified. The other explanation is a later epoch, and a
+/// restore that went back to the last `decided` checkpoint of this one would fork the log.
+fn is_damaged(shown: &Note, decided: &Note, history: &CouncilHistory) -> bool {
+    let stamp = Checkpoint::parse(shown.text()).ok().and_then(|shown| BatchStamp::of(&shown).ok()?);
+    let names_later_epoch = stamp.is_some_and(|stamp| stamp.epoch > history.epoch().0);
+    !names_later_epoch || shown.signatures().first() == decided.signatures().first()
 }
 
 /// Returns the last checkpoint in a copy's decisions, unverified. The search begins at the batch of `from`.

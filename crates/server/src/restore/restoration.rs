@@ -8,9 +8,8 @@ use jurat_member::CouncilHistory;
 use jurat_store::LogReader;
 
 use super::{
-    Plan, Published, ReadFailure, Remains, RestoreError, RestoreLoss, Warn,
-    divergence::CopiedBranch,
-    files::{Folder, latest, redactions},
+    Plan, Published, ReadFailure, Remains, RestoreError, RestoreLoss, Warn, divergence::CopiedBranch,
+    files::redactions, hashes::SpareTree,
 };
 use crate::{
     Config, NodeFiles, RunError,
@@ -95,13 +94,13 @@ pub struct Restoration {
 pub struct UsedCopy {
     /// The copy's directory or URL.
     pub name: String,
-    /// True if it lacks files of its own log.
+    /// True if files of its own log are missing or damaged.
     pub is_incomplete: bool,
 }
 
 /// The log in the published copy.
 struct CopiedLog {
-    size: TreeSize,
+    tree: Rc<SpareTree>,
     /// The entries that its bundles withhold.
     withheld: Withheld,
 }
@@ -123,9 +122,7 @@ impl Restoration {
 
         let mut backed_up = LastBackup::of(config).size();
         if let Some(tiles) = node.backup {
-            // The log must reach the backup's checkpoint, even if its tiles are damaged.
-            backed_up = remains.add_note(latest(&Folder::at(tiles)?)?, history)?.size().value();
-            remains.add_own(tiles, history, warn);
+            backed_up = remains.add_backup(tiles, history, warn)?.size().value();
         }
 
         let mut losses = Vec::new();
@@ -137,9 +134,19 @@ impl Restoration {
                 Err(_) => {}
             }
             copied = read_published(node, copy, own, remains, &mut losses)?;
+            if copied.is_some() && copy.has_damaged_checkpoint(history) {
+                warn(
+                    "the copy's file 'checkpoint' is damaged: delete it, so that the node publishes there again",
+                );
+            }
         }
         let mut plan = remains.plan(config, history, warn)?;
         losses.extend(plan.losses());
+        if let (Some(copy), Some(copied)) = (published, &copied)
+            && copied.tree.outcome() == Some(false)
+        {
+            copy.require_hashes();
+        }
 
         if let Some(copy) = published
             && let Err(failure) = copy.check()
@@ -157,7 +164,8 @@ impl Restoration {
             let minimum = TreeSize::new(config.http.minimum_index).unwrap_or(TreeSize::MAX);
             used = Some(UsedCopy {
                 name: copy.name.clone(),
-                is_incomplete: copy.is_incomplete(copied.size, minimum),
+                is_incomplete: copied.tree.outcome().is_some()
+                    || copy.is_incomplete(copied.tree.checkpoint.size(), minimum),
             });
             plan.withheld.0.extend(copied.withheld.0);
         }
@@ -203,7 +211,7 @@ fn read_published(
         }
     };
 
-    let size = log.size();
+    let tree = log.spare.clone();
     let SoloNode { history, is_synchronous, .. } = *node;
     let branch = CopiedBranch { log, files: copy, history, withheld: &withheld, is_synchronous };
     if let Some(own) = own()?
@@ -215,7 +223,7 @@ fn read_published(
         divergence.entries.into_iter().for_each(|entry| remains.add_entry(entry));
         remains.abandons_own_log = true;
     }
-    Ok(Some(CopiedLog { size, withheld }))
+    Ok(Some(CopiedLog { tree, withheld }))
 }
 
 /// Fails if a plan lacks the entries of a known checkpoint, and the node's journal can't have them either.

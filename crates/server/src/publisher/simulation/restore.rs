@@ -41,9 +41,13 @@ pub(super) struct Restored {
 
 impl World {
     /// Plans the restore of a node that has lost its data, or still has its `own` log.
-    fn plan(&self, config: &Config, own: Option<&LogReader>) -> Result<(Remains, Restoration), RestoreError> {
-        let state = self.cloud.state();
-        let files = Snapshot { files: state.files.clone(), is_bucket: state.disk.is_none() };
+    fn plan(
+        &self,
+        files: store::Files,
+        config: &Config,
+        own: Option<&LogReader>,
+    ) -> Result<(Remains, Restoration), RestoreError> {
+        let files = Snapshot { files, is_bucket: self.cloud.state().disk.is_none() };
         let copy = Published::new("the cloud".into(), Ok(Box::new(files)));
         let history = &self.blank.identity.history;
         let node = SoloNode { config, history, is_synchronous: true, backup: None, published: Some(&copy) };
@@ -55,11 +59,11 @@ impl World {
         Ok((remains, restoration))
     }
 
-    /// Restores the log from the copy into an empty directory, which must lose nothing.
-    pub(super) fn restore(&self) -> Restored {
+    /// Restores the log from the files of a copy into an empty directory, which must lose nothing.
+    pub(super) fn restore(&self, files: store::Files) -> Restored {
         let dir = tempfile::tempdir().unwrap();
         let config = config_in(dir.path());
-        let (mut remains, restoration) = self.plan(&config, None).unwrap();
+        let (mut remains, restoration) = self.plan(files, &config, None).unwrap();
         assert!(restoration.losses.is_empty(), "a restore has losses: {:?}", restoration.losses);
 
         let identity = &self.blank.identity;
@@ -91,7 +95,8 @@ impl World {
     /// Returns true if `rejoin` would stop on a node's data, or lose something, so that the operator starts a new copy.
     pub(super) fn needs_new_copy(&self, node: &Node) -> bool {
         let dir = tempfile::tempdir().unwrap();
-        let planned = self.plan(&config_in(dir.path()), Some(&node.log()));
+        let files = self.cloud.state().files.clone();
+        let planned = self.plan(files, &config_in(dir.path()), Some(&node.log()));
         !planned.is_ok_and(|(_, restoration)| restoration.losses.is_empty())
     }
 }
