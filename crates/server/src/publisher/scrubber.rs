@@ -2,6 +2,9 @@
 //!
 //! The *pass* reads the files that a restore needs. The *sweep* reads the lists of photos, and looks for redacted entries
 //! at every width of their bundles. It may be far longer, so it gets at most every other step, and begins with a pass.
+//!
+//! A pass over a long log takes hours, and no backup has the newest entries and decisions yet. So those are read first,
+//! and then again and again, in every third step.
 
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -9,14 +12,16 @@ use std::{
     time::{Duration, Instant},
 };
 
-use jurat_log::{TileCoord, TreeSize, internal::bundle_widths};
+use jurat_log::{TILE_WIDTH, TileCoord, TileKind, TreeSize, internal::bundle_widths};
 use jurat_store::LogError;
 
 use super::{
     PAGE,
     inspection::{PAGES, with_twin},
     source::Source,
+    tip::file_of,
 };
+use crate::batches::published_path;
 
 /// Maximum number of files that a step of a pass reads.
 const FILES_PER_STEP: usize = 8;
@@ -26,6 +31,12 @@ const STEP_INTERVAL: Duration = Duration::from_secs(16);
 const BYTES_PER_SECOND: u64 = 8 * 1024;
 /// Number of steps that follow the node's start at once. They cover a small log whole.
 const FIRST_STEPS: u32 = 8;
+/// Number of bundles, and of files of decisions, that count as the newest.
+const NEWEST_FILES: usize = 8;
+/// Number of sections up to which a pass is so short that the newest files need no steps of their own.
+const SHORT_PASS: u64 = 16;
+/// Number of other steps between two that read the newest files.
+const STEPS_BETWEEN_NEWEST: u32 = 2;
 /// Number of passes for each read of the readers' page, which is larger than a small log. Each start rewrites it.
 const PASSES_PER_PAGE: u64 = 64;
 /// Time for which a write without a response may still take effect. S3 refuses older signatures.
@@ -43,7 +54,10 @@ const PROBLEM_AFTER: u32 = 3;
 pub(super) struct Scrubber {
     pass: Walk,
     sweep: Walk,
-    /// True if the last step belonged to the sweep.
+    newest: Walk,
+    /// Number of steps since the last one that read the newest files; `None` until all of those were read once.
+    since_newest: Option<u32>,
+    /// True if the last step of the pass or the sweep belonged to the sweep.
     is_sweep: bool,
     /// The number of the pass. It begins at a random value, and selects where a walk begins, so that a node that restarts
     /// often still reads all files.
@@ -56,7 +70,7 @@ pub(super) struct Scrubber {
     is_revisit: bool,
 }
 
-/// The rest of a pass or a sweep.
+/// The rest of a pass, of a sweep, or of the newest files.
 #[derive(Default)]
 struct Walk {
     /// The next files. It is empty only at the end.
@@ -107,6 +121,8 @@ impl Scrubber {
         Self {
             pass: Walk::default(),
             sweep: Walk::default(),
+            newest: Walk::default(),
+            since_newest: None,
             is_sweep: false,
             number: entropy.into(),
             steps: 0,
@@ -140,12 +156,20 @@ impl Scrubber {
 
         self.is_revisit = false;
         let is_hurried = self.steps < FIRST_STEPS;
-        let is_turn = if is_hurried { self.is_sweep || self.pass.is_over() } else { !self.is_sweep };
-        self.is_sweep = is_turn && !self.sweep.is_over();
         self.steps = self.steps.saturating_add(1);
         self.due = now + STEP_INTERVAL;
 
         let count = source.sections(size)?.max(1);
+        if count > SHORT_PASS && self.since_newest.is_none_or(|steps| steps >= STEPS_BETWEEN_NEWEST) {
+            if self.steps < FIRST_STEPS {
+                self.due = now;
+            }
+            return self.take_newest(source, size);
+        }
+        self.since_newest = self.since_newest.map(|steps| steps.saturating_add(1));
+
+        let is_turn = if is_hurried { self.is_sweep || self.pass.is_over() } else { !self.is_sweep };
+        self.is_sweep = is_turn && !self.sweep.is_over();
         let number = self.number;
         let swept = |section| Ok(swept_files(source, section % count, number));
         let names = if self.is_sweep {
@@ -162,6 +186,18 @@ impl Scrubber {
             self.steps = FIRST_STEPS;
         } else if self.steps < FIRST_STEPS {
             self.due = now;
+        }
+        Ok(names)
+    }
+
+    /// Returns the next of the newest files. After the last one, they begin again at the end of the log.
+    fn take_newest(&mut self, source: &Source, size: TreeSize) -> Result<Vec<String>, LogError> {
+        if self.newest.is_over() {
+            self.newest.queue = newest_files(source, size)?;
+        }
+        let names = self.newest.take(FILES_PER_STEP, |_| Ok(Vec::new()))?;
+        if self.since_newest.is_some() || self.newest.is_over() {
+            self.since_newest = Some(0);
         }
         Ok(names)
     }
@@ -237,6 +273,21 @@ impl Scrubber {
             more => format!("{first}; and {more} more"),
         })
     }
+}
+
+/// Returns the newest bundles and files of decisions, in turn and from the end of the log backwards.
+fn newest_files(source: &Source, size: TreeSize) -> Result<VecDeque<String>, LogError> {
+    let last_bundle = size.value().saturating_sub(1) / TILE_WIDTH as u64;
+    let last_decisions = file_of(source.sequence_at(size)?);
+    let mut names = VecDeque::new();
+    for age in (0..).take(NEWEST_FILES) {
+        let bundle = last_bundle
+            .checked_sub(age)
+            .and_then(|number| TileCoord::in_tree(TileKind::Entries, number, size));
+        names.extend(bundle.filter(|bundle| !bundle.may_be_pruned(source.minimum)).map(TileCoord::path));
+        names.extend(last_decisions.checked_sub(age).map(published_path));
+    }
+    Ok(names)
 }
 
 /// Returns the files of a section that a sweep reads. `offset` selects the first width.

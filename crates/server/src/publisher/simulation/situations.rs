@@ -324,6 +324,28 @@ fn the_scrubber_keeps_its_rate_except_after_a_start_or_a_repair() {
 }
 
 #[test]
+fn the_scrubber_keeps_rereading_the_newest_files_of_a_long_log_at_its_usual_rate() {
+    let mut world = World::new(Provider::Conditional, 0, None, 80, 256);
+    let scrubbed = |world: &World| world.nodes[0].progress().report().scrubbed;
+    world.rest(10, 0);
+
+    // Each rest is long enough for one step. A pass has over 30, so it would not find each of these losses in time.
+    for name in ["tile/entries/079", "decisions/1", "tile/entries/078", "tile/entries/079"] {
+        world.cloud.state().set(name, None);
+        world.rest(11, 120);
+        assert!(world.cloud.state().files.contains_key(name), "{name}");
+        world.rest(10, 0);
+    }
+    world.rest(4, 16);
+    let before = scrubbed(&world);
+    world.rest(60, 8);
+    assert!((40..=248).contains(&(scrubbed(&world) - before)), "{}", scrubbed(&world) - before);
+
+    world.cloud.state().set("tile/0/003", None);
+    assert_eq!(world.wait(Duration::from_mins(40), World::loss), None, "the pass goes on too");
+}
+
+#[test]
 fn a_file_that_cannot_be_repaired_does_not_hold_up_the_pass() {
     let mut world = World::new(Provider::Conditional, 0, None, 1, 257);
     world.cloud.state().set("tile/entries/000", Some(vec![0; 1 << 20]));
