@@ -17,6 +17,7 @@ use crate::{
     bulletins::{Bulletins, OwnerAccess, Standing},
     config::later::LaterSettings,
     directory::{
+        last_backup::LastBackup,
         last_run::LastRun,
         last_stop::{self, Suspect},
         run_mark,
@@ -86,6 +87,10 @@ pub async fn run_with(
     // Web servers and disk monitors are pointed at this directory, and a closed log may stay empty for long.
     StdFs.create_dir_all(&config.data.join("log")).map_err(LogError::from)?;
     run_mark::write(&config, &files);
+    let is_solo = core.history().council().size() == 1;
+    if is_solo && record.as_ref().is_some_and(|record| record.has_moved_copy(&config)) {
+        LastBackup::of(&config).outdate();
+    }
     let _record = record.and_then(|record| record.keep(listening.http, &config.data));
     let NodeFiles { genesis, council, seed, member: own } = files;
     let (name, addresses) = (own.name.clone(), links.addresses);

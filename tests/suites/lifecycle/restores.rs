@@ -327,3 +327,38 @@ fn no_damage_to_a_file_that_can_be_computed_stops_a_restore() {
     world.restore();
     world.check();
 }
+
+#[test]
+fn a_node_whose_copy_has_moved_asks_for_a_backup_and_an_old_one_promises_nothing() {
+    let mut world = World::new();
+    let asks = |world: &World| world.status()["problems"].to_string().contains("may have moved");
+    let size = world.attest().1 + 1;
+    world.reconfigure("needs_backup = true", "");
+    assert!(!asks(&world));
+
+    // A copy that is moved with its files needs no permission.
+    world.stop();
+    world.replace("disk/moved", COPY);
+    let settings = fs::read_to_string(world.path("HOME/node.toml")).unwrap();
+    fs::write(world.path("HOME/node.toml"), settings.replace(COPY, "disk/moved")).unwrap();
+    world.start();
+    world.attest();
+    assert!(asks(&world));
+    world.stop();
+    assert!(world.run("doctor HOME").stdout.contains("may have moved"));
+
+    world.replace("drill", "backup");
+    let said = world.run("council rejoin drill").stderr;
+    assert!(said.contains(&format!("which has {size} entries and was last written at 2")), "{said}");
+    assert!(
+        said.contains("lost: any entry that was acknowledged after") && !said.contains("lost: no"),
+        "{said}"
+    );
+    assert!(world.run("doctor backup").stdout.contains("That copy was last written at 2"));
+
+    world.start();
+    assert!(asks(&world), "a restart ends the request");
+    play(&mut world, &["back up"]);
+    assert!(!asks(&world));
+    world.run("doctor HOME --strict").success();
+}

@@ -203,14 +203,16 @@ fn record_new(config: &Config, backup: &Path, size: u64) -> Result<(), Failure> 
     } else {
         Some(size)
     };
-    write_record(config, BackupSizes { last: size, off_disk })
+    write_record(config, BackupSizes { last: size, off_disk, is_outdated: false })
 }
 
 /// Tells a restored solo node how many of its entries a backup has.
 pub(crate) fn record_backup(config: &Config, size: u64) -> Result<(), Failure> {
     // A restored backup doesn't show which disk it came from.
-    let off_disk = LastBackup::of(config).read().and_then(|earlier| earlier.off_disk).min(Some(size));
-    write_record(config, BackupSizes { last: size, off_disk })
+    let earlier = LastBackup::of(config).read();
+    let off_disk = earlier.and_then(|earlier| earlier.off_disk).min(Some(size));
+    let is_outdated = earlier.is_some_and(|earlier| earlier.is_outdated);
+    write_record(config, BackupSizes { last: size, off_disk, is_outdated })
 }
 
 fn write_record(config: &Config, sizes: BackupSizes) -> Result<(), Failure> {

@@ -14,10 +14,15 @@ use std::{
 use serde::{Deserialize, Serialize};
 use tracing::warn;
 
-use super::layout::{LAST_RUN, Setting, named_files};
+use super::{
+    layout::{LAST_RUN, Setting, named_files},
+    new_copy::NewCopy,
+};
 use crate::{Config, config::read_bounded};
 
 const HEADING: &str = "# Written by 'jurat run', so that other commands find this node's files.\n";
+/// The key under which a bucket's URL is among the paths. Under `publish.to`, commands would take it for a directory.
+const BUCKET: &str = "publish.bucket";
 
 /// The places that a node uses, or last used.
 #[derive(Debug, Serialize, Deserialize)]
@@ -46,6 +51,14 @@ impl LastRun {
             let Some(path) = setting.get(used) else { continue };
             let written = setting.get(written).map(|path| seen_from(dir, path));
             paths.insert(setting.key().into(), Choice { used: seen_from(dir, path), written });
+        }
+        if let Some(publish) = &used.publish
+            && Setting::PublishTo.get(used).is_none()
+        {
+            paths.insert(
+                BUCKET.into(),
+                Choice { used: publish.to.clone(), written: Some(publish.to.clone()) },
+            );
         }
         let http = Choice { used: used.http.listen, written: Some(written.http.listen) };
         Ok(Self { dir: dir.canonicalize()?, http, paths, is_running: false })
@@ -101,6 +114,23 @@ impl LastRun {
                 setting.set(config, used);
             }
         }
+    }
+
+    /// Returns true if this start publishes to another place than the last one did. If that one is unknown, the operator's
+    /// request for a new copy counts as a move.
+    pub(crate) fn has_moved_copy(&self, config: &Config) -> bool {
+        let read = |folder: &Path| Self::read_file(&self.dir, &folder.join(LAST_RUN)).ok().flatten();
+        let last = read(&config.data).or_else(|| read(&self.dir));
+        match last.as_ref().and_then(Self::copy) {
+            Some(former) => self.copy() != Some(former),
+            None => NewCopy::of(config).is_allowed(),
+        }
+    }
+
+    /// Returns the place of the published copy, in a form that can be compared.
+    fn copy(&self) -> Option<PathBuf> {
+        let place = self.paths.get(Setting::PublishTo.key()).or_else(|| self.paths.get(BUCKET))?;
+        Some(self.dir.join(&place.used))
     }
 
     /// Writes the record, and returns its lock. Call it once the node has accepted its data, so that a refused start

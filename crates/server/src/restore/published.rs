@@ -9,7 +9,7 @@ use std::{
 
 use jurat_client::internal::without_passwords;
 use jurat_log::{
-    Checkpoint, MAX_NOTE_BYTES, Note, TileCoord, TreeSize,
+    BatchStamp, Checkpoint, MAX_NOTE_BYTES, Note, TileCoord, TreeSize, UnixMillis,
     internal::{Cause, Redaction, redacted_path},
     split_bundle,
 };
@@ -85,6 +85,16 @@ impl Published {
     /// Returns true if the copy has a file in the place of its checkpoint that the council has not certified.
     pub(super) fn has_damaged_checkpoint(&self, history: &CouncilHistory) -> bool {
         self.certified(history).is_none() && matches!(self.get("checkpoint", MAX_NOTE_BYTES), Ok(Some(_)))
+    }
+
+    /// Returns the latest signed time in a copy whose log has this `end`. An idle node keeps renewing its cosignature there.
+    pub(super) fn last_written(&self, end: &Checkpoint, history: &CouncilHistory) -> Option<UnixMillis> {
+        let cosigned = self.certified(history).and_then(|(note, shown)| {
+            let keys = history.members_of(history.epoch_at(shown.size())).map(|seat| &seat.member.cosign);
+            let seconds = note.verify(keys).ok()?.iter().filter_map(|signature| signature.time).max()?;
+            Some(UnixMillis(seconds.value().saturating_mul(1_000)))
+        });
+        cosigned.max(BatchStamp::of(end).ok().flatten().map(|stamp| stamp.time))
     }
 
     /// Compares the copy's end with a change of the council. A missing or unreadable copy ends before it.

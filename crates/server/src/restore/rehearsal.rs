@@ -2,7 +2,7 @@
 
 use std::{path::Path, rc::Rc};
 
-use jurat_api::internal::counts;
+use jurat_api::{internal::counts, time::rfc3339};
 use jurat_crypto::VerifyingKey;
 use jurat_log::{MAX_NOTE_BYTES, TreeSize};
 use jurat_member::CouncilHistory;
@@ -101,10 +101,15 @@ pub fn rehearse(
         Some((_, Relation::Same | Relation::Behind)) => {
             Rehearsal::Whole(format!("with the copy in {}, every entry would return: {entries}", copy.name))
         }
-        _ => Rehearsal::Whole(format!(
-            "every entry that has reached the copy in {} would return: {entries}",
-            copy.name
-        )),
+        _ => {
+            let written = restoration.copy.and_then(|copy| copy.last_written);
+            let written = written.map(|time| format!(". That copy was last written at {}", rfc3339(time.0)));
+            Rehearsal::Whole(format!(
+                "every entry that has reached the copy in {} would return: {entries}{}",
+                copy.name,
+                written.unwrap_or_default()
+            ))
+        }
     }))
 }
 

@@ -2,7 +2,10 @@
 
 use std::{path::Path, rc::Rc};
 
-use jurat_api::internal::RedactedEntry;
+use jurat_api::{
+    internal::{RedactedEntry, counts},
+    time::rfc3339,
+};
 use jurat_log::{BatchStamp, LeafIndex, TreeSize, UnixMillis, internal::is_reason};
 use jurat_member::CouncilHistory;
 use jurat_store::LogReader;
@@ -94,8 +97,22 @@ pub struct Restoration {
 pub struct UsedCopy {
     /// The copy's directory or URL.
     pub name: String,
+    /// The number of entries in it.
+    pub size: TreeSize,
+    /// The last time at which the node is known to have written to it. Nothing shows whether the node went on elsewhere
+    /// afterwards, or whether the copy has gone back.
+    pub last_written: Option<UnixMillis>,
     /// True if files of its own log are missing or damaged.
     pub is_incomplete: bool,
+}
+
+impl UsedCopy {
+    /// Says how far the copy reaches, and when it was last written.
+    pub fn describe(&self) -> String {
+        let written = self.last_written.map(|time| format!(" and was last written at {}", rfc3339(time.0)));
+        let entries = counts::entries(self.size);
+        format!("the published copy in {}, which has {entries}{}", self.name, written.unwrap_or_default())
+    }
 }
 
 /// The log in the published copy.
@@ -164,6 +181,8 @@ impl Restoration {
             let minimum = TreeSize::new(config.http.minimum_index).unwrap_or(TreeSize::MAX);
             used = Some(UsedCopy {
                 name: copy.name.clone(),
+                size: copied.tree.checkpoint.size(),
+                last_written: copy.last_written(&copied.tree.checkpoint, history),
                 is_incomplete: copied.tree.outcome().is_some()
                     || copy.is_incomplete(copied.tree.checkpoint.size(), minimum),
             });

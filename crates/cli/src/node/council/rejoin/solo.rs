@@ -5,7 +5,7 @@ use std::path::Path;
 use jurat_api::{internal::counts, time::rfc3339};
 use jurat_server::{
     Config,
-    internal::{Restoration, Restored, SoloNode},
+    internal::{Restoration, Restored, SoloNode, UsedCopy},
 };
 
 use crate::{
@@ -50,7 +50,7 @@ impl Report<'_> {
 
         let mut parts = vec![format!("found: {}{until}", counts::entries(plan.size()))];
         parts.extend(self.restored.map(|restored| format!("a backup of {}", restored.time)));
-        parts.extend(copy.as_ref().map(|copy| format!("the published copy in {}", copy.name)));
+        parts.extend(copy.as_ref().map(UsedCopy::describe));
         parts.extend(
             withheld.0.iter().map(|(index, reason)| format!("entry {index} stays withheld: {reason}")),
         );
@@ -70,8 +70,10 @@ impl Report<'_> {
         let mut summary = String::from(match (has_copy, self.node.is_synchronous) {
             // A council waits for no copy, so its entries depend on the other members.
             _ if !self.is_alone() => "lost: any withholding that had not reached the copy",
+            // The copy may have moved since the backup, or have gone back together with the node's disk.
             (true, true) => {
-                "lost: no acknowledged entry, if the copy stayed synchronous; any withholding that had not reached it"
+                "lost: any entry that was acknowledged after that copy was last written, so check that time against the \
+                 node's last run; any withholding that had not reached the copy"
             }
             (true, false) => {
                 "lost: any entries and withholdings that had not reached the copy (a receipt for one proves a fork)"
