@@ -362,3 +362,21 @@ fn a_node_whose_copy_has_moved_asks_for_a_backup_and_an_old_one_promises_nothing
     assert!(!asks(&world));
     world.run("doctor HOME --strict").success();
 }
+
+#[test]
+fn a_later_backup_in_reach_supplies_its_entries_and_its_withholdings() {
+    let mut world = World::new();
+    play(&mut world, &["withhold"]);
+    let (file, index) = world.attest();
+    world.stop();
+    // This withholding never reaches the copy.
+    world.run(&format!("log withhold HOME {index} --reason order")).success();
+    world.promises.withheld.insert(index, file);
+    world.run("backup HOME later").success();
+
+    world.replace("HOME", "backup");
+    assert!(world.run("council rejoin HOME --accept-risk").stderr.contains("is withheld: name a backup"));
+    world.run("council rejoin HOME --accept-risk --reach later").success();
+    world.start();
+    world.check();
+}

@@ -7,7 +7,10 @@ use jurat_log::{Attestation, Entry, Fetch as _, MAX_RECEIPT_BYTES, Receipt};
 use jurat_member::CouncilHistory;
 use jurat_server::{
     Config,
-    internal::{BatchFile, KeptData, LogFiles, Published, ReadFailure, Remains, RestoreError, Salvage},
+    internal::{
+        BatchFile, KeptData, LogFiles, Published, ReadFailure, Remains, RestoreError, Salvage, Withheld,
+        layout::BACKUP_LOG,
+    },
 };
 use jurat_store::{DataDir, Journal, LogError, LogStore, StdFs};
 
@@ -17,6 +20,7 @@ use crate::{
         advice, files,
         history::read_history,
         log_source::{LogArguments, Tiles, read_checkpoint, source},
+        node_dir::NodeDir,
         output::Output,
     },
 };
@@ -40,13 +44,19 @@ pub(crate) fn open(places: &[impl AsRef<OsStr>], history: &CouncilHistory) -> Re
     Ok(remains)
 }
 
-/// Adds a receipt, a checkpoint or a log, which the council must have certified.
+/// Adds a receipt, a checkpoint, a backup or a log, which the council must have certified.
 pub(crate) fn add(remains: &mut Remains, place: &Path, history: &CouncilHistory) -> Result<(), Failure> {
     if place.is_file() {
         if let Some(entry) = entry_in(place) {
             remains.add_entry(entry.encode());
         }
         return remains.add_note(read_checkpoint(place)?, history).map(drop).map_err(stopped);
+    }
+
+    if NodeDir::exists(place) && place.join(BACKUP_LOG).is_dir() {
+        let list = Withheld::path(&NodeDir::as_written(place)?.config);
+        remains.add_withheld(Withheld::read(&list).map_err(Failure::unreachable)?);
+        return add(remains, &place.join(BACKUP_LOG), history);
     }
 
     let mut tiles = Tiles::new(source(place.as_os_str())?);

@@ -71,14 +71,29 @@ impl BucketReader {
 
     /// Returns a file of at most `limit` bytes, or `None` if it doesn't exist.
     pub(crate) fn file(&self, name: &str, limit: usize) -> Result<Option<Vec<u8>>, String> {
-        match unless_shadow(name, |name| self.read(name)) {
-            Ok(Some(content)) if content.len() > limit => Err(format!("{name} has more than {limit} bytes")),
-            content => content.map_err(|error| error.to_string()),
-        }
+        within(name, unless_shadow(name, |name| self.read(name)).map_err(|error| error.to_string())?, limit)
+    }
+
+    /// Requests files of at most `limit` bytes concurrently, and returns them as they are stored.
+    pub(crate) fn files(&self, names: &[String], limit: usize) -> Result<Vec<Option<Vec<u8>>>, String> {
+        let requests = names.iter().map(|name| (name.clone(), Request::Get)).collect();
+        let files = self.connection.clone().send(requests).map_err(|error| error.to_string())?;
+        names
+            .iter()
+            .zip(files)
+            .map(|(name, file)| within(name, file.and_then(|file| file.content), limit))
+            .collect()
     }
 
     fn read(&self, name: &str) -> Result<Option<Vec<u8>>, PublishError> {
         Ok(self.connection.clone().send_one(name, Request::Get)?.and_then(|file| file.content))
+    }
+}
+
+fn within(name: &str, content: Option<Vec<u8>>, limit: usize) -> Result<Option<Vec<u8>>, String> {
+    match content {
+        Some(content) if content.len() > limit => Err(format!("{name} has more than {limit} bytes")),
+        content => Ok(content),
     }
 }
 

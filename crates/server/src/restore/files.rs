@@ -27,6 +27,11 @@ const DISK_TIMEOUT: Duration = Duration::from_secs(30);
 pub trait Files {
     /// Returns the file at a path such as `checkpoint`, or `None` if it doesn't exist. More than `limit` bytes are an error.
     fn get(&self, path: &str, limit: usize) -> Result<Option<Vec<u8>>, ReadFailure>;
+
+    /// Like [`get`](Self::get), for several files. A remote copy is asked for all of them at once.
+    fn get_all(&self, paths: &[String], limit: usize) -> Result<Vec<Option<Vec<u8>>>, ReadFailure> {
+        paths.iter().map(|path| self.get(path, limit)).collect()
+    }
 }
 
 /// Returns the checkpoint that a copy shows, unverified.
@@ -107,6 +112,10 @@ impl Files for Folder {
 impl Files for BucketReader {
     fn get(&self, path: &str, limit: usize) -> Result<Option<Vec<u8>>, ReadFailure> {
         self.file(path, limit).map_err(ReadFailure::Unreadable)
+    }
+
+    fn get_all(&self, paths: &[String], limit: usize) -> Result<Vec<Option<Vec<u8>>>, ReadFailure> {
+        self.files(paths, limit).map_err(ReadFailure::Unreadable)
     }
 }
 

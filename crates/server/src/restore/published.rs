@@ -24,6 +24,9 @@ use crate::{
     salvage::certified_checkpoint,
 };
 
+/// Maximum number of bundles that are requested at once. Each may have the largest size.
+const BUNDLES_AT_ONCE: usize = 16;
+
 /// A node's published copy.
 pub struct Published {
     /// The directory or URL, for messages.
@@ -114,15 +117,18 @@ impl Published {
     /// Returns the entries that the bundles of this copy withhold, up to a size. Its list may be lost, or behind them.
     pub(super) fn withheld_in(&self, size: TreeSize) -> Result<Withheld, ReadFailure> {
         let mut withheld = Withheld::default();
-        for bundle in TileCoord::new_entry_tiles(TreeSize::EMPTY, size) {
-            let Some(content) = self.get(&redacted_path(bundle), MAX_BUNDLE_BYTES)? else { continue };
-            // The backup may have the entries of a damaged bundle, and the list its withholdings.
-            let items = split_bundle(bundle, &content).unwrap_or_default();
-            for stand_in in items.iter().filter_map(|item| Redaction::decode(item)) {
-                let is_erased = stand_in.decision().is_some_and(|decision| size.contains(decision));
-                let index = stand_in.tombstone.index;
-                if !is_erased && let Cause::Withheld(reason) = stand_in.unproven().cause {
-                    withheld.0.insert(index, reason);
+        let bundles: Vec<_> = TileCoord::entry_tiles(size).collect();
+        for bundles in bundles.chunks(BUNDLES_AT_ONCE) {
+            let paths: Vec<_> = bundles.iter().copied().map(redacted_path).collect();
+            for (bundle, content) in bundles.iter().zip(self.get_all(&paths, MAX_BUNDLE_BYTES)?) {
+                // The backup may have the entries of a damaged bundle, and the list its withholdings.
+                let items = split_bundle(*bundle, content.as_deref().unwrap_or_default()).unwrap_or_default();
+                for stand_in in items.iter().filter_map(|item| Redaction::decode(item)) {
+                    let is_erased = stand_in.decision().is_some_and(|decision| size.contains(decision));
+                    let index = stand_in.tombstone.index;
+                    if !is_erased && let Cause::Withheld(reason) = stand_in.unproven().cause {
+                        withheld.0.insert(index, reason);
+                    }
                 }
             }
         }
@@ -165,5 +171,64 @@ impl Files for Published {
         }
         let first = if is_hash_tile(path) { &self.hash_failure } else { &self.failure };
         found.inspect_err(|failure| drop(first.set(failure.clone())))
+    }
+
+    fn get_all(&self, paths: &[String], limit: usize) -> Result<Vec<Option<Vec<u8>>>, ReadFailure> {
+        self.check()?;
+        let found = self.files.as_ref().map_err(Clone::clone).and_then(|files| files.get_all(paths, limit));
+        let found = found.inspect_err(|failure| self.fail(failure.clone()))?;
+        let missing = paths.iter().zip(&found).filter(|(_, content)| content.is_none());
+        self.missing.borrow_mut().extend(missing.map(|(path, _)| path.clone()));
+        Ok(found)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::cell::Cell;
+
+    use jurat_crypto::Digest;
+    use jurat_log::{Entry, LeafIndex, PrivateCommitment, TileKind, internal::Tombstone, push_entry};
+
+    use super::*;
+
+    /// A copy with one file, which counts the round trips to it.
+    struct Counting {
+        file: (String, Vec<u8>),
+        round_trips: Rc<Cell<usize>>,
+    }
+
+    impl Files for Counting {
+        fn get(&self, path: &str, limit: usize) -> Result<Option<Vec<u8>>, ReadFailure> {
+            Ok(self.get_all(&[path.into()], limit)?.pop().flatten())
+        }
+
+        fn get_all(&self, paths: &[String], _: usize) -> Result<Vec<Option<Vec<u8>>>, ReadFailure> {
+            self.round_trips.update(|count| count + 1);
+            Ok(paths.iter().map(|path| (*path == self.file.0).then(|| self.file.1.clone())).collect())
+        }
+    }
+
+    #[test]
+    fn a_withholding_in_any_old_bundle_is_found_with_few_round_trips() {
+        let commitment = Digest::of(b"");
+        let entry = Entry::PrivateCommitment(PrivateCommitment { commitment, tag: commitment }).encode();
+        for number in [0, 15, 16, 200, 399] {
+            let index = LeafIndex::new(number * 256 + 255).unwrap();
+            let tombstone = Tombstone::of(index, &entry).unwrap();
+            let stand_in = Redaction { tombstone, cause: Cause::Withheld("order".into()) }.encode();
+            let mut bundle = Vec::new();
+            for item in [&entry; 255].into_iter().chain([&stand_in]) {
+                push_entry(&mut bundle, item).unwrap();
+            }
+
+            let path = redacted_path(TileCoord::new(TileKind::Entries, number, 256).unwrap());
+            let round_trips = Rc::default();
+            let files = Counting { file: (path, bundle), round_trips: Rc::clone(&round_trips) };
+            let copy = Published::new("copy".into(), Ok(Box::new(files)));
+            let withheld = copy.withheld_in(TreeSize::new(400 * 256).unwrap()).unwrap();
+            assert_eq!(withheld, Withheld([(index, "order".into())].into()));
+            assert_eq!(round_trips.get(), 25);
+        }
     }
 }

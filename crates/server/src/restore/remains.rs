@@ -15,6 +15,7 @@ use super::{
 use crate::{
     batches::{self, BatchFile},
     comparison::{Branch, Relation, compare},
+    redactions::Withheld,
     salvage::certified_checkpoint,
 };
 
@@ -31,6 +32,8 @@ pub struct Remains {
     pub(super) sources: Vec<Rc<dyn Files>>,
     /// The entries in the receipts, by leaf hash.
     pub(super) entries: BTreeMap<Digest, Vec<u8>>,
+    /// The entries that other backups withhold.
+    pub(super) withheld: Withheld,
     /// The files of all copies, including those that are too incomplete to be opened alone.
     pub(super) pool: Pool,
     /// True if the node's own data contradicts its published copy.
@@ -49,6 +52,11 @@ impl Remains {
     /// Adds a single entry, such as that in a receipt. It takes the place of a stand-in with its hash.
     pub fn add_entry(&mut self, entry: Vec<u8>) {
         self.entries.insert(leaf_hash(&entry), entry);
+    }
+
+    /// Adds the withheld list of another backup.
+    pub fn add_withheld(&mut self, withheld: Withheld) {
+        self.withheld.0.extend(withheld.0);
     }
 
     /// Adds a log that shows the checkpoint in a note. It is a backup if its file of `batches` exists.

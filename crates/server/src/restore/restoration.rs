@@ -176,6 +176,7 @@ impl Restoration {
         }
         check_reach(node, &plan, remains)?;
 
+        plan.withheld.0.extend(remains.withheld.0.clone());
         let mut used = None;
         if let (Some(copy), Some(copied)) = (published, copied) {
             let minimum = TreeSize::new(config.http.minimum_index).unwrap_or(TreeSize::MAX);
