@@ -104,8 +104,8 @@ pub mod internal {
     pub use crate::on_disk::is_unused;
     pub use crate::pages::{PageSettings, PinnedAttestor, PinnedFederation, PinnedKey};
     pub use crate::problems::{
-        Upkeep, free_federation, problem_of_disk, problems_of_older_node, problems_of_registry,
-        registration_of,
+        Upkeep, free_federation, problem_of_copy_disk, problem_of_disk, problems_of_older_node,
+        problems_of_registry, registration_of,
     };
     pub use crate::publisher::{
         BETTER_STORES, BucketReader, BucketTrial, CopyReport, WITHOUT_CONDITIONS, audit_copy,

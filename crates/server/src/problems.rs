@@ -32,7 +32,7 @@ const INTERVAL: Duration = Duration::from_secs(5);
 /// Returns the problem of a disk that is near its reserve. A full one raises an alarm.
 #[must_use]
 pub fn problem_of_disk(disk: DiskSpace) -> Option<Trouble> {
-    if disk.is_full() || disk.free >= disk.reserve / 2 * 3 {
+    if disk.is_full() || !is_low(disk) {
         return None;
     }
     let [reserve, floor] = [disk.reserve, disk.floor].map(|bytes| bytes >> 20);
@@ -40,6 +40,18 @@ pub fn problem_of_disk(disk: DiskSpace) -> Option<Trouble> {
         "make room soon: below {reserve} MiB a member turns strangers away, and below {floor} MiB everyone"
     );
     Some(Urgency::Warning.of("disk", "the disk is filling up", advice))
+}
+
+/// Returns the problem of a disk that has the published copy. It is low at the same level as the node's own.
+#[must_use]
+pub fn problem_of_copy_disk(disk: DiskSpace) -> Option<Trouble> {
+    let advice = "make room there soon, for example by deleting old backups: once it is full, the copy falls behind, and a \
+                  log with a synchronous copy takes no entries";
+    is_low(disk).then(|| Urgency::Warning.of("disk", "the disk of the published copy is filling up", advice))
+}
+
+const fn is_low(disk: DiskSpace) -> bool {
+    disk.free < disk.reserve / 2 * 3
 }
 
 /// Returns the last error of a source. An empty log is none, unless entries were copied from it.

@@ -48,7 +48,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use jurat_engine::Cosigners;
+use jurat_engine::{Cosigners, internal::DiskSpace};
 use jurat_gossip::Backoff;
 use jurat_log::{Checkpoint, Note};
 use jurat_store::LogReader;
@@ -106,6 +106,8 @@ pub(crate) struct Publisher {
     shown: Option<Arc<str>>,
     /// Rounds since the node last looked at the place.
     idle_rounds: u32,
+    /// The time at which the copy's disk is measured next.
+    measurement_due: Instant,
     comparison: Comparison,
     mode: Mode,
     /// The upkeep of a synchronous copy, until its thread starts.
@@ -134,6 +136,7 @@ impl Publisher {
             interval: crate::config::duration(interval),
             shown: None,
             idle_rounds: 0,
+            measurement_due: Instant::now(),
             comparison,
             mode: Mode::Asynchronous,
             upkeep: None,
@@ -215,6 +218,7 @@ impl Publisher {
             let may_wake = self.progress.report().status.failures == 0;
             let began = Instant::now();
             while let Some(left) = rest.checked_sub(began.elapsed()) {
+                self.measure_disk();
                 let has_news = tasks.block_on(async {
                     tokio::select! {
                         biased;
@@ -228,6 +232,16 @@ impl Publisher {
                     break;
                 }
             }
+        }
+    }
+
+    /// Measures the copy's disk when that is due. A request for the status can't do it, since that disk may hang.
+    fn measure_disk(&mut self) {
+        if let Place::Directory(directory) = &self.place
+            && Instant::now() >= self.measurement_due
+        {
+            self.progress.set_disk(DiskSpace::of(&directory.path));
+            self.measurement_due = Instant::now() + LOOK;
         }
     }
 

@@ -84,3 +84,37 @@ fn any_other_log_gets_a_note_and_a_bare_size_counts_as_a_backup() {
     fs::write(guide.path("lab/last-backup"), "3\n").unwrap();
     assert_eq!(finding(&guide, "lab"), None);
 }
+
+#[test]
+fn doctor_status_and_backup_warn_of_a_copys_disk_that_is_filling_up() {
+    let ports = Ports::reserve();
+    let mut guide = Guide::new("");
+    guide.set("PORT", &ports.base().to_string());
+    if guide.shell("mkdir second; unshare -rm mount -t tmpfs none second").code != Some(0) {
+        skip("this system permits no mount namespace");
+        return;
+    }
+    // Each step prints the number of warnings.
+    let script = r#"
+        mount -t tmpfs -o size=64m none second
+        warnings() { "$@" 2>&1 | grep -c 'disk of the published copy is filling up' || true; }
+        jurat init paper --name paper --public https://localhost --base-port $PORT --key desk.key --spare spare.key \
+            --copy second/paper > /dev/null
+        warnings jurat backup paper first
+        warnings jurat doctor paper
+
+        head -c 60000000 /dev/zero > second/other-files
+        warnings jurat backup paper later
+        warnings jurat doctor paper
+        timeout 120 jurat run paper 2> node.log &
+        trap 'kill $!; wait' EXIT
+        until [ "$(warnings jurat status paper)" = 1 ]; do kill -0 $!; sleep 0.2; done
+        warnings jurat doctor paper
+        echo news > news; jurat attest news --key desk.key --node http://127.0.0.1:$PORT > /dev/null
+
+        rm second/other-files
+        until [ "$(warnings jurat status paper)" = 0 ]; do kill -0 $!; sleep 0.2; done
+        warnings jurat doctor paper"#;
+    fs::write(guide.path("script"), script).unwrap();
+    assert_eq!(guide.shell("unshare -rm sh -e script").success().stdout, "0\n0\n1\n1\n1\n0\n");
+}

@@ -18,13 +18,14 @@ use std::{
 };
 
 use clap::Args;
-use jurat_api::internal::counts;
+use jurat_api::internal::{Trouble, counts};
 use jurat_client::time::rfc3339;
 use jurat_server::{
     Config,
     internal::{
-        BackupSizes, LastBackup, Restored,
-        layout::{BACKUP_LOG, FROM_BACKUP, VARIABLES},
+        BackupSizes, DiskSpace, LastBackup, Restored,
+        layout::{BACKUP_LOG, FROM_BACKUP, Setting, VARIABLES},
+        problem_of_copy_disk,
     },
 };
 use jurat_store::{DataDir, StdFs};
@@ -169,6 +170,10 @@ pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     output.complain_of(
         examined.doubts().into_iter().map(|(_, doubt)| format!("warning about the backup: {doubt}")),
     );
+    // The backups often share that disk.
+    if let Some(Trouble { found, advice, .. }) = low_copy_disk(config) {
+        output.complain(&format!("warning: {found}; {advice}"));
+    }
     let saved = Saved {
         dir: out.clone(),
         name: examined.name,
@@ -182,6 +187,13 @@ pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         output.say(&steps::describe(&left));
     }
     Ok(())
+}
+
+/// Returns the problem of a published copy in a directory whose disk is low.
+pub(crate) fn low_copy_disk(config: &Config) -> Option<Trouble> {
+    let disk = DiskSpace::of(Setting::PublishTo.get(config)?)?;
+    let problem = problem_of_copy_disk(disk)?;
+    Some(Trouble { found: format!("{}: {} MiB are free", problem.found, disk.free >> 20), ..problem })
 }
 
 /// Returns true for a backup that the packaged timer has put on the node's own disk. Nobody is there to take it away, so

@@ -11,8 +11,8 @@ use jurat_store::DataDir;
 use tokio::{task::spawn_blocking, time::timeout};
 
 use super::{
-    Alarm, DiskWatch, of_mirrors, of_registry::of_federation, problem_of_disk, problems_of_registry,
-    problems_of_status,
+    Alarm, DiskWatch, of_mirrors, of_registry::of_federation, problem_of_copy_disk, problem_of_disk,
+    problems_of_registry, problems_of_status,
 };
 use crate::{
     Config,
@@ -143,6 +143,7 @@ impl Shared {
             problems.push(Urgency::Wrong.of("publishing", found, advice));
         }
         problems.extend(self.member.entrance.look().1.and_then(problem_of_disk));
+        problems.extend(self.publishing.as_ref().and_then(|copy| problem_of_copy_disk(copy.report().disk?)));
         problems.extend(of_mirrors(&self.mirrors, &status.origin));
         problems.extend(self.problems.succession.not_carried_over());
         if status.role == "solo" {

@@ -8,7 +8,7 @@ use std::{
 };
 
 use jurat_client::time::rfc3339;
-use jurat_engine::{PublishingStatus, unix_millis};
+use jurat_engine::{PublishingStatus, internal::DiskSpace, unix_millis};
 use jurat_log::TreeSize;
 
 /// Time for which the published copy may lag without an alarm.
@@ -48,6 +48,8 @@ pub(crate) struct Report {
     pub(crate) unwatched: u64,
     /// The damage to a synchronous copy that the node can't repair.
     pub(crate) damage: Option<String>,
+    /// The space on the copy's disk, if the copy is a directory.
+    pub(crate) disk: Option<DiskSpace>,
     /// Start of the first round whose news are not published yet.
     behind_since: Option<Instant>,
 }
@@ -74,6 +76,7 @@ impl Progress {
             flaws: 0,
             unwatched: 0,
             damage: None,
+            disk: None,
             behind_since: None,
         };
         Self(Arc::new(Mutex::new(report)), Arc::default())
@@ -145,6 +148,11 @@ impl Progress {
     /// Records the damage that the node can't repair, or that there is none.
     pub(super) fn set_damage(&self, damage: Option<String>) {
         self.lock().damage = damage;
+    }
+
+    /// Records the space on the copy's disk.
+    pub(super) fn set_disk(&self, disk: Option<DiskSpace>) {
+        self.lock().disk = disk;
     }
 
     /// Records a write that got no response, and so may take effect at any time.

@@ -22,7 +22,7 @@ use jurat_store::DataDirError;
 use super::{Finding, Verdict, reports};
 use crate::{
     Failure, names,
-    node::status,
+    node::{backup::low_copy_disk, status},
     shared::{
         advice,
         client::Client,
@@ -52,6 +52,7 @@ pub(super) fn all(config: &Config, passphrase: Option<&[u8]>) -> Result<Vec<Find
     findings.extend(found);
     findings.push(clock(config));
     findings.push(disk(config));
+    findings.extend(low_copy_disk(config).map(Finding::from));
     findings.push(process(config, status));
     match &running {
         Some(Running { status, problems, writers, .. }) => {
