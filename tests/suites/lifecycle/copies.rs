@@ -113,6 +113,19 @@ fn init_names_what_a_store_lacks() {
     }
 }
 
+#[test]
+fn a_store_that_checks_conditions_too_early_gets_the_warning_and_keeps_its_log() {
+    let (store, copy, _keys) = bucket(Trick::Early);
+    let mut world = World::with_copy(&copy);
+    world.attest();
+    assert!(world.run("doctor HOME").success().stdout.contains("not atomic"));
+    assert!(world.log().contains("conditional writes are not atomic"));
+    assert!(!store.state().files.keys().any(|name| name.starts_with("probe-")));
+
+    let (_store, copy, _keys) = bucket(Trick::Early);
+    assert!(init(&world, &copy).success().stderr.contains("not atomic"));
+}
+
 /// Fills a bundle, and then withholds an entry in the next one.
 fn fill(world: &mut World) {
     let bo = Attestor::named("bo");

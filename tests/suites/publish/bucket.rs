@@ -44,6 +44,8 @@ pub(crate) enum Trick {
     Careless,
     /// A tag matches only without its quotes, as at Ceph.
     Unquoted,
+    /// A condition is checked a moment before the file is stored, as by SeaweedFS 4.09.
+    Early,
 }
 
 #[derive(Default)]
@@ -59,6 +61,12 @@ pub(crate) struct State {
 }
 
 impl State {
+    fn meets_condition(&self, asked: &Asked) -> bool {
+        let is_dropped = |char| char == '"' && self.trick == Trick::Unquoted;
+        let old = asked.path.strip_prefix(FOLDER).and_then(|name| self.files.get(name));
+        asked.headers.get("if-match") == old.map(|old| tag(old).replace(is_dropped, "")).as_ref()
+    }
+
     fn begins_to_hold(&mut self) -> bool {
         let begins = self.trick == Trick::Slow;
         if begins {
@@ -134,7 +142,14 @@ fn serve(mut stream: &TcpStream, state: &Mutex<State>, closed: &AtomicBool) -> O
             }
             thread::sleep(Duration::from_millis(20));
         }
-        let (status, body) = answer(&asked, &mut state.lock().unwrap());
+        let has_passed = {
+            let state = state.lock().unwrap();
+            state.trick == Trick::Early && asked.method == "PUT" && state.meets_condition(&asked)
+        };
+        if has_passed {
+            thread::sleep(Duration::from_millis(200));
+        }
+        let (status, body) = answer(&asked, has_passed, &mut state.lock().unwrap());
         let tag = tag(if asked.method == "PUT" { &asked.body } else { &body });
         let head = format!(
             "HTTP/1.1 {status}\r\nx-amz-request-id: 1\r\nETag: {tag}\r\nContent-Length: {}\r\n\r\n",
@@ -166,7 +181,8 @@ fn read(reader: &mut impl BufRead) -> Option<Asked> {
     Some(Asked { method: words.next()?, path: words.next()?, headers, body })
 }
 
-fn answer(asked: &Asked, state: &mut State) -> Answer {
+/// Responds to a request. `has_passed` is true if its condition was found true earlier.
+fn answer(asked: &Asked, has_passed: bool, state: &mut State) -> Answer {
     let denied = |code: &str| ("403 Forbidden", format!("<Error><Code>{code}</Code></Error>").into_bytes());
     let Some(name) = asked.path.strip_prefix(FOLDER) else { return denied("AccessDenied") };
     let is_owner = asked.headers.contains_key("authorization");
@@ -202,9 +218,7 @@ fn answer(asked: &Asked, state: &mut State) -> Answer {
                 if state.trick == Trick::Unconditional {
                     return ("501 Not Implemented", Vec::new());
                 }
-                let is_dropped = |char| char == '"' && state.trick == Trick::Unquoted;
-                let expected = state.files.get(name).map(|old| tag(old).replace(is_dropped, ""));
-                if state.trick != Trick::Careless && asked.headers.get("if-match") != expected.as_ref() {
+                if state.trick != Trick::Careless && !has_passed && !state.meets_condition(asked) {
                     return ("412 Precondition Failed", Vec::new());
                 }
             }

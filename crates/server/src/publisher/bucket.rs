@@ -80,11 +80,13 @@ impl<S: Store> Session<S> {
         let began = self.store.now();
         let (found, removal) = Conditions::probe(&mut self.store);
         if let Err(error) = removal {
-            warn!(%error, "the file for trying conditional writes can't be removed");
+            warn!(%error, "the files for trying conditional writes can't be removed");
         }
         let found = found?;
         if !found.are_complete() {
             warn!("the store refuses or ignores conditional writes: let only one node publish there");
+        } else if !found.are_safe() {
+            warn!("the store's conditional writes are not atomic: let only one node publish there");
         }
         Ok(*self.bucket.state().honoured.insert((found, began)))
     }

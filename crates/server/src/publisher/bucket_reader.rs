@@ -28,7 +28,7 @@ pub struct BucketReader {
 pub enum BucketTrial {
     /// The keys can read and write there.
     Passed,
-    /// The keys can read and write there, but the store refuses or ignores conditional writes.
+    /// The keys can read and write there, but the store refuses or ignores conditional writes, or they are not atomic.
     Unconditional,
     /// The place has a log already.
     Occupied,
@@ -47,7 +47,7 @@ impl BucketReader {
         Ok(Some(Self { connection, _offline: offline }))
     }
 
-    /// Looks for a checkpoint, and tries conditional writes on a file that it then removes.
+    /// Looks for a checkpoint, and tries conditional writes on files that it then removes.
     #[must_use]
     pub fn trial(&self) -> BucketTrial {
         let tried = self.read(CHECKPOINT).and_then(|checkpoint| {
@@ -55,8 +55,7 @@ impl BucketReader {
                 return Ok(BucketTrial::Occupied);
             }
             let (conditions, removal) = Conditions::probe(&mut self.connection.clone());
-            let trial =
-                if conditions?.are_complete() { BucketTrial::Passed } else { BucketTrial::Unconditional };
+            let trial = if conditions?.are_safe() { BucketTrial::Passed } else { BucketTrial::Unconditional };
             removal.map(|()| trial)
         });
         tried.unwrap_or_else(|error| match &error {

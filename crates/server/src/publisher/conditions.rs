@@ -1,6 +1,7 @@
 //! The conditional writes that a store honours, which only a trial shows.
 //!
 //! Ceph sends entity tags in quotes and matches them only without. Other stores answer 501, or ignore every condition.
+//! SeaweedFS 4.09 checks a condition and stores the file a moment later, so only writes that race show its fault.
 
 use hyper::StatusCode;
 use object_store::{PutMode, UpdateVersion};
@@ -12,11 +13,11 @@ use super::{
 };
 
 /// The guarantees that a synchronous copy lacks in a store without conditional writes.
-pub const WITHOUT_CONDITIONS: &str = "the copy's store has no conditional writes, so a clone of this node can destroy the \
-    copy, and a late request can take acknowledged entries or their dates out of it. They are lost if the node's disk fails \
+pub const WITHOUT_CONDITIONS: &str = "the copy's store has no conditional writes, or they are not atomic, so a clone of this node \
+    can destroy the copy, and a late request can take acknowledged entries or their dates out of it. They are lost if the node's disk fails \
     before the node has put them back";
 /// The advice for such a store.
-pub const BETTER_STORES: &str = "a directory, Amazon S3, Cloudflare R2 and SeaweedFS are safe from both: \
+pub const BETTER_STORES: &str = "a directory, Amazon S3, Cloudflare R2 and SeaweedFS 4.18 are safe from both: \
     docs/mirrors.md, \"Stores\"";
 
 /// The content of the trial's file. It never changes, so a request that is repeated finds the same tag.
@@ -26,6 +27,9 @@ const OTHER_TAG: &str = "\"00000000000000000000000000000000\"";
 /// The codes with which stores refuse a header as a bad request.
 const UNKNOWN_CONDITION: [&str; 3] = ["NotImplemented", "InvalidArgument", "InvalidRequest"];
 
+/// Number of files for which two writes race. All of these writes fit into one round trip.
+const RACED_FILES: usize = 8;
+
 /// The result of a trial.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Conditions {
@@ -33,6 +37,8 @@ pub(super) struct Conditions {
     creates: bool,
     /// The spelling in which `If-Match` tells the right tag from a wrong one, if there is any.
     tags: Option<Spelling>,
+    /// True if two writes with the same condition have both succeeded.
+    has_two_winners: bool,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -52,10 +58,57 @@ impl Spelling {
 }
 
 impl Conditions {
-    /// Tries true and false conditions on a file that nobody else writes. Also returns the result of removing it.
+    /// Tries true, false and racing conditions on files that nobody else writes. Also returns the result of removing them.
     pub(super) fn probe(store: &mut impl Store) -> (Result<Self, PublishError>, Result<(), PublishError>) {
         let name = format!("probe-{:016x}", rand::random::<u64>());
-        (Self::try_on(store, &name), store.send_one(&name, Request::Delete).map(drop))
+        let found = Self::try_on(store, &name);
+        let removal = store.send_one(&name, Request::Delete).map(drop);
+        match found {
+            Ok(found) if found.are_complete() => {
+                let names: Vec<_> = (0..RACED_FILES).map(|number| format!("{name}-race-{number}")).collect();
+                let raced =
+                    found.race(store, &names).map(|has_two_winners| Self { has_two_winners, ..found });
+                let removed = store.send(names.into_iter().map(|name| (name, Request::Delete)).collect());
+                (raced, removal.and(removed.map(drop)))
+            }
+            found => (found, removal),
+        }
+    }
+
+    /// Lets two writes race to create each of some files, and then two to replace it. Returns true if both have succeeded.
+    ///
+    /// Nothing else proves a fault: a store may refuse both writes of a race with 409, or throttle them with 429.
+    fn race(self, store: &mut impl Store, names: &[String]) -> Result<bool, PublishError> {
+        let mut files: Vec<_> = names.iter().map(|name| (name.clone(), PutMode::Create)).collect();
+        for step in ["creates", "replaces"] {
+            // Each write has its own content, and so ends the condition that it has met.
+            let write = |(name, condition): &(String, PutMode), writer: u8| {
+                let content = [CONTENT, format!("Writer {writer} {step} it.\n").as_bytes()].concat();
+                (name.clone(), Request::Put(content, self.adapt(condition.clone())))
+            };
+            let responses = match store
+                .send(files.iter().flat_map(|file| [write(file, 1), write(file, 2)]).collect())
+            {
+                Err(PublishError::Store(
+                    _,
+                    StoreError::Refused {
+                        status: StatusCode::CONFLICT | StatusCode::TOO_MANY_REQUESTS, ..
+                    },
+                )) => {
+                    return Ok(false);
+                }
+                responses => responses?,
+            };
+            if responses.chunks(2).any(|race| race.iter().all(Option::is_some)) {
+                return Ok(true);
+            }
+            // Without a tag, the next write would have no condition.
+            let has_tag =
+                |version: &PutMode| matches!(version, PutMode::Update(UpdateVersion { e_tag: Some(_), .. }));
+            let winners = responses.into_iter().flatten().filter(|file| has_tag(&file.version));
+            files = winners.map(|file| (file.name, file.version)).collect();
+        }
+        Ok(false)
     }
 
     fn try_on(store: &mut impl Store, name: &str) -> Result<Self, PublishError> {
@@ -73,13 +126,18 @@ impl Conditions {
                 && is_stored(store, name, spelling.condition(&tag))?
                 && !is_stored(store, name, spelling.condition(OTHER_TAG))?
             {
-                return Ok(Self { creates, tags: Some(spelling) });
+                return Ok(Self { creates, tags: Some(spelling), has_two_winners: false });
             }
         }
-        Ok(Self { creates, tags: None })
+        Ok(Self { creates, tags: None, has_two_winners: false })
     }
 
     /// Returns true if several nodes can publish to the store without undoing each other's writes.
+    pub(super) const fn are_safe(self) -> bool {
+        self.are_complete() && !self.has_two_winners
+    }
+
+    /// Returns true if the store refuses a write whose condition is false. That is worth having even if it isn't atomic.
     pub(super) const fn are_complete(self) -> bool {
         self.creates && self.tags.is_some()
     }
@@ -109,5 +167,102 @@ fn is_stored(store: &mut impl Store, name: &str, condition: PutMode) -> Result<b
             Ok(false)
         }
         response => Ok(response?.is_some()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::{
+        collections::BTreeMap,
+        time::{Duration, Instant},
+    };
+
+    use jurat_crypto::Digest;
+
+    use super::*;
+    use crate::publisher::place::Fetched;
+
+    /// The way in which a store treats writes to one name that arrive together.
+    #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+    enum Race {
+        Atomic,
+        /// It checks `If-None-Match` before it stores any of them.
+        EarlyCreate,
+        /// It checks `If-Match` before it stores any of them.
+        EarlyReplace,
+        /// It refuses all of them, as it does a false condition.
+        Conflict,
+        Throttled,
+    }
+
+    /// A store that keeps only the condition that each file is unchanged.
+    struct Racing(Race, BTreeMap<String, PutMode>);
+
+    impl Store for Racing {
+        fn send(&mut self, requests: Vec<(String, Request)>) -> Result<Vec<Option<Fetched>>, PublishError> {
+            let Self(race, files) = self;
+            let before = files.clone();
+            let mut responses = Vec::new();
+            for (name, request) in &requests {
+                let version_in =
+                    |files: &BTreeMap<_, PutMode>| files.get(name).cloned().unwrap_or(PutMode::Create);
+                let is_raced = requests.iter().filter(|(other, _)| other == name).count() > 1;
+                match request {
+                    Request::Get => {}
+                    Request::Delete => drop(files.remove(name)),
+                    Request::Put(..) if is_raced && *race == Race::Throttled => {
+                        let status = StatusCode::TOO_MANY_REQUESTS;
+                        let refusal = StoreError::Refused {
+                            status,
+                            reason: String::new(),
+                            retry_after: Duration::ZERO,
+                        };
+                        return Err(PublishError::Store(name.clone(), refusal));
+                    }
+                    Request::Put(content, condition) => {
+                        let early = if *condition == PutMode::Create {
+                            Race::EarlyCreate
+                        } else {
+                            Race::EarlyReplace
+                        };
+                        let seen = version_in(if *race == early { &before } else { files });
+                        if seen != *condition || (is_raced && *race == Race::Conflict) {
+                            responses.push(None);
+                            continue;
+                        }
+                        let e_tag = Some(Digest::of(content).to_string());
+                        files.insert(name.clone(), PutMode::Update(UpdateVersion { e_tag, version: None }));
+                    }
+                }
+                responses.push(Some(Fetched { version: version_in(files), ..Fetched::absent(name.clone()) }));
+            }
+            Ok(responses)
+        }
+
+        fn now(&self) -> Instant {
+            Instant::now()
+        }
+
+        fn sleep(&mut self, _: Duration) -> Result<(), PublishError> {
+            Ok(())
+        }
+    }
+
+    #[test]
+    fn only_two_winners_make_a_store_unsafe_and_it_keeps_its_conditions() {
+        for (race, is_safe) in [
+            (Race::Atomic, true),
+            (Race::EarlyCreate, false),
+            (Race::EarlyReplace, false),
+            (Race::Conflict, true),
+            (Race::Throttled, true),
+        ] {
+            let mut store = Racing(race, BTreeMap::new());
+            let (found, removal) = Conditions::probe(&mut store);
+            let found = found.unwrap();
+            assert_eq!(found.are_safe(), is_safe, "{race:?}");
+            assert!(found.are_complete() && found.adapt(PutMode::Create) == PutMode::Create, "{race:?}");
+            assert!(removal.is_ok() && store.1.is_empty(), "{race:?}");
+        }
     }
 }

@@ -150,10 +150,10 @@ impl Publisher {
         outcome
     }
 
-    /// Leaves a mark for `jurat doctor` if the copy's store has no conditional writes, and removes it otherwise.
+    /// Leaves a mark for `jurat doctor` if the copy's store has no atomic conditional writes, and removes it otherwise.
     fn note_trial(&mut self) {
         let has_conditions = match &self.place {
-            Place::Bucket(_, bucket) => bucket.honoured().map(Conditions::are_complete),
+            Place::Bucket(_, bucket) => bucket.honoured().map(Conditions::are_safe),
             Place::Directory(_) => Some(true),
         };
         if let Some(has_conditions) = has_conditions
