@@ -45,6 +45,7 @@ pub async fn run_with(
 ) -> Result<(), RunError> {
     let clock = Clock::start();
     crate::directory::restored::Restored::check(&config)?;
+    last_stop::check(&config)?;
     config.check_private()?;
     let outgoing = Outgoing::new(&config.outgoing, config.mirror.timeout())?;
     let dialer = reach_proxy(&config.outgoing).await?;
@@ -125,6 +126,7 @@ pub async fn run_with(
         Publisher::new(place, &config, reader.clone(), cosigners, witnessed.clone(), photos.clone())
             .replicating(member.replication.clone(), &later, rollback)
     });
+    let publishing = publisher.as_ref().map(Publisher::progress);
     let mirrors = Mirrors::new(config.mirrors.clone(), &config.mirror, outgoing);
     let timeouts = Timeouts {
         receipt: crate::config::duration(config.http.receipt_timeout),
@@ -152,7 +154,7 @@ pub async fn run_with(
             first_registry: genesis.registry().ok().map(Arc::new),
         },
         mirrors: mirrors.clone(),
-        publishing: publisher.as_ref().map(Publisher::progress),
+        publishing: publishing.clone(),
         bulletins: bulletins.clone(),
         link_key: seed.signing_key(KeyUse::Link),
         waiting_votes: 0.into(),
@@ -220,9 +222,12 @@ pub async fn run_with(
         let _ = tokio::task::spawn_blocking(move || thread.join()).await;
     }
     info!("node stopped");
-    outcome.map_err(|stopped| {
-        let reason = RunError::Stopped(stopped.to_string());
-        last_stop::record(&config, &reason, Suspect::of(&stopped));
-        reason
-    })
+    let outcome = outcome.map_err(|stopped| (RunError::Stopped(stopped.to_string()), Suspect::of(&stopped)));
+    // The last round may find a fork even though the operator has stopped the node.
+    if let Some(fork) = publishing.and_then(|publishing| publishing.report().fork) {
+        last_stop::record_fork(&config, &fork);
+    } else if let Err((reason, suspect)) = &outcome {
+        last_stop::record(&config, reason, *suspect);
+    }
+    outcome.map_err(|(reason, _)| reason)
 }

@@ -127,6 +127,7 @@ pub(crate) fn recover(
 /// creates nothing. Before the first start there is no data to check.
 pub fn check(config: &Config, files: &NodeFiles) -> Result<Option<PathBuf>, RunError> {
     crate::directory::restored::Restored::check(config)?;
+    crate::directory::last_stop::check(config)?;
     // Opening the data rewrites some of the files that show a loss.
     tell_losses(config);
     rehearse(config, files)?;

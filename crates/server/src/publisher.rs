@@ -167,10 +167,11 @@ impl Publisher {
         thread::Builder::new().name("publish".into()).spawn(move || {
             match self.run(&tasks, stop, &deadline).and_then(|()| self.round(&tasks, &deadline)) {
                 // A node that has lost its copy to another reports that as the reason for its stop.
-                Err(error) if !error.is_fatal() => {
+                Err(error) if error.is_fatal() => self.note_fork(&error, &tasks, &deadline),
+                Err(error) => {
                     warn!(to = %self.place, %error, "the published copy may be behind until the next start");
                 }
-                _ => {}
+                Ok(()) => {}
             }
             // The upkeep finishes the last round's work, and then ends.
             drop(self);

@@ -380,3 +380,48 @@ fn a_later_backup_in_reach_supplies_its_entries_and_its_withholdings() {
     world.start();
     world.check();
 }
+
+#[test]
+fn a_losing_clone_stays_stopped_when_the_copy_goes_back_but_a_snapshot_does_not() {
+    // The winner's branch is as long as the loser's, or longer.
+    for count in [1, 3] {
+        let mut world = World::new();
+        world.stop();
+        world.replace("snapshot", "HOME");
+        world.replace("earlier", COPY);
+        world.start();
+        world.attest();
+        world.stop();
+        world.replace("loser", "HOME");
+        world.replace("HOME", "snapshot");
+        world.replace(COPY, "earlier");
+        world.start();
+        (0..count).for_each(|_| drop(world.attest()));
+        world.stop();
+
+        let code = world.run("run loser").code;
+        assert_eq!((code, world.run("run snapshot").code), (Some(3), Some(3)));
+        world.replace("later", COPY);
+        world.replace(COPY, "earlier");
+        for line in ["run loser --check", "run loser"] {
+            let refused = world.run(line);
+            assert!(refused.code == code && refused.stderr.contains("has forked from"), "{refused:?}");
+        }
+        world.replace("HOME", "snapshot");
+        world.start();
+        world.stop();
+
+        world.replace("HOME", "loser");
+        if count == 1 {
+            fs::remove_dir_all(world.path(COPY)).unwrap();
+            fs::write(world.path("HOME/new-copy"), "").unwrap();
+        } else {
+            world.replace(COPY, "later");
+            world.run("council rejoin HOME --accept-risk").success();
+        }
+        world.start();
+        world.attest();
+        world.stop();
+        world.run("run HOME --check").success();
+    }
+}

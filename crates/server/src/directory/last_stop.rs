@@ -1,14 +1,23 @@
 //! The reason for which a node stopped by itself. Some reasons, such as the other members' clocks, leave no other trace
 //! for `jurat doctor`.
+//!
+//! The record of a fork also keeps a solo node from starting. The copy can't be relied on for that: once it has gone back,
+//! a losing clone would publish its own branch, and stop the rightful node.
 
-use std::fs;
+use std::{
+    fs::{self, File},
+    io::{self, Write as _},
+};
 
 use jurat_client::{internal::without_passwords, time::rfc3339};
 use jurat_engine::Stopped;
 use jurat_member::Halt;
 
-use super::layout::LAST_STOP;
+use super::{layout::LAST_STOP, new_copy::NewCopy};
 use crate::{Config, RunError, config::read_bounded, unix_millis};
+
+/// The line in the record of a solo node that has forked from its copy, or that a clone has evicted.
+const FORKED: &str = "forked: this node does not start until 'jurat council rejoin' or the file new-copy";
 
 /// The part of a node that may have caused its stop.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -57,14 +66,48 @@ impl LastStop {
             [Suspect::Clock, Suspect::Storage].into_iter().find(|suspect| text.ends_with(suspect.line()));
         Some(Self { reason: text.lines().next()?.into(), suspect: suspect.unwrap_or(Suspect::Unknown) })
     }
+
+    /// Lets a node start that has stopped at a fork, once a restore has decided on its branch.
+    pub fn resolve_fork(config: &Config) -> io::Result<()> {
+        if has_forked(config) { fs::remove_file(LAST_STOP.path(config)) } else { Ok(()) }
+    }
+}
+
+fn has_forked(config: &Config) -> bool {
+    let record = read_bounded(&LAST_STOP.path(config)).unwrap_or_default();
+    String::from_utf8_lossy(&record).lines().any(|line| line == FORKED)
+}
+
+/// Refuses a node that has stopped at a fork, unless its operator keeps its branch by asking for a new copy.
+pub(crate) fn check(config: &Config) -> Result<(), RunError> {
+    if !has_forked(config) || NewCopy::of(config).is_allowed() {
+        return Ok(());
+    }
+    let reason = LastStop::of(config).map(|stop| stop.reason).unwrap_or_default();
+    Err(RunError::Stopped(format!(
+        "this node has forked from its published copy, and doesn't start until you run 'jurat council rejoin' or start \
+         a new copy: docs/recovery.md, \"A fork\". It stopped at {reason}"
+    )))
 }
 
 pub(crate) fn record(config: &Config, reason: &RunError, suspect: Suspect) {
+    write(config, &format!("{reason}\n{}", suspect.line()));
+}
+
+/// Records a stop after which the node must not start by itself.
+pub(crate) fn record_fork(config: &Config, reason: &str) {
+    write(config, &format!("{reason}\n{FORKED}\n{}", Suspect::Storage.line()));
+}
+
+fn write(config: &Config, lines: &str) {
+    let text = without_passwords(&format!("{}: {lines}", rfc3339(unix_millis())));
+    let durably = || {
+        let mut file = File::create(LAST_STOP.path(config))?;
+        file.write_all(text.as_bytes())?;
+        file.sync_all()
+    };
     // The disk may be the reason. The node's log has it in any case.
-    let _ = fs::write(
-        LAST_STOP.path(config),
-        without_passwords(&format!("{}: {reason}\n{}", rfc3339(unix_millis()), suspect.line())),
-    );
+    let _ = durably();
 }
 
 pub(crate) fn clear(config: &Config) {

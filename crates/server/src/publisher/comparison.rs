@@ -5,10 +5,12 @@ use std::cell::RefCell;
 use jurat_engine::Cosigners;
 use jurat_log::{Note, TreeSize};
 use jurat_member::CouncilHistory;
+use jurat_store::LogError;
 
 use super::{CHECKPOINT, HISTORY, mode::Writers, place::PublishError, source::Source};
 use crate::{
-    batches::{last_decided, last_decided_below},
+    batches::{last_decided, last_decided_below, published_batches},
+    comparison::{Branch, Date, Relation, compare},
     salvage::certified_checkpoint,
 };
 
@@ -86,5 +88,36 @@ impl Source {
             (None, Some(_)) => Found::Decisions,
             (None, None) => Found::Nothing,
         })
+    }
+
+    /// Compares the log with a longer copy, by the last batch that both have decided.
+    pub(super) fn relation_to_longer_copy(
+        &self,
+        read: impl FnMut(&str) -> Option<Vec<u8>>,
+    ) -> Result<Relation, LogError> {
+        let read = RefCell::new(read);
+        let get = |path: &str, _| read.borrow_mut()(path);
+        let size = self.log.head().size;
+        let last = self.sequence_at(size)?;
+
+        // The copy may have more entries in fewer batches.
+        let shown = get(CHECKPOINT, 0).and_then(|note| Date::of_checkpoint(&self.certified(&note)?));
+        let first = shown.map_or(last, |shown| shown.sequence.min(last));
+        let batches = published_batches(first, get).take_while(|batch| batch.sequence <= last);
+        let note = batches.filter_map(|batch| batch.checkpoint).last();
+        let Some(rival) = note.and_then(|note| self.certified(note.as_bytes())) else {
+            return Ok(Relation::Behind);
+        };
+        if rival.size() <= size {
+            return Ok(match self.relation(&rival, Writers::Synchronous)? {
+                Relation::Forked => Relation::Forked,
+                _ => Relation::Behind,
+            });
+        }
+        let node = Branch { date: Date::in_log(&self.log, size)?, ..Branch::of_size(size) };
+        Ok(compare(
+            &node,
+            Some(&Branch { date: Date::of_checkpoint(&rival), ..Branch::of_size(rival.size()) }),
+        ))
     }
 }

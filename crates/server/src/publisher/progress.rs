@@ -50,6 +50,8 @@ pub(crate) struct Report {
     pub(crate) damage: Option<String>,
     /// The space on the copy's disk, if the copy is a directory.
     pub(crate) disk: Option<DiskSpace>,
+    /// The reason for the node's stop, if it has forked from its copy or was evicted from it.
+    pub(crate) fork: Option<String>,
     /// Start of the first round whose news are not published yet.
     behind_since: Option<Instant>,
 }
@@ -76,6 +78,7 @@ impl Progress {
             flaws: 0,
             unwatched: 0,
             damage: None,
+            fork: None,
             disk: None,
             behind_since: None,
         };
@@ -153,6 +156,11 @@ impl Progress {
     /// Records the space on the copy's disk.
     pub(super) fn set_disk(&self, disk: Option<DiskSpace>) {
         self.lock().disk = disk;
+    }
+
+    /// Records that the node has stopped at a fork.
+    pub(super) fn set_fork(&self, reason: String) {
+        self.lock().fork = Some(reason);
     }
 
     /// Records a write that got no response, and so may take effect at any time.

@@ -34,6 +34,7 @@ use super::{
 };
 use crate::{
     Config,
+    comparison::Relation,
     config::later::LaterSettings,
     directory::{layout::UNCONDITIONAL, new_copy::NewCopy},
 };
@@ -148,6 +149,20 @@ impl Publisher {
             let _ = start.map(|start| start.send(error.to_string()));
         }
         outcome
+    }
+
+    /// Records the reason for a stop if the node has a branch of its own. A node that merely lacks entries has none.
+    pub(super) fn note_fork(&mut self, error: &PublishError, tasks: &Handle, stop: &watch::Receiver<bool>) {
+        let has_forked = match error {
+            PublishError::Behind(size) if *size > self.source.log.head().size => {
+                let read = |name: &str| self.place.read(name, &self.progress, tasks, stop).ok()?;
+                self.source.relation_to_longer_copy(read).is_ok_and(|relation| relation == Relation::Forked)
+            }
+            _ => true,
+        };
+        if has_forked {
+            self.progress.set_fork(error.to_string());
+        }
     }
 
     /// Leaves a mark for `jurat doctor` if the copy's store has no atomic conditional writes, and removes it otherwise.

@@ -14,7 +14,8 @@ use jurat_member::{CouncilHistory, MemberName};
 use jurat_server::{
     Config, NodeFiles,
     internal::{
-        KeptData, Plan, Published, ReadFailure, Remains, Restoration, Restored, Salvage, SoloNode, layout,
+        KeptData, LastStop, Plan, Published, ReadFailure, Remains, Restoration, Restored, Salvage, SoloNode,
+        layout,
     },
 };
 use serde::Serialize;
@@ -181,6 +182,8 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     let plan = solo.as_ref().map(|solo| &solo.plan);
     let prepared =
         prepare(&config, &files, &history, lost, &mut remains, plan, output).map_err(Failure::unreachable)?;
+    LastStop::resolve_fork(&config)
+        .map_err(|error| Failure::Unreachable(format!("can't remove the file last-stop: {error}")))?;
     restored.as_ref().map_or(Ok(()), |restored| losses::accept(restored, &arguments.dir))?;
     if let Some(tiles) = tiles {
         // The log has these entries again, and later erasures would not reach this copy.
