@@ -80,7 +80,7 @@ impl<S: Store> Session<S> {
         let began = self.store.now();
         let (found, removal) = Conditions::probe(&mut self.store);
         if let Err(error) = removal {
-            warn!(%error, "the files for trying conditional writes can't be removed");
+            warn!(%error, "the file for trying conditional writes can't be removed");
         }
         let found = found?;
         if !found.are_complete() {

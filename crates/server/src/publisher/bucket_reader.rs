@@ -47,7 +47,7 @@ impl BucketReader {
         Ok(Some(Self { connection, _offline: offline }))
     }
 
-    /// Looks for a checkpoint, and tries conditional writes on files that it then removes.
+    /// Looks for a checkpoint, and tries conditional writes on a file that it then removes.
     #[must_use]
     pub fn trial(&self) -> BucketTrial {
         let tried = self.read(CHECKPOINT).and_then(|checkpoint| {

@@ -3,6 +3,8 @@
 //! Ceph sends entity tags in quotes and matches them only without. Other stores answer 501, or ignore every condition.
 //! SeaweedFS 4.09 checks a condition and stores the file a moment later, so only writes that race show its fault.
 
+use std::time::Duration;
+
 use hyper::StatusCode;
 use object_store::{PutMode, UpdateVersion};
 
@@ -20,15 +22,19 @@ pub const WITHOUT_CONDITIONS: &str = "the copy's store has no conditional writes
 pub const BETTER_STORES: &str = "a directory, Amazon S3, Cloudflare R2 and SeaweedFS 4.18 are safe from both: \
     docs/mirrors.md, \"Stores\"";
 
-/// The content of the trial's file. It never changes, so a request that is repeated finds the same tag.
+/// The content of the trial's file until the races. It doesn't change, so a request that is repeated finds the same tag.
 const CONTENT: &[u8] = b"A Jurat node tries conditional writes with this file. It can be removed.\n";
 /// A well-formed tag of other content.
 const OTHER_TAG: &str = "\"00000000000000000000000000000000\"";
 /// The codes with which stores refuse a header as a bad request.
 const UNKNOWN_CONDITION: [&str; 3] = ["NotImplemented", "InvalidArgument", "InvalidRequest"];
 
-/// Number of files for which two writes race. All of these writes fit into one round trip.
-const RACED_FILES: usize = 8;
+/// Number of writes in one race.
+const RACERS: u8 = 8;
+/// Number of races to replace the file. One may end without an overlap of its writes.
+const REPLACEMENT_RACES: u8 = 4;
+/// Time after which no further race begins. Receipts wait for the trial, and some stores allow one write per second.
+const RACE_TIME: Duration = Duration::from_secs(2);
 
 /// The result of a trial.
 #[derive(Clone, Copy, Debug)]
@@ -58,57 +64,44 @@ impl Spelling {
 }
 
 impl Conditions {
-    /// Tries true, false and racing conditions on files that nobody else writes. Also returns the result of removing them.
+    /// Tries true, false and racing conditions on a file that nobody else writes. Also returns the result of removing it.
     pub(super) fn probe(store: &mut impl Store) -> (Result<Self, PublishError>, Result<(), PublishError>) {
         let name = format!("probe-{:016x}", rand::random::<u64>());
-        let found = Self::try_on(store, &name);
-        let removal = store.send_one(&name, Request::Delete).map(drop);
-        match found {
-            Ok(found) if found.are_complete() => {
-                let names: Vec<_> = (0..RACED_FILES).map(|number| format!("{name}-race-{number}")).collect();
-                let raced =
-                    found.race(store, &names).map(|has_two_winners| Self { has_two_winners, ..found });
-                let removed = store.send(names.into_iter().map(|name| (name, Request::Delete)).collect());
-                (raced, removal.and(removed.map(drop)))
-            }
-            found => (found, removal),
-        }
+        let found = Self::try_on(store, &name).and_then(|found| match found.race(store, &name) {
+            Ok(has_two_winners) => Ok(Self { has_two_winners, ..found }),
+            // A store may refuse all writes of a race, which proves nothing.
+            Err(PublishError::Store(
+                _,
+                StoreError::Refused { status: StatusCode::CONFLICT | StatusCode::TOO_MANY_REQUESTS, .. },
+            )) => Ok(found),
+            Err(error) => Err(error),
+        });
+        (found, store.send_one(&name, Request::Delete).map(drop))
     }
 
-    /// Lets two writes race to create each of some files, and then two to replace it. Returns true if both have succeeded.
-    ///
-    /// Nothing else proves a fault: a store may refuse both writes of a race with 409, or throttle them with 429.
-    fn race(self, store: &mut impl Store, names: &[String]) -> Result<bool, PublishError> {
-        let mut files: Vec<_> = names.iter().map(|name| (name.clone(), PutMode::Create)).collect();
-        for step in ["creates", "replaces"] {
-            // Each write has its own content, and so ends the condition that it has met.
-            let write = |(name, condition): &(String, PutMode), writer: u8| {
-                let content = [CONTENT, format!("Writer {writer} {step} it.\n").as_bytes()].concat();
-                (name.clone(), Request::Put(content, self.adapt(condition.clone())))
-            };
-            let responses = match store
-                .send(files.iter().flat_map(|file| [write(file, 1), write(file, 2)]).collect())
+    /// Lets writes race to replace a file, and then to create it. Returns true if a race has had several winners.
+    fn race(self, store: &mut impl Store, name: &str) -> Result<bool, PublishError> {
+        if !self.are_complete() {
+            return Ok(false);
+        }
+        let deadline = store.now() + RACE_TIME;
+        for race in 0..REPLACEMENT_RACES {
+            let version = store.send_one(name, Request::Get)?.map(|file| file.version);
+            // Without a tag, the writes would have no condition.
+            if let Some(version @ PutMode::Update(UpdateVersion { e_tag: Some(_), .. })) = version
+                && winners(store, name, &self.adapt(version), race)? > 1
             {
-                Err(PublishError::Store(
-                    _,
-                    StoreError::Refused {
-                        status: StatusCode::CONFLICT | StatusCode::TOO_MANY_REQUESTS, ..
-                    },
-                )) => {
-                    return Ok(false);
-                }
-                responses => responses?,
-            };
-            if responses.chunks(2).any(|race| race.iter().all(Option::is_some)) {
                 return Ok(true);
             }
-            // Without a tag, the next write would have no condition.
-            let has_tag =
-                |version: &PutMode| matches!(version, PutMode::Update(UpdateVersion { e_tag: Some(_), .. }));
-            let winners = responses.into_iter().flatten().filter(|file| has_tag(&file.version));
-            files = winners.map(|file| (file.name, file.version)).collect();
+            if store.now() > deadline {
+                return Ok(false);
+            }
         }
-        Ok(false)
+        // A store that forbids deletions still keeps a log, and the caller reports that this file stays.
+        if store.send_one(name, Request::Delete).is_err() {
+            return Ok(false);
+        }
+        Ok(winners(store, name, &PutMode::Create, REPLACEMENT_RACES)? > 1)
     }
 
     fn try_on(store: &mut impl Store, name: &str) -> Result<Self, PublishError> {
@@ -154,6 +147,16 @@ impl Conditions {
     }
 }
 
+/// Sends writes with one condition at once, and returns the number of those that have succeeded.
+fn winners(store: &mut impl Store, name: &str, condition: &PutMode, race: u8) -> Result<usize, PublishError> {
+    // Each write has content that the file has never had, and so ends the condition that it has met.
+    let write = |racer| {
+        let content = [CONTENT, format!("This is write {racer} of race {race}.\n").as_bytes()].concat();
+        (name.to_owned(), Request::Put(content, condition.clone()))
+    };
+    Ok(store.send((0..RACERS).map(write).collect())?.iter().flatten().count())
+}
+
 /// Returns false if the store finds a condition false, or doesn't know it.
 fn is_stored(store: &mut impl Store, name: &str, condition: PutMode) -> Result<bool, PublishError> {
     match store.send_one(name, Request::Put(CONTENT.into(), condition)) {
@@ -172,10 +175,7 @@ fn is_stored(store: &mut impl Store, name: &str, condition: PutMode) -> Result<b
 
 #[cfg(test)]
 mod tests {
-    use std::{
-        collections::BTreeMap,
-        time::{Duration, Instant},
-    };
+    use std::{collections::BTreeMap, time::Instant};
 
     use jurat_crypto::Digest;
 

@@ -303,7 +303,7 @@ impl Store for Client {
         }
         let mut state = self.cloud.state();
         // The probe's races have tests of their own. So many writes would seldom get through this network.
-        if requests.iter().all(|(name, _)| name.contains("-race-")) {
+        if requests.len() > 1 && requests.iter().all(|(name, _)| name.starts_with("probe-")) {
             return requests.iter().map(|(name, request)| state.apply(name, request)).collect();
         }
         let thread = state.turn;
