@@ -170,3 +170,34 @@ fn seen_from(dir: &Path, path: &Path) -> PathBuf {
         Err(_) => path::absolute(path).unwrap_or_else(|_| path.into()),
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn any_change_of_the_copys_place_is_a_move_and_a_new_copy_in_the_same_place_is_none() {
+        let dir = tempfile::tempdir().unwrap();
+        let has_moved = |to: &str| {
+            let text = format!("name = 'solo'\n[http]\nlisten = '127.0.0.1:0'\n[publish]\nto = '{to}'");
+            let config = Config {
+                witness: dir.path().join("witness"),
+                data: dir.path().join("data"),
+                ..toml::from_str(&text).unwrap()
+            };
+            let record = LastRun::new(dir.path(), &config, &config).unwrap();
+            let has_moved = record.has_moved_copy(&config);
+            record.keep(config.http.listen, &config.data).unwrap();
+            has_moved
+        };
+
+        fs::write(dir.path().join("new-copy"), "").unwrap();
+        for to in ["/mnt/a", "/mnt/b", "https://s3.example/a", "https://s3.example/b", "/mnt/a"] {
+            assert!(has_moved(to), "{to}");
+            assert!(!has_moved(to), "{to}");
+        }
+        fs::remove_file(dir.path().join("new-copy")).unwrap();
+        fs::remove_file(dir.path().join(LAST_RUN)).unwrap();
+        assert!(!has_moved("/mnt/b"), "a first start");
+    }
+}
