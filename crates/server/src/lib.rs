@@ -5,6 +5,7 @@
 mod addresses;
 mod batches;
 mod bulletins;
+mod comparison;
 mod config;
 mod council_proofs;
 mod deferred;
@@ -27,6 +28,7 @@ mod photos;
 mod problems;
 mod publisher;
 mod redactions;
+mod restore;
 mod salvage;
 mod search;
 mod sockets;
@@ -92,10 +94,7 @@ pub mod internal {
     };
     pub use jurat_engine::internal::DiskSpace;
 
-    pub use crate::batches::{
-        BatchFile, StoredBatch, decided_history, last_decided, published_batches, read_batches,
-        stored_batches,
-    };
+    pub use crate::batches::{BatchFile, StoredBatch, published_batches, read_batches, stored_batches};
     pub use crate::directory::council_files::policy_for_epoch;
     pub use crate::directory::last_stop::{LastStop, Suspect};
     pub use crate::directory::new_copy::NewCopy;
@@ -105,17 +104,18 @@ pub mod internal {
     pub use crate::on_disk::is_unused;
     pub use crate::pages::{PageSettings, PinnedAttestor, PinnedFederation, PinnedKey};
     pub use crate::problems::{
-        Upkeep, free_federation, problem_of_disk, problems_of_older_node, problems_of_registry,
-        registration_of,
+        Upkeep, free_federation, problem_of_copy_disk, problem_of_disk, problems_of_older_node,
+        problems_of_registry, registration_of,
     };
     pub use crate::publisher::{
-        BETTER_STORES, BucketReader, BucketTrial, CopyReport, WITHOUT_CONDITIONS, audit_copy, has_other_date,
-        read_redactions,
+        BETTER_STORES, BucketReader, BucketTrial, CopyReport, WITHOUT_CONDITIONS, audit_copy,
     };
     pub use crate::redactions::Withheld;
-    pub use crate::salvage::{
-        KeptData, LogCopy, LogEnd, Salvage, Survey, VerifiedBatches, certified_checkpoint,
+    pub use crate::restore::{
+        Backup, Files as LogFiles, OwnLog, Plan, Published, ReadFailure, Rehearsal, Remains, Restoration,
+        RestoreError, RestoreLoss, SoloNode, UsedCopy, Warn, rehearse,
     };
+    pub use crate::salvage::{KeptData, LogCopy, LogEnd, Salvage, VerifiedBatches};
     pub use crate::startup::{Role, Startup};
     pub use crate::succession::{Succession, predecessor_of};
 }

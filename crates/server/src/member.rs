@@ -17,6 +17,7 @@ use crate::{
     bulletins::{Bulletins, OwnerAccess, Standing},
     config::later::LaterSettings,
     directory::{
+        last_backup::LastBackup,
         last_run::LastRun,
         last_stop::{self, Suspect},
         run_mark,
@@ -44,6 +45,7 @@ pub async fn run_with(
 ) -> Result<(), RunError> {
     let clock = Clock::start();
     crate::directory::restored::Restored::check(&config)?;
+    last_stop::check(&config)?;
     config.check_private()?;
     let outgoing = Outgoing::new(&config.outgoing, config.mirror.timeout())?;
     let dialer = reach_proxy(&config.outgoing).await?;
@@ -86,6 +88,10 @@ pub async fn run_with(
     // Web servers and disk monitors are pointed at this directory, and a closed log may stay empty for long.
     StdFs.create_dir_all(&config.data.join("log")).map_err(LogError::from)?;
     run_mark::write(&config, &files);
+    let is_solo = core.history().council().size() == 1;
+    if is_solo && record.as_ref().is_some_and(|record| record.has_moved_copy(&config)) {
+        LastBackup::of(&config).outdate();
+    }
     let _record = record.and_then(|record| record.keep(listening.http, &config.data));
     let NodeFiles { genesis, council, seed, member: own } = files;
     let (name, addresses) = (own.name.clone(), links.addresses);
@@ -120,6 +126,7 @@ pub async fn run_with(
         Publisher::new(place, &config, reader.clone(), cosigners, witnessed.clone(), photos.clone())
             .replicating(member.replication.clone(), &later, rollback)
     });
+    let publishing = publisher.as_ref().map(Publisher::progress);
     let mirrors = Mirrors::new(config.mirrors.clone(), &config.mirror, outgoing);
     let timeouts = Timeouts {
         receipt: crate::config::duration(config.http.receipt_timeout),
@@ -147,7 +154,7 @@ pub async fn run_with(
             first_registry: genesis.registry().ok().map(Arc::new),
         },
         mirrors: mirrors.clone(),
-        publishing: publisher.as_ref().map(Publisher::progress),
+        publishing: publishing.clone(),
         bulletins: bulletins.clone(),
         link_key: seed.signing_key(KeyUse::Link),
         waiting_votes: 0.into(),
@@ -215,9 +222,12 @@ pub async fn run_with(
         let _ = tokio::task::spawn_blocking(move || thread.join()).await;
     }
     info!("node stopped");
-    outcome.map_err(|stopped| {
-        let reason = RunError::Stopped(stopped.to_string());
-        last_stop::record(&config, &reason, Suspect::of(&stopped));
-        reason
-    })
+    let outcome = outcome.map_err(|stopped| (RunError::Stopped(stopped.to_string()), Suspect::of(&stopped)));
+    // The last round may find a fork even though the operator has stopped the node.
+    if let Some(fork) = publishing.and_then(|publishing| publishing.report().fork) {
+        last_stop::record_fork(&config, &fork);
+    } else if let Err((reason, suspect)) = &outcome {
+        last_stop::record(&config, reason, *suspect);
+    }
+    outcome.map_err(|(reason, _)| reason)
 }

@@ -1,6 +1,6 @@
 //! Nodes that are behind their copies, and restores from incomplete sources.
 
-use std::fs;
+use std::{fs, path::Path};
 
 use jurat_tests::{Attestor, until_true};
 
@@ -259,4 +259,169 @@ fn a_key_change_that_only_the_decisions_show_is_restored_with_the_new_key() {
     world.replace("HOME", "next-backup");
     world.restore();
     play(&mut world, &["grow"]);
+}
+
+/// A way to damage a file.
+type Damage = fn(&Path);
+
+const DAMAGES: [Damage; 4] = [
+    |file| fs::remove_file(file).unwrap(),
+    |file| {
+        // In a checkpoint, this is a letter of the last signature.
+        let mut content = fs::read(file).unwrap();
+        let place = content.len() - 9;
+        content[place] = if content[place] == b'A' { b'B' } else { b'A' };
+        fs::write(file, content).unwrap();
+    },
+    |file| fs::write(file, &fs::read(file).unwrap()[..7]).unwrap(),
+    |file| fs::write(file, [fs::read(file).unwrap(), vec![0; 8192]].concat()).unwrap(),
+];
+
+/// Attests a number of files in one request.
+fn attest_many(world: &mut World, count: usize) {
+    let (bo, name) = (Attestor::named("bo"), world.new_name());
+    let lines: String = (0..count).map(|n| bo.attest(&format!("{name}-{n}")).to_envelope() + "\n").collect();
+    let path = "/api/v1/attestations?wait=receipt";
+    assert_eq!(world.http().post(path, "application/x-ndjson", lines.as_bytes()).unwrap().status, 200);
+}
+
+#[test]
+fn no_damage_to_a_file_that_can_be_computed_stops_a_restore() {
+    let mut world = World::new();
+    attest_many(&mut world, 260);
+    play(&mut world, &["withhold", "back up"]);
+    let saved = world.status()["log_size"].as_u64().unwrap();
+    attest_many(&mut world, 260);
+    play(&mut world, &["withdraw"]);
+    let size = world.status()["log_size"].as_u64().unwrap();
+    world.stop();
+    world.replace("HOME", "backup");
+
+    let copy =
+        ["tile/0/000", "tile/0/001", &format!("tile/0/002.p/{}", size % 256), "tile/1/000.p/2", "checkpoint"]
+            .map(|name| format!("{COPY}/{name}"));
+    let backup = ["tile/0/000", &format!("tile/0/001.p/{}", saved % 256), "tile/1/000.p/1", "checkpoint"]
+        .map(|name| format!("HOME/backup-log/{name}"));
+    let files: Vec<_> = copy.iter().chain(&backup).map(|name| world.path(name)).collect();
+    let assert_whole = |world: &World, case: &str| {
+        let said = world.run("council rejoin HOME").stderr;
+        assert!(
+            said.contains(&format!("found: {size} entries")) && !said.contains("lost: the"),
+            "{case}: {said}"
+        );
+    };
+    for file in &files {
+        let sound = fs::read(file).unwrap();
+        for (number, damage) in DAMAGES.iter().enumerate() {
+            damage(file);
+            assert_whole(&world, &format!("damage {number} to {}", file.display()));
+            fs::write(file, &sound).unwrap();
+        }
+    }
+
+    // All tiles of hashes are damaged at once, and so is a bundle that the other source has.
+    let tiles = files.iter().filter(|file| !file.ends_with("checkpoint"));
+    tiles.zip(DAMAGES.iter().cycle()).for_each(|(file, damage)| damage(file));
+    DAMAGES[1](&world.path("disk/copy/tile/entries/000"));
+    assert_whole(&world, "all at once");
+    world.restore();
+    world.check();
+}
+
+#[test]
+fn a_node_whose_copy_has_moved_asks_for_a_backup_and_an_old_one_promises_nothing() {
+    let mut world = World::new();
+    let asks = |world: &World| world.status()["problems"].to_string().contains("may have moved");
+    let size = world.attest().1 + 1;
+    world.reconfigure("needs_backup = true", "");
+    assert!(!asks(&world));
+
+    // A copy that is moved with its files needs no permission.
+    world.stop();
+    world.replace("disk/moved", COPY);
+    let settings = fs::read_to_string(world.path("HOME/node.toml")).unwrap();
+    fs::write(world.path("HOME/node.toml"), settings.replace(COPY, "disk/moved")).unwrap();
+    world.start();
+    world.attest();
+    assert!(asks(&world));
+    world.stop();
+    assert!(world.run("doctor HOME").stdout.contains("may have moved"));
+
+    world.replace("drill", "backup");
+    let said = world.run("council rejoin drill").stderr;
+    assert!(said.contains(&format!("which has {size} entries and was last written at 2")), "{said}");
+    assert!(
+        said.contains("lost: any entry that was acknowledged after") && !said.contains("lost: no"),
+        "{said}"
+    );
+    assert!(world.run("doctor backup").stdout.contains("That copy was last written at 2"));
+
+    world.start();
+    assert!(asks(&world), "a restart ends the request");
+    play(&mut world, &["back up"]);
+    assert!(!asks(&world));
+    world.run("doctor HOME --strict").success();
+}
+
+#[test]
+fn a_later_backup_in_reach_supplies_its_entries_and_its_withholdings() {
+    let mut world = World::new();
+    play(&mut world, &["withhold"]);
+    let (file, index) = world.attest();
+    world.stop();
+    // This withholding never reaches the copy.
+    world.run(&format!("log withhold HOME {index} --reason order")).success();
+    world.promises.withheld.insert(index, file);
+    world.run("backup HOME later").success();
+
+    world.replace("HOME", "backup");
+    assert!(world.run("council rejoin HOME --accept-risk").stderr.contains("is withheld: name a backup"));
+    world.run("council rejoin HOME --accept-risk --reach later").success();
+    world.start();
+    world.check();
+}
+
+#[test]
+fn a_losing_clone_stays_stopped_when_the_copy_goes_back_but_a_snapshot_does_not() {
+    // The winner's branch is as long as the loser's, or longer.
+    for count in [1, 3] {
+        let mut world = World::new();
+        world.stop();
+        world.replace("snapshot", "HOME");
+        world.replace("earlier", COPY);
+        world.start();
+        world.attest();
+        world.stop();
+        world.replace("loser", "HOME");
+        world.replace("HOME", "snapshot");
+        world.replace(COPY, "earlier");
+        world.start();
+        (0..count).for_each(|_| drop(world.attest()));
+        world.stop();
+
+        let code = world.run("run loser").code;
+        assert_eq!((code, world.run("run snapshot").code), (Some(3), Some(3)));
+        world.replace("later", COPY);
+        world.replace(COPY, "earlier");
+        for line in ["run loser --check", "run loser"] {
+            let refused = world.run(line);
+            assert!(refused.code == code && refused.stderr.contains("has forked from"), "{refused:?}");
+        }
+        world.replace("HOME", "snapshot");
+        world.start();
+        world.stop();
+
+        world.replace("HOME", "loser");
+        if count == 1 {
+            fs::remove_dir_all(world.path(COPY)).unwrap();
+            fs::write(world.path("HOME/new-copy"), "").unwrap();
+        } else {
+            world.replace(COPY, "later");
+            world.run("council rejoin HOME --accept-risk").success();
+        }
+        world.start();
+        world.attest();
+        world.stop();
+        world.run("run HOME --check").success();
+    }
 }

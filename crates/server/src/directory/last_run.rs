@@ -14,10 +14,15 @@ use std::{
 use serde::{Deserialize, Serialize};
 use tracing::warn;
 
-use super::layout::{LAST_RUN, Setting, named_files};
+use super::{
+    layout::{LAST_RUN, Setting, named_files},
+    new_copy::NewCopy,
+};
 use crate::{Config, config::read_bounded};
 
 const HEADING: &str = "# Written by 'jurat run', so that other commands find this node's files.\n";
+/// The key under which a bucket's URL is among the paths. Under `publish.to`, commands would take it for a directory.
+const BUCKET: &str = "publish.bucket";
 
 /// The places that a node uses, or last used.
 #[derive(Debug, Serialize, Deserialize)]
@@ -46,6 +51,14 @@ impl LastRun {
             let Some(path) = setting.get(used) else { continue };
             let written = setting.get(written).map(|path| seen_from(dir, path));
             paths.insert(setting.key().into(), Choice { used: seen_from(dir, path), written });
+        }
+        if let Some(publish) = &used.publish
+            && Setting::PublishTo.get(used).is_none()
+        {
+            paths.insert(
+                BUCKET.into(),
+                Choice { used: publish.to.clone(), written: Some(publish.to.clone()) },
+            );
         }
         let http = Choice { used: used.http.listen, written: Some(written.http.listen) };
         Ok(Self { dir: dir.canonicalize()?, http, paths, is_running: false })
@@ -103,6 +116,23 @@ impl LastRun {
         }
     }
 
+    /// Returns true if this start publishes to another place than the last one did. If that one is unknown, the operator's
+    /// request for a new copy counts as a move.
+    pub(crate) fn has_moved_copy(&self, config: &Config) -> bool {
+        let read = |folder: &Path| Self::read_file(&self.dir, &folder.join(LAST_RUN)).ok().flatten();
+        let last = read(&config.data).or_else(|| read(&self.dir));
+        match last.as_ref().and_then(Self::copy) {
+            Some(former) => self.copy() != Some(former),
+            None => NewCopy::of(config).is_allowed(),
+        }
+    }
+
+    /// Returns the place of the published copy, in a form that can be compared.
+    fn copy(&self) -> Option<PathBuf> {
+        let place = self.paths.get(Setting::PublishTo.key()).or_else(|| self.paths.get(BUCKET))?;
+        Some(self.dir.join(&place.used))
+    }
+
     /// Writes the record, and returns its lock. Call it once the node has accepted its data, so that a refused start
     /// misleads no command.
     pub(crate) fn keep(mut self, http: SocketAddr, data: &Path) -> Option<File> {
@@ -138,5 +168,36 @@ fn seen_from(dir: &Path, path: &Path) -> PathBuf {
     match path.strip_prefix(dir) {
         Ok(inside) => inside.into(),
         Err(_) => path::absolute(path).unwrap_or_else(|_| path.into()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn any_change_of_the_copys_place_is_a_move_and_a_new_copy_in_the_same_place_is_none() {
+        let dir = tempfile::tempdir().unwrap();
+        let has_moved = |to: &str| {
+            let text = format!("name = 'solo'\n[http]\nlisten = '127.0.0.1:0'\n[publish]\nto = '{to}'");
+            let config = Config {
+                witness: dir.path().join("witness"),
+                data: dir.path().join("data"),
+                ..toml::from_str(&text).unwrap()
+            };
+            let record = LastRun::new(dir.path(), &config, &config).unwrap();
+            let has_moved = record.has_moved_copy(&config);
+            record.keep(config.http.listen, &config.data).unwrap();
+            has_moved
+        };
+
+        fs::write(dir.path().join("new-copy"), "").unwrap();
+        for to in ["/mnt/a", "/mnt/b", "https://s3.example/a", "https://s3.example/b", "/mnt/a"] {
+            assert!(has_moved(to), "{to}");
+            assert!(!has_moved(to), "{to}");
+        }
+        fs::remove_file(dir.path().join("new-copy")).unwrap();
+        fs::remove_file(dir.path().join(LAST_RUN)).unwrap();
+        assert!(!has_moved("/mnt/b"), "a first start");
     }
 }

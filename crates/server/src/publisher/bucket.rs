@@ -85,6 +85,8 @@ impl<S: Store> Session<S> {
         let found = found?;
         if !found.are_complete() {
             warn!("the store refuses or ignores conditional writes: let only one node publish there");
+        } else if !found.are_safe() {
+            warn!("the store's conditional writes are not atomic: let only one node publish there");
         }
         Ok(*self.bucket.state().honoured.insert((found, began)))
     }

@@ -28,7 +28,7 @@ pub struct BucketReader {
 pub enum BucketTrial {
     /// The keys can read and write there.
     Passed,
-    /// The keys can read and write there, but the store refuses or ignores conditional writes.
+    /// The keys can read and write there, but the store refuses or ignores conditional writes, or they are not atomic.
     Unconditional,
     /// The place has a log already.
     Occupied,
@@ -55,8 +55,7 @@ impl BucketReader {
                 return Ok(BucketTrial::Occupied);
             }
             let (conditions, removal) = Conditions::probe(&mut self.connection.clone());
-            let trial =
-                if conditions?.are_complete() { BucketTrial::Passed } else { BucketTrial::Unconditional };
+            let trial = if conditions?.are_safe() { BucketTrial::Passed } else { BucketTrial::Unconditional };
             removal.map(|()| trial)
         });
         tried.unwrap_or_else(|error| match &error {
@@ -70,15 +69,30 @@ impl BucketReader {
     }
 
     /// Returns a file of at most `limit` bytes, or `None` if it doesn't exist.
-    pub fn get(&self, name: &str, limit: usize) -> Result<Option<Vec<u8>>, String> {
-        match unless_shadow(name, |name| self.read(name)) {
-            Ok(Some(content)) if content.len() > limit => Err(format!("{name} has more than {limit} bytes")),
-            content => content.map_err(|error| error.to_string()),
-        }
+    pub(crate) fn file(&self, name: &str, limit: usize) -> Result<Option<Vec<u8>>, String> {
+        within(name, unless_shadow(name, |name| self.read(name)).map_err(|error| error.to_string())?, limit)
+    }
+
+    /// Requests files of at most `limit` bytes concurrently, and returns them as they are stored.
+    pub(crate) fn files(&self, names: &[String], limit: usize) -> Result<Vec<Option<Vec<u8>>>, String> {
+        let requests = names.iter().map(|name| (name.clone(), Request::Get)).collect();
+        let files = self.connection.clone().send(requests).map_err(|error| error.to_string())?;
+        names
+            .iter()
+            .zip(files)
+            .map(|(name, file)| within(name, file.and_then(|file| file.content), limit))
+            .collect()
     }
 
     fn read(&self, name: &str) -> Result<Option<Vec<u8>>, PublishError> {
         Ok(self.connection.clone().send_one(name, Request::Get)?.and_then(|file| file.content))
+    }
+}
+
+fn within(name: &str, content: Option<Vec<u8>>, limit: usize) -> Result<Option<Vec<u8>>, String> {
+    match content {
+        Some(content) if content.len() > limit => Err(format!("{name} has more than {limit} bytes")),
+        content => Ok(content),
     }
 }
 

@@ -8,7 +8,7 @@ use std::{
 };
 
 use jurat_client::time::rfc3339;
-use jurat_engine::{PublishingStatus, unix_millis};
+use jurat_engine::{PublishingStatus, internal::DiskSpace, unix_millis};
 use jurat_log::TreeSize;
 
 /// Time for which the published copy may lag without an alarm.
@@ -48,6 +48,10 @@ pub(crate) struct Report {
     pub(crate) unwatched: u64,
     /// The damage to a synchronous copy that the node can't repair.
     pub(crate) damage: Option<String>,
+    /// The space on the copy's disk, if the copy is a directory.
+    pub(crate) disk: Option<DiskSpace>,
+    /// The reason for the node's stop, if it has forked from its copy or was evicted from it.
+    pub(crate) fork: Option<String>,
     /// Start of the first round whose news are not published yet.
     behind_since: Option<Instant>,
 }
@@ -74,6 +78,8 @@ impl Progress {
             flaws: 0,
             unwatched: 0,
             damage: None,
+            fork: None,
+            disk: None,
             behind_since: None,
         };
         Self(Arc::new(Mutex::new(report)), Arc::default())
@@ -145,6 +151,16 @@ impl Progress {
     /// Records the damage that the node can't repair, or that there is none.
     pub(super) fn set_damage(&self, damage: Option<String>) {
         self.lock().damage = damage;
+    }
+
+    /// Records the space on the copy's disk.
+    pub(super) fn set_disk(&self, disk: Option<DiskSpace>) {
+        self.lock().disk = disk;
+    }
+
+    /// Records that the node has stopped at a fork.
+    pub(super) fn set_fork(&self, reason: String) {
+        self.lock().fork = Some(reason);
     }
 
     /// Records a write that got no response, and so may take effect at any time.

@@ -4,11 +4,12 @@
 //! first incomplete file of decisions, on the condition that it is the one that the writer has read.
 
 use jurat_crypto::Digest;
-use jurat_log::{BatchStamp, Checkpoint, LeafIndex, Note, Origin, TreeSize};
-use jurat_store::{LogError, LogReader};
+use jurat_log::{Checkpoint, Note, Origin, TreeSize};
+use jurat_store::LogError;
 
 use super::{
     CHECKPOINT,
+    mode::Writers,
     place::{Fetched, PublishError, Writer},
     redaction_list::LIST,
     source::Source,
@@ -94,7 +95,7 @@ impl Source {
 
         let checkpoint = take(CHECKPOINT)?;
         let list = take(LIST)?;
-        let shown = self.shown(checkpoint.content.as_deref(), origin)?;
+        let shown = self.shown(checkpoint.content.as_deref(), origin, Writers::Synchronous)?;
         let mut decided = self.sequence_at(shown)?;
         let mut number = file_of(decided);
         let mut voids = Vec::new();
@@ -134,7 +135,7 @@ impl Source {
                 }
             } else if let Some(certified) =
                 batch.checkpoint.as_ref().and_then(|note| self.certified(note.as_bytes()))
-                && !self.has(&certified)?
+                && !self.has(&certified, Writers::Synchronous)?
             {
                 return Err(PublishError::Behind(certified.size()));
             } else {
@@ -149,7 +150,7 @@ impl Source {
         // A log that was restored from tiles has guessed the ends and the times of its batches.
         let is_same = own.record.is_empty() || (own.end, own.time) == (batch.end, batch.time);
         match note.map(|note| Checkpoint::parse(note.text())) {
-            Some(Ok(checkpoint)) => Ok(is_same && self.has(&checkpoint)?),
+            Some(Ok(checkpoint)) => Ok(is_same && self.has(&checkpoint, Writers::Synchronous)?),
             Some(Err(_)) => Ok(false),
             None => Ok(is_same),
         }
@@ -165,17 +166,4 @@ impl Source {
             .sequence_record(sequence)?
             .is_some_and(|batch| batch.first.value() < self.minimum.value()))
     }
-}
-
-/// Returns true if a log has the last entry of a checkpoint from another batch than the checkpoint says. Two clones that
-/// get the same entry have the same root, but only one of their dates can be restored.
-pub fn has_other_date(log: &LogReader, checkpoint: &Checkpoint) -> Result<bool, LogError> {
-    let last = checkpoint.size().value().checked_sub(1).and_then(|last| LeafIndex::new(last).ok());
-    let (Some(last), Ok(Some(stamp))) = (last, BatchStamp::of(checkpoint)) else { return Ok(false) };
-    let own = log.batch_of(last)?;
-    if (own.sequence, own.time) == (stamp.sequence, stamp.time) {
-        return Ok(false);
-    }
-    // A log that was restored from tiles has guessed its dates.
-    Ok(log.sequence_record(own.sequence)?.is_some_and(|batch| !batch.record.is_empty()))
 }
