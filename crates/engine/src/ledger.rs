@@ -246,6 +246,10 @@ impl Ledger for StoredLedger {
         self.reader.entry(index).map(EntryBytes).map_err(ledger_error)
     }
 
+    fn time_of(&self, index: LeafIndex) -> Option<UnixMillis> {
+        Some(self.reader.batch_of(index).ok()?.time)
+    }
+
     fn finds_revocations(&self) -> bool {
         true
     }

@@ -96,6 +96,13 @@ pub trait Ledger {
         Err(LedgerError(format!("this ledger can't read entry {index}, which a proposal would erase")))
     }
 
+    /// Returns the time of the batch that appended an entry, if the ledger can tell.
+    #[doc(hidden)]
+    fn time_of(&self, index: LeafIndex) -> Option<UnixMillis> {
+        let _ = index;
+        None
+    }
+
     /// Returns true if the ledger implements [`self_revocation`](Self::self_revocation). Otherwise the core keeps all
     /// revocations in memory and in its stored state.
     #[doc(hidden)]

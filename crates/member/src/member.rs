@@ -4,6 +4,7 @@ mod admitting;
 mod arrival;
 mod certifying;
 mod changing;
+mod confirmation;
 mod copying;
 mod costly_operations;
 pub(crate) mod dates;
@@ -14,11 +15,13 @@ mod folding;
 pub(crate) mod growth;
 mod housekeeping;
 mod intake;
+pub(crate) mod known_steps;
 mod metering;
 mod ordering;
 pub(crate) mod pausing;
 mod rations;
 mod refresh;
+mod rehearsal;
 pub(crate) mod rejoin;
 pub(crate) mod relay;
 pub(crate) mod renewal;
@@ -33,7 +36,7 @@ use std::{
 
 use jurat_crypto::{Digest, KeyCache, KeyUse, Seed};
 use jurat_log::{BatchStamp, TreeSize};
-use jurat_pbft::{Decision, EpochLink, Input, Now, Recipient, Replica, ReplicaId, Sequence};
+use jurat_pbft::{Decision, EpochLink, Input, Message, Now, Recipient, Replica, ReplicaId, Sequence};
 use jurat_trust::{Registry, internal::Standing as StandingRecord};
 
 use super::{
@@ -182,6 +185,9 @@ pub struct Core<L> {
     /// Leaf hash of the waiting change whose new nodes are catching up.
     learner: Option<Digest>,
     growth: growth::Growth,
+    known_steps: known_steps::KnownSteps,
+    /// The confirmation of the current epoch's batches, if old keys could forge their proofs.
+    confirmation: Option<confirmation::Confirmation>,
     clocks: Clocks,
     /// Time at which each member was last heard.
     heard: BTreeMap<ReplicaId, u64>,
@@ -253,6 +259,8 @@ impl<L: Ledger> Core<L> {
             overtaken: BTreeMap::new(),
             learner: None,
             growth: growth::Growth::default(),
+            known_steps: known_steps::KnownSteps::default(),
+            confirmation: None,
             clocks: Clocks::default(),
             heard: BTreeMap::new(),
             versions: BTreeMap::new(),
@@ -292,6 +300,7 @@ impl<L: Ledger> Core<L> {
         self.offer(held);
         self.review_displaced();
         self.execute_decisions(EXECUTED_AT_ONCE);
+        self.pursue_confirmation();
         self.reconsider();
         self.send_fetches();
         self.offer_changes();
@@ -366,12 +375,14 @@ impl<L: Ledger> Core<L> {
 
     fn on_frame(&mut self, from: ReplicaId, frame: Frame) {
         self.heard.insert(from, self.now.elapsed);
-        if self.is_from_doubted_founder(from, &frame) {
-            return;
-        }
         self.refresh.hear(from, &frame);
         match frame {
             Frame::Clock(wall) => self.on_clock(from, wall),
+            Frame::Consensus(Message::Decided(batch, proof)) => {
+                if !self.take_as_report(from, &proof) {
+                    self.consensus(Input::Message(from, Message::Decided(batch, proof)));
+                }
+            }
             Frame::Consensus(message) => {
                 self.roll.hear(from, &message);
                 self.consensus(Input::Message(from, message));

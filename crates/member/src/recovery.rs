@@ -340,13 +340,23 @@ impl<L: Ledger> Core<L> {
         // A removed member returns to its last epoch.
         let is_mine = |council: &&jurat_pbft::Council| council.id_of(&vote.verifying_key()).is_some();
         let council = history.chain().councils().rfind(is_mine).unwrap_or(history.council()).clone();
-        let Replay { entries, promises, marks, incarnation, roster, overtaken, companions, erasures } =
-            journal;
+        let Replay {
+            entries,
+            promises,
+            marks,
+            incarnation,
+            roster,
+            overtaken,
+            companions,
+            erasures,
+            early_links,
+        } = journal;
         let registry = registry.map_or_else(|| history.genesis().registry(), Ok)?;
         let journaled: BTreeSet<Sequence> = promises.iter().filter_map(decided_sequence).collect();
         let mut replica =
             Replica::follow_with(limits.consensus, council, vote, executed, promises, companions);
         replica.limit_proposals();
+        replica.require_confirmations();
         let (size, root) = ledger.head();
         replica.allow_extra_checkpoints((!is_ending).then(|| state_digest(size, &root, &registry.digest())));
         let ready = replica.take_ready();
@@ -371,6 +381,7 @@ impl<L: Ledger> Core<L> {
         core.review_pool();
         core.apply_ready(ready);
         core.execute_decisions(usize::MAX);
+        core.recall_links(early_links);
         if let Some(halt) = core.effects.halt.take() {
             return Err(halt.into());
         }
@@ -482,6 +493,7 @@ impl<L: Ledger> Core<L> {
         records.extend(self.overtaken.values().map(Overtaken::to_record));
         records.extend(self.companions_record());
         records.extend(self.solo_erasure_records());
+        records.extend(self.early_link_records());
         records
     }
 }

@@ -4,6 +4,7 @@ mod allowance;
 mod catching_up;
 mod checkpointing;
 mod complaints;
+mod ended_epoch;
 mod epochs;
 mod extra_checkpoints;
 mod fetching;
@@ -37,6 +38,7 @@ use crate::{
 };
 
 use catching_up::Lag;
+use ended_epoch::Hindsight;
 use epochs::EpochEnds;
 pub use epochs::MAX_LINKS_AHEAD;
 use extra_checkpoints::ExtraCheckpoints;
@@ -304,6 +306,7 @@ pub struct Replica {
     early: BTreeMap<ReplicaId, VecDeque<Message>>,
 
     epoch: EpochEnds,
+    hindsight: Hindsight,
     lag: Lag,
     peers: Peers,
     next_status: u64,
@@ -370,6 +373,7 @@ impl Replica {
             new_view: None,
             early: BTreeMap::new(),
             epoch: EpochEnds::default(),
+            hindsight: Hindsight::default(),
             lag: Lag::default(),
             peers: Peers::new(&config),
             next_status: 0,
@@ -411,7 +415,7 @@ impl Replica {
         self.propose();
         // A single member decides its own proposals immediately, as does one whose vote completes a quorum.
         self.deliver();
-        if !self.is_held {
+        if !self.is_held && !self.is_epoch_over() {
             self.sign_extra_checkpoint();
             self.watch_progress();
             self.follow_complaints();
@@ -459,8 +463,9 @@ impl Replica {
         // before it joins.
         let asks = matches!(message, Message::Status(_) | Message::FetchDecided(..));
         // A replica that is not yet a member must accept messages from councils that it does not know yet.
-        // Their content proves itself.
-        let heard = self.council.contains(from)
+        // Their content proves itself, and so does a link from any node.
+        let heard = self.is_peer(from)
+            || matches!(message, Message::Epoch(_))
             || (asks && (self.council.knew(from) || self.council.may_seat(from)))
             || self.is_following();
         if from == self.voter.id || !heard {
@@ -473,7 +478,7 @@ impl Replica {
             message,
             Message::Status(_) | Message::Epoch(_) | Message::Decided(..) | Message::Batch(..)
         );
-        if self.is_following() && !leads_on {
+        if (self.is_following() && !leads_on) || self.is_outdated(&message) {
             return self.refuse(Refusal::NotNeeded);
         }
         match message {

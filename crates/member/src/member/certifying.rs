@@ -2,7 +2,7 @@
 
 use jurat_crypto::Digest;
 use jurat_log::{BatchStamp, Checkpoint, Note, TreeSize};
-use jurat_pbft::{Recipient, ReplicaId, Sequence};
+use jurat_pbft::{EpochLink, Recipient, ReplicaId, Sequence};
 use jurat_trust::RulesVersion;
 
 use super::{Core, Standing, refresh::is_old};
@@ -34,13 +34,20 @@ impl<L: Ledger> Core<L> {
     }
 
     fn sign(&mut self, checkpoint: Checkpoint) -> Result<(), Halt> {
+        // Only the last batch of the epoch shows that this log leads to the step.
+        let stamp = BatchStamp::of(&checkpoint).ok().flatten();
+        let is_last = |link: &EpochLink| stamp.is_some_and(|stamp| stamp.sequence == link.sequence().0);
+        if self.replica.closing_link().is_some_and(|link| !is_last(link)) {
+            return Ok(());
+        }
+
         let now = self.now.wall.0 / 1000;
         let Some(time) = self.cosigning.may_sign(checkpoint.size(), *checkpoint.root(), now)? else {
             return Ok(());
         };
 
         // A member that catches up must not date the past: f liars would complete a fresh "as of" for it.
-        let is_late = is_old(BatchStamp::of(&checkpoint).ok().flatten(), time.min(now));
+        let is_late = is_old(stamp, time.min(now));
         if is_late && checkpoint.size() < self.ledger.head().0 {
             return Ok(());
         }
@@ -87,7 +94,7 @@ impl<L: Ledger> Core<L> {
     /// The date may be used once the records of the next [`take_effects`](Self::take_effects) are durable.
     pub fn date_again(&mut self, size: TreeSize, root: Digest, now: u64) -> Option<u64> {
         let is_latest = !is_old(self.stamp, now) || self.is_up_to_date();
-        if self.ledger.head() != (size, root) || !is_latest || !self.may_date() {
+        if self.ledger.head() != (size, root) || !is_latest || !self.may_date() || self.is_behind_step() {
             return None;
         }
         let (time, record) = self.cosigning.date_again(size, root, now)?;
@@ -163,8 +170,8 @@ impl<L: Ledger> Core<L> {
         }
         let certified = Note::parse(note.as_bytes()).ok().and_then(|note| self.cosigning.certified_by(&note));
         match certified {
-            Some((size, note)) => self.settle(size, &note),
-            None => self.counters.bad_checkpoints += 1,
+            Some((size, note)) if !self.is_backdated(&note) => self.settle(size, &note),
+            _ => self.counters.bad_checkpoints += 1,
         }
     }
 }

@@ -132,7 +132,6 @@ impl<L: Ledger> Core<L> {
         self.links.pop_front();
         self.history = Arc::new(history);
         self.electorate = self.electorate_of(self.history.council().epoch().0)?;
-        self.check_expected_growth()?;
         self.effects.council = Some(self.history.clone());
         Ok(())
     }

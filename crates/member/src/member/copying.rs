@@ -44,8 +44,10 @@ impl<L: Ledger> Core<L> {
     /// Returns the sequence that this node has to reach, as far as it knows, or `None` while it is current.
     #[doc(hidden)]
     pub fn goal(&self) -> Option<Sequence> {
-        (!self.is_current)
-            .then(|| self.replica.reached().max(self.reported_by_quorum().unwrap_or(Sequence(0))))
+        (!self.is_current).then(|| {
+            let reported = self.replica.reached().max(self.reported_by_quorum().unwrap_or(Sequence(0)));
+            reported.max(self.present_council().base())
+        })
     }
 
     /// A node is current from the moment at which it has all that a quorum reports, until it has to fetch decisions or
@@ -83,7 +85,7 @@ impl<L: Ledger> Core<L> {
 
     /// Notes the first moment at which this node has all that its neighbours have reported.
     pub(super) fn note_progress(&mut self) {
-        if self.has_caught_up {
+        if self.has_caught_up || self.is_behind_step() {
             return;
         }
         let reported: Vec<_> =
@@ -226,6 +228,11 @@ impl<L: Ledger> Core<L> {
     }
 
     pub(super) fn on_batches(&mut self, from: ReplicaId, batches: Vec<DecidedBatch>) {
+        for (decided, _) in batches.iter().zip(0..self.limits.consensus.window) {
+            self.note_report(from, &decided.proof);
+        }
+        let Some(batches) = self.take_for_rehearsal(from, batches) else { return };
+
         let first = batches.first().map(|decided| decided.proof.sequence);
         if first.is_some() {
             self.pace.note_answer(from, self.now.elapsed);
@@ -233,26 +240,29 @@ impl<L: Ledger> Core<L> {
         } else {
             self.pace.forget(from);
         }
-        // One frame must not keep this member busy for seconds. No honest answer has more batches or entries.
-        for (DecidedBatch { batch, proof, mut entries }, _) in
-            batches.into_iter().zip(0..self.limits.consensus.window)
-        {
-            entries.truncate(self.limits.consensus.max_batch_requests.max(batch.requests.len()));
-            let sequence = proof.sequence;
-            let Some(proven) = self.replica.prove(self.now, from, batch, proof) else { continue };
-            self.note_pooled(sequence, &proven.batch().requests);
-            let mut named: BTreeSet<&RequestDigest> = proven.batch().requests.iter().collect();
-            // Parsing costs far more than hashing, so repeated entries are skipped first.
-            let is_needed = |(leaf, _): &(Digest, EntryBytes)| {
-                named.remove(&RequestDigest(*leaf)) && self.pool.get(leaf).is_none()
-            };
-            let needed =
-                jurat_log::leaf_hashes(&entries).into_iter().zip(entries).filter(is_needed).collect();
-            self.pace.note_supply(self.now.elapsed);
-            let held = self.hold_decided(needed).requests;
-            let requests = held.into_iter().map(|(_, request, size)| (request, size)).collect();
-            self.consensus(Input::Proven(proven, requests));
+        // One frame must not keep this member busy for seconds. No honest answer has more batches.
+        for (decided, _) in batches.into_iter().zip(0..self.limits.consensus.window) {
+            self.take_batch(from, decided);
         }
         self.consensus(Input::Answered(from, first));
+    }
+
+    /// Passes a copied batch to the replica with its entries, if it is proven and needed.
+    pub(super) fn take_batch(&mut self, from: ReplicaId, decided: DecidedBatch) {
+        let DecidedBatch { batch, proof, mut entries } = decided;
+        entries.truncate(self.limits.consensus.max_batch_requests.max(batch.requests.len()));
+        let sequence = proof.sequence;
+        let Some(proven) = self.replica.prove(self.now, from, batch, proof) else { return };
+        self.note_pooled(sequence, &proven.batch().requests);
+        let mut named: BTreeSet<&RequestDigest> = proven.batch().requests.iter().collect();
+        // Parsing costs far more than hashing, so repeated entries are skipped first.
+        let is_needed = |(leaf, _): &(Digest, EntryBytes)| {
+            named.remove(&RequestDigest(*leaf)) && self.pool.get(leaf).is_none()
+        };
+        let needed = jurat_log::leaf_hashes(&entries).into_iter().zip(entries).filter(is_needed).collect();
+        self.pace.note_supply(self.now.elapsed);
+        let held = self.hold_decided(needed).requests;
+        let requests = held.into_iter().map(|(_, request, size)| (request, size)).collect();
+        self.consensus(Input::Proven(proven, requests));
     }
 }

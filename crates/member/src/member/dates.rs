@@ -10,7 +10,7 @@ use std::{
     collections::{BTreeMap, BTreeSet},
 };
 
-use jurat_log::{BatchStamp, Checkpoint, Cosignature, Note, TreeSize};
+use jurat_log::{BatchStamp, Checkpoint, Cosignature, LeafIndex, Note, TreeSize};
 use jurat_pbft::{Epoch, Recipient, ReplicaId};
 use serde::{Deserialize, Serialize};
 
@@ -291,6 +291,9 @@ impl<L: Ledger> Core<L> {
             return None;
         }
         let note = self.electorate_for(self.history.epoch_of(&checkpoint).ok()?.0).ok()?.certified(&note)?;
+        if self.is_backdated(&note) {
+            return None;
+        }
 
         let (new, stored) = (self.date_of(&note)?, self.stored_date(size.value())?);
         // With other signers and their clocks, a batch's own checkpoint may be dated just after the next one.
@@ -302,6 +305,20 @@ impl<L: Ledger> Core<L> {
             }
         }
         Some(new.size)
+    }
+
+    /// Returns true if old keys may have given a certified checkpoint of this log a date before its entries. A quorum of
+    /// them can sign any stamp, and f + 1 of them can date a true one.
+    pub(super) fn is_backdated(&self, note: &Note) -> bool {
+        let Some(Dated { size, stamp, proven }) = self.date_of(note) else { return false };
+        if !self.is_exposed(Epoch(stamp.epoch)) {
+            return false;
+        }
+        let last = size.checked_sub(1).and_then(|last| LeafIndex::new(last).ok());
+        let ordered = last.and_then(|last| self.ledger.time_of(last)).unwrap_or(stamp.time);
+        // An honest clock may be behind the batch, and a date has whole seconds.
+        let earliest = ordered.0.saturating_sub(self.limits.max_behind_log()) / 1000;
+        stamp.time < ordered || proven < earliest
     }
 
     /// Returns the first stored checkpoint of at least this size. The ledger reports its own faults.

@@ -3,7 +3,7 @@
 //! Every survivor first journals their [`Roster`], so every quorum includes all survivors. `docs/architecture.md`,
 //! "Disasters", has the argument.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use jurat_council::internal::voting_key;
 use jurat_pbft::{
@@ -135,6 +135,16 @@ impl<L: Ledger> Core<L> {
     #[doc(hidden)]
     pub fn accepted_roster(&self) -> Option<&Roster> {
         self.rosters.journaled.as_ref().filter(|roster| roster.epoch == self.history.epoch())
+    }
+
+    /// Returns true if these are all the present members that this node's operator has not declared lost. The recovery
+    /// from a disaster assumes that they are honest, and there may be only one.
+    pub(super) fn are_all_survivors(&self, members: &BTreeSet<ReplicaId>) -> bool {
+        let Some(life) = self.rejoin.incarnation().filter(|_| self.awaits_survivors()) else { return false };
+        let seat = |id| self.given_history().and_then(|given| given.seat(id)).or(self.history.seat(id));
+        let is_lost = |id: &ReplicaId| seat(*id).is_some_and(|seat| life.lost.contains(&seat.member.name));
+        let mut survivors = self.present_council().members().filter(|id| !is_lost(id)).peekable();
+        survivors.peek().is_some() && survivors.all(|id| members.contains(&id))
     }
 
     /// Returns true if the other members can order this one's request.

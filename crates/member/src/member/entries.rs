@@ -265,9 +265,10 @@ impl<L: Ledger> Core<L> {
         self.replica.is_changing_view() && self.replica.primary() == self.replica.id()
     }
 
-    /// Returns true if this node fetches decisions, and not just because a liar claims to have some.
+    /// Returns true if this node lacks decisions, and not just because a liar claims to have some.
     pub(super) fn is_catching_up(&self) -> bool {
-        self.replica.is_behind()
-            && (self.replica.is_following() || self.replica.reached() > self.replica.executed())
+        let is_surely_behind =
+            self.replica.is_following() || self.replica.reached() > self.replica.executed();
+        self.is_behind_step() || (self.replica.is_behind() && is_surely_behind)
     }
 }

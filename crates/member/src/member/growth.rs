@@ -12,8 +12,8 @@ use serde::{Deserialize, Serialize};
 
 use super::{Core, Standing};
 use crate::{
-    CheckedEntry, CouncilChange, CouncilHistory, EntryBytes, EpochStep, Event, Frame, Halt, Ledger,
-    LedgerError, Record, Sealed, StepError,
+    CheckedEntry, CouncilChange, CouncilHistory, EntryBytes, Event, Frame, Ledger, LedgerError, Record,
+    Sealed,
     internal::{Extension, ExtensionKind},
     record::Labelled,
     validation::find_forgery,
@@ -60,8 +60,6 @@ pub(super) struct Growth {
     called_off: Option<UnixMillis>,
     /// The last report of each newcomer on its present link.
     pub(super) reports: BTreeMap<ReplicaId, Copied>,
-    /// The growth in the history that this node was given, with the id of its first newcomer.
-    expected: Option<(EpochStep, ReplicaId)>,
     /// The decisions that a sole operator has claimed for erased entries, by their leaf hashes.
     erasures: Vec<Digest>,
 }
@@ -110,43 +108,6 @@ impl<L: Ledger> Core<L> {
 
 /// The newcomers' side.
 impl<L: Ledger> Core<L> {
-    /// Tells a node how the log has grown, by a history that its operator trusts. Call this after each start.
-    #[doc(hidden)]
-    pub fn expect_history(&mut self, given: &CouncilHistory) {
-        let Some(step) = given.growth() else { return };
-        let Some(first) = given.seats().find(|seat| seat.joined > step.change.epoch()) else { return };
-        // The replica can then verify all links before it reaches them.
-        if self.replica.companions().is_empty() {
-            self.note_companions(&step.change);
-        }
-        self.growth.expected = Some((step.clone(), first.id));
-        if let Err(halt) = self.check_expected_growth() {
-            self.halt(halt);
-        }
-    }
-
-    /// Fails if this node has copied another solo log than the one that the council took over.
-    pub(super) fn check_expected_growth(&self) -> Result<(), Halt> {
-        let Some((expected, _)) = &self.growth.expected else { return Ok(()) };
-        let own = self.history.steps().iter().find(|step| step.change.epoch() == expected.change.epoch());
-        match own {
-            Some(own) if own.link.certificate.checkpoint != expected.link.certificate.checkpoint => {
-                Err(Halt::Step { sequence: own.link.sequence(), error: Box::new(StepError::State(own.size)) })
-            }
-            _ => Ok(()),
-        }
-    }
-
-    /// Returns true for a frame in which a former sole operator could prove a false past by its own signature. The
-    /// other members have the true one. After a disaster, though, the founder may be the only survivor.
-    pub(super) fn is_from_doubted_founder(&self, from: ReplicaId, frame: &Frame) -> bool {
-        let is_founder = self.growth.expected.as_ref().is_some_and(|(_, first)| from < *first);
-        is_founder
-            && matches!(frame, Frame::Consensus(_) | Frame::Batches(_))
-            && self.copies_solo_log()
-            && !self.awaits_survivors()
-    }
-
     fn copies_solo_log(&self) -> bool {
         self.replica.is_following() && self.replica.council().size() == 1
     }
@@ -164,17 +125,19 @@ impl<L: Ledger> Core<L> {
         })
     }
 
-    /// Returns false if another node's history has another growth than this node was told of. A newcomer that was told
-    /// of none believes none, since the founder can sign one with keys of its own.
-    pub(super) fn has_expected_growth(&self, other: &CouncilHistory) -> bool {
-        let state = |step: &EpochStep| step.link.certificate.checkpoint;
-        let expected = self.growth.expected.as_ref().map(|(step, _)| state(step));
-        other.growth().map(state) == expected || (expected.is_none() && !self.copies_solo_log())
+    fn is_told_of_growth(&self) -> bool {
+        self.given_history().is_some_and(|given| given.growth().is_some())
+    }
+
+    /// Returns true if a history has a growth that only the founder vouches for. It can sign one with keys of its own, so
+    /// a newcomer that was told of none believes none.
+    pub(super) fn has_doubtful_growth(&self, other: &CouncilHistory) -> bool {
+        other.growth().is_some() && self.copies_solo_log() && !self.is_told_of_growth()
     }
 
     /// Journals the decisions behind stand-ins, if only a sole operator's checkpoint has proven them.
     pub(super) fn note_solo_erasures(&mut self, erased: &[(Digest, EntryBytes)]) {
-        if self.copies_solo_log() && self.growth.expected.is_none() {
+        if self.copies_solo_log() && !self.is_told_of_growth() {
             let decisions = erased.iter().filter_map(|(_, item)| Redaction::decode(&item.0)?.proving_leaf());
             let claimed = ClaimedErasures(decisions.map(|(_, leaf)| leaf).collect());
             self.effects.records.push(claimed.labelled());

@@ -8,9 +8,9 @@ use crate::{ClockTrouble, Frame, Halt, Ledger};
 impl<L: Ledger> Core<L> {
     pub(super) fn on_clock(&mut self, member: ReplicaId, wall: u64) {
         let offset = i64::try_from(i128::from(wall) - i128::from(self.now.wall.0)).unwrap_or(i64::MAX);
-        if self.replica.council().contains(member) {
+        if self.present_council().contains(member) {
             self.clocks.hear(member, offset, self.max_clock_offset(), self.now);
-            self.clocks.compare(self.max_clock_offset(), self.replica.council().max_faulty(), self.now);
+            self.clocks.compare(self.max_clock_offset(), self.present_council().max_faulty(), self.now);
         }
     }
 
@@ -26,8 +26,8 @@ impl<L: Ledger> Core<L> {
     /// Stops the member if more members than can be faulty report that this machine's clock is wrong.
     fn compare_clocks(&mut self) {
         // Former members keep their links, but must not count among the current ones.
-        self.clocks.retain(|member| self.replica.council().contains(member));
-        let (limit, max_faulty) = (self.max_clock_offset(), self.replica.council().max_faulty());
+        self.clocks.retain(|member| self.replica.newest_council().contains(member));
+        let (limit, max_faulty) = (self.max_clock_offset(), self.present_council().max_faulty());
         let now = self.now.elapsed;
         if self.clocks.is_past_patience(limit, max_faulty, now)
             && let Some((offset, members)) = self.clocks.verdict(limit, max_faulty, now)
@@ -39,7 +39,7 @@ impl<L: Ledger> Core<L> {
     /// Returns the problem with this machine's clock, if there is one.
     #[must_use]
     pub fn clock_trouble(&self) -> Option<ClockTrouble> {
-        let (limit, max_faulty) = (self.max_clock_offset(), self.replica.council().max_faulty());
+        let (limit, max_faulty) = (self.max_clock_offset(), self.present_council().max_faulty());
         if let Some((offset, members)) = self.clocks.verdict(limit, max_faulty, self.now.elapsed) {
             return Some(ClockTrouble::OffMembers { offset, members });
         }

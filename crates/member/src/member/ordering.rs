@@ -45,6 +45,7 @@ impl<L: Ledger> Core<L> {
         if let Err(halt) = self.on_links(links) {
             return self.halt(halt);
         }
+        self.journal_early_links();
         for range in serve {
             // The proofs may contain votes of this member that are not durable yet.
             let answer = |message| Sealed::Send(Recipient::One(range.to), Frame::Consensus(message));
@@ -161,6 +162,8 @@ impl<L: Ledger> Core<L> {
         self.unstored.insert(sequence, executed);
         self.effects.refused.extend(refused);
         let registry = self.registry.digest();
+        let state = state_digest(appended.size, &appended.root, &registry);
+        self.check_known_end(sequence, state)?;
         if !leaves.is_empty() {
             let stamp =
                 BatchStamp { epoch: self.history.council().epoch().0, sequence: sequence.0, time, registry };
@@ -171,7 +174,6 @@ impl<L: Ledger> Core<L> {
             self.cosign(appended.size, appended.root, stamp)?;
             self.effects.executed.push((leaves, appended.size));
         }
-        let state = state_digest(appended.size, &appended.root, &registry);
         let change = change.map(|(change, authorised)| {
             self.note_ending(sequence, &change, appended.size, appended.root);
             self.void_changes();

@@ -59,6 +59,7 @@ impl<L: Ledger> Core<L> {
         };
         let council = self.replica.council();
         self.standing() == Standing::Member
+            && !self.is_behind_step()
             && council.members().filter(agrees).count() + 1 >= council.quorum()
     }
 

@@ -38,8 +38,8 @@ impl ProvenErasures {
     fn verify(self, history: &CouncilHistory) -> Option<Vec<(Digest, EntryBytes)>> {
         let note = Note::parse(&self.checkpoint.0).ok()?;
         let checkpoint = Checkpoint::parse(note.text()).ok()?;
-        // A former sole operator can sign any root, except at the size that the step has fixed.
-        if history.growth().is_some_and(|step| checkpoint.size() < step.size) {
+        // The keys of an ended epoch can sign any root, except at the size that its step has fixed.
+        if history.steps().last().is_some_and(|step| checkpoint.size() < step.size) {
             return None;
         }
         history.policy_of(history.epoch_of(&checkpoint).ok()?).ok()??.check(&note).ok()?;
@@ -113,14 +113,14 @@ impl<L: Ledger> Core<L> {
         }
     }
 
-    /// Verifies another node's history, unless it was the last one. It may not end before this node's own, since former
-    /// members could then sign for later sizes.
+    /// Verifies another node's history, unless it was the last one. It must have all steps that this node knows of,
+    /// since former members could otherwise sign for later sizes.
     fn verified_history(&mut self, steps: &[u8]) -> Option<Arc<CouncilHistory>> {
         if self.later_history.as_ref().is_none_or(|known| known.encode() != steps) {
             self.later_history = Some(Arc::new(CouncilHistory::decode(self.genesis().clone(), steps).ok()?));
         }
         self.later_history
             .clone()
-            .filter(|later| later.continues(&self.history) && self.has_expected_growth(later))
+            .filter(|later| self.has_known_steps(later) && !self.has_doubtful_growth(later))
     }
 }

@@ -3,13 +3,16 @@
 use std::collections::BTreeMap;
 
 use jurat_crypto::{Digest, SigningKey, VerifyingKey};
-use jurat_pbft::{Record as Promise, Sequence, internal::Roster};
+use jurat_pbft::{EpochLink, Record as Promise, Sequence, internal::Roster};
 
 use crate::{
     CouncilChange, CouncilHistory, EntryBytes, Keys, Record, RecoverError,
     incarnation::Incarnation,
     internal::Renewal,
-    member::growth::{ClaimedErasures, Companions},
+    member::{
+        growth::{ClaimedErasures, Companions},
+        known_steps::EarlyLink,
+    },
     record::Labelled as _,
 };
 
@@ -31,6 +34,8 @@ pub(super) struct Replay {
     pub(super) companions: Vec<VerifyingKey>,
     /// The decisions that a sole operator has claimed for erased entries.
     pub(super) erasures: Vec<Digest>,
+    /// The links that arrived before the last batches of their epochs.
+    pub(super) early_links: Vec<EpochLink>,
 }
 
 impl FromIterator<Record> for Replay {
@@ -46,6 +51,9 @@ impl FromIterator<Record> for Replay {
                 _ if let Some(Companions(keys)) = Companions::of_record(&record) => replay.companions = keys,
                 _ if let Some(ClaimedErasures(leaves)) = ClaimedErasures::of_record(&record) => {
                     replay.erasures.extend(leaves);
+                }
+                _ if let Some(EarlyLink(link)) = EarlyLink::of_record(&record) => {
+                    replay.early_links.push(link);
                 }
                 _ if let Some(renewal) = Renewal::of_record(&record) => {
                     replay.overtaken.extend(renewal.change());

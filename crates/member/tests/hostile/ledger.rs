@@ -3,7 +3,7 @@
 use std::{cell::RefCell, collections::BTreeMap};
 
 use jurat_crypto::Digest;
-use jurat_log::{Entry, LeafIndex, SearchTerm, SubjectRoot, Tree, TreeSize, UnixMillis};
+use jurat_log::{Entry, InclusionProof, LeafIndex, SearchTerm, SubjectRoot, Tree, TreeSize, UnixMillis};
 use jurat_member::{Appended, CheckedEntry, EntryBytes, Ledger, LedgerError};
 use jurat_trust::{KeyBytes, OrderedTime, SignedOperation, internal::Notice};
 
@@ -12,6 +12,8 @@ pub(crate) struct MemoryLedger {
     tree: Tree,
     entries: BTreeMap<Digest, (LeafIndex, EntryBytes)>,
     records: Vec<Vec<u8>>,
+    /// Each entry with the time of its batch, by index.
+    items: BTreeMap<LeafIndex, (EntryBytes, UnixMillis)>,
     /// The last entry about each subject.
     latest: BTreeMap<Digest, EntryBytes>,
     /// The number of times that each subject's last entry was read.
@@ -30,6 +32,7 @@ impl MemoryLedger {
             tree: Tree::new(),
             entries,
             records: Vec::new(),
+            items: BTreeMap::new(),
             latest: BTreeMap::new(),
             reads: RefCell::default(),
             notes,
@@ -71,6 +74,21 @@ impl Ledger for MemoryLedger {
         Ok(self.latest.get(subject).cloned())
     }
 
+    fn item(&self, index: LeafIndex) -> Result<EntryBytes, LedgerError> {
+        self.items
+            .get(&index)
+            .map(|(item, _)| item.clone())
+            .ok_or_else(|| LedgerError("no such entry".into()))
+    }
+
+    fn time_of(&self, index: LeafIndex) -> Option<UnixMillis> {
+        self.items.get(&index).map(|(_, time)| *time)
+    }
+
+    fn inclusion_proof(&self, index: LeafIndex, size: TreeSize) -> Option<InclusionProof> {
+        InclusionProof::generate(&self.tree, index, size).ok()
+    }
+
     fn finds_revocations(&self) -> bool {
         self.finds_revocations
     }
@@ -91,7 +109,7 @@ impl Ledger for MemoryLedger {
     fn append(
         &mut self,
         sequence: u64,
-        _: UnixMillis,
+        time: UnixMillis,
         record: Vec<u8>,
         entries: Vec<CheckedEntry>,
     ) -> Result<Appended, LedgerError> {
@@ -104,6 +122,7 @@ impl Ledger for MemoryLedger {
                 }
             }
             let index = LeafIndex::new(self.tree.size().value()).unwrap();
+            self.items.insert(index, (bytes.clone(), time));
             assert!(self.entries.insert(leaf, (index, bytes)).is_none(), "logged twice");
             self.tree.append(leaf);
         }

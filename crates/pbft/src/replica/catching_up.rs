@@ -23,7 +23,7 @@ pub(super) struct Lag {
     /// Certificate for a state that this replica has not reached. It is by the current epoch's council, or by
     /// the one that `links` lead to.
     pub(super) ahead: Option<CheckpointCertificate>,
-    /// Verified links from the current epoch on, each with its next council; at most
+    /// Verified links from the current epoch on, each with its next council. Other members can add them up to
     /// [`MAX_LINKS_AHEAD`](super::MAX_LINKS_AHEAD).
     pub(super) links: Vec<(EpochLink, Council)>,
     /// Requests for decisions, while other members are ahead.
@@ -81,6 +81,7 @@ impl Replica {
         }
         let busy = self.is_changing_view()
             || self.is_ending_epoch()
+            || self.is_epoch_over()
             || !self.requests.is_empty()
             || self.members_ahead().next().is_some()
             || self.slots.range(self.delivered.next()..).next().is_some();
@@ -145,6 +146,9 @@ impl Replica {
         }
         if status.epoch > epoch {
             return;
+        }
+        if self.is_epoch_over() {
+            return self.pass_links_on(from);
         }
         if status.stable < self.low()
             && let Some(certificate) = self.stable.clone()

@@ -30,7 +30,8 @@ impl Replica {
     /// ends; otherwise a faulty primary could neglect the members in turn, so that f + 1 never agree.
     pub(super) fn own_complaint(&self) -> Option<ViewChangeReason> {
         let (epoch, view, reason) = self.progress.complaint?;
-        ((epoch, view) == (self.council.epoch(), self.view) && !self.is_retired()).then_some(reason)
+        let is_current = (epoch, view) == (self.council.epoch(), self.view);
+        (is_current && !self.is_retired() && !self.is_epoch_over()).then_some(reason)
     }
 
     /// Sends this replica's complaint, if it has one. Receivers don't journal complaints, and forget them when

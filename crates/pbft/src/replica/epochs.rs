@@ -99,13 +99,14 @@ impl Replica {
         self.ready.links.push(link.clone());
         self.checkpoints.clear();
         self.states.clear();
+        self.hindsight.confirmed.clear();
         self.view_changes.clear();
         self.early.clear();
         self.peers.welcomed.clear();
         self.peers.complainers.clear();
         self.progress.stop();
         if let Some(fetching) = &mut self.lag.fetching {
-            fetching.begin_epoch();
+            fetching.forget_requests();
         }
         if self.lag.links.first().is_some_and(|(ahead, _)| ahead.sequence() <= base) {
             self.lag.links.remove(0);
@@ -157,7 +158,7 @@ impl Replica {
 
     /// Returns true if this replica needs links beyond `furthest`. A member needs them only up to the end of
     /// its own membership, which has not yet begun for a replica that is not yet a member.
-    fn goes_beyond(&self, furthest: &Council) -> bool {
+    pub(super) fn goes_beyond(&self, furthest: &Council) -> bool {
         let key = self.voter.verifying_key();
         let begins = |council: &Council| council.id_of(&key).is_some();
         let is_to_begin = self.is_following() && !self.lag.links.iter().any(|(_, next)| begins(next));
@@ -181,13 +182,34 @@ impl Replica {
             }
             Err(_) => return self.refuse_certificate(link.certificate.signatures.len()),
         };
+        self.add_link(link, next);
+    }
+
+    /// Stores the next verified link, and follows it if this replica has executed its last batch.
+    pub(super) fn add_link(&mut self, link: EpochLink, next: Council) {
         let certificate = link.certificate.clone();
         if self.lag.ahead.as_ref().is_some_and(|ahead| ahead.sequence() <= link.sequence()) {
             self.lag.ahead = None;
         }
+        let was_credulous = !self.needs_confirmations();
         self.lag.links.push((link, next));
-        if self.lag.links.len() == 1 && certificate.sequence() <= self.executed {
-            self.adopt(certificate);
+        if self.lag.links.len() == 1 {
+            // The others answer a status with their progress, without which this replica can't ask for the last batches.
+            self.next_status = self.now.elapsed;
+            self.progress.stop();
+            let ends_elsewhere = self.last_of_epoch() != Some(certificate.sequence());
+            if ends_elsewhere || certificate.sequence() <= self.low() {
+                self.ready.halt = Some(Halt::EpochEnd(certificate.sequence()));
+            } else if certificate.sequence() <= self.executed {
+                self.adopt(certificate);
+            }
+        }
+        // The answers to open requests would be refused, and their senders blamed for that.
+        if was_credulous
+            && self.needs_confirmations()
+            && let Some(fetching) = &mut self.lag.fetching
+        {
+            fetching.forget_requests();
         }
     }
 }

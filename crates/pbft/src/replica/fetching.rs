@@ -110,8 +110,8 @@ impl Fetching {
         self.asked.iter().find(|(_, asked)| covers(asked)).map(|(member, _)| *member)
     }
 
-    /// Forgets all requests, because their epoch has ended.
-    pub(super) fn begin_epoch(&mut self) {
+    /// Forgets all requests without blaming anybody.
+    pub(super) fn forget_requests(&mut self) {
         self.asked.clear();
     }
 
@@ -170,7 +170,7 @@ impl Replica {
         self.peers
             .connected
             .iter()
-            .filter(|id| self.council.contains(**id) || self.is_following())
+            .filter(|id| self.is_peer(**id) || self.is_following())
             .map(move |id| (*id, executed(id)))
             .filter(|(_, executed)| *executed > self.delivered)
     }
@@ -248,6 +248,9 @@ impl Replica {
         // Decisions of the next epoch would be dropped, or requested again when that begins.
         if let Some((link, _)) = self.lag.links.first() {
             high = high.min(link.sequence());
+        }
+        if self.needs_confirmations() {
+            high = high.min(self.confirmed());
         }
         let mut free: Vec<(u64, ReplicaId, Sequence)> = ahead
             .iter()

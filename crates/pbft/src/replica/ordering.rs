@@ -47,7 +47,7 @@ impl Replica {
     }
 
     fn can_propose(&self) -> bool {
-        self.is_active()
+        self.may_vote()
             && self.primary() == self.voter.id
             && self.requests.unproposed() > 0
             && self.in_flight() < self.config.max_in_flight
@@ -169,7 +169,7 @@ impl Replica {
     /// Tries to accept a proposal; returns true if it was accepted now. Proposals are accepted in order,
     /// because a batch's time is checked against that of the previous batch.
     fn try_accept(&mut self, sequence: Sequence) -> bool {
-        if !self.is_active() || sequence > self.high() {
+        if !self.may_vote() || sequence > self.high() {
             return false;
         }
         let Some(slot) = self.slots.get(&sequence) else { return false };
@@ -294,6 +294,9 @@ impl Replica {
     }
 
     pub(super) fn check_prepared(&mut self, sequence: Sequence) {
+        if self.is_epoch_over() {
+            return;
+        }
         let view = self.view;
         let Some(slot) = self.slots.get_mut(&sequence) else { return };
         if !slot.needs(Phase::Prepare, view) {
@@ -480,7 +483,7 @@ impl Replica {
         let Some(waiting) = proposal.filter(|proposal| proposal.state == ProposalState::Waiting) else {
             return;
         };
-        if self.is_active() && self.last_open().is_some_and(|last| sequence <= last) {
+        if self.may_vote() && self.last_open().is_some_and(|last| sequence <= last) {
             self.lacks_bodies(sequence, waiting.vote.statement.batch);
             self.refuse_oversized(sequence);
         }

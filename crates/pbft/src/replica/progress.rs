@@ -146,8 +146,8 @@ impl Replica {
 
     /// Returns the time at which to give up on the primary, if there is one.
     pub(super) fn progress_deadline(&self) -> Option<u64> {
-        // Without links to a quorum, a call for a new view could not succeed.
-        if !self.has_quorum() {
+        // Without links to a quorum, a call for a new view could not succeed. An epoch that is over needs none.
+        if !self.has_quorum() || self.is_epoch_over() {
             return None;
         }
         // A complaint holds until the view ends.

@@ -35,7 +35,7 @@ impl Replica {
         batch: Batch,
         proof: CommitProof,
     ) -> Option<ProvenBatch> {
-        let is_heard = self.council.contains(from) || self.is_following();
+        let is_heard = self.is_peer(from) || self.is_following();
         if from == self.voter.id || !is_heard || self.mode == Mode::Retired {
             self.refuse(Refusal::BadSignature);
             return None;
@@ -61,6 +61,8 @@ impl Replica {
             Refusal::OutOfWindow
         } else if self.slots.get(&sequence).is_some_and(|slot| slot.decided_batch().is_some()) {
             Refusal::NotNeeded
+        } else if !self.is_credible(sequence, digest) {
+            Refusal::Unasked
         } else if batch.digest() != digest {
             Refusal::BadBatch
         } else if proof.verify(&self.council).is_err() {

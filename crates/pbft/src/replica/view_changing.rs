@@ -176,7 +176,7 @@ impl Replica {
 
     /// Returns the calls with which this replica, as primary, may begin the view.
     pub(super) fn valid_calls(&self) -> impl Iterator<Item = &Signed<ViewChange>> {
-        let begins = self.is_changing_view() && self.primary() == self.voter.id;
+        let begins = self.is_changing_view() && self.primary() == self.voter.id && !self.is_epoch_over();
         let is_valid = |call: &&Call| call.view() == self.view && call.certificates == Certificates::Valid;
         self.view_changes.values().filter(move |_| begins).filter(is_valid).map(|call| &call.change)
     }

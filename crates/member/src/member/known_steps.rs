@@ -1,0 +1,157 @@
+//! The steps that a node knows before it has executed them: those of the history that its operator gave it, and the links
+//! that other nodes have sent. The node never contradicts them.
+//!
+//! `docs/architecture.md`, "Ended epochs", has the argument.
+
+use jurat_pbft::{Council, Epoch, EpochLink, ReplicaId, Sequence, StateDigest};
+use serde::{Deserialize, Serialize};
+
+use super::{Core, Standing};
+use crate::{CouncilHistory, EpochStep, Halt, Ledger, Record, StepError, record::Labelled};
+
+/// The journal's record of a link that arrived before the last batch of its epoch.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct EarlyLink(pub(crate) EpochLink);
+
+impl Labelled for EarlyLink {
+    const LABEL: &[u8] = b"\xffearly link";
+}
+
+/// The sources of a node's knowledge about later epochs.
+#[derive(Debug, Default)]
+pub(super) struct KnownSteps {
+    /// The history that the operator has given this node.
+    given: Option<CouncilHistory>,
+    /// The journaled links from other nodes, in order.
+    early: Vec<EpochLink>,
+}
+
+impl KnownSteps {
+    /// Returns the last sequence of the last epoch whose end this node will still know after a restart.
+    fn durable_through(&self) -> Sequence {
+        let given = self.given.as_ref().map(|given| given.council().base());
+        given.max(self.early.last().map(EpochLink::sequence)).unwrap_or(Sequence(0))
+    }
+}
+
+impl<L: Ledger> Core<L> {
+    /// Gives a node a history that its operator trusts. The node halts if it has executed other steps. Call this after each
+    /// start.
+    #[doc(hidden)]
+    pub fn expect_history(&mut self, given: &CouncilHistory) {
+        let mut common = self.history.steps().iter().zip(given.steps());
+        if let Some((own, _)) = common.find(|(own, given)| !is_same_link(&own.link, &given.link)) {
+            let error = Box::new(StepError::State(own.size));
+            return self.halt(Halt::Step { sequence: own.link.sequence(), error });
+        }
+        self.known_steps.given = Some(given.clone());
+        self.replica.trust_chain(given.chain());
+
+        // The journal's links may continue the given ones.
+        let mut early = std::mem::take(&mut self.known_steps.early);
+        early.retain(|link| link.sequence() > given.council().base());
+        self.recall_links(early);
+    }
+
+    /// Passes the journal's early links to the replica.
+    pub(crate) fn recall_links(&mut self, links: Vec<EpochLink>) {
+        for link in &links {
+            self.replica.recall_link(link.clone());
+        }
+        self.known_steps.early = links;
+        self.apply_output();
+    }
+
+    /// Journals the links that the replica has just learned. Otherwise a restart would make it trust the old keys again.
+    pub(super) fn journal_early_links(&mut self) {
+        let durable = self.known_steps.durable_through();
+        if !self.is_behind_step() || self.replica.newest_council().base() <= durable {
+            return;
+        }
+        let base = self.history.council().base();
+        self.known_steps.early.retain(|link| link.sequence() > base);
+        for link in self.replica.links_ahead().filter(|link| link.sequence() > durable) {
+            self.effects.records.push(EarlyLink(link.clone()).labelled());
+            self.known_steps.early.push(link.clone());
+        }
+    }
+
+    /// Returns the records of the early links that this node has not reached.
+    pub(crate) fn early_link_records(&self) -> impl Iterator<Item = Record> {
+        let base = self.replica.council().base();
+        let ahead = self.known_steps.early.iter().filter(move |link| link.sequence() > base);
+        ahead.map(|link| EarlyLink(link.clone()).labelled())
+    }
+
+    /// Returns true if this node knows that its epoch has ended, and still lacks batches of that epoch.
+    #[doc(hidden)]
+    pub fn is_behind_step(&self) -> bool {
+        self.replica.closing_link().is_some()
+    }
+
+    /// Fails if an epoch's last batch has led to another state than its link names. The replica would notice that only
+    /// after this node has cosigned the state.
+    pub(super) fn check_known_end(&self, sequence: Sequence, own: StateDigest) -> Result<(), Halt> {
+        match self.replica.closing_link().map(|link| link.certificate.checkpoint) {
+            Some(end) if end.sequence == sequence && end.state != own => {
+                Err(jurat_pbft::Halt::Diverged { sequence, certified: end.state, own }.into())
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// The council whose limit on faulty members this node relies on.
+    pub(super) fn present_council(&self) -> &Council {
+        self.replica.newest_council()
+    }
+
+    /// The history that the operator has given this node.
+    pub(super) const fn given_history(&self) -> Option<&CouncilHistory> {
+        self.known_steps.given.as_ref()
+    }
+
+    /// Returns true if faulty parties may hold more than f keys of an epoch that this node has reached.
+    pub(super) fn is_exposed(&self, epoch: Epoch) -> bool {
+        let council = self.history.chain().council_of(epoch);
+        council.is_some_and(|council| council.is_exposed_under(self.present_council()))
+    }
+
+    /// Returns true if another node's history has all steps that this node knows of.
+    pub(super) fn has_known_steps(&self, other: &CouncilHistory) -> bool {
+        let has =
+            |link: &EpochLink| other.steps().iter().any(|step: &EpochStep| is_same_link(&step.link, link));
+        other.continues(&self.history)
+            && self.given_history().is_none_or(|given| other.continues(given))
+            && self.replica.links_ahead().all(has)
+    }
+}
+
+/// The window in which old keys still matter, for operators.
+impl<L: Ledger> Core<L> {
+    /// Returns the other members that may take an ended epoch for the present one. Only a member that is up to date can
+    /// tell.
+    #[doc(hidden)]
+    pub fn members_in_older_epochs(&self) -> impl Iterator<Item = ReplicaId> {
+        let council = self.replica.council();
+        let can_tell = self.standing() == Standing::Member && !self.is_behind_step();
+        let reported = |id: ReplicaId| self.replica.status_of(id).map_or(Epoch(0), |status| status.epoch);
+        council
+            .members()
+            .filter(move |id| can_tell && *id != self.replica.id() && reported(*id) < council.epoch())
+    }
+
+    /// Returns true if this node should be given the newest history. Without it, a newcomer relies on the keys of an ended
+    /// epoch, and a member can't link to those who have joined since.
+    #[doc(hidden)]
+    pub fn needs_newer_history(&self) -> bool {
+        let known = self.given_history().map_or(Epoch(0), CouncilHistory::epoch).max(self.history.epoch());
+        let reported = self.heard.keys().filter_map(|id| Some(self.replica.status_of(*id)?.epoch));
+        let is_outdated = reported.chain([self.present_council().epoch()]).any(|epoch| epoch > known);
+        is_outdated && (self.standing() == Standing::Newcomer || self.lacks_confirmation())
+    }
+}
+
+/// Returns true if two links end an epoch in the same way. Different quorums may have signed them.
+fn is_same_link(one: &EpochLink, other: &EpochLink) -> bool {
+    one.certificate.checkpoint == other.certificate.checkpoint
+}
