@@ -68,7 +68,7 @@ pub(crate) fn full(names: &[String]) -> Result<Vec<Step>, String> {
 /// Plays the simulator's scenarios that `sim` leaves out unless they are named.
 fn named_scenarios() -> Result<Vec<Step>, String> {
     let mut steps = Vec::new();
-    for scenario in ["rejoins", "erasures", "stragglers", "growth", "tricks"] {
+    for scenario in ["rejoins", "erasures", "stragglers", "growth", "old-keys", "tricks"] {
         steps.extend(sim(&["--scenario", scenario, "--seeds", "100"].map(String::from))?);
     }
     Ok(steps)

@@ -23,6 +23,7 @@ mod links;
 pub mod load;
 mod losses;
 mod mail;
+mod old_keys;
 mod operations;
 mod operators;
 mod plan;
@@ -33,6 +34,7 @@ mod scenario;
 mod schedule;
 mod seen;
 mod shrink;
+mod ticked;
 mod trace;
 mod treason;
 mod trouble;
@@ -55,6 +57,7 @@ pub fn play(plan: Plan, trace: bool) -> Outcome {
     match plan.scenario {
         Scenario::Letters => letters::play(plan, trace),
         Scenario::Growth => growth::play(plan, trace),
+        Scenario::OldKeys => old_keys::play(plan, trace),
         _ => world::World::play(plan, trace),
     }
 }

@@ -11,11 +11,27 @@ use jurat_server::OnDisk;
 use jurat_store::{DataDir, MemFs};
 
 use super::{
-    invariants::Violation, plan::Crash, plant::Tampered, process::Process, schedule::Happening, world::World,
+    invariants::Violation,
+    plan::Crash,
+    plant::Tampered,
+    process::{Process, Setting},
+    schedule::Happening,
+    world::World,
 };
 
 /// Number of batches after which the others surely have a vote that a snapshot lacks.
 const FORGOTTEN_BATCHES: u64 = 3;
+
+impl Setting {
+    /// Returns the disk that `jurat council rejoin` prepares.
+    pub(super) fn new_disk(&self, incarnation: &Incarnation) -> MemFs {
+        let disk = MemFs::new();
+        let dir = DataDir::open(Arc::new(disk.clone()), Path::new("/jurat"), self.genesis.network());
+        let mut journal = OnDisk::read(&dir.expect("an empty disk")).expect("an empty directory").journal;
+        journal.rotate([codec::encode(&incarnation.to_record()).as_slice()]).expect("a sound disk");
+        disk.after_kill()
+    }
+}
 
 impl World {
     /// Gives members the disks that `jurat council rejoin` prepares, unless an earlier loss is not mended yet.
@@ -43,16 +59,8 @@ impl World {
             } else {
                 self.seen.note("disks lost alone");
             }
-            self.replace_disk(*member, self.new_disk(&incarnation));
+            self.replace_disk(*member, self.setting.new_disk(&incarnation));
         }
-    }
-
-    fn new_disk(&self, incarnation: &Incarnation) -> MemFs {
-        let disk = MemFs::new();
-        let dir = DataDir::open(Arc::new(disk.clone()), Path::new("/jurat"), self.setting.genesis.network());
-        let mut journal = OnDisk::read(&dir.expect("an empty disk")).expect("an empty directory").journal;
-        journal.rotate([codec::encode(&incarnation.to_record()).as_slice()]).expect("a sound disk");
-        disk.after_kill()
     }
 
     pub(super) fn take_snapshot(&mut self, member: usize) {

@@ -6,17 +6,38 @@ use jurat_member::{
     CouncilChange, CouncilHistory, EntryBytes, Event, HttpUrl, MemberName, MembershipChange, Newcomer,
     PeerAddress, check_entries,
 };
-use jurat_pbft::ReplicaId;
+use jurat_pbft::{Epoch, ReplicaId};
 use rand::{SeedableRng as _, rngs::StdRng};
 
-use super::{plan::Membership, process::Setting, schedule::Happening, world::World};
+use super::{plan::Membership, process::Setting, schedule::Happening, ticked::id, world::World};
 
 /// Time that operators wait for a change before they submit it to another member, in milliseconds.
 const PATIENCE: u64 = 1_500;
 
 impl Setting {
+    /// Returns a member's request to join in an epoch.
+    pub(super) fn newcomer(&self, member: usize, epoch: Epoch) -> Newcomer {
+        self.newcomer_named(&format!("m{member}"), member, epoch)
+    }
+
+    fn newcomer_named(&self, name: &str, member: usize, epoch: Epoch) -> Newcomer {
+        let name = MemberName::new(name).expect("a name");
+        let peer = PeerAddress::new(format!("m{member}.example:1")).expect("an address");
+        let http = HttpUrl::new(format!("http://m{member}.example")).expect("a URL");
+        Newcomer::of_seed(name, peer, http, &self.seeds[member], self.genesis.network(), epoch)
+    }
+
+    /// Adds the signatures of all members to a change.
+    pub(super) fn signed(&self, mut change: CouncilChange, history: &CouncilHistory) -> CouncilChange {
+        for member in history.council().members() {
+            let key = history.voting_key(&self.seeds[usize::from(member.0)]);
+            change.sign(member, &key, self.genesis.network());
+        }
+        change
+    }
+
     /// Returns a change that ends the current epoch, signed by these members.
-    fn change(
+    pub(super) fn change(
         &self,
         history: &CouncilHistory,
         wanted: Membership,
@@ -24,12 +45,9 @@ impl Setting {
         signers: &[ReplicaId],
     ) -> CouncilChange {
         let (network, epoch) = (self.genesis.network(), history.epoch());
-        let newcomer = |member: usize| {
-            let peer = PeerAddress::new(format!("m{member}.example:1")).expect("an address");
-            let http = HttpUrl::new(format!("http://m{member}.example")).expect("a URL");
-            let name = name.map_or_else(|| format!("m{member}"), Into::into);
-            let name = MemberName::new(name).expect("a name");
-            Newcomer::of_seed(name, peer, http, &self.seeds[member], network, epoch)
+        let newcomer = |member: usize| match name {
+            Some(name) => self.newcomer_named(name, member, epoch),
+            None => self.newcomer(member, epoch),
         };
         let change = match wanted {
             Membership::Joins(joins) => MembershipChange::Add(newcomer(joins)),
@@ -50,10 +68,6 @@ impl Setting {
 /// Returns the number of changes that operators have asked for. Members rejoin by themselves.
 pub(super) fn changes_made(history: &CouncilHistory) -> usize {
     history.steps().iter().filter(|step| step.change.rejoin().is_none()).count()
-}
-
-fn id(member: usize) -> ReplicaId {
-    ReplicaId(u16::try_from(member).expect("few members"))
 }
 
 impl World {

@@ -11,6 +11,7 @@ mod fairness;
 mod growth;
 mod letters;
 mod losses;
+mod old_keys;
 mod stragglers;
 mod tricks;
 
@@ -225,7 +226,7 @@ impl Plan {
     }
 
     /// Returns the successive councils, by ids.
-    fn councils(&self) -> Vec<Vec<usize>> {
+    pub(super) fn councils(&self) -> Vec<Vec<usize>> {
         let mut councils = vec![(0..self.members).collect::<Vec<usize>>()];
         for wanted in &self.changes {
             let mut next = councils.last().cloned().unwrap_or_default();

@@ -81,6 +81,10 @@ pub enum Plant {
     Accomplice,
     /// A solo log takes every newcomer to have copied it.
     ImpatientFounder,
+    /// A node ignores the history that its operator has given it.
+    ForgottenHistory,
+    /// A node that restarts has forgotten the links that it could not follow yet.
+    ForgottenLinks,
 }
 
 /// The source of weights of [`Plant::ZeroWeights`].
@@ -107,7 +111,7 @@ impl rand::TryCryptoRng for Zeros {}
 
 impl Plant {
     /// All bugs.
-    pub const ALL: [Self; 30] = [
+    pub const ALL: [Self; 32] = [
         Self::LyingDisk,
         Self::ForgottenJournal,
         Self::HastyVotes,
@@ -138,6 +142,8 @@ impl Plant {
         Self::EndlessChecks,
         Self::Accomplice,
         Self::ImpatientFounder,
+        Self::ForgottenHistory,
+        Self::ForgottenLinks,
     ];
 
     /// Adds the bug to a plan.
@@ -174,6 +180,7 @@ impl Plant {
             | Self::ForgottenFilings
             | Self::HastyFilings
             | Self::ZeroWeights
+            | Self::ForgottenLinks
             | Self::EndlessChecks => true,
             _ => member.0 == 0,
         }
@@ -189,6 +196,10 @@ impl Plant {
                     record,
                     Record::Consensus(Promise::Accepted(..) | Promise::Prepared(_) | Promise::ViewChange(_))
                 )
+            }),
+            Some(Self::ForgottenLinks) => on_disk.records.retain(|record| {
+                let is_link = |entry: &EntryBytes| entry.0.starts_with(b"\xffearly link");
+                !matches!(record, Record::Entries(entries) if entries.iter().any(is_link))
             }),
             Some(Self::ForgottenRegistry) => {
                 if let (Some(state), Ok(registry)) = (&mut on_disk.state, setting.genesis.registry()) {
@@ -333,6 +344,10 @@ impl Ledger for Tampered {
 
     fn item(&self, index: LeafIndex) -> Result<EntryBytes, LedgerError> {
         self.ledger.item(index)
+    }
+
+    fn time_of(&self, index: LeafIndex) -> Option<UnixMillis> {
+        self.ledger.time_of(index)
     }
 
     fn inclusion_proof(&self, index: LeafIndex, size: TreeSize) -> Option<jurat_log::InclusionProof> {

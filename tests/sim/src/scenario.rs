@@ -33,6 +33,8 @@ pub enum Scenario {
     Stragglers,
     /// A solo log that invites three newcomers, with kills at every step, and a founder or a newcomer that lies.
     Growth,
+    /// Every retired key and f present members, who offer another past to nodes that are whole epochs behind.
+    OldKeys,
     /// Conspirators that carry certificates from one epoch into the next, and withhold the ones that end the
     /// first.
     EpochEnds,
@@ -68,7 +70,7 @@ pub enum Scenario {
 
 impl Scenario {
     /// All scenarios.
-    pub const ALL: [Self; 29] = [
+    pub const ALL: [Self; 30] = [
         Self::Calm,
         Self::Links,
         Self::Crashes,
@@ -83,6 +85,7 @@ impl Scenario {
         Self::Erasures,
         Self::Stragglers,
         Self::Growth,
+        Self::OldKeys,
         Self::EpochEnds,
         Self::HiddenBatches,
         Self::SlowPrimaries,
@@ -118,6 +121,7 @@ impl Scenario {
             Self::Erasures => "erasures",
             Self::Stragglers => "stragglers",
             Self::Growth => "growth",
+            Self::OldKeys => "old-keys",
             Self::EpochEnds => "epoch-ends",
             Self::HiddenBatches => "hidden-batches",
             Self::SlowPrimaries => "slow-primaries",

@@ -8,7 +8,8 @@ pub struct Seen(BTreeMap<&'static str, u64>);
 
 impl Seen {
     /// The ingredients that must occur in a few hundred histories of all scenarios.
-    pub const ALL: [&'static str; 21] = [
+    pub const ALL: [&'static str; 29] = [
+        "backdated checkpoints offered",
         "batches copied with entries",
         "copies with a lie",
         "cuts by links that flap",
@@ -17,6 +18,8 @@ impl Seen {
         "disks rolled back",
         "epochs after the first",
         "epochs after the first with a traitor",
+        "false pasts of an old quorum",
+        "false pasts of a former founder",
         "false tombstones for a gap",
         "forged pasts that newcomers refused",
         "founders that told several stories",
@@ -25,6 +28,11 @@ impl Seen {
         "letters read",
         "letters that expired",
         "lies in later epochs",
+        "nodes with a single honest source",
+        "old keys against a laggard",
+        "old keys against a latecomer",
+        "old keys against a lost disk",
+        "old keys against a rollback",
         "newcomers that lied about their copies",
         "pieces of evidence",
         "pieces of evidence of later epochs",

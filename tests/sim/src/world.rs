@@ -13,6 +13,7 @@ use jurat_member::{CouncilHistory, Effects, Event, Genesis, Member, MemberName, 
 use jurat_pbft::ReplicaId;
 
 use super::{
+    Scenario,
     clients::Clients,
     conspiracy::Conspiracy,
     dice::Dice,
@@ -107,7 +108,7 @@ pub(super) fn setting(plan: Plan) -> Setting {
     let mut genesis = plan.with_rules(
         Genesis::founded_with(jurat_trust::RulesVersion::FIRST, origin.clone(), members).expect("a genesis"),
     );
-    if matches!(plan.scenario, super::Scenario::Rejoins | super::Scenario::Erasures | super::Scenario::Growth)
+    if matches!(plan.scenario, Scenario::Rejoins | Scenario::Erasures | Scenario::Growth | Scenario::OldKeys)
     {
         genesis = genesis.with_rules_version(jurat_trust::RulesVersion::LATEST);
     }

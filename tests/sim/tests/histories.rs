@@ -70,6 +70,7 @@ fn some_hundred_histories_hold() {
         .chain((0..2).map(|seed| Plan::draw(seed, Scenario::Erasures)))
         .chain((0..12).map(|seed| Plan::draw(seed, Scenario::Stragglers)))
         .chain((0..12).map(|seed| Plan::draw(seed, Scenario::Growth)))
+        .chain((0..12).map(|seed| Plan::draw(seed, Scenario::OldKeys)))
         .collect();
     let seen = assert_that_all_hold(&plans);
     assert_eq!(seen.missing(), Vec::<&str>::new(), "{seen}");
@@ -138,6 +139,8 @@ fn symptom(plant: Plant) -> (Scenario, &'static str) {
         Plant::ZeroWeights => (Scenario::Calm, "authentic"),
         Plant::Accomplice => (Scenario::Growth, "certified"),
         Plant::ImpatientFounder => (Scenario::Growth, "patience"),
+        Plant::ForgottenHistory => (Scenario::OldKeys, "agreement"),
+        Plant::ForgottenLinks => (Scenario::OldKeys, "abstention"),
     }
 }
 

@@ -3,23 +3,21 @@
 use std::collections::BTreeMap;
 
 use jurat_crypto::Digest;
-use jurat_log::{Entry, UnixMillis};
+use jurat_log::UnixMillis;
 use jurat_member::{
-    CheckedEntry, CouncilChange, CouncilHistory, EntryBytes, Event, HttpUrl, MemberName, MembershipChange,
-    Newcomer, PeerAddress, Standing, check_entries,
+    CouncilChange, CouncilHistory, EntryBytes, Event, MembershipChange, Standing, check_entries,
 };
 use jurat_pbft::Epoch;
-use rand::{SeedableRng as _, rngs::StdRng};
 
-use super::{LATECOMER, TICK, World, id, network::whole_copy};
+use super::{LATECOMER, World, whole_copy};
 use crate::{
-    Attestor, Plan, Plant,
+    Plan, Plant,
     dice::Dice,
     invariants::forgery,
-    operations::other_entry,
     plan::{Crash, Treason},
     plant::Zeros,
     process::{Ack, EPOCH},
+    ticked::{TICK, id},
 };
 
 /// Interval at which operators submit a change again, in milliseconds.
@@ -78,7 +76,7 @@ impl World {
             let forged = check_entries(forgeries(), self.setting.genesis.network(), Zeros);
             self.step(0, Event::Submitted(forged.into_iter().flatten().collect()), Vec::new());
         }
-        if self.people.calls_off_at.take_if(|at| *at <= self.now).is_some() {
+        if self.script.people.calls_off_at.take_if(|at| *at <= self.now).is_some() {
             self.call_off();
         }
         if self.now.is_multiple_of(REPEAT) {
@@ -86,16 +84,6 @@ impl World {
             self.add_latecomer();
             self.retire_founder();
         }
-    }
-
-    pub(super) fn checked(&self, entries: Vec<EntryBytes>) -> Vec<CheckedEntry> {
-        let verdicts = check_entries(entries, self.setting.genesis.network(), StdRng::seed_from_u64(0));
-        verdicts.into_iter().flatten().collect()
-    }
-
-    fn offer(&mut self, p: usize, entry: &Entry, acks: Vec<Ack>) {
-        let entries = self.checked(vec![EntryBytes(entry.encode().into())]);
-        self.step(p, Event::Submitted(entries), acks);
     }
 
     /// Returns the processes that take entries, and don't keep them to themselves.
@@ -111,47 +99,26 @@ impl World {
     fn submit(&mut self, number: u64) -> Option<Digest> {
         let open = self.open_processes();
         let p = *open.get(self.dice.below(open.len().max(1)))?;
-        let attestation =
-            || Entry::Attestation(Attestor::named("client.example/ana").attest(&number.to_string()));
-        let entry = other_entry(&self.setting, number).unwrap_or_else(attestation);
-        self.people.submitted.push(entry.leaf_hash());
-        self.offer(p, &entry, vec![self.people.submitted.len() - 1]);
+        let entry = self.entry(number);
+        self.script.people.submitted.push(entry.leaf_hash());
+        self.offer(p, &entry, vec![self.script.people.submitted.len() - 1]);
         Some(entry.leaf_hash())
     }
 
     pub(super) fn note_accepted(&mut self, p: usize, acks: &[Ack]) {
         if self.treason_of(p).is_none() {
-            self.people.promised.extend(acks.iter().map(|ack| (*ack, self.people.submitted[*ack])));
+            self.script
+                .people
+                .promised
+                .extend(acks.iter().map(|ack| (*ack, self.script.people.submitted[*ack])));
         }
-    }
-
-    fn newcomer(&self, member: usize, epoch: Epoch) -> Newcomer {
-        let name = MemberName::new(format!("m{member}")).expect("a name");
-        let peer = PeerAddress::new(format!("m{member}.example:1")).expect("an address");
-        let http = HttpUrl::new(format!("http://m{member}.example")).expect("a URL");
-        Newcomer::of_seed(
-            name,
-            peer,
-            http,
-            &self.setting.seeds[member],
-            self.setting.genesis.network(),
-            epoch,
-        )
-    }
-
-    fn signed(&self, mut change: CouncilChange, history: &CouncilHistory) -> CouncilChange {
-        for member in history.council().members() {
-            let key = history.voting_key(&self.setting.seeds[usize::from(member.0)]);
-            change.sign(member, &key, self.setting.genesis.network());
-        }
-        change
     }
 
     fn invitation(&self) -> CouncilChange {
-        let newcomers = [1, 2, 3].map(|member| self.newcomer(member, Epoch(0)));
+        let newcomers = [1, 2, 3].map(|member| self.setting.newcomer(member, Epoch(0)));
         let change =
-            CouncilChange::invitation(Epoch(0), UnixMillis(EPOCH + self.people.invites_at), newcomers);
-        self.signed(change, &CouncilHistory::new(self.setting.genesis.clone()).expect("a council"))
+            CouncilChange::invitation(Epoch(0), UnixMillis(EPOCH + self.script.people.invites_at), newcomers);
+        self.setting.signed(change, &CouncilHistory::new(self.setting.genesis.clone()).expect("a council"))
     }
 
     fn invite(&mut self) {
@@ -161,12 +128,12 @@ impl World {
                 .is_some_and(|core| core.standing() == Standing::Member && core.history().growth().is_none())
         };
         for p in (0..self.processes.len()).filter(is_alone).collect::<Vec<_>>() {
-            let present = (self.now >= self.people.invites_at).then(|| self.invitation());
-            if present.is_some() && self.people.size_at_invitation.is_none() {
-                self.people.size_at_invitation =
+            let present = (self.now >= self.script.people.invites_at).then(|| self.invitation());
+            if present.is_some() && self.script.people.size_at_invitation.is_none() {
+                self.script.people.size_at_invitation =
                     self.processes[p].core().map(|core| core.view().certified.value());
             }
-            for change in self.people.void.clone().into_iter().chain(present) {
+            for change in self.script.people.void.clone().into_iter().chain(present) {
                 self.offer(p, &change.to_entry().expect("a short change"), Vec::new());
             }
 
@@ -191,9 +158,9 @@ impl World {
         running.core.call_off(time);
         self.trace.note(self.now, || "the founder calls its invitation off".into());
         self.seen.note("invitations called off");
-        self.people.called_off = Some(time);
-        self.people.void = Some(invitation);
-        self.people.invites_at = self.now + REFLECTION;
+        self.script.people.called_off = Some(time);
+        self.script.people.void = Some(invitation);
+        self.script.people.invites_at = self.now + REFLECTION;
     }
 
     /// Lets a further node join a council that has taken over. It gets the history of an honest member.
@@ -208,8 +175,9 @@ impl World {
         if self.processes[LATECOMER].given.replace(history.clone()).is_none() {
             self.starts[LATECOMER] = Some(self.now);
         }
-        let change = CouncilChange::new(Epoch(1), MembershipChange::Add(self.newcomer(LATECOMER, Epoch(1))));
-        let entry = self.signed(change, &history).to_entry().expect("a short change");
+        let change =
+            CouncilChange::new(Epoch(1), MembershipChange::Add(self.setting.newcomer(LATECOMER, Epoch(1))));
+        let entry = self.setting.signed(change, &history).to_entry().expect("a short change");
         // The founder hears of it first, so that it can be the first to offer the latecomer a past.
         for p in self.open_processes() {
             self.offer(p, &entry, Vec::new());
@@ -219,10 +187,10 @@ impl World {
     /// Stops an honest founder for good once all is calm, and submits one more entry.
     fn retire_founder(&mut self) {
         let can_spare_it = self.setting.plan.traitors.is_empty() && self.now > self.setting.plan.calm_from;
-        if can_spare_it && self.people.last_entry.is_none() && self.lacks_progress().is_none() {
+        if can_spare_it && self.script.people.last_entry.is_none() && self.lacks_progress().is_none() {
             self.trace.note(self.now, || "the founder stops for good".into());
             self.processes[0].end(Crash::Kill);
-            self.people.last_entry = self.submit(self.setting.plan.submissions.len() as u64 + 1_000);
+            self.script.people.last_entry = self.submit(self.setting.plan.submissions.len() as u64 + 1_000);
         }
     }
 }

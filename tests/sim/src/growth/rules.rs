@@ -49,14 +49,14 @@ impl World {
     fn check_certified(&mut self, p: usize, effects: &Effects) -> Result<(), String> {
         let is_founder_honest = self.treason_of(0).is_none();
         let (Some(size), Some(core)) = (effects.certified, self.processes[p].core()) else { return Ok(()) };
-        if p == 0 && self.rules.first_note.is_none() {
-            self.rules.first_note = first_note(core);
+        if p == 0 && self.script.rules.first_note.is_none() {
+            self.script.rules.first_note = first_note(core);
         }
 
         let growth = core.history().growth().filter(|step| step.size < size);
         if let Some(step) = growth {
             let own = step.link.certificate.checkpoint;
-            if *self.rules.takeover.get_or_insert(own) != own {
+            if *self.script.rules.takeover.get_or_insert(own) != own {
                 return Err(format!(
                     "member {p} certifies a council that took over another log than the others'"
                 ));
@@ -66,8 +66,9 @@ impl World {
         }
 
         let root_at = |size| core.ledger().ledger.reader().root_at(size).ok();
-        self.rules.certified.entry(size).or_insert(root_at(size).expect("a certified size"));
-        let other = self.rules.certified.range(..=size).find(|(size, root)| root_at(**size) != Some(**root));
+        self.script.rules.certified.entry(size).or_insert(root_at(size).expect("a certified size"));
+        let other =
+            self.script.rules.certified.range(..=size).find(|(size, root)| root_at(**size) != Some(**root));
         other.map_or(Ok(()), |(size, _)| {
             Err(format!("member {p} has another root at size {size} than was certified"))
         })
@@ -77,20 +78,20 @@ impl World {
     /// called the invitation off.
     fn check_patience(&mut self, p: usize, effects: &Effects) -> Result<(), String> {
         if let Some((_, size)) = effects.executed.last() {
-            let furthest = self.rules.furthest.entry(p).or_default();
+            let furthest = self.script.rules.furthest.entry(p).or_default();
             *furthest = size.value().max(*furthest);
         }
         let Some(history) = effects.council.as_ref().filter(|history| p == 0 && history.epoch() == Epoch(1))
         else {
             return Ok(());
         };
-        if history.growth().and_then(|step| step.change.invited_at()) <= self.people.called_off {
+        if history.growth().and_then(|step| step.change.invited_at()) <= self.script.people.called_off {
             return Err("the founder makes a change that it has called off".into());
         }
 
-        let needed = self.people.size_at_invitation.unwrap_or(0);
+        let needed = self.script.people.size_at_invitation.unwrap_or(0);
         for newcomer in 1..LATECOMER {
-            let size = self.rules.furthest.get(&newcomer).copied().unwrap_or(0);
+            let size = self.script.rules.furthest.get(&newcomer).copied().unwrap_or(0);
             if self.treason_of(newcomer).is_some() {
                 self.seen.note("newcomers that lied about their copies");
             } else if size < needed {
@@ -124,7 +125,7 @@ impl World {
 
     /// Returns true if all three newcomers are shown the same log.
     pub(super) fn is_story_shared(&self) -> bool {
-        self.stories[1..LATECOMER].iter().all(|story| *story == self.stories[1])
+        self.script.stories[1..LATECOMER].iter().all(|story| *story == self.script.stories[1])
     }
 
     /// Returns an honest process that holds a checkpoint of the council.
@@ -150,7 +151,7 @@ impl World {
             self.seen.note("founders that told several stories");
             return None;
         }
-        if self.setting.plan.traitors.is_empty() && self.people.last_entry.is_none() {
+        if self.setting.plan.traitors.is_empty() && self.script.people.last_entry.is_none() {
             return self.lacks_progress().or(Some("the founder still runs".into()));
         }
         self.lacks_progress()
@@ -158,13 +159,13 @@ impl World {
 
     /// Describes an honest member that lacks its seat, a promised entry, a checkpoint or a date.
     pub(super) fn lacks_progress(&self) -> Option<String> {
-        let first = usize::from(self.people.last_entry.is_some());
+        let first = usize::from(self.script.people.last_entry.is_some());
         (first..=LATECOMER).filter(|p| self.treason_of(*p).is_none()).find_map(|p| {
             let Some(core) = self.processes[p].core() else {
                 return Some(format!("member {p} does not run"));
             };
             let (epoch, view) = (core.history().epoch(), core.view());
-            let mut promised = self.people.promised.values().chain(&self.people.last_entry);
+            let mut promised = self.script.people.promised.values().chain(&self.script.people.last_entry);
 
             let lack = if epoch != Epoch(2) || core.standing() != Standing::Member {
                 format!("is a {:?} in epoch {epoch}, with {} entries", core.standing(), view.head.0)
@@ -172,7 +173,7 @@ impl World {
                 format!("has not logged {leaf}, which was promised")
             } else if view.certified != view.head.0 {
                 format!("has certified {} of {} entries", view.certified, view.head.0)
-            } else if self.treason_of(0).is_none() && first_note(core) != self.rules.first_note {
+            } else if self.treason_of(0).is_none() && first_note(core) != self.script.rules.first_note {
                 "gives the first entry another date".into()
             } else {
                 return None;

@@ -88,6 +88,10 @@ impl Plan {
             plan.draw_growth(dice);
             return plan;
         }
+        if scenario == Scenario::OldKeys {
+            plan.draw_old_keys(dice);
+            return plan;
+        }
         if scenario == Scenario::Rejoins {
             plan.draw_losses(dice);
             return plan;
