@@ -89,12 +89,31 @@ impl FollowedCouncil {
 
 impl Judge for FollowedCouncil {
     fn judge(&self, note: &Note) -> Result<Checkpoint, String> {
-        judge(&self.known(), note)
+        let known = self.known();
+        let checkpoint = judge(&known, note)?;
+        check_not_superseded(&known, &checkpoint)?;
+        Ok(checkpoint)
     }
 
     fn time(&self, note: &Note) -> Option<UnixMillis> {
         let (known, checkpoint) = (self.known(), Checkpoint::parse(note.text()).ok()?);
         known.policy_of(known.epoch_of(&checkpoint).ok()?).ok()??.time(note)
+    }
+}
+
+/// Refuses a checkpoint that old keys could have signed for another log. The last step fixes the root at its size, and only
+/// the present council can sign for larger ones, so a copy that reaches either has the true past.
+fn check_not_superseded(history: &CouncilHistory, checkpoint: &Checkpoint) -> Result<(), String> {
+    let epoch = history.epoch_at(checkpoint.size());
+    let is_exposed =
+        history.chain().council_of(epoch).is_some_and(|old| old.is_exposed_under(history.council()));
+    match history.steps().last() {
+        Some(last) if is_exposed && checkpoint.size() < last.size => Err(format!(
+            "the source is behind: its checkpoint of {} entries is of epoch {epoch}, and the council last changed at {} entries",
+            checkpoint.size(),
+            last.size
+        )),
+        _ => Ok(()),
     }
 }
 
