@@ -249,6 +249,10 @@ fn recovery_status<L: Ledger>(core: &Core<L>, members: &[ReplicaId], own: Replic
             .filter_map(name)
             .collect(),
         copying: copying.map(Into::into),
+        in_older_epoch: core.members_in_older_epochs().filter_map(|id| name(&id)).collect(),
+        newest_epoch: core.is_behind_step().then(|| core.replica().newest_council().epoch().0),
+        lacks_confirmation: core.lacks_confirmation(),
+        needs_history: core.needs_newer_history(),
         ..RecoveryStatus::default()
     }
 }

@@ -80,6 +80,20 @@ pub struct RecoveryStatus {
     /// The three newcomers that a solo log waits for, while it [grows](growing.md).
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub invited: Vec<MemberStatus>,
+    /// Members that report an older epoch than this node's, or haven't reported one since this node's start, if there are
+    /// any. The keys of that epoch may still deceive them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub in_older_epoch: Vec<String>,
+    /// The newest epoch that this node knows of, only while it lacks batches of an earlier one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub newest_epoch: Option<u64>,
+    /// True if too few present members have confirmed the next of those batches for some seconds. Otherwise absent.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub lacks_confirmation: bool,
+    /// True if the council has changed since this node's history, and its operator should give it the newest one. Otherwise
+    /// absent.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub needs_history: bool,
 }
 
 /// A member's return with a new voting key.

@@ -165,7 +165,9 @@ fn describe(NodeStatus { status, recovery, .. }: &NodeStatus) -> String {
         } else {
             ""
         };
-        text += &format!("\n    {:<16} {}{vote}", member.name, describe_member(member));
+        let epoch =
+            if recovery.in_older_epoch.contains(&member.name) { "; HAS NOT REPORTED THIS EPOCH" } else { "" };
+        text += &format!("\n    {:<16} {}{vote}{epoch}", member.name, describe_member(member));
     }
     if !recovery.invited.is_empty() {
         text += "\n  invited, and join once all have caught up";

@@ -164,6 +164,12 @@ pub(crate) fn why_not_ready(shared: &Shared) -> Option<String> {
     if let Some(reason) = detail.lacking_quorum() {
         return Some(reason);
     }
+    if let Some(newest) = detail.recovery.newest_epoch {
+        return Some(format!(
+            "catching up from epoch {}, which has ended, to epoch {newest}",
+            detail.status.epoch
+        ));
+    }
     if detail.status.changing_view && !detail.status.left_out {
         return Some(format!("view {} has not begun", detail.status.view));
     }

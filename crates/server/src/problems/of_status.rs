@@ -125,6 +125,7 @@ pub(crate) fn problems_of_status(
     }
     problems.extend(alarms.iter().map(Alarm::problem));
     problems.extend(recoveries(recovery, &status.name));
+    problems.extend(epochs(recovery, status.epoch));
     problems
 }
 
@@ -184,6 +185,30 @@ fn sources(following: &FollowingStatus, copied: u64) -> Vec<Trouble> {
         })
     };
     following.sources.iter().filter_map(problem).collect()
+}
+
+/// Returns the problems of members that have not reached the present epoch, this node among them.
+fn epochs(recovery: &RecoveryStatus, epoch: u64) -> Vec<Trouble> {
+    let mut problems = Vec::new();
+    if !recovery.in_older_epoch.is_empty() {
+        let found =
+            format!("members that have not reported epoch {epoch}: {}", recovery.in_older_epoch.join(", "));
+        let advice = "until they learn of it, retired keys count against them like faulty members: have them catch up, \
+                      or see docs/operating.md, \"After a change\"";
+        problems.push(Warning.of("epoch", found, advice));
+    }
+    if recovery.needs_history {
+        let advice = "stop the node, get the newest history from a member that you trust with 'jurat council show URL \
+                      --keep DIR/council.json', and start it again";
+        problems.push(Warning.of("epoch", "the council has changed since this node's history", advice));
+    }
+    if recovery.lacks_confirmation {
+        let found =
+            format!("too few present members have confirmed the batches of epoch {epoch}, which has ended");
+        let advice = "the node continues once more of them are linked and up to date: docs/operating.md, \"After a change\"";
+        problems.push(Warning.of("epoch", found, advice));
+    }
+    problems
 }
 
 fn recoveries(recovery: &RecoveryStatus, own: &str) -> Vec<Trouble> {

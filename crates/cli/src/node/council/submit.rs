@@ -4,7 +4,7 @@ use std::{path::PathBuf, time::Duration};
 
 use clap::Args;
 use data_encoding::BASE64;
-use jurat_api::internal::{SubmittedChange, Trouble};
+use jurat_api::internal::{NodeStatus, SubmittedChange, Trouble};
 use jurat_client::registry_json::{KeyQuery, KeyShown};
 use jurat_member::{ChangeRefusal, CouncilChange, CouncilHistory, MembershipChange, Newcomer};
 use jurat_trust::RulesVersion;
@@ -12,6 +12,7 @@ use jurat_trust::RulesVersion;
 use super::{change_file, invitation, show, succession, wait::Wait};
 use crate::{
     Failure,
+    names::printable,
     node::status,
     shared::registry,
     shared::{
@@ -43,6 +44,8 @@ pub(crate) struct Arguments {
 
 const PROBE_TIMEOUT: Duration = Duration::from_secs(3);
 const POLL: Duration = Duration::from_millis(200);
+/// Number of polls for which connected members are given time to report the new epoch.
+const REPORT_POLLS: u32 = 15;
 /// Minimum time for each request, so that a short wait for the epoch still shows whether the change was taken.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -84,6 +87,7 @@ pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
         invitation::advise_federations(&client, &change, output);
     }
     runtime.block_on(async {
+        name_laggards(&client, &history, output).await;
         advise(&client, &change, output).await;
         advise_federation(&client, &change, &history, output).await;
     });
@@ -160,6 +164,35 @@ async fn execute(
     Ok(history)
 }
 
+/// Names the members that have not reported the new epoch. The keys of the old one can still deceive them.
+async fn name_laggards(client: &Client, history: &CouncilHistory, output: Output) {
+    let epoch = history.epoch().0;
+    let mut laggards = Vec::new();
+    for _ in 0..REPORT_POLLS {
+        let Ok(NodeStatus { status, recovery, .. }) = status::fetch_whole(client).await else { return };
+        if status.role == "former member" {
+            return output.say(&format!(
+                "note: this node has left the council; 'jurat status' at a member names those who have not reported epoch \
+                 {epoch}"
+            ));
+        }
+        laggards = recovery.in_older_epoch;
+        let may_report =
+            status.members.iter().any(|member| member.connected && laggards.contains(&member.name));
+        if status.epoch >= epoch && !may_report {
+            break;
+        }
+        tokio::time::sleep(POLL).await;
+    }
+    if !laggards.is_empty() {
+        output.say(&format!(
+            "note: members that have not reported epoch {epoch}: {}. Until they learn of it, retired keys count against them \
+             like faulty members: docs/operating.md, \"After a change\"",
+            printable(&laggards.join(", "))
+        ));
+    }
+}
+
 /// Prints the work that a change leaves to the operators.
 async fn advise(client: &Client, change: &CouncilChange, output: Output) {
     if let Some(Newcomer { name, .. }) = change.change().joins()
@@ -171,6 +204,9 @@ async fn advise(client: &Client, change: &CouncilChange, output: Output) {
             .any(|member| member.connected && member.name == name.as_str())
     {
         output.say(&format!("{name} takes part once it runs and has caught up: 'jurat run DIR' starts it"));
+        output.say(&format!(
+            "note: first give {name} the newest history: 'jurat council show URL --keep DIR/council.json'"
+        ));
     }
     output.say("note: give readers the new history or policy, and make your own pages again");
     for Trouble { found, advice, .. } in registry::upkeep(client).await {
