@@ -211,6 +211,10 @@ impl Driver {
             self.observe(record);
         }
         self.replica = recover_replica(&self.settings, &self.chain, self.state.executed, records);
+        // The new replica must not vote in an epoch whose end this member has learnt of.
+        for link in self.known.links_from(self.replica.council().base().next()) {
+            self.replica.recall_link(link.clone());
+        }
         self.pool.withdraw(|_| true);
         for peer in self.peers.linked.values_mut() {
             peer.id = None;
