@@ -166,6 +166,9 @@ impl<L: Ledger> Core<L> {
 
         let view = self.last_view_of(&roster.survivors)?;
         self.check_minimum(life, true)?;
+        if self.is_behind_step() {
+            return Err(Absence::Copying);
+        }
         if !roster.stand_ins.contains(&own) {
             return Err(Absence::StandIns(self.names_of(roster.stand_ins)));
         }

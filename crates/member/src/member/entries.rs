@@ -252,8 +252,9 @@ impl<L: Ledger> Core<L> {
                 {
                     return Some(primary);
                 }
-                let connected = self.history.council().members().filter(|id| self.replica.is_connected(*id));
-                connected.min_by_key(|id| (id <= last, *id))
+                // The members of an ended epoch may all be retired, and unable to prove an erasure.
+                let members = self.history.council().members().chain(self.present_council().members());
+                members.filter(|id| self.replica.is_connected(*id)).min_by_key(|id| (id <= last, *id))
             },
         );
         let ask = ask.unwrap_or(suggested);

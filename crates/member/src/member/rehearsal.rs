@@ -194,8 +194,11 @@ impl<L: Ledger> Core<L> {
     fn pass_on_proven(&mut self, source: ReplicaId, batches: &mut VecDeque<DecidedBatch>) {
         let reach = self.replica.executed().plus(RANGE.min(self.limits.consensus.window));
         while let Some(decided) = batches.pop_front_if(|decided| decided.proof.sequence <= reach) {
-            self.replica.confirm(decided.proof.batch);
-            self.take_batch(source, decided);
+            // A decision from before the link may have been delivered meanwhile.
+            if decided.proof.sequence == self.replica.confirmed().next() {
+                self.replica.confirm(decided.proof.batch);
+                self.take_batch(source, decided);
+            }
         }
     }
 

@@ -226,7 +226,8 @@ impl<L: Ledger> Core<L> {
     fn has_nearly_caught_up(&self) -> bool {
         let near = self.replica.executed().plus(MAX_LAG);
         let mut statuses = self.history.council().members().filter_map(|id| self.replica.status_of(id));
-        self.replica.reached() <= near
+        !self.is_behind_step()
+            && self.replica.reached() <= near
             && statuses.any(|status| status.epoch == self.history.epoch() && status.executed <= near)
     }
 

@@ -7,7 +7,7 @@ use jurat_member::{
     CheckedEntry, Core, CouncilChange, CouncilHistory, EntryBytes, Event, Frame, Keys, Ledger as _, Limits,
     Record, Sealed,
 };
-use jurat_pbft::{BatchTime, Now, Recipient, ReplicaId};
+use jurat_pbft::{BatchTime, Message, Now, Recipient, ReplicaId};
 
 use crate::hostile::{
     ledger::MemoryLedger,
@@ -99,7 +99,12 @@ impl World {
         let is_meant = |other: u16| to == Recipient::All || to == Recipient::One(id(other));
         let linked = self.links.iter().filter(|(one, other)| *one == from && is_meant(*other));
         for (_, other) in linked.copied().collect::<Vec<_>>() {
-            self.push(2, other, Event::Frame(id(from), frame.clone()));
+            // A twin is an ordinary node, and would give up if it learnt of the true end of its epoch.
+            let is_withheld =
+                from < TWIN && other >= TWIN && matches!(frame, Frame::Consensus(Message::Epoch(_)));
+            if !is_withheld {
+                self.push(2, other, Event::Frame(id(from), frame.clone()));
+            }
         }
     }
 
