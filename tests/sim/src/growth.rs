@@ -131,6 +131,10 @@ impl Script for World {
         }
     }
 
+    fn on_kill(&mut self) {
+        self.seen.note("kills while a solo log grew");
+    }
+
     fn on_accepted(&mut self, p: usize, acks: &[Ack]) {
         self.note_accepted(p, acks);
     }

@@ -76,7 +76,7 @@ pub(super) fn play(plan: Plan, trace: bool) -> Outcome {
     if plan.members == 1 {
         councils.drain(1..3);
     }
-    let fork = if dice.happens(700) { 0 } else { dice.below(councils.len() - 1) };
+    let fork = if plan.seed / 6 % 3 < 2 { 0 } else { dice.below(councils.len() - 1) };
     let script = OldKeys {
         phase: Phase::Service(0),
         histories: vec![Arc::new(CouncilHistory::new(setting.genesis.clone()).expect("a council"))],

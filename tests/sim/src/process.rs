@@ -129,6 +129,13 @@ impl Process {
         Some(self.given.as_ref().filter(further).unwrap_or(own))
     }
 
+    /// Passes the given history to a node that has just started. A real node reads it from the file beside its data.
+    pub(super) fn read_given_history(&mut self) {
+        if let (Some(running), Some(given)) = (&mut self.running, &self.given) {
+            running.core.expect_history(given);
+        }
+    }
+
     pub(super) fn core(&self) -> Option<&Core<Tampered>> {
         self.running.as_ref().map(|running| &running.core)
     }

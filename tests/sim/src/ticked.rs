@@ -83,6 +83,8 @@ pub(super) trait Script {
 
     fn on_start(&mut self, _: usize) {}
 
+    fn on_kill(&mut self) {}
+
     /// Handles the submissions that a process has made durable.
     fn on_accepted(&mut self, _: usize, _: &[Ack]) {}
 }
@@ -194,11 +196,8 @@ where
         match self.processes[p].start(self.now, &self.setting) {
             Ok(effects) => {
                 self.trace.note(self.now, || format!("process {p} starts"));
-                // A node gets this from the file beside its data.
-                let given = self.processes[p].given.clone();
-                let is_told = self.setting.plan.plant != Some(Plant::ForgottenHistory);
-                if let (Some(running), Some(given), true) = (&mut self.processes[p].running, given, is_told) {
-                    running.core.expect_history(&given);
+                if self.setting.plan.plant != Some(Plant::ForgottenHistory) {
+                    self.processes[p].read_given_history();
                 }
                 self.on_start(p);
                 self.apply(p, effects, Vec::new());
@@ -287,7 +286,7 @@ where
             Crash::PowerCut(prefix),
         ]);
         self.trace.note(self.now, || format!("process {p} ends: {crash:?}"));
-        self.seen.note("kills while a solo log grew");
+        self.on_kill();
         self.processes[p].end(crash);
         self.starts[p] = Some(self.now + self.dice.within(&(3 * TICK..=600)));
     }

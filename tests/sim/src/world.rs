@@ -382,6 +382,7 @@ impl World {
         match self.processes[p].start(self.now, &self.setting) {
             Ok(effects) => {
                 let (member, life) = (self.processes[p].member, self.processes[p].life);
+                self.processes[p].read_given_history();
                 let size = self.processes[p].core().map_or(0, |core| core.view().head.0.value());
                 self.trace.note(self.now, || format!("member {member} starts with {size} entries"));
                 self.extend_log(p, &effects);

@@ -13,6 +13,8 @@ use crate::{plan::Crash, process::EPOCH};
 /// The beats of an epoch at which the disks of the fork are saved, and from which the next change is submitted.
 const FORK_BEAT: u64 = 2;
 const CHANGE_BEAT: u64 = 5;
+/// Number of beats after which a latecomer starts after all, since the next council would have no quorum without it.
+const LATE_BEATS: u64 = 30;
 /// Time after the siege at which a victim that is still behind gets the newest history, in milliseconds. It may know no
 /// honest member's address.
 const ADVICE: u64 = 15_000;
@@ -44,6 +46,9 @@ impl World {
         }
         if beats >= CHANGE_BEAT {
             for newcomer in newcomers {
+                if beats == CHANGE_BEAT + LATE_BEATS {
+                    self.script.victims.retain(|p, victim| (*p, *victim) != (newcomer, Victim::Latecomer));
+                }
                 let is_late = self.script.victims.get(&newcomer) == Some(&Victim::Latecomer);
                 if !is_late && self.processes[newcomer].given.is_none() {
                     self.restart_with(newcomer, history.clone());
