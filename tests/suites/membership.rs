@@ -5,6 +5,7 @@
 
 mod renewal;
 mod succession;
+mod window;
 
 use std::{fs, sync::Arc, time::Instant};
 

@@ -39,6 +39,15 @@ fn until_receipt(council: &Council, file: &str) {
     });
 }
 
+/// Asserts that a mirror with this history copies nothing from a source whose checkpoint retired keys could have signed.
+fn assert_superseded(source: &Path, history: &Path) {
+    let mirror = Mirror::new();
+    jurat(["mirror", "add", path(mirror.path()), path(source), "--council", path(history)]).success();
+    let synced = jurat(["mirror", "sync", path(mirror.path()), "--json"]).json();
+    let error = synced["sources"][0]["last_error"].as_str().unwrap_or_default();
+    assert!(synced["log_size"].is_null() && error.contains("the source is behind"), "{synced}");
+}
+
 /// Serves a checkpoint of an unknown epoch, and never finishes sending the council's history.
 fn slow_liar(checkpoint: String) -> String {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
@@ -120,6 +129,9 @@ fn a_mirror_goes_along_with_a_council_that_changes() {
     stiff.add(council.policy_path(), &[&copy]).success();
     stiff.start();
     stiff.until_size(20);
+    let frozen = Mirror::new();
+    frozen.add(council.policy_path(), &[&copy]).success();
+    jurat(["mirror", "sync", path(frozen.path())]).success();
 
     // One member joins, one leaves, and one dies. The first policy's quorum can no longer be reached.
     let (ports, paper) = (Ports::reserve(), council.dir().join("paper"));
@@ -166,6 +178,7 @@ fn a_mirror_goes_along_with_a_council_that_changes() {
     // An altered history, one of another council, and a missing one: each is reported, and nothing is copied.
     let copied = mirror.copy(council.origin());
     let history = fs::read_to_string(copied.join("api/v1/council")).unwrap();
+    assert_superseded(&frozen.copy(council.origin()), &copied.join("api/v1/council"));
     for (told, said) in [
         (Some(history.replacen("\"paper\"", "\"pager\"", 1)), "the file was altered"),
         (Some("{}".into()), "not a council's history"),
