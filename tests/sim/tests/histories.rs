@@ -70,9 +70,20 @@ fn some_hundred_histories_hold() {
         .chain((0..2).map(|seed| Plan::draw(seed, Scenario::Erasures)))
         .chain((0..12).map(|seed| Plan::draw(seed, Scenario::Stragglers)))
         .chain((0..12).map(|seed| Plan::draw(seed, Scenario::Growth)))
+        .chain((0..12).map(|seed| Plan::draw(seed, Scenario::OldKeys)))
         .collect();
     let seen = assert_that_all_hold(&plans);
     assert_eq!(seen.missing(), Vec::<&str>::new(), "{seen}");
+}
+
+#[test]
+fn old_keys_deceive_no_node_that_knows_of_the_step() {
+    let plans: Vec<Plan> = (0..12).map(|seed| Plan::draw(seed, Scenario::OldKeys)).collect();
+    let seen = assert_that_all_hold(&plans);
+    let is_about_old_keys = |ingredient: &&str| {
+        ["old ", "false pasts", "backdated", "single honest"].iter().any(|word| ingredient.contains(word))
+    };
+    assert_eq!(seen.missing().into_iter().find(is_about_old_keys), None, "{seen}");
 }
 
 #[test]
@@ -138,6 +149,8 @@ fn symptom(plant: Plant) -> (Scenario, &'static str) {
         Plant::ZeroWeights => (Scenario::Calm, "authentic"),
         Plant::Accomplice => (Scenario::Growth, "certified"),
         Plant::ImpatientFounder => (Scenario::Growth, "patience"),
+        Plant::ForgottenHistory => (Scenario::OldKeys, "agreement"),
+        Plant::ForgottenLinks => (Scenario::OldKeys, "abstention"),
     }
 }
 

@@ -252,8 +252,9 @@ impl<L: Ledger> Core<L> {
                 {
                     return Some(primary);
                 }
-                let connected = self.history.council().members().filter(|id| self.replica.is_connected(*id));
-                connected.min_by_key(|id| (id <= last, *id))
+                // The members of an ended epoch may all be retired, and unable to prove an erasure.
+                let members = self.history.council().members().chain(self.present_council().members());
+                members.filter(|id| self.replica.is_connected(*id)).min_by_key(|id| (id <= last, *id))
             },
         );
         let ask = ask.unwrap_or(suggested);
@@ -265,9 +266,10 @@ impl<L: Ledger> Core<L> {
         self.replica.is_changing_view() && self.replica.primary() == self.replica.id()
     }
 
-    /// Returns true if this node fetches decisions, and not just because a liar claims to have some.
+    /// Returns true if this node lacks decisions, and not just because a liar claims to have some.
     pub(super) fn is_catching_up(&self) -> bool {
-        self.replica.is_behind()
-            && (self.replica.is_following() || self.replica.reached() > self.replica.executed())
+        let is_surely_behind =
+            self.replica.is_following() || self.replica.reached() > self.replica.executed();
+        self.is_behind_step() || (self.replica.is_behind() && is_surely_behind)
     }
 }
