@@ -22,7 +22,6 @@ import { ask } from "./node/api.js";
 import { currentRoute } from "./node/views.js";
 import { conflict } from "./report.js";
 import { printable } from "./text.js";
-import { council } from "./trust.js";
 
 /** @import { Child } from "./dom.js" */
 /** @import { Context, Problem, Status } from "./explorer/types.js" */
@@ -127,8 +126,6 @@ export class Explorer {
       Object.assign(visit, { responses: left.responses, checks: left.checks, contradictions: left.contradictions });
       return this.draw();
     }
-    // A mark must not be older than a checkpoint that the page has seen since.
-    if (visit.prover && visit.prover.head.checkpoint.size < (council.checkpoint?.size ?? 0n)) visit.forgetProofs();
     this.task.cancel();
     byId("search-failure").replaceChildren();
     place.replaceChildren(...visit.nodes);

@@ -1,6 +1,6 @@
 // The colour, sign and words for each outcome. The package decides the outcome.
 
-import { isDoubtful } from "../../js/src/outcome.js";
+import { isDoubtful, isStale } from "../../js/src/outcome.js";
 import { ONLY_A_COPY } from "../../js/src/withdrawal.js";
 import { say } from "./language.js";
 import { logAddresses } from "./settings.js";
@@ -8,7 +8,7 @@ import { signerOf } from "./signer.js";
 
 /** @import { Check, Doubt, Outcome, Valid, Verdict } from "jurat" */
 /** @import { Genuine } from "../../js/src/claim.js" */
-/** @import { Ruling } from "../../js/src/inquiry.js" */
+/** @import { List, Ruling } from "../../js/src/inquiry.js" */
 /** @import { Child } from "./dom.js" */
 /** @import { Key } from "./language.js" */
 
@@ -113,7 +113,7 @@ export function headlineOf(result) {
   if (instead) return instead;
 
   const list = ruling?.list;
-  if (isUnknownPicture(result) && (!list || list.absent)) {
+  if (isUnknownPicture(result) && (!list || isProvenAbsent(list))) {
     return unchecked("absent.picture", list ? "absent.picture.asked" : "absent.picture.advice");
   }
   if (!list) return unchecked("absent.receipt", "absent.receipt.advice");
@@ -121,9 +121,12 @@ export function headlineOf(result) {
     const isWithheld = list.redacted.some(({ decision }) => decision === null);
     return unchecked(isWithheld ? "absent.withheld" : "absent.erased", "absent.gap.advice");
   }
-  if (list.absent) return unchecked("absent.proven", "absent.proven.advice");
-  return unchecked("absent.unproven", "absent.unproven.advice");
+  if (isProvenAbsent(list)) return unchecked("absent.proven", "absent.proven.advice");
+  return unchecked("absent.unproven", list.absent ? "absent.stale.advice" : "absent.unproven.advice");
 }
+
+/** A proof of absence says nothing about the present if it is old, or if the log is known to have grown since. @param {List} list */
+export const isProvenAbsent = ({ absent, complete, as_of: time }) => absent && complete && !isStale(time, Date.now());
 
 /** @param {Ruling} ruling @param {Verdict} verdict @returns {Headline} */
 export function headlineIn({ outcome, doubt, statements }, verdict) {

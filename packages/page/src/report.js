@@ -19,7 +19,16 @@ import {
 } from "./dom.js";
 import { asOf, card, explain, named, notice } from "./explain.js";
 import { baseName } from "./files.js";
-import { caveat, decisiveObjection, headlineFor, headlineOf, isUnknownPicture, signed, TONES } from "./headline.js";
+import {
+  caveat,
+  decisiveObjection,
+  headlineFor,
+  headlineOf,
+  isProvenAbsent,
+  isUnknownPicture,
+  signed,
+  TONES,
+} from "./headline.js";
 import { listOf, say } from "./language.js";
 import { blindSpot, meaningNote, objectionNote, objectionSummary, objectors, reservationNote } from "./notes.js";
 import { showPicture } from "./picture.js";
@@ -125,7 +134,7 @@ function inFull(judged, reservation) {
         tools: judged.offerTools?.(),
       })
     : card(top, paragraph(named(path)), /\.zip$/i.test(path) && hint(say("file.zip")));
-  if (search && leadsWithSearch && !note && (!found || found.absent)) search.question = first;
+  if (search && leadsWithSearch && !note && (!found || isProvenAbsent(found))) search.question = first;
   if (search && !leadsWithSearch) {
     search.offer.prepend(element("h3", {}, say("similar.title")));
     first.lastElementChild?.append(search.offer);

@@ -5,6 +5,7 @@ import { equal, parseDecimal, parseHash, toBytes } from "../../js/src/bytes.js";
 import { parseCheckpoint } from "../../js/src/checkpoint.js";
 import { failed } from "../../js/src/claim.js";
 import { Failure, Unreadable } from "../../js/src/failure.js";
+import { inquire } from "../../js/src/inquiry.js";
 import { Lookup } from "../../js/src/lookup.js";
 import { readReceipt } from "../../js/src/receipt.js";
 import { decodeUtf16 } from "../../js/src/saved.js";
@@ -17,6 +18,7 @@ import { embedded, settings } from "./settings.js";
 /** @import { Anchor } from "../../js/src/anchor.js" */
 /** @import { Checkpoint } from "../../js/src/checkpoint.js" */
 /** @import { Claim } from "../../js/src/claim.js" */
+/** @import { Evidence, Options, Ruling } from "../../js/src/inquiry.js" */
 
 /** A page without a history has a policy for each epoch, and the size and root at which all but the last ended. */
 const epochs = embedded("meta[name=jurat-policy]").map(({ bytes, dataset }) => ({
@@ -28,8 +30,23 @@ const epochs = embedded("meta[name=jurat-policy]").map(({ bytes, dataset }) => (
 /** Such a page takes no other policy: a forger could send one along with the receipt. */
 export const hasOwnAnchor = Boolean(settings.history) || epochs.length > 0;
 
-/** `checkpoint` is the newest that the page has verified. @type {{ anchor?: Anchor, checkpoint?: Checkpoint, conflict?: string, flaw?: string }} */
-export const council = {};
+/**
+ * `checkpoint` is the newest that the explorer has verified. `provenSize` is the size of the newest checkpoint that any
+ * part of the page has had from the log. No later verdict may rest on an older one, which could hide a withdrawal.
+ * @type {{ anchor?: Anchor, checkpoint?: Checkpoint, provenSize: bigint, conflict?: string, flaw?: string }}
+ */
+export const council = { provenSize: 0n };
+
+/** Records the size of a verified checkpoint. @param {bigint | number | null | undefined} size */
+export function noteProvenSize(size) {
+  if (size && size > council.provenSize) council.provenSize = BigInt(size);
+}
+
+/** Records the checkpoints of the log's proofs in a ruling. @param {Ruling | undefined} ruling */
+export function noteProofsIn(ruling) {
+  noteProvenSize(ruling?.list?.log_size);
+  for (const { verdict } of ruling?.claims ?? []) noteProvenSize(verdict.withdrawal?.log_size);
+}
 
 /** The present anchor. Throws if there is none. */
 export function anchor() {
@@ -95,8 +112,13 @@ export async function refreshHistory(source) {
   }
 }
 
-/** @param {string} log @param {AbortSignal} signal */
-export const lookupAt = (log, signal) => new Lookup(new Source(log, signal), anchor(), council.checkpoint?.size);
+/** Asks the node that serves this page about a file. @param {Evidence} evidence @param {Options} options */
+export async function inquireAtNode(evidence, options) {
+  const lookup = new Lookup(new Source(".", options.signal), anchor(), council.provenSize);
+  const ruling = await inquire(evidence, lookup, options);
+  noteProofsIn(ruling);
+  return ruling;
+}
 
 /**
  * Runs a check under the anchor for a receipt.

@@ -1,17 +1,28 @@
-// Each view of the explorer, behind a relay that alters, drops, replays or refuses one response after the other.
-// By default, a seed picks one field of each response besides those in `MUST_WARN`. JURAT_LIES=all tells every lie.
+// Each view of the explorer, behind a relay that alters, drops, empties, replays or refuses responses, singly and in pairs.
+// By default, a seed picks a few pairs, and one field of each response besides those in `MUST_WARN`.
+// JURAT_LIES=all tells every single lie, and many more pairs.
 
 import assert from "node:assert/strict";
-import { createHash } from "node:crypto";
 import { after, before, test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
 import { digest } from "jurat";
 import { launch, open } from "./browser.js";
 import { Council } from "./council.js";
 import { get, moveTo } from "./explored.js";
-import { FALSE_TIME, FORGED, liesAbout, postdating } from "./lies.js";
+import {
+  EMPTYING,
+  FALSE_TIME,
+  FORGED,
+  inventedProposal,
+  liesAbout,
+  pairsOf,
+  postdating,
+  routeOf,
+  shuffled,
+} from "./lies.js";
 
 const SEED = process.env.JURAT_LIES ?? "1";
+const PAIRS = 3;
 /** These lies contradict a proof, so saying less is not enough. */
 const MUST_WARN = [
   /^\/checkpoint.* (alter the text)$/,
@@ -32,7 +43,8 @@ const views = {};
 const responses = new Map();
 /** The responses from before the bad news. */
 const earlier = new Map();
-let browser, page, surprises, earlierSize, trueClaims, lie, asked, postdate;
+let browser, page, surprises, earlierSize, trueClaims, asked, postdate, invention;
+let lies = [];
 
 async function respond(path) {
   if (!responses.has(path)) {
@@ -55,8 +67,9 @@ const kindOf = (path) => (path.startsWith("/records/proofs") ? path.replace(/=[^
 async function relay(route) {
   const path = route.request().url().slice(council.url.length);
   asked.set(kindOf(path), asked.get(kindOf(path)) ?? path);
-  const response = await respond(path);
-  if (lie?.kind !== kindOf(path)) return route.fulfill(response);
+  const response = await (invention ? invention.respond(path, respond) : respond(path));
+  const lie = lies.find(({ kind }) => kind === kindOf(path));
+  if (!lie) return route.fulfill(response);
 
   if (lie.name === "drop") return route.abort();
   if (lie.name === "refuse") return route.fulfill({ status: 404, json: { detail: "refused" } });
@@ -100,28 +113,29 @@ function readProven(cautious) {
 }
 
 /** Loading the page costs most, so it is kept unless the lie is about the status, or could rely on a page's first request. */
-async function show(view, wanted) {
+async function show(view, wanted = []) {
   const needsLoad =
-    !wanted ||
-    [lie?.kind, wanted.kind].includes("/status") ||
-    `${wanted.kind} ${wanted.name}` === "/checkpoint?certified replay";
+    wanted.length === 0 ||
+    [...lies, ...wanted].some(({ kind }) => kind === "/status") ||
+    wanted.some(({ kind, name }) => `${kind} ${name}` === "/checkpoint?certified replay");
   await (needsLoad ? page.goto("about:blank") : moveTo(page, "who"));
-  [lie, asked] = [wanted, new Map()];
+  [lies, asked] = [wanted.map((lie) => ({ ...lie })), new Map()];
   await (needsLoad ? page.goto(`${council.url}/#${view}`) : moveTo(page, view));
   // A page without a status can only say so.
   await page.locator("#explorer[aria-busy=false], #lost:visible").first().waitFor();
   return page.evaluate(readProven, CAUTIOUS);
 }
 
-function liesFor(path, body) {
-  // Ids, keys and times differ in each run, and one seed must always tell the same lies.
-  const route = path.replace(/=[^&]*|[0-9a-f]{64}/g, "");
-  const rank = ({ name }) => createHash("sha256").update(`${SEED} ${route} ${name}`).digest().readUInt32BE();
-  const fields = liesAbout(body).sort((one, other) => rank(one) - rank(other));
+/** Returns the lies that hide a response or its date, and those that alter a field. */
+function liesFor(kind, path) {
+  const { body } = responses.get(path);
+  const fields = shuffled(liesAbout(body), `${SEED} ${routeOf(path)}`, ({ name }) => name);
   const isNeeded = ({ name }, at) => SEED === "all" || at === 0 || /batch_time$|^alter description$/.test(name);
-  const chosen = fields.filter((one, at) => isNeeded(one, at) || mustWarn(path, one));
+  const altering = fields.filter((one, at) => isNeeded(one, at) || mustWarn(path, one));
   const late = body.includes("first_checkpoint") ? [postdate] : [];
-  return [...["drop", "refuse", "replay"].map((name) => ({ name })), ...late, ...chosen];
+  const hiding = [...["drop", "refuse", "replay"].map((name) => ({ name })), ...EMPTYING, ...late];
+  const aimed = (lie) => ({ ...lie, kind, path });
+  return { hiding: hiding.map(aimed), altering: altering.map(aimed) };
 }
 
 const mustWarn = (path, { name }) => MUST_WARN.some((pattern) => pattern.test(`${path} ${name}`));
@@ -207,23 +221,53 @@ for (const [name, truth] of Object.entries({
     assert.ok(!honest.hasWarning);
     const allowed = new Set([...honest.claims, ...trueClaims]);
 
+    const each = [...asked].map(([kind, path]) => liesFor(kind, path));
+    const singles = each.flatMap(({ hiding, altering }) => [...hiding, ...altering]).map((lie) => [lie]);
+    const pairs = pairsOf(
+      each.flatMap(({ hiding }) => hiding),
+      SEED,
+      PAIRS,
+    );
+
     const faults = [];
-    let told = 0;
-    for (const [kind, path] of [...asked]) {
-      for (const one of liesFor(path, responses.get(path).body)) {
-        const { claims, hasWarning, html } = await show(views[name], { ...one, kind });
-        const found = [
-          ...claims.filter((claim) => !allowed.has(claim) && !(one === postdate && isSlightlyLate(claim, allowed))),
-          ...[FORGED, FALSE_TIME].filter((poison) => html.includes(poison)),
-          ...surprises.splice(0).filter((text) => !text.startsWith("Failed to load resource")),
-          lie.isTold && mustWarn(path, one) && !hasWarning && "no warning",
-          !lie.isTold && hasWarning && "a warning without a lie",
-        ].filter(Boolean);
-        if (found.length > 0) faults.push(`${path.slice(0, 80)} ${one.name}: ${found.slice(0, 3).join("; ")}`);
-        told += 1;
-      }
+    for (const trial of [...singles, ...pairs]) {
+      const { claims, hasWarning, html } = await show(views[name], trial);
+      const isPostdated = trial.some(({ name }) => name === postdate.name);
+      // One lie of a pair may keep the page from asking for what would expose the other.
+      const isExposed = lies.length === 1 && lies[0].isTold && mustWarn(lies[0].path, lies[0]);
+      const found = [
+        ...claims.filter((claim) => !allowed.has(claim) && !(isPostdated && isSlightlyLate(claim, allowed))),
+        ...[FORGED, FALSE_TIME].filter((poison) => html.includes(poison)),
+        ...surprises.splice(0).filter((text) => !text.startsWith("Failed to load resource")),
+        isExposed && !hasWarning && "no warning",
+        !lies.some(({ isTold }) => isTold) && hasWarning && "a warning without a lie",
+      ].filter(Boolean);
+      const described = trial.map(({ path, name }) => `${path.slice(0, 80)} ${name}`).join(", and ");
+      if (found.length > 0) faults.push(`${described}: ${found.slice(0, 3).join("; ")}`);
     }
-    t.diagnostic(`${told} lies`);
+    t.diagnostic(`${singles.length} lies and ${pairs.length} pairs`);
     assert.deepEqual(faults, []);
   });
 }
+
+test("an invented proposal gets no mark and no command, wherever the node lists it", async (t) => {
+  t.after(() => {
+    invention = undefined;
+  });
+  const { records, newest } = JSON.parse(
+    (await respond("/records?order=newest&kind=governance&start=999&count=99")).body,
+  );
+  const entries = records.map((record) => Buffer.from(record, "base64"));
+  const at = entries.findIndex((entry) => entry.includes("An honest deal"));
+  const { network } = JSON.parse((await respond("/status")).body);
+
+  for (const [index, mustWarn] of [
+    [newest.positions[at].index, true],
+    [999_999, false],
+  ]) {
+    invention = inventedProposal(entries[at], network, index);
+    const { claims, hasWarning } = await show(`proposal/${invention.id}`);
+    assert.deepEqual({ claims, hasWarning }, { claims: [], hasWarning: mustWarn });
+    assert.equal(await page.locator("#explorer h1").innerText(), "Unchecked proposal");
+  }
+});

@@ -1,5 +1,8 @@
 // The lies that a relay can tell about one response of a node.
 
+import { createHash } from "node:crypto";
+import { hash, hex, prefixed } from "../../js/src/bytes.js";
+
 export const FORGED = "FORGED";
 export const FALSE_TIME = "2019-05-01T10:00:00.000Z";
 
@@ -65,3 +68,65 @@ export const postdating = (checkpoint) => ({
     return JSON.stringify(json);
   },
 });
+
+/** Returns a value without the items of its lists. */
+function withoutItems(value) {
+  if (Array.isArray(value)) return [];
+  if (value === null || typeof value !== "object") return value;
+  return Object.fromEntries(Object.entries(value).map(([name, part]) => [name, withoutItems(part)]));
+}
+
+/** These lies have the status 200, but tell nothing. */
+export const EMPTYING = [
+  { name: "empty the body", tell: (text) => (text.startsWith("{") ? "{}" : "") },
+  {
+    name: "empty the lists",
+    tell: (text) => (text.startsWith("{") ? JSON.stringify(withoutItems(JSON.parse(text))) : text),
+  },
+];
+
+/** Sorts items by a seed and their names. Ids, keys and times differ in each run, so a name must have none. */
+export function shuffled(items, seed, nameOf) {
+  const rank = (item) =>
+    createHash("sha256")
+      .update(`${seed} ${nameOf(item)}`)
+      .digest()
+      .readUInt32BE();
+  return [...items].sort((one, other) => rank(one) - rank(other));
+}
+
+/** Returns a request's path without its ids and values. */
+export const routeOf = (path) => path.replace(/=[^&]*|[0-9a-f]{64}/g, "");
+
+/** Returns the pairs of lies about different responses: the first few that a seed picks, or many for the seed "all". */
+export function pairsOf(lies, seed, count) {
+  const pairs = lies.flatMap((one, at) =>
+    lies.slice(0, at).flatMap((other) => (one.kind === other.kind ? [] : [[other, one]])),
+  );
+  const nameOf = (pair) => pair.map(({ kind, name }) => `${routeOf(kind)} ${name}`).join();
+  return shuffled(pairs, seed, nameOf).slice(0, seed === "all" ? 20 * count : count);
+}
+
+/** Returns the id of the proposal in an entry. */
+function proposalIdOf(entry, network) {
+  const body = entry.subarray(6, 6 + entry.readUInt32BE(2));
+  return hex(hash(prefixed("jurat/v1/registry/operation"), Buffer.from(network, "hex"), body));
+}
+
+/**
+ * Invents a proposal from a real one's entry. Its text has its id, and the node lists it at `index`.
+ * Returns the id, and a function from a request's path and the honest node to the response.
+ */
+export function inventedProposal(entry, network, index) {
+  const forged = Buffer.from(forge(entry.toString("latin1")), "latin1");
+  const [trueId, id] = [entry, forged].map((one) => proposalIdOf(one, network));
+  async function respond(path, honest) {
+    const response = await honest(path.replace(id, trueId));
+    if (path.startsWith("/api/v1/proposals")) return { ...response, body: forge(response.body.replaceAll(trueId, id)) };
+    if (!/kind=governance.*since=/.test(path)) return response;
+    const page = JSON.parse(response.body);
+    const newest = { ...page.newest, positions: [{ ...page.newest.positions[0], index }], next: null };
+    return { ...response, body: JSON.stringify({ ...page, records: [forged.toString("base64")], newest }) };
+  }
+  return { id, respond };
+}

@@ -47,9 +47,11 @@ async function load(name, { anchor, attestors = [], federations = [], source, fi
 
   // Loading takes longer than checking. Files that come with receipts start afresh, but a newer history is kept.
   const hasReceipt = Object.keys(files).some((path) => path.endsWith(".jurat"));
-  const isReusable = html === current.html && hasReceipt && current.source !== "replaced";
+  // A page also keeps the size of the log that it has seen, and each source has a log of its own.
+  const hasSeenOther = source && current.asked && current.asked !== source;
+  const isReusable = html === current.html && hasReceipt && current.source !== "replaced" && !hasSeenOther;
   if (current.source === "replaced") await page.evaluate(() => localStorage.clear());
-  Object.assign(current, { html, source });
+  Object.assign(current, { html, source, asked: source ?? (isReusable ? current.asked : undefined) });
   if (isReusable) return;
   await page.goto(`${server.url}/log/page`);
 }

@@ -6,7 +6,7 @@ import { Failure } from "../../../js/src/failure.js";
 import { itemsOf } from "../../../js/src/json.js";
 import { parseNote } from "../../../js/src/note.js";
 import { unusable } from "../../../js/src/source.js";
-import { anchor, council, refreshHistory } from "../trust.js";
+import { anchor, council, noteProvenSize, refreshHistory } from "../trust.js";
 import { isPrefix } from "./consistency.js";
 
 /** @import { Checkpoint } from "../../../js/src/checkpoint.js" */
@@ -84,8 +84,9 @@ export async function proveSameLog(source, one, other) {
 export async function advance(source, reported) {
   const known = council.checkpoint;
   const least = Math.max(reported, Number(known?.size ?? 0n));
+  const { provenSize } = council;
   let head = await fetchCheckpoint(source, "checkpoint?certified");
-  if (head.checkpoint.size < least) {
+  if (head.checkpoint.size < least || head.checkpoint.size < provenSize) {
     await new Promise((wake) => setTimeout(wake, CACHED_MS));
     head = await fetchCheckpoint(source, "checkpoint?certified");
   }
@@ -94,7 +95,12 @@ export async function advance(source, reported) {
   if (checkpoint.size < least) {
     throw new Contradiction(`it went back from ${least} cosigned entries to a checkpoint of ${checkpoint.size}`);
   }
+  // A follower can pass on a receipt before it has copied the entry, so this is no contradiction.
+  if (checkpoint.size < provenSize) {
+    throw unusable(`the node has ${checkpoint.size} entries, but this page has seen a proof of ${provenSize}`);
+  }
   if (known) await proveSameLog(source, known, checkpoint);
   if (checkpoint.size > (council.checkpoint?.size ?? 0n)) council.checkpoint = checkpoint;
+  noteProvenSize(checkpoint.size);
   return head;
 }

@@ -1,4 +1,5 @@
 // A proposal's text, from the operation that made it. A proposal's id is that operation's hash, so the node can't alter it.
+// It can invent both, so a text counts only with a proof of its entry, or of an accepted vote that names its id.
 
 import { fromUtf8, hash, hex, parseHexHash, prefixed } from "../../../js/src/bytes.js";
 import { Reader } from "../../../js/src/reader.js";

@@ -27,7 +27,7 @@ import {
   words,
 } from "./parts.js";
 import { foldedWords, quotation } from "./rows.js";
-import { checkEntry, epochsUpTo, nodeUrl } from "./verification.js";
+import { checkInclusion, epochsUpTo, nodeUrl } from "./verification.js";
 import { visit } from "./visit.js";
 
 /** @import { Ballot, Context, Proposal, ProposalBrief, ProposalPage, Requirements, Status } from "./types.js" */
@@ -241,14 +241,20 @@ const agrees = (shown, draft) =>
   shown.description === draft.description &&
   equal(fromBase64(shown.payload) ?? [], draft.payload);
 
+/** Anyone can compute the id of a text that nobody signed, so only its place in the log makes it a proposal. @param {string} id */
+function provenProposal(id) {
+  const draft = loggedProposal(id, 0);
+  checkInclusion(draft.entry);
+  return draft;
+}
+
 /** @param {string} id */
 function provenText(id) {
-  const { entry, proposer, description, action, payload, expires } = loggedProposal(id, 0);
+  const { entry, proposer, description, action, payload, expires } = provenProposal(id);
   return [
     definitions([
       ["Proposed by", federationLink(proposer)],
-      // The id proves the text, but not its place in the log.
-      ["Logged in", optional(() => checkEntry(entry, 0)) && entryLink(entry.index)],
+      ["Logged in", entryLink(entry.index)],
       ["Description", description && folded(description)],
       ["Deadline", timeAt(expires)],
       ["Action", code(action)],
@@ -263,7 +269,7 @@ export function proposalView({ id, status }) {
   if (!parseHexHash(id)) return [heading("Proposal", "No such proposal"), hint("A proposal's id has 64 hex digits.")];
   const said = proposal(id);
   const shown = { ...said, id };
-  const draft = optional(() => loggedProposal(id, 0));
+  const draft = optional(() => provenProposal(id));
   const isFalse = said.id !== id || (draft !== undefined && !agrees(shown, draft));
   if (isFalse) visit.contradictions.add("its text of this proposal doesn't have the proposal's id");
 

@@ -8,7 +8,7 @@ import { readFederation, subjectOf, topics } from "../../../js/src/records.js";
 import { readStandIn } from "../../../js/src/redaction.js";
 import { Source } from "../../../js/src/source.js";
 import { dateOfTheft, pins } from "../signer.js";
-import { refreshHistory } from "../trust.js";
+import { noteProvenSize, refreshHistory } from "../trust.js";
 import { FOR_EVER, optional, Pending } from "./cache.js";
 import { advance, Contradiction, fetchCheckpoint, proveSameLog } from "./checkpoint.js";
 import { fileOf, idOf, isWithdrawal, statementWithId, targetsOf } from "./data.js";
@@ -33,7 +33,7 @@ const GRACE_MS = 2000;
 
 export const nodeUrl = new URL(".", location.href).href;
 
-/** Returns the prover for the node's newest checkpoint. All checks of a view are repeated when it changes. */
+/** Returns the prover for the node's newest checkpoint. All checks of a view are repeated when it changes. @returns {Prover} */
 export function prover() {
   const { responses, checks, contradictions, reportedSize } = visit;
   async function load() {
@@ -47,7 +47,11 @@ export function prover() {
   }
   // The checkpoint waits for the checks, or a slow browser would never catch up with a busy log.
   visit.prover = responses.read("prover", load, checks.isLoading ? FOR_EVER : RECHECK_MS);
-  return visit.prover;
+  if (visit.prover.head.checkpoint.size >= visit.knownSize) return visit.prover;
+
+  // The reader has returned to this view, and the page has seen a newer checkpoint since. Reading again asks for one.
+  visit.forgetProofs();
+  return prover();
 }
 
 /** @template T @param {string} key @param {(prover: Prover) => Promise<T>} verify */
@@ -66,6 +70,7 @@ export const servedCheckpoint = () =>
   check("checkpoint", async ({ source, head }) => {
     const served = await fetchCheckpoint(source, "checkpoint");
     await proveSameLog(source, served.checkpoint, head.checkpoint);
+    noteProvenSize(served.checkpoint.size);
     return served;
   });
 
@@ -166,14 +171,19 @@ async function proveEntry(prover, { index, bytes }) {
   return { ...(await prover.prove(decision, concat([1, 6], cause.bytes(32), standIn.tombstone))), decision };
 }
 
+/** Returns an entry, or throws if it lies beyond the page's checkpoint. @param {Entry} entry */
+function coveredEntry(entry) {
+  if (entry.index >= prover().head.checkpoint.size) throw new Error("no signed checkpoint covers this entry yet");
+  return entry;
+}
+
 /**
  * Proves an entry with its date, its signer, and the fate of the statement that it is or withdraws.
  * @param {Entry} entry
  * @param {number} maxTargets Maximum number of a withdrawal's statements to look for.
  */
 export function checkEntry(entry, maxTargets) {
-  const { index, bytes, attestation } = entry;
-  if (index >= prover().head.checkpoint.size) throw new Error("no cosigned checkpoint covers this entry yet");
+  const { index, bytes, attestation } = coveredEntry(entry);
   const isWithdrawing = attestation !== undefined && isWithdrawal(attestation);
   const ids = attestation ? targetsOf(attestation) : [];
 
@@ -189,6 +199,12 @@ export function checkEntry(entry, maxTargets) {
     ]);
     return { proof, head: prover.head, actor, federation, standing, judged, targets: targets.flat() };
   });
+}
+
+/** Proves that the log has an entry, without judging it. @param {Entry} entry */
+export function checkInclusion(entry) {
+  const { index, bytes } = coveredEntry(entry);
+  return check(`inclusion ${index} ${hex(hash(bytes))}`, (prover) => prover.prove(index, bytes));
 }
 
 /** Returns a key's standing, if the log proves it. @param {Uint8Array} key */

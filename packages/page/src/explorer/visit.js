@@ -1,5 +1,6 @@
 // The data and the position of each view in the browser's history, so that going back needs no request.
 
+import { council } from "../trust.js";
 import { Cache } from "./cache.js";
 
 /** Maximum number of views that are kept. The least recently shown goes first. */
@@ -17,6 +18,8 @@ class Visit {
   contradictions = new Set();
   /** The number of cosigned entries that the node has reported last. */
   reportedSize = 0;
+  /** The size that the page knew the log to have when the reader came or returned to this view. */
+  knownSize = 0n;
   /** The source of the view's proofs. @type {import("./prover.js").Prover | undefined} */
   prover = undefined;
   /** The view's elements, with their unfolded details, while another view is shown. @type {Node[]} */
@@ -49,6 +52,7 @@ export function enterVisit(isFresh = false) {
   const known = kept.get(history.state?.visit);
   const isReturn = !isFresh && known?.address === location.hash;
   visit = isReturn ? known : new Visit();
+  visit.knownSize = council.provenSize;
 
   kept.delete(visit.id);
   kept.set(visit.id, visit);

@@ -28,7 +28,7 @@ import { report } from "../report.js";
 import { settings } from "../settings.js";
 import { nameIn, publicKeyIn } from "../signer.js";
 import { count } from "../text.js";
-import { anchor, lookupAt, refreshHistory } from "../trust.js";
+import { anchor, inquireAtNode, noteProvenSize, refreshHistory } from "../trust.js";
 import { remarksOn } from "./correction.js";
 import { download } from "./download.js";
 import { enrolmentNotice, offerEnrolment, standingOf } from "./enrolment.js";
@@ -284,6 +284,7 @@ async function attestAll(key, signal) {
         signal,
       });
       const { receipt } = logged;
+      noteProvenSize(logged.verdict.log_size);
       remarks.push(...remarksOn(logged).map((text) => `${path}: ${text}`));
       const ruling = await ruleOnOwn(sha256, receipt, options, signal);
       results.push({ path, ruling });
@@ -296,7 +297,7 @@ async function attestAll(key, signal) {
     } catch (error) {
       if (error instanceof Failure && error.check === "withdrawn") {
         remarks.push(`${path}: ${error.message}. To vouch for it again, choose it alone.`);
-        results.push({ path, ruling: await inquire({ sha256, claims: [] }, lookupAt(".", signal), options) });
+        results.push({ path, ruling: await inquireAtNode({ sha256, claims: [] }, { ...options, signal }) });
         continue;
       }
       results.push({ path, instead: { tone: "unchecked", title: "No receipt", advice: messageOf(error) } });
@@ -328,7 +329,7 @@ async function attestAll(key, signal) {
  */
 async function ruleOnOwn(sha256, receipt, options, signal) {
   const claims = [await checkFile({ sha256 }, { receipt: new TextEncoder().encode(receipt) }, anchor(), options)];
-  const ruling = await inquire({ sha256, claims }, lookupAt(".", signal), options);
+  const ruling = await inquireAtNode({ sha256, claims }, { ...options, signal });
   const isSound = ruling.doubt === "key-unproven" && ruling.decisive === ruling.atHand[0];
   return isSound ? inquire({ sha256, claims }, null, options) : ruling;
 }

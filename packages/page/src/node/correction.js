@@ -5,7 +5,7 @@ import { captioned, lastWord, provenFederation, wordsIn } from "../../../js/src/
 import { isInTerm } from "../../../js/src/desk.js";
 import { stands } from "../../../js/src/outcome.js";
 import { details, element, hint, lines, paragraph, problem } from "../dom.js";
-import { anchor } from "../trust.js";
+import { anchor, noteProvenSize } from "../trust.js";
 import { enrolmentNotice } from "./enrolment.js";
 import { captionOf, confirmRevival } from "./past.js";
 import { readersNowSee } from "./readers.js";
@@ -76,7 +76,10 @@ export function offerGoingBack(result, editor) {
   if (!later.flatMap(filesOf).every((file) => filesOf(earlier).includes(file))) return null;
 
   const form = reasonForm("Why you go back, which becomes public", "Take back the current caption", async (reason) => {
-    for (const { claim } of later) await withdraw(claim.receipt, reason, key, ".", anchor());
+    for (const { claim } of later) {
+      const { verdict } = await withdraw(claim.receipt, reason, key, ".", anchor());
+      noteProvenSize(verdict.log_size);
+    }
     askAgain([await readersNowSee([{ sha256, path: result.path }], editor)]);
   });
   const effect = hint("This withdraws the current caption for good. Readers who ask the log then get:");
@@ -100,6 +103,7 @@ function formFor(file, current, editor) {
     // A colleague may have withdrawn the file while the form was open.
     await confirmRevival([sha256], caption, key);
     const attested = await attest({ sha256 }, key, ".", anchor(), { caption, name });
+    noteProvenSize(attested.verdict.log_size);
     if (attested.status !== "stands") throw new Error(STATUSES[attested.status]);
     askAgain([...remarksOn(attested), await readersNowSee([file], editor)]);
   }

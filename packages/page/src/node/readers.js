@@ -1,13 +1,12 @@
 // What readers see after a correction or a withdrawal. The answer comes from the code that gives them their verdicts.
 
-import { inquire } from "../../../js/src/inquiry.js";
 import { AccountView } from "../account.js";
 import { element, isolated, longList, prose, span } from "../dom.js";
 import { baseName } from "../files.js";
 import { headlineOf, TONES } from "../headline.js";
 import { say } from "../language.js";
 import { brief } from "../statement.js";
-import { lookupAt } from "../trust.js";
+import { inquireAtNode } from "../trust.js";
 
 /** @import { Ruling } from "../../../js/src/inquiry.js" */
 /** @import { Editor } from "./editor.js" */
@@ -23,14 +22,13 @@ const SHOWN_DIGITS = 12;
 export async function readersNowSee(files, { key, standing }) {
   if (files.length === 0) return null;
   const pins = standing?.federation ? { federations: [standing.federation.id] } : { attestors: [key.vkey] };
-  const lookup = lookupAt(".", new AbortController().signal);
 
   const names = new Map(files.map(({ sha256, path }) => [sha256, path]));
   const chosen = new Set(names.keys());
   const answers = [];
   // The loop also visits the sizes that it adds.
   for (const [sha256, path] of names) {
-    const ruling = await inquire({ sha256, claims: [] }, lookup, { ...pins, limit: 1 });
+    const ruling = await inquireAtNode({ sha256, claims: [] }, { ...pins, limit: 1 });
     answers.push({ path, ruling });
     if (!chosen.has(sha256)) continue;
     for (const { sha256: size, name, url } of ruling.account?.authors.flatMap(({ sizes }) => sizes) ?? []) {

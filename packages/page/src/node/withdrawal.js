@@ -9,7 +9,7 @@ import { details, element, hint, isolated, problem } from "../dom.js";
 import { notice } from "../explain.js";
 import { nameIn } from "../signer.js";
 import { count } from "../text.js";
-import { anchor } from "../trust.js";
+import { anchor, noteProvenSize } from "../trust.js";
 import { captionOf, inQuotes, leftToRetract } from "./past.js";
 import { readersNowSee } from "./readers.js";
 
@@ -106,6 +106,7 @@ export async function offerWithdrawal(results, editor) {
     for (const sha256 of wholeFiles) await withdrawAll({ sha256 }, reason, key, ".", anchor(), { colleagues });
     const withdrawals = [];
     for (const { receipt } of own) withdrawals.push(await withdraw(receipt, reason, key, ".", anchor()));
+    for (const { verdict } of withdrawals) noteProvenSize(verdict.log_size);
     const taken = own.map(({ signed }) => signed.index);
     askAgain([...remarksOn(withdrawals, taken), await readersNowSee([...published, ...unfinished], editor)]);
   });

@@ -169,7 +169,7 @@ async function adoptAnchors(added) {
       if (kind === "history" && council.anchor?.network) extendHistory(bytes);
       else if (mayJoin && joinAnchor(bytes)) continue;
       else if (hasOwnAnchor || isBundled) throw new ReaderError("policy.present");
-      else council.anchor = readAnchor(bytes);
+      else Object.assign(council, { anchor: readAnchor(bytes), provenSize: 0n });
     } catch (error) {
       chosen.isDisguised = !ANCHOR_NAME.test(path);
       refusals.push(

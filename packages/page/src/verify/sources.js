@@ -2,7 +2,7 @@
 
 import { gradeOf } from "../../../js/src/answers.js";
 import { Nodes } from "../../../js/src/nodes.js";
-import { anchor, council, extendHistory } from "../trust.js";
+import { anchor, council, extendHistory, noteProofsIn } from "../trust.js";
 
 /** @import { Lookup } from "../../../js/src/lookup.js" */
 /** @import { Result } from "../headline.js" */
@@ -11,12 +11,19 @@ export class Sources {
   /** @param {URL[]} addresses @param {AbortSignal} signal */
   constructor(addresses, signal) {
     this.nodes = new Nodes(addresses, { anchor, extend: extendHistory }, { signal });
-    // The explorer may have verified a checkpoint, and an answer from before it could hide a withdrawal.
-    this.nodes.target = council.checkpoint?.size ?? 0n;
+    /** The size that the page knew the log to have when this check began. */
+    this.knownSize = council.provenSize;
   }
 
   /** Returns the best answer to a question. @param {(lookup: Lookup) => Promise<Result | null>} question */
-  ask(question) {
-    return this.nodes.ask(question, (result) => gradeOf(result, Date.now()));
+  async ask(question) {
+    const { nodes } = this;
+    // Choosing among several nodes sets the target to what they show now, and all of them may replay an earlier state.
+    await nodes.open();
+    if (nodes.target < this.knownSize) nodes.target = this.knownSize;
+
+    const result = await nodes.ask(question, (one) => gradeOf(one, Date.now()));
+    noteProofsIn(result?.search ?? result?.ruling);
+    return result;
   }
 }
