@@ -149,6 +149,11 @@ impl PhotoLists {
         one == other || federation(one).is_some_and(|id| federation(other) == Some(id))
     }
 
+    /// Returns true if a key is or was an attestor of the federation.
+    pub(crate) fn attests_for(&self, key: KeyBytes, federation: &FederationId) -> bool {
+        self.read().attestors.get(&key).is_some_and(|attestor| attestor.federation == *federation)
+    }
+
     /// Number of rows, including those that are withheld.
     pub(crate) fn count(&self) -> usize {
         self.read().runs.values().map(Run::count).sum()

@@ -48,6 +48,8 @@ pub(crate) struct Span {
     /// The ids by which withdrawals name statements, with commas.
     statement: Option<String>,
     kind: Option<Kind>,
+    /// The id of the federation whose files a finding has to dispute.
+    against: Option<String>,
     words: Option<String>,
     since: Option<String>,
     until: Option<String>,

@@ -49,7 +49,7 @@ pub(super) fn read(
     let mut newest = NewestRecords { positions: Vec::new(), next, growth: None };
     let mut entries = PublicEntries::new(log, withheld);
     let mut bytes = 0;
-    let candidates = selection.candidates(log, oldest..end).filter_map(|index| LeafIndex::new(index).ok());
+    let candidates = selection.candidates(log, oldest..end)?.filter_map(|index| LeafIndex::new(index).ok());
     for (scanned, index) in candidates.enumerate() {
         let is_full = records.len() == count || bytes >= PAGE_BYTES;
         if is_full || scanned == MAX_SCANNED || entries.bytes_read >= max_read {

@@ -7,10 +7,10 @@ use jurat_crypto::Digest;
 use jurat_http::Problem;
 use jurat_log::{
     LeafIndex, SearchTerm, UnixMillis,
-    internal::{WITHDRAWAL_TYPE, key_and_payload},
+    internal::{Redaction, WITHDRAWAL_TYPE, key_and_payload},
 };
 use jurat_store::{LogError, LogReader};
-use jurat_trust::KeyBytes;
+use jurat_trust::{FederationId, KeyBytes};
 use serde::Deserialize;
 use serde_json::Value;
 
@@ -19,10 +19,14 @@ use crate::{http::LogView, photos::tags::Filter, redactions::Withheld};
 
 /// Maximum number of keys, and of statement ids, in a query. This many fit into the request line that nginx accepts.
 const MAX_LISTED: usize = 100;
-/// Maximum number of a file's first entries that are searched for a caption that a statement corrects.
+/// Maximum number of a file's first entries that are searched for the statements of an author.
 const MAX_EARLIER: usize = 1000;
 /// Maximum number of those entries that are read whole, because the same author signed them.
 const MAX_COMPARED: usize = 16;
+/// Maximum number of a finding's files whose authors are looked up.
+const MAX_DISPUTED: usize = 64;
+/// Number of bytes that a look-up of a file counts as, so that a page of findings ends even if their files are unknown.
+const LOOKUP_BYTES: usize = 1024;
 
 /// The groups of entries that a page can be limited to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
@@ -34,6 +38,8 @@ pub(super) enum Kind {
     Corrections,
     Withdrawals,
     Findings,
+    /// The entries that this node withholds, or that the council has erased.
+    Redacted,
 }
 
 impl Kind {
@@ -43,7 +49,7 @@ impl Kind {
             Self::Corrections => "caption",
             Self::Withdrawals => "withdrawal",
             Self::Findings => "finding",
-            Self::Statements | Self::Governance | Self::Attestations => "",
+            Self::Statements | Self::Governance | Self::Attestations | Self::Redacted => "",
         }
     }
 }
@@ -55,6 +61,10 @@ pub(super) struct Selection {
     groups: Vec<Vec<Filter>>,
     /// The kind of statement, if tags don't tell it.
     kind: Option<Kind>,
+    /// Whether only the placeholders of withheld and erased entries match.
+    is_redacted: bool,
+    /// The federation against whose files a finding has to be.
+    against: Option<FederationId>,
     words: Words,
     since: Option<UnixMillis>,
     until: Option<UnixMillis>,
@@ -66,18 +76,27 @@ impl Selection {
         let ids = digests("statement", span.statement.as_deref())?.map(Filter::Statement);
         let keys = digests("key", span.key.as_deref())?.map(|key| Filter::Key(KeyBytes(*key.as_bytes())));
         let words = Words::parse(span.words.as_deref().unwrap_or_default())?;
+        let against = span.against.as_deref().map(FederationId::new).transpose();
+        let against = against.map_err(|_| wrong("against", "against is an id such as fed:paper".into()))?;
+        let kind = match (span.kind, &against) {
+            (kind, None) => kind,
+            (None | Some(Kind::Findings), Some(_)) => Some(Kind::Findings),
+            (Some(_), Some(_)) => return Err(wrong("against", "against selects only findings".into())),
+        };
 
         let mut groups = vec![ids.collect(), keys.collect()];
-        match span.kind {
+        match kind {
             Some(Kind::Governance) => groups.push(vec![Filter::Governance]),
-            None if words.is_empty() => {}
+            None | Some(Kind::Redacted) if words.is_empty() => {}
             _ => groups.push(vec![Filter::Statements]),
         }
         groups.retain(|filters| !filters.is_empty());
 
         Ok(Self {
             groups,
-            kind: span.kind.filter(|kind| !matches!(kind, Kind::Statements | Kind::Governance)),
+            kind: kind.filter(|kind| !matches!(kind, Kind::Statements | Kind::Governance | Kind::Redacted)),
+            is_redacted: kind == Some(Kind::Redacted),
+            against,
             words,
             since: time("since", span.since.as_deref())?,
             until: time("until", span.until.as_deref())?,
@@ -85,7 +104,7 @@ impl Selection {
     }
 
     pub(super) fn is_empty(&self) -> bool {
-        self.groups.is_empty() && self.since.is_none() && self.until.is_none()
+        self.groups.is_empty() && !self.is_redacted && self.since.is_none() && self.until.is_none()
     }
 
     /// Returns true if only an entry's text tells whether it matches.
@@ -104,11 +123,15 @@ impl Selection {
         &'a self,
         log: &'a LogView,
         range: Range<u64>,
-    ) -> Box<dyn Iterator<Item = u64> + 'a> {
-        let Some(narrowest) = self.groups.first() else { return Box::new(range.rev()) };
+    ) -> Result<Box<dyn Iterator<Item = u64> + 'a>, LogError> {
+        if self.is_redacted {
+            let redacted = log.withheld.redacted(&log.reader)?;
+            return Ok(Box::new(redacted.into_keys().rev().filter(move |index| range.contains(index))));
+        }
+        let Some(narrowest) = self.groups.first() else { return Ok(Box::new(range.rev())) };
         // Entries without a tag are all candidates, so the page is right even if this fails.
         drop(log.photos.catch_up());
-        Box::new(log.photos.tags.candidates(narrowest, range))
+        Ok(Box::new(log.photos.tags.candidates(narrowest, range)))
     }
 
     /// Returns true if the entry, which is given as the public may see it, meets all conditions but the period.
@@ -121,6 +144,10 @@ impl Selection {
         if !self.groups.iter().all(|filters| Filter::any_includes(filters, entry)) {
             return Ok(false);
         }
+        // The operator may have released the entry since the candidates were listed.
+        if self.is_redacted && Redaction::decode(entry).is_none() {
+            return Ok(false);
+        }
         if !self.needs_text() {
             return Ok(true);
         }
@@ -130,13 +157,16 @@ impl Selection {
             return Ok(false);
         }
         let Ok(statement) = serde_json::from_slice::<Statement>(payload) else { return Ok(false) };
-        if !self.words.match_all(&statement.texts(), &statement.digests()) {
+        let has_address = statement.addresses().any(|address| self.words.match_address(address));
+        if !has_address && !self.words.match_all(&statement.texts(), &statement.digests()) {
             return Ok(false);
         }
-        match self.kind {
-            None => Ok(true),
-            Some(Kind::Corrections) => corrects(entries, index, KeyBytes(*key), &statement),
-            Some(kind) => Ok(kind == statement.kind()),
+        match (self.kind, &self.against) {
+            (None, _) => Ok(true),
+            (Some(Kind::Corrections), _) => corrects(entries, index, KeyBytes(*key), &statement),
+            (Some(kind), _) if kind != statement.kind() => Ok(false),
+            (Some(_), Some(federation)) => disputes_files_of(entries, federation, &statement),
+            (Some(_), None) => Ok(true),
         }
     }
 }
@@ -183,9 +213,13 @@ struct Statement {
 }
 
 #[derive(Debug, Deserialize)]
+#[serde(rename_all = "camelCase")]
 struct Subject {
     name: Option<String>,
     digest: BTreeMap<String, String>,
+    /// A photo's address. A signer may log any JSON here.
+    #[serde(default)]
+    download_location: Value,
 }
 
 impl Statement {
@@ -206,6 +240,10 @@ impl Statement {
 
     fn digests(&self) -> Vec<&str> {
         self.subject.iter().filter_map(|subject| subject.digest.get("sha256")).map(String::as_str).collect()
+    }
+
+    fn addresses(&self) -> impl Iterator<Item = &str> {
+        self.subject.iter().filter_map(|subject| subject.download_location.as_str())
     }
 
     /// Returns the names of the files, and the strings in the predicate except the signer's key.
@@ -234,27 +272,52 @@ fn corrects(
 ) -> Result<bool, LogError> {
     let file = statement.digests().first().and_then(|digest| digest.parse().ok());
     let (Some(caption), Some(file)) = (statement.caption(), file) else { return Ok(false) };
-    let log = entries.log;
+    let photos = &entries.log.photos;
 
-    let about_file = log.reader.find(SearchTerm::Subject(file), LeafIndex::default(), MAX_EARLIER)?;
-    let mut own = Vec::new();
-    for earlier in about_file.into_iter().take_while(|earlier| *earlier < index) {
-        // Strangers can log many long statements about a file, and the start of each names its key.
-        let start = log.reader.entry_start(earlier)?;
-        entries.bytes_read += start.len();
-        if key_and_payload(&start).is_some_and(|(key, _)| log.photos.are_colleagues(signer, KeyBytes(*key))) {
-            own.push(earlier);
-        }
-    }
+    let earlier = statements_about(entries, file, Some(index), |key| photos.are_colleagues(signer, key))?;
+    Ok(earlier.iter().filter_map(Statement::caption).any(|other| other != caption))
+}
 
-    for earlier in own.into_iter().take(MAX_COMPARED) {
-        let entry = entries.read(earlier)?;
-        if let Some((_, payload)) = key_and_payload(&entry)
-            && let Ok(earlier) = serde_json::from_slice::<Statement>(payload)
-            && earlier.caption().is_some_and(|other| other != caption)
-        {
+/// Returns true if an attestor of the federation has attested one of a finding's files.
+fn disputes_files_of(
+    entries: &mut PublicEntries<'_>,
+    federation: &FederationId,
+    finding: &Statement,
+) -> Result<bool, LogError> {
+    let photos = &entries.log.photos;
+    for file in finding.digests().into_iter().take(MAX_DISPUTED).filter_map(|digest| digest.parse().ok()) {
+        entries.bytes_read += LOOKUP_BYTES;
+        let theirs = statements_about(entries, file, None, |key| photos.attests_for(key, federation))?;
+        if theirs.iter().any(|statement| statement.kind() == Kind::Attestations) {
             return Ok(true);
         }
     }
     Ok(false)
+}
+
+/// Returns the first statements about a file by the wanted keys, up to the entry `before` if one is given.
+fn statements_about(
+    entries: &mut PublicEntries<'_>,
+    file: Digest,
+    before: Option<LeafIndex>,
+    is_wanted: impl Fn(KeyBytes) -> bool,
+) -> Result<Vec<Statement>, LogError> {
+    let reader = &entries.log.reader;
+    let mut wanted = Vec::new();
+    let about_file = reader.find(SearchTerm::Subject(file), LeafIndex::default(), MAX_EARLIER)?;
+    for index in about_file.into_iter().take_while(|index| before.is_none_or(|end| *index < end)) {
+        // Strangers can log many long statements about a file, and the start of each names its key.
+        let start = reader.entry_start(index)?;
+        entries.bytes_read += start.len();
+        if key_and_payload(&start).is_some_and(|(key, _)| is_wanted(KeyBytes(*key))) {
+            wanted.push(index);
+        }
+    }
+
+    let mut statements = Vec::new();
+    for index in wanted.into_iter().take(MAX_COMPARED) {
+        let entry = entries.read(index)?;
+        statements.extend(key_and_payload(&entry).and_then(|(_, json)| serde_json::from_slice(json).ok()));
+    }
+    Ok(statements)
 }

@@ -1,4 +1,5 @@
 //! The words of a search. They match in any order, and without regard to case or accents.
+//! A URL also matches the address under which a photo was logged.
 
 use jurat_http::Problem;
 use unicode_normalization::{UnicodeNormalization as _, char::is_combining_mark};
@@ -10,12 +11,19 @@ const MAX_WORDS: usize = 16;
 /// Minimum number of hex digits with which a word matches the start of a digest. Fewer match by chance.
 const MIN_DIGEST_DIGITS: usize = 8;
 
-/// Folded words, each of which has to occur.
+/// The text of a search.
 #[derive(Debug, Default)]
-pub(super) struct Words(Vec<String>);
+pub(super) struct Words {
+    /// Folded words, each of which has to occur.
+    folded: Vec<String>,
+    /// The whole text, if it is a URL.
+    address: Option<String>,
+}
 
 impl Words {
     pub(super) fn parse(query: &str) -> Result<Self, Problem> {
+        let text = query.trim();
+        let is_address = text.starts_with("https://") || text.starts_with("http://");
         let query = fold(query);
         let mut words: Vec<_> = query.split(|letter: char| !letter.is_alphanumeric()).collect();
         words.retain(|word| !word.is_empty());
@@ -24,32 +32,46 @@ impl Words {
             words = query.split_whitespace().collect();
         }
         if words.len() > MAX_WORDS {
-            return Err(wrong("words", format!("a search has at most {MAX_WORDS} words")));
+            if !is_address {
+                return Err(wrong("words", format!("a search has at most {MAX_WORDS} words")));
+            }
+            // A caption may quote a long address. As one word, that costs no more than any other.
+            words = vec![query.trim()];
         }
-        Ok(Self(words.into_iter().map(String::from).collect()))
+        let folded = words.into_iter().map(String::from).collect();
+        Ok(Self { folded, address: is_address.then(|| text.to_owned()) })
     }
 
     pub(super) const fn is_empty(&self) -> bool {
-        self.0.is_empty()
+        self.folded.is_empty()
     }
 
     /// Returns true if a payload certainly lacks one of the words, or `also`. This is much cheaper than parsing it.
     pub(super) fn rule_out(&self, payload: &[u8], also: &str) -> bool {
         let Ok(json) = str::from_utf8(payload) else { return true };
-        if json.contains("\\u") {
+        if json.contains("\\u") || self.address.is_some() {
             return false;
         }
         let json = fold(json);
-        !(json.contains(also) && self.0.iter().all(|word| json.contains(word.as_str())))
+        !(json.contains(also) && self.folded.iter().all(|word| json.contains(word.as_str())))
     }
 
     /// Returns true if each word is in one of the texts, or begins one of the digests.
     pub(super) fn match_all(&self, texts: &[&str], digests: &[&str]) -> bool {
         let text = fold(&texts.join("\n"));
-        self.0.iter().map(String::as_str).all(|word| {
+        self.folded.iter().map(String::as_str).all(|word| {
             text.contains(word)
                 || (word.len() >= MIN_DIGEST_DIGITS && digests.iter().any(|digest| digest.starts_with(word)))
         })
+    }
+
+    /// Returns true if the search is a photo's logged address, or that of a folder which contains it.
+    pub(super) fn match_address(&self, logged: &str) -> bool {
+        let Some(sought) = self.address.as_deref() else { return false };
+        // Sites add queries and fragments to the addresses that readers copy.
+        let bare = sought.split(['?', '#']).next().unwrap_or(sought);
+        let is_inside = |rest: &str| sought.ends_with('/') || rest.starts_with('/');
+        logged == sought || logged == bare || logged.strip_prefix(sought).is_some_and(is_inside)
     }
 }
 
@@ -114,6 +136,24 @@ mod tests {
         for (query, text) in [("marathon loser", "marathon-winner.jpg"), ("🌊", "flood"), ("0123", "")] {
             assert!(!finds(query, text), "{query} in {text}");
         }
+    }
+
+    #[test]
+    fn an_address_matches_its_photo_and_the_photos_in_its_folder() {
+        let logged = "https://paper.example/2026/launch.jpg";
+        let matches = |query: &str| Words::parse(query).unwrap().match_address(logged);
+        for query in [logged, "https://paper.example/2026/launch.jpg?w=600#top", "https://paper.example/2026"]
+        {
+            assert!(matches(query), "{query}");
+        }
+        for query in ["https://paper.example/20", "https://other.example/2026/launch.jpg", "paper", ""] {
+            assert!(!matches(query), "{query}");
+        }
+
+        let long = format!("https://paper.example/{}launch.jpg", "a/".repeat(MAX_WORDS));
+        assert!(Words::parse(&long).unwrap().match_address(&long));
+        assert!(finds(&long, &format!("First published at {long}")));
+        assert!(!finds(&long, logged));
     }
 
     #[test]
