@@ -1,6 +1,7 @@
 // What became of a file, as the package's account has it: current and earlier words, withdrawals and sizes.
 
 import { fingerprint } from "jurat";
+import { wordsIn } from "../../js/src/account.js";
 import { stands } from "../../js/src/outcome.js";
 import { details, element, hint, isolated, localTime, longList, prose, span } from "./dom.js";
 import { backers, withdrawalDate } from "./explain.js";
@@ -22,12 +23,25 @@ import { brief, folded, showStatement, statementOf } from "./statement.js";
  * @property {Child} [rest] What else became of the file.
  */
 
-/** Older ones appear only with their own receipts, further down. */
+/** Number of earlier captions that are in sight. Older ones are folded. */
 const SHOWN_EARLIER = 3;
 const SHOWN_DIGITS = 12;
 
 /** @param {Child[]} children */
 const block = (...children) => element("div", {}, ...children);
+
+/** Folds all but the first few. @param {Child[]} captions The newest first. */
+function earlierCaptions(captions) {
+  const shown = captions.filter(Boolean);
+  const older = shown.slice(SHOWN_EARLIER);
+  return [
+    ...shown.slice(0, SHOWN_EARLIER),
+    older.length > 0 && details(say("words.older", { count: older.length }), ...older),
+  ];
+}
+
+/** Returns one statement for each caption: the oldest, which dates it. @param {Said[]} statements The newest first. */
+const distinct = (statements) => [...new Map(statements.map((one) => [one.caption ?? one.index, one])).values()];
 
 /** @param {Valid} verdict @param {HTMLElement} title @param {string} style */
 function styledWords(verdict, title, style) {
@@ -95,11 +109,16 @@ export class AccountView {
     return element("small", {}, text, this.authors.length > 1 && span(" \u00b7 ", signer));
   }
 
-  /** Marks a further receipt's words, if they were replaced. @param {Claim} claim @returns {Partial<Story>} */
-  further(claim) {
-    const index = this.statementIn(claim)?.index;
-    const said = this.authors.flatMap(({ replaced }) => replaced).find((one) => one.index === index);
-    return said ? { words: this.replaced(said) } : {};
+  /** Whether a statement is a part of the history on the leading card, and so needs no card of its own. @param {Claim} claim */
+  isInHistory(claim) {
+    const statement = this.statementIn(claim);
+    const author = statement?.isPlain && this.authorOf(statement);
+    if (!author) return false;
+
+    const earlier = [...author.replaced, ...author.withdrawals.flatMap(({ statements }) => statements)];
+    if (earlier.some(({ index }) => index === statement.index)) return true;
+    const addsNoWords = [null, author.current?.caption].includes(wordsIn(claim.verdict).caption);
+    return earlier.length > 0 && stands(statement) && addsNoWords;
   }
 
   /** Returns the parts of the leading card that one receipt can't give. @param {Claim} claim @returns {Partial<Story>} */
@@ -152,7 +171,7 @@ export class AccountView {
     return block(
       author.first_logged && author.doubtful_correction && hint(say("words.doubtfulCorrection")),
       ...author.withdrawals.map((one) => this.retraction(one)),
-      ...author.replaced.slice(0, SHOWN_EARLIER).map(this.replaced),
+      ...earlierCaptions(distinct(author.replaced).map((said) => this.replaced(said, author))),
       author.first_logged?.index !== dated?.index && this.firstLogged(author),
       showSizes(author.sizes),
     );
@@ -187,8 +206,11 @@ export class AccountView {
     return shown;
   }
 
-  /** @param {Said} said */
-  replaced = (said) => styledWords(this.verdictOf(said), say("words.replaced"), "replaced");
+  /** The date of an author's first statement has a line of its own. @param {Said} said @param {Author} author */
+  replaced(said, { first_logged: first }) {
+    const show = said.index === first?.index ? styledWords : datedWords;
+    return show(this.verdictOf(said), say("words.replaced"), "replaced");
+  }
 
   /** @param {Said} said */
   doubtfulFinding = (said) => {
@@ -206,6 +228,7 @@ export class AccountView {
     const name = listOf([...(federation ? [federationName(federation)] : []), ...signers.map(nameOf)]);
     const isOwn = keys.every((key) => key === leading?.claim.verdict.fingerprint);
     const title = isOwn ? "withdrawal.bySigner" : "withdrawal.byOrganisation";
+    const taken = distinct(statements).map(this.verdictOf);
 
     return element(
       "figure",
@@ -213,7 +236,7 @@ export class AccountView {
       element("figcaption", {}, say(leading ? title : "withdrawal.other", { name })),
       reason ? folded(reason) : say("withdrawal.noReason"),
       withdrawalDate(this.withdrawalTimes?.get(index)),
-      ...verdicts.slice(0, SHOWN_EARLIER).map((verdict) => styledWords(verdict, say("words.takenBack"), "taken")),
+      ...earlierCaptions(taken.map((verdict) => styledWords(verdict, say("words.takenBack"), "taken"))),
     );
   }
 }

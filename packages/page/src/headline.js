@@ -164,6 +164,15 @@ export function headlineFor(verdict, outcome, doubt) {
   }
 }
 
+/** The headline of a known signer's standing statement, if a finding disputes its file. @param {Valid} verdict */
+export const signedButDisputed = (verdict) =>
+  headline(
+    "disputed",
+    verdict.plain ? "verdict.signedButDisputed" : "verdict.statedButDisputed",
+    undefined,
+    signerOf(verdict).name,
+  );
+
 /** @param {Valid} verdict @returns {Key} */
 function byStranger({ plain, finding, withdrawal }) {
   if (withdrawal?.status === "withdrawn") return "stranger.withdrawn";

@@ -27,6 +27,7 @@ import {
   isProvenAbsent,
   isUnknownPicture,
   signed,
+  signedButDisputed,
   TONES,
 } from "./headline.js";
 import { listOf, say } from "./language.js";
@@ -95,6 +96,9 @@ function missing({ index, decision, reason, fingerprint }) {
 /** A further receipt is green only if the file is. @param {Claim} claim @param {Ruling} ruling @param {boolean} [hasNoCopy] */
 function furtherHeadline(claim, { alone, outcome }, hasNoCopy) {
   const own = alone.get(claim) ?? "unchecked";
+  const sound = signed(claim.verdict);
+  if (sound && own === "trusted" && outcome === "disputed") return signedButDisputed(sound);
+
   const headline = headlineFor(claim.verdict, own === "trusted" && outcome !== "trusted" ? "unchecked" : own);
   // The advice of a green card says that the reader's copy is unchanged.
   return hasNoCopy && headline.tone === "good" ? { ...headline, advice: null } : headline;
@@ -162,11 +166,10 @@ function inFull(judged, reservation) {
 function furtherCards({ path, picture, claims, objections, found, ruling, hasNoCopy, withdrawalTimes }, account) {
   if (!ruling?.decisive) return { open: [], strangers: [] };
   const shown = new Set(objections.map(({ signed }) => signed.id));
-  const others = claims.slice(1).filter(({ signed }) => !signed || !shown.has(signed.id));
+  const others = claims.slice(1).filter((claim) => !shown.has(claim.signed?.id ?? "") && !account?.isInHistory(claim));
   const context = { reported: found?.reason, photo: picture?.sha256, hasNoCopy, withdrawalTimes };
   /** @param {Claim} claim */
-  const cardOf = (claim) =>
-    explain(claim, furtherHeadline(claim, ruling, hasNoCopy), path, { ...context, story: account?.further(claim) });
+  const cardOf = (claim) => explain(claim, furtherHeadline(claim, ruling, hasNoCopy), path, context);
   /** @param {Claim} claim */
   const isFolded = ({ signed, verdict }) => ruling.decisive?.verdict.pinned && signed && !verdict.pinned;
 

@@ -69,11 +69,14 @@ const knownNames = () => settings.attestors.flatMap(({ label, vkey }) => [label,
 /** @param {string} id */
 const withoutPrefix = (id) => id.replace(/^fed:/, "");
 
-/**
- * A federation's name for readers. Two may choose the same name, so the id is added unless the page's maker pinned it.
- * @param {Voucher} federation
- */
-export function federationName({ id, name = id }) {
+/** A federation's name for readers. Anyone can register any name, so a stranger's federation goes by its id. @param {Voucher} federation */
+export function federationName(federation) {
+  const isPinned = settings.federations.some(({ id }) => id === federation.id);
+  return isPinned || federation.admitted ? registeredName(federation) : federation.id;
+}
+
+/** Two federations may choose the same name, so the id is added unless the page's maker pinned it. @param {Voucher} federation */
+function registeredName({ id, name = id }) {
   const pinned = settings.federations.find((federation) => federation.id === id);
   const shown = withoutPrefix(pinned?.name ?? name);
   const unique = withoutPrefix(id);
@@ -98,7 +101,7 @@ export function describeFederation(federation) {
   const { on_council: isSeated, admitted } = federation;
   const outsider = admitted ? "organisation.admitted" : "organisation.registered";
   return sentences(
-    say(isSeated ? "organisation.keeper" : outsider, { name: federationName(federation) }),
+    say(isSeated ? "organisation.keeper" : outsider, { name: registeredName(federation) }),
     describeEnd(federation),
   );
 }

@@ -220,6 +220,27 @@ test("an editor goes back to her earlier caption", async () => {
   await expectVerdict(editor, "good", /words\s+Right.*Too hasty\s+Words taken back\s+Wrong/s);
 });
 
+test("a file that was corrected many times has one card, and each old caption once", async () => {
+  council.write("toll.txt", "toll");
+  council.submit("attest toll.txt --key day.key");
+  for (const number of [1, 2, 3, 4, 5, 6]) council.submit(`attest toll.txt --caption Toll${number} --key day.key`);
+  await checkAs("night", ["toll.txt"]);
+  assert.deepEqual((await expectVerdict(editor, "good", /Older captions: 2/)).match(/Toll\d/g), [
+    "Toll6",
+    "Toll5",
+    "Toll4",
+    "Toll3",
+  ]);
+  assert.equal(await editor.locator("#found .verdict").count(), 1);
+  assert.deepEqual(await editor.locator("#found .replaced dd").allTextContents(), [
+    "Toll5",
+    "Toll4",
+    "Toll3",
+    "Toll2",
+    "Toll1",
+  ]);
+});
+
 test("an admin who retracts a file leaves a colleague's statement about its folder", async () => {
   for (const name of ["one", "two"]) council.write(`box/${name}.txt`, name);
   council.submit("attest box --manifest --key day.key");

@@ -61,7 +61,7 @@ test("each change has its request in the log, and its result in the council's hi
   for (const name of ["archive", "lab", "press"]) asMember(name, `proposal approve ${proposal}`);
   council.run(`council leave --member wire --council ${council.url} -o wire.change`);
   decide("wire.change");
-  await expectText("epoch 0 was asked to remove wire");
+  await expectText("The council was asked to remove wire");
   await expectText("wire left");
   await expectText(/by \w+ \d+, \d{4}.* signed by paper, archive, lab, press$/);
 
@@ -83,13 +83,13 @@ test("each change has its request in the log, and its result in the council's hi
 
   await page.getByRole("link", { name: "After entry" }).last().click();
   await page.locator("#latest > li:first-child", { hasText: "remove wire" }).locator(".index").click();
-  await expectText("Inclusion proof");
-  assert.match(await settled(page), /remove wire.*History of the council.*wire left/s);
+  await expectText("Proof that it is in the log");
+  assert.match(await settled(page), /remove wire.*History of the council.*wire left.*Epoch\s+0/s);
   await picture(page, "explorer-council");
   assert.match(await visit(page, "federation/fed:press"), /the former node press/);
   assert.match(
     await visit(page, `proposal/${proposal}`),
-    /in epoch 0: paper, archive, lab, press, wire.*not vote: wire\n/s,
+    /The council then: paper, archive, lab, press, wire.*not vote: wire\n/s,
   );
 });
 

@@ -6,10 +6,13 @@ import { setTimeout as pause } from "node:timers/promises";
 import { digest } from "jurat";
 import { launch, open } from "./browser.js";
 import { Council } from "./council.js";
+import { draw, png } from "./drawing.js";
 import { expectAccessible, get, runNode, settled, visit } from "./explored.js";
 
 const MAX_REQUESTS = 50;
 const LONG_FINDING = `${"The shadows fall the wrong way. ".repeat(10)}It is from another year.`;
+/** This address has more words than a search may have. */
+const PHOTO_FOLDER = `https://images.paper.example/${"2027/01/".repeat(8)}large`;
 const council = new Council();
 const at = {};
 let browser, page, midway;
@@ -52,6 +55,10 @@ before(async () => {
 
   for (const name of stories(0, 300)) council.write(name, name);
   council.submit(`attest ${stories(0, 300).join(" ")} --key desk.key`);
+  council.write("pier.png", png(draw(1, 240, 160)));
+  council.write("pier-small.png", png(draw(1, 120, 80)));
+  const photo = `--photo pier.png --rendition pier-small.png --url ${PHOTO_FOLDER}`;
+  at.pier = council.submit(`attest ${photo} --key desk.key`)[0].index;
   at.correction = attest("harbour.txt", "night", "--caption 'The harbour on Tuesday'");
   at.missile = attest("harbour.txt", "stranger", "--caption 'A missile hits the harbour'");
   at.strangers = withdraw("harbour.txt", "stranger.key");
@@ -103,9 +110,48 @@ test("the filters combine, and a federation's list has its admins' withdrawals b
   }
   assert.match(await visit(page, "entries?type=governance&federation=fed:paper"), /fed:paper enrolled/);
   const periods = ["from=yesterday", "from=2027-02-30", "to=2027-04-31T10:00Z", "from=2027-01-02&to=2027-01-01"];
-  for (const query of ["type=governance&q=a", "type=rumour", "key=abc", "federation=fed:nobody", ...periods]) {
+  for (const query of [
+    "type=governance&q=a",
+    "type=rumour",
+    "type=against",
+    "type=redacted&q=a",
+    "key=abc",
+    "federation=fed:nobody",
+    ...periods,
+  ]) {
     assert.match(await visit(page, `entries?${query}`), /This can't be shown/, query);
   }
+});
+
+test("a list says how many entries match, or how many so far", async () => {
+  for (const [query, said] of [
+    ["q=story&type=attestation", "300 entries match. The newest 20 are on this page."],
+    ["q=harbour&federation=fed:paper", "2 entries match."],
+    [`q=harbour&start=${at.harbour}`, `1 entry matches, from entry ${at.harbour} back.`],
+    ["type=statements", "100 entries match so far. The newest 20 are on this page."],
+  ]) {
+    await visit(page, `entries?${query}`);
+    assert.equal(await page.locator(".matches").innerText(), said);
+  }
+
+  const first = await listed("entries?q=story&type=attestation");
+  await follow(() => page.getByRole("link", { name: "Older" }).click());
+  assert.equal((await listed())[0], first[19] - 1);
+  assert.match(await page.locator(".matches").innerText(), /^280 entries match, from entry/);
+});
+
+test("a photo is found by the address that it was logged under", async () => {
+  for (const [address, indexes] of [
+    [`${PHOTO_FOLDER}/pier-small.png`, [at.pier]],
+    [`${PHOTO_FOLDER}/pier-small.png?width=120`, [at.pier]],
+    [PHOTO_FOLDER, [at.pier]],
+    [`${PHOTO_FOLDER}/other.png`, []],
+    ["https://images.elsewhere.example/pier.png", []],
+  ]) {
+    assert.deepEqual(await listed(`search/${encodeURIComponent(address)}`), indexes, address);
+    assert.doesNotMatch(await settled(page), /can't be shown/);
+  }
+  assert.ok((await visit(page, `entry/${at.pier}`)).includes(`${PHOTO_FOLDER}/pier-small.png`));
 });
 
 test("a node that ignores a filter is noticed", async () => {
@@ -114,7 +160,14 @@ test("a node that ignores a filter is noticed", async () => {
     for (const name of ["kind", "key", "since", "until"]) url.searchParams.delete(name);
     await route.fulfill({ json: await (await get(url)).json() });
   });
-  for (const query of ["type=finding", "type=governance", "federation=fed:paper", "to=2020-01-01", "from=2999-01-01"]) {
+  for (const query of [
+    "type=finding",
+    "type=governance",
+    "type=redacted",
+    "federation=fed:paper",
+    "to=2020-01-01",
+    "from=2999-01-01",
+  ]) {
     assert.match(await visit(page, `entries?${query}`), /listed entries that the filters exclude/, query);
   }
   await page.unrouteAll();
@@ -205,7 +258,7 @@ test("a page of scattered withdrawals needs few requests, and going back needs n
     assert.doesNotMatch(await settled(page), /maybe much earlier/);
     assert.ok(requests.length <= MAX_REQUESTS, `${view}: ${requests.length} requests`);
   }
-  assert.deepEqual(await page.locator("#latest .mark").allInnerTexts(), Array(20).fill("Withdrawn"));
+  assert.deepEqual(await page.locator("#latest .mark").allInnerTexts(), Array(20).fill("Signed"));
 
   const link = page.locator("#latest .index").last();
   await link.focus();
@@ -224,11 +277,11 @@ test("a page of scattered withdrawals needs few requests, and going back needs n
 });
 
 test("going back shows no mark from before a checkpoint that the page has seen", async () => {
-  assert.match(await visit(page, "entries?q=marathon"), /Verified/);
+  assert.match(await visit(page, "entries?q=marathon"), /Signed/);
   await visit(page, `entry/${withdraw("marathon-winner.jpg", "desk.key")}`);
   await page.getByText("Withdrawn: a statement by paper").waitFor();
   await follow(() => page.goBack());
-  assert.doesNotMatch(await page.locator("#explorer").innerText(), /Verified/);
+  assert.doesNotMatch(await page.locator("#explorer").innerText(), /Signed/);
   assert.match(await settled(page), /Withdrawn/);
 });
 
@@ -242,7 +295,7 @@ test("a stranger's flood neither hides a correction nor multiplies the requests"
 
   requests = [];
   assert.deepEqual(await listed("entries?q=busy&type=correction&federation=fed:paper"), [correction]);
-  assert.match(await settled(page), /Correction.*Verified/s);
+  assert.match(await settled(page), /Correction.*Signed/s);
   assert.ok(requests.length <= MAX_REQUESTS / 2, `${requests.length} requests`);
 });
 
@@ -254,7 +307,7 @@ test("a later checkpoint can't pass for an entry's date, or move a correction be
   asPaper(`federation revoke-key night.pub --stolen-since ${new Date().toISOString().replace(/\.\d+/, "")}`);
   const marksOf = (index) => page.locator(`#entry-${index} .mark`).allInnerTexts();
   assert.doesNotMatch(await visit(page, "entries?q=bridge"), /maybe much earlier/);
-  assert.deepEqual([await marksOf(first), await marksOf(correction)], [["Corrected later"], ["Verified"]]);
+  assert.deepEqual([await marksOf(first), await marksOf(correction)], [["Corrected later"], ["Signed"]]);
 
   const latest = await (await get(`${council.url}/checkpoint?certified`)).text();
   await page.route(/records\/proofs/, async (route) => {
@@ -272,7 +325,7 @@ test("a later checkpoint can't pass for an entry's date, or move a correction be
 });
 
 test("a node that stalls its proofs keeps no mark from before a withdrawal", async () => {
-  assert.match(await visit(page, "entries?q=story-299"), /Verified/);
+  assert.match(await visit(page, "entries?q=story-299"), /Signed/);
   await page.route(/records\/proofs/, () => {});
   withdraw("story-299.txt", "desk.key");
   await page.locator("#latest").getByText("Checking\u2026").waitFor();
@@ -287,6 +340,6 @@ test("a node that publishes only its later entries contradicts nothing", async (
   await council.ended;
   await runNode(t, council.path("council"), `${council.url}/readyz`, "--http-minimum-index", "256");
   await page.goto(`${council.url}/#entries`);
-  await page.locator(`#entry-${index}`).getByText("Verified").waitFor();
+  await page.locator(`#entry-${index}`).getByText("Signed", { exact: true }).waitFor();
   assert.doesNotMatch(await settled(page), /contradict/);
 });

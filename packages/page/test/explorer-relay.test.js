@@ -8,6 +8,7 @@ import { setTimeout as pause } from "node:timers/promises";
 import { digest } from "jurat";
 import { launch, open } from "./browser.js";
 import { Council } from "./council.js";
+import { draw, png } from "./drawing.js";
 import { get, moveTo } from "./explored.js";
 import {
   EMPTYING,
@@ -81,8 +82,13 @@ async function relay(route) {
 /** Runs in the page. Returns whatever looks proven: its whole text, and the single claims in it. */
 function readProven(cautious) {
   const all = (place, selector) => [...place.querySelectorAll(selector)];
-  const withoutDates = (part) =>
-    all(part, "time").reduce((text, time) => text.replace(time.textContent, ""), part.textContent);
+  // A federation without a proof keeps its id, so its name is a claim of its own.
+  const namesIn = (part) => all(part, ".id").map((id) => [id.parentNode.textContent, id.textContent.slice(1, -1)]);
+  const withoutDatesAndNames = (part) =>
+    [...all(part, "time").map(({ textContent }) => [textContent, ""]), ...namesIn(part)].reduce(
+      (text, [shown, rest]) => text.replace(shown, rest),
+      part.textContent,
+    );
   const view = document.getElementById("explorer");
   const isMarked = (place) => all(place, ".mark").some(({ textContent }) => !cautious.includes(textContent));
   const places = [
@@ -98,16 +104,18 @@ function readProven(cautious) {
     const name = place.id || place.querySelector("h2").textContent;
     const parts = all(
       place,
-      ".mark, time, .quote, .statement dd, .retraction > .lines, .panel > dl dd, .command code, .proven",
+      ".mark, time, .quote, .statement dd, .retraction > .lines, .panel > dl dd, .panel > details > dl dd, .command code, .proven",
     );
     // A date that is labelled as an upper bound may be any later one.
     const isLoose = /much (earlier|older)/.test((place.closest("li") ?? view).textContent);
     const said = parts
       .filter((part) => !(isLoose && part.dateTime))
-      .map((part) => part.dateTime ?? withoutDates(part))
+      .map((part) => part.dateTime ?? withoutDatesAndNames(part))
       .filter((text) => !cautious.includes(text));
     return [name, ...said.map((text) => `${name}: ${text}`)];
   });
+  const named = [...places, view.querySelector("h1")].flatMap(namesIn);
+  claims.push(...named.map(([name]) => `name: ${name}`));
   const hasWarning = view.querySelector("#contradictions") !== null;
   return { claims, hasWarning, html: [...places, view.querySelector("h1")].map((place) => place.innerHTML).join() };
 }
@@ -156,13 +164,18 @@ before(async () => {
   }
   for (const key of ["desk", "laptop", "phone", "stranger", "board", "wire", "wire-board"]) council.makeKey(key, key);
   asPaper("federation add-attestors desk.pub laptop.pub phone.pub --key desk.key --key laptop.key --key phone.key");
-  asPaper("federation configure --min-teams 1");
+  asPaper("federation configure --min-teams 1 --name 'The honest paper'");
   asPaper("federation add-team board --member board.pub --key board.key");
   const keys = "--admin wire.pub --team board=wire-board.pub --min-teams 1 --key wire.key --key wire-board.key";
   council.submit(`federation register fed:wire --name Wire ${keys}`);
   const deal = "--action data.share --affects fed:wire --description 'An honest deal' --team board --key board.key";
   views.proposal = `proposal/${asPaper(`proposal create ${deal}`).proposal}`;
   attest("harbour.txt", "desk", "--caption 'The honest harbour'");
+  council.write("pier.png", png(draw(1, 240, 160)));
+  council.submit("attest --photo pier.png --url https://paper.example --caption 'An honest pier' --key desk.key");
+  views.address = `search/${encodeURIComponent("https://paper.example/pier.png")}`;
+  asPaper(`proposal create --erase ${attest("private.txt", "stranger", "")} --description Private`);
+  Object.assign(views, { against: "entries?type=against&federation=fed:paper", redacted: "entries?type=redacted" });
   attest("notice.txt", "laptop", "--caption 'An honest notice'");
   attest("flood.txt", "desk", "--caption 'An honest flood'");
   views.early = `entry/${attest("early.txt", "phone", "--caption 'An honest early word'")}`;
@@ -178,7 +191,7 @@ before(async () => {
   browser = await launch();
   ({ page, surprises } = await open(browser, `${council.url}/healthz`));
   await page.route((url) => url.pathname !== "/", relay);
-  trueClaims = (await show("overview")).claims.filter((claim) => claim.startsWith("Checkpoint"));
+  trueClaims = (await show("overview")).claims.filter((claim) => claim.startsWith("Signatures"));
   for (const view of [views.key, views.federation, views.proposal]) await show(view);
   for (const [path, response] of responses) if (!path.includes("size=")) earlier.set(path, response);
   earlierSize = JSON.parse(earlier.get("/status").body).certified_size;
@@ -202,15 +215,18 @@ after(async () => {
 });
 
 for (const [name, truth] of Object.entries({
-  list: /Withdrawn.*Disputed.*Unknown signer.*Withdrawn.*Disputed.*Revoked key.*Verified/s,
-  entry: /Withdrawn: a statement by paper.*An honest error/s,
-  early: /Signed by paper.*An honest early word/s,
-  withdrawal: /Withdrawn: a statement by paper/,
-  file: /Disputed by paper.*An honest mistake/s,
+  list: /Signed.*Signed.*Unknown signer.*Withdrawn.*Disputed.*Revoked key.*Signed/s,
+  entry: /Withdrawn: a statement by The honest paper.*An honest error/s,
+  early: /Signed by The honest paper.*An honest early word/s,
+  withdrawal: /Withdrawn: a statement by The honest paper/,
+  file: /Disputed by The honest paper.*An honest mistake/s,
   key: /Standing: Reported stolen/,
   federation: /Standing/,
   proposal: /[0-9a-f]{64}\nfed:wire/,
-  overview: /Checkpoint/,
+  overview: /Unknown signer.*Signatures on the log/s,
+  against: /Signed.*An honest mistake.*name: The honest paper \(fed:paper\)/s,
+  redacted: /Erased/,
+  address: /Signed.*An honest pier/s,
   search: /Withdrawn/,
   registry: /^$/,
   proposals: /^$/,

@@ -36,8 +36,8 @@ const indexesIn = ({ newest }) => newest.positions.map(({ index }) => index);
 
 test("an empty log has an overview", async () => {
   const text = await settled(page);
-  assert.match(text, /A solo log.*No entries yet.*0 entries in the last.*Nothing is cosigned yet/s);
-  assert.doesNotMatch(text, /can't be shown|Not verified/);
+  assert.match(text, /Entries\s+0.*One keeper alone.*Who may write/s);
+  assert.doesNotMatch(text, /can't be shown|Not proven|Recent entries|Activity|Signatures|Open proposals/);
 });
 
 test("a reader keeps the focus and unfolded details while the log grows", async () => {
@@ -76,7 +76,15 @@ test("records are read backwards with filters, but never before the minimum inde
   assert.deepEqual(indexesIn(await records(`order=newest&start=999&count=2&key=${inHex(desk)}`)), [302, 301]);
   assert.deepEqual(indexesIn(await records("order=newest&start=999&count=2&kind=governance")), []);
   assert.deepEqual(Object.keys(await records("start=0&count=1")), ["log_size", "start", "records"]);
-  for (const wrong of ["order=up", "kind=statements", "order=newest&key=x", "order=newest&interval=0"]) {
+  for (const wrong of [
+    "order=up",
+    "kind=statements",
+    "order=newest&key=x",
+    "order=newest&interval=0",
+    "kind=redacted",
+    "order=newest&against=",
+    "order=newest&kind=withdrawals&against=fed:paper",
+  ]) {
     assert.equal((await records(`start=0&count=1&${wrong}`)).status, 400, wrong);
   }
 
@@ -142,7 +150,7 @@ test("operations and decisions read as the commands that made them", async () =>
     ["trust establish fed:evening-news --relationship allied", /now trusts fed:evening-news \(allied\)/],
     ["trust record fed:evening-news went-well", /interaction with fed:evening-news went well/],
     ["trust set fed:evening-news 3000", /trust in fed:evening-news to 30%/],
-    ["federation retire-key board.pub", /fed:paper retired the key/],
+    ["federation retire-key board.pub", /Gazette \(fed:paper\) retired the key/],
     [propose("--set-policy collusion.refuse=0 --set-policy cap.days-1=9"), /cap.days-1 to 9, collusion.refuse to 0/],
     [propose("--bulletin-price 8"), /8 bits of proof of work/],
     [propose("--erase 5 --erase 7"), /erase entry 5, entry 7/],
@@ -156,7 +164,7 @@ test("operations and decisions read as the commands that made them", async () =>
   const text = await visit(page, "entries?kind=governance");
   for (const [, pattern] of sentences) assert.match(text, pattern);
   assert.match(text, /A key's holder revoked the key.*replaced the key.*added the team board/s);
-  assert.match(await visit(page, "overview"), /Strangers share 2 MiB a day, and may log only digests/);
+  assert.match(await visit(page, "overview"), /Strangers share 2 MiB a day, and may log only the checksums of files/);
 
   await visit(page, "registry");
   const id = page.locator("table").getByText("fed:evening-news");
@@ -178,6 +186,7 @@ test("an open page follows the log into a council", async (t) => {
   council.submit(`council submit ${requests}`);
 
   await visit(page, "overview");
+  await page.getByText("Bookkeeping").click();
   await page.getByText(/was asked to add( (press|court|archive),?){3}$/).waitFor();
   await page.getByText("3 of 4 needed").waitFor();
   await page.getByText(/^((press|court|archive),? ){3}joined$/).waitFor();

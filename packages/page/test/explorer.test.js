@@ -40,20 +40,33 @@ const linkTo = (name) => page.getByRole("link", { name, exact: true }).first();
 test("the overview has the council, a verified checkpoint, the writers, a plot and the pin", async () => {
   await settled(page);
   const [status] = council.submit("status");
-  assert.match(await page.locator("#status").innerText(), /4 of 4.*A quorum is 3.*Open proposals\s+2/s);
+  assert.match(await page.locator("#status").innerText(), /4 of 4.*3 are needed.*Open proposals\s+2/s);
+  await panel("Who keeps the log").getByText("Technical details").click();
   await page
     .locator("tr", { hasText: `${status.primary} primary` })
     .getByText(status.version)
     .waitFor();
-  assert.match(await panel("Checkpoint").innerText(), RegExp(`Verified in.*${status.root}.*3 of 4 needed`, "s"));
+  await page.getByText("The checkpoint", { exact: true }).click();
+  const signatures = RegExp(`Proof checked in.*3 of 4 needed.*${status.root}`, "s");
+  assert.match(await panel("Signatures on the log").innerText(), signatures);
+  assert.match(await panel("Who keeps the log").innerText(), /archive\s+fed:archive\s+Connected/);
   assert.match(await panel("Who may write").innerText(), /Reported by this node.*Anyone/s);
   assert.equal(await page.locator(".command code").innerText(), `jurat use ${council.url} --network ${status.network}`);
   assert.match(await visit(page, "overview?period=day"), RegExp(`${status.log_size} entries in the last 24 hours`));
+  await page.evaluate(() => scrollTo(0, 0));
   assert.ok(
     (await page.locator(".log > li").first().boundingBox()).y < PHONE.height,
     "entries begin on the first screen",
   );
   await picture(page, "explorer-overview");
+});
+
+test("the overview opens on statements, and folds the bookkeeping", async () => {
+  await visit(page, "overview");
+  const kinds = () => page.locator(".log > li:visible .kind").allInnerTexts();
+  assert.deepEqual(await kinds(), ["Correction", "Attestation", "Finding", "Attestation", "Withdrawal", "Attestation"]);
+  await page.getByText("Bookkeeping").click();
+  assert.ok((await kinds()).includes("Vote"));
 });
 
 test("paging reaches entry 0, and each entry is a sentence with the verifier's marks", async () => {
@@ -67,27 +80,27 @@ test("paging reaches entry 0, and each entry is a sentence with the verifier's m
   assert.deepEqual([...rows.keys()], [...Array(at.current + 1).keys()].reverse());
 
   for (const [index, pattern] of [
-    [at.current, /Correction “paper.example\/desk” of fed:paper attested the photo.*Tuesday by .* Verified$/],
+    [at.current, /Correction “paper.example\/desk” of fed:paper attested the photo.*Tuesday by .* Signed$/],
     [at.corrected, /Monday.*Corrected later$/],
-    [at.finding, /a finding against flood.jpg.*another city.*Disputed$/],
+    [at.finding, /a finding against flood.jpg, a file attested by fed:paper.*another city.*Signed$/],
     [at.disputed, /Disputed$/],
     [at.withdrawn, /Withdrawn$/],
-    [at.withdrawal, /withdrawal of entry \d+, about poll.csv Two districts.*Withdrawn$/],
+    [at.withdrawal, /withdrawal of entry \d+, about poll.csv Two districts.*Signed$/],
     [at.stolen, /Revoked key$/],
     [at.markup, /An unknown key .* calls itself “blog.example”.*An unknown key's words by .*Unknown signer$/],
     [at.withheld, /withholds the entry Court order 17 Unproven: node's word$/],
-    [at.erased, /erased by decision/],
+    [at.erased, /erased by decision.* Erased$/],
   ]) {
     assert.match(rows.get(index), pattern);
   }
   const all = [...rows.values()].join("\n");
   for (const sentence of [
     "fed:paper proposed to suspend fed:acme",
-    "fed:lab approved the proposal to admit fed:wire",
+    "fed:lab approved the proposal to admit The Wire (fed:wire)",
     "fed:paper enrolled “paper.example/desk”",
-    "fed:wire registered as “The Wire”",
+    "The Wire (fed:wire) registered as “The Wire”",
     "fed:paper now trusts fed:lab",
-    "fed:acme proposed to agree on data.share The federation's words",
+    "fed:acme proposed to agree on data.share The organisation's words",
     `The council erased entry ${at.erased}`,
     "of fed:paper was recorded as stolen",
   ]) {
@@ -111,14 +124,100 @@ test("an entry's page proves its inclusion, and tells the file's history", async
     [at.corrected, /Corrected later.*Monday.*Signed by paper.*Tuesday.*Proven to have all statements/s],
   ]) {
     assert.match(await visit(page, `entry/${index}`), pattern);
-    assert.match(await panel("Inclusion proof").innerText(), /Verified in your browser.*cosigned by/s);
+    assert.match(await panel("Proof that it is in the log").innerText(), /Proof checked in your browser.*signed by/s);
   }
   await save(page.getByRole("button", { name: "Save the receipt" }), council.path("saved.jurat"));
   assert.equal(council.run("verify harbour.png --receipt saved.jurat --council council.json")[0].index, at.corrected);
 
-  assert.match(await visit(page, `entry/${at.erased}`), /Inclusion proof\s+Verified.*was erased.*The decision hashes/s);
-  assert.match(await visit(page, `entry/${at.withheld}`), /Court order 17.*Not verified: the node withholds/s);
+  assert.match(
+    await visit(page, `entry/${at.erased}`),
+    /Proof of the decision\s+Proof checked.*was erased.*decision is part of/s,
+  );
+  assert.match(await visit(page, `entry/${at.withheld}`), /Court order 17.*Not proven: the node withholds/s);
   assert.equal(await page.locator(".proven").count(), 0);
+});
+
+test("only the statement that a finding or a withdrawal hits has its mark, and no erasure is green", async () => {
+  await visit(page, `entries?type=statements`);
+  for (const [index, marks] of [
+    [at.disputed, ["Disputed"]],
+    [at.finding, ["Signed"]],
+    [at.withdrawn, ["Withdrawn"]],
+    [at.withdrawal, ["Signed"]],
+    [at.erased, ["Erased"]],
+  ]) {
+    assert.deepEqual(await marksOf(index), marks);
+    assert.equal(await page.locator(`#entry-${index} .good`).count(), 0);
+  }
+  await visit(page, "entries?type=governance");
+  assert.equal(await page.locator("#latest > li", { hasText: "The council erased" }).locator(".plain").count(), 1);
+  assert.equal(await page.locator("#latest .good").count(), 0);
+
+  const text = await visit(page, `entry/${at.disputed}`);
+  assert.match(text, /Disputed by lab.*Signed by paper, but disputed/s);
+  assert.doesNotMatch(text, /not confirmed/i);
+});
+
+test("a corrected file has one card, with the old caption struck out once", async () => {
+  const text = await visit(page, `file/${await digest(council.read("harbour.png"))}`);
+  assert.equal(await page.locator("#explorer .verdict").count(), 1);
+  assert.deepEqual(text.match(/The harbour on \w+/g), ["The harbour on Tuesday", "The harbour on Monday"]);
+  assert.equal(await page.locator("#explorer .replaced dd").innerText(), "The harbour on Monday");
+});
+
+test("an admitted federation goes by its name and id, and a stranger's by its id alone", async () => {
+  for (const [view, title] of [
+    ["federation/fed:wire", "The Wire (fed:wire)"],
+    ["entries?federation=fed:wire", "The Wire (fed:wire)"],
+    ["federation/fed:acme", "fed:acme"],
+    ["entries?federation=fed:acme", "fed:acme"],
+  ]) {
+    await visit(page, view);
+    assert.equal(await page.locator("#explorer h1").innerText(), title);
+  }
+  const options = await page.getByLabel("Organisation").locator("option").allTextContents();
+  assert.deepEqual(
+    options.filter((text) => /acme|wire/i.test(text)),
+    ["fed:acme", "The Wire (fed:wire)"],
+  );
+});
+
+test("the list finds the findings against a federation's files, and what is withheld or erased", async () => {
+  for (const [query, indexes] of [
+    ["type=against&federation=fed:paper", [at.finding]],
+    ["type=finding&federation=fed:paper", []],
+    ["type=against&federation=fed:lab", []],
+    ["type=finding&federation=fed:lab", [at.finding]],
+    ["type=redacted", [at.withheld, at.erased]],
+    [`type=redacted&start=${at.erased}`, [at.erased]],
+    ["type=redacted&federation=fed:paper", []],
+    ["type=redacted&to=2020-01-01", []],
+  ]) {
+    assert.doesNotMatch(await visit(page, `entries?${query}`), /exclude|can't be shown/, query);
+    assert.deepEqual((await page.locator("#latest .index").allTextContents()).map(Number), indexes, query);
+  }
+  await visit(page, "federation/fed:paper");
+  await linkTo("Findings against its files").click();
+  await page.getByText("1 entry matches.").waitFor();
+});
+
+test("no view shows the manual's terms or an empty section before a click", async () => {
+  const views = ["overview", "entries", "registry", "proposals", `proposal/${proposals.admission}`, "search/wire"];
+  views.push(
+    `entry/${at.current}`,
+    `file/${await digest("flood.jpg")}`,
+    "federation/fed:archive",
+    "federation/fed:wire",
+  );
+  for (const view of views) {
+    await visit(page, view);
+    const text = await page.locator("body").innerText();
+    assert.doesNotMatch(text, /\b(digest|epoch|view|verified)s?\b|None\.|Nothing found/i, view);
+  }
+  assert.doesNotMatch(await page.getByRole("searchbox").getAttribute("placeholder"), /digest/);
+  await visit(page, "overview");
+  await page.getByText("What do the marks and words mean?").click();
+  assert.match(await page.locator("#terms").innerText(), /digest.*epoch.*view/is);
 });
 
 test("invented words get a warning, and are not shown", async () => {
@@ -152,7 +251,7 @@ test("a stolen key's page counts the statements since the theft, and says if its
   await page.locator(`#latest > #entry-${at.stolen}:only-child`).waitFor();
 
   await refuseSubjects(Buffer.from("standing").toString("hex"));
-  assert.match(await visit(page, view), /Not verified: .*Unproven standing\s+Reported by this node/s);
+  assert.match(await visit(page, view), /Not proven: .*Unproven standing\s+Reported by this node/s);
 });
 
 test("a theft that a node invents is shown as its word", async () => {
@@ -213,10 +312,10 @@ test("one box finds entries, files, keys, federations, proposals and words", asy
     ["#1", "entry", /Entry 1\n/],
     ["2", "search", /Entry 2\n.*Statements/s],
     [(await digest("poll.csv")).toUpperCase(), "file", /Withdrawn/],
-    [vkeyOf("laptop"), "key", /Verified in your browser.*Reported stolen.*fed:paper.*notice.txt/s],
+    [vkeyOf("laptop"), "key", /Proof checked in your browser.*Reported stolen.*fed:paper.*notice.txt/s],
     ["fed:wire", "federation", /The Wire/],
     [hex(parseVkey(vkeyOf("stranger")).key), "key", /blog.example.*Not enrolled.*withholds.*post.txt/s],
-    [proposals.admission, "proposal", /To admit fed:wire/],
+    [proposals.admission, "proposal", /To admit The Wire \(fed:wire\)/],
     [fingerprint(vkeyOf("facts")), "search", /lab.example\/facts/],
     ["entry 9,999", "entry", /No such entry/],
     ["exit poll", "search", /poll.csv/],
@@ -254,15 +353,19 @@ test("links work by keyboard, and survive a reload and the back button", async (
 });
 
 test("the registry lists known federations first, with their keys, trust and flags", async () => {
-  assert.match(await visit(page, "registry"), /fed:university.*fed:wire.*Admitted.*Other fed.*fed:acme.*Not admitted/s);
+  assert.match(await visit(page, "registry"), /fed:university.*fed:wire.*Admitted.*Other org.*fed:acme.*Not admitted/s);
   assert.match(await visit(page, "federation/fed:wire"), /collusion with fed:acme.*Team board.*Trusted by.*fed:paper/s);
   assert.match(await visit(page, "federation/fed:paper"), /desk.*In use.*laptop.*Reported stolen.*Reputation/s);
   assert.doesNotMatch(await visit(page, "federation/fed:archive"), /Trust|Reputation|nobody|proposals/);
-  assert.match(await visit(page, "proposals"), /Suspend fed:acme.*Waiting for.*Decided.*Erase entry.*Admit fed:wire/s);
+  assert.match(
+    await visit(page, "proposals"),
+    /Suspend fed:acme.*Waiting for.*Decided.*Erase entry.*Admit The Wire \(fed:wire\)/s,
+  );
 });
 
 test("each view passes axe-core and fits a phone", async () => {
   const views = [`entry/${at.stolen}`, "overview", "entries", "registry", "federation/fed:wire", "search/wire"];
+  views.push("entries?type=against&federation=fed:paper", "entries?type=redacted", `entry/${at.disputed}`);
   views.push(`proposal/${proposals.suspension}`, `key/${encodeURIComponent(vkeyOf("laptop"))}`);
   for (const [place, view] of views.entries()) {
     await page.emulateMedia({ colorScheme: place % 2 ? "light" : "dark" });
@@ -270,7 +373,7 @@ test("each view passes axe-core and fits a phone", async () => {
     await expectAccessible(page);
   }
   await linkTo("Topics").click();
-  await page.locator("#known-topics li").first().waitFor();
+  await page.getByRole("heading", { name: "Choose a topic" }).waitFor();
   await expectAccessible(page);
 });
 
@@ -289,15 +392,15 @@ test("a follower verifies entries and keys, and links to the members' registry",
   await runNode(t, council.path("copy"), `${http}/readyz`);
   const { page } = await open(browser, `${http}/#overview`, { viewport: PHONE });
   t.after(() => page.close());
-  assert.match(await settled(page), /follower.*Sources.*Checkpoint\s+Verified/s);
+  assert.match(await settled(page), /follower.*Sources.*Signatures on the log\s+Proof checked/s);
   assert.doesNotMatch(await page.locator("main").innerText(), /No quorum|can't be shown/);
   await picture(page, "explorer-follower");
-  assert.match(await visit(page, `key/${encodeURIComponent(vkeyOf("laptop"))}`), /Verified.*Reported stolen/s);
+  assert.match(await visit(page, `key/${encodeURIComponent(vkeyOf("laptop"))}`), /Proof checked.*Reported stolen/s);
   // A follower dates an entry by the checkpoint in which it first saw it, which is late for all of the key's statements.
   assert.deepEqual(await marksOf(at.stolen, page), []);
   assert.match(await page.locator(`#entry-${at.stolen}`).innerText(), /After a theft, says this node/);
-  assert.match(await visit(page, `entry/${at.current}`), /Signed by paper.*Inclusion proof\s+Verified/s);
-  assert.match(await visit(page, "federation/fed:wire"), /Verified.*Admitted/s);
+  assert.match(await visit(page, `entry/${at.current}`), /Signed by paper.*in the log\s+Proof checked/s);
+  assert.match(await visit(page, "federation/fed:wire"), /Proof checked.*Admitted/s);
   await visit(page, "registry");
   assert.equal(await page.locator("#explorer a").getAttribute("href"), `${council.urls[1]}/#registry`);
 });
@@ -309,6 +412,6 @@ test("the overview reports a lost quorum and each problem without a reload", asy
   await alerts.getByText("No quorum").waitFor();
   await alerts.getByText("For this node's operator").click();
   await alerts.getByText("2 of 4 members connected, 3 needed").waitFor();
-  assert.equal((await panel("Council").innerText()).match(/Unreachable\s+since \w+ \d+, \d{4}/g).length, 2);
+  assert.equal((await panel("Who keeps the log").innerText()).match(/Unreachable\s+since \w+ \d+, \d{4}/g).length, 2);
   await picture(page, "explorer-no-quorum");
 });

@@ -198,7 +198,10 @@ test("a signed file gets no offer, and a stranger's signature doesn't take it aw
 });
 
 test("a photo on another site is not fetched, but the reader can supply it", async () => {
-  assert.match(await searchFor("abroad-copy.png"), /Not compared.*doesn't load from/s);
+  assert.doesNotMatch(await searchFor("abroad-copy.png"), /Compare the two yourself/);
+  const headline = matches().locator("header");
+  assert.match(await headline.innerText(), /Not compared.*doesn't load from.*Open it at/s);
+  assert.ok((await headline.getByRole("link").getAttribute("href")).startsWith(`${elsewhere}/abroad`));
   assert.equal(await matches().locator(".zone a").last().getAttribute("href"), `${elsewhere}/abroad-small.png`);
   assert.equal(served.filter((url) => url.startsWith(elsewhere)).length, 0);
   await picture(page, "photo-uncompared");

@@ -4,7 +4,8 @@ import { fromBase64 } from "../../../js/src/bytes.js";
 import { Reader } from "../../../js/src/reader.js";
 import { code, isolated } from "../dom.js";
 import { optional } from "./cache.js";
-import { entryLink, federationLink, keyLink } from "./links.js";
+import { entryLink, keyLink } from "./links.js";
+import { federationLink } from "./names.js";
 import { byteSize, joined, words } from "./parts.js";
 
 /** @import { Child } from "../dom.js" */
@@ -39,7 +40,7 @@ export const readFederationLink = (reader) => federationLink(reader.text());
 /** The settings for writers, by their numbers. @type {((reader: Reader) => Child)[]} */
 const WRITER_SETTINGS = [
   (reader) => WRITER_MODES[reader.number(1)],
-  (reader) => (reader.number(1) ? "let strangers log free text" : "let strangers log only digests"),
+  (reader) => (reader.number(1) ? "let strangers log free text" : "let strangers log only the checksums of files"),
   (reader) => `give all strangers together ${byteSize(reader.u64())} a day`,
   (reader) => `give each known federation ${byteSize(reader.u64())} a day`,
   (reader) => words`give ${readFederationLink(reader)} ${byteSize(reader.u64())} a day`,

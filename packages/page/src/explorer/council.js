@@ -12,6 +12,7 @@ import { dateOfEntry, epochsUpTo } from "./verification.js";
 /** @import { Reader } from "../../../js/src/reader.js" */
 /** @import { Epoch } from "../../../js/src/step.js" */
 /** @import { Child } from "../dom.js" */
+/** @import { Description } from "./sentences.js" */
 
 const SHOWN_EPOCHS = 5;
 
@@ -29,13 +30,13 @@ function readNewcomer(reader) {
 /** @param {string[]} names */
 const listed = (...names) => joined(names.map(isolated));
 
-/** A change takes effect only if it is the first allowed one of its epoch, so it reads as a request. @param {Reader} reader */
+/** A change takes effect only if it is the first allowed one of its epoch, so it reads as a request. @param {Reader} reader @returns {Description} */
 export function describeChange(reader) {
   const epoch = reader.u64();
   const member = () => memberName(reader.number(2));
   const newcomer = () => readNewcomer(reader);
   /** @param {Child} request */
-  const asked = (request) => words`The council of epoch ${String(epoch)} was asked to ${request}`;
+  const asked = (request) => words`The council was asked to ${request}`;
 
   function replace() {
     const [old, fresh] = [member(), newcomer()];
@@ -64,7 +65,7 @@ export function describeChange(reader) {
     4: rejoin,
     5: invite,
   };
-  return requests[reader.number(1)]();
+  return { kind: "Council", sentence: requests[reader.number(1)](), facts: [["Epoch", String(epoch)]] };
 }
 
 /** @param {Member[]} members */
@@ -98,18 +99,21 @@ function showEpochs(all) {
     const { time, isLoose } = (at > 0 && optional(() => dateOfEntry(last))) || {};
     const start = at > 0 && link(listAddress({ type: "governance", start: last }), `After entry ${last}`);
     const facts = dotted(
-      `Epoch ${at}`,
       start,
       time && words`by ${localTime(time)}${isLoose && ", maybe much earlier"}`,
       describeApproval(epoch),
     );
-    return element("li", {}, paragraph(describeEpoch(epoch, all[at - 1])), hint(facts));
+    return element("li", {}, paragraph(describeEpoch(epoch, all[at - 1])), facts.hasChildNodes() && hint(facts));
   });
   /** @param {HTMLElement[]} part */
   const timeline = (part) => element("ol", { className: "timeline" }, ...part.reverse());
   return [
     timeline(items.slice(-SHOWN_EPOCHS)),
-    items.length > SHOWN_EPOCHS && details("Earlier epochs", timeline(items.slice(0, -SHOWN_EPOCHS))),
+    items.length > SHOWN_EPOCHS && details("Earlier changes", timeline(items.slice(0, -SHOWN_EPOCHS))),
+    details(
+      "Technical details",
+      hint(`Each change begins an epoch. The council was founded in epoch 0, and is in epoch ${all.length - 1}.`),
+    ),
   ];
 }
 

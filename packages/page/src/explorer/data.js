@@ -17,6 +17,7 @@ import { visit } from "./visit.js";
  * @property {string} [kind]
  * @property {string} [key]
  * @property {string} [statement]
+ * @property {string} [against]
  * @property {string} [words]
  * @property {string} [since]
  * @property {string} [until]

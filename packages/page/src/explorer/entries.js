@@ -14,7 +14,8 @@ import {
   listAddress,
   periodOf,
 } from "./filters.js";
-import { link, pager } from "./links.js";
+import { choice, link, pager } from "./links.js";
+import { federationLabel, provenRecord } from "./names.js";
 import { attempt, dotted, entryCount, heading, panel, reported, words } from "./parts.js";
 import { askMembers } from "./registry.js";
 import { entryList } from "./rows.js";
@@ -42,15 +43,30 @@ function gapWarning(rows, next, top) {
   return next === null && oldest > 0 && hint(`This node publishes entries from ${oldest} on.`);
 }
 
+/** Says how many entries match. @param {Filters} filters @param {ReturnType<typeof findEntries>} found */
+function tally({ start }, { rows, matches, rest }) {
+  const amount = `${entryCount(matches)} ${matches === 1 ? "matches" : "match"}${rest === null ? "" : " so far"}`;
+  const scope = start === undefined ? "" : `, from entry ${start} back`;
+  const shown = rows.length < matches && ` The newest ${rows.length} are on this page.`;
+  return element("p", { className: "matches" }, `${amount}${scope}.`, shown);
+}
+
 /** Returns a page of the list, with links to its other pages. @param {Filters} filters @param {Status} status */
 export function entryPage(filters, status, id = "") {
-  const { rows, next, isRunning } = findEntries(filters);
-  if (isRunning) {
-    return [element("p", { className: "hint", role: "status" }, `Searching, back to entry ${next} so far\u2026`)];
-  }
-
+  const found = findEntries(filters);
+  const { rows, next, rest, isRunning } = found;
   const { start } = filters;
   const isSearch = isFiltered(filters);
+  const count = isSearch && rows.length > 0 && tally(filters, found);
+  if (isRunning) {
+    const progress = element(
+      "p",
+      { className: "hint", role: "status" },
+      `Searching, back to entry ${rest} so far\u2026`,
+    );
+    return [count, rows.length > 0 && entryList(rows, status, undefined, id), progress];
+  }
+
   /** @param {number} [start] */
   const pageAt = (start) => listAddress({ ...filters, start });
   const newer =
@@ -59,9 +75,10 @@ export function entryPage(filters, status, id = "") {
   const empty = next === null ? "Nothing found." : "Nothing found so far.";
   return [
     rows.some((row) => isExcluded(row, filters)) && notice("This node has listed entries that the filters exclude."),
+    count,
     entryList(rows, status, isSearch ? empty : undefined, id),
     isSearch
-      ? coverage(filters, next)
+      ? coverage(filters, rest)
       : gapWarning(rows, next, start !== undefined && start < status.log_size ? start : -1),
     pager(
       ["Newest", start !== undefined && pageAt()],
@@ -70,6 +87,15 @@ export function entryPage(filters, status, id = "") {
       ["Oldest", next !== null && !isSearch && pageAt(PAGE_ROWS - 1)],
     ),
   ];
+}
+
+/** An organisation's findings may mean those that it made, or those that concern it. @param {Filters} filters */
+function sidesOfFindings(filters) {
+  const { type, federation } = filters;
+  if (!federation || (type !== "finding" && type !== "against")) return null;
+  /** @param {string} text @param {string} side @returns {[string, string, boolean]} */
+  const option = (text, side) => [text, listAddress({ ...filters, type: side, start: undefined }), side === type];
+  return choice([option("Findings against its files", "against"), option("Findings by it", "finding")]);
 }
 
 /** @param {Filters} filters */
@@ -86,13 +112,16 @@ export function entriesView({ query, status }) {
     federation && status.following ? askMembers(status) : attempt(() => entryPage(filters, status, "latest"));
   const pause = status.log_size > 0 && link(listAddress({ ...filters, start: status.log_size - 1 }), "Pause");
   const about = dotted(
-    `${entryCount(status.log_size)} in the log`,
+    `The whole log has ${entryCount(status.log_size)}`,
     isLive(filters) && dotted("Updating live", pause),
     (from || to) && describePeriod(filters),
   );
   return [
-    heading("", "Entries", hint(about)),
+    federation
+      ? heading("Entries", federationLabel(provenRecord(federation)), hint(about))
+      : heading("", "Entries", hint(about)),
     filterForm(filters, status),
+    sidesOfFindings(filters),
     panel(start === undefined ? "Newest first" : `From entry ${start} back`, reported("Listed by this node"), ...list),
   ];
 }

@@ -2,6 +2,7 @@
 
 import { hex, toBase64 } from "../../../js/src/bytes.js";
 import { fingerprintOf } from "../../../js/src/identity.js";
+import { disputedPictureIn, photoIn } from "../../../js/src/photo.js";
 import { envelopeOf } from "../../../js/src/statement.js";
 import { button, code, definitions, details, element, hint, isolated, paragraph, receiptLink } from "../dom.js";
 import { notice } from "../explain.js";
@@ -44,20 +45,26 @@ function showProof({ proof: { leaf, hashes, decision }, head: { checkpoint, cosi
   /** @param {string} title @param {Child[]} parts */
   const step = (title, ...parts) => element("li", {}, paragraph(element("strong", {}, title)), ...parts);
   const path = element("ol", { className: "hashes" }, ...hashes.map((one) => element("li", {}, code(hex(one)))));
+  const signers = cosigners.length > 0 ? joined(cosigners.map(isolated)) : "its operator";
+  const size = entryCount(Number(checkpoint.size));
   return [
     decision !== null && paragraph(words`The entry was erased. The council's decision is ${entryLink(decision)}.`),
-    element(
-      "ol",
-      { className: "timeline proof" },
-      step(`The ${subject} hashes to this leaf`, hint(code(hex(leaf)))),
-      step(`The leaf leads to the root of ${entryCount(Number(checkpoint.size))}`, hint(code(hex(checkpoint.root)))),
-      step(
-        cosigners.length > 0 ? "The root is cosigned by" : "The log has signed the root",
-        hint(joined(cosigners.map(isolated))),
+    paragraph(words`The ${subject} is part of the log of ${size}, which was signed by ${signers}.`),
+    details(
+      "The inclusion proof, step by step",
+      element(
+        "ol",
+        { className: "timeline proof" },
+        step(`The ${subject} hashes to this leaf`, hint(code(hex(leaf)))),
+        step(`The leaf leads to the root of ${size}`, hint(code(hex(checkpoint.root)))),
+        step(
+          cosigners.length > 0 ? "The root is cosigned by" : "The log has signed the root",
+          hint(joined(cosigners.map(isolated))),
+        ),
       ),
+      details(`Hashes on the path: ${hashes.length}`, path),
+      showNote(note),
     ),
-    details(`Hashes on the path: ${hashes.length}`, path),
-    showNote(note),
   ];
 }
 
@@ -70,12 +77,15 @@ function statementFacts(attestation) {
   const { attestor, statement } = attestation;
   const files = statement.subjects.map((one) => box("file", fileLink(one), one.sha256 && hint(code(one.sha256))));
   const more = files.length > SHOWN_FILES && details(`${files.length - SHOWN_FILES} more`, ...files.slice(SHOWN_FILES));
+  const addresses =
+    (photoIn(attestation) ?? disputedPictureIn(attestation))?.files.flatMap(({ url }) => url ?? []) ?? [];
   return [
     ["Fingerprint", code(fingerprintOf(attestor.key))],
     [
       files.length === 1 ? "File" : "Files",
       !isWithdrawal(attestation) && box("", ...files.slice(0, SHOWN_FILES), more),
     ],
+    ["Published at", addresses.length > 0 && box("", ...addresses.map((url) => hint(code(url))))],
     ["Type", code(statement.predicateType)],
   ];
 }
@@ -101,11 +111,15 @@ function showEntry(entry, status) {
     checked,
     failure,
   } = present(entry, status, NAMED_TARGETS);
-  const source = () => (checked ? verified("Proven to be in the log") : reported());
+  function source() {
+    if (!checked) return reported();
+    return checked.proof.decision === null ? verified("Proven to be in the log") : reported("The erasure is proven");
+  }
   const { file, statement } = checked?.judged ?? checked?.targets[0] ?? {};
   const { title = `Entry ${index}`, caveat = false } = file ? nameOfFile(file.sha256, file.ruling) : {};
   // The report begins with the words of the statement that decides.
   const isLeading = checked?.judged && statement !== undefined && statement.claim === file?.ruling.decisive;
+  const speaksAgainst = kind === "Finding" || kind === "Withdrawal";
   const hasOthers = file && attestation && attestation.statement.subjects.length > 1;
 
   const summary = panel(
@@ -128,7 +142,7 @@ function showEntry(entry, status) {
     details(`Raw entry, ${byteSize(bytes.length)}`, box("raw", code(toBase64(bytes)))),
     checked && receiptButton(entry, checked),
   );
-  const proof = verifiedPanel("Inclusion proof", () => {
+  const proof = verifiedPanel(checked?.proof.decision ? "Proof of the decision" : "Proof that it is in the log", () => {
     if (!checked) throw failure;
     return showProof(checked);
   });
@@ -145,7 +159,7 @@ function showEntry(entry, status) {
     columns(
       [
         summary,
-        file && checked?.judged && !isLeading && element("h2", {}, "The verdict on the file, from all its statements"),
+        file && (speaksAgainst || !isLeading) && element("h2", {}, "The verdict on the file, from all its statements"),
         hasOthers && hint("This report is about the first file. Each file's link leads to its own."),
         file && fileReport(file),
         file?.ruling.doubt === "key-unproven" && olderRulesHint(status),

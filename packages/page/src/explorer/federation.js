@@ -6,7 +6,8 @@ import { isUnproven, optional } from "./cache.js";
 import { attestors, entries, get, MAX_LISTED, PAGE_ROWS, federation as registered, rings, SLOW_MS } from "./data.js";
 import { listAddress } from "./filters.js";
 import { keyState, vkeysOf } from "./key.js";
-import { address, federationLink, indexIn, keyLink, nodeWith, pager, signerLink } from "./links.js";
+import { address, indexIn, keyLink, nodeWith, pager, signerLink } from "./links.js";
+import { federationLabel, federationLink, provenRecord } from "./names.js";
 import {
   attempt,
   box,
@@ -35,15 +36,20 @@ const LISTS = [
   ["All statements", undefined],
   ["Corrections", "correction"],
   ["Withdrawals", "withdrawal"],
-  ["Findings", "finding"],
+  ["Findings against its files", "against"],
+  ["Findings by it", "finding"],
 ];
 
 /** @param {Voucher} federation */
 const standing = (federation) => [
   box("tags", ...standingTags(federation)),
-  paragraph(words`It calls itself \u201c${isolated(federation.name)}\u201d, and is ${federation.status}.`),
+  paragraph(
+    federation.admitted
+      ? `It is ${federation.status}.`
+      : words`It calls itself \u201c${isolated(federation.name)}\u201d, and is ${federation.status}.`,
+  ),
   !federation.admitted &&
-    hint("Anyone can register a federation under any name. The council has not admitted this one."),
+    hint("Anyone can register an organisation under any name. The council has not admitted this one."),
 ];
 
 /** @param {string} id */
@@ -65,7 +71,7 @@ function attestorTable(id, skip) {
     return [box("", vkey && signerLink(vkey), " ", keyLink(key.key)), keyState(key)];
   });
   return [
-    table("Attestors", ["Key", "State"], rows, "No key signs files for it."),
+    table("Attestors", ["Key", "State"], rows),
     pager(
       ["First", skip > 0 && address("federation", id)],
       ["More", next !== null && address("federation", id, { skip: next })],
@@ -128,7 +134,7 @@ function proposalPanel(id) {
 
 /** @param {Context} context */
 export function federationView({ id, query, status }) {
-  const title = heading("Federation", isolated(id));
+  const title = heading("Organisation", federationLabel(provenRecord(id)));
   const proven = verifiedPanel("Standing", () => provenStanding(id));
   if (status.following) return [title, proven, ...askMembers(status)];
 

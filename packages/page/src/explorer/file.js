@@ -1,16 +1,17 @@
 // A file's page: the reader's report on its digest, and links to the entries behind it.
 
 import { parseHexHash } from "../../../js/src/bytes.js";
-import { button, code, element, hint, isolated, localTime, paragraph } from "../dom.js";
+import { button, code, details, element, hint, isolated, localTime, paragraph } from "../dom.js";
 import { headlineOf, hearsayIn } from "../headline.js";
 import { reservationNote } from "../notes.js";
 import { report } from "../report.js";
 import { brief } from "../statement.js";
 import { optional } from "./cache.js";
 import { entryLink, link, signerLink } from "./links.js";
+import { voucherLink } from "./names.js";
 import { attempt, columns, dotted, heading, panel, verified, words } from "./parts.js";
 import { kept } from "./patch.js";
-import { olderRulesHint } from "./rows.js";
+import { isCorrection, olderRulesHint } from "./rows.js";
 import { checkFile } from "./verification.js";
 
 /** @import { Known } from "../../../js/src/account.js" */
@@ -63,7 +64,7 @@ function amendment({ ruling, misdated }) {
     return { tone: "unchecked", title: `This node says that ${said}`, advice };
   }
   const isGood = headlineOf({ path: "", ruling }).tone === "good";
-  return isGood ? { advice: "This holds for the file with exactly this digest." } : {};
+  return isGood ? { advice: "This holds for exactly this file, not for an edited or resized copy." } : {};
 }
 
 /** @param {JudgedFile} file */
@@ -76,15 +77,19 @@ export function fileReport(file) {
 }
 
 /** Links to the entries that a report rests on, the newest first. @param {JudgedFile} file @param {number} [current] */
-export function fileEntries({ ruling, withdrawalTimes }, current) {
+export function fileEntries(file, current) {
+  const { ruling, withdrawalTimes } = file;
   /** @type {Map<number, Child[]>} */
   const steps = new Map();
   /** @param {string | null | undefined} time */
   const by = (time) => time && words`by ${localTime(time)}`;
-  for (const { index, claim, isTheirs, isFinding } of ruling.statements) {
-    const { attestor, no_later_than: time, withdrawal } = claim.verdict;
-    const signer = isTheirs ? signerLink(String(attestor)) : "an unknown key";
-    steps.set(index, [words`${isFinding ? "Finding" : "Statement"} of ${signer}`, by(time)]);
+  for (const statement of ruling.statements) {
+    const { index, claim, isTheirs, isFinding } = statement;
+    const { attestor, attestor_key: standing, no_later_than: time, withdrawal } = claim.verdict;
+    const owner = standing?.proven && standing.federation && words` of ${voucherLink(standing.federation)}`;
+    const signer = isTheirs ? words`${signerLink(String(attestor))}${owner}` : "an unknown key";
+    const kind = isTheirs && isCorrection({ file, statement }) ? "Correction" : "Statement";
+    steps.set(index, [words`${isFinding ? "Finding" : kind} by ${signer}`, by(time)]);
     for (const at of [withdrawal, ...(claim.withdrawals ?? [])].flatMap((one) => one?.index ?? [])) {
       steps.set(at, [
         `${isTheirs ? "Withdrawal" : "An unknown key's withdrawal"} of entry ${index}`,
@@ -113,19 +118,17 @@ export function fileEntries({ ruling, withdrawalTimes }, current) {
 /** @param {Context} context */
 export function fileView({ id, status }) {
   if (!parseHexHash(id))
-    return [heading("File", "Not a digest"), hint("A SHA-256 digest has 64 lower-case hex digits.")];
+    return [heading("File", "Not a file's checksum"), hint("A SHA-256 checksum has 64 lower-case hex digits.")];
   const chosen = chosenFiles.get(id);
   const file = optional(() => checkFile(id));
   const { title, caveat } = nameOfFile(id, file?.ruling);
   const main = [
-    ...attempt(() => [fileReport(checkFile(id))], "Not verified"),
+    ...attempt(() => [fileReport(checkFile(id))], "Not checked"),
     file?.ruling.doubt === "key-unproven" && olderRulesHint(status),
     chosen
       ? paragraph("Is it a resized or edited photo? ", button("Check this copy", chosen.check))
       : hint("To find a photo from a resized or edited copy, ", link("#who", "check the copy"), "."),
+    details("The file's checksum", hint(words`Its SHA-256 digest is ${code(id)}`)),
   ];
-  return [
-    heading("File", title, hint(dotted(caveat, words`SHA-256 ${code(id)}`))),
-    columns(main, [file && fileEntries(file)]),
-  ];
+  return [heading("File", title, caveat && hint(caveat)), columns(main, [file && fileEntries(file)])];
 }

@@ -2,6 +2,7 @@
 
 import { hex, parseHexHash } from "../../../js/src/bytes.js";
 import { natureOf } from "../../../js/src/nature.js";
+import { readStandIn, signerIn } from "../../../js/src/redaction.js";
 import { LOG, parseVkey } from "../../../js/src/vkey.js";
 import { element, hint } from "../dom.js";
 import { FOR_EVER, optional } from "./cache.js";
@@ -18,6 +19,7 @@ import {
 } from "./data.js";
 import { actorOf } from "./drafts.js";
 import { address, indexIn, link } from "./links.js";
+import { nameAndId } from "./names.js";
 import { box } from "./parts.js";
 
 /** @import { Entry } from "./data.js" */
@@ -40,8 +42,14 @@ const TYPES = new Map([
   ["correction", ["Corrections", "corrections"]],
   ["withdrawal", ["Withdrawals", "withdrawals"]],
   ["finding", ["Findings", "findings"]],
-  ["governance", ["Governance", "governance"]],
+  ["against", ["Findings against its files", "findings"]],
+  ["redacted", ["Withheld or erased", "redacted"]],
+  ["governance", ["Votes, keys and settings", "governance"]],
 ]);
+/** Maximum number of matches that a list counts. */
+const COUNTED_ROWS = 1000;
+/** A list counts fewer if it is loaded again with each entry, or if each row needs a search of its own. */
+const COUNTED_COSTLY_ROWS = 100;
 /** Maximum number of pages of a federation's attestors that are read for its list. */
 const ATTESTOR_PAGES = 10;
 export const DAY = /^\d{4}-\d\d-\d\d$/;
@@ -115,24 +123,46 @@ function keysOfFederation(id) {
 }
 
 /** Returns the keys that the filters allow, or nothing if they allow all. @param {Filters} filters */
-function keysOf({ key, federation }) {
-  const members = federation === undefined ? undefined : keysOfFederation(federation);
+function keysOf({ type, key, federation }) {
+  // In a list of findings against a federation's files, it is not the signer.
+  const members = federation === undefined || type === "against" ? undefined : keysOfFederation(federation);
   if (key === undefined) return members;
   const bytes = keyIn(key);
   if (!bytes) throw new Error("a key is NAME+ID+KEY, or 64 hex digits");
   return !members || members.includes(hex(bytes)) ? [hex(bytes)] : [];
 }
 
-/** Returns a page of the entries that the node finds for some filters. @param {Filters} filters */
+/**
+ * Returns a page of the entries that the node finds for some filters. `next` is the start of the next page.
+ * `matches` counts all that were found, and `rest` is the index from which the log was not searched.
+ * @param {Filters} filters
+ */
 export function findEntries(filters) {
+  const { rows, next, isRunning } = searchEntries(filters);
+  return {
+    rows: rows.slice(0, PAGE_ROWS),
+    next: rows[PAGE_ROWS]?.index ?? next,
+    matches: rows.length,
+    rest: next,
+    isRunning,
+  };
+}
+
+/** Whether a search has ended without a match. @param {ReturnType<typeof findEntries> | undefined} found */
+export const isEmpty = (found) => found?.matches === 0 && found.rest === null;
+
+/** @param {Filters} filters */
+function searchEntries(filters) {
   const { q: words, type, start } = filters;
   const kind = type && TYPES.get(type)?.[1];
   if (type && !kind) throw new Error(`a type is one of ${[...TYPES.keys()].join(", ")}`);
   if (kind === "governance" && (words || filters.key)) throw new Error("words and keys select only statements");
+  if (kind === "redacted" && words) throw new Error("a withheld or erased entry has no words to search");
+  if (type === "against" && !filters.federation) throw new Error("choose the organisation whose files you mean");
   if (kind === "governance" && filters.federation) {
     /** @param {Entry[]} rows */
     const sift = (rows) => rows.filter(({ bytes }) => optional(() => actorOf(bytes)) === filters.federation);
-    return search({ start, kind, ...periodOf(filters) }, PAGE_ROWS, { sift });
+    return search({ start, kind, ...periodOf(filters) }, COUNTED_ROWS, { sift });
   }
 
   const keys = keysOf(filters);
@@ -140,7 +170,8 @@ export function findEntries(filters) {
 
   // A withdrawal names its statement only by a hash, so the node can't match that statement's words.
   const sought = kind === "withdrawals" ? words : undefined;
-  const selection = { start, kind, words: sought ? undefined : words, ...periodOf(filters) };
+  const against = type === "against" ? filters.federation : undefined;
+  const selection = { start, kind, against, words: sought ? undefined : words, ...periodOf(filters) };
   // An entry changes only if it is erased or withheld.
   const minAge = isLive(filters) ? 0 : isFiltered(filters) ? FOR_EVER : SLOW_MS;
   const isListed = !keys || keys.length <= MAX_LISTED;
@@ -150,21 +181,29 @@ export function findEntries(filters) {
     return sought ? withdrawalsWith(sought, signed) : signed;
   }
   const signers = isListed ? { key: keys?.join() } : { kind: kind ?? "statements" };
-  return search({ ...selection, ...signers }, PAGE_ROWS, { minAge, sift: sought || !isListed ? sift : undefined });
+  const counted = isLive(filters) || sought ? COUNTED_COSTLY_ROWS : COUNTED_ROWS;
+  const count = isFiltered(filters) ? counted : PAGE_ROWS;
+  return search({ ...selection, ...signers }, count, { minAge, sift: sought || !isListed ? sift : undefined });
 }
 
 /** @param {Entry} entry @param {string[]} keys */
-const isSignedBy = ({ attestation }, keys) => attestation !== undefined && keys.includes(hex(attestation.attestor.key));
+function isSignedBy(entry, keys) {
+  const signer = isPlaceholder(entry) ? signerIn(entry.bytes) : entry.attestation?.attestor.key;
+  return signer !== undefined && keys.includes(hex(signer));
+}
+
+/** @param {Entry} entry */
+const isPlaceholder = ({ bytes }) => Boolean(optional(() => readStandIn(bytes)));
 
 /** Whether a statement's key, kind or listed time rules it out. Only the node matches words. @param {Entry} entry @param {Filters} filters */
 export function isExcluded(entry, filters) {
   const { attestation, time } = entry;
   const { since = "", until = "" } = periodOf(filters);
   if (Date.parse(time) < Date.parse(since) || Date.parse(time) >= Date.parse(until)) return true;
-  if (!attestation) return false;
+  if (!attestation) return filters.type === "redacted" && !isPlaceholder(entry);
 
   const { predicateType, predicate } = attestation.statement;
-  const plain = natureOf(predicateType, predicate).finding ? ["finding"] : ["attestation", "correction"];
+  const plain = natureOf(predicateType, predicate).finding ? ["finding", "against"] : ["attestation", "correction"];
   const types = [undefined, "statements", ...(isWithdrawal(attestation) ? ["withdrawal"] : plain)];
   if (!types.includes(filters.type)) return true;
   const keys = keysOf(filters);
@@ -192,26 +231,29 @@ const select = (name, chosen, options) =>
 /** The fields have default values only, so that drawing the view again leaves the reader's input alone. @param {Filters} filters @param {Status} status */
 export function filterForm(filters, status) {
   const { q = "", type, federation, key = "", from = "", to = "" } = filters;
-  const known = status.following ? [] : (optional(summary)?.known_federations ?? []).map(({ id }) => id);
-  const federations = [...new Set([federation ?? [], known].flat())].sort();
+  const known = status.following ? [] : (optional(summary)?.known_federations ?? []);
+  const labels = new Map(known.map((one) => [one.id, nameAndId(one)]));
+  if (federation && !labels.has(federation)) labels.set(federation, federation);
   /** @param {string} name @param {string} type @param {string} defaultValue */
   const input = (name, type, defaultValue) => element("input", { name, type, defaultValue, autocomplete: "off" });
 
   /** @type {[string, string][]} */
   const types = [
     ["", "All entries"],
-    ...[...TYPES].map(([value, [text]]) => /** @type {[string, string]} */ ([value, text])),
+    ...[...TYPES]
+      .filter(([value]) => value !== "against" || !status.following)
+      .map(([value, [text]]) => /** @type {[string, string]} */ ([value, text])),
   ];
   /** @type {[string, string][]} */
-  const owners = [["", "Any"], ...federations.map((id) => /** @type {[string, string]} */ ([id, id]))];
+  const owners = [["", "Any"], ...[...labels].sort(([, one], [, other]) => one.localeCompare(other))];
   return element(
     "form",
     { id: "filters", className: "panel", ariaLabel: "Filters" },
     box(
       "fields",
       labelled("Words", input("q", "text", q)),
+      !status.following && labelled("Organisation", select("federation", federation, owners)),
       labelled("Kind", select("type", type, types)),
-      !status.following && labelled("Federation", select("federation", federation, owners)),
       labelled("Key", input("key", "text", key)),
       labelled("From", input("from", "date", dayOf(from, 0))),
       labelled("To", input("to", "date", dayOf(to, -1))),

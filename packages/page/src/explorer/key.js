@@ -10,8 +10,9 @@ import { count } from "../text.js";
 import { isUnproven, optional } from "./cache.js";
 import { get, SLOW_MS, search } from "./data.js";
 import { entryPage } from "./entries.js";
-import { filtersIn, findEntries, keyIn, listAddress } from "./filters.js";
-import { entryLink, federationLink, keyLink, link, nodeWith, pager, signerLink } from "./links.js";
+import { filtersIn, findEntries, isEmpty, keyIn, listAddress } from "./filters.js";
+import { entryLink, keyLink, link, nodeWith, pager, signerLink } from "./links.js";
+import { voucherLink } from "./names.js";
 import {
   attempt,
   box,
@@ -67,10 +68,8 @@ function showStanding(standing) {
     definitions([
       ["State", keyState(standing)],
       [
-        "Federation",
-        federation
-          ? box("tags", federationLink(federation.id), ...standingTags(federation))
-          : "None vouches for this key",
+        "Organisation",
+        federation ? box("tags", voucherLink(federation), ...standingTags(federation)) : "None vouches for this key",
       ],
       ["Role", role && capitalised(role)],
       ["Enrolled in", enrolled ? entryLink(enrolled) : null],
@@ -114,11 +113,8 @@ export function keyView({ id, query, status }) {
   const filters = { key: hex(key), start: filtersIn(query).start };
   const said = optional(registered);
   const enrolledName = said?.name;
-  const vkeys = vkeysOf(
-    hex(key),
-    enrolledName,
-    optional(() => findEntries(filters).rows),
-  );
+  const found = optional(() => findEntries(filters));
+  const vkeys = vkeysOf(hex(key), enrolledName, found?.rows);
   const vkey = given ? id : vkeys[0];
   const aliases = vkeys.filter((other) => other !== vkey);
   const standing = optional(() => standingOfKey(key));
@@ -142,11 +138,13 @@ export function keyView({ id, query, status }) {
       notice(words`This node has the key enrolled under another name: ${signerLink(enrolled)}.`),
     ...(standing && mayBeStolen(standing, null) ? attempt(() => afterTheft(standing)) : []),
     columns(standingPanels(key, said), [panel("Public key", null, identity)]),
-    panel(
-      "Statements",
-      reported("Listed by this node"),
-      ...attempt(() => entryPage(filters, status)),
-      pager(["Filter them", listAddress({ key: hex(key) })]),
-    ),
+    isEmpty(found)
+      ? hint("This node lists no statements by this key.")
+      : panel(
+          "Statements",
+          reported("Listed by this node"),
+          ...attempt(() => entryPage(filters, status)),
+          pager(["Filter them", listAddress({ key: hex(key) })]),
+        ),
   ];
 }

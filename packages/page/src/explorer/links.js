@@ -30,9 +30,6 @@ export const shortHex = (digits) => code(`${digits.slice(0, 8)}\u2026`);
 /** @param {number | bigint} index */
 export const entryLink = (index, text = `entry ${index}`) => link(address("entry", index), text);
 
-/** An id that wraps at its hyphen reads as another id. @param {string} id */
-export const federationLink = (id) => element("a", { href: address("federation", id), className: "unbroken" }, id);
-
 /** @param {string} id */
 export const proposalLink = (id) => link(address("proposal", id), "proposal ", shortHex(id));
 
@@ -50,7 +47,7 @@ export function keyLink(key) {
 export function fileLink({ name, sha256 }) {
   const text = name?.trim()
     ? isolated(brief(name))
-    : words`file ${sha256 ? shortHex(sha256) : "without a SHA-256 digest"}`;
+    : words`file ${sha256 ? shortHex(sha256) : "without a SHA-256 checksum"}`;
   return sha256 ? link(address("file", sha256), text) : text;
 }
 
@@ -60,7 +57,7 @@ export const epochs = () => council.anchor?.history?.epochs ?? [];
 /** Returns the present and former members of the council. */
 const allMembers = () => epochs().flatMap(({ members }) => members);
 
-const presentMembers = () => epochs().slice(-1)[0]?.members ?? [];
+export const presentMembers = () => epochs().slice(-1)[0]?.members ?? [];
 
 /** @param {number} id */
 export const memberName = (id) => allMembers().find((one) => one.id === id)?.name ?? `member ${id}`;

@@ -8,7 +8,8 @@ import { isolated, localTime } from "../dom.js";
 import { describeAction, readFederationLink, readKeys, readList } from "./actions.js";
 import { optional } from "./cache.js";
 import { idOfOperation, readDraft } from "./drafts.js";
-import { address, federationLink, keyLink, link, memberName, memberWith, signerLink } from "./links.js";
+import { address, keyLink, link, memberName, memberWith, signerLink } from "./links.js";
+import { federationLink } from "./names.js";
 import { few, percent, words } from "./parts.js";
 
 /** @import { Child } from "../dom.js" */
@@ -50,7 +51,7 @@ function settings(reader, by, verb) {
   const teams = reader.number(1);
   const flags = reader.number(1);
   return {
-    kind: "Federation",
+    kind: "Registry",
     sentence,
     facts: [
       ["Teams needed", String(teams)],
@@ -135,9 +136,9 @@ function accuse(reader) {
 const OPERATIONS = {
   1: register,
   2: (reader, { by }) => settings(reader, by, "updated its settings, and goes by"),
-  3: simple("Federation", (reader) => `added the team ${reader.text()}`),
-  4: simple("Federation", (reader) => `switched its team ${reader.text()} ${reader.number(1) ? "on" : "off"}`),
-  5: simple("Federation", () => "dissolved itself"),
+  3: simple("Registry", (reader) => `added the team ${reader.text()}`),
+  4: simple("Registry", (reader) => `switched its team ${reader.text()} ${reader.number(1) ? "on" : "off"}`),
+  5: simple("Registry", () => "dissolved itself"),
   6: simple("Key", changeKeys),
   7: simple("Key", enrol),
   8: simple("Key", (reader) => words`replaced the key ${keyLink(reader.bytes(32))} with ${keyLink(reader.bytes(32))}`),

@@ -2,7 +2,7 @@
 
 import { hex } from "../../../js/src/bytes.js";
 import { isStale } from "../../../js/src/outcome.js";
-import { code, definitions, element, hint, isolated, localTime, paragraph, span } from "../dom.js";
+import { code, definitions, details, element, hint, isolated, localTime, paragraph, span } from "../dom.js";
 import { notice } from "../explain.js";
 import { count } from "../text.js";
 import { council } from "../trust.js";
@@ -11,7 +11,9 @@ import { optional } from "./cache.js";
 import { councilHistory } from "./council.js";
 import { entries, PAGE_ROWS, summary } from "./data.js";
 import { showNote } from "./entry.js";
-import { federationLink, link, pager } from "./links.js";
+import { listAddress } from "./filters.js";
+import { link, pager, presentMembers } from "./links.js";
+import { voucherLink } from "./names.js";
 import {
   attempt,
   box,
@@ -33,14 +35,14 @@ import {
 import { plot } from "./plot.js";
 import { proposalPage } from "./proposals.js";
 import { askMembers } from "./registry.js";
-import { entryList } from "./rows.js";
-import { describeEntry } from "./sentences.js";
-import { nodeUrl, servedCheckpoint } from "./verification.js";
+import { entryList, entryRows } from "./rows.js";
+import { nodeUrl, servedCheckpoint, standingOfKey } from "./verification.js";
 
 /** @import { Child } from "../dom.js" */
+/** @import { Entry } from "./data.js" */
 /** @import { Context, Member, Status } from "./types.js" */
 
-const LATEST_ROWS = 5;
+const LATEST_ROWS = 6;
 const UNKNOWN = "\u2013";
 
 /** @param {string} name @param {Child} value @param {Child} note */
@@ -60,20 +62,24 @@ function health(status) {
 function figures(status) {
   const { log_size: size, certified_size: certified, members, quorum, following } = status;
   const connected = members.filter((member) => member.connected).length;
-  const open = !following && optional(() => proposalPage(0).open.length.toLocaleString());
+  const open = following ? 0 : (optional(() => proposalPage(0).open.length) ?? 0);
   return element(
     "div",
     { id: "status", className: "figures" },
     health(status),
-    figure("Entries", size.toLocaleString(), `${certified.toLocaleString()} cosigned`),
+    figure(
+      "Entries",
+      size.toLocaleString(),
+      certified < size ? `${certified.toLocaleString()} signed so far` : "In the public record",
+    ),
     following
-      ? figure("Lag", following.lag === null ? UNKNOWN : entryCount(following.lag), "Behind its sources")
+      ? figure("Missing here", following.lag === null ? UNKNOWN : entryCount(following.lag), "Behind its sources")
       : figure(
           "Members connected",
           `${connected} of ${members.length}`,
-          members.length > 1 ? `A quorum is ${quorum}` : "A solo log",
+          members.length > 1 ? `${quorum} are needed to add entries` : "One keeper alone",
         ),
-    !following && figure("Open proposals", open || UNKNOWN, link("#proposals", "See the votes")),
+    open > 0 && figure("Open proposals", open.toLocaleString(), link("#proposals", "See the votes")),
   );
 }
 
@@ -100,37 +106,54 @@ function downSince({ name, connected, silence }, { waiting_for: silent, uptime, 
   );
 }
 
+/** Links to the federation that holds a member's seat, whose admin is the member's link key. @param {Member} member */
+function federationOf({ name }) {
+  const key = presentMembers().find((one) => one.name === name)?.keys[0];
+  const federation = key && optional(() => standingOfKey(key))?.federation;
+  return federation?.on_council && voucherLink(federation);
+}
+
 /** @param {Status} status */
 function members(status) {
   const all = [...status.members, status.learner ?? [], status.invited ?? []].flat();
-  const rows = all.map((member) => {
-    const roles = [member.name === status.primary && "primary", member.name === status.name && "this node"];
-    return [
-      span(isolated(member.name), " ", element("small", {}, joined(roles))),
-      box(
-        "",
-        stateOf(member, status),
-        optional(() => downSince(member, status)),
-      ),
-      member.connected && member.lag !== null ? member.lag.toLocaleString() : UNKNOWN,
-      code(member.version ?? UNKNOWN),
-    ];
-  });
+  /** @param {Member} member @param {string | false} role */
+  const nameOf = ({ name }, role) => span(isolated(name), " ", element("small", {}, role));
+  const states = all.map((member) => [
+    nameOf(member, member.name === status.name && "this node"),
+    federationOf(member),
+    box(
+      "",
+      stateOf(member, status),
+      optional(() => downSince(member, status)),
+    ),
+  ]);
+  const versions = all.map((member) => [
+    nameOf(member, member.name === status.primary && "primary"),
+    member.connected && member.lag !== null ? member.lag.toLocaleString() : UNKNOWN,
+    code(member.version ?? UNKNOWN),
+  ]);
   const view = `${status.changing_view ? "changing to view" : "view"} ${status.view}`;
   return [
-    table("Members", ["Member", "State", "Lag", "Version"], rows),
-    hint(`Epoch ${status.epoch}, ${view}. Lag is counted in batches.`),
+    table("Members", ["Member", "Organisation", "State"], states),
+    details(
+      "Technical details",
+      table("Versions", ["Member", "Lag", "Version"], versions),
+      hint(`Epoch ${status.epoch}, ${view}. Lag is counted in batches. This node's role is ${status.role}.`),
+    ),
   ];
 }
 
-/** @param {NonNullable<Status["following"]>} following */
-function sources(following) {
+/** @param {NonNullable<Status["following"]>} following @param {string} version */
+function sources(following, version) {
   const rows = following.sources.map(({ source, log_size: size, last_error: error, forked }) => [
     code(source),
     forked || error ? tag(forked ? "Forked" : "Failing", "grave") : tag("Followed", "lively"),
     size?.toLocaleString() ?? UNKNOWN,
   ]);
-  return [table("Sources", ["Source", "State", "Entries"], rows)];
+  return [
+    table("Sources", ["Source", "State", "Entries"], rows),
+    details("Technical details", hint(`This node runs version ${version}.`)),
+  ];
 }
 
 function checkpoint() {
@@ -142,16 +165,15 @@ function checkpoint() {
   const others = signatures.filter(({ name }) => !known.includes(name));
   return [
     definitions([
-      ["Size", entryCount(Number(checkpoint.size))],
-      ["Root", code(hex(checkpoint.root))],
+      ["Covers", entryCount(Number(checkpoint.size))],
       ["Signed", asOf && localTime(asOf)],
       [
-        "Cosigners",
+        "Signed by",
         cosigners.length > 0 &&
           box("", joined(cosigners.map(isolated)), hint(`${fewest} of ${witnesses.length} needed`)),
       ],
       [
-        "Unverified",
+        "Not checked",
         others.length > 0 &&
           box(
             "",
@@ -160,8 +182,8 @@ function checkpoint() {
           ),
       ],
     ]),
-    asOf && isStale(asOf, Date.now()) && notice("This checkpoint is not recent, or this device's clock is wrong."),
-    showNote(note),
+    asOf && isStale(asOf, Date.now()) && notice("These signatures are not recent, or this device's clock is wrong."),
+    details("The checkpoint", definitions([["Root", code(hex(checkpoint.root))]]), showNote(note)),
   ];
 }
 
@@ -172,13 +194,13 @@ function writers() {
   if (writers.mode === "open") return [rule("Anyone", " who reaches a node, without a limit.")];
 
   const quota = `${byteSize(writers.federations)} a day each by default`;
-  const strangers = `Strangers share ${byteSize(writers.strangers)} a day${writers.free_text ? "" : ", and may log only digests"}`;
+  const strangers = `Strangers share ${byteSize(writers.strangers)} a day${writers.free_text ? "" : ", and may log only the checksums of files"}`;
   const active = known.filter(({ status }) => status === "active");
   return [
     writers.mode === "known"
-      ? rule("Only seated and admitted federations", `, ${quota}:`)
-      : rule("Anyone, within a quota", `. ${strangers}. These federations get ${quota}:`),
-    paragraph(few(active, ({ id }) => federationLink(id), 12)),
+      ? rule("Only the organisations on the council or admitted by it", `, ${quota}:`)
+      : rule("Anyone, within a quota", `. ${strangers}. These organisations get ${quota}:`),
+    paragraph(few(active, voucherLink, 12)),
   ];
 }
 
@@ -198,38 +220,49 @@ function pinPanel() {
   );
 }
 
+/** Shows the newest statements. Votes, keys and settings are folded, unless the log has nothing else. @param {Entry[]} latest @param {Status} status */
+function recentEntries(latest, status) {
+  const statements = entries({ kind: "statements" }, LATEST_ROWS).rows;
+  const others = entries({ kind: "governance" }, LATEST_ROWS).rows;
+  if (statements.length === 0) return [entryList(others.length > 0 ? others : latest.slice(0, LATEST_ROWS), status)];
+
+  return [
+    entryList(statements, status),
+    others.length > 0 && details("Bookkeeping: votes, keys and settings", entryRows(others, status)),
+  ];
+}
+
 /** @param {Context} context */
 export function overviewView({ status, query }) {
-  const { origin, name, role, version, following } = status;
+  const { origin, name, version, following } = status;
   const latest = () => entries({}, 2 * PAGE_ROWS).rows;
   const side = [
-    status.certified_size > 0
-      ? verifiedPanel("Checkpoint", checkpoint)
-      : panel("Checkpoint", null, hint("Nothing is cosigned yet.")),
+    status.certified_size > 0 && verifiedPanel("Signatures on the log", checkpoint),
     reportedPanel("Who may write", () => (following ? askMembers(status) : writers())),
     pinPanel(),
   ];
   const history = status.epoch > 0 && councilHistory(status);
   const main = [
-    following ? reportedPanel("Sources", () => sources(following)) : reportedPanel("Council", () => members(status)),
-    reportedPanel("Activity", () => plot(query.get("period"), latest().slice(-1)[0]?.time)),
+    following
+      ? reportedPanel("Sources", () => sources(following, version))
+      : reportedPanel("Who keeps the log", () => members(status)),
+    status.log_size > 0 && reportedPanel("Activity", () => plot(query.get("period"), latest().slice(-1)[0]?.time)),
   ];
+  const reporter = words`${isolated(name)}${following && ", a follower that keeps a copy"}`;
   return [
     heading(
       "",
       isolated(origin),
-      hint(words`A transparency log, as reported live by ${isolated(name)} (${role}, version ${version})`),
+      hint(words`A public record of who signed which file, as reported live by ${reporter}`),
     ),
     figures(status),
-    panel(
-      "Recent entries",
-      reported("Listed by this node"),
-      ...attempt(() => {
-        const notable = latest().filter((entry) => !describeEntry(entry).isMinor);
-        return [entryList((notable.length > 0 ? notable : latest()).slice(0, LATEST_ROWS), status)];
-      }),
-      pager(["See all", "#entries"]),
-    ),
+    status.log_size > 0 &&
+      panel(
+        "Recent entries",
+        reported("Listed by this node"),
+        ...attempt(() => recentEntries(latest(), status)),
+        pager(["All statements", listAddress({ type: "statements" })], ["All entries", "#entries"]),
+      ),
     columns(main, side),
     history,
   ];

@@ -30,14 +30,15 @@ export const few = (items, show, limit = 3) =>
 /** @param {string} className @param {Child[]} children */
 export const box = (className, ...children) => element("div", { className }, ...children);
 
-/** A label that is reserved for the results of the browser's own checks. @param {Tone} tone @param {Child} text */
+/** A label that is reserved for the results of the browser's own checks. @param {Tone | "plain" | "erased"} tone @param {Child} text */
 export const mark = (tone, text) => element("strong", { className: `mark ${tone}` }, text);
 
 /** An outlined label for something that the node reports. @param {string} text @param {"" | "lively" | "grave"} [stress] */
 export const tag = (text, stress = "") => element("span", { className: `tag ${stress}` }, text);
 
 export const reported = (text = "Reported by this node") => element("span", { className: "source" }, text);
-export const verified = (text = "Verified in your browser") => element("span", { className: "source proven" }, text);
+export const verified = (text = "Proof checked in your browser") =>
+  element("span", { className: "source proven" }, text);
 
 /** A node can replay a proof from before a theft or a suspension, so a standing needs its date. @param {string | null} time */
 export const provenAt = (time) => hint(words`Proven ${asOf(time)}`);
@@ -60,8 +61,11 @@ export function attempt(draw, failure = "This can't be shown") {
 export const panel = (title, source, ...children) =>
   element("section", { className: "panel" }, element("header", {}, element("h2", {}, title), source), ...children);
 
-/** @param {string} title @param {() => Child[]} draw */
-export const reportedPanel = (title, draw) => panel(title, reported(), ...attempt(draw));
+/** A panel of the node's word, which is left out if it has no content. @param {string} title @param {() => Child[]} draw */
+export function reportedPanel(title, draw) {
+  const children = attempt(draw);
+  return children.some(Boolean) && panel(title, reported(), ...children);
+}
 
 /** A panel that calls itself verified only if the checks in `draw` have passed. @param {string} title @param {() => Child[]} draw */
 export function verifiedPanel(title, draw) {
@@ -70,7 +74,7 @@ export function verifiedPanel(title, draw) {
     const drawn = draw();
     hasPassed = true;
     return drawn;
-  }, "Not verified");
+  }, "Not proven");
   return panel(title, hasPassed && verified(), ...children);
 }
 
@@ -78,8 +82,8 @@ export function verifiedPanel(title, draw) {
 export const columns = (main, side) => box("columns", box("", ...main), box("", ...side));
 
 /** @param {string} name @param {string[]} titles @param {Child[][]} rows The first cell names its row. */
-export function table(name, titles, rows, empty = "None.") {
-  if (rows.length === 0) return hint(empty);
+export function table(name, titles, rows) {
+  if (rows.length === 0) return null;
   const head = element("tr", {}, ...titles.map((title) => element("th", { scope: "col" }, title)));
   const body = rows.map(([first, ...cells]) =>
     element("tr", {}, element("th", { scope: "row" }, first), ...cells.map((cell) => element("td", {}, cell))),

@@ -8,7 +8,8 @@ import { describeAction, effectOf } from "./actions.js";
 import { optional } from "./cache.js";
 import { entries, get, PAGE_ROWS, proposal, SLOW_MS, summary } from "./data.js";
 import { loggedProposal } from "./drafts.js";
-import { address, entryLink, epochs, federationLink, indexIn, keyLink, link, memberWith, pager } from "./links.js";
+import { address, entryLink, epochs, indexIn, keyLink, link, memberWith, pager } from "./links.js";
+import { federationLink } from "./names.js";
 import { timeAt } from "./operations.js";
 import {
   box,
@@ -116,7 +117,7 @@ function row(brief) {
     "li",
     { id: `proposal-${id}` },
     box("line", element("h3", {}, link(address("proposal", id), title)), statusTag(status, whole?.outcome)),
-    description && (isKnown ? quotation(description) : foldedWords("The federation's words", description)),
+    description && (isKnown ? quotation(description) : foldedWords("The organisation's words", description)),
     isOpen && whole && optional(() => progress(tallyOf(whole))),
     hint(
       dotted(
@@ -128,8 +129,8 @@ function row(brief) {
 }
 
 /** @param {ProposalBrief[]} proposals */
-export const proposalList = (proposals, empty = "None.") =>
-  proposals.length > 0 ? element("ul", { className: "proposals" }, ...proposals.map(row)) : hint(empty);
+export const proposalList = (proposals) =>
+  proposals.length > 0 && element("ul", { className: "proposals" }, ...proposals.map(row));
 
 export const openProposals = (skip = 0) =>
   reportedPanel("Open proposals", () => {
@@ -143,9 +144,10 @@ export const openProposals = (skip = 0) =>
 /** @param {Context} context */
 export function proposalsView({ query }) {
   const skip = indexIn(query.get("skip")) ?? 0;
-  const { decided, hasMore } = proposalPage(skip);
+  const { open, decided, hasMore } = proposalPage(skip);
   return [
-    heading("", "Proposals", hint("Votes of the council, and deals between federations")),
+    heading("", "Proposals", hint("Votes of the council, and deals between organisations")),
+    open.length + decided.length === 0 && paragraph("This node lists no proposals."),
     openProposals(skip),
     reportedPanel("Decided proposals", () => [proposalList(decided)]),
     pager(
@@ -192,13 +194,11 @@ function votes(shown, status) {
   );
   return [
     shown.status === "pending" && progress(tally),
-    table("Votes", ["Voter", "Vote", "Time"], rows, "Nobody has voted."),
-    council &&
-      hint(
-        words`The council then, in epoch ${String(council.number)}: ${few(council.members, ({ name }) => isolated(name), Infinity)}`,
-      ),
+    table("Votes", ["Voter", "Vote", "Time"], rows) ?? hint("Nobody has voted."),
+    council && hint(words`The council then: ${few(council.members, ({ name }) => isolated(name), Infinity)}`),
     absent.length > 0 && hint(words`Members that did not vote: ${few(absent, ({ name }) => isolated(name), Infinity)}`),
     tally.witnesses.length > 0 && hint(words`Witnessed by ${few(tally.witnesses, federationLink, Infinity)}`),
+    council && details("Technical details", hint(`The vote ended in epoch ${council.number}.`)),
   ];
 }
 

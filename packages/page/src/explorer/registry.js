@@ -4,7 +4,8 @@ import { hint, isolated, paragraph } from "../dom.js";
 import { optional } from "./cache.js";
 import { get, rings, summary } from "./data.js";
 import { drawTrust } from "./graph.js";
-import { address, federationLink, link, pager } from "./links.js";
+import { address, link, pager } from "./links.js";
+import { voucherLink } from "./names.js";
 import { box, capitalised, columns, heading, joined, reportedPanel, table, tag, words } from "./parts.js";
 import { openProposals } from "./proposals.js";
 import { roleOf } from "./sentences.js";
@@ -37,10 +38,14 @@ export const standingTags = (federation) => [
 export function federationTable(name, federations) {
   const flagged = optional(rings)?.flat() ?? [];
   const rows = federations.map((one) => [
-    box("", federationLink(one.id), one.name !== one.id && hint(isolated(one.name))),
+    box(
+      "",
+      voucherLink(one),
+      !one.admitted && one.name !== one.id && hint(words`Calls itself \u201c${isolated(one.name)}\u201d`),
+    ),
     box("tags", ...standingTags(one), flagged.includes(one.id) && tag("Flagged for collusion", "grave")),
   ]);
-  return table(name, ["Federation", "Standing"], rows);
+  return table(name, ["Organisation", "Standing"], rows);
 }
 
 /** @param {string | null} after @param {Voucher[]} known */
@@ -49,12 +54,10 @@ function strangers(after, known) {
   const { federations, next } = get(
     `federations?limit=${PAGE_FEDERATIONS}${after ? `&after=${encodeURIComponent(after)}` : ""}`,
   );
+  const others = federations.filter(({ id }) => !known.some((one) => one.id === id));
   return [
-    hint("Anyone can register a federation, under any name."),
-    federationTable(
-      "Other federations",
-      federations.filter(({ id }) => !known.some((one) => one.id === id)),
-    ),
+    others.length > 0 && hint("Anyone can register an organisation, under any name."),
+    federationTable("Other organisations", others),
     pager(
       ["First", after !== null && "#registry"],
       ["More", next !== null && address("registry", "", { after: next })],
@@ -78,12 +81,18 @@ export function registryView({ query }) {
   const after = query.get("after");
   const seatedFirst = [...known].sort((one, other) => Number(other.on_council) - Number(one.on_council));
   return [
-    heading("", "Registry", hint("A federation is an organisation that vouches for its people's keys")),
+    heading(
+      "",
+      "Registry",
+      hint("The organisations that vouch for their people's keys. The manual calls them federations."),
+    ),
     columns(
       [
         after === null &&
-          reportedPanel("Seated and admitted", () => [federationTable("Seated and admitted", seatedFirst)]),
-        reportedPanel("Other federations", () => strangers(after, known)),
+          reportedPanel("On the council, or admitted by it", () => [
+            federationTable("Known organisations", seatedFirst),
+          ]),
+        reportedPanel("Other organisations", () => strangers(after, known)),
       ],
       [openProposals(), trusts > 0 && federations <= MAX_DRAWN && reportedPanel("Who trusts whom", trustGraph)],
     ),

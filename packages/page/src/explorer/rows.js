@@ -1,33 +1,28 @@
 // An entry as a row of a list. Its date, its signer and its mark come from proofs alone.
 
 import { wordsIn } from "../../../js/src/account.js";
-import { mayBeStolen } from "../../../js/src/identity.js";
-import { stands } from "../../../js/src/outcome.js";
-import { digestsOfPhoto } from "../../../js/src/photo.js";
 import { details, element, hint, lines, localTime, messageOf, prose, span } from "../dom.js";
 import { asOf, notice } from "../explain.js";
-import { headlineFor, hearsayIn, TONES } from "../headline.js";
 import { say } from "../language.js";
 import { brief } from "../statement.js";
 import { optional, Pending } from "./cache.js";
 import { Contradiction } from "./checkpoint.js";
 import { summary } from "./data.js";
 import { actorOf } from "./drafts.js";
-import { address, federationLink, keyLink, signerLink } from "./links.js";
-import { box, entryCount, mark, tag, words } from "./parts.js";
+import { address, keyLink, signerLink } from "./links.js";
+import { marksOf } from "./marks.js";
+import { federationLink, voucherLink } from "./names.js";
+import { box, entryCount, few, mark, tag, words } from "./parts.js";
 import { isLooselyDated } from "./prover.js";
 import { describeEntry } from "./sentences.js";
-import { checkEntry, mayPrecedeTheft, prover } from "./verification.js";
+import { checkEntry, prover } from "./verification.js";
 
-/** @import { Known } from "../../../js/src/account.js" */
-/** @import { Ruling } from "../../../js/src/inquiry.js" */
 /** @import { Attestation } from "../../../js/src/statement.js" */
 /** @import { Child } from "../dom.js" */
-/** @import { Tone } from "../headline.js" */
 /** @import { Entry } from "./data.js" */
 /** @import { Description } from "./sentences.js" */
 /** @import { Status } from "./types.js" */
-/** @import { CheckedEntry, JudgedFile, JudgedStatement } from "./verification.js" */
+/** @import { CheckedEntry, JudgedStatement } from "./verification.js" */
 
 const QUOTED_CHARACTERS = 160;
 /** Maximum number of a withdrawal's statements that its row names. */
@@ -46,29 +41,8 @@ export function quotation(text) {
 /** Words that only a reader who asks for them gets to see. @param {string} title @param {string} text */
 export const foldedWords = (title, text) => box("folded", details(title, lines(text)));
 
-/** A row has the colour and the word that the reader's page stamps on a picture. @param {Tone} tone */
-function stamp(tone) {
-  const { stamp } = TONES[tone];
-  return mark(tone, stamp ? say(stamp) : "Verified");
-}
-
-/** A key is unknown only if the ruling would have its statement otherwise. @param {Ruling} [ruling] */
-function stampOfStranger(ruling) {
-  const isSure = ruling?.list?.complete && ruling.doubt !== "incomplete" && ruling.doubt !== "key-unproven";
-  return stamp(isSure ? "unsure" : "unchecked");
-}
-
-const lateTag = () => tag("After a theft, says this node", "grave");
-
-/** Returns bad news that rests on the node's word as that. @param {Known} statement @param {JudgedFile} file */
-function hearsayTag(statement, { misdated }) {
-  const { theft, withdrawal } = hearsayIn(statement);
-  if (statement.withdrawn !== "no") return withdrawal && tag("Withdrawn, says this node", "grave");
-  return theft ? tag("Stolen, says this node", "grave") : misdated.includes(statement) && lateTag();
-}
-
 /** Whether a statement gives its file another caption than its author did before. @param {JudgedStatement} judged */
-function isCorrection({ file, statement }) {
+export function isCorrection({ file, statement }) {
   const caption = statement && wordsIn(statement.claim.verdict).caption;
   if (!file || !caption) return false;
   const earlier = file.ruling.statements.filter(
@@ -77,61 +51,19 @@ function isCorrection({ file, statement }) {
   return earlier.some(({ claim }) => ![null, caption].includes(wordsIn(claim.verdict).caption));
 }
 
-/** @param {Entry} entry @param {Attestation} attestation @param {JudgedStatement} judged @returns {Child[]} */
-function marksOfStatement({ index }, attestation, { file, statement }) {
-  if (!file) return [stamp("unchecked")];
-  const { ruling } = file;
-  if (!statement?.isTheirs) {
-    const end = statement && !stands(statement) && (statement.withdrawn === "no" ? "revoked" : "withdrawn");
-    return [end && (hearsayTag(statement, file) || stamp(end)), stampOfStranger(ruling)];
-  }
-
-  // A statement that stands shares the fate of its file.
-  const alone = ruling.alone.get(statement.claim) ?? "unchecked";
-  const { tone } = headlineFor(statement.claim.verdict, alone === "trusted" ? ruling.outcome : alone);
-  const isReplaced = ruling.account?.authors.some(({ replaced }) =>
-    replaced.some((one) => one.index === statement.index),
-  );
-  // A ruling covers one file, or all sizes of one photo. The statement's other files may be disputed.
-  const isCovered = attestation.statement.subjects.length === 1 || digestsOfPhoto(attestation).length > 0;
-  const reservations = [
-    isReplaced && mark("stated", "Corrected later"),
-    statement.index !== index && mark("unchecked", "Copy"),
-    !isCovered && tone === "good" && mark("stated", "Known signer"),
-  ].filter(Boolean);
-  return [
-    (tone !== "good" || reservations.length === 0) && (hearsayTag(statement, file) || stamp(tone)),
-    ...reservations,
-  ];
-}
-
-/** Says whether a withdrawal counts for one of the statements that it names. @param {Entry} entry @param {JudgedStatement} target */
-function effectOn({ attestation }, { file, statement }) {
-  // A stranger who withdraws its own statement must not seem to withdraw the file.
-  if (!file || !statement?.isTheirs) return stampOfStranger(file?.ruling);
-  const { withdrawals = [], verdict, areKeysProven } = statement.claim;
-  const counts = [verdict.withdrawal, ...withdrawals].some((one) => one?.by === attestation?.attestor.text);
-  if (counts)
-    return statement.withdrawn === "yes" ? hearsayTag(statement, file) || stamp("withdrawn") : stamp("unchecked");
-  return areKeysProven && verdict.withdrawal?.status !== "unknown" ? mark("unsure", "No effect") : stamp("unchecked");
-}
-
-/** @param {Entry} entry @param {CheckedEntry} checked @returns {Child[]} */
-function marksOf(entry, { proof, standing, judged, targets, actor, federation }) {
-  if (actor && !federation?.admitted) return [federation ? mark("unsure", "Not admitted") : stamp("unchecked")];
-  if (!entry.attestation) return [mark("good", proof.decision === null ? "Logged" : "Decided")];
-  if (judged) return marksOfStatement(entry, entry.attestation, judged);
-
-  const effects = new Map(targets.map((target) => effectOn(entry, target)).map((one) => [one.textContent, one]));
-  const isStolen = mayBeStolen(standing, proof.first.noLaterThan);
-  const theft = isStolen && (mayPrecedeTheft(standing, proof.first.notBefore) ? lateTag() : stamp("revoked"));
-  return [...effects.values(), targets.length === 0 && stamp("unchecked"), theft];
+/** Names the federations that attested the file of a finding. @param {JudgedStatement} judged */
+function ownersOf({ file }) {
+  const vouching = file?.ruling.statements.filter(({ isTheirs, isFinding }) => isTheirs && !isFinding) ?? [];
+  const standings = vouching.flatMap(({ claim }) => claim.verdict.attestor_key ?? []);
+  const federations = standings.flatMap(({ proven, federation }) => (proven && federation) || []);
+  const distinct = [...new Map(federations.map((one) => [one.id, one])).values()];
+  return distinct.length > 0 && few(distinct, voucherLink);
 }
 
 /** Names a statement's signer. Any key can call itself anything, so only a proven federation makes it known. @param {Entry} entry @param {Attestation} attestation @param {CheckedEntry} checked */
 function signerOf({ index }, { attestor, statement }, { standing, judged }) {
   const name = words`${signerLink(attestor.text)}${!statement.isNamed && " (an unsigned name)"}`;
-  const owner = standing?.federation?.admitted && federationLink(standing.federation.id);
+  const owner = standing?.federation?.admitted && voucherLink(standing.federation);
   const isInTerm = index >= (standing?.enrolled_index ?? 0) && index < (standing?.retired_index ?? Infinity);
   if (judged ? judged.statement?.isTheirs : owner && isInTerm) {
     return { isKnown: true, signer: owner && isInTerm ? words`${name} of ${owner}` : name };
@@ -173,13 +105,14 @@ export function present(entry, status, maxTargets = NAMED_TARGETS) {
           isKnown: !attestation && (checked?.federation?.admitted || !optional(() => actorOf(entry.bytes))),
           signer: undefined,
         };
-  const described = describeEntry(entry, { hasRegistry: !status.following, signer, targets: checked?.targets });
+  const owners = checked?.judged && ownersOf(checked.judged);
+  const described = describeEntry(entry, { hasRegistry: !status.following, signer, owners, targets: checked?.targets });
   const time = checked?.proof.decision === null && checked.proof.first.noLaterThan;
   const unchecked =
     failure instanceof Pending
       ? element("span", { className: "source" }, "Checking\u2026")
       : tag("Unproven: node's word");
-  const stranger = attestation ? "An unknown key's words" : "The federation's words";
+  const stranger = attestation ? "An unknown key's words" : "The organisation's words";
   const title = checked ? stranger : "Unchecked words";
   const isLoose = checked !== undefined && isLooselyDated(checked.proof.first);
   return {
@@ -187,7 +120,7 @@ export function present(entry, status, maxTargets = NAMED_TARGETS) {
     kind: checked?.judged && isCorrection(checked.judged) ? "Correction" : described.kind,
     words: described.quote && (isKnown ? quotation(described.quote) : foldedWords(title, described.quote)),
     date: time && words`by ${localTime(time)}${isLoose && ", maybe much earlier"}`,
-    marks: checked ? marksOf(entry, checked) : [unchecked],
+    marks: checked ? marksOf(entry, checked, isKnown) : [unchecked],
     checked,
     failure,
   };
@@ -222,15 +155,19 @@ function basis() {
   try {
     const { checkpoint, asOf: time } = prover().head;
     const size = entryCount(Number(checkpoint.size));
-    return hint(words`Your browser checks each row against the checkpoint of ${size}, ${asOf(time)}.`);
+    return hint(words`Your browser checks each row against the signed log of ${size}, ${asOf(time)}.`);
   } catch (error) {
-    return !(error instanceof Pending) && notice(`No row is verified: ${messageOf(error)}`);
+    return !(error instanceof Pending) && notice(`No row could be checked: ${messageOf(error)}`);
   }
 }
 
 /** @param {Entry[]} rows @param {Status} status */
+export const entryRows = (rows, status, id = "") =>
+  element("ol", { id, className: "log" }, ...rows.map((entry) => row(entry, status)));
+
+/** Returns rows, and says on what their marks rest. @param {Entry[]} rows @param {Status} status */
 export function entryList(rows, status, empty = "No entries yet.", id = "") {
   if (rows.length === 0) return hint(empty);
-  const list = element("ol", { id, className: "log" }, ...rows.map((entry) => row(entry, status)));
+  const list = entryRows(rows, status, id);
   return box("", list, rows.some(({ attestation }) => attestation) && olderRulesHint(status), basis());
 }

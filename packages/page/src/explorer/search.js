@@ -8,13 +8,14 @@ import { brief } from "../statement.js";
 import { optional, Pending } from "./cache.js";
 import { attestors, entries, get, PAGE_ROWS, proposal, SLOW_MS, summary } from "./data.js";
 import { entryPage } from "./entries.js";
-import { DAY, listAddress } from "./filters.js";
+import { DAY, findEntries, isEmpty, listAddress } from "./filters.js";
 import { address, indexIn, keyLink, pager, signerLink } from "./links.js";
 import { attempt, heading, panel, reported, reportedPanel, table, tag, words } from "./parts.js";
 import { proposalList, recentProposals } from "./proposals.js";
 import { federationTable } from "./registry.js";
 import { entryList } from "./rows.js";
 
+/** @import { Child } from "../dom.js" */
 /** @import { Context, Status, Voucher } from "./types.js" */
 
 /** Shorter prefixes of ids and fingerprints match by chance. */
@@ -109,7 +110,7 @@ function registryResults(term, status) {
       !enrolled.has(key) && tag("Not known to be enrolled"),
     ]);
 
-  /** @template T @param {string} title @param {T[]} found @param {(shown: T[]) => HTMLElement} show */
+  /** @template T @param {string} title @param {T[]} found @param {(shown: T[]) => Child} show */
   const group = (title, found, show) =>
     found.length > 0 &&
     reportedPanel(title, () => [
@@ -117,7 +118,7 @@ function registryResults(term, status) {
       found.length > PAGE_ROWS && hint(`${found.length - PAGE_ROWS} more match.`),
     ]);
   return [
-    group("Federations", federations, (shown) => federationTable("Federations", shown)),
+    group("Organisations", federations, (shown) => federationTable("Organisations", shown)),
     group("Keys", keys, (shown) => table("Keys", ["Fingerprint", "Calls itself", "State"], shown)),
     group("Proposals", proposals, proposalList),
   ];
@@ -128,15 +129,19 @@ function results(term, status) {
   const index = indexIn(term.replaceAll(",", ""));
   const isEntry = index !== undefined && index < status.log_size;
   const filters = { q: term };
+  const isInRegistry = optional(() => registryResults(term, status))?.some(Boolean);
+  // A search that found nothing at all still has to say so.
+  const hidesStatements = isInRegistry && isEmpty(optional(() => findEntries(filters)));
   return [
     isEntry && reportedPanel(`Entry ${index}`, () => [entryList(entries({ start: index }, 1, SLOW_MS).rows, status)]),
     ...attempt(() => registryResults(term, status), "The registry was not searched"),
-    panel(
-      "Statements",
-      reported("Listed by this node"),
-      ...attempt(() => entryPage(filters, status, "latest")),
-      pager(["Filter them", listAddress(filters)]),
-    ),
+    !hidesStatements &&
+      panel(
+        "Statements",
+        reported("Listed by this node"),
+        ...attempt(() => entryPage(filters, status, "latest")),
+        pager(["Filter them", listAddress(filters)]),
+      ),
   ];
 }
 

@@ -15,7 +15,8 @@ import { optional } from "./cache.js";
 import { describeChange } from "./council.js";
 import { attestationIn, isWithdrawal } from "./data.js";
 import { loggedProposal } from "./drafts.js";
-import { address, entryLink, federationLink, fileLink, keyLink, link, proposalLink, signerLink } from "./links.js";
+import { address, entryLink, fileLink, keyLink, link, proposalLink, signerLink } from "./links.js";
+import { federationLink } from "./names.js";
 import { describeOperation, timeAt } from "./operations.js";
 import { few, joined, words } from "./parts.js";
 
@@ -33,6 +34,7 @@ import { few, joined, words } from "./parts.js";
 /**
  * @typedef {object} Hints What a view may add from its checks and from the registry.
  * @property {Child} [signer] A description of a statement's signer.
+ * @property {Child} [owners] The federations that attested a finding's first file.
  * @property {{ index: number, attestation: Attestation }[]} [targets] The statements that a withdrawal names.
  * @property {boolean} [hasRegistry]
  */
@@ -68,7 +70,10 @@ function describeAttestation(attestation, { targets = [], ...hints } = {}) {
   const { plain, finding } = natureOf(predicateType, predicate);
   if (finding) {
     const quote = textOf(said.finding) || JSON.stringify(said.finding);
-    return { kind: "Finding", sentence: words`${signer} signed a finding against ${files}`, quote };
+    // The owners are those of the first file, so they can't stand after a list of other files.
+    const isOneFile = subjects.length === 1;
+    const owners = isOneFile && hints.owners && words`, a file attested by ${hints.owners}`;
+    return { kind: "Finding", sentence: words`${signer} signed a finding against ${files}${owners}`, quote };
   }
   if (plain) return { kind: "Attestation", sentence: words`${signer} attested ${files}`, quote: textOf(said.caption) };
   if (predicateType === MANIFEST_TYPE)
@@ -136,7 +141,7 @@ function describeOther(bytes, { hasRegistry }) {
     case 3:
       return { kind: "Private", sentence: "A private commitment", isMinor: true };
     case 4:
-      return { kind: "Council", sentence: describeChange(reader) };
+      return describeChange(reader);
     case 5:
       return {
         kind: "Time",

@@ -209,7 +209,7 @@ function preview() {
     ["Your finding", finding && lines(finding)],
     ["Each file's name", field("with-name").checked ? "becomes public" : fateOfNames()],
     ["The time", "when the council orders it"],
-    ["Each file's digest", element("div", { className: "digests" }, digests)],
+    ["Each file's checksum", element("div", { className: "digests" }, digests)],
     ...describePhotos(photos, publicity()),
   ]);
   byId("public").replaceChildren(facts);

@@ -35,7 +35,8 @@ export async function listTopics() {
     return element("li", {}, made);
   };
   const more = next ? [element("li", {}, `Only the first ${known.length} topics are listed. Enter another one by name.`)] : [];
-  fill(byId("known-topics"), [known, next], () => (known.length > 0 ? [...known.map(button), ...more] : [element("li", {}, "None.")]));
+  byId("known-topics-title").hidden = known.length === 0;
+  fill(byId("known-topics"), [known, next], () => [...known.map(button), ...more]);
 }
 
 function show(topic) {

@@ -72,10 +72,11 @@ function photoHeadline(match, context) {
   const isItself = match.files.some(({ sha256 }) => sha256 === context.sha256);
   const known = isEdited(match) ? "match.differs" : "match.title";
   const unknown = isEdited(match) ? "match.differsByStranger" : "match.byStranger";
+  const advice = match.confirmed ? "match.advice" : "match.notCovered";
   return {
     tone: fate?.tone ?? (verdict.pinned ? "similar" : "unsure"),
     title: verdict.pinned ? say(known, { name: signerOf(verdict).name }) : say(unknown),
-    advice: say(isItself ? "match.itself" : "match.advice"),
+    advice: say(isItself ? "match.itself" : advice),
     notes: [
       fate && element("strong", { className: "fate" }, say(fate.warning)),
       objectionNote(match.disputes),
@@ -119,10 +120,12 @@ export function showMatch(match, context, isLeading = true) {
   const receiptName = `${baseName(files[0].name ?? `entry-${index}`)}.jurat`;
   const { notes = [], ...headline } = headlineOf(match, context);
   const limit = say(isClose(match) ? "match.outlineOnly" : "similar.possible.advice");
-  const uncompared = !confirmed && reservationNote(paragraph(element("strong", {}, say("match.uncompared")), limit));
+  const uncompared =
+    !confirmed &&
+    reservationNote(paragraph(element("strong", {}, say("match.uncompared")), sentences(whyNotShown(match), limit)));
   const comparison = confirmed
     ? showPair(context.preview, confirmed.preview, confirmed.comparison, kind === "findings")
-    : askForFile(match, context);
+    : fileChooser(match, context, say(addressesOf(match).length > 0 ? "compare.fetchIt" : "compare.chooseIt"));
   // Earlier captions, the first date and the sizes are folded. Withdrawals, findings and other authors stay in sight.
   const history = element("div", {}, story.rest);
   const earlier = history.querySelectorAll(":is(.replaced, .first, .more):not(.author *)");
@@ -221,11 +224,35 @@ function doubtNote(match, verdict) {
   );
 }
 
-/** Shows where the file of a match is, and takes it from the reader. @param {Match} match @param {Context} context */
-export function askForFile({ kind, files, obstacle, index }, { supply }) {
-  const texts = FILE_TEXTS[kind];
-  const addresses = [...new Set(files.flatMap(({ url }) => url ?? []))].flatMap((url) => parseAddress(url) ?? []);
+/** @param {Match} match */
+const addressesOf = ({ files }) =>
+  [...new Set(files.flatMap(({ url }) => url ?? []))].flatMap((url) => parseAddress(url) ?? []);
+
+/** Says what kept the page from loading a match's file from its addresses. @param {Match} match */
+function obstaclesTo(match) {
+  const addresses = addressesOf(match);
   const isBarred = addresses.length > 0 && !addresses.some(isAllowed);
+  return [match.obstacle?.cloneNode(true), isBarred && say(FILE_TEXTS[match.kind].barred)];
+}
+
+/** Says why a card lacks the picture that it is about, and links to that. @param {Match} match */
+function whyNotShown(match) {
+  const [address] = addressesOf(match);
+  if (!address) return sentences(...obstaclesTo(match), !match.obstacle && say("compare.unpublished"));
+  return sentences(...obstaclesTo(match), span(linkTo(address, say("compare.open", { host: address.host })), "."));
+}
+
+/** Says why a weak lead was not compared, and takes its file from the reader. @param {Match} match @param {Context} context */
+export function askForFile(match, context) {
+  const request = say(addressesOf(match).length > 0 ? "compare.fetchIt" : FILE_TEXTS[match.kind].noAddress);
+  return fileChooser(match, context, sentences(...obstaclesTo(match), request));
+}
+
+/** Shows where the file of a match is, and takes it from the reader. @param {Match} match @param {Context} context @param {Child} request */
+function fileChooser(match, { supply }, request) {
+  const { kind, files, index } = match;
+  const texts = FILE_TEXTS[kind];
+  const addresses = addressesOf(match);
   const name = files[0].name;
   const refusal = element("div", { role: "alert" });
   /** @param {Blob | undefined} file */
@@ -237,14 +264,8 @@ export function askForFile({ kind, files, obstacle, index }, { supply }) {
   const zone = element(
     "div",
     { className: "zone" },
-    paragraph(
-      sentences(
-        obstacle?.cloneNode(true),
-        isBarred && say(texts.barred),
-        say(addresses.length > 0 ? "compare.fetchIt" : texts.noAddress),
-      ),
-    ),
-    ...addresses.slice(0, SHOWN_ADDRESSES).map(link),
+    paragraph(request),
+    ...addresses.slice(0, SHOWN_ADDRESSES).map((address) => paragraph(linkTo(address, code(address.href)))),
     addresses.length === 0 && hint(sentences(name && isolated(name), say("compare.entry", { entry: String(index) }))),
     element("label", { className: "button" }, say(texts.button), input),
     refusal,
@@ -253,5 +274,5 @@ export function askForFile({ kind, files, obstacle, index }, { supply }) {
   return zone;
 }
 
-/** A parsed address has only ASCII, so it can't pass for another. @param {URL} address */
-const link = ({ href }) => paragraph(element("a", { href, target: "_blank", rel: "noreferrer" }, code(href)));
+/** A parsed address has only ASCII, so it can't pass for another. @param {URL} address @param {Child} text */
+const linkTo = ({ href }, text) => element("a", { href, target: "_blank", rel: "noreferrer" }, text);
