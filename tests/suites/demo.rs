@@ -6,11 +6,14 @@
 use std::{
     fs,
     io::{BufRead, BufReader, Read},
+    net::TcpListener,
     path::{Path, PathBuf},
     process::{Command, Stdio},
 };
 
-use jurat_tests::{Finished, Http, Process, command, finish, jurat, jurat_in, path, until, until_true};
+use jurat_tests::{
+    Finished, Http, Ports, Process, command, finish, jurat, jurat_in, path, until, until_true,
+};
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 use tempfile::TempDir;
@@ -102,6 +105,8 @@ fn the_demonstration_shows_what_the_readme_says() {
         "the old receipt sees \"Falcon 9 at Cape Canaveral\"",
         "differs at 56-66 % from the left",
         "restarted and caught up",
+        "a fact-checker disputes the crop in entry ",
+        "the desk withdraws a notice in entry ",
         "a vote passed with 3 of 4 seats",
         "paid for with hashcash",
         "a sealed message from node-2 arrived at node-3",
@@ -158,6 +163,16 @@ fn a_second_demonstration_works_and_takes_nothing_from_the_first() {
     verify("jurat-demo.policy").success();
     let is_first = |name: &&String| fs::read(stage.here().join(name)).unwrap() == first;
     verify(names(&stage.here()).iter().find(is_first).unwrap()).success();
+
+    // In a clone of this project, Git ignores all that the demonstrations left.
+    fs::write(stage.here().join(".gitignore"), include_str!("../../.gitignore")).unwrap();
+    let git = |words: &[&str]| {
+        let mut git = Command::new("git");
+        git.args(words).current_dir(stage.here());
+        finish(git).success().stdout.clone()
+    };
+    git(&["init"]);
+    assert_eq!(git(&["status", "--porcelain"]), "?? .gitignore\n?? one\n");
 }
 
 #[test]
@@ -205,7 +220,8 @@ fn a_kept_council_has_a_readers_page_and_leaves_the_settings_alone() {
     let stage = Stage::new();
     let [terminal, settings] = ["terminal", "settings"].map(|name| stage.dir.path().join(name));
     fs::write(&settings, "").unwrap();
-    let mut command = stage.demo(&["--keep"]);
+    let ports = Ports::reserve();
+    let mut command = stage.demo(&["--keep", "--base-port", &ports.base().to_string()]);
     command.env("JURAT_CONFIG", &settings).env("JURAT_FEDERATION", "fed:elsewhere");
     let mut demo = Process(command.stdout(fs::File::create(&terminal).unwrap()).spawn().unwrap());
     let said = || fs::read_to_string(&terminal).unwrap();
@@ -214,6 +230,7 @@ fn a_kept_council_has_a_readers_page_and_leaves_the_settings_alone() {
     let said = said();
     let link =
         said.lines().find_map(|line| line.trim().strip_suffix("/verify.html?file=launch.jpg")).unwrap();
+    assert_eq!(link, format!("http://127.0.0.1:{}", ports.base() + 8));
     let site = Http::new(link.strip_prefix("http://").unwrap().parse().unwrap());
     let page = site.get("/verify.html").unwrap();
     let built_in =
@@ -239,10 +256,34 @@ fn a_kept_council_has_a_readers_page_and_leaves_the_settings_alone() {
     let federation = reader(&["federation", "show", "fed:node-1"]);
     assert!(federation.contains("paper.example/desk"), "{federation}");
 
+    let node = Http::new(after("node-1 ").strip_prefix("http://").unwrap().parse().unwrap());
+    for (kind, count) in [("statements", 5), ("corrections", 1), ("findings", 1), ("withdrawals", 1)] {
+        let listed =
+            node.get(&format!("/records?order=newest&start=999&count=9&kind={kind}")).unwrap().json();
+        assert_eq!(listed["records"].as_array().unwrap().len(), count, "{kind}");
+    }
+
     demo.signal(Signal::INT);
     assert_eq!(demo.wait().code(), Some(0));
     stage.assert_nothing_is_left();
     assert_eq!(fs::read_to_string(&settings).unwrap(), "");
+}
+
+#[test]
+fn the_readers_page_takes_another_port_if_the_ninth_is_busy() {
+    let (stage, ports) = (Stage::new(), Ports::reserve());
+    let _busy = TcpListener::bind(("127.0.0.1", ports.base() + 8)).unwrap();
+    let terminal = stage.dir.path().join("terminal");
+    let mut command = stage.demo(&["--keep", "--base-port", &ports.base().to_string()]);
+    let _demo = Process(command.stdout(fs::File::create(&terminal).unwrap()).spawn().unwrap());
+
+    let link = until("the link to the reader's page", || {
+        let said = fs::read_to_string(&terminal).unwrap();
+        let link = said.lines().find_map(|line| line.trim().strip_suffix("/verify.html?file=launch.jpg"));
+        link.map(str::to_owned).ok_or_else(|| said.clone())
+    });
+    let site = Http::new(link.strip_prefix("http://").unwrap().parse().unwrap());
+    assert_eq!(site.get("/launch.jpg").unwrap().status, 200);
 }
 
 #[test]

@@ -107,7 +107,8 @@ fn resolve(from: &str, path: &str) -> Option<String> {
 fn is_ignored(name: &str) -> bool {
     let is_key_or_receipt = Path::new(name).extension().is_some_and(|extension| extension == "jurat");
     ["target", "artifacts", ".git", "node_modules", "__pycache__", "you.key"].contains(&name)
-        || name.starts_with("jurat-demo")
+        || name.trim_start_matches('.').starts_with("jurat-demo")
+        || (name.starts_with('.') && name.contains(".jurat."))
         || is_key_or_receipt
 }
 

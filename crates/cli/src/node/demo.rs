@@ -1,6 +1,7 @@
 //! `jurat demo`: a complete demonstration on this machine.
 
 mod members;
+mod newsroom;
 mod nodes;
 mod photo;
 mod receipts;
@@ -37,7 +38,7 @@ use user::User;
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat demo report.pdf\n\n\
     Attests a photo, kills the primary, corrects the caption, and finds the photo from a crop.\n\
-    A vote, a bulletin, a sealed message and a mirror follow.\n\n\
+    A fact check, a withdrawal, a vote, a bulletin, a sealed message and a mirror follow.\n\n\
     The nodes are four separate processes on loopback, with data in a temporary directory that is\n\
     removed at the end. Receipts are saved beside the files, and the policy as jurat-demo.policy.")]
 pub(crate) struct Arguments {
@@ -47,7 +48,8 @@ pub(crate) struct Arguments {
     /// council and attest the named files
     #[arg(long)]
     keep: bool,
-    /// Listen on this port and the next seven [default: free ports]
+    /// Listen on this port and the next seven; with --keep, the verify page takes the ninth if it is
+    /// free [default: free ports]
     #[arg(long, value_name = "PORT")]
     base_port: Option<u16>,
 }
@@ -57,6 +59,8 @@ const PATIENCE: Duration = Duration::from_secs(20);
 const TIMEOUT: Duration = Duration::from_secs(15);
 /// Number of attempts to found a council whose nodes get the ports that were free.
 const ATTEMPTS: usize = 3;
+/// Number of ports that the four nodes listen on.
+const NODE_PORTS: u16 = 8;
 /// The council's folder in the temporary directory.
 const COUNCIL: &str = "council";
 
@@ -128,7 +132,9 @@ async fn play(
     output.written()?;
 
     let user = User::new(dir.path())?;
-    let desk = Desk::open(&user, &council).await?;
+    let page_port =
+        arguments.base_port.filter(|_| arguments.keep).and_then(|base| base.checked_add(NODE_PORTS));
+    let desk = Desk::open(&user, &council, page_port).await?;
     say(desk.publish().await?);
 
     // A council that is kept may have a user already.
@@ -151,6 +157,8 @@ async fn play(
         say(format!("{} restarted and caught up", council.members[victim].name));
     }
 
+    say(newsroom::dispute_crop(&user, &council).await?);
+    say(newsroom::withdraw_notice(&user).await?);
     say(members::vote(&user, &council).await?);
     say(members::post_bulletin(&user, &council).await?);
     say(members::send_message(&user, &council).await?);

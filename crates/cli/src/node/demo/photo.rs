@@ -2,17 +2,20 @@
 //!
 //! The photo is by SpaceX, and in the public domain. The crop has a second rocket.
 
-use std::path::PathBuf;
+use std::{
+    net::{Ipv4Addr, SocketAddr},
+    path::PathBuf,
+};
 
 use axum::{Router, body::Bytes, http::header::CONTENT_TYPE, routing::get};
 use tokio::net::TcpListener;
 
-use super::{members::directory, user::User};
+use super::{newsroom, user::User};
 use crate::{Failure, node::council::Founded, shared::files};
 
 const PHOTO: &str = "launch.jpg";
 const RECEIPT: &str = "launch.jpg.jurat";
-const CROP: &str = "jurat-demo-crop.jpg";
+pub(super) const CROP: &str = "jurat-demo-crop.jpg";
 const CROP_BYTES: &[u8] = include_bytes!("crop.jpg");
 const PAGE: &str = "verify.html";
 const WRONG_CAPTION: &str = "Falcon 9 at Vandenberg";
@@ -29,37 +32,19 @@ pub(super) struct Desk<'a> {
 
 impl<'a> Desk<'a> {
     /// Makes a key, pins the council with all its nodes, and enrols the key with the first member's federation.
-    pub(super) async fn open(user: &'a User, council: &Founded) -> Result<Self, Failure> {
+    /// The site listens on `port` if that is free, and otherwise on any port.
+    pub(super) async fn open(user: &'a User, council: &Founded, port: Option<u16>) -> Result<Self, Failure> {
         files::write_whole(&user.path(PHOTO), include_bytes!("launch.jpg"))?;
         files::write_whole(&user.path(CROP), CROP_BYTES)?;
         let key = user.run(&["keygen", "--name", "paper.example/desk", "-o", "desk.key"]).await?;
         let mut words = vec!["use", "--key", "desk.key"];
         words.extend(council.members.iter().map(|member| member.http.as_str()));
         user.run(&words).await?;
+        newsroom::name_members(user, council).await?;
+        newsroom::enrol(user, council, 0, "desk").await?;
 
-        // A node's page trusts the attestors of seated federations, so it then knows the photo's signer.
-        let federation = format!("fed:{}", council.members[0].name);
-        let admin = directory(council, 0);
-        user.run(&["federation", "configure", "--name", "The Paper", "--key", &admin]).await?;
-        user.run(&["federation", "enrol", &federation, "--key", "desk.key"]).await?;
-        user.run(&["federation", "add-attestors", "desk.enrol", "--key", &admin]).await?;
-        // A node warns of a federation that has attestors, but no spare admin key.
-        let spare = user.run(&["keygen", "--name", "paper.example/spare", "-o", "spare.key"]).await?;
-        let spare = spare["vkey"].as_str().unwrap_or_default();
-        user.run(&[
-            "federation",
-            "add-keys",
-            spare,
-            "--threshold",
-            "1",
-            "--key",
-            &admin,
-            "--key",
-            "spare.key",
-        ])
-        .await?;
-
-        let listener = TcpListener::bind("127.0.0.1:0").await.map_err(Failure::unreachable)?;
+        let addresses = [port.unwrap_or(0), 0].map(|port| SocketAddr::from((Ipv4Addr::LOCALHOST, port)));
+        let listener = TcpListener::bind(addresses.as_slice()).await.map_err(Failure::unreachable)?;
         let site = format!("http://{}", listener.local_addr().map_err(Failure::unreachable)?);
         Ok(Self { user, vkey: key["vkey"].as_str().unwrap_or_default().to_owned(), listener, site })
     }
