@@ -1,5 +1,5 @@
 // Each view of the explorer, behind a relay that alters, drops, empties, replays or refuses responses, singly and in pairs.
-// By default, a seed picks a few pairs, and one field of each response besides those in `MUST_WARN`.
+// By default, a seed picks a few pairs, a way to empty each response, and one of its fields besides those in `MUST_WARN`.
 // JURAT_LIES=all tells every single lie, and many more pairs.
 
 import assert from "node:assert/strict";
@@ -31,7 +31,8 @@ const MUST_WARN = [
   // An earlier response about entries alone may merely lack them.
   /^\/records\/proofs.*subjects=.* replay$/,
   /^\/records\/proofs.* (alter entries\.\*\.(record|first_checkpoint)|alter subjects\.\*\.proven\.proof)$/,
-  /^\/records\?(?!.*(statement=|since=|interval=|count=200)).* alter records\.\*$/,
+  // These lists only lead to other requests, or give the plot its period, so the page shows none of their entries.
+  /^\/records\?(?!.*(statement=|since=|interval=|count=(40|200)\b)).* alter records\.\*$/,
 ];
 /** The manual promises that a date without a label is proven to within this time. */
 const DATE_SLACK_MS = 10 * 60_000;
@@ -140,8 +141,9 @@ function liesFor(kind, path) {
   const fields = shuffled(liesAbout(body), `${SEED} ${routeOf(path)}`, ({ name }) => name);
   const isNeeded = ({ name }, at) => SEED === "all" || at === 0 || /batch_time$|^alter description$/.test(name);
   const altering = fields.filter((one, at) => isNeeded(one, at) || mustWarn(path, one));
+  const emptying = shuffled(EMPTYING, `${SEED} ${routeOf(path)}`, ({ name }) => name).slice(SEED === "all" ? 0 : 1);
   const late = body.includes("first_checkpoint") ? [postdate] : [];
-  const hiding = [...["drop", "refuse", "replay"].map((name) => ({ name })), ...EMPTYING, ...late];
+  const hiding = [...["drop", "refuse", "replay"].map((name) => ({ name })), ...emptying, ...late];
   const aimed = (lie) => ({ ...lie, kind, path });
   return { hiding: hiding.map(aimed), altering: altering.map(aimed) };
 }
@@ -224,9 +226,9 @@ for (const [name, truth] of Object.entries({
   federation: /Standing/,
   proposal: /[0-9a-f]{64}\nfed:wire/,
   overview: /Unknown signer.*Signatures on the log/s,
-  against: /Signed.*An honest mistake.*name: The honest paper \(fed:paper\)/s,
+  against: /An honest mistake.*Signed.*name: The honest paper \(fed:paper\)/s,
   redacted: /Erased/,
-  address: /Signed.*An honest pier/s,
+  address: /An honest pier.*Signed/s,
   search: /Withdrawn/,
   registry: /^$/,
   proposals: /^$/,

@@ -39,7 +39,6 @@ import { entryList, entryRows } from "./rows.js";
 import { nodeUrl, servedCheckpoint, standingOfKey } from "./verification.js";
 
 /** @import { Child } from "../dom.js" */
-/** @import { Entry } from "./data.js" */
 /** @import { Context, Member, Status } from "./types.js" */
 
 const LATEST_ROWS = 6;
@@ -220,11 +219,11 @@ function pinPanel() {
   );
 }
 
-/** Shows the newest statements. Votes, keys and settings are folded, unless the log has nothing else. @param {Entry[]} latest @param {Status} status */
-function recentEntries(latest, status) {
+/** Shows the newest statements. Votes, keys and settings are folded, unless the log has nothing else. @param {Status} status */
+function recentEntries(status) {
   const statements = entries({ kind: "statements" }, LATEST_ROWS).rows;
   const others = entries({ kind: "governance" }, LATEST_ROWS).rows;
-  if (statements.length === 0) return [entryList(others.length > 0 ? others : latest.slice(0, LATEST_ROWS), status)];
+  if (statements.length === 0) return [entryList(others.length > 0 ? others : entries({}, LATEST_ROWS).rows, status)];
 
   return [
     entryList(statements, status),
@@ -260,7 +259,7 @@ export function overviewView({ status, query }) {
       panel(
         "Recent entries",
         reported("Listed by this node"),
-        ...attempt(() => recentEntries(latest(), status)),
+        ...attempt(() => recentEntries(status)),
         pager(["All statements", listAddress({ type: "statements" })], ["All entries", "#entries"]),
       ),
     columns(main, side),
