@@ -161,12 +161,14 @@ impl Selection {
         if !has_address && !self.words.match_all(&statement.texts(), &statement.digests()) {
             return Ok(false);
         }
-        match (self.kind, &self.against) {
-            (None, _) => Ok(true),
-            (Some(Kind::Corrections), _) => corrects(entries, index, KeyBytes(*key), &statement),
-            (Some(kind), _) if kind != statement.kind() => Ok(false),
-            (Some(_), Some(federation)) => disputes_files_of(entries, federation, &statement),
-            (Some(_), None) => Ok(true),
+        let is_of_kind = match self.kind {
+            None => true,
+            Some(Kind::Corrections) => corrects(entries, index, KeyBytes(*key), &statement)?,
+            Some(kind) => kind == statement.kind(),
+        };
+        match &self.against {
+            Some(federation) if is_of_kind => disputes_files_of(entries, federation, &statement),
+            _ => Ok(is_of_kind),
         }
     }
 }
