@@ -1,17 +1,29 @@
-// Each view of the explorer, behind a relay that alters, drops, replays or refuses one response after the other.
-// By default, a seed picks one field of each response besides those in `MUST_WARN`. JURAT_LIES=all tells every lie.
+// Each view of the explorer, behind a relay that alters, drops, empties, replays or refuses responses, singly and in pairs.
+// By default, a seed picks a few pairs, a way to empty each response, and one of its fields besides those in `MUST_WARN`.
+// JURAT_LIES=all tells every single lie, and many more pairs.
 
 import assert from "node:assert/strict";
-import { createHash } from "node:crypto";
 import { after, before, test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
 import { digest } from "jurat";
 import { launch, open } from "./browser.js";
 import { Council } from "./council.js";
+import { draw, png } from "./drawing.js";
 import { get, moveTo } from "./explored.js";
-import { FALSE_TIME, FORGED, liesAbout, postdating } from "./lies.js";
+import {
+  EMPTYING,
+  FALSE_TIME,
+  FORGED,
+  inventedProposal,
+  liesAbout,
+  pairsOf,
+  postdating,
+  routeOf,
+  shuffled,
+} from "./lies.js";
 
 const SEED = process.env.JURAT_LIES ?? "1";
+const PAIRS = 3;
 /** These lies contradict a proof, so saying less is not enough. */
 const MUST_WARN = [
   /^\/checkpoint.* (alter the text)$/,
@@ -19,7 +31,8 @@ const MUST_WARN = [
   // An earlier response about entries alone may merely lack them.
   /^\/records\/proofs.*subjects=.* replay$/,
   /^\/records\/proofs.* (alter entries\.\*\.(record|first_checkpoint)|alter subjects\.\*\.proven\.proof)$/,
-  /^\/records\?(?!.*(statement=|since=|interval=|count=200)).* alter records\.\*$/,
+  // These lists only lead to other requests, or give the plot its period, so the page shows none of their entries.
+  /^\/records\?(?!.*(statement=|since=|interval=|count=(40|200)\b)).* alter records\.\*$/,
 ];
 /** The manual promises that a date without a label is proven to within this time. */
 const DATE_SLACK_MS = 10 * 60_000;
@@ -32,7 +45,8 @@ const views = {};
 const responses = new Map();
 /** The responses from before the bad news. */
 const earlier = new Map();
-let browser, page, surprises, earlierSize, trueClaims, lie, asked, postdate;
+let browser, page, surprises, earlierSize, trueClaims, asked, postdate, invention;
+let lies = [];
 
 async function respond(path) {
   if (!responses.has(path)) {
@@ -55,8 +69,9 @@ const kindOf = (path) => (path.startsWith("/records/proofs") ? path.replace(/=[^
 async function relay(route) {
   const path = route.request().url().slice(council.url.length);
   asked.set(kindOf(path), asked.get(kindOf(path)) ?? path);
-  const response = await respond(path);
-  if (lie?.kind !== kindOf(path)) return route.fulfill(response);
+  const response = await (invention ? invention.respond(path, respond) : respond(path));
+  const lie = lies.find(({ kind }) => kind === kindOf(path));
+  if (!lie) return route.fulfill(response);
 
   if (lie.name === "drop") return route.abort();
   if (lie.name === "refuse") return route.fulfill({ status: 404, json: { detail: "refused" } });
@@ -68,8 +83,13 @@ async function relay(route) {
 /** Runs in the page. Returns whatever looks proven: its whole text, and the single claims in it. */
 function readProven(cautious) {
   const all = (place, selector) => [...place.querySelectorAll(selector)];
-  const withoutDates = (part) =>
-    all(part, "time").reduce((text, time) => text.replace(time.textContent, ""), part.textContent);
+  // A federation without a proof keeps its id, so its name is a claim of its own.
+  const namesIn = (part) => all(part, ".id").map((id) => [id.parentNode.textContent, id.textContent.slice(1, -1)]);
+  const withoutDatesAndNames = (part) =>
+    [...all(part, "time").map(({ textContent }) => [textContent, ""]), ...namesIn(part)].reduce(
+      (text, [shown, rest]) => text.replace(shown, rest),
+      part.textContent,
+    );
   const view = document.getElementById("explorer");
   const isMarked = (place) => all(place, ".mark").some(({ textContent }) => !cautious.includes(textContent));
   const places = [
@@ -85,43 +105,47 @@ function readProven(cautious) {
     const name = place.id || place.querySelector("h2").textContent;
     const parts = all(
       place,
-      ".mark, time, .quote, .statement dd, .retraction > .lines, .panel > dl dd, .command code, .proven",
+      ".mark, time, .quote, .statement dd, .retraction > .lines, .panel > dl dd, .panel > details > dl dd, .command code, .proven",
     );
     // A date that is labelled as an upper bound may be any later one.
     const isLoose = /much (earlier|older)/.test((place.closest("li") ?? view).textContent);
     const said = parts
       .filter((part) => !(isLoose && part.dateTime))
-      .map((part) => part.dateTime ?? withoutDates(part))
+      .map((part) => part.dateTime ?? withoutDatesAndNames(part))
       .filter((text) => !cautious.includes(text));
     return [name, ...said.map((text) => `${name}: ${text}`)];
   });
+  const named = [...places, view.querySelector("h1")].flatMap(namesIn);
+  claims.push(...named.map(([name]) => `name: ${name}`));
   const hasWarning = view.querySelector("#contradictions") !== null;
   return { claims, hasWarning, html: [...places, view.querySelector("h1")].map((place) => place.innerHTML).join() };
 }
 
 /** Loading the page costs most, so it is kept unless the lie is about the status, or could rely on a page's first request. */
-async function show(view, wanted) {
+async function show(view, wanted = []) {
   const needsLoad =
-    !wanted ||
-    [lie?.kind, wanted.kind].includes("/status") ||
-    `${wanted.kind} ${wanted.name}` === "/checkpoint?certified replay";
+    wanted.length === 0 ||
+    [...lies, ...wanted].some(({ kind }) => kind === "/status") ||
+    wanted.some(({ kind, name }) => `${kind} ${name}` === "/checkpoint?certified replay");
   await (needsLoad ? page.goto("about:blank") : moveTo(page, "who"));
-  [lie, asked] = [wanted, new Map()];
+  [lies, asked] = [wanted.map((lie) => ({ ...lie })), new Map()];
   await (needsLoad ? page.goto(`${council.url}/#${view}`) : moveTo(page, view));
   // A page without a status can only say so.
   await page.locator("#explorer[aria-busy=false], #lost:visible").first().waitFor();
   return page.evaluate(readProven, CAUTIOUS);
 }
 
-function liesFor(path, body) {
-  // Ids, keys and times differ in each run, and one seed must always tell the same lies.
-  const route = path.replace(/=[^&]*|[0-9a-f]{64}/g, "");
-  const rank = ({ name }) => createHash("sha256").update(`${SEED} ${route} ${name}`).digest().readUInt32BE();
-  const fields = liesAbout(body).sort((one, other) => rank(one) - rank(other));
+/** Returns the lies that hide a response or its date, and those that alter a field. */
+function liesFor(kind, path) {
+  const { body } = responses.get(path);
+  const fields = shuffled(liesAbout(body), `${SEED} ${routeOf(path)}`, ({ name }) => name);
   const isNeeded = ({ name }, at) => SEED === "all" || at === 0 || /batch_time$|^alter description$/.test(name);
-  const chosen = fields.filter((one, at) => isNeeded(one, at) || mustWarn(path, one));
+  const altering = fields.filter((one, at) => isNeeded(one, at) || mustWarn(path, one));
+  const emptying = shuffled(EMPTYING, `${SEED} ${routeOf(path)}`, ({ name }) => name).slice(SEED === "all" ? 0 : 1);
   const late = body.includes("first_checkpoint") ? [postdate] : [];
-  return [...["drop", "refuse", "replay"].map((name) => ({ name })), ...late, ...chosen];
+  const hiding = [...["drop", "refuse", "replay"].map((name) => ({ name })), ...emptying, ...late];
+  const aimed = (lie) => ({ ...lie, kind, path });
+  return { hiding: hiding.map(aimed), altering: altering.map(aimed) };
 }
 
 const mustWarn = (path, { name }) => MUST_WARN.some((pattern) => pattern.test(`${path} ${name}`));
@@ -142,13 +166,18 @@ before(async () => {
   }
   for (const key of ["desk", "laptop", "phone", "stranger", "board", "wire", "wire-board"]) council.makeKey(key, key);
   asPaper("federation add-attestors desk.pub laptop.pub phone.pub --key desk.key --key laptop.key --key phone.key");
-  asPaper("federation configure --min-teams 1");
+  asPaper("federation configure --min-teams 1 --name 'The honest paper'");
   asPaper("federation add-team board --member board.pub --key board.key");
   const keys = "--admin wire.pub --team board=wire-board.pub --min-teams 1 --key wire.key --key wire-board.key";
   council.submit(`federation register fed:wire --name Wire ${keys}`);
   const deal = "--action data.share --affects fed:wire --description 'An honest deal' --team board --key board.key";
   views.proposal = `proposal/${asPaper(`proposal create ${deal}`).proposal}`;
   attest("harbour.txt", "desk", "--caption 'The honest harbour'");
+  council.write("pier.png", png(draw(1, 240, 160)));
+  council.submit("attest --photo pier.png --url https://paper.example --caption 'An honest pier' --key desk.key");
+  views.address = `search/${encodeURIComponent("https://paper.example/pier.png")}`;
+  asPaper(`proposal create --erase ${attest("private.txt", "stranger", "")} --description Private`);
+  Object.assign(views, { against: "entries?type=against&federation=fed:paper", redacted: "entries?type=redacted" });
   attest("notice.txt", "laptop", "--caption 'An honest notice'");
   attest("flood.txt", "desk", "--caption 'An honest flood'");
   views.early = `entry/${attest("early.txt", "phone", "--caption 'An honest early word'")}`;
@@ -164,7 +193,7 @@ before(async () => {
   browser = await launch();
   ({ page, surprises } = await open(browser, `${council.url}/healthz`));
   await page.route((url) => url.pathname !== "/", relay);
-  trueClaims = (await show("overview")).claims.filter((claim) => claim.startsWith("Checkpoint"));
+  trueClaims = (await show("overview")).claims.filter((claim) => claim.startsWith("Signatures"));
   for (const view of [views.key, views.federation, views.proposal]) await show(view);
   for (const [path, response] of responses) if (!path.includes("size=")) earlier.set(path, response);
   earlierSize = JSON.parse(earlier.get("/status").body).certified_size;
@@ -188,15 +217,18 @@ after(async () => {
 });
 
 for (const [name, truth] of Object.entries({
-  list: /Withdrawn.*Disputed.*Unknown signer.*Withdrawn.*Disputed.*Revoked key.*Verified/s,
-  entry: /Withdrawn: a statement by paper.*An honest error/s,
-  early: /Signed by paper.*An honest early word/s,
-  withdrawal: /Withdrawn: a statement by paper/,
-  file: /Disputed by paper.*An honest mistake/s,
+  list: /Signed.*Signed.*Unknown signer.*Withdrawn.*Disputed.*Revoked key.*Signed/s,
+  entry: /Withdrawn: a statement by The honest paper.*An honest error/s,
+  early: /Signed by The honest paper.*An honest early word/s,
+  withdrawal: /Withdrawn: a statement by The honest paper/,
+  file: /Disputed by The honest paper.*An honest mistake/s,
   key: /Standing: Reported stolen/,
   federation: /Standing/,
   proposal: /[0-9a-f]{64}\nfed:wire/,
-  overview: /Checkpoint/,
+  overview: /Unknown signer.*Signatures on the log/s,
+  against: /An honest mistake.*Signed.*name: The honest paper \(fed:paper\)/s,
+  redacted: /Erased/,
+  address: /An honest pier.*Signed/s,
   search: /Withdrawn/,
   registry: /^$/,
   proposals: /^$/,
@@ -207,23 +239,53 @@ for (const [name, truth] of Object.entries({
     assert.ok(!honest.hasWarning);
     const allowed = new Set([...honest.claims, ...trueClaims]);
 
+    const each = [...asked].map(([kind, path]) => liesFor(kind, path));
+    const singles = each.flatMap(({ hiding, altering }) => [...hiding, ...altering]).map((lie) => [lie]);
+    const pairs = pairsOf(
+      each.flatMap(({ hiding }) => hiding),
+      SEED,
+      PAIRS,
+    );
+
     const faults = [];
-    let told = 0;
-    for (const [kind, path] of [...asked]) {
-      for (const one of liesFor(path, responses.get(path).body)) {
-        const { claims, hasWarning, html } = await show(views[name], { ...one, kind });
-        const found = [
-          ...claims.filter((claim) => !allowed.has(claim) && !(one === postdate && isSlightlyLate(claim, allowed))),
-          ...[FORGED, FALSE_TIME].filter((poison) => html.includes(poison)),
-          ...surprises.splice(0).filter((text) => !text.startsWith("Failed to load resource")),
-          lie.isTold && mustWarn(path, one) && !hasWarning && "no warning",
-          !lie.isTold && hasWarning && "a warning without a lie",
-        ].filter(Boolean);
-        if (found.length > 0) faults.push(`${path.slice(0, 80)} ${one.name}: ${found.slice(0, 3).join("; ")}`);
-        told += 1;
-      }
+    for (const trial of [...singles, ...pairs]) {
+      const { claims, hasWarning, html } = await show(views[name], trial);
+      const isPostdated = trial.some(({ name }) => name === postdate.name);
+      // One lie of a pair may keep the page from asking for what would expose the other.
+      const isExposed = lies.length === 1 && lies[0].isTold && mustWarn(lies[0].path, lies[0]);
+      const found = [
+        ...claims.filter((claim) => !allowed.has(claim) && !(isPostdated && isSlightlyLate(claim, allowed))),
+        ...[FORGED, FALSE_TIME].filter((poison) => html.includes(poison)),
+        ...surprises.splice(0).filter((text) => !text.startsWith("Failed to load resource")),
+        isExposed && !hasWarning && "no warning",
+        !lies.some(({ isTold }) => isTold) && hasWarning && "a warning without a lie",
+      ].filter(Boolean);
+      const described = trial.map(({ path, name }) => `${path.slice(0, 80)} ${name}`).join(", and ");
+      if (found.length > 0) faults.push(`${described}: ${found.slice(0, 3).join("; ")}`);
     }
-    t.diagnostic(`${told} lies`);
+    t.diagnostic(`${singles.length} lies and ${pairs.length} pairs`);
     assert.deepEqual(faults, []);
   });
 }
+
+test("an invented proposal gets no mark and no command, wherever the node lists it", async (t) => {
+  t.after(() => {
+    invention = undefined;
+  });
+  const { records, newest } = JSON.parse(
+    (await respond("/records?order=newest&kind=governance&start=999&count=99")).body,
+  );
+  const entries = records.map((record) => Buffer.from(record, "base64"));
+  const at = entries.findIndex((entry) => entry.includes("An honest deal"));
+  const { network } = JSON.parse((await respond("/status")).body);
+
+  for (const [index, mustWarn] of [
+    [newest.positions[at].index, true],
+    [999_999, false],
+  ]) {
+    invention = inventedProposal(entries[at], network, index);
+    const { claims, hasWarning } = await show(`proposal/${invention.id}`);
+    assert.deepEqual({ claims, hasWarning }, { claims: [], hasWarning: mustWarn });
+    assert.equal(await page.locator("#explorer h1").innerText(), "Unchecked proposal");
+  }
+});

@@ -8,7 +8,8 @@ import { describeAction, effectOf } from "./actions.js";
 import { optional } from "./cache.js";
 import { entries, get, PAGE_ROWS, proposal, SLOW_MS, summary } from "./data.js";
 import { loggedProposal } from "./drafts.js";
-import { address, entryLink, epochs, federationLink, indexIn, keyLink, link, memberWith, pager } from "./links.js";
+import { address, entryLink, epochs, indexIn, keyLink, link, memberWith, pager } from "./links.js";
+import { federationLink } from "./names.js";
 import { timeAt } from "./operations.js";
 import {
   box,
@@ -27,7 +28,7 @@ import {
   words,
 } from "./parts.js";
 import { foldedWords, quotation } from "./rows.js";
-import { checkEntry, epochsUpTo, nodeUrl } from "./verification.js";
+import { checkInclusion, epochsUpTo, nodeUrl } from "./verification.js";
 import { visit } from "./visit.js";
 
 /** @import { Ballot, Context, Proposal, ProposalBrief, ProposalPage, Requirements, Status } from "./types.js" */
@@ -116,7 +117,7 @@ function row(brief) {
     "li",
     { id: `proposal-${id}` },
     box("line", element("h3", {}, link(address("proposal", id), title)), statusTag(status, whole?.outcome)),
-    description && (isKnown ? quotation(description) : foldedWords("The federation's words", description)),
+    description && (isKnown ? quotation(description) : foldedWords("The organisation's words", description)),
     isOpen && whole && optional(() => progress(tallyOf(whole))),
     hint(
       dotted(
@@ -128,8 +129,8 @@ function row(brief) {
 }
 
 /** @param {ProposalBrief[]} proposals */
-export const proposalList = (proposals, empty = "None.") =>
-  proposals.length > 0 ? element("ul", { className: "proposals" }, ...proposals.map(row)) : hint(empty);
+export const proposalList = (proposals) =>
+  proposals.length > 0 && element("ul", { className: "proposals" }, ...proposals.map(row));
 
 export const openProposals = (skip = 0) =>
   reportedPanel("Open proposals", () => {
@@ -143,9 +144,10 @@ export const openProposals = (skip = 0) =>
 /** @param {Context} context */
 export function proposalsView({ query }) {
   const skip = indexIn(query.get("skip")) ?? 0;
-  const { decided, hasMore } = proposalPage(skip);
+  const { open, decided, hasMore } = proposalPage(skip);
   return [
-    heading("", "Proposals", hint("Votes of the council, and deals between federations")),
+    heading("", "Proposals", hint("Votes of the council, and deals between organisations")),
+    open.length + decided.length === 0 && paragraph("This node lists no proposals."),
     openProposals(skip),
     reportedPanel("Decided proposals", () => [proposalList(decided)]),
     pager(
@@ -192,13 +194,11 @@ function votes(shown, status) {
   );
   return [
     shown.status === "pending" && progress(tally),
-    table("Votes", ["Voter", "Vote", "Time"], rows, "Nobody has voted."),
-    council &&
-      hint(
-        words`The council then, in epoch ${String(council.number)}: ${few(council.members, ({ name }) => isolated(name), Infinity)}`,
-      ),
+    table("Votes", ["Voter", "Vote", "Time"], rows) ?? hint("Nobody has voted."),
+    council && hint(words`The council then: ${few(council.members, ({ name }) => isolated(name), Infinity)}`),
     absent.length > 0 && hint(words`Members that did not vote: ${few(absent, ({ name }) => isolated(name), Infinity)}`),
     tally.witnesses.length > 0 && hint(words`Witnessed by ${few(tally.witnesses, federationLink, Infinity)}`),
+    council && details("Technical details", hint(`The vote ended in epoch ${council.number}.`)),
   ];
 }
 
@@ -241,14 +241,20 @@ const agrees = (shown, draft) =>
   shown.description === draft.description &&
   equal(fromBase64(shown.payload) ?? [], draft.payload);
 
+/** Anyone can compute the id of a text that nobody signed, so only its place in the log makes it a proposal. @param {string} id */
+function provenProposal(id) {
+  const draft = loggedProposal(id, 0);
+  checkInclusion(draft.entry);
+  return draft;
+}
+
 /** @param {string} id */
 function provenText(id) {
-  const { entry, proposer, description, action, payload, expires } = loggedProposal(id, 0);
+  const { entry, proposer, description, action, payload, expires } = provenProposal(id);
   return [
     definitions([
       ["Proposed by", federationLink(proposer)],
-      // The id proves the text, but not its place in the log.
-      ["Logged in", optional(() => checkEntry(entry, 0)) && entryLink(entry.index)],
+      ["Logged in", entryLink(entry.index)],
       ["Description", description && folded(description)],
       ["Deadline", timeAt(expires)],
       ["Action", code(action)],
@@ -263,7 +269,7 @@ export function proposalView({ id, status }) {
   if (!parseHexHash(id)) return [heading("Proposal", "No such proposal"), hint("A proposal's id has 64 hex digits.")];
   const said = proposal(id);
   const shown = { ...said, id };
-  const draft = optional(() => loggedProposal(id, 0));
+  const draft = optional(() => provenProposal(id));
   const isFalse = said.id !== id || (draft !== undefined && !agrees(shown, draft));
   if (isFalse) visit.contradictions.add("its text of this proposal doesn't have the proposal's id");
 
