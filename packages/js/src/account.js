@@ -2,7 +2,7 @@
 
 import { fingerprint } from "./identity.js";
 import { fieldsOf, parseJson, textOf } from "./json.js";
-import { isDoubtful, stands } from "./outcome.js";
+import { isDoubtful, mayStand, stands } from "./outcome.js";
 import { sizesOf } from "./sizes.js";
 
 /** @import { Genuine } from "./claim.js" */
@@ -47,11 +47,14 @@ function groups(items, keyOf) {
   return [...byKey.values()];
 }
 
+/** @param {Known} statement */
+const isOfFolder = ({ claim }) => Boolean(claim.verdict.manifest?.folder);
+
 /** Returns one author's standing statements that have a caption, the current one first. @param {Known[]} own */
 export function captioned(own) {
   const all = newestFirst(own.filter((one) => stands(one) && wordsIn(one.claim.verdict).caption));
   // The caption of a whole folder doesn't correct that of one file.
-  const ofFile = all.filter(({ claim }) => !claim.verdict.manifest?.folder);
+  const ofFile = all.filter((one) => !isOfFolder(one));
   return ofFile.length > 0 ? ofFile : all;
 }
 
@@ -69,17 +72,55 @@ export function lastWord(chosen, statements) {
   return captioned(equals)[0] ?? chosen;
 }
 
+/** Returns the statement that a strict reader gets. @param {Known[]} standing The oldest first, and at least one. */
+export function voucherAmong(standing) {
+  const named = standing.filter(({ claim }) => !claim.verdict.renamed);
+  return lastWord(named.find(({ isPlain }) => isPlain) ?? named[0] ?? standing[0], standing);
+}
+
+/** Whether a statement would put other words in the place of its author's, if it stood. @param {Known} one @param {Known} [other] */
+export function wouldReplace(one, other) {
+  const { caption } = wordsIn(one.claim.verdict);
+  const present = other && wordsIn(other.claim.verdict).caption;
+  if (!caption || caption === present) return false;
+  if (!other || !present) return true;
+  return isOfFolder(one) === isOfFolder(other) ? one.index > other.index : isOfFolder(other);
+}
+
+/**
+ * Returns the last undecided statement that would change what a reader is told, if it stood. A node can make any
+ * statement of a stolen key undecided, so none may be passed over for that reason alone.
+ * @param {Known[]} judged The oldest first.
+ */
+export function pivotalAmong(judged) {
+  const standing = judged.filter(stands);
+  const undecided = judged.filter((one) => mayStand(one) && !stands(one) && !one.isFinding);
+  if (standing.length === 0 || undecided.length === 0) return undefined;
+  const voucher = voucherAmong(standing);
+  const toRead = standing.find(({ isPlain }) => !isPlain);
+  const currents = new Map(groups(standing, ({ author }) => author).map((own) => [own[0].author, captioned(own)[0]]));
+
+  return newestFirst(undecided).find((one) => {
+    if (!one.isPlain) return one.index < (toRead?.index ?? Infinity);
+    // A strict reader passes over a statement that gives the file another name.
+    const mayVouch = one.author === voucher.author && (!one.claim.verdict.renamed || voucher.claim.verdict.renamed);
+    return wouldReplace(one, currents.get(one.author)) || (mayVouch && wouldReplace(one, voucher));
+  });
+}
+
 /**
  * @param {Known[]} statements The oldest first.
  * @param {Link[]} links
- * @param {boolean} isAsked Whether the log was searched for corrections.
+ * @param {boolean} isAsked Whether the log was searched for statements about the file.
  * @returns {api.Account}
  */
 export function accountOf(statements, links, isAsked) {
   const judged = statements.filter(({ isJudged }) => isJudged);
   const vouching = judged.filter(({ isFinding }) => !isFinding);
+  // The log knows a manifest only by its digest, and so can't list a later one that names the file.
+  const isInManifest = vouching.some((one) => one.isTheirs && stands(one) && one.claim.verdict.manifest);
   return {
-    corrections_asked: isAsked,
+    corrections_asked: isAsked && !isInManifest,
     authors: groups(vouching, ({ author }) => author).map((own) => authorIn(own, links)),
     findings: newestFirst(judged.filter((one) => one.isFinding && stands(one))).map(saidIn),
     doubtful_findings: newestFirst(statements.filter(isDoubtful)).map(saidIn),
@@ -103,7 +144,7 @@ function authorIn(own, links) {
 }
 
 /**
- * A node can make an honest correction look like a thief's, by withholding its date or giving a late one.
+ * Returns the newest caption that a thief may have signed, if it differs from the current one.
  * @param {Known[]} own
  * @param {api.Said | null} current
  */

@@ -17,6 +17,7 @@ import { isStale } from "./outcome.js";
  * @property {boolean} isUsable Whether the source proved anything.
  * @property {boolean} isProven Whether it proved that it left nothing out.
  * @property {boolean} isFresh
+ * @property {number} undecided The number of statements whose date another source may prove, if that can matter.
  * @property {number} alarm The higher, the worse the news: none, an objection, a bad outcome, a refuted file.
  * @property {number} size The number of entries that the whole answer covers.
  * @property {number} reach The number of entries that any part of it has seen. The log may grow between two requests.
@@ -26,7 +27,16 @@ import { isStale } from "./outcome.js";
 const BAD_OUTCOMES = ["disputed", "stolen", "withdrawn"];
 
 /** No other source could change this result. @type {Grade} */
-export const FINAL = { isUsable: true, isProven: true, isFresh: true, alarm: 3, size: 0, reach: Infinity, time: 0 };
+export const FINAL = {
+  isUsable: true,
+  isProven: true,
+  isFresh: true,
+  undecided: 0,
+  alarm: 3,
+  size: 0,
+  reach: Infinity,
+  time: 0,
+};
 
 /** @param {Claim} claim */
 const lastEntryOf = ({ verdict }) =>
@@ -47,7 +57,7 @@ export function gradeOf(result, now) {
   const { outcome, doubt, list, claims, decisive, asOf } = ruling;
 
   const isBad = BAD_OUTCOMES.includes(outcome);
-  const hasGaps = list?.complete === false || doubt === "incomplete" || doubt === "key-unproven";
+  const hasGaps = list?.complete === false || ruling.hasGaps;
   const sizes = [list, ...claims.map(({ verdict }) => verdict.withdrawal)].flatMap((one) => one?.log_size ?? []);
   // A source that fails halfway may have proven bad news, but no size.
   const news = [...(isBad && decisive ? [decisive] : []), ...objections].map(lastEntryOf);
@@ -58,6 +68,8 @@ export function gradeOf(result, now) {
     isUsable: sizes.length > 0,
     isProven: !hasGaps && !mayLackObjections && !mayLackManifests && !claims.some(isOpen),
     isFresh: doubt !== "stale" && !isOutOfDate,
+    // No undecided statement that could change the answer leaves a file trusted.
+    undecided: outcome === "trusted" ? 0 : ruling.undecided,
     alarm: isBad ? 2 : Number(objections.length > 0),
     size: sizes.length > 0 ? Math.min(...sizes) : 0,
     reach: Math.max(0, ...sizes, ...news.map((index) => index + 1)),
@@ -70,7 +82,10 @@ export function gradeOf(result, now) {
  * @param {Grade} one
  * @param {Grade} other
  */
-const overrules = (one, other) => one.isProven && one.size >= other.reach && (!other.isProven || one.size > other.size);
+function overrules(one, other) {
+  const knowsMore = !other.isProven || one.size > other.size || one.undecided < other.undecided;
+  return one.isProven && one.size >= other.reach && knowsMore;
+}
 
 /**
  * Returns the best answer. Bad news counts however old or incomplete its source is, unless another source overrules it.

@@ -21,6 +21,7 @@ import { isIncluded } from "./tree.js";
 /** @import { Checkpoint } from "./checkpoint.js" */
 /** @import { Entry, Lookup, Search } from "./lookup.js" */
 /** @import { Attestation } from "./statement.js" */
+/** @import { Dating } from "./theft.js" */
 
 /** @typedef {{ id: string, index: number, attestation: Attestation, checkpoint: Checkpoint }} Signed */
 /** @typedef {{ index: number, by: string, reason: string | null }} Reason One withdrawal of a statement. */
@@ -36,6 +37,8 @@ import { isIncluded } from "./tree.js";
  * @property {boolean} [isPrivate] Whether its manifest may be private, so that the file's digest must not be sent.
  * @property {Reason[]} [withdrawals] All that count, if it is no finding. The verdict has only the first.
  * @property {boolean} [isWithdrawnBySuspect]
+ * @property {boolean} [isWithdrawalOpen] Whether another node may prove that a clean key withdrew it.
+ * @property {Dating} [dating] Set if a node has told the standing of its key.
  * @property {boolean} [areKeysProven] Whether the log proved the standing of every key on which its fate depends.
  * @property {string[]} [parts] The digests of the files, if it is about a folder.
  */
@@ -116,7 +119,9 @@ export async function checkLogged(lookup, search, entry, options) {
   }
   try {
     const claim = search.proof && (await check(await lookup.receipt(entry)));
-    if (claim && claim.signed.index === Number(entry.index)) return claim;
+    // A receipt from after the search's checkpoint couldn't be proven to be of its history.
+    const isCovered = claim && claim.signed.checkpoint.size <= search.checkpoint.size;
+    if (isCovered && claim.signed.index === Number(entry.index)) return claim;
   } catch (error) {
     if (!(error instanceof Failure)) throw error;
   }

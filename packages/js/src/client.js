@@ -11,6 +11,7 @@ import {
   isRenamed,
   notChecked,
   notEnrolled,
+  refuseUndecided,
   refuseUnseen,
   retractionIn,
   unreached,
@@ -123,6 +124,8 @@ export async function attest(file, key, node, anchor, options = {}) {
   }
   const pasts = [...known.values()];
   const retraction = retractionIn(pasts, desk);
+  const isRepeated = desk.hasLogged(writer.payloadOf(subjects, type, predicate), ofFiles);
+  if (options.routine && !isRepeated) refuseUndecided([...ofFiles, ...ofOriginals], desk);
   if (retraction && options.routine) throw new Failure("withdrawn", `${retraction}, so it was skipped`);
   if (options.routine) await refuseUnseen(pasts, [known.get(subjects[0].digest.sha256) ?? past, ...ofOriginals], desk);
   notices.unshift(...notChecked([...pasts, ...ofOriginals]));

@@ -3,15 +3,15 @@
 // Each of them can bring bad news: that it was withdrawn, or outlives a withdrawal. A colleague's words and sizes count
 // only if they were logged during that key's time in the federation.
 
-import { captioned, wordsIn } from "./account.js";
+import { captioned, wordsIn, wouldReplace } from "./account.js";
 import { FINAL } from "./answers.js";
-import { fromUtf8 } from "./bytes.js";
+import { equal, fromUtf8 } from "./bytes.js";
 import { Failure, reportOf } from "./failure.js";
 import { gapsIn, isSeenToStand, offersLookups } from "./gaps.js";
 import { fingerprint, publicKey } from "./identity.js";
 import { inquire } from "./inquiry.js";
 import { provenStanding } from "./lookup.js";
-import { stands } from "./outcome.js";
+import { mayStand, stands } from "./outcome.js";
 import { NO_SUBJECT } from "./photo-lists.js";
 import { isBrowser, unusable } from "./source.js";
 
@@ -76,6 +76,12 @@ export class Desk {
   /** Whether a statement's words and sizes count. @param {Known} statement */
   counts = (statement) => this.isOwn(statement) || isInTerm(statement);
 
+  /** Whether the key has logged a statement before. @param {Uint8Array} payload @param {Past[]} pasts */
+  hasLogged(payload, pasts) {
+    const own = pasts.flatMap(({ statements }) => statements).filter(this.isOwn);
+    return own.some(({ claim }) => equal(claim.signed.attestation.payload, payload));
+  }
+
   /**
    * Whether the author has taken a file back: in all of its statements, or in all that its federation's readers trust.
    * @param {Past} past
@@ -109,7 +115,19 @@ export class Desk {
 
   /** Returns a colleague's correction that a caption would replace, for any of some files. @param {unknown} caption @param {Past[]} pasts */
   correctionAgainst(caption, pasts) {
-    return pasts.flatMap((past) => this.colleaguesCorrection(past) ?? []).find((one) => captionIn(one) !== caption);
+    // An undecided statement may be that correction, or may make a later one a correction.
+    const ifClean = pasts.map(({ statements }) => ({
+      statements: statements.map((one) => (one.isUndecided ? { ...one, isStolen: false } : one)),
+    }));
+    const corrections = [...pasts, ...ifClean].flatMap((past) => this.colleaguesCorrection(past) ?? []);
+    return corrections.find((one) => captionIn(one) !== caption);
+  }
+
+  /** Returns the undecided statements that would give a file other words, or end its retraction. @param {Past} past */
+  pivotalIn(past) {
+    const undecided = past.statements.filter((one) => this.counts(one) && mayStand(one) && !stands(one));
+    const current = this.lastWord(past);
+    return this.isRetracted(past) ? undecided : undecided.filter((one) => wouldReplace(one, current));
   }
 
   /** Returns the statement in which a colleague wrote the current caption, if it changed what was said before. @param {Past} past */
@@ -201,7 +219,10 @@ export class Desk {
   async pastOf(sha256, claims = []) {
     const past = await this.nodes.ask(
       (lookup) => this.pastAt(lookup, sha256, claims),
-      ({ gap, outage, statements }) => (gap || outage ? { ...OPEN, size: statements.length } : FINAL),
+      ({ gap, outage, statements, ruling }) =>
+        gap || outage
+          ? { ...OPEN, size: statements.length }
+          : { ...FINAL, reach: 0, undecided: ruling?.undecided ?? 0 },
     );
     this.pasts.set(sha256, past);
     return past;

@@ -9,6 +9,7 @@ import { stands } from "./outcome.js";
 import { NO_SUBJECT } from "./photo-lists.js";
 import { readStandIn, signerIn } from "./redaction.js";
 import { photosAmong } from "./sizes.js";
+import { WIDTH } from "./tiles.js";
 import { ONLY_A_COPY } from "./withdrawal.js";
 
 /** @import { Known } from "./account.js" */
@@ -79,7 +80,10 @@ function isOtherPhoto(item, original) {
 function isFaulty(pass, mayBePruned) {
   const { isFinished, indexes, search, lookup } = pass;
   if (!isFinished || lookup.hasGarbledList) return true;
-  const isPruned = mayBePruned && Number(indexes[0]) !== search.proven.first_index;
+  const first = BigInt(Number(search.proven.first_index));
+  // A node prunes whole bundles, and the pass has read the first entry from any that it still serves.
+  const isInFullBundle = first / WIDTH < search.checkpoint.size / WIDTH;
+  const isPruned = mayBePruned && isInFullBundle && indexes[0] !== first;
   return pass.lacksIndexes && !isPruned;
 }
 

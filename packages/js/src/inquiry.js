@@ -1,10 +1,10 @@
 // Gathers all statements about a file, from its receipts and from the log, and has the rules decide.
 
-import { accountOf, authorOf, lastWord } from "./account.js";
+import { accountOf, authorOf, lastWord, pivotalAmong } from "./account.js";
 import { toBytes } from "./bytes.js";
 import { checkLogged, withManifest, withPins } from "./claim.js";
 import { isOutage, refusalIn, reportOf } from "./failure.js";
-import { fingerprintOf, mayBeStolen, Pins } from "./identity.js";
+import { fingerprintOf, Pins } from "./identity.js";
 import { Listing, MAX_LISTED_ENTRIES, onlyIndexIn, provenStanding } from "./lookup.js";
 import { MANIFEST_TYPE } from "./manifest.js";
 import { natureOf } from "./nature.js";
@@ -14,8 +14,9 @@ import { digestsOfPhoto } from "./photo.js";
 import { UNPROVEN } from "./proof.js";
 import { readReceipt } from "./receipt.js";
 import { signerIn } from "./redaction.js";
-import { linksOf, sizesOf, withLooseFindings } from "./sizes.js";
+import { linksOf, photosAmong, sizesOf, withLooseFindings } from "./sizes.js";
 import { withdrawalSubject } from "./statement.js";
+import { Batches } from "./theft.js";
 import { checkHistory, consult } from "./withdrawal.js";
 
 /** @import { Known } from "./account.js" */
@@ -48,6 +49,7 @@ import { checkHistory, consult } from "./withdrawal.js";
 export async function inquire(evidence, lookup, options, scope) {
   const inquiry = new Inquiry(evidence, options, scope);
   if (lookup) await inquiry.ask(lookup);
+  else inquiry.takeBatchesAtHand();
   if (evidence.pack) inquiry.unpack(evidence.pack);
   return inquiry.conclude();
 }
@@ -93,6 +95,9 @@ class Inquiry {
     this.doubts = [];
     /** The times of the log's answers. @type {(string | null)[]} */
     this.times = [];
+    this.batches = new Batches();
+    /** The first search, whose checkpoint all later ones share. @type {Search | undefined} */
+    this.head = undefined;
     /** The log's answer about the file's own digest. @type {List | undefined} */
     this.list = undefined;
     this.isAsked = false;
@@ -111,6 +116,35 @@ class Inquiry {
   matters({ attestor }, index) {
     const signer = fingerprintOf(attestor.key);
     return this.pins.isEmpty ? this.signers.has(signer) : this.pins.trusts(signer, index);
+  }
+
+  /**
+   * Searches the log at one checkpoint. Proofs from several could add up to a verdict that was never true.
+   * @param {Lookup} lookup
+   * @param {string} sha256
+   */
+  async open(lookup, sha256) {
+    const search = await lookup.open(sha256, this.head);
+    this.head ??= search;
+    return search;
+  }
+
+  /** @param {Lookup} lookup @param {Genuine} claim @param {boolean} isAtHand */
+  consult(lookup, claim, isAtHand) {
+    return consult(lookup, claim, isAtHand, {
+      first: this.firsts.get(claim.signed.id) ?? claim.signed.index,
+      federations: this.pins.ids,
+      batches: this.batches,
+      open: (sha256) => this.open(lookup, sha256),
+    });
+  }
+
+  /** Without a log to compare them with, the receipts at hand are its history. */
+  takeBatchesAtHand() {
+    const { claims, pack } = this.evidence;
+    for (const claim of [...claims.filter(isGenuine), ...(pack?.photos ?? []), ...(pack?.findings ?? [])]) {
+      this.batches.note(claim);
+    }
   }
 
   /** @param {Lookup} lookup */
@@ -147,16 +181,19 @@ class Inquiry {
   async consultFrom(lookup, from) {
     for (const [at, claim] of this.claims.entries()) {
       if (at < from || !isGenuine(claim)) continue;
-      const context = { first: this.firsts.get(claim.signed.id) ?? claim.signed.index, federations: this.pins.ids };
       const isAtHand = at < this.evidence.claims.length;
-      this.claims[at] = await consult(lookup, withPins(claim, this.pins, this.options), isAtHand, context);
+      this.claims[at] = await this.consult(lookup, withPins(claim, this.pins, this.options), isAtHand);
     }
   }
 
-  /** Returns the photo statements that give the file its sizes. */
-  links() {
-    const near = this.known().filter(({ claim, index }) => this.pins.trusts(claim.verdict.fingerprint ?? "", index));
-    return linksOf(near, this.farStatements());
+  /** Returns the photo statements that give the file its sizes, by default with those that only may. */
+  links(withUndecided = true) {
+    return linksOf(this.nearStatements(), this.farStatements(), withUndecided);
+  }
+
+  /** Returns the trusted keys' statements about the file, of any type. */
+  nearStatements() {
+    return this.known().filter(({ claim, index }) => this.pins.trusts(claim.verdict.fingerprint ?? "", index));
   }
 
   farStatements() {
@@ -187,7 +224,7 @@ class Inquiry {
     await this.identify(search, entry.attestation.attestor.key);
     if (!this.matters(entry.attestation, first)) return;
     const logged = await checkLogged(lookup, search, entry, { ...this.options, name: null });
-    const claim = await consult(lookup, logged, false, { first, federations: this.pins.ids });
+    const claim = await this.consult(lookup, logged, false);
     if (isGenuine(claim)) this.far.set(claim.signed.id, claim);
   }
 
@@ -222,7 +259,7 @@ class Inquiry {
    */
   async read(lookup, sha256, listing) {
     try {
-      const search = await lookup.open(sha256);
+      const search = await this.open(lookup, sha256);
       this.times.push(search.proven.as_of);
       const atHand = this.evidence.claims.filter(isGenuine).map(({ signed }) => signed);
       if (listing !== "part")
@@ -332,6 +369,7 @@ class Inquiry {
     const isJudged = isWanted && this.matters(signed.attestation, index);
     const pin = this.options.arePinsProven ? this.pins.keys.get(verdict.fingerprint ?? "") : undefined;
     const byWhom = claim.isWithdrawnBySuspect ? "by-suspect" : "yes";
+    const { status } = claim.dating ?? this.batches.date(verdict.attestor_key, verdict.no_later_than, index);
     return {
       claim,
       index,
@@ -340,19 +378,31 @@ class Inquiry {
       isTheirs: isJudged && !this.pins.isEmpty,
       isFinding: verdict.finding,
       isPlain: verdict.plain,
-      isStolen: mayBeStolen(verdict.attestor_key, verdict.no_later_than),
+      isStolen: status !== "clean",
+      isUndecided: status === "undecided",
       withdrawn: verdict.withdrawal?.status === "withdrawn" ? byWhom : "no",
     };
   }
 
-  /** Notes what is unproven about a statement whose fate counts. @param {Genuine} claim @param {boolean} isTheirs */
-  noteDoubts({ verdict: { withdrawal, fingerprint: signer }, areKeysProven }, isTheirs) {
+  /**
+   * Returns every statement that a rule may use or set aside because of what the log said about it. The doubts come from
+   * this list and not from what the rules keep, so that no failed look-up can drop a statement unnoticed.
+   */
+  consulted() {
+    const judged = this.known().filter(({ isJudged }) => isJudged);
+    const ofOtherTypes = this.nearStatements().filter(({ isJudged }) => !isJudged);
+    return [...judged, ...photosAmong(ofOtherTypes), ...this.farStatements()];
+  }
+
+  /** Notes what is unproven about a statement whose fate counts. @param {Known} statement */
+  noteDoubts({ claim }) {
+    const { withdrawal, fingerprint: signer } = claim.verdict;
     if (withdrawal?.status === "unknown") this.doubts.push("incomplete");
     if (withdrawal?.status === "not-withdrawn") this.times.push(withdrawal.as_of);
 
     // Without a proof, a node could be hiding a theft or an admin's withdrawal.
-    if (isTheirs && !(this.isAsked ? areKeysProven : this.pins.knowsTerm(signer ?? "")))
-      this.doubts.push("key-unproven");
+    const isProven = this.isAsked ? claim.areKeysProven : this.pins.knowsTerm(signer ?? "");
+    if (!this.pins.isEmpty && !isProven) this.doubts.push("key-unproven");
   }
 
   /** @returns {api.Question[]} */
@@ -363,11 +413,12 @@ class Inquiry {
   }
 
   conclude() {
-    const links = this.links();
-    const known = withLooseFindings(this.known(), links, this.evidence.sha256);
+    const links = this.links(false);
+    const known = withLooseFindings(this.known(), links, this.links(), this.evidence.sha256);
     const judged = known.filter(({ isJudged }) => isJudged);
     const statements = [...known, ...this.unknown(known)];
-    for (const { claim, isTheirs } of judged) this.noteDoubts(claim, isTheirs);
+    const consulted = this.isAsked ? this.consulted() : judged;
+    for (const statement of consulted) this.noteDoubts(statement);
     const signers = [...this.seen, ...this.erased.map(({ fingerprint }) => fingerprint)];
     if (signers.some((signer) => this.pins.isOpen(signer ?? "", this.isAsked))) this.doubts.push("key-unproven");
     // Anyone can leave a private manifest beside a file, and only its own signer vouches without a search.
@@ -388,7 +439,8 @@ class Inquiry {
       .filter(({ index, fingerprint: signer }) => this.pins.trusts(signer ?? "", index))
       .map(({ index }) => index)
       .filter((index) => !atHand.some(({ signed }) => signed?.index === index));
-    const decision = decide({ statements, isRefuted: Boolean(refuting), erased, doubts: this.doubts });
+    const pivotal = pivotalAmong(judged);
+    const decision = decide({ statements, isRefuted: Boolean(refuting), erased, doubts: this.doubts, pivotal });
     const chosen = known.find((one) => one === decision.decisive);
     const leading = chosen?.isJudged ? lastWord(chosen, judged) : chosen;
     const decisive = refuting ?? (decision.doubt === "no-evidence" ? flawed[0] : leading?.claim);
@@ -411,6 +463,10 @@ class Inquiry {
       alone: new Map(
         claims.filter(isGenuine).map((one) => [one, decide({ statements: [this.describe(one)] }).outcome]),
       ),
+      /** Whether the source left out or failed to prove something, even if that didn't decide the outcome. */
+      hasGaps: this.doubts.some((doubt) => doubt === "incomplete" || doubt === "key-unproven"),
+      /** The number of statements whose date or withdrawal another node may prove. */
+      undecided: consulted.filter(({ claim }) => claim.dating?.isOpen || claim.isWithdrawalOpen).length,
       list: this.list,
       isAsked: this.isAsked,
       asOf: this.times.includes(null) ? null : ([...this.times].sort()[0] ?? null),

@@ -9,7 +9,7 @@ import { parseNote } from "./note.js";
 import { checkProof, UNPROVEN } from "./proof.js";
 import { readReceipt } from "./receipt.js";
 import { Records } from "./records.js";
-import { redactionAbout } from "./redaction.js";
+import { readStandIn, redactionAbout } from "./redaction.js";
 import { restoreText } from "./saved.js";
 import { objectIn, unusable } from "./source.js";
 import { envelopeOf, leafHash, parseAttestation } from "./statement.js";
@@ -17,6 +17,7 @@ import { chainOf } from "./subject-map.js";
 import { Tiles, WIDTH } from "./tiles.js";
 
 /** @import { Anchor } from "./anchor.js" */
+/** @import { Checkpoint } from "./checkpoint.js" */
 /** @import { DatedStanding, Redacted, Text } from "./index.js" */
 /** @import { Source } from "./source.js" */
 /** @import { Attestation } from "./statement.js" */
@@ -29,6 +30,8 @@ import { Tiles, WIDTH } from "./tiles.js";
  * @property {Uint8Array[]} hashes Its inclusion proof, unless it comes from a receipt.
  * @property {Text} [receipt] The reader's receipt, from which it comes.
  */
+/** @typedef {{ checkpoint: Checkpoint, note: string, proven: Pick<Proven, "log_size" | "as_of" | "dated_by"> }} Head */
+/** @typedef {ReturnType<typeof checkProof>["proven"]} Proven */
 /** @typedef {Awaited<ReturnType<Lookup["open"]>>} Search */
 
 /** A reader does not read a longer list to its end, so it counts as incomplete. */
@@ -67,16 +70,16 @@ export class Lookup {
   /**
    * Gets a verified checkpoint, with a proof about the digest unless the log is only published.
    * @param {string} sha256
+   * @param {Head} [first] The checkpoint of an earlier search, to which this one must keep.
    */
-  async open(sha256) {
+  async open(sha256, first) {
     // Only the checkpoint that a node serves to readers has the cosignatures of outside witnesses.
-    const served = this.anchor.required?.fewest ? await this.latest() : null;
-    const query = served ? `?size=${served.checkpoint.size}` : "";
-    const answer = await this.source.file(`api/v1/subjects/${sha256}/proof${query}`);
-    let proof = answer && textOf(objectIn(answer).proof);
-    if (served && proof !== null) proof = `${proof.split("\n\n")[0]}\n\n${served.note}`;
+    const served = first ?? (this.anchor.required?.fewest ? await this.latest() : null);
+    const proof = await this.proofAt(sha256, served);
     const head =
-      proof === null ? await this.latest() : { ...checkProof(sha256, utf8(proof), this.anchor), note: noteIn(proof) };
+      proof === null
+        ? headOf(served ?? (await this.latest()))
+        : { ...checkProof(sha256, utf8(proof), this.anchor), note: noteIn(proof) };
 
     const { size, root } = head.checkpoint;
     if (this.tiles?.size !== size || !equal(this.tiles.root, root)) {
@@ -86,6 +89,22 @@ export class Lookup {
     // Only with a proof is it known that the members vouch for the subject map.
     if (proof !== null) this.records ??= new Records(this.source, head.checkpoint, this.tiles);
     return { ...head, sha256, proof, tiles: this.tiles, records: this.records };
+  }
+
+  /** Returns a node's proof about a digest, unchecked. @param {string} sha256 @param {Head | null} head */
+  async proofAt(sha256, head) {
+    /** @param {string} query */
+    const get = async (query) => {
+      const answer = await this.source.file(`api/v1/subjects/${sha256}/proof${query}`);
+      return answer && textOf(objectIn(answer).proof);
+    };
+    if (!head) return get("");
+    const { size } = head.checkpoint;
+    // A writer keeps its responses, and asks about each size of a photo again without naming a checkpoint.
+    const latest = this.isForWriter ? await get("") : null;
+    const isOfHead = latest?.split("\n\n")[1]?.split("\n")[1] === String(size);
+    const proof = isOfHead ? latest : await get(`?size=${size}`);
+    return proof && `${proof.split("\n\n")[0]}\n\n${head.note}`;
   }
 
   async latest(path = "checkpoint") {
@@ -129,12 +148,30 @@ export class Lookup {
     }
   }
 
-  /** Like `listed`, but a writer does without the search if the proof names the only entry. @param {Search} search @param {Vkey} [attestor] */
+  /**
+   * Like `listed`, but a writer also reads the bundle of the first entry that the proof names. It then needs no search for
+   * a single entry, and a list that begins too late doesn't pass for a pruned one.
+   * @param {Search} search
+   * @param {Vkey} [attestor]
+   */
   async *listedOrProven(search, attestor) {
-    const only = this.isForWriter ? onlyIndexIn(search) : null;
+    const { sha256, tiles, checkpoint, proven } = search;
+    const first = this.isForWriter && !attestor && proven.entries ? BigInt(Number(proven.first_index)) : null;
     // If the node has pruned the entry, only its list tells that from an outage.
-    if (only !== null && (await search.tiles.entry(only).catch((error) => reportOf(error) && null))) yield only;
-    else yield* this.listed(search, attestor);
+    const isServed = first !== null && (await tiles.entry(first).catch((error) => reportOf(error) && null));
+    if (!isServed) return yield* this.listed(search, attestor);
+    yield first;
+    if (proven.entries === 1) return;
+
+    const listed = this.listed(search);
+    const next = await listed.next();
+    if (next.value === first) return yield* listed;
+    for (let index = first + 1n; index % WIDTH !== 0n && index < (next.value ?? checkpoint.size); index += 1n) {
+      const bytes = await tiles.entry(index);
+      if (attestationAbout(sha256, bytes) || readStandIn(bytes)?.isAbout(sha256)) yield index;
+    }
+    if (!next.done && next.value > first) yield next.value;
+    yield* listed;
   }
 
   /** Yields the indexes that look-up files lead to, and all indexes of runs that have none. @param {Search} search */
@@ -298,11 +335,13 @@ export class Listing {
   }
 }
 
-/** Returns a search that scans the tiles, as that of a published log does. @param {Search} search */
-function withoutProof(search) {
-  const { log_size, as_of, dated_by } = search.proven;
-  return { ...search, chain: null, proven: { ...UNPROVEN, log_size, as_of, dated_by } };
+/** Returns a checkpoint without any proof about a digest. @param {Head} head */
+function headOf({ checkpoint, note, proven: { log_size, as_of, dated_by } }) {
+  return { checkpoint, note, chain: null, proven: { ...UNPROVEN, log_size, as_of, dated_by } };
 }
+
+/** Returns a search that scans the tiles, as that of a published log does. @param {Search} search */
+const withoutProof = (search) => ({ ...search, ...headOf(search) });
 
 /** Returns the signed checkpoint at the end of a verified proof. @param {string} proof */
 function noteIn(proof) {

@@ -144,7 +144,7 @@ export class Nodes {
   }
 
   /**
-   * Asks one source after the other, until an answer is proven and fresh. Returns the best.
+   * Asks one source after the other, until an answer is proven and fresh, and leaves nothing undecided. Returns the best.
    * @template T
    * @param {(lookup: Lookup) => Promise<T>} question
    * @param {(result: T) => Grade} gradeOf By default, any result will do.
@@ -173,7 +173,7 @@ export class Nodes {
     const refusal = () => errors.find((error) => error instanceof Refusal);
     const isSettled = () => {
       const grade = bestOf(answers)?.grade;
-      return this.signal?.aborted || (grade?.isProven && grade.isFresh);
+      return this.signal?.aborted || (grade?.isProven && grade.isFresh && grade.undecided === 0);
     };
 
     for (const contact of this.contacts) {

@@ -8,9 +8,11 @@
  * @property {boolean} isTheirs Whether a trusted key signed it.
  * @property {boolean} isJudged Whether its withdrawal or theft counts: it is theirs, or without pins a receipt's signer's.
  * @property {boolean} isFinding
- * @property {boolean} [isLoose] Whether it is a trusted key's finding that only a withdrawn statement links to the file.
+ * @property {boolean} [isLoose] Whether it is a trusted key's finding that no standing statement links to the file.
+ * @property {"withdrawn" | "undecided"} [linkedBy] The best statement that links such a finding.
  * @property {boolean} isPlain
- * @property {boolean} isStolen Whether a thief may have signed it.
+ * @property {boolean} isStolen Whether a thief may have signed it, so that it is void or undecided.
+ * @property {boolean} [isUndecided] Whether the signer may have signed it too, since it isn't proven to follow the theft.
  * @property {"no" | "yes" | "by-suspect"} withdrawn A suspect is a key that was retired or possibly stolen by then.
  */
 
@@ -21,6 +23,7 @@
  * @property {boolean} [isRefuted] Whether the file has changed, or a receipt is forged or from another history.
  * @property {number[]} [erased] Indexes of their erased statements.
  * @property {Doubt[]} [doubts] Gaps in the evidence, and in the log's answer.
+ * @property {T} [pivotal] An undecided statement that would change what the file says.
  */
 
 /** @type {Question[]} */
@@ -50,6 +53,10 @@ const REASONS = {
   "unknown-signer": "the evidence holds, but it is not a statement that you trust",
 };
 
+/** The ways to settle an undecided statement. */
+export const WAYS_OUT =
+  "ask another node, or have the signer's federation date the theft, or restate or withdraw the statement with a clean key";
+
 /** An answer without a time, or dated far ahead, may be of any age. @param {string | null} time @param {number} now */
 export function isStale(time, now) {
   const age = now - Date.parse(time ?? "");
@@ -58,6 +65,9 @@ export function isStale(time, now) {
 
 /** @param {Statement} statement */
 export const stands = ({ withdrawn, isStolen }) => withdrawn === "no" && !isStolen;
+
+/** Whether a statement stands, or would if its date were proven. @param {Statement} one */
+export const mayStand = (one) => stands(one) || (one.withdrawn === "no" && Boolean(one.isUndecided));
 
 /** Whether a finding neither disputes the file nor is cleared. @param {Statement} one */
 export function isDoubtful(one) {
@@ -71,7 +81,7 @@ export function isDoubtful(one) {
  * @param {Facts<T>} facts
  * @returns {{ outcome: Outcome, reason: string, doubt: Doubt | null, decisive?: T }}
  */
-export function decide({ statements, isRefuted, erased = [], doubts = [] }) {
+export function decide({ statements, isRefuted, erased = [], doubts = [], pivotal }) {
   /** @param {keyof typeof REASONS} outcome @param {T} [decisive] */
   const settled = (outcome, decisive) => ({ outcome, reason: REASONS[outcome], doubt: null, decisive });
   if (isRefuted) return settled("invalid");
@@ -88,6 +98,7 @@ export function decide({ statements, isRefuted, erased = [], doubts = [] }) {
   }
 
   const open = new Set(doubts);
+  if (pivotal) open.add("incomplete");
   const loose = statements.find((one) => one.isLoose && isDoubtful(one));
   if (loose || theirs.some(isDoubtful)) open.add("voided-finding");
   if (erased.some((gap) => standing.every(({ index }) => index < gap))) open.add("erased");
@@ -97,8 +108,13 @@ export function decide({ statements, isRefuted, erased = [], doubts = [] }) {
   const decisive = standing.find(({ isPlain }) => !isPlain) ?? judged.find(stands) ?? statements[0];
   const doubt = /** @type {Doubt[]} */ (Object.keys(DOUBTS)).find((known) => open.has(known));
   if (doubt === "voided-finding" && loose) {
-    const reason = `a withdrawn statement links the file to the finding in entry ${loose.index}`;
+    const link = loose.linkedBy === "undecided" ? "a statement that a thief may have signed" : "a withdrawn statement";
+    const reason = `${link} links the file to the finding in entry ${loose.index}`;
     return { outcome: "unchecked", reason, doubt, decisive };
+  }
+  if (doubt === "incomplete" && pivotal) {
+    const problem = `entry ${pivotal.index} may be a thief's or its signer's own, and would change what the file says`;
+    return { outcome: "unchecked", reason: `${problem}; ${WAYS_OUT}`, doubt, decisive };
   }
   if (doubt) return { outcome: "unchecked", reason: DOUBTS[doubt], doubt, decisive };
   return settled(standing.length > 0 ? "trusted" : "unknown-signer", decisive);

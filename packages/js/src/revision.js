@@ -3,13 +3,12 @@
 // A routine run never makes an outdated caption current, nor replaces a colleague's correction. A correction covers the
 // names that were signed before.
 
-import { equal } from "./bytes.js";
 import { isProvenToStand, isRenamed } from "./correction.js";
 import { captionIn } from "./desk.js";
 import { Family, filesIn } from "./family.js";
 import { fieldsOf, textOf } from "./json.js";
 import { quoted } from "./options.js";
-import { stands } from "./outcome.js";
+import { mayStand } from "./outcome.js";
 import { MAX_RENDITIONS, subjectsIn } from "./photo.js";
 import { photosAmong } from "./sizes.js";
 
@@ -41,7 +40,7 @@ const signedIn = ({ claim }) => subjectsIn(claim.signed.attestation);
  */
 export function withoutOtherPhotos(subjects, pasts) {
   const files = subjects.map(({ digest }) => digest.sha256);
-  const earlier = photosAmong(pasts[0]?.statements.filter(stands) ?? []).map(filesIn);
+  const earlier = photosAmong(pasts[0]?.statements.filter(mayStand) ?? []).map(filesIn);
   const { isOtherPhoto } = new Family(files[0], [files, ...earlier]);
   const { pdq } = fieldsOf(fieldsOf(subjects[0]).annotations);
   /** @param {Known} one */
@@ -65,7 +64,7 @@ export async function pastsOfOriginals(ofFiles, known, desk) {
   const standing = ofFiles
     .flatMap(({ statements }) => statements)
     .filter(desk.counts)
-    .filter(stands);
+    .filter(mayStand);
   const pasts = [];
   for (const original of new Set(photosAmong(standing).map((one) => one.original))) {
     if (!known.has(original)) pasts.push(await desk.pastOf(original));
@@ -100,10 +99,7 @@ export function revise(draft, { isRoutine, hasNames, wanted, payloadOf }, known,
   const pasts = withoutWithdrawnCorrections(caption, known, desk);
   const own = pasts.flatMap(({ statements }) => statements).filter(desk.isOwn);
   /** @param {Draft} one */
-  function isLogged(one) {
-    const payload = payloadOf(one);
-    return own.some(({ claim }) => equal(claim.signed.attestation.payload, payload));
-  }
+  const isLogged = (one) => desk.hasLogged(payloadOf(one), pasts);
   /** @param {Draft} one */
   const completed = (one) => (hasNames && one.predicate.caption ? withEarlierNames(one, pasts, desk) : one);
   if (isLogged(draft)) return draft;

@@ -7,7 +7,7 @@ import { photoIn } from "./photo.js";
 /** @import { Size } from "./index.js" */
 /** @import { Photo } from "./photo.js" */
 /** @typedef {Known & { photo: Photo, original: string }} PhotoStatement */
-/** @typedef {PhotoStatement & { isFirm: boolean }} Link It is firm if no withdrawn statement is needed to reach it. */
+/** @typedef {PhotoStatement & { isFirm: boolean }} Link It is firm if only standing statements are needed to reach it. */
 
 /** Returns the photo statements among others, the newest first. @param {Known[]} statements @returns {PhotoStatement[]} */
 export const photosAmong = (statements) =>
@@ -22,11 +22,13 @@ export const photosAmong = (statements) =>
  * Returns the statements that give a file its sizes: the firm ones first, and then the newest.
  * @param {Known[]} near Trusted statements about the file.
  * @param {Known[]} far Trusted statements about its originals, which don't name the file.
+ * @param {boolean} withUndecided Whether to follow undecided statements too. They may lead to a finding.
  * @returns {Link[]}
  */
-export function linksOf(near, far) {
+export function linksOf(near, far, withUndecided) {
   /** @param {Known[]} statements */
-  const usable = (statements) => photosAmong(statements.filter(({ isStolen }) => !isStolen));
+  const usable = (statements) =>
+    photosAmong(statements.filter(({ isStolen, isUndecided }) => !isStolen || (withUndecided && isUndecided)));
   /** @param {PhotoStatement} statement */
   const familyOf = ({ author, original }) => `${original} ${author}`;
 
@@ -51,20 +53,22 @@ export function sizesOf(links) {
 }
 
 /**
- * Sets apart the trusted findings that only a withdrawn statement links to the file. That statement may have named a
- * wrong size, so they raise a doubt and dispute nothing.
+ * Sets apart the trusted findings that only a withdrawn or undecided statement links to the file. That statement may
+ * have named a wrong size, so they raise a doubt and dispute nothing.
  * @param {Known[]} statements
  * @param {Link[]} links
+ * @param {Link[]} possible The links with the undecided ones.
  * @param {string | null} [file] Its digest.
  * @returns {Known[]}
  */
-export function withLooseFindings(statements, links, file) {
-  const isFirm = new Map(sizesOf(links).map(({ sha256, stands }) => [sha256, stands || sha256 === file]));
+export function withLooseFindings(statements, links, possible, file) {
+  const isFirm = new Map(sizesOf(possible).map(({ sha256, stands }) => [sha256, stands || sha256 === file]));
+  const certain = new Set(sizesOf(links).map(({ sha256 }) => sha256));
   return statements.map((one) => {
-    const ties = one.claim.signed.attestation.statement.subjects.flatMap(
-      ({ sha256 }) => isFirm.get(sha256 ?? "") ?? [],
-    );
+    const digests = one.claim.signed.attestation.statement.subjects.map(({ sha256 }) => sha256 ?? "");
+    const ties = digests.flatMap((sha256) => isFirm.get(sha256) ?? []);
     const isLoose = one.isTheirs && one.isFinding && ties.length > 0 && !ties.includes(true);
-    return isLoose ? { ...one, isLoose, isTheirs: false, isJudged: false } : one;
+    const linkedBy = digests.some((sha256) => certain.has(sha256)) ? "withdrawn" : "undecided";
+    return isLoose ? { ...one, isLoose, linkedBy, isTheirs: false, isJudged: false } : one;
   });
 }

@@ -1,6 +1,6 @@
 // One yes or no for programs, as `jurat verify --strict` gives it.
 
-import { lastWord } from "./account.js";
+import { voucherAmong } from "./account.js";
 import { checkFolder, nameOf } from "./claim.js";
 import { judgementOf } from "./inquiry.js";
 import { fieldsOf, textOf } from "./json.js";
@@ -35,14 +35,12 @@ export async function trusted(file, evidence, anchor, options = {}) {
   }
 
   const standing = ruling.statements.filter((one) => one.isTheirs && stands(one));
-  const named = standing.filter(({ claim }) => !claim.verdict.renamed);
-  const plain = named.find(({ isPlain }) => isPlain);
-  const { verdict } = lastWord(plain ?? named[0] ?? standing[0], standing).claim;
+  const { verdict } = voucherAmong(standing).claim;
   const statement = statementIn(/** @type {api.Valid} */ ({ ...verdict, ...judgement }));
   if (verdict.renamed) {
     throw new NotTrusted("renamed", `the file was signed under another name: ${quoted(statement.name)}`, judgement);
   }
-  if (!plain && options.type === undefined) {
+  if (!verdict.plain && options.type === undefined) {
     const problem = "the statement says more than a caption, and you did not ask for its type";
     throw new NotTrusted("not-plain", `${problem}, ${quoted(statement.predicate_type)}`, judgement);
   }

@@ -16,11 +16,14 @@ import { signedMessage, withdrawalSubject } from "./statement.js";
 /** @import * as api from "./index.js" */
 /** @import { Entry, Lookup, Search } from "./lookup.js" */
 /** @import { Claim, Genuine, Reason } from "./claim.js" */
+/** @import { Batches } from "./theft.js" */
 /** @import { Vkey } from "./vkey.js" */
 /**
  * @typedef {object} Context
  * @property {number} first The index at which the statement was first logged.
  * @property {Set<string>} federations The ids that the reader trusts.
+ * @property {Batches} batches
+ * @property {(sha256: string) => Promise<Search>} open Searches the log at the checkpoint of the whole verdict.
  */
 
 export const WITHDRAWAL_TYPE = "urn:jurat:withdrawal:v1";
@@ -53,12 +56,21 @@ export async function consult(lookup, claim, isAtHand, context) {
   const { id, attestation, checkpoint } = claim.signed;
   let known = claim;
   try {
-    const search = await lookup.open(id);
+    const search = await context.open(id);
     await checkHistory(search, checkpoint);
+    context.batches.note(claim);
     const keys = new Keys(lookup, search);
     const standing = credible(await keys.standing(attestation.attestor), claim.verdict.attestor_key);
     const since = claim.verdict.sole_operator && (await councilSince(lookup, search));
-    known = { ...claim, verdict: { ...withStanding(claim.verdict, standing), ...(since && { council_since: since }) } };
+    const verdict = { ...withStanding(claim.verdict, standing), ...(since && { council_since: since }) };
+    const dating = await context.batches.seek(
+      lookup,
+      search,
+      verdict.attestor_key,
+      verdict.no_later_than,
+      context.first,
+    );
+    known = { ...claim, verdict, dating };
     const found = await findWithdrawal(keys, known, context, standing);
     return { ...found, areKeysProven: keys.areProven && standing !== undefined };
   } catch (error) {
@@ -119,6 +131,7 @@ async function findWithdrawal(keys, claim, context, standing) {
   let areRolesKnown = true;
   let ignored = 0;
   let suspected = null;
+  let isWithdrawalOpen = false;
   for await (const entry of listing.withThoseOf(signer)) {
     const { attestor, statement, signature } = entry.attestation;
     if (statement.predicateType !== WITHDRAWAL_TYPE) continue;
@@ -142,11 +155,15 @@ async function findWithdrawal(keys, claim, context, standing) {
     const hasAuthority = isOwn || (await wasEnrolled(search, context, standing));
     const withdrawer = isOwn ? standing : await keys.standing(attestor);
     const { verdict } = await checkLogged(lookup, search, entry, {});
-    const isClean = withdrawer && !isSuspect(withdrawer, verdict.no_later_than, Number(entry.index));
+    const index = Number(entry.index);
+    const dating = await context.batches.seek(lookup, search, withdrawer, verdict.no_later_than, index);
+    const isClean = withdrawer && dating.status === "clean" && !isSuspect(withdrawer, verdict.no_later_than, index);
     if (hasAuthority && isClean) return withdrawn;
     suspected ??= { ...withdrawn, isWithdrawnBySuspect: true };
+    isWithdrawalOpen ||= dating.isOpen;
   }
-  if (suspected) return suspected;
+  // The list may lack a later withdrawal that clears the finding.
+  if (suspected) return { ...suspected, isWithdrawalOpen: isWithdrawalOpen || listing.lacksIndexes };
 
   // A council never erases a withdrawal, so only a withheld entry leaves the question open.
   const { withheld } = listing;

@@ -26,6 +26,7 @@ from ._nature import nature_of
 from ._receipt import read_receipt
 from ._statement import Attestation, parse_attestation, withdrawal_subject
 from ._text import Failure, Unreadable, Unrelated
+from ._theft import Dating
 from ._verdict import Verdict, with_standing
 
 # A digest is asked for late, so that a large file is not read for a broken receipt.
@@ -69,6 +70,10 @@ class Genuine(Claim):
     attestation: Attestation
     checkpoint: Checkpoint
     withdrawn: Literal["no", "yes", "by-suspect"] = "no"
+    is_withdrawal_open: bool = False
+    """Whether another node may prove that a clean key withdrew it."""
+    dating: Dating | None = None
+    """Set if a node has told the standing of its key."""
     withdrawals: tuple[Reason, ...] = ()
     """All that count, if it is no finding. The verdict has only the first."""
     are_keys_proven: bool = False
@@ -114,7 +119,9 @@ class Checker:
         council = replace(self, anchor=requiring(self.anchor, None))
         with contextlib.suppress(Failure):
             claim = council.file(lambda: search.sha256, name, search.receipt(entry)) if search.proof else None
-            if isinstance(claim, Genuine) and claim.index == entry.index:
+            # A receipt from after the search's checkpoint couldn't be proven to be of its history.
+            size = search.checkpoint.size
+            if isinstance(claim, Genuine) and claim.index == entry.index and claim.checkpoint.size <= size:
                 return claim
         receipt = entry.receipt or search.receipt_from_tiles(entry)
         return self._with_type(council._check_receipt(lambda: search.sha256, name, receipt))

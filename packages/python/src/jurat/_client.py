@@ -24,6 +24,7 @@ from ._correction import (
     not_checked,
     not_enrolled,
     pasts_of,
+    refuse_undecided,
     refuse_unseen,
     retraction_in,
     unreached,
@@ -208,6 +209,8 @@ def attest(
 
     pasts = list(known.values())
     retraction = retraction_in(pasts, desk)
+    if routine and not desk.has_logged(_payload_of(subjects, key, type, words), of_files):
+        refuse_undecided(of_files + of_originals, desk)
     if retraction and routine:
         raise Failure("withdrawn", f"{retraction}, so it was skipped")
     if routine:

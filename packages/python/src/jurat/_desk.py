@@ -13,7 +13,7 @@ from ._gaps import NO_SUBJECT, Hidden, gaps_in, is_seen_to_stand, offers_lookups
 from ._identity import Pins, Standing, is_in_term, public_key
 from ._inquiry import Conclusion, Inquiry
 from ._known import Known, newest_first
-from ._last_word import captioned
+from ._last_word import captioned, would_replace
 from ._lookup import Listing, Lookup, Search
 from ._nodes import Grade, Nodes
 from ._source import unusable
@@ -65,6 +65,11 @@ class Desk:
         key = statement.claim.verdict.attestor_key
         return self.is_own(statement) or not key or is_in_term(key, statement.index)
 
+    def has_logged(self, payload: bytes, pasts: Sequence[Past]) -> bool:
+        """Whether the key has logged a statement before."""
+        own = (each for past in pasts for each in past.statements if self.is_own(each))
+        return any(each.claim.attestation.payload == payload for each in own)
+
     def is_retracted(self, past: Past) -> bool:
         """Whether the author has taken a file back.
 
@@ -100,8 +105,19 @@ class Desk:
 
     def correction_against(self, caption: object, pasts: Sequence[Past]) -> Known | None:
         """A colleague's correction that a caption would replace, for any of some files."""
-        corrections = map(self._colleagues_correction, pasts)
+        # An undecided statement may be that correction, or may make a later one a correction.
+        if_clean = (
+            Past([replace(each, is_stolen=False) if each.is_undecided else each for each in past.statements])
+            for past in pasts
+        )
+        corrections = map(self._colleagues_correction, (*pasts, *if_clean))
         return next((each for each in corrections if each and each.said.caption != caption), None)
+
+    def pivotal_in(self, past: Past) -> list[Known]:
+        """The undecided statements that would give a file other words, or end its retraction."""
+        undecided = [each for each in past.statements if self.counts(each) and each.may_stand and not each.stands]
+        current = self.last_word(past)
+        return undecided if self.is_retracted(past) else [each for each in undecided if would_replace(each, current)]
 
     def _colleagues_correction(self, past: Past) -> Known | None:
         """The statement in which a colleague wrote the current caption, if it changed what was said before."""
@@ -170,7 +186,10 @@ class Desk:
     def past_of(self, sha256: str, at_hand: Sequence[Claim] = ()) -> Past:
         self._pasts[sha256] = self.nodes.ask(
             lambda lookup: self._past_at(lookup, sha256, at_hand),
-            lambda past: Grade(is_proven=not past.gap and not past.outage),
+            lambda past: Grade(
+                is_proven=not past.gap and not past.outage,
+                undecided=past.conclusion.undecided if past.conclusion else 0,
+            ),
         )
         return self._pasts[sha256]
 

@@ -13,6 +13,7 @@ from ._lookup import Keys, Listing, Lookup
 from ._redaction import Redacted, is_other_photo, signer_in
 from ._sizes import photos_among
 from ._text import Failure
+from ._tiles import WIDTH
 from ._withdrawal import ONLY_A_COPY
 
 # Any proof comes with a checkpoint, and this subject tells the source nothing.
@@ -74,7 +75,10 @@ def _is_faulty(listing: Listing, *, may_be_pruned: bool) -> bool:
     """
     if not listing.is_finished or listing.search.lookup.has_garbled_list:
         return True
-    is_pruned = may_be_pruned and listing.indexes[:1] != [listing.search.proven.first_index]
+    first = listing.search.proven.first_index or 0
+    # A node prunes whole bundles, and the pass has read the first entry from any that it still serves.
+    is_in_full_bundle = first // WIDTH < listing.search.checkpoint.size // WIDTH
+    is_pruned = may_be_pruned and is_in_full_bundle and listing.indexes[:1] != [first]
     return listing.lacks_indexes and not is_pruned
 
 

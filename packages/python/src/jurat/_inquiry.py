@@ -6,9 +6,9 @@ from dataclasses import dataclass, replace
 from typing import Literal
 
 from ._claim import Checker, Claim, Genuine
-from ._identity import Pins, fingerprint_of, may_be_stolen
+from ._identity import Pins, fingerprint_of
 from ._known import Known
-from ._last_word import account_of, last_word
+from ._last_word import account_of, last_word, pivotal_among
 from ._lookup import MAX_LISTED_ENTRIES, Entry, Listing, Lookup, Search
 from ._manifest import MANIFEST_TYPE
 from ._nature import nature_of
@@ -16,12 +16,12 @@ from ._outcome import QUESTIONS, Doubt, Facts, Question, decide
 from ._photo import digests_of_photo
 from ._receipt import read_receipt
 from ._redaction import Redacted, signer_in
-from ._sizes import Link, links_of, sizes_of, with_loose_findings
+from ._sizes import Link, links_of, photos_among, sizes_of, with_loose_findings
 from ._statement import Attestation, withdrawal_subject
 from ._text import Failure
 from ._time import is_before, is_stale
 from ._verdict import Judgement
-from ._withdrawal import check_history, consult
+from ._withdrawal import Context, check_history, consult
 
 # A digest is that of the file, of a file of the folder or photo, or of the manifest with this claim.
 About = Literal["file", "part"] | Genuine
@@ -37,6 +37,10 @@ class Conclusion:
     """Each statement whose receipt was checked, the oldest first."""
     far: list[Known]
     """The trusted photo statements about the file's originals that don't name the file."""
+    has_gaps: bool
+    """Whether the source's answer is incomplete, unproven or stale, even if that didn't decide the outcome."""
+    undecided: int
+    """The number of statements whose date or withdrawal another node may prove."""
 
 
 class Inquiry:
@@ -47,6 +51,7 @@ class Inquiry:
         self.answer: Listing | Failure | None = None
 
         self._pins = pins
+        self._context = Context(pins)
         self._type = wanted_type
         self._limit = limit
         self._held = [claim for claim in claims if isinstance(claim, Genuine)]
@@ -114,10 +119,13 @@ class Inquiry:
     def _far_statements(self) -> list[Known]:
         return [each for each in self._far.values() if each]
 
-    def _links(self) -> list[Link]:
-        """The photo statements that give the file its sizes."""
-        near = [each for each in self._known() if self._pins.trusts(each.claim.verdict.fingerprint, each.index)]
-        return links_of(near, self._far_statements())
+    def _near_statements(self) -> list[Known]:
+        """The trusted keys' statements about the file, of any type."""
+        return [each for each in self._known() if self._pins.trusts(each.claim.verdict.fingerprint, each.index)]
+
+    def _links(self, *, with_undecided: bool = True) -> list[Link]:
+        """The photo statements that give the file its sizes, by default with those that only may."""
+        return links_of(self._near_statements(), self._far_statements(), with_undecided=with_undecided)
 
     def _is_far(self, attestation: Attestation) -> bool:
         """Whether a new statement gives one of the file's originals other sizes."""
@@ -130,14 +138,14 @@ class Inquiry:
         if not self._matters(entry.attestation, entry.index):
             return None
         logged = Checker(search.lookup.anchor, self._pins).logged(search, entry)
-        claim = consult(search.lookup, logged, entry.index, self._pins, is_at_hand=False)
+        claim = consult(search.lookup, logged, entry.index, self._context, is_at_hand=False)
         return self._describe(claim, entry.index) if isinstance(claim, Genuine) else None
 
     def _consult(self, lookup: Lookup, claim: Claim, *, is_at_hand: bool) -> Claim:
         if not isinstance(claim, Genuine):
             return claim
         pinned = Checker(lookup.anchor, self._pins, self._type).with_pins(claim)
-        return consult(lookup, pinned, self._firsts[claim.id], self._pins, is_at_hand=is_at_hand)
+        return consult(lookup, pinned, self._firsts[claim.id], self._context, is_at_hand=is_at_hand)
 
     def _read_parts(self, lookup: Lookup, parts: set[str]) -> None:
         """Looks for findings against the files of a folder or a photo."""
@@ -168,7 +176,7 @@ class Inquiry:
     def _read(self, lookup: Lookup, sha256: str, name: str | None, about: About) -> Listing | Failure:
         """Reads the list about a digest to its end. Statements that were proven before a failure still count."""
         try:
-            search = Search(lookup, sha256)
+            search = self._context.snapshot.search(lookup, sha256)
             self._times.append(search.proven.as_of)
             for claim in () if about == "part" else self._held:
                 self._identify(search, claim.attestation.attestor.key)
@@ -218,6 +226,7 @@ class Inquiry:
         verdict = claim.verdict
         is_wanted = verdict.finding or self._type in (None, claim.type)
         is_judged = is_wanted and self._matters(claim.attestation, index)
+        dating = claim.dating or self._context.batches.date(verdict.attestor_key, verdict.no_later_than, index)
         return Known(
             claim=claim,
             id=claim.id,
@@ -226,11 +235,22 @@ class Inquiry:
             is_theirs=is_judged and not self._pins.is_empty,
             is_finding=verdict.finding,
             is_plain=verdict.plain,
-            is_stolen=may_be_stolen(verdict.attestor_key, verdict.no_later_than),
+            is_stolen=dating.status != "clean",
+            is_undecided=dating.status == "undecided",
             withdrawn=claim.withdrawn,
         )
 
-    def _note_doubts(self, claim: Genuine, is_theirs: bool) -> None:
+    def _consulted(self) -> list[Known]:
+        """Every statement that a rule may use or set aside because of what the log said about it.
+
+        The doubts come from this list and not from what the rules keep, so that no failed look-up can drop a statement
+        unnoticed.
+        """
+        judged = [each for each in self._known() if each.is_judged]
+        of_other_types = (each for each in self._near_statements() if not each.is_judged)
+        return judged + photos_among(of_other_types) + self._far_statements()
+
+    def _note_doubts(self, claim: Genuine) -> None:
         """Notes what is unproven about a statement whose fate counts."""
         withdrawal = claim.verdict.withdrawal
         if withdrawal and withdrawal.status == "unknown":
@@ -239,9 +259,8 @@ class Inquiry:
             self._times.append(withdrawal.as_of)
 
         # Without a proof, a node could be hiding a theft or an admin's withdrawal.
-        if is_theirs and not (
-            claim.are_keys_proven if self._is_asked else self._pins.knows_term(claim.verdict.fingerprint)
-        ):
+        is_proven = claim.are_keys_proven if self._is_asked else self._pins.knows_term(claim.verdict.fingerprint)
+        if not self._pins.is_empty and not is_proven:
             self._doubts.add("key-unproven")
 
     def _unknown(self) -> list[Facts]:
@@ -255,12 +274,17 @@ class Inquiry:
         return () if self._is_searched else ("findings",)
 
     def conclude(self, now: datetime.datetime | None = None) -> Conclusion:
-        links = self._links()
-        known = with_loose_findings(self._known(), links, self._sha256)
+        # Without a log to compare them with, the receipts at hand are its history.
+        for held in () if self._is_asked else self._held:
+            if held.verdict.batch_time:
+                self._context.batches.note(held.checkpoint)
+        links = self._links(with_undecided=False)
+        known = with_loose_findings(self._known(), links, self._links(), self._sha256)
         judged = [each for each in known if each.is_judged]
         statements = [*known, *self._unknown()]
-        for each in judged:
-            self._note_doubts(each.claim, each.is_theirs)
+        consulted = [each.claim for each in (self._consulted() if self._is_asked else judged)]
+        for claim in consulted:
+            self._note_doubts(claim)
         signers = self._signers | {gap.fingerprint for gap in self._erased}
         if any(self._pins.is_open(signer, self._is_asked) for signer in signers):
             self._doubts.add("key-unproven")
@@ -283,7 +307,7 @@ class Inquiry:
 
         erased = {gap.index for gap in self._erased if self._pins.trusts(gap.fingerprint, gap.index)}
         erased -= {claim.index for claim in self._held}
-        decision = decide(statements, refuting is not None, erased, self._doubts)
+        decision = decide(statements, refuting is not None, erased, self._doubts, pivotal_among(judged))
         chosen = decision.decisive
         leading = last_word(chosen, judged if chosen.is_judged else ()).claim if isinstance(chosen, Known) else None
         decisive = refuting or (flawed[0] if flawed and decision.doubt else leading)
@@ -300,7 +324,9 @@ class Inquiry:
             account=None if refuting or lacks_anchor else account_of(known, links, "findings" not in self._not_asked()),
         )
         ordered = dict.fromkeys(claim for claim in (decisive, *theirs, *self._genuine(), *flawed) if claim)
-        return Conclusion(judgement, decisive, list(ordered), known, self._far_statements())
+        has_gaps = not self._doubts.isdisjoint(("incomplete", "key-unproven", "stale"))
+        undecided = sum(each.is_withdrawal_open or bool(each.dating and each.dating.is_open) for each in consulted)
+        return Conclusion(judgement, decisive, list(ordered), known, self._far_statements(), has_gaps, undecided)
 
 
 def _earliest(claims: list[Genuine]) -> dict[str, Genuine]:

@@ -26,6 +26,11 @@ class Known(Facts):
         return self.federation or self.claim.verdict.fingerprint
 
     @property
+    def is_of_folder(self) -> bool:
+        manifest = self.claim.verdict.manifest
+        return bool(manifest and manifest.folder)
+
+    @property
     def digests(self) -> list[str]:
         return [sha256 for sha256, _ in self.claim.attestation.statement.subjects if sha256]
 

@@ -20,12 +20,53 @@ def last_word(chosen: Known, statements: Iterable[Known]) -> Known:
     return next(iter(captioned(equals)), chosen)
 
 
+def voucher_among(standing: Sequence[Known]) -> Known:
+    """The statement that a strict reader gets. `standing` has the oldest first, and at least one."""
+    return last_word(min(standing, key=lambda each: (each.claim.verdict.renamed, not each.is_plain)), standing)
+
+
+def would_replace(one: Known, other: Known | None) -> bool:
+    """Whether a statement would put other words in the place of its author's, if it stood."""
+    present = other.said.caption if other else None
+    if one.said.caption in (None, present):
+        return False
+    if not other or not present:
+        return True
+    return one.index > other.index if one.is_of_folder == other.is_of_folder else other.is_of_folder
+
+
+def pivotal_among(judged: Sequence[Known]) -> Known | None:
+    """The last undecided statement that would change what a reader is told, if it stood.
+
+    A node can make any statement of a stolen key undecided, so none may be passed over for that reason alone.
+    """
+    standing = [each for each in judged if each.stands]
+    undecided = [each for each in judged if each.may_stand and not each.stands and not each.is_finding]
+    if not standing or not undecided:
+        return None
+    voucher = voucher_among(standing)
+    to_read = next((each for each in standing if not each.is_plain), None)
+    authors = _groups(standing, lambda each: each.author)
+    currents = {own[0].author: next(iter(captioned(own)), None) for own in authors}
+
+    def is_pivotal(one: Known) -> bool:
+        if not one.is_plain:
+            return not to_read or one.index < to_read.index
+        # A strict reader passes over a statement that gives the file another name.
+        may_vouch = one.author == voucher.author and (not one.claim.verdict.renamed or voucher.claim.verdict.renamed)
+        return would_replace(one, currents.get(one.author)) or (may_vouch and would_replace(one, voucher))
+
+    return next(filter(is_pivotal, newest_first(undecided)), None)
+
+
 def account_of(statements: Sequence[Known], links: Sequence[Link], is_asked: bool) -> Account:
     """`statements` has the oldest first."""
     judged = [each for each in statements if each.is_judged]
-    vouching = (each for each in judged if not each.is_finding)
+    vouching = [each for each in judged if not each.is_finding]
+    # The log knows a manifest only by its digest, and so can't list a later one that names the file.
+    is_in_manifest = any(each.is_theirs and each.stands and each.claim.verdict.manifest for each in vouching)
     return Account(
-        corrections_asked=is_asked,
+        corrections_asked=is_asked and not is_in_manifest,
         authors=tuple(_author_in(own, links) for own in _groups(vouching, lambda each: each.author)),
         findings=_words_of(each for each in judged if each.is_finding and each.stands),
         doubtful_findings=_words_of(each for each in statements if each.is_doubtful),
@@ -48,7 +89,7 @@ def captioned(own: Iterable[Known]) -> list[Known]:
     """One author's standing statements that have a caption, the current one first."""
     standing = newest_first(each for each in own if each.stands and each.said.caption)
     # The caption of a whole folder doesn't correct that of one file.
-    of_file = [each for each in standing if not (each.claim.verdict.manifest and each.claim.verdict.manifest.folder)]
+    of_file = [each for each in standing if not each.is_of_folder]
     return of_file or standing
 
 

@@ -106,26 +106,46 @@ class Lookup:
 class Search:
     """A verified checkpoint, with a proof about a digest unless the log is only published."""
 
-    def __init__(self, lookup: Lookup, sha256: str) -> None:
+    def __init__(self, lookup: Lookup, sha256: str, first: "Search | None" = None) -> None:
+        """`first` is an earlier search, to whose checkpoint this one must keep."""
         self.lookup = lookup
         self.source = lookup.source
         self.sha256 = sha256
         self.chain: bytes | None = None
-        self._note = ""
+        self._note: str = ""
 
         anchor = lookup.anchor
+        served = self._keep_to(first) if first else None
         # Only the checkpoint that a node serves to readers has the cosignatures of outside witnesses.
-        served = self._read_latest(anchor) if anchor._required and anchor._required.fewest else None
-        query = f"?size={served.log_size}" if served else ""
-        answer = self.source.file(f"api/v1/subjects/{sha256}/proof{query}")
-        self.proof = None if answer is None else text_of(object_in(answer).get("proof")).encode()
-        if served and self.proof is not None:
-            self.proof = self.proof.partition(b"\n\n")[0] + b"\n\n" + self._note.encode()
-        self.proven = self._read_latest(anchor) if self.proof is None else self._read_proof(self.proof, anchor)
+        if not served and anchor._required and anchor._required.fewest:
+            served = self._read_latest(anchor)
+        self.proof = self._proof_at_checkpoint() if served else self._ask_for_proof("")
+        if self.proof is None:
+            self.proven = served or self._read_latest(anchor)
+        else:
+            self.proven = self._read_proof(self.proof, anchor)
         self.tiles = lookup.tiles(self.checkpoint)
         # Only with a proof is it known that the members vouch for the subject map.
         self.records = lookup.records(self.checkpoint) if self.proof else None
         lookup.sizes.add(self.checkpoint.size)
+
+    def _keep_to(self, first: "Search") -> Proven:
+        self._note = first._note
+        self.checkpoint: Checkpoint = first.checkpoint
+        known = first.proven
+        return Proven(sha256=self.sha256, log_size=known.log_size, as_of=known.as_of, dated_by=known.dated_by)
+
+    def _ask_for_proof(self, query: str) -> bytes | None:
+        answer = self.source.file(f"api/v1/subjects/{self.sha256}/proof{query}")
+        return None if answer is None else text_of(object_in(answer).get("proof")).encode()
+
+    def _proof_at_checkpoint(self) -> bytes | None:
+        size = self.checkpoint.size
+        # A writer keeps its responses, and asks about each size of a photo again without naming a checkpoint.
+        proof = self._ask_for_proof("") if self.lookup.is_for_writer else None
+        if not proof or proof.partition(b"\n\n")[2].split(b"\n")[1:2] != [str(size).encode()]:
+            proof = self._ask_for_proof(f"?size={size}")
+        return proof and proof.partition(b"\n\n")[0] + b"\n\n" + self._note.encode()
 
     def _read_proof(self, data: bytes, anchor: Anchor) -> Proven:
         proof = read_proof(data)
@@ -212,13 +232,33 @@ class Search:
             query["after"] = last
 
     def listed_or_proven(self, attestor: Vkey | None) -> Iterator[int]:
-        """Like `listed`, but a writer does without the search if the proof names the only entry."""
-        if self.lookup.is_for_writer and self.only_index is not None:
+        """Like `listed`, but a writer also reads the bundle of the first entry that the proof names.
+
+        It then needs no search for a single entry, and a list that begins too late doesn't pass for a pruned one.
+        """
+        first = self.proven.first_index
+        if self.lookup.is_for_writer and not attestor and first is not None:
             # If the node has pruned the entry, only its list tells that from an outage.
             with contextlib.suppress(Failure):
-                self.tiles.entry(self.only_index)
-                return iter([self.only_index])
+                self.tiles.entry(first)
+                return self._listed_from(first)
         return self.listed(attestor)
+
+    def _listed_from(self, first: int) -> Iterator[int]:
+        yield first
+        if self.proven.entries == 1:
+            return
+        listed = self.listed(None)
+        start = next(listed, self.checkpoint.size)
+        for index in range(first + 1, min(start, (first // WIDTH + 1) * WIDTH)):
+            data = self.tiles.entry(index)
+            if _attestation_about(self.sha256, data) or redaction_about(
+                self.sha256, index, data, self.tiles, self.checkpoint.size
+            ):
+                yield index
+        if first < start < self.checkpoint.size:
+            yield start
+        yield from listed
 
     def scanned(self) -> Iterator[int]:
         """Yields the indexes that look-up files lead to, and all indexes of runs that have none."""
@@ -238,6 +278,18 @@ class Search:
         """The entries that a copy lists as erased. Look-up files that were made afterwards lack them."""
         rows = items_of(object_in(self.source.file("api/v1/redactions") or b"{}").get("redacted"))
         return _indexes_in(row for row in rows if fields_of(row).get("decision"))[:MAX_SCANNED_ERASED]
+
+
+class Snapshot:
+    """Searches a log at one checkpoint. Proofs from several could add up to a verdict that was never true."""
+
+    def __init__(self) -> None:
+        self._first: Search | None = None
+
+    def search(self, lookup: Lookup, sha256: str) -> Search:
+        search = Search(lookup, sha256, self._first)
+        self._first = self._first or search
+        return search
 
 
 class Keys:

@@ -23,6 +23,8 @@ class Grade:
     is_proven: bool = True
     """Whether the source proved that it left nothing out."""
     is_bad_news: bool = False
+    undecided: int = 0
+    """The number of statements whose date another source may prove, if that can matter."""
 
 
 @dataclass(frozen=True)
@@ -32,12 +34,19 @@ class _Answer(Generic[T]):
     url: str
     sizes: set[int]
 
+    def knows_better(self, other: "_Answer[T]") -> bool:
+        """Whether it has seen all that another has, and proves more."""
+        lead = min(self.sizes, default=0) - max(other.sizes, default=0)
+        knows_more = not other.grade.is_proven or lead > 0 or self.grade.undecided < other.grade.undecided
+        return self.grade.is_proven and lead >= 0 and knows_more
+
     def overrules(self, other: "_Answer[T]") -> bool:
         """Bad news counts however old or incomplete its source is, unless one that has seen as much knows better."""
-        if other.grade.is_bad_news and not self.grade.is_bad_news:
-            return self.grade.is_proven and min(self.sizes, default=0) >= max(other.sizes, default=0)
-        is_news = self.grade.is_bad_news and not other.grade.is_bad_news
-        return self.grade.is_proven or is_news or (bool(self.sizes) and not other.sizes)
+        if self.knows_better(other) or other.knows_better(self):
+            return self.knows_better(other)
+        if self.grade.is_bad_news != other.grade.is_bad_news:
+            return self.grade.is_bad_news
+        return (self.grade.is_proven and not other.grade.is_proven) or (bool(self.sizes) and not other.sizes)
 
 
 class Nodes:
@@ -61,7 +70,7 @@ class Nodes:
             self.anchor = extend(anchor, history_at(Source(own[0], None, self._responses), anchor)) or anchor
 
     def ask(self, question: Callable[[Lookup], T], grade_of: Callable[[T], Grade] = lambda _: Grade()) -> T:
-        """Asks one source after the other until an answer is proven, and returns the best."""
+        """Asks one source after the other until an answer is proven and leaves nothing undecided. Returns the best."""
         target = self._poll.target.size
         haste = PATIENCE_SECONDS + ROUND_TRIPS * self._poll.latency if len(self._order) > 1 else None
         turns = [(url, haste) for url in self._order] + [(url, None) for url in self._poll.silent]
@@ -69,7 +78,7 @@ class Nodes:
         failures: list[Failure] = []
         has_current_answer = False
 
-        while turns and not (best and best.grade.is_proven):
+        while turns and not (best and best.grade.is_proven and not best.grade.undecided):
             url, patience = turns.pop(0)
             # A silent source gets the whole time limit only as the last resort, since the line may be the slow part.
             if patience is None and has_current_answer:

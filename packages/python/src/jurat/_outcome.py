@@ -19,6 +19,11 @@ DOUBTS: dict[Doubt, str] = {
     "stale": "the log's answer is over an hour old or dated over a day ahead, or this device's clock is wrong",
     "key-unproven": "the standing of the signer's key is not proven",
 }
+# The ways to settle an undecided statement.
+WAYS_OUT = (
+    "ask another node, or have the signer's federation date the theft, "
+    "or restate or withdraw the statement with a clean key"
+)
 REASONS: dict[Outcome, str] = {
     "invalid": "the file has changed, or its evidence is forged or from another history",
     "disputed": "a trusted key has logged a finding about the file",
@@ -39,16 +44,28 @@ class Facts:
     """Whether its withdrawal or theft counts: it is theirs, or without pins a receipt's signer's."""
     is_theirs: bool = False
     is_finding: bool = False
-    is_loose: bool = False
-    """Whether it is a trusted key's finding that only a withdrawn statement links to the file."""
+    linked_by: Literal["withdrawn", "undecided"] | None = None
+    """Set for a trusted key's finding that no standing statement links to the file: the best one that does."""
     is_plain: bool = False
     is_stolen: bool = False
+    """Whether a thief may have signed it, so that it is void or undecided."""
+    is_undecided: bool = False
+    """Whether the signer may have signed it too, since it isn't proven to follow the theft."""
     withdrawn: Literal["no", "yes", "by-suspect"] = "no"
     """A suspect is a key that was retired or possibly stolen by then."""
 
     @property
     def stands(self) -> bool:
         return self.withdrawn == "no" and not self.is_stolen
+
+    @property
+    def may_stand(self) -> bool:
+        """Whether it stands, or would if its date were proven."""
+        return self.stands or (self.withdrawn == "no" and self.is_undecided)
+
+    @property
+    def is_loose(self) -> bool:
+        return self.linked_by is not None
 
     @property
     def is_doubtful(self) -> bool:
@@ -64,18 +81,32 @@ class Decision:
     decisive: Facts | None = None
     doubt: Doubt | None = None
     loose_finding: Facts | None = None
+    pivotal: Facts | None = None
 
     @property
     def reason(self) -> str:
         if self.doubt == "voided-finding" and self.loose_finding:
-            return f"a withdrawn statement links the file to the finding in entry {self.loose_finding.index}"
+            is_undecided = self.loose_finding.linked_by == "undecided"
+            link = "a statement that a thief may have signed" if is_undecided else "a withdrawn statement"
+            return f"{link} links the file to the finding in entry {self.loose_finding.index}"
+        if self.doubt == "incomplete" and self.pivotal:
+            problem = "may be a thief's or its signer's own, and would change what the file says"
+            return f"entry {self.pivotal.index} {problem}; {WAYS_OUT}"
         return DOUBTS[self.doubt] if self.doubt else REASONS[self.outcome]
 
 
 def decide(
-    statements: Sequence[Facts], is_refuted: bool, erased: Collection[int], doubts: Collection[Doubt]
+    statements: Sequence[Facts],
+    is_refuted: bool,
+    erased: Collection[int],
+    doubts: Collection[Doubt],
+    pivotal: Facts | None = None,
 ) -> Decision:
-    """Applies the first rule that fits. `erased` has the indexes of their erased statements."""
+    """Applies the first rule that fits.
+
+    `erased` has the indexes of their erased statements. `pivotal` is an undecided statement that would change what the
+    file says.
+    """
     if is_refuted:
         return Decision("invalid")
 
@@ -90,6 +121,8 @@ def decide(
         return Decision("stolen", stolen) if stolen else Decision("withdrawn", judged[0])
 
     raised = set(doubts)
+    if pivotal:
+        raised.add("incomplete")
     loose = next((each for each in statements if each.is_loose and each.is_doubtful), None)
     if loose or any(each.is_doubtful for each in theirs):
         raised.add("voided-finding")
@@ -102,5 +135,5 @@ def decide(
     leading = [each for each in standing if not each.is_plain] or [each for each in judged if each.stands] or statements
     decisive = leading[0] if leading else None
     if doubt := next((known for known in DOUBTS if known in raised), None):
-        return Decision("unchecked", decisive, doubt, loose)
+        return Decision("unchecked", decisive, doubt, loose, pivotal)
     return Decision("trusted" if standing else "unknown-signer", decisive)

@@ -27,7 +27,7 @@ def without_other_photos(subjects: Sequence[Subject], pasts: Sequence[Past]) -> 
     An original that was exported again shows the same picture, and keeps its captions.
     """
     files = list(map(digest_of, subjects))
-    earlier = [each.digests for each in photos_among(each for each in pasts[0].statements if each.stands)]
+    earlier = [each.digests for each in photos_among(each for each in pasts[0].statements if each.may_stand)]
     family = Family(files[0], [files, *earlier])
 
     def stays(statement: Known) -> bool:
@@ -46,7 +46,7 @@ def _are_alike(*originals: Subject) -> bool:
 
 def pasts_of_originals(of_files: Sequence[Past], known: Mapping[str, Past], desk: Desk) -> list[Past]:
     """The pasts of some files' other originals. A size that was added after a correction never had the old caption."""
-    standing = (each for past in of_files for each in past.statements if each.stands and desk.counts(each))
+    standing = (each for past in of_files for each in past.statements if each.may_stand and desk.counts(each))
     originals = dict.fromkeys(each.digests[0] for each in photos_among(standing))
     return [desk.past_of(original) for original in originals if original not in known]
 
@@ -110,8 +110,7 @@ class Reviser:
         return [each for past in self.pasts for each in past.statements]
 
     def _is_logged(self, draft: Draft) -> bool:
-        payload = self.payload_of(draft)
-        return any(self.desk.is_own(each) and each.claim.attestation.payload == payload for each in self._statements())
+        return self.desk.has_logged(self.payload_of(draft), self.pasts)
 
     def _current(self) -> str | None:
         """The first file's current caption that is proven to stand, and is outdated for none of the others."""

@@ -15,7 +15,7 @@ class Link:
 
     statement: Known
     is_firm: bool = False
-    """Whether no withdrawn statement is needed to reach it."""
+    """Whether only standing statements are needed to reach it."""
 
 
 def photos_among(statements: Iterable[Known]) -> list[Known]:
@@ -23,19 +23,23 @@ def photos_among(statements: Iterable[Known]) -> list[Known]:
     return newest_first(each for each in statements if digests_of_photo(each.claim.attestation))
 
 
-def links_of(near: Sequence[Known], far: Sequence[Known]) -> list[Link]:
+def links_of(near: Sequence[Known], far: Sequence[Known], *, with_undecided: bool) -> list[Link]:
     """The statements that give a file its sizes: the firm ones first, and then the newest.
 
     `near` has trusted statements about the file, and `far` those about its originals that don't name the file.
+    An undecided statement gives the file no size, but may lead to a finding.
     """
+
+    def is_usable(photo: Known) -> bool:
+        return not photo.is_stolen or (with_undecided and photo.is_undecided)
 
     def family_of(photo: Known) -> tuple[str, str | None]:
         return photo.digests[0], photo.author
 
-    direct = [each for each in photos_among(near) if not each.is_stolen]
+    direct = [each for each in photos_among(near) if is_usable(each)]
     families = {family_of(each) for each in direct}
     standing = {family_of(each) for each in direct if each.stands}
-    related = [each for each in photos_among(far) if not each.is_stolen and family_of(each) in families]
+    related = [each for each in photos_among(far) if is_usable(each) and family_of(each) in families]
     links = [Link(each, each.stands and family_of(each) in standing) for each in newest_first(direct + related)]
     return sorted(links, key=lambda link: not link.is_firm)
 
@@ -53,18 +57,22 @@ def sizes_of(links: Iterable[Link]) -> tuple[Size, ...]:
     return tuple(sizes.values())
 
 
-def with_loose_findings(statements: Sequence[Known], links: Sequence[Link], file: str | None) -> list[Known]:
-    """Sets apart the trusted findings that only a withdrawn statement links to the file with this digest.
+def with_loose_findings(
+    statements: Sequence[Known], links: Sequence[Link], possible: Sequence[Link], file: str | None
+) -> list[Known]:
+    """Sets apart the trusted findings that only a withdrawn or undecided statement links to the file with this digest.
 
-    That statement may have named a wrong size, so they raise a doubt and dispute nothing.
+    That statement may have named a wrong size, so they raise a doubt and dispute nothing. `possible` has the links with
+    the undecided ones.
     """
-    is_firm = {size.sha256: size.stands or size.sha256 == file for size in sizes_of(links)}
+    is_firm = {size.sha256: size.stands or size.sha256 == file for size in sizes_of(possible)}
+    certain = {size.sha256 for size in sizes_of(links)}
 
-    def is_loose(statement: Known) -> bool:
+    def set_apart(statement: Known) -> Known:
         ties = {is_firm[digest] for digest in statement.digests if digest in is_firm}
-        return statement.is_theirs and statement.is_finding and ties == {False}
+        if not (statement.is_theirs and statement.is_finding and ties == {False}):
+            return statement
+        loose = replace(statement, is_theirs=False, is_judged=False)
+        return replace(loose, linked_by="undecided" if certain.isdisjoint(statement.digests) else "withdrawn")
 
-    return [
-        replace(each, is_loose=True, is_theirs=False, is_judged=False) if is_loose(each) else each
-        for each in statements
-    ]
+    return list(map(set_apart, statements))

@@ -59,6 +59,10 @@ class Tiles:
             self._last_bundle = {number: [reader.block(2) for _ in range(min(WIDTH, self._size - number * WIDTH))]}
         return self._last_bundle[number][place]
 
+    def leaf(self, index: int) -> bytes:
+        """An entry's leaf hash, unchecked."""
+        return self._subtree(index, index + 1)
+
     def _subtree(self, start: int, end: int, cut: int = 0) -> bytes:
         """The hash of a range of leaves, made of stored hashes of which none spans `cut`."""
         span = end - start

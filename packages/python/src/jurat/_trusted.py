@@ -10,7 +10,7 @@ from ._anchor import Anchor
 from ._content import Content
 from ._identity import Federation, Pins
 from ._json import Predicate, fields_of, text_of
-from ._last_word import last_word
+from ._last_word import voucher_among
 from ._nodes import Urls
 from ._outcome import Doubt, Outcome
 from ._text import quoted
@@ -96,8 +96,7 @@ def trusted(
         raise NotTrusted(message, "outcome", judgement.outcome, judgement.doubt, judgement.account)
 
     standing = [each for each in conclusion.statements if each.is_theirs and each.stands]
-    chosen = min(standing, key=lambda each: (each.claim.verdict.renamed, not each.is_plain))
-    best = judged(last_word(chosen, standing).claim.verdict, judgement)
+    best = judged(voucher_among(standing).claim.verdict, judgement)
     statement = _statement_in(best)
     if best.renamed:
         problem = f"the file was signed under another name: {quoted(statement.name)}"

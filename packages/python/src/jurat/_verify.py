@@ -147,11 +147,14 @@ class Question:
 
 
 def _grade_of(inquiry: Inquiry) -> Grade:
-    judgement = inquiry.conclude().judgement
+    conclusion = inquiry.conclude()
+    judgement = conclusion.judgement
     answer = inquiry.answer
     has_whole_list = answer is None or (isinstance(answer, Listing) and answer.is_complete)
-    has_gaps = not has_whole_list or judgement.doubt in ("incomplete", "key-unproven", "stale")
+    # No gap or undecided statement that could change the answer leaves a file trusted.
+    is_final = judgement.outcome in ("invalid", "trusted")
     return Grade(
-        is_proven=not has_gaps or judgement.outcome in ("invalid", "trusted"),
+        is_proven=is_final or (has_whole_list and not conclusion.has_gaps),
+        undecided=0 if is_final else conclusion.undecided,
         is_bad_news=judgement.outcome in ("invalid", "disputed", "withdrawn", "stolen"),
     )

@@ -2,24 +2,34 @@
 
 import contextlib
 from collections.abc import Callable
-from dataclasses import replace
+from dataclasses import dataclass, field, replace
 
 from ._checkpoint import Checkpoint
 from ._claim import Checker, Claim, Genuine, Reason, failed
 from ._ed25519 import holds
 from ._identity import Pins, Standing, is_suspect
 from ._json import fields_of, value_or_text
-from ._lookup import Entry, Keys, Listing, Lookup, Search
+from ._lookup import Entry, Keys, Listing, Lookup, Search, Snapshot
 from ._redaction import redaction_about
 from ._source import unusable
 from ._statement import Attestation, withdrawal_subject
 from ._text import Failure
+from ._theft import Batches
 from ._verdict import Withdrawal, with_standing
 from ._vkey import Vkey
 
 WITHDRAWAL_TYPE = "urn:jurat:withdrawal:v1"
 # The reason for "unknown" if a published copy shows no withdrawal at all.
 ONLY_A_COPY = "this copy of the log gives no proofs of absence; ask a node"
+
+
+@dataclass(frozen=True)
+class Context:
+    """What all look-ups of one verdict share."""
+
+    pins: Pins
+    snapshot: Snapshot = field(default_factory=Snapshot)
+    batches: Batches = field(default_factory=Batches)
 
 
 def may_withdraw(
@@ -36,22 +46,27 @@ def may_withdraw(
     return other.role == "admin" and other.federation is not None and other.federation.id == standing.federation.id
 
 
-def consult(lookup: Lookup, claim: Genuine, first: int, pins: Pins, *, is_at_hand: bool) -> Claim:
+def consult(lookup: Lookup, claim: Genuine, first: int, context: Context, *, is_at_hand: bool) -> Claim:
     """`first` is the index at which the statement was first logged.
 
     A receipt that is not at hand was supplied by the source, and so can't refute the file.
     """
     known = claim
     try:
-        search = Search(lookup, claim.id)
+        search = context.snapshot.search(lookup, claim.id)
         check_history(search, claim.checkpoint)
+        if claim.verdict.batch_time:
+            context.batches.note(claim.checkpoint)
         verdict = replace(claim.verdict, erased_by=_erased_by(search, claim.index, claim.attestation))
         if verdict.sole_operator:
             verdict = replace(verdict, council_since=search.council_since())
         keys = Keys(search)
         standing = _credible(keys.standing(claim.attestation.attestor.key), verdict.attestor_key)
-        known = replace(claim, verdict=with_standing(verdict, standing))
-        found = _find_withdrawal(keys, known, standing, _was_enrolled(search, standing, first, pins))
+        verdict = with_standing(verdict, standing)
+        dating = context.batches.seek(search, verdict.attestor_key, verdict.no_later_than, first)
+        known = replace(claim, verdict=verdict, dating=dating)
+        was_enrolled = _was_enrolled(search, standing, first, context.pins)
+        found = _find_withdrawal(keys, known, standing, was_enrolled, context.batches)
         return replace(found, are_keys_proven=keys.are_proven and standing is not None)
     except Failure as failure:
         if failure.check == "history" and is_at_hand:
@@ -107,7 +122,9 @@ def check_history(search: Search, receipt: Checkpoint) -> None:
         raise Failure("history", f"the log has another root at size {size}: keep the receipt as evidence of a fork")
 
 
-def _find_withdrawal(keys: Keys, claim: Genuine, standing: Standing | None, was_enrolled: bool) -> Genuine:
+def _find_withdrawal(
+    keys: Keys, claim: Genuine, standing: Standing | None, was_enrolled: bool, batches: Batches
+) -> Genuine:
     search = keys.search
     signer = claim.attestation.attestor
     known = Withdrawal(status="not-withdrawn", as_of=search.proven.as_of, log_size=search.proven.log_size)
@@ -116,6 +133,7 @@ def _find_withdrawal(keys: Keys, claim: Genuine, standing: Standing | None, was_
     are_roles_known = True
     ignored = 0
     suspected = None
+    is_open = False
     for entry in listing.with_those_of(signer):
         logged = entry.attestation
         if logged.statement.predicate_type != WITHDRAWAL_TYPE:
@@ -136,11 +154,14 @@ def _find_withdrawal(keys: Keys, claim: Genuine, standing: Standing | None, was_
         has_authority = key == signer.key or was_enrolled
         withdrawer = standing if key == signer.key else keys.standing(key)
         time = Checker(search.lookup.anchor).logged(search, entry).verdict.no_later_than
-        if has_authority and withdrawer and not is_suspect(withdrawer, time, entry.index):
+        dating = batches.seek(search, withdrawer, time, entry.index)
+        if has_authority and withdrawer and dating.status == "clean" and not is_suspect(withdrawer, time, entry.index):
             return withdrawn
+        is_open |= dating.is_open
         suspected = suspected or replace(withdrawn, withdrawn="by-suspect")
     if suspected:
-        return suspected
+        # The list may lack a later withdrawal that clears the finding.
+        return replace(suspected, is_withdrawal_open=is_open or listing.lacks_indexes)
 
     # A council never erases a withdrawal, so only a withheld entry leaves the question open.
     if withheld := listing.withheld:

@@ -1,0 +1,146 @@
+"""Whether an entry of a stolen key is from before the theft, from after it, or neither is proven.
+
+A receipt proves only that an entry existed by some time. A late one therefore says nothing about a theft, and a node
+can always make one. The proof of "after" is a batch's own time, which honest members accept only near their clocks.
+"""
+
+import contextlib
+from collections.abc import Iterable
+from dataclasses import dataclass
+from typing import Literal, NamedTuple
+
+from ._anchor import requiring, rule_for
+from ._checkpoint import BATCH, Checkpoint, parse_checkpoint
+from ._identity import Standing, may_be_stolen
+from ._json import object_in, text_of
+from ._lookup import Search
+from ._receipt import read_receipt
+from ._text import Failure
+from ._time import format_milliseconds, is_before
+
+# Time by which honest members let a batch be dated ahead of their clocks.
+SKEW_MS = 30_000
+# Maximum number of earlier entries among which the start of a batch is sought.
+MAX_BATCH = 4096
+
+
+@dataclass(frozen=True)
+class Dating:
+    """What the log's batches say about a signature. Hiding evidence can only make it undecided."""
+
+    status: Literal["clean", "void", "undecided"]
+    is_open: bool = False
+    """Whether it is undecided, and another node may prove more."""
+    has_failed: bool = False
+    """Whether it is undecided, and the node gave no receipt for it."""
+
+
+class _Stamp(NamedTuple):
+    """The batch that made the log grow to a size."""
+
+    size: int
+    sequence: int
+    earliest: str
+    """No honest member accepted the batch before this time."""
+
+    def is_late(self, since: str) -> bool:
+        # A date that can't be read is before no other, and must void nothing.
+        return self.earliest == since or is_before(since, self.earliest)
+
+
+def _stamp_of(checkpoint: Checkpoint) -> _Stamp | None:
+    if checkpoint.batch_time is None:
+        return None
+    _, sequence, _ = checkpoint.extensions[0].removeprefix(BATCH).split(" ")
+    return _Stamp(checkpoint.size, int(sequence), format_milliseconds(max(0, checkpoint.batch_time - SKEW_MS)))
+
+
+class Batches:
+    """The batches that are proven to be in one log's history, with times on which its members agreed."""
+
+    def __init__(self) -> None:
+        self._stamps: dict[int, _Stamp] = {}
+        # The batch in the node's receipt for each entry that was asked about.
+        self._receipts: dict[int, _Stamp | None] = {}
+        # For each date of a theft, the first index that is proven to come after it.
+        self._bounds: dict[str, float] = {}
+
+    def note(self, checkpoint: Checkpoint) -> _Stamp | None:
+        """Takes a checkpoint that is known to be of the log's history, and whose extension lines are agreed."""
+        stamp = _stamp_of(checkpoint)
+        if stamp:
+            self._stamps[stamp.sequence] = stamp
+            for since in self._bounds:
+                self._lower_bound(since, (stamp, self._stamps.get(stamp.sequence + 1, stamp)))
+        return stamp
+
+    def _lower_bound(self, since: str, stamps: Iterable[_Stamp]) -> None:
+        """A batch has its last entry, and all that follow the batch before it."""
+        bound = self._bounds.get(since, float("inf"))
+        for stamp in stamps:
+            previous = self._stamps.get(stamp.sequence - 1)
+            if stamp.is_late(since):
+                bound = min(bound, previous.size if previous else stamp.size - 1)
+        self._bounds[since] = bound
+
+    def _prove_late(self, index: int, since: str) -> bool:
+        """Whether an entry's batch, or an earlier one, is proven to come after a theft."""
+        if since not in self._bounds:
+            self._lower_bound(since, self._stamps.values())
+        return index >= self._bounds[since]
+
+    def date(self, standing: Standing | None, time: str | None, index: int) -> Dating:
+        """Dates a signature that existed by a time, and was first logged at an index, by the batches that are known."""
+        since = standing.stolen_since if standing else None
+        is_early = not may_be_stolen(standing, time)
+        if is_early != bool(since and self._prove_late(index, since)):
+            return Dating("clean" if is_early else "void")
+        return Dating("undecided", bool(since), index in self._receipts and self._receipts[index] is None)
+
+    def seek(self, search: Search, standing: Standing | None, time: str | None, index: int) -> Dating:
+        """Dates a signature, and asks a node for the batches that this takes."""
+        history = search.lookup.anchor._history
+        # The members of an ended epoch may since have signed an early date.
+        is_settled = not may_be_stolen(standing, time) and index >= (history.epochs[-1].size if history else 0)
+        if standing and standing.stolen_since and search.proof and not is_settled:
+            with contextlib.suppress(Failure):
+                self._fetch_around(search, index, standing.stolen_since)
+        return self.date(standing, time, index)
+
+    def _fetch_around(self, search: Search, index: int, since: str) -> None:
+        """Gets an entry's batch, and bisects the earlier entries for the one before."""
+        if self._prove_late(index, since):
+            return
+        own = self._fetch(search, index)
+        if not own or not own.is_late(since):
+            return
+
+        low = max(0, index - MAX_BATCH)
+        high = index
+        # Most batches are small, so the entry just before comes first.
+        at = index - 1
+        while low < high and not self._prove_late(index, since):
+            stamp = self._fetch(search, at)
+            if stamp and stamp.size <= index:
+                low = max(stamp.size, at + 1)
+            else:
+                high = at
+            at = (low + high) // 2
+
+    def _fetch(self, search: Search, index: int) -> _Stamp | None:
+        """The batch in a node's receipt for any entry, if the node has one."""
+        if index in self._receipts:
+            return self._receipts[index]
+        self._receipts[index] = None
+        answer = search.source.file(f"api/v1/receipts/{search.tiles.leaf(index).hex()}")
+        if answer is None:
+            return None
+
+        note = read_receipt(text_of(object_in(answer).get("receipt")).encode()).note
+        checkpoint = parse_checkpoint(note.text)
+        head = search.checkpoint
+        is_agreed = rule_for(requiring(search.lookup.anchor, None), checkpoint)(note).is_agreed
+        is_covered = checkpoint.origin == head.origin and 0 < checkpoint.size <= head.size
+        if is_agreed and is_covered and search.tiles.root_at(checkpoint.size) == checkpoint.root:
+            self._receipts[index] = self.note(checkpoint)
+        return self._receipts[index]
