@@ -7,6 +7,7 @@ mod bad_news;
 mod corrections;
 mod retractions;
 mod routine;
+mod thefts;
 
 use std::{
     fs,

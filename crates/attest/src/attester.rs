@@ -84,7 +84,9 @@ impl Attester {
                 Event::Warning(Warning::KeptPrivate(file)) => {
                     return Err(Failure::Usage(format!("{file}; nothing was sent")));
                 }
-                Event::Warning(skipped @ (Warning::Skipped { .. } | Warning::Hidden { .. })) => {
+                Event::Warning(
+                    skipped @ (Warning::Skipped { .. } | Warning::Hidden { .. } | Warning::Undecided { .. }),
+                ) => {
                     return Err(Failure::False(skipped.to_string()));
                 }
                 // These notices are for someone who tries the command.
@@ -137,7 +139,10 @@ impl Attester {
                 warnings.extend(inherited.warnings);
             }
             let past = Past::of(&reader, &attestation);
-            if is_routine && let Some(skipped) = skipped(file, Some(*digest), &attestation, &past, &reader)? {
+            if is_routine
+                && let Some(skipped) =
+                    skipped(file, Some(*digest), &attestation, Some(claim), &past, &reader)?
+            {
                 return Err(Failure::False(skipped.to_string()));
             }
             if let Ok(past) = past {

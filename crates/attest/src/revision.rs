@@ -75,7 +75,9 @@ impl Reviser<'_> {
     /// Replaces a statement if need be. Returns a warning if it gets another caption than the claim's.
     pub(crate) fn revise(&self, prepared: &mut Prepared, past: &Past) -> Result<Option<Warning>, Failure> {
         let is_skipped = self.claim.is_routine
-            && (past.retraction.is_some() || past.hidden(prepared.place.content()).is_some());
+            && (past.retraction.is_some()
+                || past.hidden(prepared.place.content()).is_some()
+                || past.is_undecided(&prepared.attestation, &self.claim));
         let is_revised =
             Plain::of(&prepared.attestation).is_none_or(|plain| plain.caption != self.claim.words());
         if is_skipped

@@ -9,6 +9,7 @@ mod reader;
 mod recent;
 pub(crate) mod retractions;
 mod suspects;
+mod undecided;
 
 use std::{cell::OnceCell, collections::BTreeSet, path::PathBuf, sync::Arc};
 
@@ -60,7 +61,7 @@ struct Listed {
     found: Vec<Found>,
     hidden: Vec<Hidden>,
     gaps: Gaps,
-    /// True if the node leaves out the first entry, as one does that has pruned it.
+    /// True if the node leaves out the first entry, and its bundles are pruned too.
     is_pruned: bool,
 }
 
@@ -142,7 +143,9 @@ impl NodeLog {
         let Lookup { node, log, .. } = &self.lookup;
         match node.short_list(digest, &log.checkpoint) {
             Some(list) => Ok(list),
-            None => node.entries_about(digest, preferred, &log.checkpoint),
+            None => {
+                Ok(self.lookup.check_pruning(digest, node.entries_about(digest, preferred, &log.checkpoint)?))
+            }
         }
     }
 
@@ -181,7 +184,8 @@ impl NodeLog {
 
     fn search_omits(&self, index: u64, digest: &Digest) -> bool {
         let list = self.lookup.node.entries_about(digest, None, &self.lookup.log.checkpoint);
-        list.is_ok_and(|list| list.shortfall == Some(Shortfall::Beginning) && !list.indexes.contains(&index))
+        list.map(|list| self.lookup.check_pruning(digest, list))
+            .is_ok_and(|list| list.shortfall == Some(Shortfall::Beginning) && !list.indexes.contains(&index))
     }
 
     fn read_entry(&self, index: u64, digest: &Digest, listed: &mut Listed) -> Result<(), Failure> {

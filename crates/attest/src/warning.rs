@@ -322,6 +322,20 @@ pub enum Warning {
         /// True if the council has erased it, and false if the node withholds it.
         is_erased: bool,
     },
+    /// A [routine](crate::Claim::routine) run has skipped a file, because a colleague's key was stolen, and the log doesn't
+    /// prove whether its statement about the file is older than the theft. It may be a correction that must not be undone.
+    #[error(
+        "skipped: {} may have been corrected: entry {index} may be a thief's or your colleague's own; have your federation \
+         date the theft or withdraw that entry, or attest the file alone with the right caption, not in a routine run",
+        shown(file)
+    )]
+    #[non_exhaustive]
+    Undecided {
+        /// The file.
+        file: PathBuf,
+        /// The statement's place in the log.
+        index: u64,
+    },
     /// The signer or their federation had withdrawn a file, and the new statement makes it trusted.
     #[error(
         "{} was withdrawn{}{}, and this statement vouches for it again; readers see both",

@@ -13,7 +13,7 @@ use jurat_crypto::{Digest, VerifyingKey, Vkey};
 use jurat_trust::{FederationId, KeyBytes};
 
 use crate::{
-    Anchor, Question, Statement,
+    Anchor, Statement,
     lookup::{Answers, Keys},
     outcome::{Facts, Fate},
     statement::Nature,
@@ -24,13 +24,15 @@ use crate::{
 #[derive(Debug, Clone)]
 #[non_exhaustive]
 pub struct Account {
-    /// False if the log was not searched, so that it may have later words.
+    /// False if there may be later words: the log was not searched, or a manifest vouches for the file. No log can list a
+    /// file's later manifests.
     pub corrections_asked: bool,
     /// Those who vouched for the file, in the order of their first statements. One author never corrects another.
     pub authors: Vec<Author>,
     /// The standing findings about the file or another size of it, newest first.
     pub findings: Vec<Statement>,
-    /// The findings that a thief may have voided, or that only a withdrawn statement links to the file, newest first.
+    /// The findings that a thief may have voided, or whose link to the file was withdrawn or may be a thief's, newest
+    /// first.
     pub doubtful_findings: Vec<Statement>,
 }
 
@@ -49,8 +51,8 @@ pub struct Author {
     pub current: Option<Statement>,
     /// The earlier standing statements with another caption, newest first.
     pub replaced: Vec<Statement>,
-    /// The last caption that a thief may have signed, if it is newer than [`current`](Self::current) and differs. A node can
-    /// make an honest correction look like a thief's, by withholding its date or giving a late one.
+    /// The last caption that a thief may have signed, if it is newer than [`current`](Self::current) and differs. The file
+    /// is unchecked unless that caption is proven to be later than the theft.
     pub doubtful_correction: Option<Statement>,
     /// The reasons for which statements were withdrawn, newest first, even if another one stands.
     pub withdrawals: Vec<Retraction>,
@@ -114,7 +116,8 @@ impl Account {
 
     pub(crate) fn of(facts: &Facts, answers: Option<&dyn Answers>, anchor: &Anchor) -> Self {
         let mut findings = Vec::new();
-        let mut doubtful_findings = facts.loose_findings.clone();
+        let mut doubtful_findings: Vec<_> =
+            facts.loose_findings.iter().map(|(finding, _)| finding.clone()).collect();
         let mut by_author: BTreeMap<AuthorId, Vec<(Statement, Fate)>> = BTreeMap::new();
         for (statement, fate) in facts.theirs.iter().cloned() {
             match (statement.nature, fate) {
@@ -133,7 +136,8 @@ impl Account {
         authors.sort_by_key(|author| author.indexes.first().copied());
         findings.reverse();
         doubtful_findings.sort_by_key(|finding| Reverse(finding.index));
-        let corrections_asked = !facts.not_asked.contains(&Question::Findings);
+        let corrections_asked =
+            facts.is_searched && !facts.with(Fate::Stands).any(|it| it.manifest.is_some());
         Self { corrections_asked, authors, findings, doubtful_findings }
     }
 }
@@ -171,8 +175,10 @@ impl Author {
                 .map(Into::into),
             current: current.cloned(),
             replaced: captions.into_iter().rev().filter(|old| old.caption() != words).cloned().collect(),
-            doubtful_correction: with(Fate::Stolen)
-                .rfind(|it| it.caption().is_some())
+            doubtful_correction: said
+                .iter()
+                .rfind(|(it, fate)| fate.is_suspect() && it.caption().is_some())
+                .map(|(it, _)| it)
                 .filter(is_correction)
                 .cloned(),
             withdrawals: answers
@@ -192,8 +198,18 @@ impl Author {
 pub(crate) fn captioned<'a>(standing: impl Iterator<Item = &'a Statement>) -> Vec<&'a Statement> {
     let (of_folder, own): (Vec<&Statement>, Vec<_>) = standing
         .filter(|statement| statement.caption().is_some())
-        .partition(|statement| statement.is_of_folder);
+        .partition(|statement| statement.is_of_folder());
     if own.is_empty() { of_folder } else { own }
+}
+
+/// Returns true if a statement would put other words in the place of the current ones, in the order of [`captioned`].
+pub(crate) fn replaces(statement: &Statement, current: Option<&Statement>) -> bool {
+    let Some(caption) = statement.caption() else { return false };
+    let Some((current, words)) = current.and_then(|current| Some((current, current.caption()?))) else {
+        return true;
+    };
+    let order = |it: &Statement| (!it.is_of_folder(), it.index);
+    order(statement) > order(current) && caption != words
 }
 
 /// Groups all withdrawals of these statements by their reasons.

@@ -38,10 +38,13 @@ impl Lookup {
         let latest = anchor.endorse(&self.log.note).ok()?.1?.no_later_than;
 
         // A node has the first checkpoint of the council in the receipt of its first entry.
-        let receipt =
-            self.log.entry(first).ok().and_then(|entry| self.dated_receipt(&leaf_hash(&entry), anchor));
-        let of_council = receipt.filter(|(checkpoint, _)| checkpoint.size().value() > first);
-        Some(of_council.map_or(latest, |(_, date)| date.time.min(latest)))
+        let receipt = self
+            .log
+            .entry(first)
+            .ok()
+            .and_then(|entry| self.first_covering(&leaf_hash(&entry), anchor).ok()?);
+        let of_council = receipt.filter(|checkpoint| checkpoint.size > first).and_then(|it| it.date);
+        Some(of_council.map_or(latest, |date| date.time.min(latest)))
     }
 }
 

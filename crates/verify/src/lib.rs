@@ -59,6 +59,8 @@ mod search;
 #[doc(hidden)]
 mod targets;
 #[doc(hidden)]
+mod theft;
+#[doc(hidden)]
 mod tiles;
 #[doc(hidden)]
 mod view;
@@ -109,9 +111,11 @@ pub mod internal {
             AttestorKey, Claims, EntryList, Hit, Lookup, Need, Node, Shortfall, by_attestor,
             describe_federation,
         },
+        query::proof::{FetchedProof, ProofAt, fetch_proof, staleness_of_proof},
         replay::{Refusal, Replayed},
         report::{Conclusion, Report, as_of, cosigner_name, no_later_than},
         search::{Matches, What},
+        theft::{Provenance, Undecided, WAYS_OUT},
         tiles::{
             Layout, OpenedLog, Tiles, proof_failure, prove_failure,
             redactions::withheld_warning,

@@ -5,9 +5,12 @@ mod at_hand;
 mod attestor_key;
 mod bundles;
 mod cache;
+mod dates;
 mod keys;
 mod node;
+mod partial;
 mod prefetch;
+mod pruned;
 mod record_proof;
 mod records;
 mod redaction_list;
@@ -28,23 +31,23 @@ use jurat_api::{
 use jurat_council::CouncilHistory;
 use jurat_crypto::{Digest, VerifyingKey, Vkey};
 use jurat_log::{
-    Attestation, Checkpoint, Entry, Note, ReadError, Receipt, TILE_WIDTH, UnixMillis, Verified,
-    internal::{Redaction, verify_leaf_with},
+    Attestation, Checkpoint, Entry, Note, ReadError, TILE_WIDTH, UnixMillis, Verified, internal::Redaction,
 };
 use jurat_trust::FederationId;
 
 use self::{
     bundles::{Bundle, Bundles},
+    dates::Dates,
     redaction_list::Redactions,
 };
 use crate::{
-    Anchor, DatedBy, Failure, Statement,
+    Anchor, Failure, Statement,
     advice::Advice,
-    anchor::checkpoint,
     dated_by::Date,
     replay::Replayed,
     search::Search,
     source::SharedSource,
+    theft::{Provenance, Timeline},
     tiles::{OpenedLog, Tiles, redactions::withheld_warning},
     verdict::copies::CopyCache,
     withdrawal::{Seen, Withdrawal},
@@ -53,9 +56,10 @@ use crate::{
 pub(crate) use answers::Answers;
 pub use attestor_key::{AttestorKey, describe_federation};
 pub(crate) use cache::Cache;
-pub(crate) use keys::{Keys, ending_at};
+pub(crate) use keys::{InTerm, Keys, ending_at};
 pub(crate) use node::MAX_LISTED;
 pub use node::{EntryList, Hit, Node, Shortfall, by_attestor};
+pub(crate) use partial::Partial;
 pub use prefetch::Need;
 pub(crate) use record_proof::Prover;
 pub(crate) use records::Records;
@@ -90,6 +94,7 @@ pub struct Lookup {
     erasures: RefCell<BTreeMap<u64, BTreeMap<Digest, u64>>>,
     /// The time since which a council vouches for the solo log, once a receipt has needed it.
     takeover: OnceCell<Option<UnixMillis>>,
+    dates: Dates,
     copies: Arc<CopyCache>,
     /// True once a request ahead of time has failed. Each failure would otherwise be awaited twice.
     has_prefetch_failed: Cell<bool>,
@@ -136,6 +141,7 @@ impl Lookup {
             at_hand: RefCell::default(),
             erasures: RefCell::default(),
             takeover: OnceCell::new(),
+            dates: Dates::default(),
             target: 0,
             copies: Arc::default(),
             has_prefetch_failed: Cell::new(false),
@@ -350,7 +356,7 @@ impl Lookup {
         self.keys.key(key)
     }
 
-    /// Returns true if a request for a key's record has failed, so that another attempt may prove more.
+    /// Returns true if a request for a key's record has failed or got a false proof, so that another attempt may prove more.
     pub fn has_missed_records(&self) -> bool {
         self.keys.records.as_ref().is_some_and(|records| records.has_failed())
     }
@@ -365,18 +371,9 @@ impl Lookup {
         self.keys.standing(key, index, existed_by)
     }
 
-    /// Like [`standing`](Self::standing), for the signer of an entry. A stolen key's entry is dated by the node's receipt.
-    pub fn standing_of_signer(
-        &self,
-        index: u64,
-        attestation: &Attestation,
-        anchor: Option<&Anchor>,
-    ) -> Option<AttestorKey> {
-        let mut statement = Statement::of_entry(index, attestation.clone());
-        if let Some(anchor) = anchor {
-            <dyn Answers>::may_be_by_thief(self, &mut statement, anchor);
-        }
-        self.standing(attestation.attestor().key(), index, statement.logged_by)
+    /// Judges an entry by the theft of its key, if there was one. Only an anchor can prove it to be clean or void.
+    pub fn provenance(&self, index: u64, attestation: &Attestation, anchor: Option<&Anchor>) -> Provenance {
+        <dyn Answers>::provenance(self, &mut Statement::of_entry(index, attestation.clone()), anchor)
     }
 
     /// Returns the newest withdrawal of any of these statements.
@@ -391,21 +388,6 @@ impl Lookup {
         signer: &VerifyingKey,
     ) -> Result<Option<FederationId>, Failure> {
         self.keys.administers(other, signer)
-    }
-
-    /// Returns the checkpoint of a node's receipt for an entry, with the time by which it proves the entry to be logged.
-    pub(crate) fn dated_receipt(&self, leaf: &Digest, anchor: &Anchor) -> Option<(Checkpoint, Date)> {
-        let receipt = self.log.source.receipt(leaf).ok()??;
-        let checkpoint = checkpoint(Receipt::parse(receipt.as_bytes()).ok()?.checkpoint())?;
-        if self.has_in_history(&checkpoint) != Ok(true) {
-            return None;
-        }
-
-        // The reader's witnesses have cosigned the log that extends this checkpoint, so it needs none of its own.
-        let rule = anchor.rule(Some(&checkpoint)).ok()?.ok()?;
-        let verified =
-            verify_leaf_with(receipt.as_bytes(), leaf, &rule.policy, &|note| rule.check(note)).ok()?;
-        Some((checkpoint, Date::of(&verified.endorsement, &rule.policy)?))
     }
 }
 
@@ -434,7 +416,7 @@ impl Answers for Lookup {
         Self::has_in_history(self, receipt)
     }
 
-    fn entries_about(&self, subject: &Digest, preferred: Option<&Vkey>) -> (Vec<u64>, Option<Failure>) {
+    fn entries_about(&self, subject: &Digest, preferred: Option<&Vkey>) -> Partial<Vec<u64>> {
         let gap = |reason: &str| Failure::Unreachable(format!("{reason}; {}", Advice::Replay));
         let (indexes, gap) = match &self.claims {
             Claims::All(seen) => (seen.about(subject), None),
@@ -447,7 +429,7 @@ impl Answers for Lookup {
                 Err(failure) => (self.search.borrow_mut().skim(&self.log, subject), Some(failure)),
             },
         };
-        (indexes, gap.or_else(|| self.lag()).inspect(|_| self.note_gap()))
+        Partial::new(indexes, gap.or_else(|| self.lag()).inspect(|_| self.note_gap()))
     }
 
     fn only_entry(&self, subject: &Digest) -> Option<u64> {
@@ -478,14 +460,20 @@ impl Answers for Lookup {
     }
 
     fn logged_by(&self, statement: &Statement, anchor: &Anchor) -> Option<Date> {
-        let leaf = Entry::Attestation(statement.attestation.clone()).leaf_hash();
-        let (_, mut date) = self.dated_receipt(&leaf, anchor)?;
-        if anchor.witness_policy().is_some() {
-            // A node's receipt has no witnesses. They vouch for the entry only since they cosigned the whole log.
-            let (endorsement, times) = anchor.endorse(&self.log.note).ok()?;
-            date.by.witnesses = DatedBy::of(&endorsement, times).witnesses;
-        }
-        Some(date)
+        self.date_of(statement, anchor)
+    }
+
+    fn timeline(&self) -> &Timeline {
+        &self.dates.timeline
+    }
+
+    fn date_against(
+        &self,
+        statement: &mut Statement,
+        theft: UnixMillis,
+        anchor: &Anchor,
+    ) -> Result<(), Failure> {
+        self.search_dates(statement, theft, anchor)
     }
 
     fn council_since(&self, anchor: &Anchor) -> Option<UnixMillis> {

@@ -1,13 +1,18 @@
 //! The rules that turn all statements about a file into one outcome.
 
-use std::fmt;
+use std::{collections::BTreeSet, fmt};
 
 use serde::Serialize;
 
 use crate::{
     Account, Statement,
-    account::{captioned, links::Links},
+    account::{
+        captioned,
+        links::{Links, Tie},
+        replaces,
+    },
     statement::Nature,
+    theft::WAYS_OUT,
     withdrawal::Withdrawal,
 };
 
@@ -41,9 +46,11 @@ pub enum Outcome {
 pub enum Doubt {
     /// The file has no evidence, or some that can't be checked.
     NoEvidence,
-    /// The source failed, or may have left something out.
+    /// The source failed, or may have left something out. That includes the proof of whether a stolen key's statement is
+    /// older than the theft, if the statement would change what the file says.
     Incomplete,
-    /// A finding of theirs no longer stands, which may be a thief's doing, or only a withdrawn statement links it to the file.
+    /// A finding of theirs no longer stands, which may be a thief's doing, or the statement that links it to the file
+    /// was withdrawn or may be a thief's.
     VoidedFinding,
     /// Their last word about the file was erased.
     Erased,
@@ -80,8 +87,17 @@ pub(crate) enum Fate {
     Withdrawn,
     /// It was withdrawn, but only by keys that were retired or possibly stolen by then.
     DoubtfullyWithdrawn,
-    /// A thief may have signed it.
-    Stolen,
+    /// It was logged after the theft of its key.
+    Void,
+    /// Its key was stolen, and it may be older or later than the theft.
+    Undecided,
+}
+
+impl Fate {
+    /// Returns true if a thief may have signed the statement.
+    pub(crate) const fn is_suspect(self) -> bool {
+        matches!(self, Self::Void | Self::Undecided)
+    }
 }
 
 /// Everything that is known about a file.
@@ -97,8 +113,12 @@ pub(crate) struct Facts {
     /// Their plain statements, if the reader asks for another type. These decide no outcome.
     pub(crate) unwanted_plain: Vec<(Statement, Option<Withdrawal>)>,
     pub(crate) links: Links,
-    /// Their findings about sizes that only a withdrawn statement links to the file, oldest first.
-    pub(crate) loose_findings: Vec<Statement>,
+    /// Their findings about sizes that are not firmly tied to the file, oldest first.
+    pub(crate) loose_findings: Vec<(Statement, Tie)>,
+    /// The entries that another source may prove to be before or after the theft or the end of their key.
+    pub(crate) unsettled: BTreeSet<u64>,
+    /// True if the log was searched for statements about the file, or about the files of the folder.
+    pub(crate) is_searched: bool,
     /// Index of their last statement that was erased, and of which no receipt is at hand.
     pub(crate) erased: Option<u64>,
     pub(crate) strangers: usize,
@@ -121,6 +141,11 @@ impl Facts {
         self.theirs.iter().filter(move |(_, fate)| *fate == wanted).map(|(statement, _)| statement)
     }
 
+    /// Returns the statements that a thief may have signed.
+    fn suspects(&self) -> impl Iterator<Item = &Statement> {
+        self.theirs.iter().filter(|(_, fate)| fate.is_suspect()).map(|(statement, _)| statement)
+    }
+
     pub(crate) fn finding(&self, fate: Fate) -> Option<&Statement> {
         self.with(fate).find(|statement| statement.nature == Nature::Finding)
     }
@@ -128,7 +153,6 @@ impl Facts {
     /// Returns the standing statement that vouches best for the file under its present name. Among equally good ones of
     /// one author, that is the one with the current words.
     pub(crate) fn voucher(&self, account: &Account) -> Option<&Statement> {
-        let rank = |statement: &Statement| (statement.is_renamed, !statement.is_plain());
         let first = self.with(Fate::Stands).min_by_key(|statement| rank(statement))?;
         let Some(author) = account.author_of(first) else { return Some(first) };
         let equals = self.with(Fate::Stands).filter(|other| rank(other) == rank(first) && author.has(other));
@@ -157,12 +181,12 @@ impl Facts {
             );
         }
         if let (None, Some((first, _))) = (standing, self.theirs.first()) {
-            return match self.with(Fate::Stolen).next() {
+            return match self.suspects().next() {
                 None => decision(Outcome::Withdrawn, "the statement was taken back", Some(first)),
                 stolen => decision(Outcome::Stolen, "a thief may have had the key that signed it", stolen),
             };
         }
-        if let Some((doubt, reason)) = self.doubt() {
+        if let Some((doubt, reason)) = self.doubt(account) {
             return Decision { doubt: Some(doubt), ..decision(Outcome::Unchecked, &reason, standing) };
         }
         if self.has_pins && standing.is_some() {
@@ -176,12 +200,23 @@ impl Facts {
     }
 
     /// Returns the gravest doubt. Neither a thief nor an erasure may clear a file.
-    fn doubt(&self) -> Option<(Doubt, String)> {
-        let voided = self.finding(Fate::Stolen).or(self.finding(Fate::DoubtfullyWithdrawn)).map(|finding| {
+    fn doubt(&self, account: &Account) -> Option<(Doubt, String)> {
+        let suspect = self.suspects().find(|statement| statement.nature == Nature::Finding);
+        let voided = suspect.or(self.finding(Fate::DoubtfullyWithdrawn)).map(|finding| {
             (Doubt::VoidedFinding, format!("a thief may have voided the finding in {finding}"))
         });
-        let loose = self.loose_findings.first().map(|finding| {
-            (Doubt::VoidedFinding, format!("a withdrawn statement links it to the finding in {finding}"))
+        let loose = self.loose_findings.first().map(|(finding, tie)| {
+            let link = match tie {
+                Tie::Undecided => "a statement that a thief may have signed",
+                Tie::Firm | Tie::Loose => "a withdrawn statement",
+            };
+            (Doubt::VoidedFinding, format!("{link} links it to the finding in {finding}"))
+        });
+        let undecided = self.weighty_undecided(account).map(|Statement { index, .. }| {
+            let reason = format!(
+                "entry {index} may be a thief's or its signer's own, and would change what the file says; {WAYS_OUT}"
+            );
+            (Doubt::Incomplete, reason)
         });
         let erased =
             self.erased.filter(|erased| self.with(Fate::Stands).all(|statement| statement.index < *erased));
@@ -190,6 +225,34 @@ impl Facts {
         });
 
         let theirs = voided.into_iter().chain(loose).chain(erased).filter(|_| self.has_pins);
-        self.doubts.iter().cloned().chain(theirs).min_by_key(|(doubt, _)| *doubt)
+        self.doubts.iter().cloned().chain(undecided).chain(theirs).min_by_key(|(doubt, _)| *doubt)
     }
+
+    /// Returns the last undecided statement that would change what a reader is told, if it counted.
+    fn weighty_undecided(&self, account: &Account) -> Option<&Statement> {
+        let undecided: Vec<_> =
+            self.with(Fate::Undecided).filter(|it| it.nature != Nature::Finding).collect();
+        if undecided.is_empty() {
+            return None;
+        }
+        let voucher = self.voucher(account);
+        let first_remark = self.with(Fate::Stands).find(|statement| !statement.is_plain());
+
+        undecided.into_iter().rfind(|statement| {
+            if !statement.is_plain() {
+                return first_remark.is_none_or(|first| statement.index < first.index);
+            }
+            let Some(author) = account.author_of(statement) else { return true };
+            // The voucher has older words than the current ones if those were signed under another name.
+            let rivals_voucher = |voucher: &Statement| {
+                author.has(voucher) && rank(statement) <= rank(voucher) && replaces(statement, Some(voucher))
+            };
+            replaces(statement, author.current.as_ref()) || voucher.is_some_and(rivals_voucher)
+        })
+    }
+}
+
+/// Orders statements by how well they vouch for a file, the best first.
+fn rank(statement: &Statement) -> (bool, bool) {
+    (statement.is_renamed, !statement.is_plain())
 }

@@ -3,6 +3,7 @@
 mod at_node;
 mod listing;
 mod missing;
+pub(crate) mod proof;
 
 use std::{fmt, sync::Arc, time::SystemTime};
 
@@ -63,6 +64,9 @@ pub struct Extent {
     pub is_cut: bool,
     /// True if the source withholds an entry, which may match whatever its stand-in says.
     pub has_gap: bool,
+    /// True if the source has proven that it left out no result, at a checkpoint that is not stale. Without that, an empty
+    /// list doesn't show that there is nothing.
+    pub is_proven: bool,
 }
 
 impl Query {
@@ -111,14 +115,15 @@ impl Query {
         let view = View::of(Arc::new(log), self.anchor.as_ref())?;
         let anchor = view.anchor()?;
         let mut lookup = view.open_files(|node| Lookup::of_log(node, anchor))?;
-        warn_if_stale(&lookup, &mut report);
+        let is_fresh = warn_if_stale(&lookup, &mut report);
 
         let matches = self.what.search(&mut lookup, self.limit)?;
         for (index, attestation) in &matches.entries {
             report(Listing::looked_up(*index, attestation, None, &lookup).into());
         }
         let has_gap = matches.redacted.iter().any(|redaction| redaction.decision().is_none());
-        let mut extent = Extent { count: matches.entries.len(), is_cut: matches.is_cut, has_gap };
+        let is_proven = is_fresh && !has_gap;
+        let mut extent = Extent { count: matches.entries.len(), is_cut: matches.is_cut, has_gap, is_proven };
         for redaction in &matches.redacted {
             if !self.what.matches_redacted(redaction) {
                 missing::warn_if_withheld(redaction, &mut report);
@@ -137,13 +142,13 @@ impl Query {
     }
 }
 
-pub(crate) fn warn_if_stale(lookup: &Lookup, report: &mut dyn FnMut(Found)) {
-    if let Some(lag) = lookup.lag() {
-        report(Found::Warning(Warning::Incomplete(lag.to_string())));
-    }
-    if let Some(words) = lookup.staleness(unix_millis(SystemTime::now())) {
-        report(Found::Warning(Warning::Stale(words)));
-    }
+/// Returns true if there was nothing to warn of.
+pub(crate) fn warn_if_stale(lookup: &Lookup, report: &mut dyn FnMut(Found)) -> bool {
+    let lag = lookup.lag().map(|lag| Warning::Incomplete(lag.to_string()));
+    let staleness = lookup.staleness(unix_millis(SystemTime::now())).map(Warning::Stale);
+    let is_fresh = lag.is_none() && staleness.is_none();
+    lag.into_iter().chain(staleness).map(Found::Warning).for_each(report);
+    is_fresh
 }
 
 impl fmt::Debug for Query {

@@ -370,7 +370,8 @@ impl Verdict {
     /// The questions that neither a log nor a pack was asked. The outcome may miss bad news of these kinds.
     ///
     /// Offline, that is all of them. A node is not asked for findings about a private file, since it would learn the
-    /// digest. A pack [may have no records of keys](crate::PackScope::has_keys).
+    /// digest. A pack [may have no records of keys](crate::PackScope::has_keys), and may lack the findings about some sizes
+    /// of a photo.
     pub fn not_asked(&self) -> &[Question] {
         &self.facts.not_asked
     }
@@ -383,6 +384,11 @@ impl Verdict {
     /// Those who vouch for [`as_of`](Self::as_of).
     pub const fn answer_dated_by(&self) -> &DatedBy {
         &self.answer_dated_by
+    }
+
+    /// Number of statements that another source may prove to be before or after the theft or the end of their key.
+    pub(crate) fn undecided(&self) -> usize {
+        self.facts.unsettled.len()
     }
 }
 
@@ -450,6 +456,9 @@ impl Verdict {
             // Nothing that the log could say changes that outcome.
             _ if self.outcome() == Outcome::Invalid => "",
             [] => "",
+            [Question::Findings] if self.is_by_pack => {
+                "; it can't show findings about all sizes of the photo"
+            }
             [Question::Findings] => "; findings were not looked for",
             [Question::Keys] => "; it can't show thefts",
             [Question::Findings, Question::Keys] => "; it can't show findings or thefts",

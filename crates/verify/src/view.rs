@@ -273,14 +273,15 @@ impl View {
         Ok(opened.as_ref().map_err(Failure::clone)?.open()?.with_target(self.target()))
     }
 
-    /// Opens the files of the log at the first node that shows the target, for a reader who asks for no proofs.
+    /// Opens the files of the log at the first node that shows the target, for a reader who asks for no proofs. A replay
+    /// also passes over a node that withholds an entry.
     pub(crate) fn open_files(
         &self,
         open: impl Fn(SharedSource) -> Result<Lookup, Failure>,
     ) -> Result<Lookup, Failure> {
         self.read(
             |node| Ok(open(node.source.clone())?.with_target(self.target())),
-            |lookup| lookup.lag().is_none(),
+            |lookup| lookup.lag().is_none() && lookup.replayed().is_none_or(|all| all.withheld.is_none()),
         )
     }
 }

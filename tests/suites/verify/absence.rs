@@ -34,6 +34,7 @@ fn absence_is_not_claimed_of_a_file_that_was_attested_by_another_digest() {
     for (file, code) in [("attested", 1), ("never", 0)] {
         let verdict = verify(file, &[]).success().json();
         assert_eq!((&verdict["entries"], &verdict["absent"]), (&json!(0), &json!(null)));
+        assert_eq!(verdict["stale"], true, "the paper's checkpoint is old");
         let alone = verify(file, &["--absent"]);
         let verdict = alone.json();
         assert_eq!(

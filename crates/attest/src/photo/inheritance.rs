@@ -46,7 +46,9 @@ impl<'a> Lineage<'a> {
         file: &'a Path,
         digest: &Digest,
     ) -> Option<Self> {
-        reader.read(|log| Ok(Self::at(log, signer, claim, file, digest)), |lineage| !lineage.has_gap).ok()
+        let is_final =
+            |lineage: &Self| !lineage.has_gap && !lineage.all.iter().any(|(it, _)| it.may_be_settled());
+        reader.read(|log| Ok(Self::at(log, signer, claim, file, digest)), is_final).ok()
     }
 
     /// Returns true if a new statement loses no sizes that the log has kept from the writer.

@@ -7,7 +7,9 @@ use jurat_crypto::VerifyingKey;
 use jurat_log::{Attestation, internal::withdrawal_subject};
 use jurat_verify::{
     FederationId,
-    internal::{KeyRole, Need, PhotoStatement, Status, statement::Nature},
+    internal::{
+        AttestorKey, KeyRole, Need, PhotoStatement, Provenance, Status, Undecided, statement::Nature,
+    },
 };
 
 use super::{
@@ -37,22 +39,33 @@ pub(crate) struct Authored {
 }
 
 /// The present state of an author's statement.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum State {
     Stands,
     /// It seems to stand, but the log doesn't prove that, or whose it is.
     Unproven,
     /// A colleague logged it before their enrolment, or after the federation's end.
     OutsideTerm,
-    /// A thief may have signed it.
-    Suspect,
+    /// It was logged after the theft of its key.
+    Void,
+    /// Its key was stolen, and it may be older or later than the theft.
+    Undecided(Undecided),
     Withdrawn,
 }
 
 impl Authored {
-    /// Returns true if it makes its files trusted for the readers of its key.
+    /// Returns true if it makes its files trusted for the readers of its key, or may do so at another node.
     pub(crate) const fn vouches(&self) -> bool {
-        !matches!(self.state, State::Withdrawn | State::Suspect)
+        !matches!(self.state, State::Withdrawn | State::Void | State::Undecided(Undecided::Undated))
+    }
+
+    /// Orders statements by their claim to the last word.
+    pub(super) const fn rank(&self) -> (bool, u64) {
+        (self.is_vouched, self.found.index)
+    }
+
+    pub(super) fn is_photo(&self) -> bool {
+        self.is_plain && PhotoStatement::parse(self.found.attestation.payload()).is_some()
     }
 
     pub(crate) fn is_withdrawn(&self) -> bool {
@@ -78,7 +91,7 @@ impl Authorship {
     /// Returns the statement whose caption readers get. For a federation's readers, only its attestors correct each other.
     pub(crate) fn last_word(&self) -> Option<&Authored> {
         let captioned = self.all.iter().filter(|it| it.stands() && it.found.has_words());
-        captioned.max_by_key(|it| (it.is_vouched, it.found.index))
+        captioned.max_by_key(|it| it.rank())
     }
 
     /// Returns true if a caption is not current, because the author has replaced or withdrawn it.
@@ -189,6 +202,10 @@ impl NodeLog {
             let nature = found.nature();
             let signer = found.attestation.attestor().key();
             let is_own = signer == key.key();
+            if !is_own && [key.key(), signer].into_iter().any(|key| self.has_missed_record(key, found.index))
+            {
+                gaps.note_missed_record();
+            }
             let is_colleagues = !is_own
                 && self.are_colleagues(key, signer).unwrap_or_else(|failure| {
                     gaps.note(failure, self.may_know_keys());
@@ -215,6 +232,13 @@ impl NodeLog {
                 _ => {}
             }
         }
+    }
+
+    /// Returns true if a key's standing is only the node's word, although another attempt may prove it.
+    fn has_missed_record(&self, key: &VerifyingKey, index: u64) -> bool {
+        // A stranger's key may lack a proof for good, but then no request fails.
+        self.lookup.standing(key, index, None).is_none_or(|key| !key.proven)
+            && self.lookup.has_missed_records()
     }
 
     /// Returns false if no later attempt would learn whose a key is, as at a follower of a log without records of keys.
@@ -259,11 +283,9 @@ impl NodeLog {
         self.lookup.last_withdrawal(authorship.withdrawn().map(|found| &found.attestation))?.reason
     }
 
-    /// Returns true if a thief may have signed a statement, even a withdrawn one.
-    pub(crate) fn is_suspect(&self, Found { index, attestation, .. }: &Found) -> bool {
-        self.lookup
-            .standing_of_signer(*index, attestation, self.anchor.as_ref())
-            .is_some_and(|key| key.signed_after_theft)
+    /// Judges a statement by the theft of its key, even a withdrawn one.
+    pub(crate) fn provenance(&self, Found { index, attestation, .. }: &Found) -> Provenance {
+        self.lookup.provenance(*index, attestation, self.anchor.as_ref())
     }
 
     pub(crate) fn are_colleagues(&self, key: &Vkey, other: &VerifyingKey) -> Result<bool, Failure> {
@@ -277,7 +299,8 @@ impl NodeLog {
         })
     }
 
-    fn state_of(&self, Found { index, attestation, .. }: &Found, is_own: bool, gaps: &mut Gaps) -> State {
+    fn state_of(&self, found: &Found, is_own: bool, gaps: &mut Gaps) -> State {
+        let Found { index, attestation, .. } = found;
         let withdrawal = self.lookup.withdrawal(attestation);
         if withdrawal.status == Status::Unknown {
             self.note_open_withdrawal(attestation, Failure::Unreachable(withdrawal.describe()), gaps);
@@ -287,12 +310,21 @@ impl NodeLog {
         if withdrawal.status == Status::Withdrawn {
             return State::Withdrawn;
         }
-        match self.lookup.standing_of_signer(*index, attestation, self.anchor.as_ref()) {
-            Some(key) if key.signed_after_theft => State::Suspect,
-            _ if is_own => State::Stands,
-            Some(key) if key.enrolled_later || key.federation_ended => State::OutsideTerm,
-            Some(key) if key.proven => State::Stands,
-            _ => State::Unproven,
+        if withdrawal.is_hearsay && self.lookup.has_missed_records() {
+            gaps.note_missed_record();
+        }
+        let is_outside_term = |key: &AttestorKey| !is_own && (key.enrolled_later || key.federation_ended);
+        let key = self.lookup.standing(attestation.attestor().key(), *index, None);
+        match self.provenance(found) {
+            Provenance::Void => State::Void,
+            _ if key.as_ref().is_some_and(is_outside_term) => State::OutsideTerm,
+            Provenance::Undecided(reason) => State::Undecided(reason),
+            Provenance::Clean | Provenance::Unknown
+                if is_own || key.as_ref().is_some_and(|key| key.proven) =>
+            {
+                State::Stands
+            }
+            Provenance::Clean | Provenance::Unknown => State::Unproven,
         }
     }
 }

@@ -3,6 +3,7 @@
 //! | cause | a routine run |
 //! |---|---|
 //! | an entry of the author is erased or withheld | skips the file |
+//! | a stolen key's statement is [undecided](super::undecided), and could change what it signs | skips the file |
 //! | a request fails, or its response is stale or false | skips the file and fails, so that it is repeated |
 //! | strangers' hidden entries, pruning, or a log without look-ups | signs, since no later run would see more |
 
@@ -67,6 +68,12 @@ impl Gaps {
             self.outage.get_or_insert_with(|| failure.clone());
         }
         self.reason = Some(failure);
+    }
+
+    /// Notes that only the node says whose a key is. It could pass off a colleague's correction or withdrawal as a stranger's.
+    pub(super) fn note_missed_record(&mut self) {
+        self.outage
+            .get_or_insert_with(|| Failure::unreachable("the node has failed to prove whose a key is"));
     }
 }
 

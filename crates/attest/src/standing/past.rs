@@ -28,7 +28,11 @@ impl Past {
     /// Asks the log, which learns the digests.
     pub(crate) fn of(reader: &Reader, new: &Attestation) -> Result<Self, Failure> {
         let is_complete = |past: &Self| past.gap().is_none() && past.outage().is_none();
-        reader.read(|log| Self::at(log, new), |past| past.retraction.is_some() || is_complete(past))
+        // Even a retraction is in doubt while an undecided statement may still stand.
+        let is_decided =
+            |past: &Self| !past.with_originals().flat_map(|it| &it.all).any(Authored::may_be_settled);
+        let is_final = |past: &Self| is_decided(past) && (past.retraction.is_some() || is_complete(past));
+        reader.read(|log| Self::at(log, new), is_final)
     }
 
     fn at(log: &NodeLog, new: &Attestation) -> Result<Self, Failure> {
@@ -96,7 +100,7 @@ impl Past {
         }
     }
 
-    fn with_originals(&self) -> impl Iterator<Item = &Authorship> {
+    pub(super) fn with_originals(&self) -> impl Iterator<Item = &Authorship> {
         self.files.iter().map(|(_, authorship)| authorship).chain(&self.originals)
     }
 

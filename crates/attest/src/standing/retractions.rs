@@ -7,7 +7,7 @@ use jurat_verify::internal::{PhotoStatement, statement::is_renamed};
 
 use super::{NodeLog, Plain, Reader, digests_in, past::Past, suspects::Suspects};
 use crate::{
-    Council, Digest, Failure, Warning, batch::Prepared, council::CheckedLog, event::Reporter, names,
+    Claim, Council, Digest, Failure, Warning, batch::Prepared, council::CheckedLog, event::Reporter, names,
     place::Place, revision::Reviser, threads::in_parallel,
 };
 
@@ -154,8 +154,9 @@ impl<'a> Sieve<'a> {
         reader: &Reader,
         reporter: &Reporter<'_>,
     ) -> Result<bool, Failure> {
+        let claim = self.reviser.as_ref().map(|reviser| &reviser.claim);
         if let Some(skipped) =
-            skipped(&prepared.file, prepared.place.content(), &prepared.attestation, past, reader)?
+            skipped(&prepared.file, prepared.place.content(), &prepared.attestation, claim, past, reader)?
         {
             reporter.warn(skipped);
             return Ok(false);
@@ -178,12 +179,13 @@ impl<'a> Sieve<'a> {
     }
 }
 
-/// Returns the warning with which a routine run skips a file, if its author has retracted it or may have. Fails if only a
-/// later run can tell. `own` is the file's digest, if the statement has several.
+/// Returns the warning with which a routine run skips a file, if its author has retracted it or may have, or may have
+/// corrected the `claim`. Fails if only a later run can tell. `own` is the file's digest, if the statement has several.
 pub(crate) fn skipped(
     file: &Path,
     own: Option<Digest>,
     new: &Attestation,
+    claim: Option<&Claim>,
     past: &Result<Past, Failure>,
     reader: &Reader,
 ) -> Result<Option<Warning>, Failure> {
@@ -215,7 +217,10 @@ pub(crate) fn skipped(
                 None => failure,
             })
         }
-        _ => Ok(None),
+        _ => match (past, claim) {
+            (Ok(past), Some(claim)) => past.skipped_as_undecided(file, new, claim, reader),
+            _ => Ok(None),
+        },
     }
 }
 
@@ -239,9 +244,11 @@ pub(crate) fn forewarnings(reader: &Reader, file: &Path, attestation: &Attestati
         if let Some((digest, reason)) = past.retraction.clone() {
             let size = other_size(attestation, &digest, file);
             warnings.push(Warning::VouchesAgain { file: file.into(), size, reason });
-        } else if caption.is_some_and(|caption| past.is_outdated(&caption)) {
+        } else if caption.as_ref().is_some_and(|caption| past.is_outdated(caption)) {
             let current = past.current().and_then(|it| it.caption.clone());
             warnings.push(Warning::OldCaption { file: file.into(), current });
+        } else {
+            warnings.extend(caption.and_then(|caption| past.doubt_about(&caption)).as_ref().map(unchecked));
         }
     }
     warnings.extend(reader.read(|log| Ok(log.not_enrolled(file, attestation)), |_| true).unwrap_or_default());

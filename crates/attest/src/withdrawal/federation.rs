@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use jurat_verify::internal::{PhotoStatement, statement::Nature};
+use jurat_verify::internal::{PhotoStatement, Provenance, Undecided, statement::Nature};
 
 use super::{
     choice::{Choice, Chooser},
@@ -58,7 +58,7 @@ impl Chooser<'_> {
 
     /// Adds the federation's plain statements that the key may withdraw, and names all others that stand.
     pub(super) fn all_by_digest(&self, digest: &Digest, mut choice: Choice) -> Result<Choice, Failure> {
-        let (family, ever) = self.families_of(digest);
+        let (family, ever) = self.families_of(digest, &mut choice.warnings);
         for size in &ever.sizes {
             let authorship = self.log.authorship(size, self.own);
             choice
@@ -100,14 +100,20 @@ impl Chooser<'_> {
     }
 
     /// Returns a file's photo, and the same with the files that only a superseded statement links to it.
-    fn families_of(&self, digest: &Digest) -> (Family, Family) {
+    fn families_of(&self, digest: &Digest, warnings: &mut Vec<Warning>) -> (Family, Family) {
+        let mut undecided = Vec::new();
         let mut links = Vec::new();
         let mut all = Vec::new();
-        let originals: BTreeSet<_> =
-            self.photos_about(digest).map(|(_, photo)| photo.original.digest).collect();
+        let originals: BTreeSet<_> = self
+            .photos_about(digest, &mut undecided)
+            .into_iter()
+            .map(|(_, photo)| photo.original.digest)
+            .collect();
         for original in originals {
-            let of_original =
-                self.photos_about(&original).filter(|(_, photo)| photo.original.digest == original);
+            let of_original = self
+                .photos_about(&original, &mut undecided)
+                .into_iter()
+                .filter(|(_, photo)| photo.original.digest == original);
             let statements: Vec<_> = of_original.map(|(found, _)| found).collect();
             let current =
                 statements.iter().filter(|it| !statements.iter().any(|later| self.supersedes(later, it)));
@@ -116,7 +122,16 @@ impl Chooser<'_> {
             }
             all.extend(statements.into_iter().map(|it| it.attestation));
         }
-        (Family::of(*digest, &links), Family::of(*digest, &all))
+
+        let ever = Family::of(*digest, &all);
+        let adds_size =
+            |it: &&Found| digests_in(&it.attestation).iter().any(|size| !ever.sizes.contains(size));
+        warnings.extend(undecided.iter().find(adds_size).map(|Found { index, .. }| {
+            Warning::MayHaveMore(format!(
+                "entry {index} links further sizes to it, unless a thief signed that entry"
+            ))
+        }));
+        (Family::of(*digest, &links), ever)
     }
 
     /// Returns true if a signer has withdrawn one statement in favour of another. The first may have named a wrong file.
@@ -129,11 +144,19 @@ impl Chooser<'_> {
             && reason(later) != reason(earlier)
     }
 
-    /// Returns the federation's photo statements about a file. A thief's would link any file to it.
-    fn photos_about(&self, digest: &Digest) -> impl Iterator<Item = (Found, PhotoStatement)> {
-        let statements = self.log.authorship(digest, self.own).all.into_iter();
-        let usable = statements.filter(|it| it.is_plain && !self.log.is_suspect(&it.found));
-        usable.filter_map(|it| photo_in(&it.found).map(|photo| (it.found, photo)))
+    /// Returns the federation's photo statements about a file. A thief's would link any file to it, so those that another
+    /// node may prove to be clean go into `undecided`.
+    fn photos_about(&self, digest: &Digest, undecided: &mut Vec<Found>) -> Vec<(Found, PhotoStatement)> {
+        let mut photos = Vec::new();
+        for statement in self.log.authorship(digest, self.own).all.into_iter().filter(|it| it.is_plain) {
+            let Some(photo) = photo_in(&statement.found) else { continue };
+            match self.log.provenance(&statement.found) {
+                Provenance::Clean | Provenance::Unknown => photos.push((statement.found, photo)),
+                Provenance::Void | Provenance::Undecided(Undecided::Undated) => {}
+                Provenance::Undecided(_) => undecided.push(statement.found),
+            }
+        }
+        photos
     }
 }
 

@@ -14,9 +14,11 @@ use clap::Args;
 use jurat_client::time::parse_rfc3339;
 use jurat_crypto::{Digest, Vkey};
 use jurat_log::SubjectProof;
-use jurat_server::ProvenSubject;
 use jurat_trust::FederationId;
-use jurat_verify::{Anchor, Extent, Found, Query};
+use jurat_verify::{
+    Anchor, Extent, Found, Query,
+    internal::{FetchedProof, ProofAt, View, fetch_proof},
+};
 
 pub(crate) use self::similar::advice as advice_on_copy;
 use crate::{
@@ -177,7 +179,7 @@ pub(crate) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
     let what = read_term(&arguments.what)?;
     let query = arguments.query(context, &what)?;
     let report = |found| print(&found, output);
-    let Extent { count, is_cut, has_gap, .. } = match node {
+    let Extent { count, is_cut, has_gap, is_proven, .. } = match node {
         Some(node) => query.at_node(log_source::node_source(context, node)?, report)?,
         None => query.in_log(log_source::source_in(context, place)?, report)?,
     };
@@ -201,13 +203,23 @@ pub(crate) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
         output.complain(&format!("{file} was looked up as a document; to find what its key attested, give the vkey that it contains"));
     }
     output.complain_of(advice_on_copy(Path::new(&arguments.what)));
-    Err(Failure::False(match what {
-        Term::Attestor(_) => "nothing found for this key".into(),
-        // The source may have left something out.
-        Term::File(_) => format!(
-            "nothing found, which proves nothing; add '--prove -o FILE' to get a proof from a node; {NOT_DISCOVERED}"
+    let has_range = arguments.since.is_some() || arguments.until.is_some();
+    Err(match what {
+        Term::Attestor(_) if is_proven => Failure::False("nothing found for this key".into()),
+        Term::Attestor(_) if has_range => Failure::False(
+            "nothing found in this period, which proves nothing; a search without --since and --until is proven complete"
+                .into(),
         ),
-    }))
+        Term::Attestor(_) => Failure::Unreachable(
+            "can't tell whether this key has signed anything: the search is not proven complete; try another node, or a \
+             newer copy of the log"
+                .into(),
+        ),
+        // The source may have left something out.
+        Term::File(_) => Failure::False(format!(
+            "nothing found, which proves nothing; add '--prove -o FILE' to get a proof from a node; {NOT_DISCOVERED}"
+        )),
+    })
 }
 
 /// Returns true if a file holds a vkey and nothing else.
@@ -228,23 +240,17 @@ fn prove(
     let is_earlier = |there: &[u8]| SubjectProof::parse(there).is_ok_and(|proof| *proof.subject() == digest);
     files::check_place(out, "a proof about this file", is_earlier)?;
 
-    // Only the checkpoint that a node serves to readers has the cosignatures of outside witnesses.
-    let is_witnessed = |anchor: &Anchor| anchor.witness_policy().is_some() && arguments.size.is_none();
-    let mut served = None;
-    if let Some(mut anchor) = arguments.anchor(context)?
-        && (context.invocation().names_anchor || is_witnessed(&anchor))
+    let mut anchor = arguments.anchor(context)?;
+    let mut at = arguments.size.map_or(ProofAt::Certified, ProofAt::Size);
+    if let Some(anchor) = &mut anchor
+        && at == ProofAt::Certified
+        && (context.invocation().names_anchor || anchor.witness_policy().is_some())
     {
-        signers::update(context, &mut anchor, node.as_ref())?;
-        served = Some(log_source::LogArguments::latest_of(node).within(context).open(Some(&anchor))?);
+        signers::update(context, anchor, node.as_ref())?;
+        at = ProofAt::Served;
     }
-    let size = served.as_ref().map(|log| log.size().value()).or(arguments.size);
-    let size = size.map_or_else(String::new, |size| format!("?size={size}"));
-    let mut proven: ProvenSubject =
-        log_source::node(context, node)?.get(&format!("/api/v1/subjects/{digest}/proof{size}"))?;
-    if let Some(log) = &served {
-        let proof = SubjectProof::parse(proven.proof.as_bytes()).map_err(Failure::unreachable)?;
-        proven.proof = proof.with_checkpoint(&log.note).to_string();
-    }
+    let view = View::of(log_source::node_source(context, node)?, anchor.as_ref())?;
+    let FetchedProof { proven, staleness } = fetch_proof(&view, &digest, at, SystemTime::now())?;
     files::write_whole(out, proven.proof.as_bytes())?;
     output.result(&proven, || {
         let time =
@@ -259,7 +265,15 @@ fn prove(
             names::shown(out)
         )
     });
-    Ok(())
+    match staleness {
+        Some(reason) if proven.first_index.is_none() => {
+            Err(Failure::Unreachable(format!("{reason}; check the clock, or try another node")))
+        }
+        staleness => {
+            output.complain_of(staleness);
+            Ok(())
+        }
+    }
 }
 
 fn read_term(what: &OsStr) -> Result<Term, Failure> {

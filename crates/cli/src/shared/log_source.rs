@@ -16,7 +16,7 @@ use jurat_log::{Checkpoint, MAX_NOTE_BYTES, MAX_RECEIPT_BYTES, Note, Receipt, Un
 pub(crate) use jurat_verify::internal::{Layout, OpenedLog, Tiles, proof_failure, prove_failure};
 use jurat_verify::{
     Anchor, Location, Source,
-    internal::{Lookup, Node, View},
+    internal::{Lookup, View},
 };
 
 use crate::{
@@ -238,10 +238,6 @@ pub(crate) fn tiles(context: &Context, log: &OsStr) -> Result<Tiles, Failure> {
 /// Like [`source`], but refuses a directory.
 pub(crate) fn node_source(context: &Context, url: &str) -> Result<Arc<dyn Source>, Failure> {
     Ok(Arc::new(context.location(url)?))
-}
-
-pub(crate) fn node(context: &Context, url: &str) -> Result<Node, Failure> {
-    node_source(context, url).map(Node::new)
 }
 
 pub(crate) fn warn_if_stale(lookup: &Lookup, output: Output) {

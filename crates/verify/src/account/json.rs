@@ -9,7 +9,7 @@ use crate::{DatedBy, Statement};
 /// All that became of a file.
 #[derive(Debug, Clone, Serialize)]
 pub struct AccountShown {
-    /// False if the log was not searched, so that it may have later words.
+    /// False if there may be later words: the log was not searched, or a manifest vouches for the file.
     corrections_asked: bool,
     /// Those who vouched for the file, in the order of their first statements.
     authors: Vec<AuthorShown>,

@@ -12,14 +12,14 @@ use jurat_crypto::Digest;
 
 use super::{AuthorId, Size};
 
-/// A trusted photo statement that no thief may have signed.
+/// A trusted photo statement that is not void.
 #[derive(Debug, Clone)]
 pub(crate) struct Link {
     pub(crate) index: u64,
     pub(crate) author: AuthorId,
     pub(crate) photo: PhotoStatement,
-    /// False if it was withdrawn.
-    pub(crate) stands: bool,
+    /// The strength with which it ties its own files together.
+    pub(crate) tie: Tie,
 }
 
 /// The strength of the tie between two sizes.
@@ -29,6 +29,8 @@ pub(crate) enum Tie {
     Firm,
     /// It depends on a withdrawn statement, which may have named a wrong file.
     Loose,
+    /// It depends on a statement that a thief may have signed, who could name any file.
+    Undecided,
 }
 
 /// The links of one file.
@@ -39,18 +41,12 @@ pub(crate) struct Links {
     all: Vec<Link>,
 }
 
-impl Link {
-    const fn tie(&self) -> Tie {
-        if self.stands { Tie::Firm } else { Tie::Loose }
-    }
-}
-
 impl Links {
     /// Adds a statement that names the file.
     pub(crate) fn add_near(&mut self, link: Link) {
         let authors = self.photos.entry(link.photo.original.digest).or_default();
-        let tie = authors.entry(link.author.clone()).or_insert(Tie::Loose);
-        *tie = link.tie().min(*tie);
+        let tie = authors.entry(link.author.clone()).or_insert(link.tie);
+        *tie = link.tie.min(*tie);
         self.all.push(link);
     }
 
@@ -75,7 +71,8 @@ impl Links {
 
     /// Returns an author's sizes, each as its newest firm link describes it, or else its newest loose one.
     pub(super) fn sizes_by(&self, author: &AuthorId) -> Vec<Size> {
-        let mut links: Vec<_> = self.tied().filter(|(_, link)| link.author == *author).collect();
+        let mut links: Vec<_> =
+            self.tied().filter(|(tie, link)| *tie != Tie::Undecided && link.author == *author).collect();
         links.sort_by_key(|(tie, link)| (*tie, Reverse(link.index)));
 
         let mut seen = BTreeSet::new();
@@ -93,7 +90,7 @@ impl Links {
     fn tied(&self) -> impl Iterator<Item = (Tie, &Link)> {
         self.all.iter().filter_map(|link| {
             let to_original = self.photos.get(&link.photo.original.digest)?.get(&link.author)?;
-            Some((link.tie().max(*to_original), link))
+            Some((link.tie.max(*to_original), link))
         })
     }
 }

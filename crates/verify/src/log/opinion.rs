@@ -1,6 +1,6 @@
 //! Verdicts from the next node, if the chosen one can't prove its answer.
 
-use std::{ops::ControlFlow, time::SystemTime};
+use std::{cmp::Ordering, ops::ControlFlow, time::SystemTime};
 
 use crate::{
     Log, Outcome, Verdict, Verifier,
@@ -23,6 +23,7 @@ impl Opinion {
     fn may_gain_from(&self, other: &Log, now: SystemTime) -> bool {
         let Ok(lookup) = &other.lookup else { return false };
         self.has_gaps
+            || self.verdict.undecided() > 0
             || (self.lacks_keys && lookup.keys().is_some_and(Keys::has_records))
             || (self.is_stale && other.staleness(now).is_none())
     }
@@ -42,18 +43,33 @@ impl Opinion {
         }
     }
 
-    /// Bad news with a gap is not final, since the missing entry may vouch for the file again.
-    fn is_final(&self) -> bool {
+    /// Returns true if the node has proven every list and record that it was asked for.
+    const fn is_whole(&self) -> bool {
         !(self.has_gaps || self.lacks_keys)
+    }
+
+    /// Hiding evidence can make a file neither trusted nor invalid. Other bad news is not final while anything is open,
+    /// since the missing entry or date may vouch for the file again.
+    fn is_final(&self) -> bool {
+        (self.is_whole() && self.verdict.undecided() == 0)
             || matches!(self.verdict.outcome(), Outcome::Trusted | Outcome::Invalid)
+    }
+
+    /// Returns true if this node has proven something that the other has left open.
+    fn is_fuller_than(&self, other: &Self) -> bool {
+        let decides_more = !other.is_whole() || self.verdict.undecided() < other.verdict.undecided();
+        self.is_final() || (other.has_gaps && !self.has_gaps) || (self.is_whole() && decides_more)
     }
 
     /// Bad news counts however old or incomplete its source is, unless a node that has seen as much knows better.
     fn overrules(&self, other: &Self) -> bool {
         let gravity = |opinion: &Self| (opinion.verdict.outcome() as u8).min(Outcome::Unchecked as u8);
-        let is_fuller = self.is_final() || (other.has_gaps && !self.has_gaps);
-        gravity(self) < gravity(other)
-            || (is_fuller && (self.size >= other.size || gravity(self) == gravity(other)))
+        let knows_better = |one: &Self, two: &Self| one.size >= two.size && one.is_fuller_than(two);
+        match gravity(self).cmp(&gravity(other)) {
+            Ordering::Less => knows_better(self, other) || !(other.is_whole() && knows_better(other, self)),
+            Ordering::Equal => self.is_fuller_than(other),
+            Ordering::Greater => knows_better(self, other),
+        }
     }
 }
 

@@ -9,11 +9,12 @@ use jurat_log::{
     internal::{Redaction, withdrawal_subject},
 };
 
-use super::{Keys, Need};
+use super::{Keys, Need, Partial};
 use crate::{
     Anchor, Failure, Statement,
     advice::Advice,
     dated_by::Date,
+    theft::Timeline,
     verdict::copies::CopyCache,
     withdrawal::{Claim, Status, Withdrawal},
 };
@@ -34,9 +35,9 @@ pub(crate) trait Answers {
     /// Returns whether the log extends a receipt's checkpoint, or the reason why that can't be told.
     fn has_in_history(&self, receipt: &Checkpoint) -> Result<bool, String>;
 
-    /// Returns the entries that may be about a subject, and the reason if some may be missing. If the list is too long
-    /// to read, the entries of `preferred` are fetched separately.
-    fn entries_about(&self, subject: &Digest, preferred: Option<&Vkey>) -> (Vec<u64>, Option<Failure>);
+    /// Returns the entries that may be about a subject. If the list is too long to read, the entries of `preferred` are
+    /// fetched separately.
+    fn entries_about(&self, subject: &Digest, preferred: Option<&Vkey>) -> Partial<Vec<u64>>;
 
     /// Returns false if this source was not made to answer about a subject. Only a pack has such a limit.
     fn covers(&self, _subject: &Digest) -> bool {
@@ -66,6 +67,18 @@ pub(crate) trait Answers {
 
     /// Returns the time by which a statement was logged, if the source has a receipt that proves one.
     fn logged_by(&self, statement: &Statement, anchor: &Anchor) -> Option<Date>;
+
+    /// The checkpoints so far that are proven to be in the log's history.
+    fn timeline(&self) -> &Timeline;
+
+    /// Gives a statement its earliest date, and adds the checkpoints to the timeline that may prove it to be later than a
+    /// time, such as that of a theft. Fails if the source has kept one back.
+    fn date_against(
+        &self,
+        statement: &mut Statement,
+        time: UnixMillis,
+        anchor: &Anchor,
+    ) -> Result<(), Failure>;
 
     /// Returns the time since which a council vouches for the solo log from which it grew, if the source proves one.
     fn council_since(&self, _: &Anchor) -> Option<UnixMillis> {
@@ -114,7 +127,8 @@ impl dyn Answers + '_ {
         let signer = attestation.attestor();
 
         // One withdrawal that counts settles the question, whatever else is missing.
-        let (indexes, mut doubt) = self.entries_about(&subject, Some(signer));
+        let mut doubt = None;
+        let indexes = self.entries_about(&subject, Some(signer)).noting_gap(&mut doubt);
         let mut ignored = 0;
         for index in self.reading(&indexes) {
             match self.judge_claim(index, &subject, signer.key()) {
@@ -135,7 +149,7 @@ impl dyn Answers + '_ {
                 .is_ok_and(|found| found.status == Status::Withdrawn)
         };
 
-        let indexes = BTreeSet::from_iter(self.entries_about(&subject, Some(signer)).0);
+        let indexes = BTreeSet::from_iter(self.entries_about(&subject, Some(signer)).at_least());
         let mut seen = BTreeSet::new();
         let mut claims = Vec::new();
         for index in indexes.into_iter().filter(counts) {
@@ -158,20 +172,6 @@ impl dyn Answers + '_ {
             all.filter_map(|attestation| Some((self.withdrawals(attestation).pop()?.index, attestation)));
         let (last, attestation) = each.max_by_key(|(index, _)| *index)?;
         Some(self.withdrawal_where(attestation, &|index| index == last))
-    }
-
-    /// Returns `None` if the key's standing is unknown. Dates a suspect statement as early as the source can prove.
-    pub(crate) fn may_be_by_thief(&self, statement: &mut Statement, anchor: &Anchor) -> Option<bool> {
-        let keys = self.keys()?;
-        let is_suspect = |statement: &Statement| {
-            let standing = keys.standing(statement.attestor().key(), statement.index, statement.logged_by)?;
-            Some(standing.signed_after_theft)
-        };
-        if !is_suspect(statement)? {
-            return Some(false);
-        }
-        statement.date(self.logged_by(statement, anchor));
-        is_suspect(statement)
     }
 
     /// Returns the effect of one entry on a statement.

@@ -37,6 +37,14 @@ pub(crate) struct Membership {
     pub(crate) term: Term,
 }
 
+/// Whether a statement was logged while its key was in use.
+pub(crate) enum InTerm {
+    Yes,
+    No,
+    /// The key ended before the log had records of standing, so only the time of that is known.
+    IfBefore(UnixMillis),
+}
+
 /// Returns a key's term, given the end of its federation: the first of its trailing records that are not active. Its admins
 /// can't be relied on to retire a key or report it stolen from then on, so the key counts as retired.
 pub(crate) fn ending_at(term: Term, end_of_federation: Option<u64>) -> Term {
@@ -159,20 +167,23 @@ impl Keys {
             || federation.is_some_and(|known| known.admitted || trusted.contains(&known.id))
     }
 
-    /// Returns true if a statement may have been logged after its key was rotated or revoked, or its federation had ended.
-    pub(crate) fn is_after_term(&self, statement: &Statement) -> bool {
+    /// Tells whether a statement was logged before its key was rotated or revoked, and before its federation had ended.
+    pub(crate) fn in_term(&self, statement: &Statement) -> InTerm {
         let key = statement.attestor().key();
         let term = self.membership(&key.into()).map(|known| known.term).unwrap_or_default();
         if term.retired.is_some_and(|retired| retired <= statement.index) {
-            return true;
+            return InTerm::No;
         }
         if let Some(ended @ 1..) = term.ended {
-            return ended < statement.index;
+            return if ended < statement.index { InTerm::No } else { InTerm::Yes };
         }
-        self.key(key).is_some_and(|AsOf { answer, .. }| {
-            let [ended, until] = [answer.revoked_at, answer.grace_until].map(|time| parse_rfc3339(&time?));
-            ended < until && statement.logged_by.is_none_or(|time| ended <= Some(time.0))
-        })
+        let Some(AsOf { answer, .. }) = self.key(key) else { return InTerm::Yes };
+        // Without a period of grace, the log accepted no entry after the key's end.
+        match [answer.revoked_at, answer.grace_until].map(|time| parse_rfc3339(&time?)) {
+            [Some(ended), Some(until)] if ended < until => InTerm::IfBefore(UnixMillis(ended)),
+            [None, Some(_)] => InTerm::No,
+            _ => InTerm::Yes,
+        }
     }
 
     /// Returns the signer's federation if the other key is one of its admins. A retired admin counts: the log

@@ -24,7 +24,7 @@ use crate::Failure;
 
 /// Maximum number of rotations that are followed to name a key's successor. No outcome depends on it.
 const MAX_ROTATIONS: usize = 16;
-/// Number of failed requests after which a node is asked for no more records. Strangers can bring thousands of keys.
+/// Number of failed requests and false proofs after which a node is asked for no more records. Strangers can bring thousands of keys.
 const MAX_FAILURES: u32 = 16;
 
 /// Returns the unchecked proof about a subject.
@@ -153,10 +153,14 @@ impl Records {
         if self.failures.get() >= MAX_FAILURES {
             return None;
         }
+        let last = self.prove(topic);
+        self.failures.update(|count| count + u32::from(last.is_none()));
+        last
+    }
+
+    fn prove(&self, topic: &Topic) -> Option<Last> {
         let subject = standing_subject(topic);
-        let answer = (self.source)(&subject);
-        let SubjectAnswer { proven, last, registry, before } =
-            answer.inspect_err(|_| self.failures.update(|count| count + 1)).ok()?;
+        let SubjectAnswer { proven, last, registry, before } = (self.source)(&subject).ok()?;
 
         let Some(entries) = entries_in(&proven, &subject, &self.checkpoint).ok()? else {
             return Some(Last::Absent {

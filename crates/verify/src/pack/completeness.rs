@@ -6,6 +6,7 @@ use std::{
     sync::Arc,
 };
 
+use jurat_api::internal::PhotoStatement;
 use jurat_crypto::Digest;
 use jurat_log::{
     Attestation, Checkpoint, Endorsement, EndorsementError, Failed, Note, Receipt, Subject, SubjectProof,
@@ -28,6 +29,7 @@ use crate::{
     lookup::Keys,
     report::as_of,
     statement::Nature,
+    theft::Timeline,
 };
 
 /// Checks the receipts and proofs of a pack. The records of keys are checked when a verdict needs them, as a node's are.
@@ -91,10 +93,17 @@ fn crowded(contents: &Contents, recording: &Recording) -> BTreeMap<Digest, Vec<u
         shared.remove(&withdrawal_subject(&entry.holds.attestation));
     }
 
-    let is_grave =
-        |index: &u64| recording.entries.get(index).is_none_or(|entry| entry.holds.claim == Nature::Finding);
-    let grave =
-        |digest: &Digest| recording.list(digest).iter().map(|index| index.value()).filter(is_grave).collect();
+    let grave = |digest: &Digest| {
+        let adds_sizes = |photo: PhotoStatement| {
+            photo.original.digest == *digest && photo.files().any(|file| file.digest != *digest)
+        };
+        let is_grave = |Recorded { holds, .. }: &Recorded| {
+            holds.claim == Nature::Finding
+                || PhotoStatement::parse(holds.attestation.payload()).is_some_and(adds_sizes)
+        };
+        let indexes = recording.list(digest).iter().map(|index| index.value());
+        indexes.filter(|index| recording.entries.get(index).is_none_or(is_grave)).collect()
+    };
     shared.into_iter().map(|digest| (digest, grave(&digest))).collect()
 }
 
@@ -120,6 +129,7 @@ impl Recording {
         for subject in subjects {
             self.lists.entry(Tombstone::key_of(&subject)).or_default().push(verified.index);
         }
+        self.timeline.add(&verified.endorsement);
         let logged_by = Date::of(&verified.endorsement, &rule.policy);
         let claim = Nature::of(statement.predicate_type(), statement.predicate());
         let holds = Holds { verified, rule, attestation, claim, files: Arc::default() };
@@ -202,6 +212,7 @@ fn begin(contents: &Contents, anchor: &Anchor) -> Result<Recording, Failure> {
         checkpoint,
         time,
         entries: BTreeMap::new(),
+        timeline: Timeline::default(),
         redacted: BTreeMap::new(),
         lists: BTreeMap::new(),
         proven: BTreeSet::new(),

@@ -161,12 +161,17 @@ impl Packer {
             lookup.lag().map_or(Ok(()), Err)?;
             let contents =
                 Contents { history: history.to_json().into(), ..ask(lookup, &anchor, &selection, report)? };
-            Pack::new(ROOT.as_ref(), contents, verifier.clone())
-                .map_err(|failure| failure.about(&"the node's evidence does not hold"))
+            let pack = Pack::new(ROOT.as_ref(), contents, verifier.clone())
+                .map_err(|failure| failure.about(&"the node's evidence does not hold"))?;
+            let verdicts = pack.verdicts();
+            Ok((pack, verdicts))
         };
-        let pack = view.read(pack_at, |pack| pack.scope().is_complete())?;
+        // Another node may have the earlier receipt that decides a stolen key's statement.
+        let is_complete = |(pack, verdicts): &(Pack, Vec<Verdict>)| {
+            pack.scope().is_complete() && verdicts.iter().all(|verdict| verdict.undecided() == 0)
+        };
+        let (pack, verdicts) = view.read(pack_at, is_complete)?;
 
-        let verdicts = pack.verdicts();
         refuse_invalid(&verdicts, &selection)?;
         Ok(Draft { pack, verdicts, sources: selection.sources, store: self.store.clone() })
     }

@@ -12,7 +12,8 @@ use crate::{
     Anchor, Failure, PackScope, Statement,
     assessment::Holds,
     dated_by::Date,
-    lookup::{Answers, Keys},
+    lookup::{Answers, Keys, Partial},
+    theft::Timeline,
     tiles::redactions::withheld_warning,
 };
 
@@ -23,13 +24,16 @@ pub(super) struct Recording {
     pub(super) time: Option<UnixMillis>,
     pub(super) keys: Option<Keys>,
     pub(super) entries: BTreeMap<u64, Recorded>,
+    /// The checkpoints of all receipts.
+    pub(super) timeline: Timeline,
     pub(super) redacted: BTreeMap<u64, Redaction>,
     /// The indexes of both, ascending, by key in the subject map.
     pub(super) lists: BTreeMap<Digest, Vec<LeafIndex>>,
     /// The subjects whose lists are proven to be complete.
     pub(super) proven: BTreeSet<Digest>,
-    /// The findings and stand-ins about each content that many files and statements share. Each of those files has its
-    /// own statements at hand. Those of the other copies can't speak against it, and would take quadratic time.
+    /// The findings and stand-ins about each content that many files and statements share, and the statements that give
+    /// it further sizes. Each of those files has its own statements at hand. The rest can't speak against it, and would
+    /// take quadratic time.
     pub(super) crowded: BTreeMap<Digest, Vec<u64>>,
 }
 
@@ -78,16 +82,13 @@ impl Answers for Recording {
         Ok(self.reaches(receipt))
     }
 
-    fn entries_about(&self, subject: &Digest, _preferred: Option<&Vkey>) -> (Vec<u64>, Option<Failure>) {
+    fn entries_about(&self, subject: &Digest, _preferred: Option<&Vkey>) -> Partial<Vec<u64>> {
         let indexes = match self.crowded.get(subject) {
             Some(grave) => grave.clone(),
             None => self.list(subject).iter().map(|index| index.value()).collect(),
         };
-        if self.proven.contains(subject) {
-            (indexes, None)
-        } else {
-            (indexes, Some(Failure::Unreachable(format!("the pack has no proof about {subject}"))))
-        }
+        let gap = || Failure::Unreachable(format!("the pack has no proof about {subject}"));
+        Partial::new(indexes, (!self.covers(subject)).then(gap))
     }
 
     fn covers(&self, subject: &Digest) -> bool {
@@ -113,5 +114,19 @@ impl Answers for Recording {
 
     fn logged_by(&self, statement: &Statement, _anchor: &Anchor) -> Option<Date> {
         self.entries.get(&statement.index)?.logged_by.clone()
+    }
+
+    fn timeline(&self) -> &Timeline {
+        &self.timeline
+    }
+
+    fn date_against(
+        &self,
+        statement: &mut Statement,
+        _theft: UnixMillis,
+        anchor: &Anchor,
+    ) -> Result<(), Failure> {
+        statement.date(self.logged_by(statement, anchor));
+        Ok(())
     }
 }

@@ -90,7 +90,7 @@ impl SignedPhoto {
         let (outcome, detail) = match own.map(|(_, fate)| fate) {
             Some(Fate::Stands) if verdict.outcome() == Outcome::Disputed => (Outcome::Disputed, None),
             Some(Fate::Withdrawn) => (Outcome::Withdrawn, None),
-            Some(Fate::Stolen) => (Outcome::Unchecked, Some("a thief may have signed it")),
+            Some(Fate::Void | Fate::Undecided) => (Outcome::Unchecked, Some("a thief may have signed it")),
             Some(Fate::DoubtfullyWithdrawn) => {
                 (Outcome::Unchecked, Some("it was withdrawn, but perhaps by a thief or a retired key"))
             }
@@ -106,7 +106,7 @@ impl SignedPhoto {
         let key = statement.attestor().key();
 
         // A possible thief's statement borrows no standing from a colleague's.
-        let is_suspect = verdict.theirs().iter().any(|(it, fate)| it.index == index && *fate == Fate::Stolen);
+        let is_suspect = verdict.theirs().iter().any(|(it, fate)| it.index == index && fate.is_suspect());
         let by_key = verdict.theirs().iter().filter(|(it, _)| it.attestor().key() == key);
         let is_suspect = is_suspect && by_key.clone().all(|(_, fate)| *fate != Fate::Stands);
         let author = by_key.filter(|_| !is_suspect).find_map(|(it, _)| verdict.account()?.author_of(it));
@@ -123,7 +123,7 @@ impl SignedPhoto {
 
         let (outcome, detail) = match (verdict.outcome(), verdict.statement()) {
             (Outcome::Disputed, Some(finding)) => (Outcome::Disputed, Some(finding.to_string())),
-            _ if !stands && has(Fate::Stolen) => (Outcome::Stolen, None),
+            _ if !stands && (has(Fate::Void) || has(Fate::Undecided)) => (Outcome::Stolen, None),
             _ if !stands && has(Fate::Withdrawn) => {
                 let last = lookup.last_withdrawal(own.iter().map(|(it, _)| &it.attestation));
                 (Outcome::Withdrawn, last.map(|withdrawal| withdrawal.describe()))

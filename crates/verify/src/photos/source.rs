@@ -170,7 +170,7 @@ fn searched(verifier: &Verifier, lookup: &Lookup, key: &VerifyingKey, index: u64
 fn with_admitted(verifier: &Verifier, lookup: &Lookup, photo: &PhotoStatement) -> Verifier {
     // The verdict asks again, and reports any gap.
     let indexes: BTreeSet<u64> =
-        photo.files().flat_map(|file| lookup.entries_about(&file.digest, None).0).collect();
+        photo.files().flat_map(|file| lookup.entries_about(&file.digest, None).at_least()).collect();
     let mut wider = verifier.clone();
     for index in indexes {
         if let Ok(attestation) = lookup.attestation(index)

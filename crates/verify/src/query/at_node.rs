@@ -32,33 +32,44 @@ struct Uses {
     redacted: BTreeMap<u64, Redaction>,
 }
 
-/// Reports the results of the first node that proves them, or else of the one that shows the most.
-pub(super) fn search(query: &Query, view: &View, report: &mut dyn FnMut(Found)) -> Result<Extent, Failure> {
-    if view.count() == 1 {
-        return Ok(search_at(query, view, view.first(), report)?.0);
-    }
-    let mut fullest: Option<(Vec<Found>, Extent)> = None;
-    let collect = |node: &Candidate| {
-        let mut results = Vec::new();
-        let (extent, is_proven) = search_at(query, view, node, &mut |found| results.push(found))?;
-        if is_proven || fullest.as_ref().is_none_or(|(_, best)| extent.count > best.count) {
-            fullest = Some((results, extent));
-        }
-        Ok::<_, Failure>(is_proven)
-    };
-    view.read(collect, |is_proven| *is_proven)?;
-    let (results, extent) = fullest.ok_or_else(|| Failure::unreachable("no node has answered"))?;
-    results.into_iter().for_each(report);
-    Ok(extent)
+/// The worth of one node's results.
+#[derive(Clone, Copy)]
+struct Answer {
+    extent: Extent,
+    /// Number of results that the log confirms.
+    confirmed: usize,
+    /// True if the node has proven all that another could.
+    is_final: bool,
 }
 
-/// Reports the results of one node. Also returns whether it has proven all that another node could.
+/// Reports the results of the first node that proves them, or else of the one for which the log confirms the most.
+pub(super) fn search(query: &Query, view: &View, report: &mut dyn FnMut(Found)) -> Result<Extent, Failure> {
+    if view.count() == 1 {
+        return Ok(search_at(query, view, view.first(), report)?.extent);
+    }
+    let mut fullest: Option<(Vec<Found>, Answer)> = None;
+    let worth = |answer: &Answer| (answer.is_final, answer.confirmed, answer.extent.is_proven);
+    let collect = |node: &Candidate| {
+        let mut results = Vec::new();
+        let answer = search_at(query, view, node, &mut |found| results.push(found))?;
+        if fullest.as_ref().is_none_or(|(_, best)| worth(&answer) > worth(best)) {
+            fullest = Some((results, answer));
+        }
+        Ok::<_, Failure>(answer.is_final)
+    };
+    view.read(collect, |is_final| *is_final)?;
+    let (results, answer) = fullest.ok_or_else(|| Failure::unreachable("no node has answered"))?;
+    results.into_iter().for_each(report);
+    Ok(answer.extent)
+}
+
+/// Reports the results of one node.
 fn search_at(
     query: &Query,
     view: &View,
     candidate: &Candidate,
     report: &mut dyn FnMut(Found),
-) -> Result<(Extent, bool), Failure> {
+) -> Result<Answer, Failure> {
     let (what, node) = (&query.what, Node::new(candidate.source.clone()));
     // The search goes on if the log can't be opened, so a node that is down or asks for a long wait must fail here.
     node.search(&what.query(), 1)?;
@@ -68,9 +79,7 @@ fn search_at(
         Err(failure) if failure.may_pass() && anchor.is_none() => Err(failure.to_string()),
         lookup => Ok(lookup?),
     };
-    if let Ok(lookup) = &lookup {
-        warn_if_stale(lookup, report);
-    }
+    let is_fresh = lookup.as_ref().is_ok_and(|lookup| warn_if_stale(lookup, report));
 
     let mut uses = Uses { queries: [what.query()].into(), ..Uses::default() };
     let gap = match (what, &mut lookup) {
@@ -90,33 +99,49 @@ fn search_at(
             found.entry(*index).or_insert_with(|| Hit::Redacted(redaction.into()));
         }
     }
-    let mut is_proven = gap.is_none();
-    if let Some(gap) = gap {
-        report(incomplete(&format!("entries that this key signed under other names may be missing: {gap}")));
+    if let Some(gap) = &gap {
+        report(incomplete(&format!("entries that this key signed may be missing: {gap}")));
     }
 
+    let is_cut = found.len() > query.limit;
+    let is_whole = match (what, &lookup) {
+        (_, Err(_)) => false,
+        // The scan has found the key's entries, but only the node knows their times.
+        (What::Attestor(_), Ok(_)) => {
+            gap.is_none() && uses.indexes.iter().all(|index| found.contains_key(index))
+        }
+        // An empty list claims nothing, so its proof only decides whether another node is asked.
+        (What::File(_), Ok(_)) if is_cut || query.has_range() || (found.is_empty() && view.count() == 1) => {
+            false
+        }
+        (What::File(digest), Ok(lookup)) => {
+            let is_whole = is_proven_whole(&found, digest, &node, lookup);
+            if !is_whole {
+                report(incomplete(&format!("{NOT_PROVEN}; {}", Advice::OtherSource)));
+            }
+            is_whole
+        }
+    };
     let has_gap = uses.redacted.values().any(|redaction| redaction.decision().is_none());
-    let extent = Extent { count: found.len().min(query.limit), is_cut: found.len() > query.limit, has_gap };
-    // An empty list claims nothing, so its proof only decides whether another node is asked.
-    let needs_proof = !found.is_empty() || view.count() > 1;
-    let looks_whole = needs_proof && !extent.is_cut && !query.has_range();
-    if looks_whole
-        && let (What::File(digest), Ok(lookup)) = (what, &lookup)
-        && !is_proven_whole(&found, digest, &node, lookup)
-    {
-        is_proven = false;
-        report(incomplete(&format!("{NOT_PROVEN}; {}", Advice::OtherSource)));
-    }
+    let is_proven = is_whole && is_fresh && !has_gap;
+    let extent = Extent { count: found.len().min(query.limit), is_cut, has_gap, is_proven };
 
+    let mut confirmed = 0;
     for found in found.into_values().take(query.limit) {
-        report(match (found, &lookup) {
+        let result = match (found, &lookup) {
             (Hit::Served(found), Ok(lookup)) => confirm(found, what, lookup)?.into(),
             (Hit::Served(found), Err(reason)) => Listing::unconfirmed(found, reason)?.into(),
             (Hit::Redacted(entry), lookup) => unserved(&entry, what, lookup.as_ref().ok())?,
+        };
+        confirmed += usize::from(match &result {
+            Found::Statement(listing) => listing.is_confirmed(),
+            Found::Missing(missing) => missing.is_erased(),
+            Found::Operation(_) | Found::Warning(_) => false,
         });
+        report(result);
     }
-    is_proven &= lookup.is_ok_and(|lookup| lookup.gaps() == 0 && lookup.lag().is_none());
-    Ok((extent, is_proven))
+    let is_final = is_proven && confirmed == extent.count && lookup.is_ok_and(|lookup| lookup.gaps() == 0);
+    Ok(Answer { extent, confirmed, is_final })
 }
 
 fn incomplete(words: &str) -> Found {

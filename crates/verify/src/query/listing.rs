@@ -83,6 +83,10 @@ impl Listing {
         }
     }
 
+    pub(super) const fn is_confirmed(&self) -> bool {
+        !self.unconfirmed
+    }
+
     /// Describes an entry by itself.
     pub(crate) fn of_entry(index: u64, attestation: &Attestation) -> Self {
         let statement = validate_attestation(attestation).ok();

@@ -27,15 +27,20 @@ pub struct Statement {
     pub(crate) attestation: Attestation,
     pub(crate) nature: Nature,
     pub(crate) is_renamed: bool,
-    /// True if it endorses a private manifest.
-    pub(crate) is_private: bool,
-    /// True if it endorses the manifest of a folder.
-    pub(crate) is_of_folder: bool,
+    /// The manifest that it endorses, if it does.
+    pub(crate) manifest: Option<Endorsed>,
     pub(crate) logged_by: Option<UnixMillis>,
     dated_by: DatedBy,
     name: Option<String>,
     predicate_type: String,
     predicate: Option<String>,
+}
+
+/// The kind of manifest that a statement endorses.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Endorsed {
+    is_private: bool,
+    is_of_folder: bool,
 }
 
 impl Statement {
@@ -103,6 +108,14 @@ impl Statement {
         &self.attestation
     }
 
+    pub(crate) fn is_private(&self) -> bool {
+        self.manifest.is_some_and(|manifest| manifest.is_private)
+    }
+
+    pub(crate) fn is_of_folder(&self) -> bool {
+        self.manifest.is_some_and(|manifest| manifest.is_of_folder)
+    }
+
     pub(crate) fn of_entry(index: u64, attestation: Attestation) -> Self {
         let content = validate_attestation(&attestation).ok();
         let content = content.as_ref();
@@ -113,8 +126,7 @@ impl Statement {
             attestation,
             nature: Nature::of(predicate_type, predicate),
             is_renamed: false,
-            is_private: false,
-            is_of_folder: false,
+            manifest: None,
             logged_by: None,
             dated_by: DatedBy::default(),
             name: content
@@ -156,8 +168,10 @@ impl Statement {
             attestation: holds.attestation.clone(),
             nature: holds.claim,
             is_renamed: report.renamed,
-            is_private: report.manifest.as_ref().is_some_and(|manifest| manifest.private),
-            is_of_folder: report.manifest.as_ref().is_some_and(|manifest| manifest.folder),
+            manifest: report
+                .manifest
+                .as_ref()
+                .map(|it| Endorsed { is_private: it.private, is_of_folder: it.folder }),
             logged_by: holds.logged_by(),
             dated_by: dated_by(&holds.verified.endorsement, &holds.rule.policy),
             name: name.clone(),
@@ -184,6 +198,11 @@ impl Statement {
 
     pub(crate) fn proven_date(&self) -> Option<Date> {
         Some(Date { time: self.logged_by?, by: self.dated_by.clone() })
+    }
+
+    /// Returns true if it is proven to be older than a time. If not, it may still be older.
+    pub(crate) fn is_before(&self, time: UnixMillis) -> bool {
+        self.logged_by.is_some_and(|logged_by| logged_by < time)
     }
 
     /// Keeps the earlier of two proven dates.

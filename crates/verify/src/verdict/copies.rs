@@ -203,9 +203,9 @@ impl Group {
             let statements: Vec<_> = answers.reading(some).filter_map(read).collect();
             answers.prefetch(statements.iter().flat_map(needs_of_fate).collect());
             for statement in statements {
-                let (withdrawals, gap) =
-                    answers.entries_about(&withdrawal_subject(&statement.attestation), None);
-                if withdrawals.is_empty() && gap.is_none() && statement.attestation.verify_signature().is_ok()
+                let withdrawals = answers.entries_about(&withdrawal_subject(&statement.attestation), None);
+                if withdrawals.whole().is_ok_and(|all| all.is_empty())
+                    && statement.attestation.verify_signature().is_ok()
                 {
                     standing
                         .insert(statement.index, answers.logged_by(&statement, anchor).map(|date| date.time));

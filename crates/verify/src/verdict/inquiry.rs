@@ -3,7 +3,10 @@
 mod entries;
 mod subjects;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    cell::RefCell,
+    collections::{BTreeMap, BTreeSet},
+};
 
 use jurat_api::internal::PhotoStatement;
 use jurat_crypto::Digest;
@@ -13,13 +16,17 @@ use jurat_trust::KeyBytes;
 use super::{Asked, Case, lines::FORKED};
 use crate::{
     Doubt, Question, Statement,
-    account::{AuthorId, links::Link},
+    account::{
+        AuthorId,
+        links::{Link, Tie},
+    },
     advice::Advice,
     assessment::Assessment,
-    lookup::{Answers, Keys},
+    lookup::{Answers, InTerm, Keys},
     manifest,
     outcome::{Facts, Fate},
     statement::Nature,
+    theft::Provenance,
     tiles::redactions::withheld_warning,
     withdrawal::{Status, Withdrawal},
 };
@@ -34,17 +41,19 @@ struct Inquiry<'a> {
     strangers: BTreeSet<Digest>,
     /// Number of further statements by strangers about copies of the file.
     strangers_unread: usize,
-    /// The candidates that are findings about a loosely tied size.
-    loose: BTreeSet<Digest>,
+    /// The candidates that are findings about a size that is not firmly tied to the file.
+    loose: BTreeMap<Digest, Tie>,
+    /// See [`Facts::unsettled`].
+    unsettled: RefCell<BTreeSet<u64>>,
     /// The photo statements that were found under an original, by the subject of their withdrawal.
     far_links: BTreeSet<Digest>,
     /// The signers of the receipts at hand.
     signers: BTreeSet<KeyBytes>,
     /// The entries that were considered.
     read: BTreeSet<u64>,
-    /// True if the log was searched for statements about the file, or about the files of the folder.
-    is_searched: bool,
-    /// True if a private manifest has prevented that search.
+    /// True if a pack has no proof about one of the photo's sizes.
+    lacks_size: bool,
+    /// True if a private manifest has prevented the search for statements about the file.
     is_silenced: bool,
 }
 
@@ -69,11 +78,12 @@ pub(super) fn gather(case: &Case, answered: &[Assessment], asked: Option<Asked<'
         candidates: BTreeMap::new(),
         strangers: BTreeSet::new(),
         strangers_unread: 0,
-        loose: BTreeSet::new(),
+        loose: BTreeMap::new(),
+        unsettled: RefCell::default(),
         far_links: BTreeSet::new(),
         signers: BTreeSet::new(),
         read: BTreeSet::new(),
-        is_searched: false,
+        lacks_size: false,
         is_silenced: false,
     };
 
@@ -120,6 +130,9 @@ impl Inquiry<'_> {
         match self.answers.map(|answers| answers.has_in_history(&holds.verified.endorsement.checkpoint)) {
             None | Some(Ok(true)) => {
                 self.read.insert(statement.index);
+                if let Some(answers) = self.answers {
+                    answers.timeline().add(&holds.verified.endorsement);
+                }
             }
             Some(Ok(false)) => self.facts.fault = Some(FORKED.into()),
             Some(Err(reason)) => self.doubt(Doubt::Incomplete, reason),
@@ -198,7 +211,7 @@ impl Inquiry<'_> {
         }
     }
 
-    /// Returns `None` for the statement of a stranger or a possible thief. Fills in its withdrawal.
+    /// Returns `None` for the statement of a stranger, and for a void one. Fills in its withdrawal.
     fn link(
         &self,
         statement: &mut Statement,
@@ -206,15 +219,24 @@ impl Inquiry<'_> {
         withdrawal: &mut Option<Withdrawal>,
     ) -> Option<Link> {
         let key = *statement.attestor().key();
-        let is_trusted = self.case.verifier.trusts(&(&key).into(), statement.index, self.keys);
-        if !is_trusted || self.may_be_by_thief(statement) == Some(true) {
+        if !self.case.verifier.trusts(&(&key).into(), statement.index, self.keys) {
             return None;
         }
-        if withdrawal.is_none() {
-            *withdrawal = self.answers.map(|answers| answers.withdrawal(&statement.attestation));
-        }
-        let stands = withdrawal.as_ref().is_none_or(|withdrawal| withdrawal.status != Status::Withdrawn);
-        Some(Link { index: statement.index, author: AuthorId::of(&key, self.keys), photo, stands })
+        let tie = match self.provenance(statement) {
+            Provenance::Void => return None,
+            Provenance::Undecided(_) => Tie::Undecided,
+            Provenance::Clean | Provenance::Unknown => {
+                if withdrawal.is_none() {
+                    *withdrawal = self.answers.map(|answers| answers.withdrawal(&statement.attestation));
+                }
+                match withdrawal.as_ref().map(|withdrawal| withdrawal.status) {
+                    Some(Status::Withdrawn) => Tie::Loose,
+                    // Only a proven withdrawal loosens a link, so that hiding it sheds no finding.
+                    Some(Status::NotWithdrawn | Status::Unknown) | None => Tie::Firm,
+                }
+            }
+        };
+        Some(Link { index: statement.index, author: AuthorId::of(&key, self.keys), photo, tie })
     }
 
     fn add_logged(&mut self, statement: Statement, subject: &Digest, about: About<'_>) {
@@ -263,18 +285,19 @@ impl Inquiry<'_> {
                 }
             } else {
                 let fate = self.fate(&mut statement, withdrawal);
-                if !self.loose.contains(&id) {
-                    self.facts.theirs.push((statement, fate));
-                } else if fate != Fate::Withdrawn {
-                    self.facts.loose_findings.push(statement);
+                match self.loose.get(&id) {
+                    None => self.facts.theirs.push((statement, fate)),
+                    Some(_) if fate == Fate::Withdrawn => {}
+                    Some(tie) => self.facts.loose_findings.push((statement, *tie)),
                 }
             }
         }
-        self.facts.loose_findings.sort_by_key(Statement::index);
+        self.facts.unsettled = self.unsettled.take();
+        self.facts.loose_findings.sort_by_key(|(finding, _)| finding.index);
         self.facts.theirs.sort_by_key(|(statement, _)| statement.index);
 
         // Anyone can leave a private manifest beside a file, and only its own signer vouches without a search.
-        let private_stands = self.facts.with(Fate::Stands).any(|statement| statement.is_private);
+        let private_stands = self.facts.with(Fate::Stands).any(Statement::is_private);
         if self.is_silenced && self.facts.has_pins && !private_stands {
             self.doubt(Doubt::Incomplete, format!("a private file is not looked up; {}", Advice::Replay));
         }
@@ -286,9 +309,9 @@ impl Inquiry<'_> {
         }
 
         // Without a genuine receipt or a digest to send, there was nothing to ask.
-        let has_asked = self.is_searched || !self.signers.is_empty();
+        let has_asked = self.facts.is_searched || !self.signers.is_empty();
         let questions = [
-            (Question::Findings, self.is_searched),
+            (Question::Findings, self.facts.is_searched && !self.lacks_size),
             (Question::Withdrawals, has_asked && self.answers.is_some()),
             (Question::Keys, has_asked && self.keys.is_some()),
         ];
@@ -310,7 +333,11 @@ impl Inquiry<'_> {
             Some((Status::Unknown, withdrawal)) => self.doubt(Doubt::Incomplete, withdrawal.describe()),
             Some((Status::NotWithdrawn, _)) | None => {}
         }
-        if self.may_be_by_thief(statement) == Some(true) { Fate::Stolen } else { Fate::Stands }
+        match self.provenance(statement) {
+            Provenance::Clean | Provenance::Unknown => Fate::Stands,
+            Provenance::Void => Fate::Void,
+            Provenance::Undecided(_) => Fate::Undecided,
+        }
     }
 
     /// Dates a statement that has no receipt at hand.
@@ -320,8 +347,32 @@ impl Inquiry<'_> {
         }
     }
 
-    fn may_be_by_thief(&self, statement: &mut Statement) -> Option<bool> {
-        self.answers?.may_be_by_thief(statement, &self.case.verifier.anchor)
+    /// Judges a statement by the theft of its key, and notes it if another source may know more.
+    fn provenance(&self, statement: &mut Statement) -> Provenance {
+        let Some(answers) = self.answers else { return Provenance::Unknown };
+        let provenance = answers.provenance(statement, Some(&self.case.verifier.anchor));
+        if provenance.may_be_settled() {
+            self.unsettled.borrow_mut().insert(statement.index);
+        }
+        provenance
+    }
+
+    /// Returns true if a statement is proven to be from the time when its key was in use.
+    fn is_in_term(&self, statement: &mut Statement, answers: &dyn Answers, keys: &Keys) -> bool {
+        let end = match keys.in_term(statement) {
+            InTerm::Yes => return true,
+            InTerm::No => return false,
+            InTerm::IfBefore(end) => end,
+        };
+        if statement.is_before(end) {
+            return true;
+        }
+        let search = answers.date_against(statement, end, &self.case.verifier.anchor);
+        let is_decided = statement.is_before(end) || answers.timeline().proves_later(statement.index, end);
+        if search.is_err() || !is_decided {
+            self.unsettled.borrow_mut().insert(statement.index);
+        }
+        statement.is_before(end)
     }
 
     /// Returns true if a finding has a withdrawal that no thief or leaver can have made. A pack without records of keys
@@ -337,8 +388,8 @@ impl Inquiry<'_> {
             // A thief can enrol the key in a federation of their own, and withdraw as its admin.
             let has_authority = withdrawal.attestor().key() == finding.attestor().key() || was_enrolled;
             has_authority
-                && self.may_be_by_thief(&mut withdrawal) == Some(false)
-                && !keys.is_after_term(&withdrawal)
+                && self.provenance(&mut withdrawal) == Provenance::Clean
+                && self.is_in_term(&mut withdrawal, answers, keys)
         };
         answers
             .find_withdrawal(&finding.attestation, &is_clean)

@@ -1,4 +1,4 @@
-//! A council of one with its log in memory, for tests. Each entry takes ten seconds.
+//! A council of one with its log in memory, for tests. Each entry takes 100 seconds.
 
 use std::{collections::BTreeMap, convert::Infallible, sync::Arc};
 
@@ -12,7 +12,7 @@ use jurat_crypto::{Digest, KeyUse, Seed, SigningKey};
 use jurat_log::{
     Attestation, BatchStamp, Checkpoint, Cosignature, Entry, InclusionProof, LeafIndex, Note,
     OpaqueOperation, Origin, Receipt, SearchTerm, SubjectEntries, SubjectMap, SubjectNode, SubjectNodes,
-    SubjectNodesMut, Tree, UnixMillis, UnixSeconds,
+    SubjectNodesMut, Tree, TreeSize, UnixMillis, UnixSeconds,
     internal::{Cause, Redaction, StandingEntry, Tombstone},
     leaf_hash,
 };
@@ -31,6 +31,8 @@ pub(super) struct MemoryLog {
     pub(super) subjects: BTreeMap<Digest, Vec<LeafIndex>>,
     tree: Tree,
     pub(super) entries: Vec<Vec<u8>>,
+    /// The checkpoint of each batch, with its size.
+    notes: Vec<(u64, Note)>,
     files: Files,
 }
 
@@ -69,7 +71,7 @@ pub(super) fn seed() -> Seed {
 
 /// The time of the batch that begins at an index, in milliseconds.
 pub(super) const fn time_of(index: usize) -> u64 {
-    1_800_000_000_000 + 10_000 * index as u64
+    1_800_000_000_000 + 100_000 * index as u64
 }
 
 impl MemoryLog {
@@ -89,6 +91,7 @@ impl MemoryLog {
             subjects: BTreeMap::new(),
             tree: Tree::new(),
             entries: Vec::new(),
+            notes: Vec::new(),
             files: Files::default(),
         }
     }
@@ -177,7 +180,48 @@ impl MemoryLog {
         );
         note.add(cosignature.to_line(member.cosign.name().clone(), *member.cosign.key())).unwrap();
         self.files.0.insert("checkpoint".into(), note.to_string().into());
+        self.notes.push((self.tree.size().value(), note.clone()));
         note
+    }
+
+    /// Returns a node's response with a receipt of an entry under a checkpoint.
+    fn receipt(&self, index: usize, (size, note): &(u64, Note)) -> Vec<u8> {
+        let index = LeafIndex::new(index as u64).unwrap();
+        let proof = InclusionProof::generate(&self.tree, index, TreeSize::new(*size).unwrap()).unwrap();
+        let mut head = String::new();
+        Receipt::write_head(&mut head, &[], index, &proof, "\n");
+        json!({ "receipt": format!("{head}{note}") }).to_string().into()
+    }
+
+    /// Returns a genuine receipt of an entry that proves only the log's latest date.
+    pub(super) fn latest_receipt(&self, index: usize) -> Vec<u8> {
+        self.receipt(index, self.notes.last().unwrap())
+    }
+
+    fn first_covering(&self, index: usize) -> &(u64, Note) {
+        self.notes.iter().find(|(size, _)| *size > index as u64).unwrap()
+    }
+
+    /// Adds the receipts of all entries to a source, whatever their kind and batch.
+    pub(super) fn add_receipts(&self, files: &mut Files) {
+        for (index, entry) in self.entries.iter().enumerate() {
+            let receipt = self.receipt(index, self.first_covering(index));
+            files.0.entry(format!("api/v1/receipts/{}", leaf_hash(entry))).or_insert(receipt);
+        }
+    }
+
+    /// Adds the earlier checkpoints to a source, in responses of which a reader uses nothing else.
+    pub(super) fn add_checkpoints(&self, files: &mut Files) {
+        let subject = standing_subject(&Topic::Start);
+        let proof = self.map.prove(&mut self.nodes.clone(), &subject).unwrap();
+        for index in 0..self.entries.len() {
+            let proof = proof.clone().with_checkpoint(&self.first_covering(index).1).to_string();
+            let answer = json!({ "sha256": "", "log_size": 0, "entries": 0, "proof": proof });
+            files.0.insert(
+                format!("api/v1/subjects/{subject}/proof?size={}", index + 1),
+                answer.to_string().into(),
+            );
+        }
     }
 
     /// Returns a source that serves the log. It may hide one entry, and lie about its signer and about an erasure.
@@ -227,6 +271,14 @@ impl MemoryLog {
             }
             files.0.insert(format!("api/v1/subjects/{subject}/proof?size={size}"), answer.to_string().into());
         }
+    }
+
+    /// Returns a source that has only the present proof about a subject, with fields that claim its absence.
+    pub(super) fn prove(&self, subject: &Digest) -> Files {
+        let proof = self.map.prove(&mut self.nodes.clone(), subject).unwrap();
+        let proof = proof.with_checkpoint(&self.notes.last().unwrap().1).to_string();
+        let answer = json!({ "sha256": "", "log_size": 0, "entries": 0, "proof": proof });
+        Files([(format!("api/v1/subjects/{subject}/proof"), answer.to_string().into())].into())
     }
 
     /// Proves the last of these entries.

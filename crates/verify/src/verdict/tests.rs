@@ -4,6 +4,7 @@ mod accounts;
 mod costs;
 mod records;
 mod searches;
+mod thefts;
 
 use std::time::{Duration, UNIX_EPOCH};
 
@@ -19,7 +20,9 @@ use proptest::{collection::vec, prelude::*, sample::select};
 
 use self::{Step::*, Who::*};
 use super::memory_log::{Files, MemoryLog, seed, time_of};
-use crate::{Doubt, Failure, Outcome, PLAIN_TYPE, Verdict, Verifier, Watch};
+use crate::{
+    Doubt, Failure, Outcome, PLAIN_TYPE, Source, Statement, Verdict, Verifier, Watch, outcome::Fate,
+};
 
 /// The reader trusts the desk's key, and the paper's federation, in which Ana may be enrolled.
 #[derive(Debug, Clone, Copy)]
@@ -44,7 +47,7 @@ enum Step {
     RevokeItself(Who),
     /// A holder of the key revokes it, and claims that it was safe until now.
     RevokeLate(Who),
-    /// The admin claims a theft just before a statement.
+    /// The admin claims a theft between a statement and the entry before it.
     ReportTheft(Who, usize),
 }
 
@@ -61,8 +64,12 @@ impl Who {
     }
 
     fn sign(self, subject: &Digest, kind: &str, predicate: &str) -> Attestation {
+        self.sign_subjects(&format!(r#"{{"digest":{{"sha256":"{subject}"}}}}"#), kind, predicate)
+    }
+
+    fn sign_subjects(self, subjects: &str, kind: &str, predicate: &str) -> Attestation {
         let statement = format!(
-            r#"{{"_type":"https://in-toto.io/Statement/v1","subject":[{{"digest":{{"sha256":"{subject}"}}}}],"predicateType":"{kind}","predicate":{predicate}}}"#
+            r#"{{"_type":"https://in-toto.io/Statement/v1","subject":[{subjects}],"predicateType":"{kind}","predicate":{predicate}}}"#
         );
         Attestation::sign(
             &self.key(),
@@ -135,7 +142,7 @@ impl Story {
             }
             Retire(who) => (RevocationTerms::default().revoke(public(who)), vec![Admin.key()]),
             ReportTheft(who, number) => {
-                let since = OrderedTime(time_of(said(number).0) - 5000);
+                let since = OrderedTime(time_of(said(number).0) - 50_000);
                 (RevocationTerms::new(Some(since), false).revoke(public(who)), vec![Admin.key()])
             }
         };
@@ -155,7 +162,7 @@ impl Story {
         true
     }
 
-    fn verdict(&self, source: Files, is_replay: bool, age: Duration) -> Verdict {
+    fn verdict(&self, source: impl Source, is_replay: bool, age: Duration) -> Verdict {
         let mut verifier = Verifier::new(self.log.history.clone().into())
             .trust(&Desk.key().verifying_key())
             .trust_federation(paper());
@@ -178,14 +185,30 @@ impl Story {
         files
     }
 
+    /// Returns the files of the log at a node, which also serves its earlier checkpoints.
+    fn replayed(&self) -> Files {
+        self.replayed_hiding(None)
+    }
+
+    fn replayed_hiding(&self, hidden: Option<usize>) -> Files {
+        let mut files = self.log.serve(hidden);
+        self.log.add_checkpoints(&mut files);
+        files
+    }
+
     fn at_node(&self) -> Verdict {
         self.verdict(self.node(None), false, Duration::ZERO)
     }
 
     /// Returns the outcome of a replay. Under the fifth rules, a node's proofs must give the same.
     fn outcome(&self) -> Outcome {
-        let verdict = self.verdict(self.log.serve(None), true, Duration::ZERO);
-        assert_ne!(verdict.doubt(), Some(Doubt::Incomplete), "{verdict}");
+        let verdict = self.verdict(self.replayed(), true, Duration::ZERO);
+        let is_undated = |(it, fate): &(Statement, Fate)| {
+            *fate == Fate::Undecided && !verdict.facts.unsettled.contains(&it.index())
+        };
+        if !verdict.facts.theirs.iter().any(is_undated) {
+            assert_ne!(verdict.doubt(), Some(Doubt::Incomplete), "{verdict}");
+        }
         let asked = self.at_node();
         if self.log.registry.version() >= RulesVersion::FIFTH {
             assert_eq!((asked.outcome(), asked.doubt()), (verdict.outcome(), verdict.doubt()), "{asked}");
@@ -244,26 +267,6 @@ fn another_authors_later_caption_is_shown_beside_the_first() {
 }
 
 #[test]
-fn a_node_revives_no_caption_in_silence_by_withholding_the_date_of_its_correction() {
-    let story = Story::of(&[Enrol(Ana), Vouch(Ana), Vouch(Ana), Vouch(Stranger), ReportTheft(Ana, 2)]);
-    let [first, correction] = [0, 1].map(|number| story.said[number].0 as u64);
-    let honest = story.at_node();
-    assert_eq!(honest.statement().unwrap().index(), correction);
-    assert!(honest.warnings().is_empty(), "{:?}", honest.warnings());
-
-    let mut node = story.node(None);
-    node.0.retain(|path, _| !path.contains("receipts/"));
-    let undated = story.verdict(node, false, Duration::ZERO);
-    assert_eq!(undated.statement().unwrap().index(), first);
-    assert_eq!(
-        undated.warnings(),
-        [format!(
-            "entry {correction} may be a correction, but doesn't count, since a thief may have signed it"
-        )]
-    );
-}
-
-#[test]
 fn the_end_of_a_federation_needs_the_record_before_it() {
     let mut story = Story::of(&[Enrol(Ana), Vouch(Ana)]);
     let topics = [Topic::Federation(paper())];
@@ -280,8 +283,9 @@ fn the_end_of_a_federation_needs_the_record_before_it() {
 #[test]
 fn a_log_that_is_kept_goes_stale() {
     let story = Story::of(&[Vouch(Desk)]);
+    // The story's clock is 100 seconds past its checkpoint.
     let [fresh, old] =
-        [59, 61].map(|age| story.verdict(story.log.serve(None), true, Duration::from_mins(age)));
+        [59, 61].map(|age| story.verdict(story.log.serve(None), true, Duration::from_secs(age * 60 - 90)));
     assert_eq!([fresh.doubt(), old.doubt()], [None, Some(Doubt::Stale)]);
     // The reader's clock may be the one that is wrong.
     assert!(old.reason().contains("this computer's clock says 2027-01-15T09:01:10Z"), "{old}");
@@ -369,7 +373,7 @@ proptest! {
         }
 
         let is_replay = place.is_multiple_of(2);
-        let serve = |hidden| if is_replay { story.log.serve(hidden) } else { story.node(hidden) };
+        let serve = |hidden| if is_replay { story.replayed_hiding(hidden) } else { story.node(hidden) };
         let honest = serve(None);
         let mut liars: Vec<_> = (0..story.log.entries.len()).map(|index| serve(Some(index))).collect();
         for (path, content) in &honest.0 {

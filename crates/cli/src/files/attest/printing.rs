@@ -85,6 +85,7 @@ struct Totals {
     attested: usize,
     skipped: usize,
     hidden: usize,
+    undecided: usize,
     failed: usize,
     /// The digests of the first files, if a person reads the output.
     files: Vec<Digest>,
@@ -141,6 +142,7 @@ impl Printer {
         match event {
             Event::Warning(Warning::Skipped { .. }) => totals.skipped += 1,
             Event::Warning(Warning::Hidden { .. }) => totals.hidden += 1,
+            Event::Warning(Warning::Undecided { .. }) => totals.undecided += 1,
             Event::Failed(_) => totals.failed += 1,
             Event::Saved(receipts) => {
                 totals.attested += receipts.len();
@@ -166,13 +168,15 @@ impl Printer {
         if let Some(bar) = self.bar.get() {
             bar.finish_and_clear();
         }
-        let Totals { attested, skipped, hidden, failed, files } = std::mem::take(&mut *self.totals());
+        let Totals { attested, skipped, hidden, undecided, failed, files } =
+            std::mem::take(&mut *self.totals());
         if self.is_brief() {
             let mut parts =
                 vec![format!("{attested} {} attested", if attested == 1 { "file" } else { "files" })];
             for (count, what) in [
                 (skipped, "skipped as withdrawn"),
                 (hidden, "skipped for an erased or withheld entry"),
+                (undecided, "skipped for a stolen key's statement"),
                 (failed, "failed"),
             ] {
                 if count > 0 {

@@ -239,7 +239,10 @@ pub(super) fn checked(verdict: &Verdict) -> Option<String> {
 
 /// Says what the answer leaves open.
 pub(super) fn not_checked(verdict: &Verdict) -> Option<String> {
+    let is_searched = !verdict.not_asked().contains(&Question::Findings);
+    let has_corrections = verdict.account().is_none_or(|account| account.corrections_asked);
     let open = verdict.not_asked().iter().map(|question| match question {
+        Question::Findings if has_corrections => "findings about other sizes",
         Question::Findings => "corrections, findings",
         Question::Withdrawals => "withdrawals",
         Question::Keys => "stolen keys",
@@ -247,7 +250,13 @@ pub(super) fn not_checked(verdict: &Verdict) -> Option<String> {
     });
     let open = open.collect::<Vec<_>>().join(", ");
     let flag = if verdict.log_asked() { "--registry reads the whole log" } else { "--online asks the log" };
-    (!open.is_empty()).then(|| line("not checked", &format!("{open} ({flag})")))
+    let mut text =
+        if open.is_empty() { String::new() } else { line("not checked", &format!("{open} ({flag})")) };
+    if is_searched && !has_corrections && verdict.statement().is_some_and(|it| it.caption().is_some()) {
+        text +=
+            &line("not checked", "corrections in later manifests, which no log can list (ask the signer)");
+    }
+    (!text.is_empty()).then_some(text)
 }
 
 fn in_words(time: SystemTime) -> String {

@@ -1,10 +1,13 @@
 //! `jurat verify --proof`: a log's attestations of a file, or the proof that it has none.
 
-use std::path::Path;
+use std::{path::Path, time::SystemTime};
 
-use jurat_client::time::rfc3339;
-use jurat_log::{MAX_SUBJECT_PROOF_BYTES, Policy, SubjectProof, VerifiedSubject, verify_subject};
-use jurat_verify::{DatedBy, internal::is_proof};
+use jurat_client::time::{parse_rfc3339, rfc3339};
+use jurat_log::{MAX_SUBJECT_PROOF_BYTES, Policy, SubjectProof, UnixMillis, VerifiedSubject, verify_subject};
+use jurat_verify::{
+    DatedBy,
+    internal::{is_proof, staleness_of_proof},
+};
 use serde::Serialize;
 
 use super::{
@@ -49,6 +52,8 @@ struct SubjectVerdict {
     batch_time: Option<String>,
     /// The [time](formats.md#times) up to which the proof holds, or null.
     as_of: Option<String>,
+    /// True if the proof shows no entry, and that time is over an hour ago. The file may have been attested since.
+    stale: bool,
     /// Those who vouch for that time.
     dated_by: DatedBy,
     /// The witnesses with valid cosignatures, by their names in the policy.
@@ -76,6 +81,7 @@ pub(super) fn run(what: &Path, proof: &Path, trust: &Trust<'_>, output: Output) 
         origin: None,
         batch_time: None,
         as_of: None,
+        stale: false,
         dated_by: DatedBy::default(),
         cosigners: Vec::new(),
     };
@@ -119,6 +125,9 @@ pub(super) fn run(what: &Path, proof: &Path, trust: &Trust<'_>, output: Output) 
     verdict.batch_time = batch.map(|batch| rfc3339(batch.time.0));
     // A former sole operator could give an early checkpoint a fresh date.
     verdict.as_of = as_of(endorsement, &policy).filter(|_| sole_operator.is_none());
+    let absent_until = verdict.as_of.as_deref().and_then(parse_rfc3339).filter(|_| entries.is_none());
+    let staleness = absent_until.and_then(|time| staleness_of_proof(UnixMillis(time), SystemTime::now()));
+    verdict.stale = staleness.is_some();
     verdict.dated_by = dated_by(endorsement, &policy);
     verdict.cosigners = endorsement.cosigners.iter().map(|cosigner| name(cosigner, &policy)).collect();
     output.result(&verdict, || {
@@ -129,6 +138,7 @@ pub(super) fn run(what: &Path, proof: &Path, trust: &Trust<'_>, output: Output) 
             text.trim_end()
         )
     });
+    output.complain_of(staleness);
     match entries {
         Some(entries) if arguments.absent => {
             Err(Failure::False(format!("the file was attested: first by entry {}", entries.first)))

@@ -74,7 +74,8 @@ impl Inquiry<'_> {
             return (select(&copies), None);
         }
 
-        let (mut indexes, gap) = answers.entries_about(subject, preferred);
+        let mut gap = None;
+        let mut indexes = answers.entries_about(subject, preferred).noting_gap(&mut gap);
         indexes.sort_unstable();
         indexes.dedup();
         // Other threads have waited for the same list, and only one of them needs to read all of it.

@@ -32,7 +32,7 @@ impl Inquiry<'_> {
         let mut subjects: BTreeMap<_, _> = manifests.collect();
         let digest = self.digest_to_ask(asked.way);
         let parts = self.parts_to_ask(asked.way);
-        self.is_searched = digest.is_some() || !parts.is_empty();
+        self.facts.is_searched = digest.is_some() || !parts.is_empty();
         subjects.extend(digest.map(|digest| (digest, None)));
 
         let preferred = self.candidates.values().next().map(|(statement, _)| statement.attestor().clone());
@@ -55,15 +55,22 @@ impl Inquiry<'_> {
         let in_every_pack = self.facts.links.digests(Tie::Firm);
         let mut asked = BTreeSet::from_iter(self.case.digest);
         // Each strength takes two passes, since the list about an original may show further sizes.
-        for tie in [Tie::Firm, Tie::Firm, Tie::Loose, Tie::Loose] {
-            let mut sizes = self.facts.links.digests(tie);
-            sizes
-                .retain(|size| asked.insert(*size) && (answers.covers(size) || in_every_pack.contains(size)));
+        for tie in [Tie::Firm, Tie::Loose, Tie::Undecided].into_iter().flat_map(|tie| [tie, tie]) {
+            // A pack of an earlier release lacks the further sizes, and looks just like one from which they were removed.
+            let (sizes, lacking): (BTreeSet<_>, BTreeSet<_>) = self
+                .facts
+                .links
+                .digests(tie)
+                .into_iter()
+                .filter(|size| asked.insert(*size))
+                .partition(|size| answers.covers(size) || in_every_pack.contains(size));
+            self.lacks_size |= !lacking.is_empty();
 
             let known: BTreeSet<_> = self.candidates.keys().copied().collect();
             let is_complete = self.read_parts(answers, &sizes, preferred, at_hand);
-            if tie == Tie::Loose {
-                self.loose.extend(self.candidates.keys().filter(|id| !known.contains(*id)));
+            if tie != Tie::Firm {
+                let new = self.candidates.keys().filter(|id| !known.contains(*id));
+                self.loose.extend(new.map(|id| (*id, tie)));
             }
             if !is_complete {
                 return;

@@ -1,7 +1,6 @@
 //! The words, dates and reasons in an account.
 
 use super::*;
-use crate::Statement;
 
 #[test]
 fn the_current_words_are_the_last_standing_ones_of_each_author() {
@@ -19,7 +18,7 @@ fn the_current_words_are_the_last_standing_ones_of_each_author() {
         let story = Story::of(steps);
         let number =
             |it: &Statement| story.said.iter().position(|(index, ..)| *index as u64 == it.index()).unwrap();
-        for verdict in [story.at_node(), story.verdict(story.log.serve(None), true, Duration::ZERO)] {
+        for verdict in [story.at_node(), story.verdict(story.replayed(), true, Duration::ZERO)] {
             let authors = &verdict.account().unwrap().authors;
             let current: Vec<_> = authors.iter().flat_map(|author| &author.current).map(number).collect();
             assert_eq!(current, expected, "{steps:?}");

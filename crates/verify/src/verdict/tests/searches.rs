@@ -1,7 +1,12 @@
 //! Watches and queries, on the logs of stories.
 
-use super::{Step::*, Story, Who::*, photo};
-use crate::{Found, Query, Sighting, Watch};
+use std::time::{Duration, UNIX_EPOCH};
+
+use super::{Files, Step::*, Story, Who::*, photo, thefts::Nodes};
+use crate::{
+    Found, Query, Sighting, Source as _, Watch,
+    query::proof::{ProofAt, fetch_proof},
+};
 
 #[test]
 fn a_watch_reports_a_theft_once_and_again_after_a_restart() {
@@ -51,4 +56,25 @@ fn a_node_and_its_log_list_the_same_statements_and_withdrawals() {
         assert_eq!(listed[0], (0, Some(true)));
         assert!(listed[1].0 == 1 && listed[1].1 != Some(true), "{listed:?}");
     }
+}
+
+#[test]
+fn an_old_proof_of_absence_is_stale_and_loses_to_a_fresh_one() {
+    let mut story = Story::of(&[Enrol(Ana)]);
+    let old = story.log.prove(&photo());
+    // Forty entries take over an hour.
+    for _ in 0..40 {
+        assert!(story.take(Vouch(Desk)));
+    }
+    let fresh = story.log.prove(&photo());
+    let fetch = |nodes: &[&Files]| {
+        let anchor = story.log.history.clone().into();
+        let view =
+            Nodes(nodes.iter().copied().cloned().collect()).polled_view(Some(&anchor)).unwrap().unwrap();
+        let now = UNIX_EPOCH + Duration::from_millis(story.log.now());
+        let fetched = fetch_proof(&view, &photo(), ProofAt::Certified, now).unwrap();
+        (fetched.proven.entries, fetched.staleness.is_some())
+    };
+    assert_eq!(fetch(&[&old]), (0, true));
+    assert_eq!([fetch(&[&old, &fresh]), fetch(&[&fresh, &old])], [(40, false); 2]);
 }

@@ -1,0 +1,209 @@
+//! The requests that date an entry: from above for every reader, and from below if its key was stolen.
+//!
+//! A node is asked for receipts. A reader who replays the log must not name an entry, and so asks for the checkpoints
+//! around the time of a theft, which are the same for all files.
+
+use std::{cell::RefCell, collections::BTreeMap};
+
+use jurat_council::internal::standing_subject;
+use jurat_crypto::Digest;
+use jurat_log::{
+    Endorsement, Entry, Nodes as _, Note, Receipt, SubjectProof, UnixMillis, internal::verify_leaf_with,
+};
+use jurat_trust::internal::Topic;
+
+use super::Lookup;
+use crate::{
+    Anchor, DatedBy, Failure, Statement,
+    anchor::checkpoint,
+    dated_by::Date,
+    theft::{Stamp, Timeline},
+};
+
+/// Number of entries before a stolen key's statement among which the start of its batch is sought. A batch has at most
+/// 2048 requests.
+const MAX_SEARCHED: u64 = 4096;
+/// The words after which a node names its next checkpoint, if it has none of the requested size.
+const NEXT_SIZE: &str = "the next one has size ";
+
+/// The earlier checkpoints that a source has shown.
+#[derive(Default)]
+pub(super) struct Dates {
+    pub(super) timeline: Timeline,
+    /// The checkpoints that a replay has fetched, by size.
+    by_size: RefCell<BTreeMap<u64, Certified>>,
+    /// The result of a replay's search around the time of each theft.
+    searches: RefCell<BTreeMap<UnixMillis, Result<(), Failure>>>,
+}
+
+/// A checkpoint that the council has signed, and that is in the log's history.
+#[derive(Clone)]
+pub(crate) struct Certified {
+    pub(crate) size: u64,
+    /// The time by which its entries were logged.
+    pub(crate) date: Option<Date>,
+    stamp: Option<Stamp>,
+}
+
+impl Certified {
+    fn is_before(&self, time: UnixMillis) -> bool {
+        self.date.as_ref().is_some_and(|date| date.time < time)
+    }
+
+    fn is_after(&self, time: UnixMillis) -> bool {
+        self.stamp.is_some_and(|stamp| stamp.is_later_than(time))
+    }
+}
+
+impl Lookup {
+    /// Returns the time by which a statement was logged, if the source proves one.
+    pub(super) fn date_of(&self, statement: &Statement, anchor: &Anchor) -> Option<Date> {
+        if self.replayed().is_none() {
+            let date = self.first_covering(&leaf_of(statement), anchor).ok()??.date?;
+            return self.witnessed(date, anchor);
+        }
+        let fetched = self.dates.by_size.borrow();
+        let covering = fetched.values().filter(|checkpoint| checkpoint.size > statement.index);
+        let latest = anchor.endorse(&self.log.note).ok().and_then(|(endorsement, times)| {
+            Some(Date { time: times?.no_later_than, by: DatedBy::of(&endorsement, times) })
+        });
+        let dates = covering.filter_map(|checkpoint| checkpoint.date.clone()).chain(latest);
+        self.witnessed(dates.min_by_key(|date| date.time)?, anchor)
+    }
+
+    /// A node's earlier checkpoints have no witnesses. They vouch for an entry only since they cosigned the whole log.
+    fn witnessed(&self, mut date: Date, anchor: &Anchor) -> Option<Date> {
+        if anchor.witness_policy().is_some() {
+            let (endorsement, times) = anchor.endorse(&self.log.note).ok()?;
+            date.by.witnesses = DatedBy::of(&endorsement, times).witnesses;
+        }
+        Some(date)
+    }
+
+    /// Fetches the checkpoints that place a statement before or after a theft.
+    pub(super) fn search_dates(
+        &self,
+        statement: &mut Statement,
+        theft: UnixMillis,
+        anchor: &Anchor,
+    ) -> Result<(), Failure> {
+        if self.replayed().is_some() {
+            let search = || self.search_around(theft, anchor);
+            let result = self.dates.searches.borrow_mut().entry(theft).or_insert_with(search).clone();
+            statement.date(self.date_of(statement, anchor));
+            return result;
+        }
+
+        let index = statement.index;
+        let own = self.first_covering(&leaf_of(statement), anchor)?;
+        let own = own.ok_or_else(|| {
+            Failure::Unreachable(format!("the node gives no valid receipt of entry {index}"))
+        })?;
+        statement.date(own.date.clone().and_then(|date| self.witnessed(date, anchor)));
+        if own.is_after(theft) { self.search_before(index, theft, anchor) } else { Ok(()) }
+    }
+
+    /// Bisects the entries before an index for the last checkpoint that doesn't cover it. Receipts are the cheapest way
+    /// to get old checkpoints.
+    fn search_before(&self, index: u64, theft: UnixMillis, anchor: &Anchor) -> Result<(), Failure> {
+        let mut open = index.saturating_sub(MAX_SEARCHED)..index;
+        // Most entries are the first of their batch.
+        let mut probe = index.saturating_sub(1);
+        while !open.is_empty() && !self.dates.timeline.proves_later(index, theft) {
+            let leaf = self.log.reader.node(0, probe).map_err(Failure::unreachable)?;
+            match self.first_covering(&leaf, anchor)? {
+                Some(earlier) if earlier.size <= index => open.start = earlier.size.max(probe + 1),
+                _ => open.end = probe,
+            }
+            probe = open.start.midpoint(open.end);
+        }
+        Ok(())
+    }
+
+    /// Fetches the last checkpoint that is proven to be before a theft, the first that is proven to be after it, and the
+    /// one before that.
+    fn search_around(&self, theft: UnixMillis, anchor: &Anchor) -> Result<(), Failure> {
+        let last_before = self.last_size_with(0, anchor, |checkpoint| checkpoint.is_before(theft))?;
+        self.last_size_with(last_before, anchor, |checkpoint| !checkpoint.is_after(theft)).map(drop)
+    }
+
+    /// Bisects the sizes above `known` for the last checkpoint that has a property.
+    fn last_size_with(
+        &self,
+        mut known: u64,
+        anchor: &Anchor,
+        has_property: impl Fn(&Certified) -> bool,
+    ) -> Result<u64, Failure> {
+        let mut largest = self.size();
+        while known < largest {
+            let probe = known.midpoint(largest) + 1;
+            let checkpoint = self.at_least_of_size(probe, anchor)?;
+            if has_property(&checkpoint) {
+                known = checkpoint.size;
+            } else {
+                largest = probe - 1;
+            }
+        }
+        Ok(known)
+    }
+
+    /// Returns the source's first checkpoint that has at least this size.
+    fn at_least_of_size(&self, size: u64, anchor: &Anchor) -> Result<Certified, Failure> {
+        if let Some(known) = self.dates.by_size.borrow().get(&size) {
+            return Ok(known.clone());
+        }
+        // Every reader asks about this subject, so it tells the node nothing.
+        let ask = |size| self.node.proof_at(&standing_subject(&Topic::Start), size);
+        let answer = ask(size).or_else(|failure| next_size_in(&failure).map_or(Err(failure), ask))?;
+
+        let certify = || {
+            let proof = SubjectProof::parse(answer.proven.proof.as_bytes()).ok()?;
+            let note = Note::parse(proof.checkpoint()?.as_bytes()).ok()?;
+            let rule = anchor.rule(checkpoint(proof.checkpoint()?).as_ref()).ok()?.ok()?;
+            let endorsement = rule.check(&note).ok()?;
+            self.certified(&endorsement, Date::of(&endorsement, &rule.policy))
+        };
+        let found = certify().filter(|found| found.size >= size);
+        let found = found.ok_or_else(|| {
+            Failure::Unreachable(format!("the node gives no valid checkpoint of size {size}"))
+        })?;
+        self.dates.by_size.borrow_mut().insert(found.size, found.clone());
+        Ok(found)
+    }
+
+    /// Returns the checkpoint in the node's receipt for a leaf, or `None` if it gives no receipt that holds.
+    pub(crate) fn first_covering(
+        &self,
+        leaf: &Digest,
+        anchor: &Anchor,
+    ) -> Result<Option<Certified>, Failure> {
+        let certify = |receipt: String| {
+            let checkpoint = checkpoint(Receipt::parse(receipt.as_bytes()).ok()?.checkpoint())?;
+            // The reader's witnesses have cosigned the log that extends this checkpoint, so it needs none of its own.
+            let rule = anchor.rule(Some(&checkpoint)).ok()?.ok()?;
+            let verified =
+                verify_leaf_with(receipt.as_bytes(), leaf, &rule.policy, &|note| rule.check(note)).ok()?;
+            self.certified(&verified.endorsement, Date::of(&verified.endorsement, &rule.policy))
+        };
+        Ok(self.log.source.receipt(leaf)?.and_then(certify))
+    }
+
+    /// Adds a signed checkpoint to the timeline, unless it is not proven to be in the log's history.
+    fn certified(&self, endorsement: &Endorsement, date: Option<Date>) -> Option<Certified> {
+        if self.has_in_history(&endorsement.checkpoint) != Ok(true) {
+            return None;
+        }
+        self.dates.timeline.add(endorsement);
+        Some(Certified { size: endorsement.checkpoint.size().value(), date, stamp: Stamp::of(endorsement) })
+    }
+}
+
+fn leaf_of(statement: &Statement) -> Digest {
+    Entry::Attestation(statement.attestation.clone()).leaf_hash()
+}
+
+/// Returns the size that a node suggests in a refusal. It is only a hint, since the checkpoint is verified like any other.
+fn next_size_in(refusal: &Failure) -> Option<u64> {
+    let (_, rest) = refusal.message().split_once(NEXT_SIZE)?;
+    rest.split(|character: char| !character.is_ascii_digit()).next()?.parse().ok()
+}

@@ -1,0 +1,84 @@
+//! The rule for statements by a key that was reported stolen.
+//!
+//! A receipt proves only that an entry is *no later than* some time, and a source can always give a later receipt, or
+//! none. So "not proven to be before the theft" must never be read as "after the theft". That takes a proof of its own,
+//! and a source that hides either proof gets no further than [`Provenance::Undecided`].
+
+mod timeline;
+
+use jurat_api::time::parse_rfc3339;
+use jurat_log::UnixMillis;
+
+pub(crate) use self::timeline::{Stamp, Timeline};
+use crate::{Anchor, Failure, Statement, lookup::Answers};
+
+/// The ways to settle an undecided statement, for the end of a message.
+pub const WAYS_OUT: &str = "ask another node, or have the signer's federation date the theft, or restate or withdraw the \
+    statement with a clean key";
+
+/// Whether a statement was logged before or after the theft of its key.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[must_use = "only a clean statement may vouch, and only a void one may be ignored"]
+pub enum Provenance {
+    /// The key was not reported stolen, or the statement is proven to be older than the theft.
+    Clean,
+    /// The statement is proven to be later than the theft.
+    Void,
+    /// The statement never vouches, but leaves a doubt wherever it would make a difference.
+    Undecided(Undecided),
+    /// The source has no record of the key. The verdict reports that for the key as a whole.
+    Unknown,
+}
+
+/// The reason why a stolen key's statement is neither clean nor void.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Undecided {
+    /// The key was revoked without a date, so no source can tell.
+    Undated,
+    /// The source's checkpoints prove neither, or both. Another source may have others.
+    Unproven,
+    /// The source has failed to give a checkpoint, so another attempt may prove more.
+    Failed(Failure),
+}
+
+impl Provenance {
+    /// Returns true if another source may prove the statement to be clean or void.
+    pub const fn may_be_settled(&self) -> bool {
+        matches!(self, Self::Undecided(Undecided::Unproven | Undecided::Failed(_)))
+    }
+}
+
+impl dyn Answers + '_ {
+    /// Judges a statement by the theft of its key. One that is suspect gets the earliest date that the source proves.
+    pub(crate) fn provenance(&self, statement: &mut Statement, anchor: Option<&Anchor>) -> Provenance {
+        let index = statement.index;
+        let Some(key) = self.keys().and_then(|keys| keys.standing(statement.attestor().key(), index, None))
+        else {
+            return Provenance::Unknown;
+        };
+        if !key.signed_after_theft {
+            return Provenance::Clean;
+        }
+        let Some(theft) = key.shown.stolen_since.as_deref().and_then(parse_rfc3339).map(UnixMillis) else {
+            return Provenance::Undecided(Undecided::Undated);
+        };
+
+        let Some(anchor) = anchor else { return Provenance::Undecided(Undecided::Unproven) };
+        // The keys of an ended epoch can backdate one of its entries, which the source's own checkpoints then contradict.
+        if statement.is_before(theft) && !is_of_ended_epoch(index, anchor) {
+            return Provenance::Clean;
+        }
+        let search = self.date_against(statement, theft, anchor);
+        match (statement.is_before(theft), self.timeline().proves_later(index, theft), search) {
+            (true, false, _) => Provenance::Clean,
+            (false, true, _) => Provenance::Void,
+            (false, false, Err(failure)) => Provenance::Undecided(Undecided::Failed(failure)),
+            (false, false, Ok(())) | (true, true, _) => Provenance::Undecided(Undecided::Unproven),
+        }
+    }
+}
+
+fn is_of_ended_epoch(index: u64, anchor: &Anchor) -> bool {
+    let last_change = anchor.history().and_then(|history| history.steps().last());
+    last_change.is_some_and(|step| index < step.size.value())
+}

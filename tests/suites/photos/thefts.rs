@@ -1,0 +1,346 @@
+//! Readers and writers behind a relay that hides a part of the log, above all the dates of a stolen key's statements.
+
+use std::{
+    io::Read as _,
+    time::{SystemTime, UNIX_EPOCH},
+};
+
+use jurat_client::time::rfc3339_seconds;
+use jurat_crypto::{KeyUse, SecretKey};
+use jurat_log::{
+    Attestation, BatchStamp, Checkpoint, Cosignature, Note, Receipt, SubjectRoot, UnixMillis, UnixSeconds,
+};
+use jurat_tests::Answer;
+use serde_json::json;
+
+use super::{corrections::ADMIN, *};
+
+/// A relay in front of the desk's node.
+struct Spoiler {
+    url: String,
+    paths: Arc<Mutex<Vec<String>>>,
+}
+
+fn is_of_bundle(path: &str) -> bool {
+    path.starts_with("/tile/entries/") || path.starts_with("/tile/redacted/")
+}
+
+impl Desk {
+    /// Starts a relay that passes each response through `spoil`, with the path of its request.
+    fn spoiler(&self, spoil: impl Fn(&str, &mut Answer) + Send + Sync + 'static) -> Spoiler {
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let relay =
+            Spoiler { url: format!("http://{}", listener.local_addr().unwrap()), paths: Arc::default() };
+        let node = http(&self.ports);
+        let paths = relay.paths.clone();
+        thread::spawn(move || {
+            for mut stream in listener.incoming().flatten() {
+                let mut reader = BufReader::new(&stream);
+                let lines = reader.by_ref().lines().map_while(Result::ok);
+                let head: Vec<_> = lines.take_while(|line| !line.is_empty()).collect();
+                let Some(path) = head.first().and_then(|line| line.split(' ').nth(1)) else { continue };
+                let header = |name: &str| {
+                    head.iter()
+                        .find_map(|line| Some(line.to_lowercase().strip_prefix(name)?.trim().to_owned()))
+                };
+                let mut body = vec![0; header("content-length:").map_or(0, |length| length.parse().unwrap())];
+                reader.read_exact(&mut body).unwrap();
+                let answer = match header("content-type:") {
+                    Some(kind) => node.post(path, &kind, &body),
+                    None => node.get(path),
+                };
+                let Ok(mut answer) = answer else { continue };
+                paths.lock().unwrap().push(path.into());
+                spoil(path, &mut answer);
+
+                let kind = answer.header("content-type").unwrap_or("text/plain");
+                let head = format!(
+                    "HTTP/1.1 {} -\r\nConnection: close\r\nContent-Type: {kind}\r\nContent-Length: {}\r\n\r\n",
+                    answer.status,
+                    answer.body.len()
+                );
+                let _ = stream.write_all(&[head.as_bytes(), &answer.body].concat());
+            }
+        });
+        relay
+    }
+
+    /// Starts a relay that refuses the receipt of an entry, or replaces it.
+    fn without_receipt(&self, index: u64, replacement: Option<String>) -> String {
+        let spoil = move |path: &str, answer: &mut Answer| {
+            if path.starts_with("/api/v1/receipts/")
+                && answer.status == 200
+                && answer.json()["index"] == index
+            {
+                answer.status = if replacement.is_some() { 200 } else { 404 };
+                answer.body = json!({ "receipt": replacement }).to_string().into();
+            }
+        };
+        self.spoiler(spoil).url
+    }
+
+    /// Attests something, and returns the index of the entry.
+    fn log(&self, line: &str) -> u64 {
+        self.run(&format!("attest {line} --json")).success().json_lines()[0]["index"].as_u64().unwrap()
+    }
+
+    /// Reports the night desk's key stolen, since a time after all entries so far.
+    fn lose_night_key(&self) {
+        let now = || SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs();
+        // A receipt's date is rounded up to the next second.
+        let since = now() + 2;
+        until_true("the time of the theft to pass", || now() > since);
+        let since = rfc3339_seconds(since);
+        self.run(&format!("federation revoke-key night.pub --stolen-since {since} {ADMIN}")).success();
+    }
+
+    /// Returns a receipt of an entry under the latest checkpoint.
+    fn late_receipt(&self, index: u64) -> String {
+        self.run(&format!("log prove {index} --log {} -o late.jurat", self.url)).success();
+        fs::read_to_string(self.at("late.jurat")).unwrap()
+    }
+
+    /// Dates a receipt back to 2017, with the keys of the node `lab`.
+    fn backdate(&self, receipt: &str) {
+        const SECONDS: u64 = 1_500_000_000;
+        let key = SecretKey::parse(&fs::read_to_string(self.at("lab/node.key")).unwrap(), None).unwrap();
+        let SecretKey::Seed { seed, .. } = key else { panic!("a node's key is a seed") };
+        let genesis: jurat::core::Genesis =
+            serde_json::from_slice(&fs::read(self.at("lab/genesis.json")).unwrap()).unwrap();
+        let member = &genesis.members()[0];
+
+        let genuine = Receipt::parse(&fs::read(self.at(receipt)).unwrap()).unwrap();
+        let old = Checkpoint::parse(Note::parse(genuine.checkpoint().as_bytes()).unwrap().text()).unwrap();
+        let stamp = BatchStamp { time: UnixMillis(SECONDS * 1000), ..BatchStamp::of(&old).unwrap().unwrap() };
+        let subjects = SubjectRoot::of(&old).unwrap();
+        let new = Checkpoint::stamped(old.origin().clone(), old.size(), *old.root(), stamp, &subjects);
+
+        let text = new.to_text();
+        let mut note =
+            Note::new(text.clone(), text.sign(member.log.name().clone(), &seed.signing_key(KeyUse::Log)));
+        let cosignature =
+            Cosignature::sign(&new, &seed.signing_key(KeyUse::Cosign), UnixSeconds::new(SECONDS).unwrap());
+        note.add(cosignature.to_line(member.cosign.name().clone(), *member.cosign.key())).unwrap();
+        let attestation = Attestation::from_envelope(genuine.extra()).unwrap();
+        self.write(
+            receipt,
+            Receipt::new(&attestation, genuine.index(), genuine.proof().clone(), &note).to_string(),
+        );
+    }
+
+    /// Returns the outcome and the deciding caption, as a reader with these flags gets them.
+    fn says(&self, what: &str) -> Value {
+        let line = self.run(&format!("verify {what} --json")).json_lines().pop().unwrap();
+        json!([line["outcome"], line["decisive"]["predicate"]["caption"]])
+    }
+}
+
+#[test]
+fn hiding_the_date_of_a_correction_revives_the_old_caption_for_no_reader_and_no_writer() {
+    let desk = Desk::newsroom();
+    desk.write("a", "a photo");
+    desk.write("store/copy", "a photo");
+    desk.log("a --caption suspect --key day.key");
+    let correction = desk.log("a --caption bystander --key night.key -o night/");
+    desk.lose_night_key();
+    let honest = &desk.url;
+    let corrected = json!(["trusted", "bystander"]);
+    assert_eq!(desk.says("a --online"), corrected);
+
+    let silent = desk.without_receipt(correction, None);
+    let late = desk.without_receipt(correction, Some(desk.late_receipt(correction)));
+    let routine = "attest store/copy --routine --caption suspect --key day.key";
+    let size = desk.size();
+    for (liar, code, words) in
+        [(&silent, 3, "is older than the theft"), (&late, 0, "may have been corrected")]
+    {
+        assert_eq!(desk.says(&format!("a --node {liar}"))[0], "unchecked");
+        for nodes in [format!("--node {liar} --node {honest}"), format!("--node {honest} --node {liar}")] {
+            assert_eq!(desk.says(&format!("a {nodes}")), corrected);
+        }
+        desk.refuses(&format!("{routine} --node {liar}"), code, words);
+        assert_eq!(desk.size(), size);
+    }
+    desk.refuses(&format!("{routine} --node {silent} --node {honest}"), 0, "keeps the current caption");
+    assert_eq!(desk.says("a --online"), corrected);
+
+    // A clean key that restates the caption ends the doubt.
+    desk.log("a --caption bystander --key day.key");
+    assert_eq!(desk.says(&format!("a --node {silent}")), corrected);
+}
+
+#[test]
+fn a_replay_decides_a_theft_without_naming_an_entry() {
+    let desk = Desk::newsroom();
+    desk.write("a", "a photo");
+    desk.log("a --caption suspect --key night.key");
+    desk.log("a --caption bystander --key night.key -o night/");
+    desk.lose_night_key();
+
+    let relay = desk.spoiler(|_, _| {});
+    assert_eq!(desk.says(&format!("a --registry {}", relay.url)), json!(["trusted", "bystander"]));
+    let paths = relay.paths.lock().unwrap();
+    assert!(
+        paths.iter().all(|path| !path.contains("/receipts/") && !path.contains("attestations")),
+        "{paths:?}"
+    );
+}
+
+#[test]
+fn the_keys_of_an_ended_epoch_cannot_backdate_a_thiefs_statement_against_the_log() {
+    let desk = Desk::newsroom();
+    desk.write("a", "a fake");
+    desk.log("a --caption forged --key night.key");
+    desk.run(&format!("federation revoke-key night.pub --stolen-since 2020-01-01 {ADMIN}")).success();
+
+    let ports = Ports::reserve();
+    let (port, old) = (ports.base(), &desk.url);
+    let places = format!("--http 127.0.0.1:{port} --peer 127.0.0.1:{}", port + 1);
+    let founder = format!("--council {old} --peer-address lab=127.0.0.1:{}", desk.ports.base() + 1);
+    desk.run(&format!("council replace next --member lab --name next {founder} {places}")).success();
+    let _next = Node::start(&[], &desk.at("next"), &desk.at("next.log"), |_| ());
+    desk.run("council sign next/next.change lab").success();
+    desk.run(&format!("council submit next/next.change --node {old}")).success();
+    until_true("the new node to be ready", || http(&ports).get("/readyz").is_ok_and(|it| it.status == 200));
+    let node = format!("http://127.0.0.1:{port}");
+    desk.log(&format!("day.pub --caption later --key day.key --node {node} -o later/"));
+
+    desk.backdate("a.jurat");
+    let offline = desk.run("verify a --attestor night.pub --json").success().json();
+    assert!(offline["no_later_than"].as_str().unwrap().starts_with("2017"), "{offline}");
+    for source in ["--node", "--registry"] {
+        assert_eq!(desk.outcome(&format!("a {source} {node}")), "stolen", "{source}");
+    }
+}
+
+#[test]
+fn a_thiefs_whole_batch_of_captions_leaves_the_files_trusted() {
+    let desk = Desk::newsroom();
+    for number in 0..24 {
+        desk.write(&format!("store/{number}"), number.to_string());
+    }
+    desk.run("attest -r store --caption true --key day.key").success();
+    let files: Vec<_> = (0..24).map(|number| format!("store/{number}")).collect();
+    desk.run(&format!("attest {} --caption forged --key night.key -o thief/", files.join(" "))).success();
+    desk.run(&format!("federation revoke-key night.pub --stolen-since 2020-01-01 {ADMIN}")).success();
+
+    for source in ["--online".to_owned(), format!("--registry {}", desk.url)] {
+        desk.run(&format!("verify {} --strict {source}", files.join(" "))).success();
+        assert_eq!(desk.says(&format!("store/11 {source}")), json!(["trusted", "true"]));
+    }
+}
+
+#[test]
+fn hiding_the_date_of_a_link_sheds_no_finding() {
+    let desk = Desk::newsroom();
+    desk.draw("a", 1);
+    desk.write("new.png", Drawing::new(1, 240, 160).png());
+    let link = desk.log("--photo a.png --rendition a-s.png --key night.key -o night/");
+    desk.log("a-s.png --finding ship --key day.key -o finding.jurat");
+    desk.log("--photo a.png --rendition new.png --key day.key");
+    desk.lose_night_key();
+
+    let liar = desk.without_receipt(link, None);
+    let both = format!("--node {liar} --node {}", desk.url);
+    assert_eq!(desk.outcome(&format!("new.png --node {liar}")), "unchecked");
+    assert_eq!(desk.outcome(&format!("new.png {both}")), "disputed");
+    desk.run(&format!("pack new.png -o both.zip {both}")).success();
+    assert_eq!(desk.outcome("--pack both.zip"), "disputed");
+
+    // Without the lines about the far size, the pack says what it can't show.
+    let mut archive = zip::ZipArchive::new(fs::File::open(desk.at("both.zip")).unwrap()).unwrap();
+    archive.extract(desk.dir.path()).unwrap();
+    let info = fs::read_to_string(desk.at("both/bag-info.txt")).unwrap();
+    let thinned: Vec<_> = info.lines().filter(|line| !line.starts_with("Jurat-Related:")).collect();
+    assert!(thinned.len() < info.lines().count());
+    desk.write("both/bag-info.txt", thinned.join("\n") + "\n");
+    let verdict = desk.run("verify --pack both --json").json_lines().pop().unwrap();
+    assert_eq!(verdict["not_asked"], json!(["findings"]), "{verdict}");
+}
+
+#[test]
+fn an_emptied_list_does_not_pass_for_pruning() {
+    let desk = Desk::newsroom();
+    desk.write("a", "a photo");
+    desk.write("store/copy", "a photo");
+    desk.log("a --caption one --key day.key");
+    desk.log("a --caption two --key day.key");
+    desk.run("withdraw a --reason staged --key day.key").success();
+
+    let size = desk.size();
+    for (hides_entries, code, words) in [(false, 0, "stays withdrawn"), (true, 3, "can't look up")] {
+        let about_file = format!("/api/v1/attestations?subject={}", jurat_crypto::Digest::of(b"a photo"));
+        let liar = desk.spoiler(move |path, answer| {
+            if path.starts_with(&about_file) {
+                let mut list = answer.json();
+                list["attestations"] = json!([]);
+                answer.body = list.to_string().into();
+            } else if hides_entries && is_of_bundle(path) {
+                answer.status = 404;
+            }
+        });
+        desk.refuses(&format!("attest store/copy --routine --key day.key --node {}", liar.url), code, words);
+        assert_eq!(desk.size(), size);
+    }
+}
+
+#[test]
+fn a_nodes_word_makes_no_colleague_a_stranger() {
+    let desk = Desk::newsroom();
+    desk.write("a", "a photo");
+    desk.log("a --key night.key -o night/");
+    desk.run("withdraw night/a.jurat --reason staged --key night.key").success();
+
+    let liar = desk.spoiler(|path, answer| {
+        if path.starts_with("/api/v1/subjects/") && answer.json().get("last").is_some() {
+            answer.status = 404;
+        } else if path.starts_with("/api/v1/registry/keys/") && answer.status == 200 {
+            let mut record = answer.json();
+            record["federation"] = Value::Null;
+            answer.body = record.to_string().into();
+        }
+    });
+    let size = desk.size();
+    desk.refuses(&format!("attest a --routine --key day.key --node {}", liar.url), 3, "whose a key is");
+    assert_eq!(desk.size(), size);
+}
+
+#[test]
+fn a_lying_node_proves_no_absence_and_loses_to_an_honest_one() {
+    let desk = Desk::newsroom();
+    desk.write("a", "a photo");
+    let earlier = desk.size();
+    desk.log("a --key night.key");
+    let key = fs::read_to_string(desk.at("night.pub")).unwrap().trim().to_owned();
+    let node = http(&desk.ports);
+    let liar = desk.spoiler(move |path, answer| {
+        if is_of_bundle(path) {
+            answer.status = 404;
+        } else if path.starts_with("/api/v1/attestations?") {
+            *answer = node.get(&format!("{path}&after=999999")).unwrap();
+        } else if let Some((route, _)) = path.split_once("/proof") {
+            *answer = node.get(&format!("{route}/proof?size={earlier}")).unwrap();
+        }
+    });
+    let (liar, honest) = (&liar.url, &desk.url);
+
+    desk.refuses(&format!("find {key} --node {liar}"), 3, "not proven complete");
+    for nodes in [format!("--node {liar} --node {honest}"), format!("--node {honest} --node {liar}")] {
+        assert_eq!(desk.run(&format!("find {key} {nodes} --json")).success().json_lines().len(), 1);
+        let proof = desk.run(&format!("find a --prove -o a.proof {nodes} --json")).success().json();
+        assert_eq!(proof["first_index"], earlier);
+    }
+}
+
+#[test]
+fn a_manifests_caption_does_not_claim_to_be_the_last() {
+    let desk = Desk::newsroom();
+    desk.write("listed", "in a manifest");
+    desk.write("direct", "attested by itself");
+    desk.run("attest listed --manifest --caption old --key day.key").success();
+    desk.log("direct --caption old --key day.key");
+    for (file, is_asked) in [("listed", false), ("direct", true)] {
+        let verdict = desk.run(&format!("verify {file} --online --json")).success().json();
+        assert_eq!(verdict["account"]["corrections_asked"], is_asked, "{verdict}");
+    }
+}
