@@ -77,13 +77,13 @@ export interface Judgement {
 
 /** What became of a file, by the statements that you trust. */
 export interface Account {
-  /** If `false`, the account covers only the evidence at hand. */
+  /** If `false`, the account may lack corrections: the log wasn't searched, or a manifest vouches for the file. */
   corrections_asked: boolean;
   /** The earliest first. One author never corrects another, so show them all. */
   authors: Author[];
   /** The standing findings about the file or another size of it, the newest first. */
   findings: Said[];
-  /** Findings that a thief may have voided, or that only a withdrawn statement links to the file. */
+  /** Findings that a thief may have voided, or that only a withdrawn or undecided statement links to the file. */
   doubtful_findings: Said[];
 }
 
@@ -98,7 +98,7 @@ export interface Author {
   current: Said | null;
   /** The earlier standing statements with another caption. */
   replaced: Said[];
-  /** A newer, different caption that a thief may have signed. A node can make an honest correction look like that. */
+  /** A newer, different caption that a thief may have signed. Unless the log proves that, the file is `unchecked`. */
   doubtful_correction?: Said | null;
   /** One for each reason, even if the file was vouched for again. */
   withdrawals: Retraction[];
@@ -401,7 +401,8 @@ export interface AttestOptions extends NetworkOptions {
    * For a run over many files: rejects with an error whose `check` is "withdrawn", and logs nothing, if all statements
    * about the file by you and your colleagues were withdrawn, or if one is erased or withheld. If a look-up fails, `check`
    * is "registry": try again. Findings and private statements are never skipped. A replaced or withdrawn caption never
-   * becomes current again, a colleague's correction is never replaced, and new sizes get the current caption.
+   * becomes current again, a colleague's correction is never replaced, and new sizes get the current caption. If a
+   * stolen key's statement may be such a correction, the file is skipped too.
    */
   routine?: boolean;
 }
@@ -539,6 +540,8 @@ interface Proven {
   entries: number | null;
   /** `true` if nobody attested the file; `null` if that is not proven either way. */
   absent: boolean | null;
+  /** `true` if the proof shows no entry, and `as_of` is over an hour ago. The file may have been attested since. */
+  stale: boolean;
   log_size: number | null;
   /** Nothing is known about later entries. */
   as_of: string | null;
@@ -628,7 +631,7 @@ export function verifyProof(
   file: Content,
   proof: Text,
   anchor: Text | Anchor,
-  options?: NetworkOptions,
+  options?: NetworkOptions & Pick<Demands, "now">,
 ): Promise<ProofVerdict>;
 
 /** Finds and verifies a file's attestations at a node or in a published copy. It judges up to 10 000, and by default returns 100. */

@@ -42,7 +42,7 @@ import { checkHistory, consult } from "./withdrawal.js";
  * @property {boolean} [arePinsProven] Whether the standings of the pinned keys come from a replay of the log.
  */
 /** @typedef {api.Demands & Extras} Options */
-/** @typedef {Omit<api.Found, "attestations" | Exclude<keyof api.Judgement, "as_of">>} List */
+/** @typedef {Omit<api.Found, "attestations" | "stale" | Exclude<keyof api.Judgement, "as_of">>} List */
 /** @typedef {ReturnType<Inquiry["conclude"]>} Ruling */
 
 /** @param {Evidence} evidence @param {Lookup | null} lookup @param {Options} options @param {Scope} [scope] */
@@ -283,6 +283,8 @@ class Inquiry {
         failed: null,
         proof: search.proof,
         ...search.proven,
+        // A node that is behind another proves no absence.
+        absent: search.proven.absent && (isComplete || null),
         complete: isComplete,
         redacted,
       };

@@ -4,6 +4,7 @@ import { readAnchor } from "./anchor.js";
 import { toBytes } from "./bytes.js";
 import { digest } from "./digest.js";
 import { Failure, reportOf } from "./failure.js";
+import { isStale } from "./outcome.js";
 import { checkPath, readProof } from "./subject-map.js";
 
 /** @import { Anchor } from "./anchor.js" */
@@ -18,14 +19,26 @@ export const UNPROVEN = {
   dated_by: { operator: null, witnesses: [] },
 };
 
+/** Whether a proof shows no entry, but only up to a time that is too long ago. @param {{ entries: number | null, as_of: string | null }} proven @param {Date | number} now */
+export const isStaleAbsence = ({ entries, as_of }, now = Date.now()) =>
+  entries === 0 && as_of !== null && isStale(as_of, Number(now));
+
 /** @type {typeof api.verifyProof} */
 export async function verifyProof(file, proof, anchor, options = {}) {
   const sha256 = await digest(file, options);
   try {
     const { proven, signed } = checkProof(sha256, toBytes(proof), readAnchor(anchor, options));
-    return { sha256, valid: true, checked: true, failed: null, ...signed, ...proven };
+    return {
+      sha256,
+      valid: true,
+      checked: true,
+      failed: null,
+      ...signed,
+      ...proven,
+      stale: isStaleAbsence(proven, options.now),
+    };
   } catch (error) {
-    return { sha256, ...reportOf(error), ...UNPROVEN, batch_time: null, cosigners: [] };
+    return { sha256, ...reportOf(error), ...UNPROVEN, stale: false, batch_time: null, cosigners: [] };
   }
 }
 

@@ -9,7 +9,7 @@ import { Failure } from "./failure.js";
 import { inquire, judgementOf } from "./inquiry.js";
 import { Nodes, trustIn } from "./nodes.js";
 import { warnOfUnknown } from "./options.js";
-import { UNPROVEN } from "./proof.js";
+import { isStaleAbsence, UNPROVEN } from "./proof.js";
 
 /** @import { Anchor } from "./anchor.js" */
 /** @import { Claim } from "./claim.js" */
@@ -77,13 +77,19 @@ export async function find(file, node, anchor, { limit = DEFAULT_LIMIT, ...optio
     .map((claim) => ({ receipt: String(claim.receipt), verdict: { ...demanded(claim), ...judgement } }));
   if (!ruling.list) {
     const { failed, reason } = /** @type {api.Invalid} */ (ruling.atHand[0].verdict);
-    const lists = { complete: false, attestations, redacted: [] };
+    const lists = { complete: false, stale: false, attestations, redacted: [] };
     return { sha256, checked: false, failed, reason, proof: null, ...UNPROVEN, ...lists, ...judgement };
   }
 
   const { complete, entries, redacted } = ruling.list;
   const areAll = complete && attestations.length + redacted.length === entries;
-  return { ...ruling.list, ...judgement, complete: areAll, attestations };
+  return {
+    ...ruling.list,
+    ...judgement,
+    complete: areAll,
+    stale: isStaleAbsence(ruling.list, options.now),
+    attestations,
+  };
 }
 
 /** The digest becomes part of a URL. @param {api.Content} file @param {api.Options} options */

@@ -9,7 +9,8 @@ const RECEIPTS = new URL("../../receipts/", import.meta.url);
 const read = (place) => JSON.parse(readFileSync(place, "utf8"));
 
 const sources = read(new URL("sources.json", RECEIPTS));
-const cases = read(process.env.JURAT_CASES ?? new URL("cases.json", RECEIPTS));
+// The sample counts beside fresh verdicts too, so that a change of the rules can't leave it stale unnoticed.
+const cases = [new URL("cases.json", RECEIPTS), process.env.JURAT_CASES].filter(Boolean).flatMap(read);
 
 /** What a case has as its file, receipt or policy; each character of a replacement is a byte. */
 function content(kind, plural, { [kind]: name, edits }) {

@@ -5,10 +5,10 @@ import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { parseCheckpoint } from "../src/checkpoint.js";
 import { withStanding } from "../src/identity.js";
-import { readAnchor, updateAnchor, verify } from "../src/index.js";
+import { readAnchor, updateAnchor, verify, verifyProof } from "../src/index.js";
 import { readReceipt } from "../src/receipt.js";
 
-const { history, conflicting, receipts } = JSON.parse(
+const { history, conflicting, receipts, proofs } = JSON.parse(
   readFileSync(new URL("../../receipts/changed-council.json", import.meta.url)),
 );
 const until = (epoch) => JSON.stringify({ ...history, epochs: history.epochs.slice(0, epoch) });
@@ -77,4 +77,13 @@ test("the batch time does not show that a statement is older than a theft", asyn
 test("a statement from before its key's enrolment is marked", () => {
   const isMarked = (enrolled_index) => withStanding({ index: 5 }, { enrolled_index }).attestor_key.enrolled_later;
   assert.deepEqual([null, 0, 4, 6].map(isMarked), [undefined, undefined, undefined, true]);
+});
+
+test("a proof of absence is stale after an hour, and one of an entry never is", async () => {
+  const after = async (file, minutes) => {
+    const { as_of } = await verifyProof(file, proofs[file], until(3));
+    return (await verifyProof(file, proofs[file], until(3), { now: Date.parse(as_of) + minutes * 60_000 })).stale;
+  };
+  assert.deepEqual([await after("epoch 4\n", 60), await after("epoch 4\n", 61)], [false, true]);
+  assert.equal(await after("epoch 3\n", 61), false);
 });

@@ -40,7 +40,9 @@ class Altered(unittest.TestCase):
 
     def test_verdicts(self):
         differences = []
-        for case in read(os.environ.get("JURAT_CASES", RECEIPTS / "cases.json")):
+        # The sample counts beside fresh verdicts too, so that a change of the rules can't leave it stale unnoticed.
+        fresh = read(os.environ["JURAT_CASES"]) if "JURAT_CASES" in os.environ else []
+        for case in read(RECEIPTS / "cases.json") + fresh:
             verdict = self.judge(case)
             found = project(verdict, case["verdict"])
             if found != case["verdict"]:

@@ -2,6 +2,7 @@
 
 import base64
 import dataclasses
+import datetime
 import json
 import pathlib
 import traceback
@@ -38,6 +39,14 @@ class Anchors(unittest.TestCase):
         updated = jurat.update_anchor(old, until(3))
         self.assertEqual([check(epoch, updated).epoch for epoch in range(4)], [0, 1, 2, 3])
         self.assertIs(jurat.update_anchor(updated, until(1)), updated)
+
+    def test_a_proof_of_absence_is_stale_after_an_hour_and_one_of_an_entry_never_is(self):
+        def after(file, minutes):
+            given = (file.encode(), COUNCIL["proofs"][file].encode(), until(3))
+            as_of = datetime.datetime.fromisoformat(jurat.verify_proof(*given).as_of.replace("Z", "+00:00"))
+            return jurat.verify_proof(*given, now=as_of + datetime.timedelta(minutes=minutes)).stale
+
+        self.assertEqual([after("epoch 4\n", 60), after("epoch 4\n", 61), after("epoch 3\n", 61)], [False, True, False])
 
     def test_a_conflicting_history_and_another_network_are_refused(self):
         with self.assertRaisesRegex(jurat.Failure, "conflict from epoch 1"):

@@ -40,7 +40,7 @@ from ._manifest import MANIFEST_TYPE, MAX_MANIFEST_BYTES, parse_manifest
 from ._nature import PLAIN_TYPE
 from ._nodes import Nodes, Urls
 from ._photo import Photo, Rendition, Subject, describe_photo, subject_of
-from ._proof import Proven
+from ._proof import Proven, is_stale_absence
 from ._receipt import MAX_RECEIPT_BYTES, read_receipt
 from ._redaction import Redacted
 from ._retraction import other_photos_in, retraction_of
@@ -135,7 +135,7 @@ def attest(
       withdrawn, or if one is erased or withheld, it logs nothing and raises a `Failure` whose `check` is `withdrawn`.
       If a look-up fails, `check` is `registry`: try again. Findings and private statements are never skipped. A
       replaced or withdrawn caption never becomes current again, a colleague's correction is never replaced, and new
-      sizes get the current caption.
+      sizes get the current caption. If a stolen key's statement may be such a correction, the file is skipped too.
 
     Raises `Failure` if the statement has a secret key in it, if it would publish a path that has a private manifest, or
     unless the node gives a valid receipt. Trying again is harmless, but with `private` it makes a new entry. Warns
@@ -376,6 +376,9 @@ def find(
 
     search = answer.search
     proven = {each.name: getattr(search.proven, each.name) for each in fields(Proven) if each.name != "as_of"}
+    proven["stale"] = is_stale_absence(search.proven, now)
+    # A node that is behind another proves no absence.
+    proven["absent"] = search.proven.absent and (answer.is_complete or None)
     complete = answer.is_complete and len(shown) + len(answer.redacted) == search.proven.entries
     return replace(found, **proven, proof=search.proof, complete=complete, redacted=tuple(answer.redacted))
 

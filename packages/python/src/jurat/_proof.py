@@ -1,6 +1,7 @@
 """The verdict on a subject proof."""
 
-from dataclasses import dataclass, field
+import datetime
+from dataclasses import dataclass, field, replace
 
 from ._account import DatedBy
 from ._anchor import Anchor, read_anchor, rule_for
@@ -8,6 +9,7 @@ from ._content import Content, digest, read
 from ._receipt import MAX_RECEIPT_BYTES
 from ._subject_map import SubjectProof, read_proof
 from ._text import Failure, Unreadable
+from ._time import is_stale
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -23,6 +25,8 @@ class Proven:
     """Number of attestations of the file."""
     absent: bool | None = None
     """`True` if nobody attested the file; `None` if that is not proven either way."""
+    stale: bool = False
+    """`True` if the proof shows no entry, and `as_of` is over an hour ago. The file may have been attested since."""
     log_size: int | None = None
     as_of: str | None = None
     """Nothing is known about later entries."""
@@ -44,16 +48,26 @@ class ProofVerdict(Proven):
 
 
 def verify_proof(
-    file: Content, proof: Content, anchor: Content | Anchor, *, network: str | None = None
+    file: Content,
+    proof: Content,
+    anchor: Content | Anchor,
+    *,
+    network: str | None = None,
+    now: datetime.datetime | None = None,
 ) -> ProofVerdict:
-    """Checks a proof of what a log has about a file, offline."""
+    """Checks a proof of what a log has about a file, offline. Its age is measured at `now`, by default the present."""
     sha256 = digest(file)
     try:
         trusted = read_anchor(anchor, network=network)
-        return check_proof(sha256, read_proof(read(proof, MAX_RECEIPT_BYTES), trusted.epoch is not None), trusted)
+        verdict = check_proof(sha256, read_proof(read(proof, MAX_RECEIPT_BYTES), trusted.epoch is not None), trusted)
+        return replace(verdict, stale=is_stale_absence(verdict, now))
     except Failure as failure:
         checked = not isinstance(failure, Unreadable)
         return ProofVerdict(sha256=sha256, valid=False, checked=checked, failed=failure.check, reason=str(failure))
+
+
+def is_stale_absence(proven: Proven, now: datetime.datetime | None) -> bool:
+    return proven.entries == 0 and proven.as_of is not None and is_stale(proven.as_of, now)
 
 
 def check_proof(sha256: str, proof: SubjectProof, anchor: Anchor) -> ProofVerdict:
