@@ -118,7 +118,7 @@ export function accountOf(statements, links, isAsked) {
   const judged = statements.filter(({ isJudged }) => isJudged);
   const vouching = judged.filter(({ isFinding }) => !isFinding);
   // The log knows a manifest only by its digest, and so can't list a later one that names the file.
-  const isInManifest = vouching.some((one) => one.isTheirs && stands(one) && one.claim.verdict.manifest);
+  const isInManifest = judged.some((one) => stands(one) && one.claim.verdict.manifest);
   return {
     corrections_asked: isAsked && !isInManifest,
     authors: groups(vouching, ({ author }) => author).map((own) => authorIn(own, links)),

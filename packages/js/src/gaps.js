@@ -79,7 +79,8 @@ function isOtherPhoto(item, original) {
  */
 function isFaulty(pass, mayBePruned) {
   const { isFinished, indexes, search, lookup } = pass;
-  if (!isFinished || lookup.hasGarbledList) return true;
+  // A missing proof is an outage unless the node gives none at all, which `offersLookups` tells.
+  if (!isFinished || lookup.hasGarbledList || search.chain === null) return true;
   const first = BigInt(Number(search.proven.first_index));
   // A node prunes whole bundles, and the pass has read the first entry from any that it still serves.
   const isInFullBundle = first / WIDTH < search.checkpoint.size / WIDTH;

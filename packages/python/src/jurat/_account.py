@@ -90,7 +90,7 @@ class Author:
     sizes: tuple[Size, ...]
     """The files in the author's photo statements with the same original, this one included."""
     doubtful_correction: Said | None = None
-    """A newer, different caption that a thief may have signed. A node can make an honest correction look like that."""
+    """A newer, different caption that a thief may have signed. Unless the log proves that, the file is unchecked."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -98,10 +98,10 @@ class Account:
     """What became of a file, by the statements that you trust."""
 
     corrections_asked: bool = False
-    """If `False`, the account covers only the evidence at hand."""
+    """If `False`, the account may lack corrections: the log wasn't searched, or a manifest vouches for the file."""
     authors: tuple[Author, ...] = ()
     """The earliest first. One author never corrects another, so show them all."""
     findings: tuple[Said, ...] = ()
     """The standing findings about the file or another size of it, the newest first."""
     doubtful_findings: tuple[Said, ...] = ()
-    """Findings that a thief may have voided, or that only a withdrawn statement links to the file."""
+    """Findings that a thief may have voided, or that only a withdrawn or undecided statement links to the file."""

@@ -73,7 +73,8 @@ def _is_faulty(listing: Listing, *, may_be_pruned: bool) -> bool:
 
     A withdrawal is later than its statement, so no node has pruned the one and kept the other.
     """
-    if not listing.is_finished or listing.search.lookup.has_garbled_list:
+    # A missing proof is an outage unless the node gives none at all, which `offers_lookups` tells.
+    if not listing.is_finished or listing.search.lookup.has_garbled_list or listing.search.chain is None:
         return True
     first = listing.search.proven.first_index or 0
     # A node prunes whole bundles, and the pass has read the first entry from any that it still serves.

@@ -64,7 +64,7 @@ def account_of(statements: Sequence[Known], links: Sequence[Link], is_asked: boo
     judged = [each for each in statements if each.is_judged]
     vouching = [each for each in judged if not each.is_finding]
     # The log knows a manifest only by its digest, and so can't list a later one that names the file.
-    is_in_manifest = any(each.is_theirs and each.stands and each.claim.verdict.manifest for each in vouching)
+    is_in_manifest = any(each.stands and each.claim.verdict.manifest for each in judged)
     return Account(
         corrections_asked=is_asked and not is_in_manifest,
         authors=tuple(_author_in(own, links) for own in _groups(vouching, lambda each: each.author)),
