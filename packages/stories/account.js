@@ -9,6 +9,9 @@ export const distinct = (items) => [...new Set(items)];
 /** @template {{ at: number }} T @param {T[]} items */
 export const newestFirst = (items) => [...items].sort((one, other) => other.at - one.at);
 
+/** @param {Statement} one @param {Statement} [other] */
+export const hasSameWords = (one, other) => other?.says === "caption" && other.words === one.words;
+
 /** What one reader knows about the statements of a story. */
 export class Knowledge {
   /** @param {Model} model @param {boolean} isOffline @param {boolean} hasCopies */
@@ -25,6 +28,12 @@ export class Knowledge {
   /** @param {Statement} one */
   mayBeStolen = (one) => !this.isOffline && this.model.mayBeStolen(one);
   /** @param {Statement} one */
+  isUndecided = (one) => !this.isOffline && this.model.isUndecided(one);
+  /** @param {Statement} one */
+  isVoid = (one) => this.mayBeStolen(one) && !this.isUndecided(one);
+  /** @param {Statement} one @param {Statement} other */
+  haveOneAuthor = (one, other) => this.authorOf(one) === this.authorOf(other);
+  /** @param {Statement} one */
   stands = (one) => this.withdrawalsOf(one).length === 0 && !this.mayBeStolen(one);
   /** Only the log tells that a receipt is that of a copy. @param {Statement} one */
   placeOf = ({ at, copiedAt }) => (this.isOffline && this.hasCopies && copiedAt) || at;
@@ -36,12 +45,13 @@ export class Knowledge {
    * @param {Statement[]} seen The statements about the file.
    * @param {Statement[]} logged All entries that the reader can find.
    * @param {Pins} pins
+   * @param {(statement: Statement) => boolean} counts
    * @returns {Link[]}
    */
-  links(seen, logged, pins) {
+  links(seen, logged, pins, counts) {
     const photos = distinct([...seen, ...logged])
       .filter((one) => one.isPhoto && this.model.isByTrustedKey(one, pins))
-      .filter((one) => !this.mayBeStolen(one));
+      .filter(counts);
     const links = this.inOrder(photos).flatMap((link) => {
       const near = photos.filter((one) => seen.includes(one) && this.authorOf(one) === this.authorOf(link));
       return near.length > 0 ? { link, isFirm: this.stands(link) && near.some(this.stands) } : [];
@@ -49,11 +59,17 @@ export class Knowledge {
     return links.reverse().sort((one, other) => other.isFirm - one.isFirm);
   }
 
-  /** Returns the standing captions, the newest first. A folder's caption corrects no file's. @param {Statement[]} own */
+  /** Returns the captions, the newest first. A folder's caption corrects no file's. @param {Statement[]} own */
   captions(own) {
-    const all = this.inOrder(own).filter((one) => one.says === "caption" && this.stands(one));
+    const all = this.inOrder(own).filter((one) => one.says === "caption");
     const ofFile = all.filter(({ form }) => !form.endsWith("folder"));
     return (ofFile.length > 0 ? ofFile : all).reverse();
+  }
+
+  /** Whether a statement would give its author other words if it counted. @param {Statement} one @param {Statement[]} standing */
+  wouldCorrect(one, standing) {
+    const own = standing.filter((other) => this.haveOneAuthor(one, other));
+    return this.captions([...own, one])[0] === one && !hasSameWords(one, this.captions(own)[0]);
   }
 
   /** Returns the statement that `trusted()` gives. @param {Statement[]} vouchers */
@@ -77,7 +93,7 @@ export class Knowledge {
   authors(statements, links) {
     return distinct(this.inOrder(statements).map(this.authorOf)).map((author) => {
       const own = this.inOrder(statements).filter((one) => this.authorOf(one) === author);
-      const [current, ...earlier] = this.captions(own);
+      const [current, ...earlier] = this.captions(own.filter(this.stands));
       const first = own.find((one) => this.stands(one) || this.withdrawalsOf(one).length > 0);
       const voided = own.findLast(
         (one) => one.says === "caption" && this.withdrawalsOf(one).length === 0 && this.mayBeStolen(one),

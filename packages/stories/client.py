@@ -8,6 +8,7 @@ from collections.abc import Callable
 from typing import Any
 
 import jurat
+from packs import parts_of_pack, spoil_pack
 
 
 def answer(path: str, evidence: list[dict[str, str]], anchor: str, options: dict[str, Any]) -> dict[str, object]:
@@ -33,6 +34,12 @@ def answer(path: str, evidence: list[dict[str, str]], anchor: str, options: dict
         "returned": {"index": verdict.index, "caption": statement.caption, "no_later_than": statement.no_later_than},
         "said": repr(verdict),
     }
+
+
+def find(path: str, node: str | list[str], anchor: str) -> dict[str, object]:
+    found = jurat.find(path, node, anchor.encode())
+    indexes = [each.verdict.index for each in found.attestations]
+    return {"indexes": indexes, "isWhole": found.complete or bool(found.absent), "said": str(found.reason)}
 
 
 def sign(path: str, key: str, node: str | list[str], anchor: str, options: dict[str, Any]) -> str:
@@ -69,7 +76,9 @@ def told(call: str, **arguments: Any) -> dict[str, object]:
     return {"result": "done", "value": value, "said": "\n".join(str(each.message) for each in caught)}
 
 
-CALLS: dict[str, Callable[..., object]] = {call.__name__: call for call in (answer, sign, attest, retract, told)}
+CALLS: dict[str, Callable[..., object]] = {
+    call.__name__: call for call in (answer, find, sign, attest, retract, told, parts_of_pack, spoil_pack)
+}
 
 # The stories provoke the writers' warnings on purpose.
 warnings.simplefilter("ignore", UserWarning)

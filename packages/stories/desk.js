@@ -82,6 +82,15 @@ export class Desk {
     return this.hidden.some((one) => one.files.includes(size) && !isShared(one));
   }
 
+  /** Whether an undecided statement may have a file's current caption. @param {Size} file */
+  mayBeCorrected(file) {
+    const all = this.about([file]).filter(this.counts);
+    const current = this.lastWord(all.filter(this.isVouched)) ?? this.lastWord(all);
+    return all
+      .filter((one) => one.says === "caption" && this.model.isUndecided(one) && !this.isWithdrawn(one))
+      .some(({ at, words }) => at > (current?.at ?? 0) && words !== current?.words);
+  }
+
   get skipsOriginal() {
     return this.skips("photo");
   }

@@ -2,12 +2,11 @@
 
 import { createHash } from "node:crypto";
 import { Desk } from "./desk.js";
-import { isFolder, Model } from "./model.js";
+import { isFolder, Model, modelOf } from "./model.js";
 
-/** @import { Event, Question } from "./model.js" */
+/** @import { Event, Question, Statement } from "./model.js" */
 
 const CHAPTERS = 3;
-const EVENTS_IN_A_CHAPTER = [4, 5, 6, 7];
 const QUESTIONS_IN_A_CHAPTER = 3;
 /** Asking is slow and most questions are alike, so this many are drawn, and only those with new traits are asked. */
 const CANDIDATES = 60;
@@ -19,7 +18,6 @@ const RIVAL = "fed:rival";
 const ADMINS = { [PAPER]: "admin", [RIVAL]: "rival" };
 
 const SIZES = ["photo", "small", "tiny"];
-const RENDITIONS = [["small"], ["small"], ["tiny"], ["tiny"], ["small", "tiny"], []];
 const REASONS = ["staged", "misdated"];
 
 export const WRITERS = ["command", "JavaScript", "Python"];
@@ -46,6 +44,29 @@ export const WEIGHTS = {
   dissolve: 1,
 };
 
+/**
+ * A plot says how often each kind of event and statement is drawn, and how many events a chapter has.
+ * That of a theft has the corrections, sizes and
+ * findings whose dates a node could hide, and ends with the report of a stolen key.
+ */
+export const PLOTS = {
+  any: {
+    events: WEIGHTS,
+    lengths: [4, 5, 6, 7],
+    renditions: [["small"], ["small"], ["tiny"], ["tiny"], ["small", "tiny"], []],
+    tasks: { other: 10, publish: 5, correct: 5, dispute: 8, archive: 1 },
+    endsInTheft: false,
+  },
+  theft: {
+    events: { attest: 12, withdraw: 1 },
+    lengths: [1, 2, 2, 3],
+    renditions: [["small"], ["tiny"]],
+    tasks: { other: 1, publish: 12, correct: 2, dispute: 16, archive: 0 },
+    endsInTheft: true,
+  },
+};
+/** @typedef {(typeof PLOTS)["any"]} Plot */
+
 export class Dice {
   throws = 0;
 
@@ -68,8 +89,14 @@ export class Dice {
   weighted = (weights) => this.pick(Object.entries(weights).flatMap(([name, times]) => Array(times).fill(name)));
 }
 
-/** Draws a key's next statement. `files` are those that it must turn out to name. @param {Model} model @param {string} key @param {Dice} dice */
-function attestation(model, key, dice) {
+/**
+ * Draws a key's next statement. `files` are those that it must turn out to name.
+ * @param {Model} model
+ * @param {string} key
+ * @param {Dice} dice
+ * @param {Plot} plot
+ */
+function attestation(model, key, dice, { tasks, renditions }) {
   const { statements } = model;
   const number = statements.length;
   const desk = new Desk(model, key);
@@ -81,11 +108,10 @@ function attestation(model, key, dice) {
   const areApart = served.size > 1 && statements.every(({ files }) => files.length < SIZES.length);
 
   const task = dice.weighted({
-    other: 10,
-    publish: 5,
-    correct: hasPhoto ? 5 : 0,
-    dispute: areApart ? 8 : 0,
-    archive: desk.skipsOriginal ? 0 : 1,
+    ...tasks,
+    correct: hasPhoto ? tasks.correct : 0,
+    dispute: areApart ? tasks.dispute : 0,
+    archive: desk.skipsOriginal || desk.mayBeCorrected("photo") ? 0 : tasks.archive,
   });
   if (task === "dispute") {
     const file = dice.pick([...served]);
@@ -94,12 +120,12 @@ function attestation(model, key, dice) {
   if (task === "archive") return { ...usual, task, says: "nothing", files: ["photo"], isPhoto: true };
   if (task === "publish") {
     const says = dice.weighted({ caption: 3, nothing: 1 });
-    const unserved = RENDITIONS.filter((sizes) => sizes.length === 1 && !served.has(sizes[0]));
+    const unserved = renditions.filter((sizes) => sizes.length === 1 && !served.has(sizes[0]));
     return {
       ...usual,
       task,
       says,
-      files: ["photo", ...dice.pick([...RENDITIONS, ...unserved, ...unserved])],
+      files: ["photo", ...dice.pick([...renditions, ...unserved, ...unserved])],
       isPhoto: true,
     };
   }
@@ -128,8 +154,9 @@ function attestation(model, key, dice) {
  * @param {Model} model
  * @param {number} chapter
  * @param {Dice} dice
+ * @param {Plot} plot
  */
-function possibleEvents(model, chapter, dice) {
+function possibleEvents(model, chapter, dice, plot) {
   const names = [...new Set([...STAFF, "stranger", ...Object.keys(model.keys)])];
   const keys = names.map((key) => ({ key, ...model.key(key) }));
   const canSign = (/** @type {string} */ key) => model.lineOf(key).every(({ retired }) => retired > model.at);
@@ -152,7 +179,7 @@ function possibleEvents(model, chapter, dice) {
 
   return {
     attest: signers.flatMap(({ key, role }) =>
-      Array(role === "admin" || key === "stranger" ? 1 : 4).fill(attestation(model, key, dice)),
+      Array(role === "admin" || key === "stranger" ? 1 : 4).fill(attestation(model, key, dice, plot)),
     ),
     withdraw: signers.flatMap((signer) => statements.flatMap((one) => withdrawals(signer, one))),
     retract: signers
@@ -223,13 +250,6 @@ function question(model, dice) {
   };
 }
 
-/** @param {Event[]} events */
-function modelOf(events) {
-  const model = new Model();
-  for (const event of events) model.apply(event);
-  return model;
-}
-
 /** @param {ReturnType<Model["answer"]>["account"]} account @param {Question} question @param {Model} model */
 function traitsOfAccount({ authors, findings, doubtful }, { about }, model) {
   /** @param {{ at: number }} said */
@@ -252,13 +272,42 @@ function traitsOfAccount({ authors, findings, doubtful }, { about }, model) {
 }
 
 /**
- * Adds the model's answers to a question, and its traits: the forms of evidence that meet in it, and the events without
+ * Returns the traits that make a question worth a lie: a clean statement of a stolen key decides it, or a void or
+ * undecided one would.
+ * @param {Question} question
+ * @param {Model} model
+ */
+function traitsOfTheft(question, model) {
+  /** @param {Statement} statement @param {Partial<Statement>} change */
+  function answerIf(statement, change) {
+    const statements = model.statements.with(statement.number, { ...statement, ...change });
+    return Object.assign(new Model(), model, { statements }).answer(question, "node");
+  }
+  const honest = model.answer(question, "node");
+  const dated = model.statements.filter(({ key }) => Number.isFinite(model.stolenSince(key)));
+  const traits = dated.flatMap((one) => {
+    const isClean = !model.mayBeStolen(one);
+    const standing = isClean ? "a clean" : model.isUndecided(one) ? "an undecided" : "a void";
+    const counted = isClean ? honest : answerIf(one, { chapter: -1 });
+    const ignored = answerIf(one, { chapter: CHAPTERS, chaptersPast: CHAPTERS });
+    if (ignored.outcome !== "trusted") return [];
+    if (counted.outcome === "disputed" && one.isPhoto) return `${standing} link of a stolen key leads to a finding`;
+    const [later, earlier] = [counted.voucher, ignored.voucher];
+    const corrects = [later, earlier].every((voucher) => voucher?.says === "caption") && later.words !== earlier.words;
+    return corrects ? `${standing} caption of a stolen key is the last` : [];
+  });
+  // Each counts twice, so that it is enough to get its question asked.
+  return traits.flatMap((trait) => [trait, `${trait}, for ${question.about}`]);
+}
+
+/**
+ * Adds the traits of a question: the forms of evidence that meet in it, and the events without
  * which an answer would differ.
  * @param {Question} question
  * @param {Model} model
  * @param {{ kind: string, without: Model }[]} omissions
  */
-function withAnswers(question, model, omissions) {
+function withTraits(question, model, omissions) {
   const answers = Object.fromEntries(SOURCES.map((source) => [source, model.answer(question, source)]));
   /** @param {{ outcome: string, doubt: string | null }} answer */
   const resultOf = ({ outcome, doubt }) => doubt ?? outcome;
@@ -275,8 +324,9 @@ function withAnswers(question, model, omissions) {
     ...(needsLog ? [`${result} beside a private manifest`] : []),
     ...(question.hasCopies ? ["a copy is held"] : []),
     ...(answers.node.account ? traitsOfAccount(answers.node.account, question, model) : []),
+    ...traitsOfTheft(question, model),
   ];
-  return { ...question, answers, traits: [...new Set(traits)] };
+  return { ...question, traits: [...new Set(traits)] };
 }
 
 /**
@@ -291,7 +341,7 @@ function drawQuestions(events, dice, known) {
   const omissions = events
     .filter(({ kind }) => kind !== "attest" && kind !== "register")
     .map((event) => ({ kind: event.kind, without: modelOf(events.filter((other) => other !== event)) }));
-  const candidates = Array.from({ length: CANDIDATES }, () => withAnswers(question(model, dice), model, omissions));
+  const candidates = Array.from({ length: CANDIDATES }, () => withTraits(question(model, dice), model, omissions));
 
   /** @param {{ traits: string[] }} candidate */
   const novelty = ({ traits }) => traits.filter((trait) => !known.has(trait)).length;
@@ -305,42 +355,65 @@ function drawQuestions(events, dice, known) {
   return chosen;
 }
 
-/** @param {number} seed */
-export function drawStory(seed) {
+/**
+ * Returns the chapters. A chapter with `isLate` waits out the allowed clock skew after its date, so that a theft since
+ * that date makes its statements void.
+ * @param {number} seed
+ * @param {Plot} plot
+ */
+export function drawStory(seed, plot = PLOTS.any) {
   const dice = new Dice(seed);
+  const pauses = new Dice(-seed);
+  let chaptersPast = 0;
   const model = new Model();
   const known = new Set();
   /** @type {Event[]} */
   const events = [];
   // Each story leaves out some kinds of event and has more of others, so that rare ones meet.
-  const mix = Object.entries(WEIGHTS).map(([kind, weight]) => [
+  const mix = Object.entries(plot.events).map(([kind, weight]) => [
     kind,
     weight * (kind === "attest" ? 1 : dice.pick([0, 1, 2])),
   ]);
 
-  return Array.from({ length: CHAPTERS }, (_, chapter) => {
+  const chapters = Array.from({ length: CHAPTERS }, (_, chapter) => {
+    // The first chapter's date can lie in the past, so it needs no wait.
+    const isLate = pauses.chance(chapter === 0 || plot.endsInTheft ? 0.4 : 0.1);
+    if (isLate) chaptersPast = chapter + 1;
+
     /** @param {string} kind @param {object} details */
     function add(kind, details) {
       const isBesideUntrusted = Boolean(details.writer) && new Desk(model, details.key).hasUntrustedColleague;
-      events.push({ kind, chapter, ...details, isBesideUntrusted });
+      events.push({ kind, chapter, chaptersPast, ...details, isBesideUntrusted });
       model.apply(events.at(-1));
     }
 
     if (chapter === 0) {
       add("register", { federation: PAPER, key: ADMINS[PAPER] });
-      for (const key of STAFF) if (dice.chance(0.8)) add("enrol", { key, federation: PAPER });
+      for (const key of STAFF) if (dice.chance(0.8) || plot.endsInTheft) add("enrol", { key, federation: PAPER });
     }
-    for (let left = dice.pick(EVENTS_IN_A_CHAPTER); left > 0; left -= 1) {
-      const possible = possibleEvents(model, chapter, dice);
+    for (let left = dice.pick(plot.lengths); left > 0; left -= 1) {
+      const possible = possibleEvents(model, chapter, dice, plot);
       const allowed = mix.filter(
         ([kind]) => possible[kind].length > 0 && (kind === "attest" || model.statements.length > 0),
       );
       const kind = dice.weighted(Object.fromEntries(allowed));
       if (kind) add(kind, dice.pick(possible[kind]));
     }
+    const isLast = chapter === CHAPTERS - 1;
+    if (plot.endsInTheft && isLast) {
+      const kind = dice.weighted({ report: 3, revoke: 1 });
+      add(kind, dice.pick(possibleEvents(model, chapter, dice, plot)[kind].filter(({ key }) => STAFF.includes(key))));
+    }
     return {
+      isLate,
       events: events.filter((event) => event.chapter === chapter),
-      questions: drawQuestions(events, dice, known),
+      questions: isLast || !plot.endsInTheft ? drawQuestions(events, dice, known) : [],
     };
+  });
+  // A wait is worth its time only if it voids something that no earlier wait does.
+  return chapters.map((chapter, number) => {
+    const waited = chapters.slice(0, number).findLastIndex(({ isLate }) => isLate);
+    const isNeeded = events.some(({ since }) => Number.isInteger(since) && waited < since && since <= number);
+    return { ...chapter, isLate: chapter.isLate && isNeeded };
   });
 }

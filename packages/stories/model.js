@@ -3,7 +3,7 @@
 //
 // The model has no clock. `at` numbers the events, and the date of a theft is the start of a chapter.
 
-import { firmSizesIn, Knowledge, sizesIn } from "./account.js";
+import { firmSizesIn, hasSameWords, Knowledge, sizesIn } from "./account.js";
 
 /**
  * @typedef {"photo" | "small" | "tiny" | "next"} Size The first is the original. Only a month has the last, a second one.
@@ -17,6 +17,7 @@ import { firmSizesIn, Knowledge, sizesIn } from "./account.js";
  * @property {"same" | "other"} [picture] In a month, what that hash shows.
  * @property {number} at
  * @property {number} chapter
+ * @property {number} [chaptersPast] The number of chapters that began at least the allowed clock skew before its batch.
  * @property {string} key
  * @property {"entry" | "manifest" | "private" | "folder" | "private-folder"} form An entry names its files' digests.
  * @property {"nothing" | "caption" | "finding" | "remark" | "review"} says A review has a type of its own.
@@ -135,14 +136,25 @@ export class Model {
     effects[kind]();
   }
 
-  /** Whether a thief may have made a signature. @param {{ key: string, chapter: number }} signed */
-  mayBeStolen({ key, chapter }) {
-    const { ownClaim, adminsClaim, federation } = this.key(key);
+  /** Returns the chapter since which a key is stolen, or `null` if its theft has no date. @param {string} name */
+  stolenSince(name) {
+    const { ownClaim, adminsClaim, federation } = this.key(name);
     const admins = adminsClaim?.since ?? NEVER;
-    if (!ownClaim) return chapter >= admins;
-    if (admins === NEVER) return chapter >= (ownClaim.since ?? 0);
-    if (this.federations[federation]?.isAdmitted) return chapter >= admins;
-    return chapter >= Math.min(admins, ownClaim.since ?? NEVER);
+    if (!ownClaim) return admins;
+    if (admins === NEVER) return ownClaim.since;
+    if (this.federations[federation]?.isAdmitted) return admins;
+    return Math.min(admins, ownClaim.since ?? NEVER);
+  }
+
+  /** Whether a thief may have made a signature, so that it is void or undecided. @param {{ key: string, chapter: number }} signed */
+  mayBeStolen({ key, chapter }) {
+    return chapter >= (this.stolenSince(key) ?? 0);
+  }
+
+  /** Whether the log proves neither that a statement is from before a theft, nor from after it. @param {Statement} statement */
+  isUndecided(statement) {
+    const isVoid = (this.stolenSince(statement.key) ?? NEVER) < (statement.chaptersPast ?? 0);
+    return this.mayBeStolen(statement) && !isVoid;
   }
 
   /** The event after which a key's federation vouches for nothing. @param {string} name */
@@ -227,9 +239,11 @@ export class Model {
     };
     const knowledge = new Knowledge(this, isOffline, question.hasCopies);
     const readable = entries.filter(({ isErased }) => !isErased);
-    const links = hasPins ? knowledge.links(seen, readable, pins) : [];
-    const linked = readable.filter(isFinding).filter(namesOneOf(sizesIn(links)));
-    const gaps = entries.filter((one) => one.isErased && !held.includes(one)).filter(namesOneOf(sizesIn(links)));
+    const links = hasPins ? knowledge.links(seen, readable, pins, (one) => !knowledge.mayBeStolen(one)) : [];
+    const possibleLinks = hasPins ? knowledge.links(seen, readable, pins, (one) => !knowledge.isVoid(one)) : [];
+    const isLinked = namesOneOf(sizesIn(possibleLinks));
+    const linked = readable.filter(isFinding).filter(isLinked);
+    const gaps = entries.filter((one) => one.isErased && !held.includes(one)).filter(isLinked);
 
     const theirs = [...new Set([...seen, ...linked.filter(namesOneOf(firmSizesIn(links)))])]
       .filter((one) => this.isByTrustedKey(one, pins))
@@ -241,7 +255,8 @@ export class Model {
     );
 
     const account = {
-      isAsked: isSearched,
+      // The log can't list the later manifests that name a file.
+      isAsked: isSearched && standing.every(isEntry),
       authors: knowledge.authors(
         theirs.filter((one) => !isFinding(one)),
         links,
@@ -256,9 +271,22 @@ export class Model {
     if (theirs.length > 0 && standing.length === 0) return answer(kept.length === 0 ? "withdrawn" : "stolen");
 
     const isLastWord = (/** @type {Statement} */ gap) => standing.every(({ at }) => at < gap.at);
+    const wanted = question.wantsReview ? ["review"] : ["nothing", "caption"];
+    /** @param {Statement[]} counted */
+    const voucherIn = (counted) =>
+      knowledge.best(counted.filter((one) => wanted.includes(one.says) && (one.name !== "other" || one.inheritsName)));
+    /** Whether the reader would be told something else if a statement were clean. @param {Statement} one */
+    const wouldMatter = (one) => {
+      const counted = knowledge.inOrder([...standing, one]);
+      const [voucher, other] = [voucherIn(standing), voucherIn(counted)];
+      const isNewVoucher = other === one && one.says === "caption" && voucher && knowledge.haveOneAuthor(one, voucher);
+      const leads = counted.find(({ says }) => says === "remark" || says === "review") === one;
+      return knowledge.wouldCorrect(one, standing) || (isNewVoucher && !hasSameWords(one, voucher)) || leads;
+    };
+    const undecided = kept.filter((one) => !isFinding(one) && knowledge.isUndecided(one));
     const doubts = {
       "no-evidence": seen.length === 0,
-      incomplete: hasPins && isSecret && !standing.some(isPrivate),
+      incomplete: (hasPins && isSecret && !standing.some(isPrivate)) || undecided.some(wouldMatter),
       "voided-finding": hasPins && doubtful.length > 0,
       erased: hasPins && [...erased, ...gaps].some((one) => this.isByTrustedKey(one, pins) && isLastWord(one)),
       "key-unproven": isOffline && question.federations.length > 0,
@@ -267,8 +295,13 @@ export class Model {
     if (doubt) return answer("unchecked", doubt);
     if (!hasPins || standing.length === 0) return answer("unknown-signer");
 
-    const wanted = question.wantsReview ? ["review"] : ["nothing", "caption"];
-    const vouchers = standing.filter((one) => wanted.includes(one.says) && (one.name !== "other" || one.inheritsName));
-    return { ...answer("trusted"), voucher: knowledge.best(vouchers) };
+    return { ...answer("trusted"), voucher: voucherIn(standing) };
   }
+}
+
+/** @param {Event[]} events */
+export function modelOf(events) {
+  const model = new Model();
+  for (const event of events) model.apply(event);
+  return model;
 }

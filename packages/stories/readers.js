@@ -20,6 +20,15 @@ import { ALBUM, PATHS, REVIEW_TYPE } from "./stage.js";
  * @property {string} said
  */
 
+/** @typedef {string | string[]} Urls */
+
+/** @param {Urls} urls */
+export const nodeFlags = (urls) =>
+  [urls]
+    .flat()
+    .map((url) => `--node ${url}`)
+    .join(" ");
+
 /** A reader's folder, with the files and evidence of one question. */
 export class Reader {
   /** @param {Stage} stage @param {Question} question @param {string} folder */
@@ -27,6 +36,7 @@ export class Reader {
     Object.assign(this, { stage, question, folder });
     this.target = `${folder}/${PATHS[question.about]}`;
     this.file = question.about === "album" ? `${folder}/${PATHS.photo}` : this.target;
+    this.pack = `${folder}.zip`;
     this.type = question.wantsReview ? REVIEW_TYPE : undefined;
   }
 
@@ -46,24 +56,30 @@ export class Reader {
     }
   }
 
-  /** Returns nothing if the command has no such use. @param {Source} source @param {string} url */
+  /** Returns nothing if the command has no such use. @param {Source} source @param {Urls} url */
   async askCommand(source, url) {
-    const { stage, question, target } = this;
+    const { stage, question, target, pack } = this;
     if (source === "offline" && question.federations.length > 0) return undefined;
-    const zip = `${this.folder}.zip`;
     if (source === "pack") {
-      const { said } = await stage.command(`pack ${target} -o ${zip} --council council.json --node ${url}`);
-      if (!existsSync(stage.path(zip))) return { outcome: "no pack", isYes: false, said };
+      const { said } = await stage.command(`pack ${target} -o ${pack} --council council.json ${nodeFlags(url)}`);
+      if (!existsSync(stage.path(pack))) return { outcome: "no pack", isYes: false, said };
     }
-
-    const hasPins = question.attestors.length + question.federations.length > 0;
-    const words = [
+    return this.verify(
       {
         offline: target,
-        node: `${target} --node ${url}`,
+        node: `${target} ${nodeFlags(url)}`,
         replay: `${target} --registry ${url}`,
-        pack: `--pack ${zip}`,
+        pack: `--pack ${pack}`,
       }[source],
+    );
+  }
+
+  /** Runs `jurat verify` with the question's pins. @param {string} what @returns {Promise<Answer>} */
+  async verify(what) {
+    const { stage, question, target } = this;
+    const hasPins = question.attestors.length + question.federations.length > 0;
+    const words = [
+      what,
       ...question.attestors.map((name) => `--attestor ${name}.pub`),
       ...question.federations.map((id) => `--federation ${id}`),
       this.type ? `--type ${this.type}` : "",
@@ -80,7 +96,7 @@ export class Reader {
     return { outcome, doubt, notAsked, account, isYes, said };
   }
 
-  /** @param {Source} source @param {string} url */
+  /** @param {Source} source @param {Urls} url */
   options(source, url) {
     const { federations } = this.question;
     return {
@@ -91,7 +107,7 @@ export class Reader {
     };
   }
 
-  /** @param {Source} source @param {string} url @returns {Promise<Answer>} */
+  /** @param {Source} source @param {Urls} url @returns {Promise<Answer>} */
   async askJavaScript(source, url) {
     const entries = ALBUM.map((path) => ({ path, file: this.stage.read(`${this.folder}/album/${path}`) }));
     const file =
@@ -110,7 +126,7 @@ export class Reader {
     }
   }
 
-  /** @param {Source} source @param {string} url */
+  /** @param {Source} source @param {Urls} url */
   askPython(source, url) {
     const { stage, target, evidence } = this;
     return stage.python.call("answer", {

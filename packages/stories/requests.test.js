@@ -177,3 +177,33 @@ for (const [language, client] of Object.entries(clients)) {
     assert.match(await client.warnings(context, file, options), /neither withdrawn nor corrected/);
   });
 }
+
+test("a routine run tells a pruned entry from one that a list leaves out", async (context) => {
+  const pruning = new Log();
+  await pruning.start();
+  context.after(() => pruning.remove());
+  const signed = (name) => attest(Buffer.from(name), key, pruning.url, pruning.anchor, { caption: name });
+  const routine = {
+    js: (name, node) =>
+      attest(Buffer.from(name), key, node, pruning.anchor, { routine: true }).then(
+        () => "done",
+        ({ check }) => (check === "withdrawn" ? "skipped" : "failed"),
+      ),
+    async python(name, node) {
+      const call = { call: "sign", path: clients.python.file(name), key: log.path("desk.key"), node };
+      return (await python.call("told", { ...call, anchor: pruning.anchor, options: { routine: true } })).result;
+    },
+  };
+  for (const name of [...Object.keys(routine), "staged"]) await signed(name);
+  await attest(Buffer.from("staged"), colleague, pruning.url, pruning.anchor);
+  await withdrawAll(Buffer.from("staged"), "staged", key, pruning.url, pruning.anchor);
+  const listing = new RegExp(`subject=${await digest(Buffer.from("staged"))}`);
+  const emptying = await pruning.proxy(context, listing, () => '{"attestations":[]}');
+  for (const run of Object.values(routine)) assert.equal(await run("staged", emptying), "skipped");
+
+  const bundle = Array.from({ length: 256 }, (_, number) => pruning.write(`${number}`, `${number}`) ?? number);
+  pruning.run(`attest ${bundle.join(" ")} --key ${log.path("desk.key")} --node ${pruning.url}`);
+  await pruning.stop();
+  await pruning.start("log", "--http-minimum-index", "256");
+  for (const [name, run] of Object.entries(routine)) assert.equal(await run(name, pruning.url), "done", name);
+});

@@ -5,7 +5,10 @@ import { execFile } from "node:child_process";
 import { existsSync, mkdirSync } from "node:fs";
 import { basename } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
+import { utf8 } from "../js/src/bytes.js";
+import { parseCheckpoint } from "../js/src/checkpoint.js";
 import { attest, digest, generateKey, verify, withdrawAll } from "../js/src/index.js";
+import { readReceipt } from "../js/src/receipt.js";
 import { withdrawalSubject, writeEnvelope } from "../js/src/statement.js";
 import { LOG, writeVkey } from "../js/src/vkey.js";
 import { WITHDRAWAL_TYPE } from "../js/src/withdrawal.js";
@@ -35,6 +38,9 @@ export const PICTURES = {
 /** The model's name for each digest. @type {Record<string, string>} */
 export const SIZES = {};
 for (const [size, content] of Object.entries(PICTURES)) SIZES[await digest(content)] = size;
+
+/** The time by which a batch may be dated ahead of the members' clocks. */
+const SKEW_MS = 30_000;
 
 const FORMS = {
   entry: "",
@@ -101,11 +107,21 @@ export class Stage extends Log {
     for (const [size, content] of Object.entries(PICTURES)) this.write(`${folder}/${PATHS[size]}`, content);
   }
 
-  /** A receipt proves the next full second. So a date just after that lies between all earlier and all later receipts. */
-  async beginChapter() {
-    const date = this.dates.length === 0 ? Date.now() - 1000 : 1000 * Math.floor(Date.now() / 1000) + 1001;
-    while (Date.now() <= date) await pause(20);
+  /**
+   * A receipt proves the next full second. So a date just after that lies between all earlier and all later receipts.
+   * @param {boolean} isLate Whether the chapter's batches must prove that they came after its date.
+   */
+  async beginChapter(isLate = false) {
+    const delay = isLate ? SKEW_MS : 0;
+    const date = this.dates.length === 0 ? Date.now() - 1000 - delay : 1000 * Math.floor(Date.now() / 1000) + 1001;
+    while (Date.now() <= date + delay) await pause(20);
     this.dates.push(new Date(date).toISOString());
+  }
+
+  /** Counts the chapters that began at least the allowed skew before a receipt's batch. @param {string} receipt */
+  chaptersPast(receipt) {
+    const { time } = parseCheckpoint(readReceipt(utf8(receipt)).note.text).batch;
+    return this.dates.filter((date) => Date.parse(date) + SKEW_MS <= time).length;
   }
 
   /** @param {Event} event */

@@ -6,16 +6,19 @@ import { after, before, describe, mock, test } from "node:test";
 import { isDeepStrictEqual } from "node:util";
 import { digest, fingerprint } from "../js/src/index.js";
 import { skip } from "../js/test/log.js";
-import { drawStory, FORMS, WEIGHTS, WRITERS } from "./draw.js";
-import { isFolder } from "./model.js";
+import { drawStory, FORMS, PLOTS, WEIGHTS, WRITERS } from "./draw.js";
+import { Trial } from "./lies.js";
+import { isFolder, modelOf } from "./model.js";
 import { Month, warnings } from "./month.js";
 import { Python } from "./python.js";
+import { batchOfThief, mixedStates } from "./rare-lies.js";
 import { Reader, VERIFIERS } from "./readers.js";
 import { PICTURES, SIZES, Stage } from "./stage.js";
 import { Week } from "./week.js";
 
 /** These few stories reach all that is wanted. After a change of draw.js, it may take other seeds. */
 const DEFAULT_SEEDS = [3, 7, 12, 25, 26, 41, 95];
+const DEFAULT_THEFTS = [26, 8, 58, 96, 224];
 /** From this number on, any seed is very likely to reach everything. */
 const MANY_STORIES = 200;
 const MAX_WEEKS = 30;
@@ -26,6 +29,7 @@ const count = Number(JURAT_STORIES ?? DEFAULT_SEEDS.length);
 assert.ok(Number.isSafeInteger(first) && Number.isSafeInteger(count) && count > 0, "the seed and count are numbers");
 const isDefault = JURAT_STORY_SEED === undefined && JURAT_STORIES === undefined;
 const seeds = isDefault ? DEFAULT_SEEDS : Array.from({ length: count }, (_, offset) => first + offset);
+const thefts = isDefault ? DEFAULT_THEFTS : seeds;
 
 /** Some questions must have these traits, and some events these kinds. */
 const WANTED = [
@@ -56,18 +60,24 @@ const WANTED = [
   "a withdrawn statement links a finding",
 ];
 
-/** Returns the event that logged an entry, provided that the date beside it is that entry's. */
-function eventOf({ index, no_later_than: shown }, stage) {
+/** Some questions after a theft must have these traits. */
+const WANTED_OF_THEFTS = ["a clean", "an undecided", "a void"].flatMap((standing) => [
+  `${standing} caption of a stolen key is the last`,
+  `${standing} link of a stolen key leads to a finding`,
+]);
+
+/** Returns the event that logged an entry, provided that the date beside it is that entry's, or may be later. */
+function eventOf({ index, no_later_than: shown }, stage, mayBeLate = () => false) {
   const { at, date } = stage.entries.get(index);
-  return shown === date ? at : `${at}, dated ${shown} in place of ${date}`;
+  return shown === date || (shown > date && mayBeLate(index)) ? at : `${at}, dated ${shown} in place of ${date}`;
 }
 
 /** Puts an account into the model's terms. */
-function retold(account, stage) {
+function retold(account, stage, mayBeLate) {
   const nameOf = (vkey) =>
     Object.keys(stage.keys).find((name) => fingerprint(stage.keys[name].vkey) === fingerprint(vkey));
   const said = (one) => ({
-    at: eventOf(one, stage),
+    at: eventOf(one, stage, mayBeLate),
     key: nameOf(one.attestor),
     caption: one.caption,
     finding: one.finding,
@@ -76,7 +86,7 @@ function retold(account, stage) {
     isAsked: account.corrections_asked,
     authors: account.authors.map(({ federation, first_logged, current, replaced, withdrawals, sizes, ...rest }) => ({
       federation,
-      first: first_logged && eventOf(first_logged, stage),
+      first: first_logged && eventOf(first_logged, stage, mayBeLate),
       current: current && said(current),
       replaced: replaced.map(said),
       doubtful: rest.doubtful_correction && said(rest.doubtful_correction),
@@ -101,7 +111,7 @@ function isStatement(returned, { at, copiedAt, says, words }, stage) {
 }
 
 /** Returns the first way in which an answer differs from the model's. */
-function faultIn(answer, expected, stage) {
+function faultIn(answer, expected, stage, mayBeLate) {
   const { outcome, doubt, voucher, notAsked } = expected;
   const isWrongYes = (answer.outcome === "trusted" && outcome !== "trusted") || (answer.isYes && !voucher);
   const named = (one) => `${one.outcome}${one.doubt ? ` (${one.doubt})` : ""}`;
@@ -112,7 +122,7 @@ function faultIn(answer, expected, stage) {
   if (answer.returned && !isStatement(answer.returned, voucher, stage)) {
     return `${JSON.stringify(answer.returned)}; the model says statement ${voucher.number}`;
   }
-  const account = answer.account ? retold(answer.account, stage) : null;
+  const account = answer.account ? retold(answer.account, stage, mayBeLate) : null;
   if (doubt !== "no-evidence" && !isDeepStrictEqual(account, expected.account)) {
     return `the account\n      ${JSON.stringify(account)}; the model says\n      ${JSON.stringify(expected.account)}`;
   }
@@ -124,17 +134,20 @@ function faultIn(answer, expected, stage) {
 }
 
 /** Asks all verifiers, and describes their faults. */
-async function faultsOf(t, reader, answers) {
+async function faultsOf(t, reader, model) {
   const secret = await digest(PICTURES.photo);
   const faults = [];
   for (const { name, source, ask } of VERIFIERS) {
-    const expected = answers[source];
+    const expected = model.answer(reader.question, source);
     const requests = [];
     const record = (body, { url }) => requests.push(url) && body;
     const url = expected.isSecret ? await reader.stage.proxy(t, /./, record) : reader.stage.url;
 
     const answer = await ask.call(reader, source, url);
-    const fault = answer && faultIn(answer, expected, reader.stage);
+    // A replay asks for no receipt, which would tell the node about the file.
+    const held = reader.question.held.map((number) => reader.stage.evidence[number].index);
+    const mayBeLate = (index) => source === "replay" && (reader.question.hasCopies || !held.includes(index));
+    const fault = answer && faultIn(answer, expected, reader.stage, mayBeLate);
     if (fault) faults.push({ line: `${name}, ${source}, gives ${fault}`, said: answer.said });
     if (String(requests).includes(secret)) faults.push({ line: `${name} sends a private digest`, said: requests });
   }
@@ -149,34 +162,49 @@ const briefly = (fields) =>
     .join(" ");
 
 /** Returns all faults, with the story up to the last of them. */
-async function play(t, seed, python) {
+async function play(t, seed, plot, python) {
   const stage = new Stage(python);
+  const trial = new Trial(t, stage, seed);
+  const chapters = drawStory(seed, plot);
   const told = [];
-  const statements = [];
+  const played = [];
   const faults = [];
   try {
     await stage.start();
     stage.write("council.json", stage.anchor);
-    for (const [chapter, { events, questions }] of drawStory(seed).entries()) {
-      await stage.beginChapter();
-      told.push(`chapter ${chapter}`);
+    for (const [chapter, { isLate, events, questions }] of chapters.entries()) {
+      await stage.beginChapter(isLate);
+      told.push(`chapter ${chapter}${isLate ? ", after the allowed skew" : ""}`);
       for (const event of events) {
-        const { kind, chapter: _, ...details } = event;
-        if (kind === "attest") statements.push(event);
+        const { kind, chapter: _, chaptersPast: __, ...details } = event;
         told.push(`  ${stage.at + 1}: ${kind} ${briefly(details)}`);
         await stage.play(event);
+        // On a slow machine, more time passes than was drawn.
+        const times = kind === "attest" && { chaptersPast: stage.chaptersPast(stage.evidence.at(-1).receipt) };
+        played.push({ ...event, ...times });
+        await trial.remember(modelOf(played));
       }
 
-      for (const [number, { answers, traits: _, ...question }] of questions.entries()) {
+      const model = modelOf(played);
+      for (const [number, { traits, ...question }] of questions.entries()) {
         const reader = new Reader(stage, question, `reader-${chapter}-${number}`);
-        await reader.prepare((held) => isFolder(statements[held]));
-        const found = await faultsOf(t, reader, answers);
+        await reader.prepare((held) => isFolder(model.statements[held]));
+        const found = await faultsOf(t, reader, model);
+        const isCrucial = plot.endsInTheft && traits.some((trait) => /a clean|reaches new sizes/.test(trait));
+        found.push(...(await trial.lieToReader(reader, isCrucial)));
         if (found.length > 0) told.push(`  ASK ${briefly(question)}`, ...found.map(({ line }) => `    ${line}`));
         faults.push(...found);
       }
     }
+    const hasCrucialCaption = chapters.at(-1).questions.some(({ traits }) => /(clean|undecided) caption/.test(traits));
+    const found = [
+      ...(await trial.lieToWriters(plot.endsInTheft && hasCrucialCaption)),
+      ...(await trial.lieToSearches(plot.endsInTheft)),
+    ];
+    told.push(...found.map(({ line }) => `  ${line}`));
+    faults.push(...found);
   } catch (error) {
-    told.push("    this can't be played");
+    told.push(`    this can't be played: ${error.message}`);
     faults.push({ said: error.stack });
   } finally {
     await stage.remove();
@@ -193,14 +221,21 @@ describe("generated stories", { skip, concurrency: availableParallelism() + 1 },
   });
   after(() => python.stop());
 
-  for (const seed of seeds) {
-    test(`seed ${seed}`, async (t) => {
-      const report = await play(t, seed, python);
+  const stories = [
+    ...thefts.map((seed) => [`the theft of seed ${seed}`, seed, PLOTS.theft]),
+    ...seeds.map((seed) => [`seed ${seed}`, seed, PLOTS.any]),
+  ];
+  for (const [name, seed, plot] of stories) {
+    test(name, async (t) => {
+      const report = await play(t, seed, plot, python);
       const settings = `JURAT_STORY_SEED=${seed} JURAT_STORIES=1 JURAT_BIN=${JURAT_BIN} JURAT_PYTHON=${JURAT_PYTHON}`;
       const again = `To repeat it: ${settings} node --test packages/stories/stories.test.js`;
       if (report.length > 0) throw new Error([...report, "", again].join("\n"));
     });
   }
+
+  test("a thief's caption in the middle of a batch is void", (t) => batchOfThief(t, python));
+  test("proofs from two states of a log make no verdict that was never true", (t) => mixedStates(t, python));
 
   for (const client of WRITERS) {
     test(`rare nights of ${client}`, async (t) => {
@@ -231,7 +266,7 @@ describe("generated stories", { skip, concurrency: availableParallelism() + 1 },
 
 if (isDefault || count >= MANY_STORIES) {
   test("the stories reach every kind of event and every outcome", () => {
-    const chapters = seeds.flatMap(drawStory);
+    const chapters = seeds.flatMap((seed) => drawStory(seed));
     const questions = chapters.flatMap((chapter) => chapter.questions);
     const reached = new Set([
       ...chapters.flatMap(({ events }) =>
@@ -243,6 +278,12 @@ if (isDefault || count >= MANY_STORIES) {
       ...questions.flatMap(({ traits }) => traits),
     ]);
     const missing = WANTED.filter((name) => !reached.has(name));
+    assert.deepEqual(missing, []);
+  });
+
+  test("the thefts come before, between and after corrections and sizes", () => {
+    const questions = thefts.flatMap((seed) => drawStory(seed, PLOTS.theft)).flatMap(({ questions }) => questions);
+    const missing = WANTED_OF_THEFTS.filter((name) => !questions.some(({ traits }) => traits.includes(name)));
     assert.deepEqual(missing, []);
   });
 }

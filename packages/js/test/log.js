@@ -33,8 +33,8 @@ export class Log {
     return JSON.parse(done.stdout.split("\n")[0]);
   }
 
-  async start(directory = "log") {
-    this.node = spawn(JURAT_BIN, ["run", directory], { cwd: this.folder, stdio: "ignore" });
+  async start(directory = "log", ...options) {
+    this.node = spawn(JURAT_BIN, ["run", directory, ...options], { cwd: this.folder, stdio: "ignore" });
     this.ended = once(this.node, "exit");
     while (!(await get(`${this.url}/readyz`).catch(() => null))?.ok) {
       assert.equal(this.node.exitCode, null);
