@@ -104,7 +104,7 @@ impl Desk {
     fn backdate(&self, receipt: &str) {
         const SECONDS: u64 = 1_500_000_000;
         let key = SecretKey::parse(&fs::read_to_string(self.at("lab/node.key")).unwrap(), None).unwrap();
-        let SecretKey::Seed { seed, .. } = key else { panic!("a node's key is a seed") };
+        let SecretKey::Seed { seed, .. } = key else { unreachable!("a node's key is a seed") };
         let genesis: jurat::core::Genesis =
             serde_json::from_slice(&fs::read(self.at("lab/genesis.json")).unwrap()).unwrap();
         let member = &genesis.members()[0];
@@ -280,6 +280,29 @@ fn an_emptied_list_does_not_pass_for_pruning() {
             }
         });
         desk.refuses(&format!("attest store/copy --routine --key day.key --node {}", liar.url), code, words);
+        assert_eq!(desk.size(), size);
+    }
+}
+
+#[test]
+fn a_node_that_denies_its_checkpoint_does_not_pass_for_an_empty_log() {
+    let desk = Desk::newsroom();
+    desk.write("a", "a photo");
+    desk.log("a --key night.key -o night/");
+    desk.run("withdraw night/a.jurat --reason staged --key night.key").success();
+
+    let size = desk.size();
+    for (refused, code, words) in
+        [("/checkpoint?", 0, "stays withdrawn"), ("/checkpoint", 3, "can't look up")]
+    {
+        let liar = desk.spoiler(move |path, answer| {
+            if path.starts_with(refused) {
+                answer.status = 404;
+            }
+        });
+        // With the desk's settings, a node without a checkpoint would be passed over for the pinned one.
+        let run = desk.run_as("none.toml", &format!("attest a --routine --key day.key --node {}", liar.url));
+        assert!(run.code == Some(code) && run.stderr.contains(words), "{run:?}");
         assert_eq!(desk.size(), size);
     }
 }

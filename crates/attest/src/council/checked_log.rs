@@ -11,11 +11,11 @@ use jurat_council::CouncilHistory;
 use jurat_log::{Checkpoint, Note, Origin, Receipt};
 use jurat_verify::{
     Location,
-    internal::{Candidate, Lookup, View},
+    internal::{Candidate, Lookup, Node, Tiles, View},
 };
 
 use super::{checks, client_of};
-use crate::{Anchor, Failure};
+use crate::{Anchor, Digest, Failure};
 
 const WRONG: &str = "the node's receipt is wrong";
 
@@ -37,6 +37,7 @@ impl CheckedLog {
     pub(super) fn open(location: Location, view: View) -> Result<Self, Failure> {
         let checked = view.clone();
         let size = location.spawn(async move { checks::check_log(&checked).await }).wait()??;
+        let size = if size == 0 { size_by_other_routes(&view) } else { size };
         Ok(Self {
             anchor: view.anchor()?.cloned(),
             size,
@@ -147,4 +148,17 @@ impl CheckedLog {
         }
         Err(Failure::False("the council's log doesn't have it; ask another member".into()))
     }
+}
+
+/// Returns the size of a log that seemed to be empty. Nothing can prove that, and a writer looks nothing up in such a log,
+/// so any sign of entries counts.
+fn size_by_other_routes(view: &View) -> u64 {
+    let source = &view.first().source;
+    let served =
+        || Some(Checkpoint::parse(Tiles::new(source.clone()).latest().ok()?.text()).ok()?.size().value());
+    let proven = || {
+        let route = format!("/api/v1/subjects/{}/proof", Digest::of(b""));
+        Node::new(source.clone()).get::<serde_json::Value>(&route).ok()?.get("log_size")?.as_u64()
+    };
+    served().or_else(proven).unwrap_or(0).max(view.polled_size())
 }

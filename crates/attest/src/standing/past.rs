@@ -27,12 +27,42 @@ pub(crate) struct Past {
 impl Past {
     /// Asks the log, which learns the digests.
     pub(crate) fn of(reader: &Reader, new: &Attestation) -> Result<Self, Failure> {
-        let is_complete = |past: &Self| past.gap().is_none() && past.outage().is_none();
-        // Even a retraction is in doubt while an undecided statement may still stand.
-        let is_decided =
-            |past: &Self| !past.with_originals().flat_map(|it| &it.all).any(Authored::may_be_settled);
-        let is_final = |past: &Self| is_decided(past) && (past.retraction.is_some() || is_complete(past));
-        reader.read(|log| Self::at(log, new), is_final)
+        let mut open = Vec::new();
+        let ask = |log: &NodeLog| {
+            let past = Self::at(log, new)?;
+            if past.is_final() {
+                return Ok(Some(past));
+            }
+            open.push(past);
+            Ok(None)
+        };
+        let settled = reader.read(ask, Option::is_some)?;
+
+        // A complete answer is the best, and then a retraction, which counts whatever else is missing.
+        let worth = |past: &Self| match past.retraction {
+            _ if past.is_complete() => (0, past.undecided()),
+            Some(_) => (1, 0),
+            None => (2, 0),
+        };
+        let best = settled.or_else(|| open.into_iter().min_by_key(worth));
+        best.ok_or_else(|| Failure::unreachable("no node has answered"))
+    }
+
+    fn is_complete(&self) -> bool {
+        self.gap().is_none() && self.outage().is_none()
+    }
+
+    /// Number of statements that another node may prove to be clean or void.
+    fn undecided(&self) -> usize {
+        self.with_originals().flat_map(|it| &it.all).filter(|it| it.may_be_settled()).count()
+    }
+
+    /// Returns true if no other node would change the answer. Even a retraction is in doubt after an outage, which may
+    /// hide a statement that stands.
+    fn is_final(&self) -> bool {
+        self.undecided() == 0
+            && self.outage().is_none()
+            && (self.retraction.is_some() || self.gap().is_none())
     }
 
     fn at(log: &NodeLog, new: &Attestation) -> Result<Self, Failure> {

@@ -1,6 +1,6 @@
 //! The requests that date an entry: from above for every reader, and from below if its key was stolen.
 //!
-//! A node is asked for receipts. A reader who replays the log must not name an entry, and so asks for the checkpoints
+//! A node is asked for the entry's receipt. A reader who replays the log must not point at an entry, and so asks for the checkpoints
 //! around the time of a theft, which are the same for all files.
 
 use std::{cell::RefCell, collections::BTreeMap};
@@ -8,7 +8,8 @@ use std::{cell::RefCell, collections::BTreeMap};
 use jurat_council::internal::standing_subject;
 use jurat_crypto::Digest;
 use jurat_log::{
-    Endorsement, Entry, Nodes as _, Note, Receipt, SubjectProof, UnixMillis, internal::verify_leaf_with,
+    Endorsement, Entry, Nodes as _, Note, Receipt, SubjectProof, UnixMillis,
+    internal::{CosignedTimes, verify_leaf_with},
 };
 use jurat_trust::internal::Topic;
 
@@ -23,6 +24,8 @@ use crate::{
 /// Number of entries before a stolen key's statement among which the start of its batch is sought. A batch has at most
 /// 2048 requests.
 const MAX_SEARCHED: u64 = 4096;
+/// Number of entries in a row without a receipt, after which a replay takes it that the source has none.
+const MAX_WITHOUT_RECEIPT: usize = 32;
 /// The words after which a node names its next checkpoint, if it has none of the requested size.
 const NEXT_SIZE: &str = "the next one has size ";
 
@@ -64,9 +67,8 @@ impl Lookup {
         }
         let fetched = self.dates.by_size.borrow();
         let covering = fetched.values().filter(|checkpoint| checkpoint.size > statement.index);
-        let latest = anchor.endorse(&self.log.note).ok().and_then(|(endorsement, times)| {
-            Some(Date { time: times?.no_later_than, by: DatedBy::of(&endorsement, times) })
-        });
+        let latest =
+            anchor.endorse(&self.log.note).ok().and_then(|(endorsement, times)| date_in(&endorsement, times));
         let dates = covering.filter_map(|checkpoint| checkpoint.date.clone()).chain(latest);
         self.witnessed(dates.min_by_key(|date| date.time)?, anchor)
     }
@@ -152,23 +154,45 @@ impl Lookup {
         if let Some(known) = self.dates.by_size.borrow().get(&size) {
             return Ok(known.clone());
         }
-        // Every reader asks about this subject, so it tells the node nothing.
-        let ask = |size| self.node.proof_at(&standing_subject(&Topic::Start), size);
-        let answer = ask(size).or_else(|failure| next_size_in(&failure).map_or(Err(failure), ask))?;
-
-        let certify = || {
-            let proof = SubjectProof::parse(answer.proven.proof.as_bytes()).ok()?;
-            let note = Note::parse(proof.checkpoint()?.as_bytes()).ok()?;
-            let rule = anchor.rule(checkpoint(proof.checkpoint()?).as_ref()).ok()?.ok()?;
-            let endorsement = rule.check(&note).ok()?;
-            self.certified(&endorsement, Date::of(&endorsement, &rule.policy))
+        let found = match self.in_proof(size, anchor) {
+            Some(found) => Some(found),
+            None => self.in_receipts(size, anchor)?,
         };
-        let found = certify().filter(|found| found.size >= size);
-        let found = found.ok_or_else(|| {
-            Failure::Unreachable(format!("the node gives no valid checkpoint of size {size}"))
+        let found = found.filter(|found| found.size >= size).ok_or_else(|| {
+            Failure::Unreachable(format!("the source gives no checkpoint of size {size}, nor the next one"))
         })?;
         self.dates.by_size.borrow_mut().insert(found.size, found.clone());
         Ok(found)
+    }
+
+    /// Takes the checkpoint of a size, or else the next one, from a proof about a subject that every reader asks about.
+    fn in_proof(&self, size: u64, anchor: &Anchor) -> Option<Certified> {
+        let ask =
+            |size| self.node.proof_at(&standing_subject(&Topic::Start), size).map(|answer| (size, answer));
+        let (size, answer) =
+            ask(size).or_else(|failure| next_size_in(&failure).map_or(Err(failure), ask)).ok()?;
+
+        let proof = SubjectProof::parse(answer.proven.proof.as_bytes()).ok()?;
+        let note = Note::parse(proof.checkpoint()?.as_bytes()).ok()?;
+        let rule = anchor.rule(checkpoint(proof.checkpoint()?).as_ref()).ok()?.ok()?;
+        let endorsement = rule.check(&note).ok()?;
+        self.certified(&endorsement, Date::of(&endorsement, &rule.policy)).filter(|found| found.size == size)
+    }
+
+    /// Like [`in_proof`](Self::in_proof), for a node that proves nothing at old sizes. The size chooses the receipts, so
+    /// they are the same for all files too.
+    fn in_receipts(&self, size: u64, anchor: &Anchor) -> Result<Option<Certified>, Failure> {
+        for index in (size.saturating_sub(1)..).take(MAX_WITHOUT_RECEIPT) {
+            if index >= self.size() {
+                let (endorsement, times) = anchor.endorse(&self.log.note)?;
+                return Ok(self.certified(&endorsement, date_in(&endorsement, times)));
+            }
+            let leaf = self.log.reader.node(0, index).map_err(Failure::unreachable)?;
+            if let Some(found) = self.first_covering(&leaf, anchor)? {
+                return Ok(Some(found));
+            }
+        }
+        Ok(None)
     }
 
     /// Returns the checkpoint in the node's receipt for a leaf, or `None` if it gives no receipt that holds.
@@ -196,6 +220,10 @@ impl Lookup {
         self.dates.timeline.add(endorsement);
         Some(Certified { size: endorsement.checkpoint.size().value(), date, stamp: Stamp::of(endorsement) })
     }
+}
+
+fn date_in(endorsement: &Endorsement, times: Option<CosignedTimes>) -> Option<Date> {
+    Some(Date { time: times?.no_later_than, by: DatedBy::of(endorsement, times) })
 }
 
 fn leaf_of(statement: &Statement) -> Digest {

@@ -13,7 +13,7 @@ use jurat_crypto::Digest;
 use jurat_log::internal::{Redaction, withdrawal_subject};
 use jurat_trust::KeyBytes;
 
-use super::{Asked, Case, lines::FORKED};
+use super::{Asked, Case, Way, lines::FORKED};
 use crate::{
     Doubt, Question, Statement,
     account::{
@@ -97,7 +97,21 @@ pub(super) fn gather(case: &Case, answered: &[Assessment], asked: Option<Asked<'
     if inquiry.answers.is_none() {
         inquiry.add_near_links();
     }
-    inquiry.finish()
+    let mut facts = inquiry.finish();
+    if asked.is_some_and(|asked| asked.way == Way::Replay) {
+        share_dates(&mut facts);
+    }
+    facts
+}
+
+/// Gives each statement the date of a later one, if that is earlier than its own. A replay fetches none of their receipts, so a
+/// receipt at hand may be the best proof for all statements before it.
+fn share_dates(facts: &mut Facts) {
+    let mut earliest = None;
+    for (statement, _) in facts.theirs.iter_mut().rev() {
+        statement.date(earliest);
+        earliest = statement.proven_date();
+    }
 }
 
 impl Inquiry<'_> {

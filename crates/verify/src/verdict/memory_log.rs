@@ -54,13 +54,19 @@ impl SubjectNodesMut for Nodes {
     }
 }
 
+/// The end of a path under which a source keeps its reason for refusing the rest of that path.
+const REFUSAL: &str = "#refused";
+
 /// The resources of a source, by path.
 #[derive(Clone, Default)]
 pub(super) struct Files(pub(super) BTreeMap<String, Vec<u8>>);
 
 impl Source for Files {
     fn get(&self, path: &str, _limit: usize) -> Result<Option<Vec<u8>>, Failure> {
-        Ok(self.0.get(path).cloned())
+        match self.0.get(&format!("{path}{REFUSAL}")) {
+            Some(reason) => Err(Failure::unreachable(String::from_utf8_lossy(reason))),
+            None => Ok(self.0.get(path).cloned()),
+        }
     }
 }
 
@@ -214,62 +220,16 @@ impl MemoryLog {
     pub(super) fn add_checkpoints(&self, files: &mut Files) {
         let subject = standing_subject(&Topic::Start);
         let proof = self.map.prove(&mut self.nodes.clone(), &subject).unwrap();
-        for index in 0..self.entries.len() {
-            let proof = proof.clone().with_checkpoint(&self.first_covering(index).1).to_string();
-            let answer = json!({ "sha256": "", "log_size": 0, "entries": 0, "proof": proof });
-            files.0.insert(
-                format!("api/v1/subjects/{subject}/proof?size={}", index + 1),
-                answer.to_string().into(),
-            );
-        }
-    }
-
-    /// Returns a source that serves the log. It may hide one entry, and lie about its signer and about an erasure.
-    pub(super) fn serve(&self, hidden: Option<usize>) -> Files {
-        let mut items = self.entries.clone();
-        if let Some(place) = hidden {
-            let index = LeafIndex::new(place as u64).unwrap();
-            let mut tombstone = Tombstone::of(index, &items[place]).unwrap();
-            tombstone.signer = [0; 32];
-            let cause = match place % 2 {
-                0 => Cause::Withheld("a court order".into()),
-                _ => Cause::Erased { decision: index, proposal: Digest::of(b"") },
-            };
-            items[place] = Redaction { tombstone, cause }.encode();
-        }
-
-        let mut files = self.files.clone();
-        let leaves: Vec<_> = self.entries.iter().map(|entry| leaf_hash(entry)).collect();
-        let root = |tile: &[Digest; 256]| {
-            let mut tree = Tree::new();
-            for leaf in tile {
-                tree.append(*leaf);
-            }
-            tree.root()
-        };
-        let roots: Vec<_> = leaves.as_chunks().0.iter().map(root).collect();
-        files.add_tiles("0", &leaves, |hash| hash.as_bytes().to_vec());
-        files.add_tiles("1", &roots, |hash| hash.as_bytes().to_vec());
-        files.add_tiles("entries", &items, |item| {
-            [&u16::try_from(item.len()).unwrap().to_be_bytes(), &item[..]].concat()
-        });
-        files
-    }
-
-    /// Adds a node's answers about some subjects and topics to a source.
-    pub(super) fn answer(&self, files: &mut Files, subjects: Vec<Digest>, topics: &[Topic]) {
-        let (size, mut nodes) = (self.tree.size(), self.nodes.clone());
-        for subject in subjects.into_iter().chain(topics.iter().map(standing_subject)) {
-            let indexes = self.subjects.get(&subject).map_or(&[][..], Vec::as_slice);
-            let proof = self.map.prove(&mut nodes, &subject).unwrap().to_string();
-            let mut answer = json!({ "sha256": "", "log_size": 0, "entries": 0, "proof": proof });
-            if StandingEntry::reserves(&subject) {
-                answer["last"] = self.last_of(indexes);
-                answer["registry"] = BASE64.encode(&self.registry.digest_input()).into();
+        for size in 1..=self.entries.len() {
+            let path = format!("api/v1/subjects/{subject}/proof?size={size}");
+            let (next, note) = self.first_covering(size - 1);
+            if *next == size as u64 {
+                let proof = proof.clone().with_checkpoint(note).to_string();
+                let answer = json!({ "sha256": "", "log_size": 0, "entries": 0, "proof": proof });
+                files.0.insert(path, answer.to_string().into());
             } else {
-                files.add_list(&subject, indexes);
+                files.0.insert(path + REFUSAL, format!("the next one has size {next}").into());
             }
-            files.0.insert(format!("api/v1/subjects/{subject}/proof?size={size}"), answer.to_string().into());
         }
     }
 

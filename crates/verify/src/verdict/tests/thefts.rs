@@ -207,8 +207,11 @@ fn a_replay_names_no_entry_and_a_key_without_a_theft_costs_no_search() {
         format!("api/v1/subjects/{}/proof?size=", jurat_council::internal::standing_subject(&Topic::Start));
     assert!(story.requests(true).iter().filter(is_of_api).all(|path| path.starts_with(&neutral)));
 
-    // A directory has only its latest checkpoint.
-    assert_eq!(story.verdict(story.log.serve(None), true, Duration::ZERO).doubt(), Some(Doubt::Incomplete));
+    // A node that proves nothing at old sizes still has receipts, and a directory has only its latest checkpoint.
+    let mut files = story.log.serve(None);
+    assert_eq!(answer(&story.verdict(files.clone(), true, Duration::ZERO)), answer(&verdict));
+    files.0.retain(|path, _| !path.starts_with("api/"));
+    assert_eq!(story.verdict(files, true, Duration::ZERO).doubt(), Some(Doubt::Incomplete));
 }
 
 /// Stories with a dated theft among corrections, findings and withdrawals.
