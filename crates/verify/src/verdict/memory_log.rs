@@ -233,6 +233,55 @@ impl MemoryLog {
         }
     }
 
+    /// Returns a source that serves the log. It may hide one entry, and lie about its signer and about an erasure.
+    pub(super) fn serve(&self, hidden: Option<usize>) -> Files {
+        let mut items = self.entries.clone();
+        if let Some(place) = hidden {
+            let index = LeafIndex::new(place as u64).unwrap();
+            let mut tombstone = Tombstone::of(index, &items[place]).unwrap();
+            tombstone.signer = [0; 32];
+            let cause = match place % 2 {
+                0 => Cause::Withheld("a court order".into()),
+                _ => Cause::Erased { decision: index, proposal: Digest::of(b"") },
+            };
+            items[place] = Redaction { tombstone, cause }.encode();
+        }
+
+        let mut files = self.files.clone();
+        let leaves: Vec<_> = self.entries.iter().map(|entry| leaf_hash(entry)).collect();
+        let root = |tile: &[Digest; 256]| {
+            let mut tree = Tree::new();
+            for leaf in tile {
+                tree.append(*leaf);
+            }
+            tree.root()
+        };
+        let roots: Vec<_> = leaves.as_chunks().0.iter().map(root).collect();
+        files.add_tiles("0", &leaves, |hash| hash.as_bytes().to_vec());
+        files.add_tiles("1", &roots, |hash| hash.as_bytes().to_vec());
+        files.add_tiles("entries", &items, |item| {
+            [&u16::try_from(item.len()).unwrap().to_be_bytes(), &item[..]].concat()
+        });
+        files
+    }
+
+    /// Adds a node's answers about some subjects and topics to a source.
+    pub(super) fn answer(&self, files: &mut Files, subjects: Vec<Digest>, topics: &[Topic]) {
+        let (size, mut nodes) = (self.tree.size(), self.nodes.clone());
+        for subject in subjects.into_iter().chain(topics.iter().map(standing_subject)) {
+            let indexes = self.subjects.get(&subject).map_or(&[][..], Vec::as_slice);
+            let proof = self.map.prove(&mut nodes, &subject).unwrap().to_string();
+            let mut answer = json!({ "sha256": "", "log_size": 0, "entries": 0, "proof": proof });
+            if StandingEntry::reserves(&subject) {
+                answer["last"] = self.last_of(indexes);
+                answer["registry"] = BASE64.encode(&self.registry.digest_input()).into();
+            } else {
+                files.add_list(&subject, indexes);
+            }
+            files.0.insert(format!("api/v1/subjects/{subject}/proof?size={size}"), answer.to_string().into());
+        }
+    }
+
     /// Returns a source that has only the present proof about a subject, with fields that claim its absence.
     pub(super) fn prove(&self, subject: &Digest) -> Files {
         let proof = self.map.prove(&mut self.nodes.clone(), subject).unwrap();
