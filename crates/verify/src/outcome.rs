@@ -206,11 +206,13 @@ impl Facts {
             (Doubt::VoidedFinding, format!("a thief may have voided the finding in {finding}"))
         });
         let loose = self.loose_findings.first().map(|(finding, tie)| {
-            let link = match tie {
-                Tie::Undecided => "a statement that a thief may have signed",
-                Tie::Firm | Tie::Loose => "a withdrawn statement",
+            let reason = match tie {
+                Tie::Undecided => format!(
+                    "a statement that a thief may have signed links it to the finding in {finding}; {WAYS_OUT}"
+                ),
+                Tie::Firm | Tie::Loose => format!("a withdrawn statement links it to the finding in {finding}"),
             };
-            (Doubt::VoidedFinding, format!("{link} links it to the finding in {finding}"))
+            (Doubt::VoidedFinding, reason)
         });
         let undecided = self.weighty_undecided(account).map(|Statement { index, .. }| {
             let reason = format!(
