@@ -153,24 +153,20 @@ export class Lookup {
    * a single entry, and a list that begins too late doesn't pass for a pruned one.
    * @param {Search} search
    * @param {Vkey} [attestor]
+   * @returns {AsyncGenerator<bigint>}
    */
   async *listedOrProven(search, attestor) {
-    const { sha256, tiles, checkpoint, proven } = search;
+    const { tiles, checkpoint, proven } = search;
     const first = this.isForWriter && !attestor && proven.entries ? BigInt(Number(proven.first_index)) : null;
     // If the node has pruned the entry, only its list tells that from an outage.
     const isServed = first !== null && (await tiles.entry(first).catch((error) => reportOf(error) && null));
     if (!isServed) return yield* this.listed(search, attestor);
-    yield first;
-    if (proven.entries === 1) return;
+    if (proven.entries === 1) return yield first;
 
     const listed = this.listed(search);
-    const next = await listed.next();
-    if (next.value === first) return yield* listed;
-    for (let index = first + 1n; index % WIDTH !== 0n && index < (next.value ?? checkpoint.size); index += 1n) {
-      const bytes = await tiles.entry(index);
-      if (attestationAbout(sha256, bytes) || readStandIn(bytes)?.isAbout(sha256)) yield index;
-    }
-    if (!next.done && next.value > first) yield next.value;
+    const start = await listed.next();
+    if (!this.hasGarbledList) yield* inBundle(search, first, start.done ? checkpoint.size : start.value);
+    if (!start.done) yield start.value;
     yield* listed;
   }
 
@@ -332,6 +328,14 @@ export class Listing {
   isCompleteWith(atHand) {
     const hasGap = this.redacted.some(({ index, decision }) => decision === null && !atHand.includes(index));
     return this.search.chain !== null && !this.lacksIndexes && !hasGap;
+  }
+}
+
+/** Yields the indexes of a digest's entries in a range, up to the end of the first bundle. @param {Search} search @param {bigint} from @param {bigint} to */
+async function* inBundle({ sha256, tiles }, from, to) {
+  for (let index = from; index < to && index / WIDTH === from / WIDTH; index += 1n) {
+    const bytes = await tiles.entry(index);
+    if (attestationAbout(sha256, bytes) || readStandIn(bytes)?.isAbout(sha256)) yield index;
   }
 }
 

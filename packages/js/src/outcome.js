@@ -108,8 +108,11 @@ export function decide({ statements, isRefuted, erased = [], doubts = [], pivota
   const decisive = standing.find(({ isPlain }) => !isPlain) ?? judged.find(stands) ?? statements[0];
   const doubt = /** @type {Doubt[]} */ (Object.keys(DOUBTS)).find((known) => open.has(known));
   if (doubt === "voided-finding" && loose) {
-    const link = loose.linkedBy === "undecided" ? "a statement that a thief may have signed" : "a withdrawn statement";
-    const reason = `${link} links the file to the finding in entry ${loose.index}`;
+    const links = `links the file to the finding in entry ${loose.index}`;
+    const reason =
+      loose.linkedBy === "undecided"
+        ? `a statement that a thief may have signed ${links}; ${WAYS_OUT}`
+        : `a withdrawn statement ${links}`;
     return { outcome: "unchecked", reason, doubt, decisive };
   }
   if (doubt === "incomplete" && pivotal) {

@@ -84,13 +84,26 @@ describe("a newsroom", { skip }, () => {
     const laptop = generateKey("paper.example/laptop");
     log.write("laptop.key", await laptop.export());
     const { receipt } = await sign("stolen", { caption: "Troops fire" }, laptop);
-    log.run(`revoke --key laptop.key --node ${log.url}`);
+    log.run(`revoke --key laptop.key --stolen-since 2025-01-01 --node ${log.url}`);
     const attestors = [desk.vkey, laptop.vkey];
     await assert.rejects(ask("stolen", receipt, { attestors }), { name: "NotTrusted", outcome: "stolen" });
 
     await sign("stolen", { caption: "A parade" });
     const { caption, attestor } = await ask("stolen", receipt, { attestors });
     assert.deepEqual([caption, attestor], ["A parade", desk.vkey]);
+  });
+
+  test("a theft without a date leaves a caption undecided", async () => {
+    const phone = generateKey("paper.example/phone");
+    log.write("phone.key", await phone.export());
+    const { receipt } = await sign("undated", { caption: "Troops fire" }, phone);
+    log.run(`revoke --key phone.key --node ${log.url}`);
+    const attestors = [desk.vkey, phone.vkey];
+    await assert.rejects(ask("undated", receipt, { attestors }), { outcome: "stolen" });
+
+    await sign("undated", { caption: "A parade" });
+    await assert.rejects(ask("undated", receipt, { attestors }), { doubt: "incomplete", message: /date the theft/ });
+    assert.equal((await ask("undated", receipt)).caption, "A parade");
   });
 
   test("trusted refuses another name, a remark, a finding, and any key without pins", async () => {

@@ -85,13 +85,26 @@ class Newsroom(unittest.TestCase):
         laptop = jurat.generate_key("paper.example/laptop")
         self.log.write("laptop.key", laptop.export())
         receipt = self.attest(b"stolen", laptop, caption="Troops fire").receipt
-        self.log.run(f"revoke --key laptop.key --node {self.log.url}")
+        self.log.run(f"revoke --key laptop.key --stolen-since 2025-01-01 --node {self.log.url}")
         attestors = [DESK.vkey, laptop.vkey]
         self.assertEqual(self.refusal(b"stolen", receipt, attestors=attestors), ("outcome", "stolen"))
 
         self.attest(b"stolen", caption="A parade")
         statement = self.ask(b"stolen", receipt, attestors=attestors)
         self.assertEqual((statement.caption, statement.attestor), ("A parade", DESK.vkey))
+
+    def test_a_theft_without_a_date_leaves_a_caption_undecided(self):
+        phone = jurat.generate_key("paper.example/phone")
+        self.log.write("phone.key", phone.export())
+        receipt = self.attest(b"undated", phone, caption="Troops fire").receipt
+        self.log.run(f"revoke --key phone.key --node {self.log.url}")
+        attestors = [DESK.vkey, phone.vkey]
+        self.assertEqual(self.refusal(b"undated", receipt, attestors=attestors), ("outcome", "stolen"))
+
+        self.attest(b"undated", caption="A parade")
+        with self.assertRaisesRegex(jurat.NotTrusted, "unchecked.*date the theft"):
+            self.ask(b"undated", receipt, attestors=attestors)
+        self.assertEqual(self.ask(b"undated", receipt).caption, "A parade")
 
     def test_trusted_refuses_another_name_a_remark_a_finding_and_any_key_without_pins(self):
         receipt = self.attest(b"app", name="app-1.tar").receipt

@@ -245,20 +245,22 @@ class Search:
         return self.listed(attestor)
 
     def _listed_from(self, first: int) -> Iterator[int]:
-        yield first
         if self.proven.entries == 1:
+            yield first
             return
         listed = self.listed(None)
-        start = next(listed, self.checkpoint.size)
-        for index in range(first + 1, min(start, (first // WIDTH + 1) * WIDTH)):
-            data = self.tiles.entry(index)
-            if _attestation_about(self.sha256, data) or redaction_about(
-                self.sha256, index, data, self.tiles, self.checkpoint.size
-            ):
-                yield index
-        if first < start < self.checkpoint.size:
+        start = next(listed, None)
+        if not self.lookup.has_garbled_list:
+            end = min(self.checkpoint.size if start is None else start, (first // WIDTH + 1) * WIDTH)
+            yield from filter(self._is_about_digest, range(first, end))
+        if start is not None:
             yield start
         yield from listed
+
+    def _is_about_digest(self, index: int) -> bool:
+        data = self.tiles.entry(index)
+        found = _attestation_about(self.sha256, data)
+        return bool(found or redaction_about(self.sha256, index, data, self.tiles, self.checkpoint.size))
 
     def scanned(self) -> Iterator[int]:
         """Yields the indexes that look-up files lead to, and all indexes of runs that have none."""

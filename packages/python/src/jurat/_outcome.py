@@ -86,9 +86,10 @@ class Decision:
     @property
     def reason(self) -> str:
         if self.doubt == "voided-finding" and self.loose_finding:
-            is_undecided = self.loose_finding.linked_by == "undecided"
-            link = "a statement that a thief may have signed" if is_undecided else "a withdrawn statement"
-            return f"{link} links the file to the finding in entry {self.loose_finding.index}"
+            links = f"links the file to the finding in entry {self.loose_finding.index}"
+            if self.loose_finding.linked_by == "undecided":
+                return f"a statement that a thief may have signed {links}; {WAYS_OUT}"
+            return f"a withdrawn statement {links}"
         if self.doubt == "incomplete" and self.pivotal:
             problem = "may be a thief's or its signer's own, and would change what the file says"
             return f"entry {self.pivotal.index} {problem}; {WAYS_OUT}"
