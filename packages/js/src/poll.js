@@ -21,8 +21,8 @@ export const GRACE_MS = 1400;
 /** Time without an answer after which the next node is asked too. */
 export const PATIENCE_MS = 2000;
 /** Time that a preferred node gets to reach the target. The members of a busy council are always a little apart. */
-const MOMENT_MS = 400;
-const PAUSE_MS = 50;
+export const MOMENT_MS = 400;
+export const PAUSE_MS = 50;
 
 /** Returns a promise with the function that fulfils it. */
 export function event() {

@@ -1,6 +1,7 @@
 """The entries of a log about a digest. A node or a look-up file says where to look; each entry is then proven."""
 
 import contextlib
+import time
 import copy
 import struct
 import urllib.parse
@@ -12,6 +13,7 @@ from ._checkpoint import Checkpoint, parse_checkpoint
 from ._identity import Standing, read_standing
 from ._json import fields_of, items_of, object_in, text_of
 from ._note import parse_note
+from ._poll import MOMENT_SECONDS, PAUSE_SECONDS
 from ._proof import Proven, check_proof
 from ._receipt import HEADER, read_receipt
 from ._records import Records
@@ -63,7 +65,9 @@ class Lookup:
         # Each key is asked about once, so the node can't change its word.
         self._standings: dict[bytes, Standing | None] = {}
         self._last_tiles: dict[tuple[int, bytes], Tiles] = {}
-        self._last_records: dict[bytes, Records] = {}
+        self._last_records: dict[tuple[bytes | str, ...], Records] = {}
+        # A node that is behind a change of the council is waited for only once.
+        self.may_wait = True
 
     @property
     def is_for_writer(self) -> bool:
@@ -104,34 +108,66 @@ class Lookup:
         return self._last_tiles[tree]
 
     def records(self, checkpoint: Checkpoint) -> Records:
-        if checkpoint.root not in self._last_records:
-            self._last_records = {checkpoint.root: Records(self.source, checkpoint, self.tiles(checkpoint))}
-        return self._last_records[checkpoint.root]
+        # An ended epoch's quorum can sign the true tree at the change with a false subject map.
+        signed = (checkpoint.root, *checkpoint.extensions)
+        if signed not in self._last_records:
+            self._last_records = {signed: Records(self.source, checkpoint, self.tiles(checkpoint))}
+        return self._last_records[signed]
 
 
 class Search:
     """A verified checkpoint, with a proof about a digest unless the log is only published."""
 
-    def __init__(self, lookup: Lookup, sha256: str) -> None:
+    def __init__(self, lookup: Lookup, sha256: str, first: "Search | None" = None) -> None:
+        """`first` is an earlier search, to whose checkpoint this one must keep."""
         self.lookup = lookup
         self.source = lookup.source
         self.sha256 = sha256
         self.chain: bytes | None = None
-        self._note = ""
+        self._note: str = ""
 
-        anchor = lookup.anchor
-        # Only the checkpoint that a node serves to readers has the cosignatures of outside witnesses.
-        served = self._read_latest(anchor) if anchor._required and anchor._required.fewest else None
-        query = f"?size={served.log_size}" if served else ""
-        answer = self.source.file(f"api/v1/subjects/{sha256}/proof{query}")
-        self.proof = None if answer is None else text_of(object_in(answer).get("proof")).encode()
-        if served and self.proof is not None:
-            self.proof = self.proof.partition(b"\n\n")[0] + b"\n\n" + self._note.encode()
-        self.proven = self._read_latest(anchor) if self.proof is None else self._read_proof(self.proof, anchor)
+        self._read_head(first)
+        # A node certifies the checkpoint of a change just after it has learnt of that change.
+        deadline = time.monotonic() + MOMENT_SECONDS
+        while not first and lookup.may_wait and self.checkpoint.size < size_at_last_change(lookup.anchor):
+            time.sleep(PAUSE_SECONDS)
+            lookup.may_wait = time.monotonic() < deadline
+            self._read_head(None)
+
         self.tiles = lookup.tiles(self.checkpoint)
         # Only with a proof is it known that the members vouch for the subject map.
         self.records = lookup.records(self.checkpoint) if self.proof else None
         lookup.sizes.add(self.checkpoint.size)
+
+    def _read_head(self, first: "Search | None") -> None:
+        anchor = self.lookup.anchor
+        served = self._keep_to(first) if first else None
+        # Only the checkpoint that a node serves to readers has the cosignatures of outside witnesses.
+        if not served and anchor._required and anchor._required.fewest:
+            served = self._read_latest(anchor)
+        self.proof: bytes | None = self._proof_at_checkpoint() if served else self._ask_for_proof("")
+        if self.proof is None:
+            self.proven: Proven = served or self._read_latest(anchor)
+        else:
+            self.proven = self._read_proof(self.proof, anchor)
+
+    def _keep_to(self, first: "Search") -> Proven:
+        self._note = first._note
+        self.checkpoint: Checkpoint = first.checkpoint
+        known = first.proven
+        return Proven(sha256=self.sha256, log_size=known.log_size, as_of=known.as_of, dated_by=known.dated_by)
+
+    def _ask_for_proof(self, query: str) -> bytes | None:
+        answer = self.source.file(f"api/v1/subjects/{self.sha256}/proof{query}")
+        return None if answer is None else text_of(object_in(answer).get("proof")).encode()
+
+    def _proof_at_checkpoint(self) -> bytes | None:
+        size = self.checkpoint.size
+        # A writer keeps its responses, and asks about each size of a photo again without naming a checkpoint.
+        proof = self._ask_for_proof("") if self.lookup.is_for_writer else None
+        if not proof or proof.partition(b"\n\n")[2].split(b"\n")[1:2] != [str(size).encode()]:
+            proof = self._ask_for_proof(f"?size={size}")
+        return proof and proof.partition(b"\n\n")[0] + b"\n\n" + self._note.encode()
 
     def _read_proof(self, data: bytes, anchor: Anchor) -> Proven:
         proof = read_proof(data)
@@ -218,13 +254,35 @@ class Search:
             query["after"] = last
 
     def listed_or_proven(self, attestor: Vkey | None) -> Iterator[int]:
-        """Like `listed`, but a writer does without the search if the proof names the only entry."""
-        if self.lookup.is_for_writer and self.only_index is not None:
+        """Like `listed`, but a writer also reads the bundle of the first entry that the proof names.
+
+        It then needs no search for a single entry, and a list that begins too late doesn't pass for a pruned one.
+        """
+        first = self.proven.first_index
+        if self.lookup.is_for_writer and not attestor and first is not None:
             # If the node has pruned the entry, only its list tells that from an outage.
             with contextlib.suppress(Failure):
-                self.tiles.entry(self.only_index)
-                return iter([self.only_index])
+                self.tiles.entry(first)
+                return self._listed_from(first)
         return self.listed(attestor)
+
+    def _listed_from(self, first: int) -> Iterator[int]:
+        if self.proven.entries == 1:
+            yield first
+            return
+        listed = self.listed(None)
+        start = next(listed, None)
+        if not self.lookup.has_garbled_list:
+            end = min(self.checkpoint.size if start is None else start, (first // WIDTH + 1) * WIDTH)
+            yield from filter(self._is_about_digest, range(first, end))
+        if start is not None:
+            yield start
+        yield from listed
+
+    def _is_about_digest(self, index: int) -> bool:
+        data = self.tiles.entry(index)
+        found = _attestation_about(self.sha256, data)
+        return bool(found or redaction_about(self.sha256, index, data, self.tiles, self.checkpoint.size))
 
     def scanned(self) -> Iterator[int]:
         """Yields the indexes that look-up files lead to, and all indexes of runs that have none."""
@@ -244,6 +302,18 @@ class Search:
         """The entries that a copy lists as erased. Look-up files that were made afterwards lack them."""
         rows = items_of(object_in(self.source.file("api/v1/redactions") or b"{}").get("redacted"))
         return _indexes_in(row for row in rows if fields_of(row).get("decision"))[:MAX_SCANNED_ERASED]
+
+
+class Snapshot:
+    """Searches a log at one checkpoint. Proofs from several could add up to a verdict that was never true."""
+
+    def __init__(self) -> None:
+        self._first: Search | None = None
+
+    def search(self, lookup: Lookup, sha256: str) -> Search:
+        search = Search(lookup, sha256, self._first)
+        self._first = self._first or search
+        return search
 
 
 class Keys:

@@ -1,10 +1,13 @@
 //! `jurat verify --proof`: a log's attestations of a file, or the proof that it has none.
 
-use std::path::Path;
+use std::{path::Path, time::SystemTime};
 
 use jurat_client::time::rfc3339;
 use jurat_log::{MAX_SUBJECT_PROOF_BYTES, Policy, SubjectProof, VerifiedSubject, verify_subject};
-use jurat_verify::{DatedBy, internal::is_proof};
+use jurat_verify::{
+    DatedBy,
+    internal::is_proof,
+};
 use serde::Serialize;
 
 use super::{
@@ -49,6 +52,8 @@ struct SubjectVerdict {
     batch_time: Option<String>,
     /// The [time](formats.md#times) up to which the proof holds, or null.
     as_of: Option<String>,
+    /// True if the proof shows no entry, and that time is over an hour ago or the word of former members. The file may have been attested since.
+    stale: bool,
     /// Those who vouch for that time.
     dated_by: DatedBy,
     /// The witnesses with valid cosignatures, by their names in the policy.
@@ -76,6 +81,7 @@ pub(super) fn run(what: &Path, proof: &Path, trust: &Trust<'_>, output: Output) 
         origin: None,
         batch_time: None,
         as_of: None,
+        stale: false,
         dated_by: DatedBy::default(),
         cosigners: Vec::new(),
     };
@@ -118,6 +124,8 @@ pub(super) fn run(what: &Path, proof: &Path, trust: &Trust<'_>, output: Output) 
     verdict.origin = Some(endorsement.checkpoint.origin().to_string());
     verdict.batch_time = batch.map(|batch| rfc3339(batch.time.0));
     let recency = anchor.recency(endorsement);
+    let staleness = recency.staleness_of_saved_proof(SystemTime::now()).filter(|_| entries.is_none());
+    verdict.stale = staleness.is_some();
     verdict.as_of = recency.as_of();
     verdict.dated_by = recency.dated_by;
     verdict.cosigners = endorsement.cosigners.iter().map(|cosigner| name(cosigner, &policy)).collect();
@@ -129,6 +137,7 @@ pub(super) fn run(what: &Path, proof: &Path, trust: &Trust<'_>, output: Output) 
             text.trim_end()
         )
     });
+    output.complain_of(staleness);
     match entries {
         Some(entries) if arguments.absent => {
             Err(Failure::False(format!("the file was attested: first by entry {}", entries.first)))
