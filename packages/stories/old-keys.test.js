@@ -266,11 +266,29 @@ test("at the change, f + 1 present members make a checkpoint fresh, and a retire
   await assertAll("judge", await judgeBy({ [RETIRED]: now(), [FAULTY]: now(), [HONEST]: 0 }), "stale");
 });
 
+test("a node that is a moment behind the change is waited for", async () => {
+  for (const [name, client] of Object.entries(clients)) {
+    let isBehind = true;
+    const lagging = await relay((path) => {
+      const showsCheckpoint = path.startsWith("/checkpoint") || path.endsWith("/proof");
+      if (!showsCheckpoint || !isBehind) return forward(path);
+      isBehind = false;
+      return replay(path);
+    });
+    assert.equal(await client.judge("photo.txt", lagging), "trusted", name);
+  }
+});
+
 test("no number of keys makes a checkpoint from before the change fresh", async () => {
   await run(`withdraw photo.txt --reason staged --key desk.key --node ${honest}`);
   const liar = await redating(replay, Object.fromEntries(FOUNDERS.map((name) => [name, now()])));
   await assertAll("judge", ["photo.txt", liar], "stale");
   await assertAll("judge", ["photo.txt", `${liar},${honest}`], "withdrawn");
+
+  const { stderr } = await command(`log entry 0 --council council.json --log ${liar}`);
+  assert.match(stderr, /only an earlier council vouches/);
+  const proof = await command(`find photo.txt --prove -o later.proof --council council.json --node ${liar}`);
+  assert.match(proof.stderr, /the proof is stale/);
 });
 
 test("f + 1 keys date a genuine receipt no earlier than its batch allows", async () => {

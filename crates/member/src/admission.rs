@@ -1,6 +1,6 @@
 //! The rule for who may write. It reads only executed state, so members agree once they have executed the same batches.
 //!
-//! A refused entry is never ordered, so nothing here is certified. `docs/architecture.md` derives the bounds.
+//! A refused entry is never ordered, so nothing here is certified. `docs/internals/admission.md` derives the bounds.
 
 mod denial;
 mod door;

@@ -1,6 +1,6 @@
 //! The one quorum that votes after a disaster, and the rules by which its members agree on it.
 //!
-//! `docs/architecture.md`, "Disasters", has the argument.
+//! `docs/internals/membership.md`, "Disasters", has the argument.
 
 use alloc::{collections::BTreeSet, vec::Vec};
 

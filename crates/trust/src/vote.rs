@@ -2,7 +2,7 @@
 //!
 //! A ballot belongs to a seat, which is a member's link key. The seat's federation casts it, whatever its status, and a
 //! seat without a federation casts its own. Ballots are always counted among the members that order the present
-//! operation. `docs/architecture.md` has the argument, and `tests/model/votes.rs` checks it.
+//! operation. `docs/internals/votes.md` has the argument, and `tests/model/votes.rs` checks it.
 
 use alloc::{collections::BTreeSet, vec::Vec};
 

@@ -81,7 +81,7 @@ pub struct Lookup {
     /// The time for which the present members vouch, if their signatures were checked.
     pub(crate) as_of: Option<UnixMillis>,
     /// The reason why the checkpoint is not fresh, if only an ended epoch vouches for it.
-    superseded: Option<&'static str>,
+    pub superseded: Option<&'static str>,
     /// The size that the log is known to have, from the checkpoints of all nodes.
     target: u64,
     /// Number of answers so far that the source has refused, withheld or failed to prove.

@@ -130,8 +130,12 @@ export const isProvenAbsent = ({ absent, complete, as_of: time }) => absent && c
 
 /** @param {Ruling} ruling @param {Verdict} verdict @returns {Headline} */
 export function headlineIn({ outcome, doubt, statements }, verdict) {
-  const isLoose = doubt === "voided-finding" && statements.some((one) => one.isLoose && isDoubtful(one));
-  return isLoose ? unchecked("doubt.voided", "doubt.loose.advice") : headlineFor(verdict, outcome, doubt);
+  const loose = doubt === "voided-finding" && statements.find((one) => one.isLoose && isDoubtful(one));
+  if (!loose) return headlineFor(verdict, outcome, doubt);
+  return unchecked(
+    "doubt.voided",
+    loose.linkedBy === "undecided" ? "doubt.undecidedLink.advice" : "doubt.loose.advice",
+  );
 }
 
 /** @param {Verdict} verdict @param {Outcome} outcome @param {Doubt | null} [doubt] @returns {Headline} */

@@ -3,6 +3,7 @@
 
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
+import { setTimeout as pause } from "node:timers/promises";
 import { launch } from "./browser.js";
 import { Council } from "./council.js";
 import { draw, png } from "./drawing.js";
@@ -16,6 +17,8 @@ const PAIRS = 3;
 const STORIES = {
   "sound.txt": "trusted: The harbour",
   "corrected.txt": "trusted: Four injured",
+  "bridge.txt": "trusted: Reopened",
+  "quay-small.png": "disputed: Retouched",
   "withdrawn.txt": "withdrawn: The exit poll",
   "stolen.txt": "stolen: The harbour closes",
   "disputed.txt": "disputed: Another city",
@@ -105,11 +108,16 @@ before(async () => {
   for (const file of Object.keys(STORIES)) council.write(file, file);
   council.write("large.png", png(draw(1, 240, 160)));
   council.write("small.png", png(draw(1, 120, 80)));
-  for (const key of ["desk", "night", "laptop"]) council.makeKey(key, key);
+  council.write("quay.png", png(draw(2, 240, 160)));
+  council.write("quay-small.png", png(draw(2, 120, 80)));
+  for (const key of ["desk", "night", "laptop", "phone"]) council.makeKey(key, key);
+  asPaper("federation add-attestors phone.pub --key phone.key");
   asPaper("federation add-attestors desk.pub night.pub laptop.pub --key desk.key --key night.key --key laptop.key");
 
   attest("sound.txt", "desk", "--caption 'The harbour'");
   attest("corrected.txt", "desk", "--caption 'Forty dead'");
+  attest("bridge.txt", "desk", "--caption Collapsed");
+  attest("quay-small.png", "desk", "--caption 'The quay'");
   attest("withdrawn.txt", "desk", "--caption 'The exit poll'");
   attest("stolen.txt", "laptop", "--caption 'The harbour closes'");
   attest("disputed.txt", "desk", "--caption 'The flood'");
@@ -136,6 +144,13 @@ before(async () => {
   attest("disputed.txt", "desk", "--finding 'Another city'");
   attest("late.txt", "desk", "--finding 'A fake'");
   attest("large.png", "desk", "--finding Staged");
+
+  // A key corrects a caption and links two sizes, and is stolen afterwards. Proven times are whole seconds, rounded up.
+  attest("bridge.txt", "phone", "--caption Reopened");
+  attest("--photo quay.png --rendition quay-small.png", "phone", "--caption 'The quay'");
+  attest("quay.png", "desk", "--finding Retouched");
+  await pause(2100);
+  asPaper(`federation revoke-key phone.pub --stolen-since ${new Date().toISOString().replace(/\.\d+/, "")}`);
   size = JSON.parse((await respond("/status")).body).certified_size;
 });
 after(async () => {

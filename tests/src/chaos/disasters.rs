@@ -25,7 +25,7 @@ const FLAP: Range<u64> = 100..600;
 /// The member whose disk can be full.
 pub(super) const DISK_MEMBER: usize = 3;
 /// Number of sequences that a member's stable checkpoint must advance after it has lost its promises, until it
-/// counts as sound again. This is the window of sequences in docs/architecture.md.
+/// counts as sound again. This is the window of sequences in docs/formats.md.
 const FORGOTTEN: u64 = 128;
 
 /// The status field with the sequence of the last stable checkpoint.

@@ -12,7 +12,10 @@ use std::{
 };
 
 use jurat_crypto::{KeyName, SignatureType, SigningKey, Vkey};
-use jurat_tests::{Attestor, Council, Place, path, until_true};
+use jurat_log::{Checkpoint, Note};
+use jurat_tests::{Attestor, Council, Place, jurat, path, until_true};
+
+use super::{plain::lone_witness, trust_log, witness_key};
 
 /// Sets the first member's `http.witness_interval`.
 pub(super) fn set_interval(council: &Council, seconds: u64) {
@@ -74,4 +77,40 @@ fn a_witness_gets_its_interval_and_the_pause_that_it_asks_for() {
     start(1);
     until_true("three more offers", || requests(&outside) >= 4 && requests(&pausing) > 1);
     assert_eq!(requests(&pausing), 2);
+}
+
+#[test]
+fn a_change_of_the_council_ends_a_witnesss_interval() {
+    let (council, outside) = (Council::found(), lone_witness());
+    trust_log(&council, &outside.members()[0].dir);
+    let witness = format!(
+        "witness outside {} {}\ngroup both all council outside\nquorum both",
+        witness_key(&outside, 0),
+        outside.url(0)
+    );
+    let file = council.dir().join("strict.policy");
+    fs::write(&file, council.policy().to_string().replace("quorum council", &witness)).unwrap();
+    set_interval(&council, 3600);
+    council.run_with(0, |command| _ = command.args(["--http-checkpoint-policy", path(&file)]));
+    (1..4).for_each(|member| council.run(member));
+    council.until_connected();
+
+    let served = || {
+        let note = Note::parse(&council.http(0).get("/checkpoint").unwrap().body).ok()?;
+        Some(Checkpoint::parse(note.text()).unwrap().size().value())
+    };
+    let envelope = Attestor::named("lab.example/ana").attest("one").to_envelope();
+    council
+        .http(0)
+        .post("/api/v1/attestations?wait=receipt", "application/json", envelope.as_bytes())
+        .unwrap();
+    until_true("a witnessed checkpoint", || served() == Some(1));
+
+    let (request, node) = (council.dir().join("leave.change"), council.url(0));
+    jurat(["council", "leave", "--member", "node-4", "--council", &node, "-o", path(&request)]).success();
+    for member in &council.members()[..3] {
+        jurat(["council", "sign", path(&request), path(&member.dir)]).success();
+    }
+    jurat(["council", "submit", path(&request), "--node", &node, "--yes"]).success();
+    until_true("the change in the witnessed checkpoint", || served() > Some(1));
 }

@@ -118,6 +118,10 @@ pub(crate) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
     let registry = registry_source(context, arguments, answering, trust.as_ref());
     let lookup = registry.map(|log| replay(context, &log, trust.as_mut())).transpose()?;
     if let Some(lookup) = &lookup {
+        // The page would show these keys as today's, for as long as it is in use.
+        if let Some(reason) = lookup.superseded {
+            return Err(Failure::Unreachable(reason.into()));
+        }
         warn_if_stale(lookup, output);
     }
 

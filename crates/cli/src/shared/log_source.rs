@@ -11,6 +11,7 @@ use std::{
 };
 
 use clap::Args;
+use jurat_api::internal::counts;
 use jurat_client::internal::{Servers, is_url, without_passwords};
 use jurat_log::{Checkpoint, MAX_NOTE_BYTES, MAX_RECEIPT_BYTES, Note, Receipt, UnixMillis};
 pub(crate) use jurat_verify::internal::{Layout, OpenedLog, Tiles, proof_failure, prove_failure};
@@ -25,6 +26,7 @@ use crate::{
         context::Context,
         files,
         history::read_history,
+        network::tell_once,
         node_dir::NodeDir,
         operation_arguments::now,
         output::Output,
@@ -146,7 +148,21 @@ impl LogArguments {
         mut anchor: Option<Anchor>,
     ) -> Result<OpenedLog, Failure> {
         anchor.iter_mut().try_for_each(|anchor| signers::update(context, anchor, &self.log))?;
-        self.within(context).open(anchor.as_ref())
+        let log = self.within(context).open(anchor.as_ref())?;
+        anchor.iter().for_each(|anchor| self.warn_if_superseded(&log, anchor));
+        Ok(log)
+    }
+
+    /// Warns if the latest checkpoint of a source is from before a change of the council, whose old keys may have leaked.
+    pub(crate) fn warn_if_superseded(&self, log: &OpenedLog, anchor: &Anchor) {
+        let change = anchor.size_at_last_change().filter(|change| log.checkpoint.size() < *change);
+        if let (None, Some(change)) = (&self.checkpoint, change) {
+            tell_once(&format!(
+                "warning: the source has {}, but the council changed at {change}, so only an earlier council vouches for them; \
+                 try another node or a newer copy",
+                counts::entries(log.checkpoint.size().value())
+            ));
+        }
     }
 
     /// Opens the log as far as it is certified. Receipts and proofs are ahead of a node that waits for witnesses.

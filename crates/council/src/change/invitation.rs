@@ -1,6 +1,6 @@
 //! The change by which a solo log grows: its member invites three newcomers, who join in one epoch.
 //!
-//! `docs/architecture.md`, "Growing", has the argument.
+//! `docs/internals/membership.md`, "Growing", has the argument.
 
 use jurat_crypto::{UnixMillis, VerifyingKey};
 use jurat_log::TreeSize;

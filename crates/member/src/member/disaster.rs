@@ -1,6 +1,6 @@
 //! If too few members are left to order a request to rejoin, just enough of the lost ones *stand in* with their old keys.
 //!
-//! Every survivor first journals their [`Roster`], so every quorum includes all survivors. `docs/architecture.md`,
+//! Every survivor first journals their [`Roster`], so every quorum includes all survivors. `docs/internals/membership.md`,
 //! "Disasters", has the argument.
 
 use std::collections::{BTreeMap, BTreeSet};

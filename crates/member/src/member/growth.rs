@@ -1,13 +1,13 @@
 //! The growth of a solo log into a council: the founder's wait for its three newcomers, and their doubt about a past
 //! that one operator signed.
 //!
-//! `docs/architecture.md`, "Growing", has the argument.
+//! `docs/internals/membership.md`, "Growing", has the argument.
 
 use std::collections::BTreeMap;
 
 use jurat_crypto::{Digest, VerifyingKey};
 use jurat_log::{PrivateCommitment, UnixMillis, internal::Redaction};
-use jurat_pbft::{EpochLink, Message, Recipient, ReplicaId, Sequence};
+use jurat_pbft::{EpochLink, Message, Recipient, ReplicaId, Sequence, max_faulty};
 use serde::{Deserialize, Serialize};
 
 use super::{Core, Standing};
@@ -193,18 +193,26 @@ impl<L: Ledger> Core<L> {
         (!keys.is_empty()).then(|| Companions(keys.to_vec()).labelled())
     }
 
-    /// Reports a newcomer's progress, and gives a new council its first entry.
+    /// Reports a newcomer's progress.
     pub(super) fn pursue_growth(&mut self) {
         if self.copies_solo_log() && !self.stamp.is_some_and(|last| self.is_in_future(last.time)) {
             let report = Copied { sequence: self.replica.executed(), dated: self.dated_size() };
             let founder = Recipient::One(self.replica.primary());
             self.effects.frames.push((founder, Frame::Bulletins(report.wrap())));
         }
+    }
 
-        // Until the log has another entry, its latest checkpoint is the founder's word alone.
-        let Some(step) = self.history.growth().filter(|step| step.size == self.ledger.head().0) else {
+    /// Gives a new council its first entry, if too few of its members can cosign the checkpoint of the change. Readers would
+    /// take that checkpoint for stale. This happens when a solo log grows, or gets a new key.
+    pub(super) fn take_over(&mut self) {
+        let Some(step) = self.history.steps().last().filter(|step| step.size == self.ledger.head().0) else {
             return;
         };
+        let epoch = self.history.epoch();
+        let stayed = self.history.members_of(epoch).filter(|seat| seat.joined < epoch).count();
+        if stayed > max_faulty(self.history.council().size()) {
+            return;
+        }
         let commitment = step.link.certificate.checkpoint.state.0;
         let entry = CheckedEntry::commitment(PrivateCommitment { commitment, tag: Digest::of(TAKEOVER) });
         if self.standing() == Standing::Member && self.pool.get(entry.leaf()).is_none() {

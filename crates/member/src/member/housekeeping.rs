@@ -69,6 +69,7 @@ impl<L: Ledger> Core<L> {
         self.review_changes();
         self.look_for_gaps();
         self.pursue_growth();
+        self.take_over();
         self.settle_loans();
         self.sweep_admission();
         self.refresh_cosignature();

@@ -1,6 +1,6 @@
 //! A member without its journal copies the log, signs nothing, and asks for an epoch with a new voting key.
 //!
-//! `docs/architecture.md`, "Rejoining", has the argument.
+//! `docs/internals/membership.md`, "Rejoining", has the argument.
 
 use jurat_council::internal::MAX_REJOINS;
 use jurat_crypto::{Digest, KeyUse, Seed, VerifyingKey};

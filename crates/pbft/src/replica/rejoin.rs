@@ -1,6 +1,6 @@
 //! A member whose journal is lost or old: how it notices that, stops voting, and votes again.
 //!
-//! `docs/architecture.md`, "Rejoining" and "Disasters", argues why these steps are safe.
+//! `docs/internals/membership.md`, "Rejoining" and "Disasters", argues why these steps are safe.
 
 use alloc::vec;
 

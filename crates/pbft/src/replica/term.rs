@@ -2,7 +2,7 @@
 //!
 //! The primary may be leaving the request out, or be overloaded, or never have been sent it. The replica does not try
 //! to tell these apart, because replacing an honest primary costs only a few messages. "Fair ordering" in
-//! `docs/architecture.md` derives the longest wait from this rule.
+//! `docs/internals/consensus.md` derives the longest wait from this rule.
 //!
 //! A term begins when a quorum calls for the view, so a late NewView gains no time. Nor does a new epoch, which begins
 //! in view 0: the members *pass over* primaries until the same one leads, and its term continues.

@@ -6,7 +6,7 @@
 use std::sync::{Arc, PoisonError, RwLock};
 
 use jurat_gossip::Judge;
-use jurat_log::{Checkpoint, Note, UnixMillis};
+use jurat_log::{Checkpoint, Note, UnixMillis, internal::CosignedTimes};
 use jurat_member::{CouncilHistory, EpochOfError, MAX_HISTORY_BYTES};
 use tokio::time::timeout;
 
@@ -97,7 +97,14 @@ impl Judge for FollowedCouncil {
 
     fn time(&self, note: &Note) -> Option<UnixMillis> {
         let (known, checkpoint) = (self.known(), Checkpoint::parse(note.text()).ok()?);
-        known.policy_of(known.epoch_of(&checkpoint).ok()?).ok()??.time(note)
+        let own = known.policy_of(known.epoch_of(&checkpoint).ok()?).ok()??;
+        let Some(change) = known.steps().last().filter(|step| checkpoint.size() <= step.size) else {
+            return own.time(note);
+        };
+        // The keys of an ended epoch can give any date, so only present members count, and only at the change itself.
+        let present = known.policy_of(known.epoch()).ok()??;
+        let times = CosignedTimes::of(&own.check(note).ok()?, &present)?;
+        (checkpoint.size() == change.size).then_some(times.as_of)
     }
 }
 

@@ -5,7 +5,7 @@ import { isStale } from "../../../js/src/outcome.js";
 import { code, definitions, details, element, hint, isolated, localTime, paragraph, span } from "../dom.js";
 import { notice } from "../explain.js";
 import { count } from "../text.js";
-import { council } from "../trust.js";
+import { anchor, council } from "../trust.js";
 import { lacksQuorum } from "./banners.js";
 import { optional } from "./cache.js";
 import { councilHistory } from "./council.js";
@@ -182,6 +182,7 @@ function checkpoint() {
       ],
     ]),
     asOf && isStale(asOf, Date.now()) && notice("These signatures are not recent, or this device's clock is wrong."),
+    !asOf && anchor().sizeAtLastChange > 0n && notice("These signatures are from before the log's keepers changed."),
     details("The checkpoint", definitions([["Root", code(hex(checkpoint.root))]]), showNote(note)),
   ];
 }

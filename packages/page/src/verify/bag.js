@@ -4,7 +4,7 @@ import { fromBase64, utf8 } from "../../../js/src/bytes.js";
 import { reportOf } from "../../../js/src/failure.js";
 import { fingerprint, fingerprintOf } from "../../../js/src/identity.js";
 import { textOf } from "../../../js/src/json.js";
-import { checkSavedProof } from "../../../js/src/proof.js";
+import { checkProof } from "../../../js/src/proof.js";
 import { Records } from "../../../js/src/records.js";
 import { objectIn, Source } from "../../../js/src/source.js";
 import { Tiles } from "../../../js/src/tiles.js";
@@ -77,7 +77,7 @@ export async function packedStandings(chosen, receipts) {
 /** @param {Chosen} info @param {Chosen} proof It has the checkpoint of the records. @param {Iterable<Uint8Array>} keys */
 async function standingsIn(info, { path, file }, keys) {
   const proof = await beginning(file, MAX_PROOF_BYTES).catch(() => new Uint8Array());
-  const { checkpoint, proven } = checkSavedProof(PROOF.exec(path)?.[1] ?? "", proof, anchor());
+  const { checkpoint, proven } = checkProof(PROOF.exec(path)?.[1] ?? "", proof, anchor());
   const source = new PackedAnswers(await valuesIn(info, /^Jurat-Record: *([\w+/=]+)$/gm), proof);
   const records = new Records(source, checkpoint, new Tiles(source, checkpoint));
 

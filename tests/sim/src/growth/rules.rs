@@ -1,4 +1,4 @@
-//! The rules of a growing log. `docs/architecture.md`, "Growing", has their reasons.
+//! The rules of a growing log. `docs/internals/membership.md`, "Growing", has their reasons.
 
 use std::collections::BTreeMap;
 

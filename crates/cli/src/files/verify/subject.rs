@@ -4,10 +4,7 @@ use std::{path::Path, time::SystemTime};
 
 use jurat_client::time::rfc3339;
 use jurat_log::{MAX_SUBJECT_PROOF_BYTES, Policy, SubjectProof, VerifiedSubject, verify_subject};
-use jurat_verify::{
-    DatedBy,
-    internal::is_proof,
-};
+use jurat_verify::{DatedBy, internal::is_proof};
 use serde::Serialize;
 
 use super::{

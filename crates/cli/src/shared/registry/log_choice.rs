@@ -65,7 +65,7 @@ impl LogChoice {
         let arguments = LogArguments::of(log, self.checkpoint.clone()).within(context);
         let opened = match self.at {
             Some(size) => arguments.open_at(size, policy.as_ref())?,
-            None => arguments.open(None)?,
+            None => arguments.open(None).inspect(|log| arguments.warn_if_superseded(log, anchor))?,
         };
         Replayed::of(&opened, anchor, &history, &mut |_, _| {})
     }
