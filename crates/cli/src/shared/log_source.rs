@@ -149,7 +149,9 @@ impl LogArguments {
     ) -> Result<OpenedLog, Failure> {
         anchor.iter_mut().try_for_each(|anchor| signers::update(context, anchor, &self.log))?;
         let log = self.within(context).open(anchor.as_ref())?;
-        anchor.iter().for_each(|anchor| self.warn_if_superseded(&log, anchor));
+        if let Some(anchor) = &anchor {
+            self.warn_if_superseded(&log, anchor);
+        }
         Ok(log)
     }
 

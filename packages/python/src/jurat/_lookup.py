@@ -1,9 +1,9 @@
 """The entries of a log about a digest. A node or a look-up file says where to look; each entry is then proven."""
 
 import contextlib
-import time
 import copy
 import struct
+import time
 import urllib.parse
 from collections.abc import Collection, Iterable, Iterator
 from dataclasses import dataclass
@@ -65,7 +65,7 @@ class Lookup:
         # Each key is asked about once, so the node can't change its word.
         self._standings: dict[bytes, Standing | None] = {}
         self._last_tiles: dict[tuple[int, bytes], Tiles] = {}
-        self._last_records: dict[tuple[bytes | str, ...], Records] = {}
+        self._last_records: dict[tuple[bytes, tuple[str, ...]], Records] = {}
         # A node that is behind a change of the council is waited for only once.
         self.may_wait = True
 
@@ -109,7 +109,7 @@ class Lookup:
 
     def records(self, checkpoint: Checkpoint) -> Records:
         # An ended epoch's quorum can sign the true tree at the change with a false subject map.
-        signed = (checkpoint.root, *checkpoint.extensions)
+        signed = (checkpoint.root, tuple(checkpoint.extensions))
         if signed not in self._last_records:
             self._last_records = {signed: Records(self.source, checkpoint, self.tiles(checkpoint))}
         return self._last_records[signed]
