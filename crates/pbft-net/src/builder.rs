@@ -44,7 +44,10 @@ pub(crate) enum Mode {
 #[non_exhaustive]
 pub enum Recovery {
     /// Ignores the stored snapshot, and downloads a certified one. The member keeps its votes, and the others keep
-    /// running. A cluster of one has nobody to download from, and opens as usual.
+    /// running. With [`Builder::receipts`], it accepts only a snapshot that includes every update in its journal, and has
+    /// the others order empty batches until they have one.
+    ///
+    /// A cluster of one has nobody to download from. It opens as usual, or fails with [`StartError::ReceiptsAtRisk`].
     Download,
     /// Signs the replayed states, even where the member has signed others that no quorum certified. **All members must
     /// stop first**, because a running one would take the second signature for equivocation.
@@ -139,7 +142,7 @@ impl Builder {
         self
     }
 
-    /// Makes [`open`](Self::open) take a step to recover from a bad release. Set it for one start only.
+    /// Makes [`open`](Self::open) take a step to recover from a bad release. Set it only until that step has succeeded.
     pub const fn recover(mut self, recovery: Recovery) -> Self {
         self.recovery = Some(recovery);
         self

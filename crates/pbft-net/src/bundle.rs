@@ -160,6 +160,10 @@ impl Bundle {
         self.parts().map(Operation::decode)
     }
 
+    pub(crate) fn has_updates(&self) -> bool {
+        self.operations().flatten().any(|operation| operation.update().is_some())
+    }
+
     pub(crate) fn summary(&self) -> Summary {
         let operations = self.parts().map(Digest::of).collect();
         Summary { origin: self.id.origin, counter: self.id.counter, operations }

@@ -18,8 +18,13 @@ impl Clock for SystemClock {
     }
 
     fn wall(&self) -> u64 {
-        millis(SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default())
+        unix_millis()
     }
+}
+
+/// Returns the operating system's time since the Unix epoch, in milliseconds.
+pub(crate) fn unix_millis() -> u64 {
+    millis(SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default())
 }
 
 pub(crate) fn millis(duration: Duration) -> u64 {

@@ -17,6 +17,7 @@ mod peers;
 mod reads;
 mod receipts;
 mod recovery;
+mod rollback;
 mod signing;
 mod succession;
 mod timeouts;
@@ -160,8 +161,10 @@ impl Driver {
         self.serve_pulls();
         self.send_fetches();
         self.store_snapshot_if_due();
+        let max_wait = if self.send_filler() { rollback::FILLER_INTERVAL } else { MAINTENANCE_INTERVAL };
         self.writer.flush();
-        Ok(self.replica.next_deadline().min(self.next_maintenance).saturating_sub(self.elapsed()).max(1))
+        let deadline = self.replica.next_deadline().min(self.next_maintenance);
+        Ok(deadline.saturating_sub(self.elapsed()).clamp(1, max_wait))
     }
 
     pub(crate) fn handle(&mut self, event: Event) -> Result<(), StopReason> {

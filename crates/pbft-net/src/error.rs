@@ -68,6 +68,19 @@ pub enum StartError {
     /// [`Builder::receipts`](crate::Builder::receipts) was given a state machine with another output.
     #[error("`receipts` names another state machine than the one that is started")]
     OtherMachine,
+    /// A cluster of one was opened with [`Recovery::Download`](crate::Recovery::Download), and its snapshot lacks updates.
+    /// Applying them again could contradict their receipts.
+    #[error(
+        "the updates in batches {first} to {last} may have receipts, and the stored snapshot lacks them: open the \
+         previous release, and call `read` until the `snapshot` in its status is at least {last}"
+    )]
+    #[non_exhaustive]
+    ReceiptsAtRisk {
+        /// The [`sequence`](Position::sequence) of the first position at risk.
+        first: u64,
+        /// The [`sequence`](Position::sequence) of the last position at risk.
+        last: u64,
+    },
 }
 
 /// An error of a call to a running node.

@@ -31,8 +31,7 @@ impl Decided {
     }
 
     fn has_updates(&self) -> bool {
-        let mut operations = self.applied().flat_map(|(_, bundle)| bundle.operations().flatten());
-        operations.any(|operation| operation.update().is_some())
+        self.applied().any(|(_, bundle)| bundle.has_updates())
     }
 }
 

@@ -37,6 +37,10 @@ pub struct Context {
     /// Sequence number of the update's batch.
     pub sequence: u64,
     /// Time of the batch, in milliseconds since the Unix epoch. It increases with each batch.
+    ///
+    /// The primary chooses it. A faulty one can date a batch 30 s ahead of the members' clocks, or behind them by 30 s
+    /// plus the view timeout. So with the default timeout, a period between two batches can end 61 s early or late.
+    /// The README says [what a deadline should allow for](crate#time-and-deadlines).
     pub unix_millis: u64,
     /// Key of the member that submitted the update.
     pub submitter: VerifyingKey,

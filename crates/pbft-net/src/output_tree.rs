@@ -37,7 +37,7 @@ impl Encoder {
     }
 
     /// Returns `None` for an output that fails to serialize, or is too large. That must cost only its own receipt.
-    fn encode(&self, output: &AnyOutput) -> Option<Vec<u8>> {
+    pub(crate) fn encode(&self, output: &AnyOutput) -> Option<Vec<u8>> {
         let bytes = catch_unwind(AssertUnwindSafe(|| (self.encode)(&**output))).ok()??;
         (bytes.len() <= MAX_ENCODED).then_some(bytes)
     }

@@ -47,7 +47,8 @@ impl Position {
 pub struct ProofDetails {
     /// The update's place in the total order.
     pub position: Position,
-    /// Time of the update's batch, in milliseconds since the Unix epoch.
+    /// Time of the update's batch, in milliseconds since the Unix epoch. A faulty primary can
+    /// [move it](crate#time-and-deadlines) by about 30 s either way.
     pub unix_millis: u64,
     /// Key of the member that submitted the update.
     pub submitter: VerifyingKey,

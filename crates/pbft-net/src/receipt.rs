@@ -95,6 +95,10 @@ pub struct Verified<U, O> {
     /// The update's place in the total order.
     pub position: Position,
     /// Time of the update's batch, in milliseconds since the Unix epoch.
+    ///
+    /// The signers vouch that `apply` got this time, and not that it is exact. A faulty primary can date a batch 30 s
+    /// ahead, or behind by 30 s plus the view timeout. The README says
+    /// [what a deadline should allow for](crate#time-and-deadlines).
     pub unix_millis: u64,
     /// Keys of the members that have signed.
     pub signers: Vec<VerifyingKey>,

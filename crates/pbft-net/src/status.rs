@@ -119,6 +119,20 @@ pub enum Problem {
         /// Key of the member that has done so last.
         signer: VerifyingKey,
     },
+    /// The node was opened with [`Recovery::Download`](crate::Recovery::Download), and has been offered no snapshot that
+    /// includes these batches. It waits for one, because applying them again could contradict their receipts.
+    #[error(
+        "the updates in batches {first} to {last} may have receipts, and no offered snapshot includes them: this node \
+         waits until a quorum of the others has certified one; see \"Recovering from a bad release\" in the README of \
+         jurat-pbft-net"
+    )]
+    #[non_exhaustive]
+    ReceiptsAtRisk {
+        /// The [`sequence`](crate::Position::sequence) of the first position at risk.
+        first: u64,
+        /// The [`sequence`](crate::Position::sequence) of the last position at risk.
+        last: u64,
+    },
 }
 
 /// A node's relation to the council.
@@ -163,6 +177,8 @@ pub enum Counter {
     CancelledBundles,
     /// This node gave up collecting signatures for the receipts of a bundle.
     UncertifiedBundles,
+    /// This node sent an empty bundle, so that the others reach a snapshot for [`Recovery::Download`](crate::Recovery::Download).
+    FillerBundles,
 }
 
 /// Counters that the driver and the links share.

@@ -20,6 +20,8 @@ mod host;
 mod ledger;
 #[cfg(test)]
 mod liars;
+#[cfg(test)]
+mod mistakes;
 mod network;
 mod operator;
 mod random;
@@ -27,15 +29,20 @@ mod random;
 mod readme;
 mod recorder;
 #[cfg(test)]
+mod rollbacks;
+#[cfg(test)]
 mod scenarios;
 #[cfg(test)]
 mod tests;
+mod trace;
 mod world;
 
 use std::{
     fmt::{self, Debug},
     marker::PhantomData,
 };
+
+use serde::{Serialize, de::DeserializeOwned};
 
 pub use self::{
     failure::{Failure, FailureKind},
@@ -46,9 +53,10 @@ use self::{
     recorder::Version,
     world::World,
 };
-use crate::{Error, StateMachine, request::Request};
+use crate::{Error, StateMachine, output_tree::Encoder, request::Request};
 
-/// A simulated cluster. Outputs are compared by their `Debug` text, and states by their snapshots.
+/// A simulated cluster. States are compared by their snapshots, and outputs by their `Debug` text and,
+/// [on request](Self::compare_encoded_outputs), by their encodings.
 pub struct Simulation<S> {
     seed: u64,
     /// The first failure ends the simulation.
@@ -64,8 +72,27 @@ impl<S: StateMachine<Update: Debug, Output: Debug>> Simulation<S> {
         Self { seed, world: world.map_err(|finding| finding.at(seed, 0)), machine: PhantomData }
     }
 
+    /// Also compares outputs by the bytes that a [`Receipt`](crate::Receipt) would have. Call this if you use receipts: an
+    /// upgrade that reorders the variants of `Output` keeps their `Debug` text, but changes what old receipts mean.
+    ///
+    /// `T` is the version that you will [`upgrade`](Self::upgrade) to, or `S` if there is none. Call this once for each
+    /// version with another type of output. An upgrade to a version whose type was not named fails.
+    #[must_use]
+    pub fn compare_encoded_outputs<T>(mut self) -> Self
+    where
+        S::Output: Serialize + DeserializeOwned,
+        T: StateMachine<Output: Serialize + DeserializeOwned>,
+    {
+        let encoders = [Encoder::of::<S::Output>(), Encoder::of::<T::Output>()];
+        self.with_world(|world| world.ledger.add_encoders(encoders));
+        self
+    }
+
     /// Submits this many generated updates at random members, while faults occur. Then the faults end, and each member
     /// must commit a further update.
+    ///
+    /// Finally, all updates so far are dated at the real clock and applied twice, to find an `apply` that reads that
+    /// clock. The thread sleeps for three seconds in between.
     ///
     /// Updates that `validate` rejects count too. This returns the simulation's first failure, even an earlier call's.
     pub fn run(
@@ -77,7 +104,8 @@ impl<S: StateMachine<Update: Debug, Output: Debug>> Simulation<S> {
         self.with_world(|world| {
             world.run_with_faults(updates, &mut generate)?;
             world.settle(&mut generate)?;
-            world.ledger.replay()
+            world.ledger.replay()?;
+            world.ledger.tracer().compare_across_time()
         });
         self.world.as_ref().map(drop).map_err(Failure::clone)
     }
@@ -94,7 +122,7 @@ impl<S: StateMachine<Update: Debug, Output: Debug>> Simulation<S> {
         if let Ok(world) = &mut self.world
             && let Err(finding) = act(world)
         {
-            self.world = Err(finding.at(self.seed, world.now));
+            self.world = Err(world.ledger.tracer().rule_out_chance(finding).at(self.seed, world.now));
         }
     }
 }

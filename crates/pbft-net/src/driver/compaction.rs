@@ -6,7 +6,7 @@ use std::{collections::VecDeque, sync::Arc};
 
 use jurat_pbft::{CheckpointCertificate, Record, ReplicaId, Sequence};
 
-use super::Driver;
+use super::{Driver, rollback::Rollback};
 use crate::{
     Counter, StopReason,
     disk::Entry,
@@ -23,8 +23,8 @@ pub(super) struct Lost {
     pub(super) head: Head,
     pub(super) certificate: Option<CheckpointCertificate>,
     pub(super) records: Vec<Record>,
-    /// True if the operator has asked for a download, because the snapshot or its replay gives a wrong state.
-    pub(super) is_discarded: bool,
+    /// Present if the operator has asked for a download, because the snapshot or its replay gives a wrong state.
+    pub(super) rollback: Option<Rollback>,
 }
 
 #[derive(Default)]
@@ -53,6 +53,14 @@ impl Snapshots {
         self.stored.as_ref().map_or(Sequence(0), |stored| stored.head.sequence)
     }
 
+    pub(super) fn rollback(&self) -> Option<&Rollback> {
+        self.lost.as_ref()?.rollback.as_ref()
+    }
+
+    pub(super) fn rollback_mut(&mut self) -> Option<&mut Rollback> {
+        self.lost.as_mut()?.rollback.as_mut()
+    }
+
     /// Returns the latest snapshot that a quorum has certified, which need not be stored yet.
     pub(super) fn latest_certified(&self) -> Option<Snapshot> {
         let named = self.stable.as_ref().and_then(|stable| {
@@ -70,7 +78,7 @@ impl Snapshots {
         let Some(lost) = &self.lost else { return true };
         let is_current =
             self.stable.as_ref().is_none_or(|stable| stable.sequence() <= offer.certificate.sequence());
-        offer.head.sequence >= lost.head.sequence && (is_current || !lost.is_discarded)
+        offer.head.sequence >= lost.head.sequence && (is_current || lost.rollback.is_none())
     }
 
     /// Records a stable checkpoint, unless a later one is known.

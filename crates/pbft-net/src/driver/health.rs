@@ -4,7 +4,7 @@ use std::mem::{Discriminant, discriminant};
 
 use jurat_pbft::{BatchTime, Config, ReplicaId};
 
-use super::Driver;
+use super::{Driver, rollback::Rollback};
 use crate::{Counter, Problem, Role, VerifyingKey};
 
 /// Time for which a refused, cancelled or disputed bundle stays in the status, in milliseconds.
@@ -85,6 +85,9 @@ impl Driver {
         }
         if self.snapshots.lost.is_some() {
             problems.push(Problem::LostSnapshot);
+        }
+        if let Some(batches) = self.snapshots.rollback().and_then(Rollback::at_risk) {
+            problems.push(Problem::ReceiptsAtRisk { first: *batches.start(), last: *batches.end() });
         }
         if let Some(sequence) = self.promises.first_withheld() {
             problems.push(Problem::WithheldCheckpoint { sequence: sequence.0 });

@@ -16,6 +16,7 @@ use super::{
     pace::Pace,
     peers::Peers,
     receipts::Receipts,
+    rollback::Rollback,
     signing::Signing,
     transfer::Transfer,
 };
@@ -88,7 +89,7 @@ impl Driver {
         Ok(driver)
     }
 
-    fn replay(&mut self, mode: Mode, entries: Vec<Entry>) -> Result<(), StopReason> {
+    fn replay(&mut self, mode: Mode, entries: Vec<Entry>) -> Result<(), StartError> {
         let files = self.settings.directory.clone();
         // This id is new at each start, until the journal's header replaces it.
         let DirectoryId(random) = self.directory_id;
@@ -123,23 +124,29 @@ impl Driver {
 
         self.learn_own_chain();
         self.recall_learnt_links()?;
-        self.history.quiet = files.read_quiet()?;
+        self.history.quiet = files.read_quiet().map_err(StopReason::from)?;
         if self.settings.recovery == Some(Recovery::SignAgain) {
             records.retain(|record| !matches!(record, Record::Checkpoint(..)));
         }
 
-        files
-            .remove_snapshots(|sequence| named.as_ref().is_none_or(|(head, _)| head.sequence != sequence))?;
+        let is_spare = |sequence| named.as_ref().is_none_or(|(head, _)| head.sequence != sequence);
+        files.remove_snapshots(is_spare).map_err(StopReason::from)?;
         if let Some((head, certificate)) = named {
+            let rollback = self.begin_rollback(head.sequence, &records);
             let Some(snapshot) = self.read_stored(&head)? else {
-                let is_discarded = self.settings.recovery == Some(Recovery::Download);
-                self.await_download(Lost { head, certificate, records, is_discarded });
+                self.await_download(Lost { head, certificate, records, rollback });
                 return Ok(());
             };
+            // A cluster of one has no later snapshot than its own, so the replay would apply these batches again.
+            if self.chain.last().size() == 1
+                && let Some(batches) = rollback.as_ref().and_then(Rollback::at_risk)
+            {
+                return Err(StartError::ReceiptsAtRisk { first: *batches.start(), last: *batches.end() });
+            }
             self.snapshots.stored = Some(Snapshot { certificate, ..snapshot });
         } else if mode == Mode::Create {
             let initial = self.state.take_snapshot();
-            files.write_snapshot(&initial)?;
+            files.write_snapshot(&initial).map_err(StopReason::from)?;
             self.snapshots.stored = Some(initial);
         }
         if let Some(stored) = &self.snapshots.stored {

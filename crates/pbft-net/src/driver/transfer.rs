@@ -120,7 +120,7 @@ impl Driver {
         self.role() == Role::Joining || now > self.transfer.executed_at + STUCK_AFTER
     }
 
-    fn may_download(&self) -> bool {
+    pub(super) fn may_download(&self) -> bool {
         let is_storing = self.snapshots.is_writing || self.snapshots.downloaded.is_some();
         self.transfer.download.is_none() && !is_storing && self.role() != Role::Replaced
     }
@@ -209,7 +209,7 @@ impl Driver {
                 self.transfer.timeouts = Timeouts::default();
             }
             // The initial snapshot has no certificate, and so no offer. But the journal names it.
-            if let Some(Lost { head, certificate: None, is_discarded: false, .. }) = self.snapshots.lost {
+            if let Some(Lost { head, certificate: None, rollback: None, .. }) = self.snapshots.lost {
                 self.transfer.chain = None;
                 self.begin_download(source, head, None);
             }
@@ -224,6 +224,11 @@ impl Driver {
         }
         let Some(chain) = offer.verify(&self.known) else { return self.counters.add(Counter::InvalidFrames) };
         self.known = chain.clone();
+        if let Some(rollback) = self.snapshots.rollback_mut()
+            && !rollback.consider(offer.head.sequence)
+        {
+            return;
+        }
         self.transfer.offerers.insert(key);
         // A download takes bandwidth from the batches, so a liar must not be able to start one after the other.
         let offerers = self.transfer.offerers.iter().filter(|key| chain.last().id_of(key).is_some());

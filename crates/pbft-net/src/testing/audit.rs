@@ -3,7 +3,7 @@
 use super::{
     FailureKind,
     failure::{Finding, guard},
-    recorder::{Application, Version, shorten},
+    recorder::{Application, Version},
 };
 use crate::machine::Machine;
 
@@ -16,7 +16,7 @@ pub(super) type Initial = Box<dyn Fn() -> Box<dyn Machine>>;
 struct Twin {
     version: Version,
     machine: Box<dyn Machine>,
-    /// The mistake that a difference proves, if the copies before this one show none.
+    /// The mistake that a difference proves, if `apply` is deterministic.
     proves: FailureKind,
 }
 
@@ -63,14 +63,17 @@ impl Audit {
         &mut self,
         Application { update, context, .. }: &Application,
     ) -> Result<String, Finding> {
-        let text =
-            |result: Result<String, _>| result.unwrap_or_else(|error| format!("the error \"{error}\""));
-        let expected = text(self.version.apply(&mut *self.original, update, context)?);
+        let expected = self.version.output(&mut *self.original, update, context)?;
         for copy in &mut self.copies {
-            let output = text(copy.version.apply(&mut *copy.machine, update, context)?);
+            let output = match copy.version.output(&mut *copy.machine, update, context) {
+                // The same code has just applied this update to a state that was not restored.
+                Err(finding) if copy.proves == FailureKind::Snapshot => {
+                    return Err(copy.differs(&format!("fails in {}", finding.details)));
+                }
+                output => output?,
+            };
             if output != expected {
                 let update = self.version.describe(update);
-                let [output, expected] = [&output, &expected].map(|text| shorten(text));
                 return Err(copy.differs(&format!("returns {output} instead of {expected} for {update}")));
             }
         }
@@ -79,7 +82,7 @@ impl Audit {
         if self.countdown == 0 {
             self.compare()?;
         }
-        Ok(expected)
+        Ok(expected.text)
     }
 
     /// Compares the snapshots of all copies, and restores those that test `restore`.

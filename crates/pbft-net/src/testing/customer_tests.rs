@@ -16,14 +16,19 @@ use crate::{
 /// Founds a cluster whose members sign receipts, unless they run another release.
 fn found_with(seed: u64, members: usize, releases: &[(usize, Release)]) -> Result<World, Finding> {
     let mut world = found(seed, members, 0)?;
-    world.customers.verifier = Some(world.cluster.clone());
     world.customers.releases.extend(releases.iter().copied());
-    for host in 0..members {
+    sign_receipts(&mut world)?;
+    Ok(world)
+}
+
+/// Restarts all members, so that they sign receipts.
+pub(super) fn sign_receipts(world: &mut World) -> Result<(), Finding> {
+    world.customers.verifier = Some(world.cluster.clone());
+    for host in world.present() {
         world.crash(host, None);
         world.start(host, None)?;
     }
-    world.pass(3_000)?;
-    Ok(world)
+    world.pass(3_000)
 }
 
 impl World {
@@ -46,6 +51,20 @@ impl World {
     fn replace(&mut self, old: usize) -> Result<(), Finding> {
         self.begin_replacement(old, false)?;
         self.wait_for("a replacement", PATIENCE, &mut ordinary(), |world| world.replacement.is_none())
+    }
+
+    /// Reads at a member that learns late of each batch, while the others commit. Its earlier bundles are then already
+    /// ordered when a read arrives, and precede updates that have returned.
+    fn read_at_a_distance(&mut self, host: usize) -> Result<(), Finding> {
+        self.hosts[host].line.delay = self.random.within(100..300);
+        self.clients.remaining = 100;
+        while self.clients.remaining > 0 {
+            self.read(host);
+            let pause = self.random.below(200);
+            self.pass(pause)?;
+        }
+        self.hosts[host].line.delay = 0;
+        self.await_customers()
     }
 
     /// Once the faults have ended, every honest member gives receipts and reads, and every subscriber catches up.
@@ -75,6 +94,8 @@ impl World {
 fn play(seed: u64) -> Result<(), Finding> {
     let members = [4, 4, 4, 4, 7, 5, 4, 1][usize::try_from(seed % 8).unwrap()];
     let mut world = found_with(seed, members, &[])?;
+    // Beside a silent liar, the others would wait for the distant member's votes.
+    world.read_at_a_distance(members - 1)?;
     world.recruit_liars(&(0..(members - 1) / 3).collect::<Vec<_>>());
     world.plot.repeats = seed.is_multiple_of(2);
     for host in world.honest() {

@@ -9,6 +9,7 @@ use std::{
     thread,
 };
 
+use jurat_pbft::quorum;
 use tokio::sync::{
     oneshot::{self, error::TryRecvError},
     watch,
@@ -257,11 +258,19 @@ impl World {
         else {
             return Ok(false);
         };
+        // Fewer signers may be the liars and one honest member with a bad release.
+        let signers = verified.signers.len();
+        ensure(signers >= quorum(self.cluster.founders.len()), || {
+            format!("a receipt verifies with only {signers} signatures")
+        })?;
         let (place, output) = verified.output;
         let index = self.ledger.index_of(place);
+        // A history with a rollback compares its receipts with the final state instead.
+        let is_unpredictable = self.hosts.iter().all(|host| host.version.is_bad);
         let is_true = self.ledger.applied().get(index).is_some_and(|applied| {
-            (&applied.update, &applied.output, applied.context.unix_millis)
-                == (&jurat_codec::encode(&verified.update), &output, verified.unix_millis)
+            applied.update == jurat_codec::encode(&verified.update)
+                && applied.context.unix_millis == verified.unix_millis
+                && (applied.output == output || is_unpredictable)
         });
         ensure(is_true, || format!("a receipt with a wrong output or time verifies for update {index}"))?;
         self.note_position(index, verified.position).map(|()| true)

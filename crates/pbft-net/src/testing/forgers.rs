@@ -12,7 +12,7 @@ use super::{
     world::World,
 };
 use crate::{
-    Receipt,
+    Cluster, Receipt,
     frame::Frame,
     receipt::{Outcome, SignedOutcome},
 };
@@ -66,6 +66,7 @@ impl World {
             if self.customers.forgets_replacements { self.cluster.clone() } else { verifier.clone() };
         let receipts = &self.customers.receipts;
         for genuine in [receipts[0].clone(), receipts[receipts.len() - 1].clone()] {
+            self.shorten_receipt(&genuine, &victim)?;
             let mut branch = genuine.branch.clone();
             let (place, _): Recorded = jurat_codec::decode(&branch.output).unwrap();
             // A forgery has another output, or only another time.
@@ -90,6 +91,17 @@ impl World {
                 let bundle = Arc::new(SignedOutcome { links, outcome, signatures });
                 self.audit_receipt(&Receipt { bundle, branch: branch.clone() }.to_bytes(), &victim)?;
             }
+        }
+        Ok(())
+    }
+
+    /// Shows the verifier a genuine receipt with each smaller number of signatures.
+    fn shorten_receipt(&mut self, genuine: &Receipt, verifier: &Cluster) -> Result<(), Finding> {
+        let SignedOutcome { links, outcome, signatures } = &*genuine.bundle;
+        for count in 0..signatures.len() {
+            let signatures = signatures[..count].to_vec();
+            let bundle = Arc::new(SignedOutcome { links: links.clone(), outcome: *outcome, signatures });
+            self.audit_receipt(&Receipt { bundle, branch: genuine.branch.clone() }.to_bytes(), verifier)?;
         }
         Ok(())
     }

@@ -11,8 +11,9 @@ use super::{
     audit::{Audit, Initial},
     failure::{Finding, ensure},
     recorder::{Application, Fingerprint, Observation, Place, Version},
+    trace::Tracer,
 };
-use crate::{Context, VerifyingKey};
+use crate::{Context, VerifyingKey, output_tree::Encoder};
 
 /// A member's position in the ledger.
 #[derive(Clone, Copy)]
@@ -27,6 +28,8 @@ pub(super) struct Ledger {
     pub(super) initial: Initial,
     /// The first version, and then all others that are meant to agree with it.
     pub(super) versions: Vec<Version>,
+    /// The encoders of all versions' outputs, if the test compares encodings.
+    encoders: Vec<Encoder>,
     audit: Audit,
     pub(super) applied: Vec<Application>,
     /// The fingerprints of the snapshots that members took, by the number of applied updates.
@@ -43,10 +46,12 @@ pub(super) struct Ledger {
 
 impl Ledger {
     pub(super) fn new(initial: Initial, version: Version) -> Result<Self, Finding> {
+        let tracer = Tracer { initial: &initial, versions: &[version], history: &[] };
         Ok(Self {
-            audit: Audit::new(&initial, version, &[])?,
+            audit: Audit::new(&initial, version, &[]).map_err(|finding| tracer.rule_out_chance(finding))?,
             initial,
             versions: vec![version],
+            encoders: Vec::new(),
             applied: Vec::new(),
             states: BTreeMap::new(),
             credit: BTreeMap::new(),
@@ -62,7 +67,29 @@ impl Ledger {
             return Ok(());
         }
         self.versions.push(version);
+        self.assign_encoders()?;
         self.replay()
+    }
+
+    /// Compares the encodings of outputs too, also for all updates so far.
+    pub(super) fn add_encoders(&mut self, encoders: [Encoder; 2]) -> Result<(), Finding> {
+        self.encoders.extend(encoders);
+        self.assign_encoders()?;
+        self.replay()
+    }
+
+    fn assign_encoders(&mut self) -> Result<(), Finding> {
+        for version in &mut self.versions {
+            version.encoder = self.encoders.iter().find(|it| it.output == version.output_type).copied();
+            // Skipping this version would pass the very upgrade that the test is meant to check.
+            if version.encoder.is_none() && !self.encoders.is_empty() {
+                let name = version.name;
+                return Err(FailureKind::Encoding.because(format!(
+                    "{name} has another type of output: call `compare_encoded_outputs::<{name}>()` before the upgrade"
+                )));
+            }
+        }
+        Ok(())
     }
 
     /// Applies all updates so far to new copies. A machine that reads a clock gives other outputs later.
@@ -72,6 +99,10 @@ impl Ledger {
             application.expect_output(&self.audit.apply(application)?, &self.versions[0])?;
         }
         Ok(())
+    }
+
+    pub(super) fn tracer(&self) -> Tracer<'_> {
+        Tracer { initial: &self.initial, versions: &self.versions, history: &self.applied }
     }
 
     /// Replaces a finding about the cluster with the state machine's mistake, if one has caused it.
@@ -133,8 +164,9 @@ impl Ledger {
             ensure(is_called, || {
                 format!("it applies {} more often than that was called", version.describe(&own.update))
             })?;
-            let output = self.audit.apply(&own)?;
-            self.applied.push(Application { output, ..own.clone() });
+            // The update joins the history even if the audit fails, because further copies must then apply it.
+            self.applied.push(own.clone());
+            self.applied[index].output = self.audit.apply(&own)?;
             return self.compare(index, own, version);
         };
         let facts = |context: &Context| (context.sequence, context.unix_millis, context.submitter);

@@ -1,21 +1,24 @@
 //! Wraps a member's state machine, and records all that the driver does with it.
 
 use std::{
-    any::{Any, type_name},
-    fmt::Debug,
+    any::{Any, TypeId, type_name},
+    fmt::{self, Debug},
     hash::{DefaultHasher, Hasher},
     sync::mpsc::Sender,
 };
 
 use super::failure::{FailureKind, Finding, guard};
 use crate::{
-    BoxError, Context, StateMachine,
+    BoxError, Context, Shortfall, StateMachine,
     machine::{AnyOutput, Machine},
     nesting,
+    output_tree::Encoder,
 };
 
 /// Maximum length of an update or output in a message, in characters.
 const MAX_SHOWN: usize = 200;
+/// Maximum size of the part of an encoded output that a message shows, in bytes.
+const MAX_SHOWN_BYTES: usize = 32;
 
 /// A hash of a snapshot or an update. Nobody searches for collisions here, so it is a fast one.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -29,6 +32,25 @@ impl Fingerprint {
     }
 }
 
+/// An output in the forms in which copies are compared.
+#[derive(PartialEq, Eq)]
+pub(super) struct Output {
+    /// The output's `Debug` text.
+    pub(super) text: String,
+    /// The bytes that a receipt would have, if the test has asked to compare them.
+    encoded: Option<Vec<u8>>,
+}
+
+impl fmt::Display for Output {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&shorten(&self.text))?;
+        let Some(bytes) = &self.encoded else { return Ok(()) };
+        let hex: String = bytes.iter().take(MAX_SHOWN_BYTES).map(|byte| format!("{byte:02x}")).collect();
+        let rest = if bytes.len() > MAX_SHOWN_BYTES { "..." } else { "" };
+        write!(f, " (encoded as {hex}{rest})")
+    }
+}
+
 /// A state machine's type.
 #[derive(Clone, Copy)]
 pub(super) struct Version {
@@ -37,6 +59,9 @@ pub(super) struct Version {
     pub(super) blank: fn() -> Box<dyn Machine>,
     update_text: fn(&[u8]) -> String,
     output_text: fn(&AnyOutput) -> String,
+    pub(super) output_type: TypeId,
+    /// Present if the outputs are also compared by their encodings.
+    pub(super) encoder: Option<Encoder>,
     /// True if the version is wrong on purpose, so that its outputs and states prove nothing.
     pub(super) is_bad: bool,
 }
@@ -53,6 +78,8 @@ impl Version {
             output_text: |output| {
                 output.downcast_ref::<S::Output>().map(|it| format!("{it:?}")).unwrap_or_default()
             },
+            output_type: TypeId::of::<S::Output>(),
+            encoder: None,
             is_bad: false,
         }
     }
@@ -66,15 +93,43 @@ impl Version {
         guard(|| format!("`validate` with {}", self.describe(update)), || (self.blank)().validate(update))
     }
 
-    /// Applies an update, and returns the text of its output.
-    pub(super) fn apply(
+    /// Applies an update, and returns its output and that output's text.
+    fn apply(
         &self,
         machine: &mut dyn Machine,
         update: &[u8],
         context: &Context,
-    ) -> Result<Result<String, BoxError>, Finding> {
+    ) -> Result<Result<(AnyOutput, String), BoxError>, Finding> {
         let activity = || format!("`apply` of {} with {}", self.name, self.describe(update));
-        guard(activity, || Ok((self.output_text)(&machine.apply(update, context)?)))
+        guard(activity, || {
+            let output = machine.apply(update, context)?;
+            let text = (self.output_text)(&output);
+            Ok((output, text))
+        })
+    }
+
+    /// Applies an update, and returns its output for a comparison. An update that can't be decoded gives its error.
+    pub(super) fn output(
+        &self,
+        machine: &mut dyn Machine,
+        update: &[u8],
+        context: &Context,
+    ) -> Result<Output, Finding> {
+        let (output, text) = match self.apply(machine, update, context)? {
+            Ok(applied) => applied,
+            Err(error) => return Ok(Output { text: format!("the error \"{error}\""), encoded: None }),
+        };
+        let Some(encoder) = self.encoder else { return Ok(Output { text, encoded: None }) };
+        match encoder.encode(&output) {
+            Some(bytes) if (encoder.decodes)(&bytes) => Ok(Output { text, encoded: Some(bytes) }),
+            _ => Err(FailureKind::Encoding.because(format!(
+                "{} returns {} for {}, which can have no receipt: {}",
+                self.name,
+                shorten(&text),
+                self.describe(update),
+                Shortfall::Encoding
+            ))),
+        }
     }
 
     pub(super) fn snapshot(&self, machine: &dyn Machine) -> Result<Vec<u8>, Finding> {
@@ -87,7 +142,7 @@ impl Version {
     }
 }
 
-pub(super) fn shorten(text: &str) -> String {
+fn shorten(text: &str) -> String {
     match text.char_indices().nth(MAX_SHOWN) {
         Some((end, _)) => format!("{}...", &text[..end]),
         None => text.into(),
@@ -169,7 +224,7 @@ impl Machine for Recorder {
 
     fn apply(&mut self, update: &[u8], context: &Context) -> Result<AnyOutput, BoxError> {
         let applied = self.version.apply(&mut *self.machine, update, context);
-        let output = self.report(applied)??;
+        let (_, output) = self.report(applied)??;
         let application =
             Application { context: context.clone(), update: update.to_vec(), output: output.clone() };
         self.record(Observation::Applied(Box::new(application)));

@@ -9,7 +9,8 @@ use super::{
     clients::Clients,
     failure::{Finding, ensure, guard},
     liars::Hidden,
-    recorder::{Application, Version},
+    recorder::Version,
+    rollbacks::bad_quorum,
     world::{PATIENCE, World},
 };
 use crate::{BoxError, Context, Counter, Problem, Recovery, StateMachine, Status};
@@ -35,7 +36,7 @@ pub(super) struct Transfer {
 
 /// A state that depends on all transfers and their order, and accepts amounts from `MIN` to `MAX`.
 pub(super) struct Bank<const MIN: u64 = 0, const MAX: u64 = LIMIT, const IS_BAD: bool = false> {
-    checksum: u64,
+    pub(super) checksum: u64,
     ballast: Vec<u8>,
 }
 
@@ -98,21 +99,6 @@ impl World {
 
     pub(super) fn has_problem(&self, host: usize, is_meant: impl Fn(&Problem) -> bool) -> bool {
         self.status(host).is_some_and(|status| status.problems.iter().any(is_meant))
-    }
-
-    /// Returns true if a member has applied all updates: up to some checkpoint with the bad release, and then correctly.
-    fn has_every_update(&self, host: usize) -> bool {
-        let machine = self.hosts[host].ready().and_then(|process| process.driver.machine());
-        let actual = machine.and_then(|machine| machine.downcast_ref::<Bank>()).map(|bank| bank.checksum);
-        (0..=self.executed(host)).step_by(32).any(|certified| {
-            let mut bank: Bank = Bank { checksum: 0, ballast: Vec::new() };
-            for Application { update, context, .. } in &self.ledger.applied {
-                let mut transfer: Transfer = jurat_codec::decode(update).unwrap();
-                transfer.amount += u64::from(transfer.amount == TRIGGER && context.sequence <= certified);
-                bank.apply(transfer, context);
-            }
-            actual == Some(bank.checksum)
-        })
     }
 
     /// Submits ordinary updates without faults.
@@ -222,7 +208,7 @@ fn refusals(seed: u64) -> Result<World, Finding> {
 /// A bad release reaches some of four members, and is rolled back as the README says.
 fn bad_release(seed: u64) -> Result<World, Finding> {
     if seed / KINDS.len() as u64 % 4 == 2 {
-        return bad_quorum(seed / 4);
+        return bad_quorum(seed);
     }
     let mut world = found(seed, 4, 0)?;
     let has_liar = variant(seed, &[false, true, false, true, false, false, true]);
@@ -279,73 +265,6 @@ fn bad_release(seed: u64) -> Result<World, Finding> {
     }
     world.wait_for("a whole window of batches", PATIENCE, &mut ordinary(), |world| {
         world.executed(0) >= goal
-    })?;
-    Ok(world)
-}
-
-/// A bad release reaches three or four members, which certify a wrong state. They download it one at a time.
-pub(super) fn bad_quorum(seed: u64) -> Result<World, Finding> {
-    let mut world = found(seed, 4, variant(seed, &[0, 0, 0, 0, 450_000]))?;
-    world.load(variant(seed, &[10, 150, 300]))?;
-    world.may_diverge = true;
-    // The ledger can't predict the outputs of any member from here on. It still checks the order.
-    let [mut bad, mut correct] = [Version::of::<Bank<0, LIMIT, true>>(), Version::of::<Bank>()];
-    bad.is_bad = true;
-    correct.is_bad = true;
-    (0..4).for_each(|host| world.hosts[host].version = correct);
-    world.upgrade(bad, variant(seed, &[4, 3]))?;
-    let mut load = transfers(|random| if random.one_in(5) { TRIGGER } else { 1 }, 0);
-    world.clients.remaining = usize::MAX;
-    let goal = world.executed(0) + world.random.within(140..200);
-    let progress = |world: &World| (0..4).map(|host| world.executed(host)).max().unwrap();
-    world.wait_for("a certified wrong state", PATIENCE, &mut load, |world| progress(world) >= goal)?;
-    world.clients.remaining = 0;
-    world.wait_for("the last response", PATIENCE, &mut load, |world| world.clients.open.is_empty())?;
-
-    let download = |world: &mut World, host: usize| {
-        world.crash(host, None);
-        world.hosts[host].version = correct;
-        world.start(host, Some(Recovery::Download))?;
-        world.wait_for("a download", PATIENCE, &mut ordinary(), |world| world.hosts[host].votes())
-    };
-    let mut order = [0, 1, 2, 3];
-    order.rotate_left(world.random.pick(&[0, 1, 2, 3]).unwrap());
-    let (early, late) = order.split_at(variant(seed, &[4, 4, 1, 4, 2, 3, 2]));
-    early.iter().try_for_each(|&host| download(&mut world, host))?;
-    if !late.is_empty() {
-        // The clients resume too early, so that members stop midway.
-        world.clients.remaining = usize::MAX;
-        world.run_until(20_000, &mut ordinary(), |_| false)?;
-        world.clients.remaining = 0;
-        world.run_until(5_000, &mut ordinary(), |_| false)?;
-        // Two members with the bad release would stop the corrected ones again.
-        let mut uncorrected = order.to_vec();
-        uncorrected.retain(|host| world.hosts[*host].version.name == bad.name);
-        uncorrected.sort_by_key(|host| world.executed(*host));
-        let source = uncorrected.pop();
-        for host in uncorrected {
-            world.crash(host, None);
-        }
-        if let Some(source) = source
-            && world.hosts[source].process.is_none()
-        {
-            world.start(source, None)?;
-        }
-        for host in order {
-            if world.hosts[host].process.is_none() && Some(host) != source {
-                download(&mut world, host)?;
-            }
-        }
-        source.into_iter().try_for_each(|host| download(&mut world, host))?;
-    }
-
-    world.may_diverge = false;
-    world.clients.remaining = usize::MAX;
-    let goal = progress(&world) + 130;
-    world.wait_for("a whole window of batches", PATIENCE, &mut load, |world| progress(world) >= goal)?;
-    world.settle(&mut ordinary())?;
-    ensure(world.honest().into_iter().all(|host| world.has_every_update(host)), || {
-        "a member's state lacks an update, or mixes the releases".into()
     })?;
     Ok(world)
 }

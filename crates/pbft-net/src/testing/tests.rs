@@ -13,10 +13,10 @@ use jurat_store::{Fault, MemFs, Survivors};
 
 use super::{
     Failure, FailureKind, Random, Simulation,
-    host::DIRECTORY,
+    host::{BEGINNING, DIRECTORY},
     liars::Hidden,
     recorder::Version,
-    scenarios::{Bank, LIMIT, TRIGGER, bad_quorum, found, ordinary, transfers},
+    scenarios::{Bank, LIMIT, TRIGGER, found, ordinary, transfers},
     world::{PATIENCE, World},
 };
 use crate::{
@@ -181,6 +181,20 @@ fn a_wrong_clock_shows_until_it_is_corrected() {
 }
 
 #[test]
+fn a_primary_moves_the_time_as_far_as_the_readme_says_and_no_further() {
+    for (skew, expected) in [(29_900, 29_900), (30_100, 0), (-30_900, -30_900), (-31_100, 0)] {
+        let mut world = found(0, 4, 0).unwrap();
+        wait_for(&mut world, "all links", |world| {
+            (0..4).all(|host| world.status(host).unwrap().connected.len() == 3)
+        });
+        world.hosts[0].skew.store(skew, Ordering::Relaxed);
+        world.commit_at(1, PATIENCE, &mut ordinary()).unwrap();
+        let moved = world.ledger.applied[0].context.unix_millis.checked_signed_diff(BEGINNING + world.now);
+        assert!(moved.unwrap().abs_diff(expected) < 500, "a skew of {skew} ms gives {moved:?}");
+    }
+}
+
+#[test]
 fn one_refused_update_in_a_full_bundle_fails_alone_and_shows_at_both_ends() {
     let mut world = found(0, 4, 0).unwrap();
     world.upgrade(Version::of::<Bank<0, 10>>(), 2).unwrap();
@@ -238,16 +252,6 @@ fn a_liar_that_ignores_probes_does_not_hold_up_the_calls_beside_a_refused_update
     }
     let applied = world.ledger.applied.len();
     wait_for(&mut world, "the valid updates", |world| world.ledger.applied.len() == applied + 2);
-}
-
-#[test]
-fn a_quorum_on_a_bad_release_is_rolled_back_without_losing_a_commit() {
-    bad_quorum(4).unwrap();
-}
-
-#[test]
-fn a_rollback_continues_after_the_corrected_members_have_stopped_beside_two_bad_ones() {
-    bad_quorum(142).unwrap();
 }
 
 #[test]

@@ -77,11 +77,15 @@ impl World {
             #[cfg(test)]
             customers: super::customers::Customers::default(),
         };
-        (0..members).try_for_each(|host| world.start(host, None))?;
-        world.wait_for("the first start", PATIENCE, &mut |_| Ok(Vec::new()), |world| {
-            world.hosts.iter().all(Host::votes)
-        })?;
+        world.start_founders().map_err(|finding| world.ledger.tracer().rule_out_chance(finding))?;
         Ok(world)
+    }
+
+    fn start_founders(&mut self) -> Result<(), Finding> {
+        (0..self.hosts.len()).try_for_each(|host| self.start(host, None))?;
+        self.wait_for("the first start", PATIENCE, &mut |_| Ok(Vec::new()), |world| {
+            world.hosts.iter().all(Host::votes)
+        })
     }
 
     /// Returns the hosts that are not switched off for ever.

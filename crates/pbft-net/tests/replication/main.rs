@@ -11,4 +11,5 @@ mod network;
 mod offers;
 mod receipts;
 mod replacement;
+mod rollback;
 mod snapshots;
