@@ -5,7 +5,8 @@
 //! every quorum includes one of them, so no quorum applies that update again.
 //!
 //! The clients are paused, so the others would never reach such a snapshot by themselves. The waiting member therefore
-//! sends them empty bundles. Every release orders those, which matters because the bad one is already deployed.
+//! sends them empty bundles, as does any member of a cluster that has certified no snapshot yet. Every release orders
+//! those, which matters because the bad one is already deployed.
 
 use std::ops::RangeInclusive;
 
@@ -66,7 +67,12 @@ impl Driver {
     pub(super) fn send_filler(&mut self) -> bool {
         let now = self.elapsed();
         let may_download = self.may_download();
+        let is_young = self.snapshots.stable.is_none();
         let Some(rollback) = self.snapshots.rollback_mut() else { return false };
+        // Members without receipts may hold different states by now, and a needless checkpoint would stop them.
+        if !is_young && rollback.at_risk().is_none() {
+            return false;
+        }
         let council = self.chain.last();
         let Some(own) = council.id_of(&self.settings.key.verifying_key()) else { return false };
         let links = || {

@@ -1,14 +1,22 @@
 //! Histories in which a quorum runs a bad release, and the operators follow the README's recovery.
 
+use std::any::Any;
+
+use tokio::sync::oneshot;
+
 use super::{
-    Random,
+    FailureKind, Random,
     customer_tests::sign_receipts,
     failure::{Finding, ensure},
     recorder::{Application, Recorded, Version},
     scenarios::{Bank, LIMIT, TRIGGER, Transfer, found, ordinary, transfers},
     world::{PATIENCE, World},
 };
-use crate::{Counter, Problem, Recovery, StateMachine};
+use crate::{
+    Counter, Problem, Recovery, StateMachine,
+    driver::{Event, Read},
+    machine::AnyOutput,
+};
 
 const MEMBERS: [usize; 4] = [0, 1, 2, 3];
 const QUORUM: usize = 3;
@@ -69,6 +77,10 @@ impl World {
         self.hosts[host].process.is_none()
     }
 
+    fn has_stopped_member(&self) -> bool {
+        MEMBERS.iter().any(|host| self.is_down(*host))
+    }
+
     fn runs(&self, host: usize, release: Version) -> bool {
         self.hosts[host].version.name == release.name
     }
@@ -103,7 +115,7 @@ impl World {
         Ok(())
     }
 
-    /// The README's first step: every member runs the bad release, and has applied the same batches.
+    /// The README's first step: every member runs the bad release, and has all updates in its journal.
     fn agree_on_bad_release(&mut self) -> Result<(), Finding> {
         let [bad, _] = releases();
         for host in MEMBERS {
@@ -114,9 +126,37 @@ impl World {
                 self.restart(host, bad, Some(Recovery::Download))?;
             }
         }
-        self.wait_for("equal members", PATIENCE, &mut ordinary(), |world| {
-            MEMBERS.iter().all(|&host| world.hosts[host].votes() && world.executed(host) == world.progress())
-        })
+        for host in MEMBERS {
+            self.wait_for("a start", PATIENCE, &mut ordinary(), |world| world.hosts[host].votes())?;
+            let (reply, response) = oneshot::channel();
+            let query = Box::new(|_: &dyn Any, _| -> AnyOutput { Box::new(()) });
+            self.send(host, |permit| Event::CurrentRead(Read { query, reply, permit }));
+            self.wait_for("a read", PATIENCE, &mut ordinary(), |_| !response.is_empty())?;
+        }
+        Ok(())
+    }
+
+    /// The README's way on for members without receipts that have stopped midway.
+    fn download_from_one(&mut self) -> Result<(), Finding> {
+        let [bad, _] = releases();
+        let mut uncorrected = MEMBERS.to_vec();
+        uncorrected.retain(|host| self.runs(*host, bad));
+        uncorrected.sort_by_key(|host| self.executed(*host));
+        let source = uncorrected.pop();
+        for host in uncorrected {
+            self.crash(host, None);
+        }
+        if let Some(source) = source
+            && self.is_down(source)
+        {
+            self.start(source, None)?;
+        }
+        let mut waiting = MEMBERS.to_vec();
+        waiting.retain(|host| self.is_down(*host));
+        for host in waiting.into_iter().chain(source) {
+            ensure(self.correct(host)?, || format!("member {host} gets no snapshot"))?;
+        }
+        Ok(())
     }
 
     /// The README's second step for one member. Returns false if that keeps waiting.
@@ -126,7 +166,7 @@ impl World {
         self.run_until(DOWNLOAD_PATIENCE, &mut ordinary(), |world| world.hosts[host].votes())
     }
 
-    /// Follows the README's procedure. Returns the number of times that it had to begin again.
+    /// Follows the README's procedure. Returns the number of setbacks.
     fn roll_back(&mut self, mut interruption: Option<(usize, u64)>) -> Result<usize, Finding> {
         let mut order = MEMBERS;
         order.rotate_left(self.random.pick(&MEMBERS).unwrap());
@@ -137,8 +177,12 @@ impl World {
                 if let Some((_, batches)) = interruption.take_if(|(after, _)| *after == corrected) {
                     self.serve_clients(batches)?;
                 }
-                if corrected < QUORUM && MEMBERS.iter().any(|host| self.is_down(*host)) {
-                    continue 'again;
+                if self.has_stopped_member() {
+                    if self.customers.verifier.is_none() {
+                        return self.download_from_one().map(|()| 1);
+                    } else if corrected < QUORUM {
+                        continue 'again;
+                    }
                 }
                 if !self.correct(host)? {
                     let is_named = self.has_problem(host, |it| matches!(it, Problem::ReceiptsAtRisk { .. }));
@@ -146,9 +190,16 @@ impl World {
                     continue 'again;
                 }
             }
+            // Without receipts, the releases have different states until the last download. A view change can then
+            // order the batch of a checkpoint, and a member stops a second after that.
+            if self.customers.verifier.is_none()
+                && self.run_until(2_000, &mut ordinary(), Self::has_stopped_member)?
+            {
+                return self.download_from_one().map(|()| 1);
+            }
             return Ok(setbacks);
         }
-        ensure(false, || "the recovery does not end".into()).map(|()| allowed_setbacks)
+        Err(FailureKind::Cluster.because(format!("the recovery does not end; {}", self.describe())))
     }
 
     /// Returns the outputs that a member's state stands for: those of the bad release up to some checkpoint, and correct
@@ -257,7 +308,7 @@ fn a_rollback_begins_again_if_the_clients_resume_before_a_quorum_is_corrected() 
 fn a_member_names_the_batches_at_risk_while_too_few_others_run() -> Result<(), Finding> {
     let mut world = run_bad_release(0, Plan::USUAL)?;
     world.agree_on_bad_release()?;
-    let last = world.progress();
+    let last = world.ledger.applied.last().unwrap().context.sequence;
     world.crash(3, None);
     assert!(!world.correct(0)?);
     let at_risk = Problem::ReceiptsAtRisk { first: last / 32 * 32 + 1, last };
@@ -283,14 +334,17 @@ fn an_overturned_receipt_is_noticed() -> Result<(), Finding> {
 #[test]
 fn members_without_receipts_download_from_a_single_one_after_all_have_stopped() -> Result<(), Finding> {
     let mut world = run_bad_release(0, Plan { has_receipts: false, ..Plan::USUAL })?;
-    assert!(world.correct(0)? && world.correct(1)?);
-    world.serve_clients(100)?;
-    for host in MEMBERS {
-        world.crash(host, None);
-    }
-    world.start(3, None)?;
+    assert_eq!(world.roll_back(Some((2, 100)))?, 1);
+    world.check_recovery()
+}
+
+#[test]
+fn members_without_receipts_send_no_filler_once_a_snapshot_is_certified() -> Result<(), Finding> {
+    let mut world = run_bad_release(0, Plan { has_receipts: false, ..Plan::USUAL })?;
+    world.agree_on_bad_release()?;
     for host in MEMBERS {
         assert!(world.correct(host)?);
+        assert_eq!(world.count(host, Counter::FillerBundles), 0);
     }
-    world.check_recovery()
+    Ok(())
 }

@@ -270,7 +270,7 @@ impl World {
         finding
     }
 
-    fn describe(&self) -> String {
+    pub(super) fn describe(&self) -> String {
         let members = self.present().into_iter().map(|host| {
             let Some(process) = self.hosts[host].ready() else { return format!("\n  member {host} is down") };
             let status = process.driver.status();
