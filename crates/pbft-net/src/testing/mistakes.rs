@@ -110,7 +110,9 @@ impl<const MISTAKE: u8, O> Auction<MISTAKE, O> {
         self.closes_at = context.unix_millis + 1000 * seconds;
         self.bids.clear();
         self.highest = Some(0);
-        Outcome::Opened { closes_at: self.closes_at }
+        // A time of day is too short to be recognised as a date.
+        let is_daily = MISTAKE == CLOSES_A_WEEK_LATER_BY_THE_CLOCK;
+        Outcome::Opened { closes_at: if is_daily { self.closes_at % 86_400_000 } else { self.closes_at } }
     }
 
     fn bid(&mut self, bidder: u8, amount: u64, context: &Context) -> Outcome {

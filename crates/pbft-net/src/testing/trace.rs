@@ -1,6 +1,6 @@
 //! Finds an `apply` that isn't deterministic, by applying the same history to copies that are never restored.
 
-use std::{thread, time::Duration};
+use std::{collections::BTreeSet, thread, time::Duration};
 
 use super::{
     FailureKind,
@@ -32,6 +32,16 @@ struct Step {
     /// The fingerprint and the size of the snapshot, if one was taken after the update.
     snapshot: Option<(Fingerprint, usize)>,
 }
+
+/// A part of a step that may stay the same if the whole history is moved to another date, until a deadline has passed.
+type Aspect = fn(&Step) -> String;
+
+/// The aspects that are searched for a deadline. Each is searched alone, because another may change with every date.
+const ASPECTS: [Aspect; 3] = [
+    |step| without_numbers(&step.output.text, 1),
+    |step| without_numbers(&step.output.text, DATE_DIGITS),
+    |step| step.snapshot.map(|(_, size)| size.to_string()).unwrap_or_default(),
+];
 
 /// The agreed updates, with the versions and the initial state to apply them to.
 pub(super) struct Tracer<'a> {
@@ -78,8 +88,10 @@ impl Tracer<'_> {
         let duration = last.context.unix_millis.saturating_sub(first.context.unix_millis) / 1000;
         let mut passes = Vec::new();
         for version in self.versions {
-            // A history that ends about now has recent deadlines, even if the search can't see their effect.
-            for age in [Some(duration), self.find_deadline(version)].into_iter().flatten() {
+            // A history that ends about now has recent deadlines, even if no search can see their effect.
+            let mut ages = BTreeSet::from([duration]);
+            ages.extend(ASPECTS.into_iter().filter_map(|aspect| self.find_deadline(version, aspect)));
+            for age in ages {
                 let begins_at = date(age);
                 passes.push((version, begins_at, self.trace(version, begins_at)));
             }
@@ -95,8 +107,8 @@ impl Tracer<'_> {
     /// Returns an age, in seconds, at which the history is about to have other effects than one that lies in the future.
     ///
     /// This bisects, because a deadline may be seconds or months after its update. The result is only a guess.
-    fn find_deadline(&self, version: &Version) -> Option<u64> {
-        let effects = |age| without_dates(&self.trace(version, date(age)));
+    fn find_deadline(&self, version: &Version, aspect: Aspect) -> Option<u64> {
+        let effects = |age| self.trace(version, date(age)).iter().map(aspect).collect::<Vec<_>>();
         let before_any_deadline = effects(0);
         let mut before = 0;
         let mut after = MAX_AGE;
@@ -182,12 +194,9 @@ fn date(age: u64) -> u64 {
     millis(Duration::from_secs(seconds))
 }
 
-/// Returns the part of a trace that usually stays the same if the whole history is moved to another date.
-fn without_dates(steps: &[Step]) -> Vec<(String, Option<usize>)> {
-    let effect = |step: &Step| {
-        let runs = step.output.text.as_bytes().chunk_by(|a, b| a.is_ascii_digit() == b.is_ascii_digit());
-        let kept = runs.filter(|run| !run[0].is_ascii_digit() || run.len() < DATE_DIGITS);
-        (kept.map(String::from_utf8_lossy).collect(), step.snapshot.map(|(_, size)| size))
-    };
-    steps.iter().map(effect).collect()
+/// Removes the numbers with at least this many digits from a text.
+fn without_numbers(text: &str, digits: usize) -> String {
+    let runs = text.as_bytes().chunk_by(|a, b| a.is_ascii_digit() == b.is_ascii_digit());
+    let kept = runs.filter(|run| !run[0].is_ascii_digit() || run.len() < digits);
+    kept.map(String::from_utf8_lossy).collect()
 }
