@@ -45,7 +45,7 @@ pub(crate) enum Mode {
 pub enum Recovery {
     /// Ignores the stored snapshot, and downloads a certified one. The member keeps its votes, and the others keep
     /// running. With [`Builder::receipts`], it accepts only a snapshot that includes every update in its journal, and has
-    /// the others order empty batches until they have one.
+    /// the others order empty batches until they have one. That makes the results of **their** release final.
     ///
     /// A cluster of one has nobody to download from. It opens as usual, or fails with [`StartError::ReceiptsAtRisk`].
     Download,

@@ -122,7 +122,7 @@ pub(crate) struct Driver {
 }
 
 impl Driver {
-    /// Returns a channel that is told once this start is durable. No call or link may arrive before that.
+    /// Returns a channel that is told once this turn is durable. After a start, no call or link may arrive before that.
     pub(crate) fn ready(&mut self) -> oneshot::Receiver<()> {
         let (report, ready) = oneshot::channel();
         self.writer.when_durable(move || {
@@ -258,13 +258,15 @@ impl Driver {
 
     pub(crate) fn status(&self) -> Status {
         let council = self.chain.last();
-        let has_primary = self.role() == Role::Member && !self.replica.is_changing_view();
+        // An operator who sees `Member` may restart the node without `Recovery::Download`.
+        let role = if self.snapshots.is_replacement_unsynced() { Role::Joining } else { self.role() };
+        let has_primary = role == Role::Member && !self.replica.is_changing_view();
         let mut counters = self.counters.read();
         for count in self.replica.refused().values() {
             *counters.entry(Counter::IgnoredMessages).or_default() += count;
         }
         Status {
-            role: self.role(),
+            role,
             members: council.members().filter_map(|id| council.key(id).copied()).collect(),
             connected: self.peers.linked.values().map(|peer| peer.link.key).collect(),
             primary: if has_primary { council.key(self.replica.primary()).copied() } else { None },

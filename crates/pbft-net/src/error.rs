@@ -71,8 +71,9 @@ pub enum StartError {
     /// A cluster of one was opened with [`Recovery::Download`](crate::Recovery::Download), and its snapshot lacks updates.
     /// Applying them again could contradict their receipts.
     #[error(
-        "the updates in batches {first} to {last} may have receipts, and the stored snapshot lacks them: open the \
-         previous release, and call `read` until the `snapshot` in its status is at least {last}"
+        "the updates in batches {first} to {last} may have receipts, and the stored snapshot lacks them: if the \
+         previous release has signed a wrong result, open that release, and call `read` until the `snapshot` in its \
+         status is at least {last}; otherwise open this release without `recover`"
     )]
     #[non_exhaustive]
     ReceiptsAtRisk {

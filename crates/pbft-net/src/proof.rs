@@ -48,7 +48,7 @@ pub struct ProofDetails {
     /// The update's place in the total order.
     pub position: Position,
     /// Time of the update's batch, in milliseconds since the Unix epoch. A faulty primary can
-    /// [move it](crate#time-and-deadlines) by about 30 s either way.
+    /// [move it](crate#time-and-deadlines) up to 30 s ahead, or up to 90 s behind.
     pub unix_millis: u64,
     /// Key of the member that submitted the update.
     pub submitter: VerifyingKey,

@@ -139,7 +139,7 @@ pub enum Problem {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum Role {
-    /// The node waits to be admitted, or has no state until it has downloaded a snapshot.
+    /// The node waits to be admitted, or has no state until it has downloaded and stored a snapshot.
     Joining,
     /// The node votes.
     Member,

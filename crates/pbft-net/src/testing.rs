@@ -29,6 +29,8 @@ mod random;
 mod readme;
 mod recorder;
 #[cfg(test)]
+mod rollback_tests;
+#[cfg(test)]
 mod rollbacks;
 #[cfg(test)]
 mod scenarios;

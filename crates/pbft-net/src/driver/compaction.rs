@@ -5,6 +5,7 @@
 use std::{collections::VecDeque, sync::Arc};
 
 use jurat_pbft::{CheckpointCertificate, Record, ReplicaId, Sequence};
+use tokio::sync::oneshot;
 
 use super::{Driver, rollback::Rollback};
 use crate::{
@@ -46,11 +47,18 @@ pub(super) struct Snapshots {
     pub(super) is_writing: bool,
     /// True if the snapshot that was written last came from another member.
     is_written_download: bool,
+    /// Is told once the journal on disk names the snapshot that has replaced a lost one.
+    replacement_synced: Option<oneshot::Receiver<()>>,
 }
 
 impl Snapshots {
     pub(super) fn stored_sequence(&self) -> Sequence {
         self.stored.as_ref().map_or(Sequence(0), |stored| stored.head.sequence)
+    }
+
+    /// Returns true while a crash would bring back a lost snapshot, although the member already runs on a downloaded one.
+    pub(super) fn is_replacement_unsynced(&self) -> bool {
+        self.replacement_synced.as_ref().is_some_and(oneshot::Receiver::is_empty)
     }
 
     pub(super) fn rollback(&self) -> Option<&Rollback> {
@@ -165,6 +173,7 @@ impl Driver {
             if head.sequence != sequence {
                 previous = Some(Snapshot { head, bytes: Arc::default(), certificate });
             }
+            self.snapshots.replacement_synced = Some(self.ready());
             self.install(&snapshot, records)?;
         } else if sequence > self.state.executed.sequence {
             self.install(&snapshot, self.live_records())?;

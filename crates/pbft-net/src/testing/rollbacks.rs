@@ -1,6 +1,6 @@
 //! Histories in which a quorum runs a bad release, and the operators follow the README's recovery.
 
-use std::any::Any;
+use std::{any::Any, cell::Cell};
 
 use tokio::sync::oneshot;
 
@@ -13,72 +13,171 @@ use super::{
     world::{PATIENCE, World},
 };
 use crate::{
-    Counter, Problem, Recovery, StateMachine,
+    BoxError, Context, Problem, Recovery, Role, StateMachine,
     driver::{Event, Read},
     machine::AnyOutput,
 };
 
-const MEMBERS: [usize; 4] = [0, 1, 2, 3];
+pub(super) const MEMBERS: [usize; 4] = [0, 1, 2, 3];
 const QUORUM: usize = 3;
 /// Time after which the operators take a download for stuck, in milliseconds.
 const DOWNLOAD_PATIENCE: u64 = 20_000;
 
+/// The mistake of a bad release.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Flaw {
+    /// It books the trigger wrongly, and serves clients.
+    WrongOutputs,
+    /// It books the triggers wrongly that the correct release has applied, and signs nothing.
+    WrongReplay,
+    /// It gives correct outputs until it panics at the trigger.
+    Panic,
+    /// It gives correct outputs, but no two snapshots are equal, as with a `HashMap`.
+    UnequalSnapshots,
+    /// It restores another state than the stored one, and so fails to open.
+    WrongRestore,
+}
+
+/// A release with one of the flaws that stop it.
+struct Stopping<const FLAW: u8> {
+    bank: Bank,
+    /// Bytes that follow the bank's in a snapshot.
+    noise: Vec<u8>,
+}
+
+impl<const FLAW: u8> StateMachine for Stopping<FLAW> {
+    type Update = Transfer;
+    type Output = u64;
+
+    fn apply(&mut self, transfer: Transfer, context: &Context) -> u64 {
+        thread_local!(static CALLS: Cell<u64> = const { Cell::new(0) });
+        assert!(FLAW != Flaw::Panic as u8 || transfer.amount != TRIGGER, "a planted panic");
+        if FLAW == Flaw::UnequalSnapshots as u8 {
+            self.noise = CALLS.replace(CALLS.get() + 1).to_be_bytes().to_vec();
+        }
+        self.bank.apply(transfer, context)
+    }
+
+    fn snapshot(&self) -> Vec<u8> {
+        [self.bank.snapshot(), self.noise.clone()].concat()
+    }
+
+    fn restore(bytes: &[u8]) -> Result<Self, BoxError> {
+        let noise = if FLAW == Flaw::WrongRestore as u8 { vec![0] } else { Vec::new() };
+        Ok(Self { bank: Bank::restore(bytes)?, noise })
+    }
+}
+
+/// The ledger can predict the outputs of no release in these histories, but still checks the order.
+const fn unpredictable(mut release: Version) -> Version {
+    release.is_bad = true;
+    release
+}
+
+pub(super) fn correct_release() -> Version {
+    unpredictable(Version::of::<Bank>())
+}
+
+impl Flaw {
+    pub(super) fn release(self) -> Version {
+        unpredictable(match self {
+            Self::WrongOutputs | Self::WrongReplay => Version::of::<Bank<0, LIMIT, true>>(),
+            Self::Panic => Version::of::<Stopping<{ Self::Panic as u8 }>>(),
+            Self::UnequalSnapshots => Version::of::<Stopping<{ Self::UnequalSnapshots as u8 }>>(),
+            Self::WrongRestore => Version::of::<Stopping<{ Self::WrongRestore as u8 }>>(),
+        })
+    }
+}
+
 #[derive(Clone, Copy)]
-struct Plan {
+pub(super) struct Plan {
+    pub(super) flaw: Flaw,
     /// Number of updates before the bad release.
-    earlier_updates: usize,
-    /// Number of batches that the bad release orders.
-    bad_batches: u64,
-    bad_members: usize,
+    pub(super) earlier_updates: usize,
+    /// Number of batches in which the clients send triggers.
+    pub(super) bad_batches: u64,
+    pub(super) bad_members: usize,
     /// Size of the state, in bytes. A large one is not snapshotted at every checkpoint.
-    ballast: usize,
-    has_receipts: bool,
+    pub(super) ballast: usize,
+    pub(super) has_receipts: bool,
+    /// True if one member is down until all others have recovered.
+    pub(super) has_absentee: bool,
+    /// True if each member crashes during its download, and again as soon as it reports the end of that.
+    pub(super) has_crashes: bool,
     /// The number of corrected members at which the clients resume too early, and for how many batches.
-    interruption: Option<(usize, u64)>,
+    pub(super) interruption: Option<(usize, u64)>,
 }
 
 impl Plan {
-    const USUAL: Self = Self {
+    pub(super) const USUAL: Self = Self {
+        flaw: Flaw::WrongOutputs,
         earlier_updates: 10,
         bad_batches: 40,
         bad_members: 4,
         ballast: 0,
         has_receipts: true,
+        has_absentee: false,
+        has_crashes: false,
         interruption: None,
     };
 
     fn draw(random: &mut Random) -> Self {
+        let other_flaw = random
+            .pick(&[Flaw::WrongReplay, Flaw::Panic, Flaw::UnequalSnapshots, Flaw::WrongRestore])
+            .unwrap();
         let interruption = (random.pick(&[1, 2, 2, 3]).unwrap(), random.pick(&[3, 100]).unwrap());
         Self {
+            flaw: if random.one_in(3) { other_flaw } else { Flaw::WrongOutputs },
             earlier_updates: random.pick(&[0, 10, 150, 300]).unwrap(),
             bad_batches: if random.one_in(3) { random.below(20) } else { random.below(200) },
             bad_members: random.pick(&[3, 4]).unwrap(),
             ballast: random.pick(&[0, 0, 0, 900_000]).unwrap(),
             has_receipts: !random.one_in(4),
+            has_absentee: random.one_in(3),
+            has_crashes: random.one_in(3),
             interruption: random.one_in(2).then_some(interruption),
         }
     }
-}
 
-/// Returns the bad release and the correct one. The ledger can predict the outputs of neither, but still checks the order.
-fn releases() -> [Version; 2] {
-    [Version::of::<Bank<0, LIMIT, true>>(), Version::of::<Bank>()].map(|mut release| {
-        release.is_bad = true;
-        release
-    })
+    /// Plays the history until the clients have paused for the recovery.
+    pub(super) fn run_bad_release(self, seed: u64) -> Result<World, Finding> {
+        let mut world = found(seed, MEMBERS.len(), self.ballast)?;
+        if self.has_receipts {
+            sign_receipts(&mut world)?;
+        }
+        world.load(self.earlier_updates)?;
+        let has_clients = !matches!(self.flaw, Flaw::WrongReplay | Flaw::WrongRestore);
+        if !has_clients {
+            world.serve_clients(self.bad_batches)?;
+        }
+        world.may_diverge = true;
+        for host in MEMBERS {
+            world.hosts[host].version = correct_release();
+        }
+        world.upgrade(self.flaw.release(), self.bad_members)?;
+        world.run_until(1_000, &mut ordinary(), |_| false)?;
+        if self.flaw == Flaw::Panic && self.has_receipts {
+            world.order(0, ordinary())?;
+            world.run_until(5_000, &mut ordinary(), |world| world.customers.are_served())?;
+        }
+        if has_clients {
+            world.serve_clients(self.bad_batches)?;
+        }
+        Ok(world)
+    }
 }
 
 impl World {
-    fn progress(&self) -> u64 {
+    pub(super) fn progress(&self) -> u64 {
         MEMBERS.map(|host| self.executed(host)).into_iter().max().unwrap()
     }
 
-    fn is_down(&self, host: usize) -> bool {
+    pub(super) fn is_down(&self, host: usize) -> bool {
         self.hosts[host].process.is_none()
     }
 
-    fn has_stopped_member(&self) -> bool {
-        MEMBERS.iter().any(|host| self.is_down(*host))
+    fn is_any_down(&self, hosts: &[usize]) -> bool {
+        hosts.iter().any(|host| self.is_down(*host))
     }
 
     fn runs(&self, host: usize, release: Version) -> bool {
@@ -92,7 +191,7 @@ impl World {
     }
 
     /// Lets the clients run for this many batches, or until the cluster stalls. Then they pause.
-    fn serve_clients(&mut self, batches: u64) -> Result<(), Finding> {
+    pub(super) fn serve_clients(&mut self, batches: u64) -> Result<(), Finding> {
         let mut load = transfers(|random| if random.one_in(5) { TRIGGER } else { 1 }, 0);
         let goal = self.progress() + batches;
         self.clients.remaining = usize::MAX;
@@ -115,89 +214,120 @@ impl World {
         Ok(())
     }
 
-    /// The README's first step: every member runs the bad release, and has all updates in its journal.
-    fn agree_on_bad_release(&mut self) -> Result<(), Finding> {
-        let [bad, _] = releases();
+    /// Step 1 of the README: returns the release whose results stand.
+    pub(super) fn choose_release(&self, flaw: Flaw) -> Version {
+        // The ledger has the outputs of the correct release.
+        let has_wrong_receipt = self.customers.receipts.iter().any(|receipt| {
+            let (place, output): Recorded = jurat_codec::decode(&receipt.branch.output).unwrap();
+            self.ledger.applied[self.ledger.index_of(place)].output != output
+        });
+        let is_trigger = |applied: &&Application| {
+            jurat_codec::decode::<Transfer>(&applied.update).unwrap().amount == TRIGGER
+        };
+        let first_trigger = self.ledger.applied.iter().find(is_trigger);
+        let has_wrong_checkpoint = flaw == Flaw::WrongOutputs
+            && first_trigger.is_some_and(|first| first.context.sequence <= self.progress() / 32 * 32);
+        if has_wrong_receipt || has_wrong_checkpoint { flaw.release() } else { correct_release() }
+    }
+
+    /// Step 2 of the README: these members run one release, and no member runs another.
+    pub(super) fn run_only(&mut self, release: Version, hosts: &[usize]) -> Result<(), Finding> {
         for host in MEMBERS {
-            if self.is_down(host) || !self.runs(host, bad) {
-                self.restart(host, bad, None)?;
-            }
-            if self.is_down(host) {
-                self.restart(host, bad, Some(Recovery::Download))?;
+            if !self.runs(host, release) {
+                self.crash(host, None);
             }
         }
-        for host in MEMBERS {
-            self.wait_for("a start", PATIENCE, &mut ordinary(), |world| world.hosts[host].votes())?;
-            let (reply, response) = oneshot::channel();
-            let query = Box::new(|_: &dyn Any, _| -> AnyOutput { Box::new(()) });
-            self.send(host, |permit| Event::CurrentRead(Read { query, reply, permit }));
-            self.wait_for("a read", PATIENCE, &mut ordinary(), |_| !response.is_empty())?;
+        for recovery in [None, Some(Recovery::Download)] {
+            for &host in hosts {
+                if self.is_down(host) {
+                    self.restart(host, release, recovery)?;
+                }
+            }
         }
         Ok(())
     }
 
-    /// The README's way on for members without receipts that have stopped midway.
-    fn download_from_one(&mut self) -> Result<(), Finding> {
-        let [bad, _] = releases();
-        let mut uncorrected = MEMBERS.to_vec();
-        uncorrected.retain(|host| self.runs(*host, bad));
-        uncorrected.sort_by_key(|host| self.executed(*host));
-        let source = uncorrected.pop();
-        for host in uncorrected {
-            self.crash(host, None);
+    /// Step 3 of the README: the members certify a snapshot with every update. Returns the last batch.
+    pub(super) fn certify_snapshot(&mut self, hosts: &[usize], ballast: usize) -> Result<u64, Finding> {
+        for _ in 0..32 + 86 * ballast.div_ceil(1 << 20) {
+            self.read_at(hosts[0])?;
         }
-        if let Some(source) = source
-            && self.is_down(source)
-        {
-            self.start(source, None)?;
-        }
-        let mut waiting = MEMBERS.to_vec();
-        waiting.retain(|host| self.is_down(*host));
-        for host in waiting.into_iter().chain(source) {
-            ensure(self.correct(host)?, || format!("member {host} gets no snapshot"))?;
-        }
-        Ok(())
+        hosts.iter().try_for_each(|host| self.read_at(*host))?;
+        Ok(self.progress())
     }
 
-    /// The README's second step for one member. Returns false if that keeps waiting.
-    fn correct(&mut self, host: usize) -> Result<bool, Finding> {
-        let [_, correct] = releases();
-        self.restart(host, correct, Some(Recovery::Download))?;
+    pub(super) fn read_at(&mut self, host: usize) -> Result<(), Finding> {
+        self.wait_for("a start", PATIENCE, &mut ordinary(), |world| world.hosts[host].votes())?;
+        let (reply, response) = oneshot::channel();
+        let query = Box::new(|_: &dyn Any, _| -> AnyOutput { Box::new(()) });
+        self.send(host, |permit| Event::CurrentRead(Read { query, reply, permit }));
+        self.wait_for("a read", PATIENCE, &mut ordinary(), |_| !response.is_empty())
+    }
+
+    /// Step 4 of the README, for one member. Returns false if that keeps waiting.
+    pub(super) fn correct(&mut self, host: usize) -> Result<bool, Finding> {
+        self.restart(host, correct_release(), Some(Recovery::Download))?;
+        self.run_to_instant(DOWNLOAD_PATIENCE, &mut ordinary(), |world| {
+            world.status(host).is_some_and(|status| status.role == Role::Member)
+        })
+    }
+
+    /// Corrects a member that crashes during its download, and again as soon as the README allows a plain `open`.
+    fn correct_with_crashes(&mut self, host: usize) -> Result<bool, Finding> {
+        self.restart(host, correct_release(), Some(Recovery::Download))?;
+        let millis = self.random.below(400);
+        self.run_to_instant(millis, &mut ordinary(), |world| world.hosts[host].votes())?;
+        if !self.correct(host)? {
+            return Ok(false);
+        }
+        self.restart(host, correct_release(), None)?;
+        ensure(!self.is_down(host), || format!("member {host} has lost a download that it had reported"))?;
         self.run_until(DOWNLOAD_PATIENCE, &mut ordinary(), |world| world.hosts[host].votes())
     }
 
-    /// Follows the README's procedure. Returns the number of setbacks.
-    fn roll_back(&mut self, mut interruption: Option<(usize, u64)>) -> Result<usize, Finding> {
+    /// Step 4 of the README, for all members. Returns the number of corrected ones if it stalls or a member stops.
+    fn correct_all(&mut self, order: [usize; 4], plan: &mut Plan) -> Result<Option<usize>, Finding> {
+        for (corrected, host) in order.into_iter().enumerate() {
+            if let Some((_, batches)) = plan.interruption.take_if(|(after, _)| *after == corrected) {
+                self.serve_clients(batches)?;
+            }
+            // The last member may be the absentee. It also stops if the clients use a corrected quorum.
+            let may_miss_last = plan.has_absentee || corrected == QUORUM;
+            if self.is_any_down(if may_miss_last { &order[..QUORUM] } else { &order }) {
+                return Ok(Some(corrected));
+            }
+            if !(if plan.has_crashes { self.correct_with_crashes(host)? } else { self.correct(host)? }) {
+                let is_named = self.has_problem(host, |it| matches!(it, Problem::ReceiptsAtRisk { .. }));
+                let has_stopped = self.is_any_down(&order[..QUORUM]);
+                ensure(is_named || has_stopped, || format!("member {host} gets no snapshot"))?;
+                return Ok(Some(corrected));
+            }
+        }
+        // A member stops a second after it has seen that its state differs.
+        let has_stopped = self.run_until(2_000, &mut ordinary(), |world| world.is_any_down(&order))?;
+        Ok(has_stopped.then_some(order.len()))
+    }
+
+    /// Follows the README from step 2 on. Returns the number of times that it began again, which only an interruption excuses.
+    pub(super) fn recover(&mut self, mut release: Version, mut plan: Plan) -> Result<usize, Finding> {
         let mut order = MEMBERS;
         order.rotate_left(self.random.pick(&MEMBERS).unwrap());
-        let allowed_setbacks = usize::from(interruption.is_some());
-        'again: for setbacks in 0..=allowed_setbacks {
-            self.agree_on_bad_release()?;
-            for (corrected, host) in order.into_iter().enumerate() {
-                if let Some((_, batches)) = interruption.take_if(|(after, _)| *after == corrected) {
-                    self.serve_clients(batches)?;
-                }
-                if self.has_stopped_member() {
-                    if self.customers.verifier.is_none() {
-                        return self.download_from_one().map(|()| 1);
-                    } else if corrected < QUORUM {
-                        continue 'again;
-                    }
-                }
-                if !self.correct(host)? {
-                    let is_named = self.has_problem(host, |it| matches!(it, Problem::ReceiptsAtRisk { .. }));
-                    ensure(is_named && corrected < QUORUM, || format!("member {host} gets no snapshot"))?;
-                    continue 'again;
-                }
+        let (present, absent) = order.split_at(order.len() - usize::from(plan.has_absentee));
+        for &host in absent {
+            self.crash(host, None);
+        }
+        for setbacks in 0..=usize::from(plan.interruption.is_some()) {
+            self.run_only(release, present)?;
+            if release.name == correct_release().name {
+                present.iter().try_for_each(|host| self.read_at(*host))?;
+                return self.run_only(release, &order).map(|()| setbacks);
             }
-            // Without receipts, the releases have different states until the last download. A view change can then
-            // order the batch of a checkpoint, and a member stops a second after that.
-            if self.customers.verifier.is_none()
-                && self.run_until(2_000, &mut ordinary(), Self::has_stopped_member)?
-            {
-                return self.download_from_one().map(|()| 1);
+            self.certify_snapshot(present, plan.ballast)?;
+            match self.correct_all(order, &mut plan)? {
+                None => return Ok(setbacks),
+                Some(QUORUM..) => release = correct_release(),
+                Some(_) => {}
             }
-            return Ok(setbacks);
         }
         Err(FailureKind::Cluster.because(format!("the recovery does not end; {}", self.describe())))
     }
@@ -219,132 +349,42 @@ impl World {
         candidates.find(|outputs| outputs.last() == Some(&bank.checksum))
     }
 
-    /// Checks that the corrected cluster runs, has every update, and agrees with every receipt.
-    fn check_recovery(&mut self) -> Result<(), Finding> {
+    /// Checks that the corrected cluster runs and has every update. Returns the batches whose receipts it contradicts.
+    pub(super) fn overturned_batches(&mut self) -> Result<Vec<u64>, Finding> {
         self.may_diverge = false;
         let goal = self.progress() + 130;
         self.clients.remaining = usize::MAX;
         let mut load = transfers(|random| if random.one_in(5) { TRIGGER } else { 1 }, 0);
         self.wait_for("a whole window of batches", PATIENCE, &mut load, |world| world.progress() >= goal)?;
         self.settle(&mut ordinary())?;
+        let mut overturned = Vec::new();
         for host in MEMBERS {
             let outputs = self.final_outputs(host).unwrap_or_default();
             ensure(!outputs.is_empty(), || "a member's state lacks an update, or mixes the releases".into())?;
             for receipt in &self.customers.receipts {
                 let (place, output): Recorded = jurat_codec::decode(&receipt.branch.output).unwrap();
-                ensure(outputs[self.ledger.index_of(place)].to_string() == output, || {
-                    format!("the recovery has overturned the receipt at {:?}", receipt.position())
-                })?;
+                if outputs[self.ledger.index_of(place)].to_string() != output {
+                    overturned.push(receipt.position().sequence);
+                }
             }
         }
-        Ok(())
+        Ok(overturned)
+    }
+
+    /// Checks that the corrected cluster runs, has every update, and agrees with every receipt.
+    pub(super) fn check_recovery(&mut self) -> Result<(), Finding> {
+        let overturned = self.overturned_batches()?;
+        ensure(overturned.is_empty(), || format!("the recovery has overturned receipts in {overturned:?}"))
     }
 }
 
-/// Plays a history until the clients have paused for the recovery.
-fn run_bad_release(seed: u64, plan: Plan) -> Result<World, Finding> {
-    let mut world = found(seed, MEMBERS.len(), plan.ballast)?;
-    if plan.has_receipts {
-        sign_receipts(&mut world)?;
-    }
-    world.load(plan.earlier_updates)?;
-    world.may_diverge = true;
-    let [bad, correct] = releases();
-    for host in MEMBERS {
-        world.hosts[host].version = correct;
-    }
-    world.upgrade(bad, plan.bad_members)?;
-    world.run_until(1_000, &mut ordinary(), |_| false)?;
-    world.serve_clients(plan.bad_batches)?;
-    Ok(world)
-}
-
-/// A bad release reaches three or four members, which sign wrong outputs and may certify a wrong state.
+/// A bad release reaches three or four members.
 pub(super) fn bad_quorum(seed: u64) -> Result<World, Finding> {
     let plan = Plan::draw(&mut Random(seed));
-    let mut world = run_bad_release(seed, plan)?;
-    world.roll_back(plan.interruption)?;
+    let mut world = plan.run_bad_release(seed)?;
+    let setbacks = world.recover(world.choose_release(plan.flaw), plan)?;
+    let is_excused = plan.interruption.is_some_and(|(corrected, _)| corrected < QUORUM);
+    ensure(setbacks == 0 || is_excused, || "the recovery had to begin again without a cause".into())?;
     world.check_recovery()?;
     Ok(world)
-}
-
-/// Plays a plan with receipts, and returns the number of times that the recovery had to begin again.
-fn play(plan: Plan) -> Result<usize, Finding> {
-    let mut world = run_bad_release(0, plan)?;
-    assert!(!world.customers.receipts.is_empty());
-    let setbacks = world.roll_back(plan.interruption)?;
-    world.check_recovery().map(|()| setbacks)
-}
-
-#[test]
-fn a_quorum_on_a_bad_release_is_rolled_back_without_losing_a_commit_or_a_receipt() {
-    assert_eq!(play(Plan::USUAL).unwrap(), 0);
-}
-
-#[test]
-fn a_rollback_keeps_the_receipts_since_the_last_snapshot_of_a_large_state() {
-    assert_eq!(play(Plan { ballast: 900_000, bad_members: 3, bad_batches: 110, ..Plan::USUAL }).unwrap(), 0);
-}
-
-#[test]
-fn a_rollback_ends_on_a_cluster_without_a_certified_snapshot() -> Result<(), Finding> {
-    for has_receipts in [true, false] {
-        let mut world = run_bad_release(0, Plan { bad_batches: 5, has_receipts, ..Plan::USUAL })?;
-        assert!(world.progress() < 32);
-        world.roll_back(None)?;
-        world.check_recovery()?;
-    }
-    Ok(())
-}
-
-#[test]
-fn a_rollback_begins_again_if_the_clients_resume_before_a_quorum_is_corrected() {
-    for (corrected, batches, setbacks) in [(1, 3, 1), (2, 100, 1), (3, 100, 0)] {
-        assert_eq!(play(Plan { interruption: Some((corrected, batches)), ..Plan::USUAL }).unwrap(), setbacks);
-    }
-}
-
-#[test]
-fn a_member_names_the_batches_at_risk_while_too_few_others_run() -> Result<(), Finding> {
-    let mut world = run_bad_release(0, Plan::USUAL)?;
-    world.agree_on_bad_release()?;
-    let last = world.ledger.applied.last().unwrap().context.sequence;
-    world.crash(3, None);
-    assert!(!world.correct(0)?);
-    let at_risk = Problem::ReceiptsAtRisk { first: last / 32 * 32 + 1, last };
-    assert!(world.has_problem(0, |problem| *problem == at_risk), "{:?}", world.status(0));
-    assert_eq!(world.count(0, Counter::FillerBundles), 0);
-
-    world.start(3, None)?;
-    world.wait_for("a download", PATIENCE, &mut ordinary(), |world| world.hosts[0].votes())?;
-    assert_eq!(world.status(0).unwrap().problems, []);
-    Ok(())
-}
-
-#[test]
-fn an_overturned_receipt_is_noticed() -> Result<(), Finding> {
-    let mut world = run_bad_release(0, Plan::USUAL)?;
-    // Members that are started without `Builder::receipts` accept any certified snapshot.
-    world.customers.releases.extend(MEMBERS.map(|host| (host, super::customers::Release::Declines)));
-    world.roll_back(None)?;
-    assert!(world.check_recovery().unwrap_err().details.contains("has overturned the receipt"));
-    Ok(())
-}
-
-#[test]
-fn members_without_receipts_download_from_a_single_one_after_all_have_stopped() -> Result<(), Finding> {
-    let mut world = run_bad_release(0, Plan { has_receipts: false, ..Plan::USUAL })?;
-    assert_eq!(world.roll_back(Some((2, 100)))?, 1);
-    world.check_recovery()
-}
-
-#[test]
-fn members_without_receipts_send_no_filler_once_a_snapshot_is_certified() -> Result<(), Finding> {
-    let mut world = run_bad_release(0, Plan { has_receipts: false, ..Plan::USUAL })?;
-    world.agree_on_bad_release()?;
-    for host in MEMBERS {
-        assert!(world.correct(host)?);
-        assert_eq!(world.count(host, Counter::FillerBundles), 0);
-    }
-    Ok(())
 }

@@ -39,7 +39,7 @@ pub(super) struct World {
     pub(super) faults: Faults,
     pub(super) replacement: Option<Replacement>,
     pub(super) ledger: Ledger,
-    /// True while a bad release is out, so that members may stop because their states differ.
+    /// True while a bad release is out, so that members may stop because their states differ, or because it panics.
     pub(super) may_diverge: bool,
     #[cfg(test)]
     pub(super) plot: super::liars::Plot,
@@ -189,7 +189,33 @@ impl World {
         Ok(true)
     }
 
+    /// Runs like [`run_until`](Self::run_until), but ends in the very millisecond in which the condition holds.
+    #[cfg(test)]
+    pub(super) fn run_to_instant(
+        &mut self,
+        patience: u64,
+        generate: Generate<'_>,
+        is_done: impl Fn(&Self) -> bool,
+    ) -> Result<bool, Finding> {
+        let deadline = self.now + patience;
+        while !is_done(self) && self.now < deadline {
+            if self.now >= self.next_round {
+                self.begin_round(generate)?;
+            }
+            self.run_instant()?;
+        }
+        Ok(is_done(self))
+    }
+
     fn run_round(&mut self, generate: Generate<'_>) -> Result<(), Finding> {
+        self.begin_round(generate)?;
+        while self.now < self.next_round {
+            self.run_instant()?;
+        }
+        Ok(())
+    }
+
+    fn begin_round(&mut self, generate: Generate<'_>) -> Result<(), Finding> {
         self.maintain_faults()?;
         self.operate()?;
         self.maintain_network();
@@ -205,16 +231,19 @@ impl World {
             }
         }
         self.next_round += ROUND;
-        while self.now < self.next_round {
-            self.deliver_frames()?;
-            for host in 0..self.hosts.len() {
-                self.run_host(host)?;
-            }
-            let processes = self.hosts.iter().filter_map(|host| host.process.as_ref());
-            let next = processes.map(Process::next_due).chain(self.network.next_arrival());
-            self.now = next.fold(self.next_round, u64::min).max(self.now + 1);
-            self.clock.store(self.now, Ordering::Relaxed);
+        Ok(())
+    }
+
+    /// Does all that is due now, and advances the time to the next event.
+    fn run_instant(&mut self) -> Result<(), Finding> {
+        self.deliver_frames()?;
+        for host in 0..self.hosts.len() {
+            self.run_host(host)?;
         }
+        let processes = self.hosts.iter().filter_map(|host| host.process.as_ref());
+        let next = processes.map(Process::next_due).chain(self.network.next_arrival());
+        self.now = next.fold(self.next_round, u64::min).max(self.now + 1);
+        self.clock.store(self.now, Ordering::Relaxed);
         Ok(())
     }
 
@@ -250,6 +279,11 @@ impl World {
                 Some(self.now + self.random.below(2_000))
             }
             Exit::Stopped(StopReason::NotDeterministic(_)) if self.may_diverge => None,
+            Exit::Failed(Finding { kind: FailureKind::Panic, .. })
+                if self.may_diverge && self.hosts[host].version.is_bad =>
+            {
+                None
+            }
             Exit::Stopped(reason) => {
                 return Err(
                     self.blame(host, FailureKind::Cluster.because(format!("it has stopped: {reason}")))

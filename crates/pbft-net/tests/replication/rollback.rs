@@ -1,4 +1,6 @@
-//! The README's recovery from a bad release that has signed a wrong output.
+//! The README's recovery from a bad release.
+
+use std::iter;
 
 use jurat_pbft_net::{BoxError, Context, Node, Receipt, Recovery, Role, StartError, StateMachine};
 
@@ -48,20 +50,70 @@ async fn correct(harness: &Harness, index: usize) -> Result<Node<Auction<false>>
     harness.builder(index).receipts::<Auction<false>>().recover(Recovery::Download).open().await
 }
 
+/// Corrects these members one at a time, and returns the highest bid at each.
+async fn correct_each(harness: &Harness, bad: &[Node<Auction<true>>]) -> Vec<u64> {
+    let mut corrected = Vec::new();
+    for (index, node) in bad.iter().enumerate() {
+        node.shutdown().await;
+        let node = correct(harness, index).await.unwrap();
+        eventually("a download", async || node.status().await.unwrap().role == Role::Member).await;
+        corrected.push(node);
+    }
+    let mut bids = Vec::new();
+    for node in &corrected {
+        bids.push(node.read(|auction| auction.0).await.unwrap());
+    }
+    bids
+}
+
 #[tokio::test]
 async fn a_young_cluster_leaves_a_bad_release_and_keeps_its_receipt() {
     let harness = Harness::plan(4).await;
     let (bad, _) = sign_wrong_output(&harness, 4).await;
-    let mut corrected = Vec::new();
-    for (index, node) in bad.iter().enumerate() {
-        node.shutdown().await;
-        let node = correct(&harness, index).await.unwrap();
-        eventually("a download", async || node.status().await.unwrap().role == Role::Member).await;
-        corrected.push(node);
+    assert_eq!(correct_each(&harness, &bad).await, [7770; 4]);
+}
+
+#[tokio::test]
+async fn three_members_leave_a_bad_release_while_the_fourth_is_down() {
+    let harness = Harness::plan(4).await;
+    let (bad, _) = sign_wrong_output(&harness, 4).await;
+    bad[3].shutdown().await;
+    for node in iter::repeat_n(&bad[0], 32).chain(&bad[..3]) {
+        node.read(|_| ()).await.unwrap();
     }
-    for node in &corrected {
-        assert_eq!(node.read(|auction| auction.0).await, Ok(7770));
+    assert_eq!(correct_each(&harness, &bad[..3]).await, [7770; 3]);
+}
+
+#[tokio::test]
+async fn a_cluster_of_one_leaves_a_release_that_panics_with_a_plain_open() {
+    struct Panicking(Auction<false>);
+
+    impl StateMachine for Panicking {
+        type Update = u64;
+        type Output = bool;
+
+        fn apply(&mut self, bid: u64, context: &Context) -> bool {
+            assert_ne!(bid, 777, "a planted panic");
+            self.0.apply(bid, context)
+        }
+
+        fn snapshot(&self) -> Vec<u8> {
+            self.0.snapshot()
+        }
+
+        fn restore(bytes: &[u8]) -> Result<Self, BoxError> {
+            Auction::restore(bytes).map(Self)
+        }
     }
+
+    let harness = Harness::plan(1).await;
+    let builder = || harness.builder(0).receipts::<Panicking>();
+    let bad = builder().create(Panicking(Auction(0))).await.unwrap();
+    assert!(bad.commit_certified(1000).await.unwrap().output);
+    bad.commit(777).await.unwrap_err();
+    bad.shutdown().await;
+    let corrected = builder().open::<Auction<false>>().await.unwrap();
+    assert_eq!(corrected.read(|auction| auction.0).await, Ok(1000));
 }
 
 #[tokio::test]
