@@ -32,6 +32,7 @@ const FORGETS_A_CACHE: u8 = 10;
 const RESTORES_SECONDS: u8 = 11;
 const LETS_AN_EQUAL_BID_LEAD: u8 = 12;
 const EXTENDS_THE_SNAPSHOT: u8 = 13;
+const CLOSES_BY_THE_CLOCK_BESIDE_A_CALENDAR_RULE: u8 = 14;
 
 const WEEK: u64 = 7 * 24 * 3600;
 
@@ -106,7 +107,11 @@ impl<const MISTAKE: u8, O> Auction<MISTAKE, O> {
             STORES_THE_CLOCK => unix_millis() / 1000,
             _ => self.lot + 1,
         };
-        let seconds = if MISTAKE == CLOSES_A_WEEK_LATER_BY_THE_CLOCK { seconds + WEEK } else { seconds };
+        let seconds = match MISTAKE {
+            CLOSES_A_WEEK_LATER_BY_THE_CLOCK => seconds + WEEK,
+            CLOSES_BY_THE_CLOCK_BESIDE_A_CALENDAR_RULE => seconds + WEEK / 2,
+            _ => seconds,
+        };
         self.closes_at = context.unix_millis + 1000 * seconds;
         self.bids.clear();
         self.highest = Some(0);
@@ -118,13 +123,20 @@ impl<const MISTAKE: u8, O> Auction<MISTAKE, O> {
     fn bid(&mut self, bidder: u8, amount: u64, context: &Context) -> Outcome {
         assert!(MISTAKE != PANICS_AT_A_BID_OF_ZERO || amount > 0, "a bid of zero");
         let is_closed = match MISTAKE {
-            CLOSES_BY_THE_CLOCK => unix_millis() >= self.closes_at,
+            CLOSES_BY_THE_CLOCK | CLOSES_BY_THE_CLOCK_BESIDE_A_CALENDAR_RULE => {
+                unix_millis() >= self.closes_at
+            }
             CLOSES_A_WEEK_LATER_BY_THE_CLOCK => unix_millis() / 1000 >= self.closes_at / 1000,
             _ => context.unix_millis >= self.closes_at,
         };
         let highest = self.highest.expect("the highest bid is cached");
         if is_closed {
             return Outcome::Closed;
+        }
+        // This rule is correct, but gives a history other outputs and snapshots at another time of day.
+        let is_even_minute = (context.unix_millis / 60_000).is_multiple_of(2);
+        if MISTAKE == CLOSES_BY_THE_CLOCK_BESIDE_A_CALENDAR_RULE && bidder == 1 && is_even_minute {
+            return Outcome::TooLow { leader: 0 };
         }
         let own = self.bids.entry(bidder).or_default();
         *own = amount.max(*own);
@@ -193,10 +205,11 @@ fn upgrade<const MISTAKE: u8, O: Output>(seed: u64) -> Result<(), Failure> {
 /// A test of an application, with the kind and a part of the details that its failure must have.
 type Planted = (fn(u64) -> Result<(), Failure>, Option<(FailureKind, &'static str)>);
 
-const PLANTED: [Planted; 19] = [
+const PLANTED: [Planted; 20] = [
     (upgrade::<CORRECT, Appended>, None),
     (run::<CLOSES_BY_THE_CLOCK, Outcome>, Some((NotDeterministic, "Closed"))),
     (run::<CLOSES_A_WEEK_LATER_BY_THE_CLOCK, Outcome>, Some((NotDeterministic, "Closed"))),
+    (run::<CLOSES_BY_THE_CLOCK_BESIDE_A_CALENDAR_RULE, Outcome>, Some((NotDeterministic, "Closed"))),
     (run::<STORES_THE_CLOCK, Outcome>, Some((NotDeterministic, "snapshot"))),
     (run::<BREAKS_TIES_BY_HASH, Outcome>, Some((NotDeterministic, "returns TooLow"))),
     (run::<SAVES_IN_HASH_ORDER, Outcome>, Some((NotDeterministic, "another snapshot after Bid"))),

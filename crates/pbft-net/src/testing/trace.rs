@@ -21,6 +21,8 @@ const COPIES: usize = 64;
 const BYTES_PER_UPDATE: usize = 256;
 /// Age of a history from which no deadline is searched any more, in seconds. That is about two years.
 const MAX_AGE: u64 = 1 << 26;
+/// Number of seconds in a week.
+const WEEK: u64 = 7 * 24 * 3600;
 /// Number of seconds that the real clock advances between two passes. The search locates a deadline within two.
 const WAIT: u64 = 3;
 /// Number of digits from which a number in an output may be a date. Unix time has ten in seconds.
@@ -108,19 +110,23 @@ impl Tracer<'_> {
     ///
     /// This bisects, because a deadline may be seconds or months after its update. The result is only a guess.
     fn find_deadline(&self, version: &Version, aspect: Aspect) -> Option<u64> {
-        let effects = |age| self.trace(version, date(age)).iter().map(aspect).collect::<Vec<_>>();
-        let before_any_deadline = effects(0);
+        let effects = |begins_at| self.trace(version, begins_at).iter().map(aspect).collect::<Vec<_>>();
+        // The future history is whole weeks later, so that a correct rule about the minute, the hour or the day treats both alike.
+        let has_expired = |age: u64| {
+            let begins_at = date(age);
+            effects(begins_at) != effects(begins_at + 1000 * age.next_multiple_of(WEEK))
+        };
         let mut before = 0;
         let mut after = MAX_AGE;
-        if effects(after) == before_any_deadline {
+        if !has_expired(after) {
             return None;
         }
         while after - before > 1 {
             let middle = before.midpoint(after);
-            if effects(middle) == before_any_deadline {
-                before = middle;
-            } else {
+            if has_expired(middle) {
                 after = middle;
+            } else {
+                before = middle;
             }
         }
         // Each pass is up to a second older than its age says.
