@@ -72,8 +72,8 @@ pub enum StartError {
     /// Applying them again could contradict their receipts.
     #[error(
         "the updates in batches {first} to {last} may have receipts, and the stored snapshot lacks them: if the \
-         previous release has signed a wrong result, open that release, and call `read` until the `snapshot` in its \
-         status is at least {last}; otherwise open this release without `recover`"
+         bad release has signed a wrong result, open it with `journal_bytes(0)`, and call `read` until the `snapshot` in \
+         its status is at least {last}; otherwise open the correct release without `recover`"
     )]
     #[non_exhaustive]
     ReceiptsAtRisk {
@@ -221,7 +221,10 @@ pub enum StopReason {
     #[error("the state machine can't read the cluster's data: {0}")]
     Incompatible(String),
     /// The state machine or the node panicked.
-    #[error("the state machine or its node panicked")]
+    #[error(
+        "the state machine or its node panicked; before you start a fix, see \"Recovering from a bad release\" in the \
+         README of jurat-pbft-net"
+    )]
     Panicked,
     /// Other members know this key with another directory.
     #[error("this key has run with another directory, and must not vote again: replace it with a new key")]

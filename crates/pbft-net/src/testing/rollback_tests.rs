@@ -3,7 +3,7 @@
 use super::{
     customers::Release,
     failure::Finding,
-    rollbacks::{Flaw, MEMBERS, Plan, correct_release},
+    rollbacks::{Flaw, MEMBERS, Plan, correct_release, wrong_release},
     scenarios::{TRIGGER, ordinary, transfers},
     world::{PATIENCE, World},
 };
@@ -16,7 +16,7 @@ const WRONG_REPLAY: Plan = Plan { flaw: Flaw::WrongReplay, bad_batches: 4, ..Pla
 fn play(plan: Plan) -> Result<usize, Finding> {
     let mut world = plan.run_bad_release(0)?;
     assert_eq!(world.customers.receipts.is_empty(), !plan.has_receipts);
-    let setbacks = world.recover(world.choose_release(plan.flaw), plan)?;
+    let setbacks = world.recover(world.choose_release(plan), plan)?;
     world.check_recovery().map(|()| setbacks)
 }
 
@@ -63,7 +63,7 @@ fn the_receipts_of_the_correct_release_stand_if_the_bad_one_has_signed_nothing()
 
     // The other choice certifies the bad replay.
     let mut world = WRONG_REPLAY.run_bad_release(0)?;
-    world.recover(WRONG_REPLAY.flaw.release(), WRONG_REPLAY)?;
+    world.recover(wrong_release(), WRONG_REPLAY)?;
     assert!(!world.overturned_batches()?.is_empty());
     Ok(())
 }
@@ -75,7 +75,20 @@ fn a_release_that_cannot_run_is_left_without_running_it() -> Result<(), Finding>
         let mut world = plan.run_bad_release(0)?;
         assert!(!world.customers.receipts.is_empty());
         assert!(MEMBERS.iter().any(|host| world.is_down(*host)));
-        assert_eq!(world.recover(world.choose_release(flaw), plan)?, 0);
+        assert_eq!(world.recover(world.choose_release(plan), plan)?, 0);
+        world.check_recovery()?;
+    }
+    Ok(())
+}
+
+#[test]
+fn the_wrong_receipts_of_a_release_that_cannot_run_stand_with_a_build_that_can() -> Result<(), Finding> {
+    for flaw in [Flaw::Panic, Flaw::UnequalSnapshots] {
+        let plan = Plan { flaw, is_also_wrong: true, ..Plan::USUAL };
+        let mut world = plan.run_bad_release(0)?;
+        assert!(MEMBERS.iter().any(|host| world.is_down(*host)));
+        assert_eq!(world.choose_release(plan).name, wrong_release().name);
+        assert_eq!(world.recover(world.choose_release(plan), plan)?, 0);
         world.check_recovery()?;
     }
     Ok(())
@@ -87,7 +100,7 @@ fn contradictory_receipts_survive_only_for_the_chosen_release() -> Result<(), Fi
         let mut world = WRONG_REPLAY.run_bad_release(0)?;
         let wrong = certify_trigger(&mut world, 0)?;
         assert!(world.progress() < 32);
-        let release = if keeps_bad { WRONG_REPLAY.flaw.release() } else { correct_release() };
+        let release = if keeps_bad { wrong_release() } else { correct_release() };
         world.recover(release, WRONG_REPLAY)?;
         let overturned = world.overturned_batches()?;
         assert!(!overturned.is_empty());
@@ -120,7 +133,7 @@ fn a_member_that_switches_alone_endangers_only_the_batches_that_are_named() -> R
     assert!(world.has_problem(2, |problem| *problem == at_risk), "{:?}", world.status(2));
 
     // The recovery begins again without that member, and ends.
-    world.run_only(Plan::USUAL.flaw.release(), &[0, 1, 2])?;
+    world.run_only(wrong_release(), &[0, 1, 2])?;
     world.certify_snapshot(&[0, 1, 2], 0)?;
     for host in MEMBERS {
         assert!(world.correct(host)?);

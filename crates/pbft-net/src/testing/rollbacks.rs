@@ -22,6 +22,8 @@ pub(super) const MEMBERS: [usize; 4] = [0, 1, 2, 3];
 const QUORUM: usize = 3;
 /// Time after which the operators take a download for stuck, in milliseconds.
 const DOWNLOAD_PATIENCE: u64 = 20_000;
+/// Time within which a member stops after it has seen that its state differs, in milliseconds.
+const STOP_PATIENCE: u64 = 2_000;
 
 /// The mistake of a bad release.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -30,28 +32,28 @@ pub(super) enum Flaw {
     WrongOutputs,
     /// It books the triggers wrongly that the correct release has applied, and signs nothing.
     WrongReplay,
-    /// It gives correct outputs until it panics at the trigger.
+    /// It serves clients, and then panics at the highest amount.
     Panic,
-    /// It gives correct outputs, but no two snapshots are equal, as with a `HashMap`.
+    /// It serves clients, but no two snapshots are equal, as with a `HashMap`.
     UnequalSnapshots,
     /// It restores another state than the stored one, and so fails to open.
     WrongRestore,
 }
 
-/// A release with one of the flaws that stop it.
-struct Stopping<const FLAW: u8> {
-    bank: Bank,
+/// A release with one of the flaws that stop it. It may also book the trigger wrongly.
+struct Stopping<const FLAW: u8, const IS_WRONG: bool> {
+    bank: Bank<0, LIMIT, IS_WRONG>,
     /// Bytes that follow the bank's in a snapshot.
     noise: Vec<u8>,
 }
 
-impl<const FLAW: u8> StateMachine for Stopping<FLAW> {
+impl<const FLAW: u8, const IS_WRONG: bool> StateMachine for Stopping<FLAW, IS_WRONG> {
     type Update = Transfer;
     type Output = u64;
 
     fn apply(&mut self, transfer: Transfer, context: &Context) -> u64 {
         thread_local!(static CALLS: Cell<u64> = const { Cell::new(0) });
-        assert!(FLAW != Flaw::Panic as u8 || transfer.amount != TRIGGER, "a planted panic");
+        assert!(FLAW != Flaw::Panic as u8 || transfer.amount != LIMIT, "a planted panic");
         if FLAW == Flaw::UnequalSnapshots as u8 {
             self.noise = CALLS.replace(CALLS.get() + 1).to_be_bytes().to_vec();
         }
@@ -78,13 +80,18 @@ pub(super) fn correct_release() -> Version {
     unpredictable(Version::of::<Bank>())
 }
 
+/// Returns the release that books the trigger wrongly, and has no flaw that stops it.
+pub(super) fn wrong_release() -> Version {
+    unpredictable(Version::of::<Bank<0, LIMIT, true>>())
+}
+
 impl Flaw {
-    pub(super) fn release(self) -> Version {
+    fn release<const IS_WRONG: bool>(self) -> Version {
         unpredictable(match self {
-            Self::WrongOutputs | Self::WrongReplay => Version::of::<Bank<0, LIMIT, true>>(),
-            Self::Panic => Version::of::<Stopping<{ Self::Panic as u8 }>>(),
-            Self::UnequalSnapshots => Version::of::<Stopping<{ Self::UnequalSnapshots as u8 }>>(),
-            Self::WrongRestore => Version::of::<Stopping<{ Self::WrongRestore as u8 }>>(),
+            Self::WrongOutputs | Self::WrongReplay => wrong_release(),
+            Self::Panic => Version::of::<Stopping<{ Self::Panic as u8 }, IS_WRONG>>(),
+            Self::UnequalSnapshots => Version::of::<Stopping<{ Self::UnequalSnapshots as u8 }, IS_WRONG>>(),
+            Self::WrongRestore => Version::of::<Stopping<{ Self::WrongRestore as u8 }, IS_WRONG>>(),
         })
     }
 }
@@ -92,6 +99,8 @@ impl Flaw {
 #[derive(Clone, Copy)]
 pub(super) struct Plan {
     pub(super) flaw: Flaw,
+    /// True if a release that stops also books the trigger wrongly.
+    pub(super) is_also_wrong: bool,
     /// Number of updates before the bad release.
     pub(super) earlier_updates: usize,
     /// Number of batches in which the clients send triggers.
@@ -111,6 +120,7 @@ pub(super) struct Plan {
 impl Plan {
     pub(super) const USUAL: Self = Self {
         flaw: Flaw::WrongOutputs,
+        is_also_wrong: false,
         earlier_updates: 10,
         bad_batches: 40,
         bad_members: 4,
@@ -136,7 +146,17 @@ impl Plan {
             has_absentee: random.one_in(3),
             has_crashes: random.one_in(3),
             interruption: random.one_in(2).then_some(interruption),
+            is_also_wrong: random.one_in(2),
         }
+    }
+
+    /// Returns true if the clients use the bad release, and false if they have sent their triggers before it.
+    const fn has_clients(self) -> bool {
+        !matches!(self.flaw, Flaw::WrongReplay | Flaw::WrongRestore)
+    }
+
+    fn serves_wrong_outputs(self) -> bool {
+        self.has_clients() && (self.flaw == Flaw::WrongOutputs || self.is_also_wrong)
     }
 
     /// Plays the history until the clients have paused for the recovery.
@@ -146,22 +166,28 @@ impl Plan {
             sign_receipts(&mut world)?;
         }
         world.load(self.earlier_updates)?;
-        let has_clients = !matches!(self.flaw, Flaw::WrongReplay | Flaw::WrongRestore);
-        if !has_clients {
+        if !self.has_clients() {
             world.serve_clients(self.bad_batches)?;
+            // The restarts may order a few batches, and the bad release must not reach a checkpoint with those.
+            while world.progress() % 32 > 24 {
+                world.serve_clients(1)?;
+            }
         }
         world.may_diverge = true;
         for host in MEMBERS {
             world.hosts[host].version = correct_release();
         }
-        world.upgrade(self.flaw.release(), self.bad_members)?;
+        let release =
+            if self.is_also_wrong { self.flaw.release::<true>() } else { self.flaw.release::<false>() };
+        world.upgrade(release, self.bad_members)?;
         world.run_until(1_000, &mut ordinary(), |_| false)?;
-        if self.flaw == Flaw::Panic && self.has_receipts {
-            world.order(0, ordinary())?;
-            world.run_until(5_000, &mut ordinary(), |world| world.customers.are_served())?;
-        }
-        if has_clients {
+        if self.has_clients() {
             world.serve_clients(self.bad_batches)?;
+        }
+        if self.flaw == Flaw::Panic {
+            let mut fatal = transfers(|_| LIMIT, 0);
+            world.clients.remaining = 1;
+            world.run_until(5_000, &mut fatal, |_| false)?;
         }
         Ok(world)
     }
@@ -215,7 +241,7 @@ impl World {
     }
 
     /// Step 1 of the README: returns the release whose results stand.
-    pub(super) fn choose_release(&self, flaw: Flaw) -> Version {
+    pub(super) fn choose_release(&self, plan: Plan) -> Version {
         // The ledger has the outputs of the correct release.
         let has_wrong_receipt = self.customers.receipts.iter().any(|receipt| {
             let (place, output): Recorded = jurat_codec::decode(&receipt.branch.output).unwrap();
@@ -225,9 +251,14 @@ impl World {
             jurat_codec::decode::<Transfer>(&applied.update).unwrap().amount == TRIGGER
         };
         let first_trigger = self.ledger.applied.iter().find(is_trigger);
-        let has_wrong_checkpoint = flaw == Flaw::WrongOutputs
-            && first_trigger.is_some_and(|first| first.context.sequence <= self.progress() / 32 * 32);
-        if has_wrong_receipt || has_wrong_checkpoint { flaw.release() } else { correct_release() }
+        let signed = || self.ledger.checkpoints.values();
+        let has_wrong_checkpoint = plan.serves_wrong_outputs()
+            && signed().any(|checkpoint| {
+                first_trigger.is_some_and(|first| first.context.sequence <= checkpoint.sequence.0)
+                    && signed().filter(|other| *other == checkpoint).count() >= QUORUM
+            });
+        // If the bad release also stops, the operators use a build that fixes only that.
+        if has_wrong_receipt || has_wrong_checkpoint { wrong_release() } else { correct_release() }
     }
 
     /// Step 2 of the README: these members run one release, and no member runs another.
@@ -243,6 +274,7 @@ impl World {
                     self.restart(host, release, recovery)?;
                 }
             }
+            self.run_until(STOP_PATIENCE, &mut ordinary(), |_| false)?;
         }
         Ok(())
     }
@@ -303,8 +335,8 @@ impl World {
                 return Ok(Some(corrected));
             }
         }
-        // A member stops a second after it has seen that its state differs.
-        let has_stopped = self.run_until(2_000, &mut ordinary(), |world| world.is_any_down(&order))?;
+        let has_stopped =
+            self.run_until(STOP_PATIENCE, &mut ordinary(), |world| world.is_any_down(&order))?;
         Ok(has_stopped.then_some(order.len()))
     }
 
@@ -382,7 +414,7 @@ impl World {
 pub(super) fn bad_quorum(seed: u64) -> Result<World, Finding> {
     let plan = Plan::draw(&mut Random(seed));
     let mut world = plan.run_bad_release(seed)?;
-    let setbacks = world.recover(world.choose_release(plan.flaw), plan)?;
+    let setbacks = world.recover(world.choose_release(plan), plan)?;
     let is_excused = plan.interruption.is_some_and(|(corrected, _)| corrected < QUORUM);
     ensure(setbacks == 0 || is_excused, || "the recovery had to begin again without a cause".into())?;
     world.check_recovery()?;
