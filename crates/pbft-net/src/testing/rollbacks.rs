@@ -97,6 +97,7 @@ impl Flaw {
 }
 
 #[derive(Clone, Copy)]
+#[expect(clippy::struct_excessive_bools, reason = "each is drawn on its own")]
 pub(super) struct Plan {
     pub(super) flaw: Flaw,
     /// True if a release that stops also books the trigger wrongly.
