@@ -5,8 +5,9 @@
 use std::{collections::VecDeque, sync::Arc};
 
 use jurat_pbft::{CheckpointCertificate, Record, ReplicaId, Sequence};
+use tokio::sync::oneshot;
 
-use super::Driver;
+use super::{Driver, rollback::Rollback};
 use crate::{
     Counter, StopReason,
     disk::Entry,
@@ -23,8 +24,8 @@ pub(super) struct Lost {
     pub(super) head: Head,
     pub(super) certificate: Option<CheckpointCertificate>,
     pub(super) records: Vec<Record>,
-    /// True if the operator has asked for a download, because the snapshot or its replay gives a wrong state.
-    pub(super) is_discarded: bool,
+    /// Present if the operator has asked for a download, because the snapshot or its replay gives a wrong state.
+    pub(super) rollback: Option<Rollback>,
 }
 
 #[derive(Default)]
@@ -46,11 +47,26 @@ pub(super) struct Snapshots {
     pub(super) is_writing: bool,
     /// True if the snapshot that was written last came from another member.
     is_written_download: bool,
+    /// Is told once the journal on disk names the snapshot that has replaced a lost one.
+    replacement_synced: Option<oneshot::Receiver<()>>,
 }
 
 impl Snapshots {
     pub(super) fn stored_sequence(&self) -> Sequence {
         self.stored.as_ref().map_or(Sequence(0), |stored| stored.head.sequence)
+    }
+
+    /// Returns true while a crash would bring back a lost snapshot, although the member already runs on a downloaded one.
+    pub(super) fn is_replacement_unsynced(&self) -> bool {
+        self.replacement_synced.as_ref().is_some_and(oneshot::Receiver::is_empty)
+    }
+
+    pub(super) fn rollback(&self) -> Option<&Rollback> {
+        self.lost.as_ref()?.rollback.as_ref()
+    }
+
+    pub(super) fn rollback_mut(&mut self) -> Option<&mut Rollback> {
+        self.lost.as_mut()?.rollback.as_mut()
     }
 
     /// Returns the latest snapshot that a quorum has certified, which need not be stored yet.
@@ -70,7 +86,7 @@ impl Snapshots {
         let Some(lost) = &self.lost else { return true };
         let is_current =
             self.stable.as_ref().is_none_or(|stable| stable.sequence() <= offer.certificate.sequence());
-        offer.head.sequence >= lost.head.sequence && (is_current || !lost.is_discarded)
+        offer.head.sequence >= lost.head.sequence && (is_current || lost.rollback.is_none())
     }
 
     /// Records a stable checkpoint, unless a later one is known.
@@ -157,6 +173,7 @@ impl Driver {
             if head.sequence != sequence {
                 previous = Some(Snapshot { head, bytes: Arc::default(), certificate });
             }
+            self.snapshots.replacement_synced = Some(self.ready());
             self.install(&snapshot, records)?;
         } else if sequence > self.state.executed.sequence {
             self.install(&snapshot, self.live_records())?;
