@@ -547,7 +547,13 @@ impl Cluster {
         let honest = node.lie.is_none();
         node.journal.extend(records);
         for out in sealed.iter().filter(|_| honest) {
-            assert!(stands_on(&node.journal, &out.message), "{i} says what it did not write: {out:?}");
+            // A link that the replica has not reached came from another member, and promises nothing new.
+            let mut received = node.replica.iter().flat_map(Replica::links_ahead);
+            let is_passed_on = matches!(&out.message, Message::Epoch(link) if received.any(|it| it == link));
+            assert!(
+                is_passed_on || stands_on(&node.journal, &out.message),
+                "{i} says what it did not write: {out:?}"
+            );
         }
         for Outbound { message, .. } in messages.iter().filter(|_| honest) {
             let waits = matches!(
