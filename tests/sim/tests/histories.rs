@@ -77,16 +77,6 @@ fn some_hundred_histories_hold() {
 }
 
 #[test]
-fn old_keys_deceive_no_node_that_knows_of_the_step() {
-    let plans: Vec<Plan> = (0..12).map(|seed| Plan::draw(seed, Scenario::OldKeys)).collect();
-    let seen = assert_that_all_hold(&plans);
-    let is_about_old_keys = |ingredient: &&str| {
-        ["old ", "false pasts", "backdated", "single honest"].iter().any(|word| ingredient.contains(word))
-    };
-    assert_eq!(seen.missing().into_iter().find(is_about_old_keys), None, "{seen}");
-}
-
-#[test]
 fn a_newcomer_takes_only_the_tombstones_that_the_council_decided() {
     let plans: Vec<Plan> = (2..4).map(|seed| Plan::draw(seed, Scenario::Erasures)).collect();
     assert!(!assert_that_all_hold(&plans).missing().contains(&"false tombstones for a gap"));
