@@ -280,7 +280,10 @@ if (isDefault || count >= MANY_STORIES) {
     const missing = WANTED.filter((name) => !reached.has(name));
     assert.deepEqual(missing, []);
   });
+}
 
+// Some of these traits are so rare that even many drawn thefts may miss one.
+if (isDefault) {
   test("the thefts come before, between and after corrections and sizes", () => {
     const questions = thefts.flatMap((seed) => drawStory(seed, PLOTS.theft)).flatMap(({ questions }) => questions);
     const missing = WANTED_OF_THEFTS.filter((name) => !questions.some(({ traits }) => traits.includes(name)));
