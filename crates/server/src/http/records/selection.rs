@@ -25,6 +25,8 @@ const MAX_EARLIER: usize = 1000;
 const MAX_COMPARED: usize = 16;
 /// Maximum number of a finding's files whose authors are looked up.
 const MAX_DISPUTED: usize = 64;
+/// Size of the entries at which the look-up of one finding's files ends, in bytes.
+const MAX_DISPUTED_BYTES: usize = 2 << 20;
 /// Number of bytes that a look-up of a file counts as, so that a page of findings ends even if their files are unknown.
 const LOOKUP_BYTES: usize = 1024;
 
@@ -287,7 +289,12 @@ fn disputes_files_of(
     finding: &Statement,
 ) -> Result<bool, LogError> {
     let photos = &entries.log.photos;
+    let limit = entries.bytes_read + MAX_DISPUTED_BYTES;
     for file in finding.digests().into_iter().take(MAX_DISPUTED).filter_map(|digest| digest.parse().ok()) {
+        // Strangers can surround each file with long statements, and a page's own limit applies only between findings.
+        if entries.bytes_read >= limit {
+            break;
+        }
         entries.bytes_read += LOOKUP_BYTES;
         let theirs = statements_about(entries, file, None, |key| photos.attests_for(key, federation))?;
         if theirs.iter().any(|statement| statement.kind() == Kind::Attestations) {
