@@ -12,6 +12,12 @@ export const newestFirst = (items) => [...items].sort((one, other) => other.at -
 /** @param {Statement} one @param {Statement} [other] */
 export const hasSameWords = (one, other) => other?.says === "caption" && other.words === one.words;
 
+/** @param {Statement} statement */
+export const isPlain = ({ says }) => says === "nothing" || says === "caption";
+
+/** @param {Statement} statement */
+export const captionOf = ({ says, words }) => (says === "caption" ? `${words}` : null);
+
 /** What one reader knows about the statements of a story. */
 export class Knowledge {
   /** @param {Model} model @param {boolean} isOffline @param {boolean} hasCopies */
@@ -30,7 +36,7 @@ export class Knowledge {
   /** @param {Statement} one */
   isUndecided = (one) => !this.isOffline && this.model.isUndecided(one);
   /** @param {Statement} one */
-  isVoid = (one) => this.mayBeStolen(one) && !this.isUndecided(one);
+  mayLink = (one) => !this.mayBeStolen(one) || this.isUndecided(one) || this.model.hasDatedOwnTheft(one.key);
   /** @param {Statement} one @param {Statement} other */
   haveOneAuthor = (one, other) => this.authorOf(one) === this.authorOf(other);
   /** @param {Statement} one */
@@ -78,11 +84,19 @@ export class Knowledge {
     return this.captions(vouchers.filter((one) => this.authorOf(one) === this.authorOf(first)))[0] ?? first;
   }
 
+  /** Like `best`, for statements of any name and kind. The file's own name counts most. @param {Statement[]} statements */
+  leading(statements) {
+    /** @param {Statement} one */
+    const rankOf = (one) => 2 * (one.name === "other" && !one.inheritsName) + !isPlain(one);
+    const best = Math.min(...statements.map(rankOf));
+    return this.best(statements.filter((one) => rankOf(one) === best));
+  }
+
   /** @param {Statement} one */
   said = (one) => ({
     at: this.placeOf(one),
     key: one.key,
-    caption: one.says === "caption" ? `${one.words}` : null,
+    caption: captionOf(one),
     finding: one.says === "finding" ? `${one.words}` : null,
   });
 

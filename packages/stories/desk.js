@@ -1,11 +1,8 @@
 // What the model expects of a writer: the sizes of a new caption, the result of a routine run, and what a retraction leaves.
 
-import { distinct, newestFirst } from "./account.js";
+import { captionOf, distinct, isPlain, newestFirst } from "./account.js";
 
 /** @import { Model, Size, Statement } from "./model.js" */
-
-/** @param {Statement} statement */
-const isPlain = ({ says }) => says === "nothing" || says === "caption";
 
 /** Tells a file's own photo from others that share a size. @param {Size} file @param {Size[][]} photos The original is first. */
 function familyOf(file, photos) {
@@ -82,13 +79,23 @@ export class Desk {
     return this.hidden.some((one) => one.files.includes(size) && !isShared(one));
   }
 
-  /** Whether an undecided statement may have a file's current caption. @param {Size} file */
-  mayBeCorrected(file) {
+  /** Returns the undecided statements that may have a file's current caption. @param {Size} file */
+  undecidedCaptions(file) {
     const all = this.about([file]).filter(this.counts);
     const current = this.lastWord(all.filter(this.isVouched)) ?? this.lastWord(all);
     return all
       .filter((one) => one.says === "caption" && this.model.isUndecided(one) && !this.isWithdrawn(one))
-      .some(({ at, words }) => at > (current?.at ?? 0) && words !== current?.words);
+      .filter(({ at, words }) => at > (current?.at ?? 0) && words !== current?.words);
+  }
+
+  /** @param {Size} file */
+  mayBeCorrected = (file) => this.undecidedCaptions(file).length > 0;
+
+  /** Whether a routine caption may undo an undecided correction. A file's first statement corrects nothing. @param {Size} file @param {string} caption */
+  mayUndoCorrection(file, caption) {
+    const all = this.about([file]);
+    const wasSaid = all.some((one) => captionOf(one) === caption);
+    return this.undecidedCaptions(file).some((one) => captionOf(one) !== caption && (wasSaid || one !== all.at(-1)));
   }
 
   get skipsOriginal() {

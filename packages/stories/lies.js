@@ -252,7 +252,7 @@ export class Trial {
         `it signs [${signed}] in place of [${honest.signed}]`;
       faults.push(...(await this.lieTo({ name, ask, deceived, gist: ({ signed }) => signed }, isThorough)));
 
-      if (!new Desk(model, key).mayBeCorrected("photo")) continue;
+      if (!new Desk(model, key).mayUndoCorrection("photo", caption)) continue;
       this.liar.tell([]);
       const { signed, said } = await ask(this.liar.url);
       if (signed.length > 0) faults.push({ line: `${name} signs beside an undecided correction`, said });

@@ -3,7 +3,7 @@
 //
 // The model has no clock. `at` numbers the events, and the date of a theft is the start of a chapter.
 
-import { firmSizesIn, hasSameWords, Knowledge, sizesIn } from "./account.js";
+import { captionOf, firmSizesIn, hasSameWords, isPlain, Knowledge, sizesIn } from "./account.js";
 
 /**
  * @typedef {"photo" | "small" | "tiny" | "next"} Size The first is the original. Only a month has the last, a second one.
@@ -157,6 +157,13 @@ export class Model {
     return this.mayBeStolen(statement) && !isVoid;
   }
 
+  /** Whether the date of a key's theft is only that key's word. @param {string} name */
+  hasDatedOwnTheft(name) {
+    const { ownClaim, adminsClaim, federation } = this.key(name);
+    const isSettled = typeof adminsClaim?.since === "number" && this.federations[federation]?.isAdmitted;
+    return !isSettled && ownClaim?.since === this.stolenSince(name);
+  }
+
   /** The event after which a key's federation vouches for nothing. @param {string} name */
   endOfFederation(name) {
     return this.federations[this.key(name).federation]?.ended ?? NEVER;
@@ -240,7 +247,7 @@ export class Model {
     const knowledge = new Knowledge(this, isOffline, question.hasCopies);
     const readable = entries.filter(({ isErased }) => !isErased);
     const links = hasPins ? knowledge.links(seen, readable, pins, (one) => !knowledge.mayBeStolen(one)) : [];
-    const possibleLinks = hasPins ? knowledge.links(seen, readable, pins, (one) => !knowledge.isVoid(one)) : [];
+    const possibleLinks = hasPins ? knowledge.links(seen, readable, pins, knowledge.mayLink) : [];
     const isLinked = namesOneOf(sizesIn(possibleLinks));
     const linked = readable.filter(isFinding).filter(isLinked);
     const gaps = entries.filter((one) => one.isErased && !held.includes(one)).filter(isLinked);
@@ -284,9 +291,19 @@ export class Model {
       return knowledge.wouldCorrect(one, standing) || (isNewVoucher && !hasSameWords(one, voucher)) || leads;
     };
     const undecided = kept.filter((one) => !isFinding(one) && knowledge.isUndecided(one));
+    /** Whether another author would vouch with other words, if one or two of their statements were clean. @param {Statement} one */
+    const wouldSwapAuthor = (one) =>
+      undecided.some((second) => {
+        if (![one, second].every(isPlain) || !knowledge.haveOneAuthor(one, second)) return false;
+        const [shown, other] = [standing, [...standing, one, second]].map((counted) => knowledge.leading(counted));
+        return shown && !knowledge.haveOneAuthor(shown, other) && captionOf(shown) !== captionOf(other);
+      });
     const doubts = {
       "no-evidence": seen.length === 0,
-      incomplete: (hasPins && isSecret && !standing.some(isPrivate)) || undecided.some(wouldMatter),
+      incomplete:
+        (hasPins && isSecret && !standing.some(isPrivate)) ||
+        undecided.some(wouldMatter) ||
+        undecided.some(wouldSwapAuthor),
       "voided-finding": hasPins && doubtful.length > 0,
       erased: hasPins && [...erased, ...gaps].some((one) => this.isByTrustedKey(one, pins) && isLastWord(one)),
       "key-unproven": isOffline && question.federations.length > 0,

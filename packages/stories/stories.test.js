@@ -12,6 +12,7 @@ import { isFolder, modelOf } from "./model.js";
 import { Month, warnings } from "./month.js";
 import { Python } from "./python.js";
 import { batchOfThief, mixedStates } from "./rare-lies.js";
+import { dateByThief, retractionBesideLink, routineRuns, swapOfAuthor } from "./rare-thefts.js";
 import { Reader, VERIFIERS } from "./readers.js";
 import { PICTURES, SIZES, Stage } from "./stage.js";
 import { Week } from "./week.js";
@@ -236,8 +237,12 @@ describe("generated stories", { skip, concurrency: availableParallelism() + 1 },
 
   test("a thief's caption in the middle of a batch is void", (t) => batchOfThief(t, python));
   test("proofs from two states of a log make no verdict that was never true", (t) => mixedStates(t, python));
+  test("an undecided statement puts no other author's words first", (t) => swapOfAuthor(t, python));
+  test("a date that only the stolen key names sheds no finding", (t) => dateByThief(t, python));
+  test("all writers' routine runs skip the same files for an undecided caption", (t) => routineRuns(t, python));
 
   for (const client of WRITERS) {
+    test(`a retraction by ${client} names an undecided link`, (t) => retractionBesideLink(t, python, client));
     test(`rare nights of ${client}`, async (t) => {
       const month = new Month(python);
       await month.start();

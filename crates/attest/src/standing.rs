@@ -11,7 +11,12 @@ pub(crate) mod retractions;
 mod suspects;
 mod undecided;
 
-use std::{cell::OnceCell, collections::BTreeSet, path::PathBuf, sync::Arc};
+use std::{
+    cell::OnceCell,
+    collections::BTreeSet,
+    path::{Path, PathBuf},
+    sync::Arc,
+};
 
 use jurat_crypto::{Digest, Vkey};
 use jurat_log::{Attestation, Origin, Subject, internal::withdrawal_subject, validate_attestation};
@@ -217,22 +222,31 @@ impl NodeLog {
             Status::Unknown => return Err(Failure::Unreachable(withdrawal.describe())),
             Status::NotWithdrawn => {}
         }
-        if let Some(by) = self.correction_of(*index, attestation)? {
-            return Ok(Some(Warning::Corrected { file, by }));
+        if let Some(correction) = self.correction_of(&file, *index, attestation)? {
+            return Ok(Some(correction));
         }
         let key = self.lookup.standing(attestation.attestor().key(), *index, None);
         let was_enrolled_later = key.is_some_and(|key| key.enrolled_later);
         Ok(was_enrolled_later.then_some(Warning::BeforeEnrolment { file }))
     }
 
-    /// Returns the place of the author's current caption for a file, if it is later than a statement and differs.
-    fn correction_of(&self, index: u64, attestation: &Attestation) -> Result<Option<u64>, Failure> {
+    /// Returns a warning if the author has given a file other words since a statement, or may have.
+    fn correction_of(
+        &self,
+        file: &Path,
+        index: u64,
+        attestation: &Attestation,
+    ) -> Result<Option<Warning>, Failure> {
         let Some(Plain { digests, caption }) = Plain::of(attestation) else { return Ok(None) };
         let Some(digest) = digests.first() else { return Ok(None) };
         let authorship = self.authorship(digest, attestation.attestor());
-        match authorship.current() {
-            Some(current) if current.index > index && current.caption != caption => Ok(Some(current.index)),
-            _ => authorship.gaps.reason.map_or(Ok(None), Err),
+        let file = file.into();
+        if let Some(current) = authorship.current().filter(|it| it.index > index && it.caption != caption) {
+            return Ok(Some(Warning::Corrected { file, by: current.index }));
+        }
+        match caption.and_then(|caption| authorship.undecided_after(&caption)) {
+            Some(index) => Ok(Some(Warning::StaysUndecided { file, index })),
+            None => authorship.gaps.reason.map_or(Ok(None), Err),
         }
     }
 }

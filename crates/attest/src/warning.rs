@@ -199,6 +199,12 @@ pub enum Warning {
     /// The node's list of the statements about a file may have gaps, for this reason.
     #[error("the log may have further statements about this file: {0}; try again at another node")]
     MayHaveMore(String),
+    /// The statement at this place in the log gives a photo that is withdrawn further sizes, and a thief may have signed it.
+    #[error(
+        "entry {0} links further sizes to the photo, but a thief may have signed it, so they are left out; if they are \
+         yours, withdraw them by name"
+    )]
+    UndecidedLink(u64),
     /// A file was attested privately, so the node was not asked for statements about this digest.
     #[error(
         "the file is private, so the log was not searched; if you attested it in public too, withdraw sha256:{0}"
@@ -326,7 +332,8 @@ pub enum Warning {
     /// prove whether its statement about the file is older than the theft. It may be a correction that must not be undone.
     #[error(
         "skipped: {} may have been corrected: entry {index} may be a thief's or your colleague's own; have your federation \
-         date the theft or withdraw that entry, or attest the file alone with the right caption, not in a routine run",
+         date the theft, have an admin withdraw that entry, or attest the file alone, not in a routine run, with a caption \
+         that your key has not signed for it before",
         shown(file)
     )]
     #[non_exhaustive]
@@ -334,6 +341,33 @@ pub enum Warning {
         /// The file.
         file: PathBuf,
         /// The statement's place in the log.
+        index: u64,
+    },
+    /// A single call repeats the current caption after a stolen key's [undecided](Self::Undecided) one, which then leaves no
+    /// doubt.
+    #[error(
+        "{}: this caption overrules the one in entry {index}, which may be a thief's or your colleague's own correction",
+        shown(file)
+    )]
+    #[non_exhaustive]
+    OverrulesUndecided {
+        /// The file.
+        file: PathBuf,
+        /// The place of the stolen key's statement in the log.
+        index: u64,
+    },
+    /// The same statement was logged before a stolen key's [undecided](Self::Undecided) caption, so it doesn't end the doubt.
+    #[error(
+        "{}: your key has signed this before, so nothing new is logged, and entry {index}, which may be a thief's, still \
+         leaves the caption in doubt; sign it with another clean key or in other words, or have an admin withdraw that \
+         entry: {}",
+        shown(file), how_to_withdraw(*index)
+    )]
+    #[non_exhaustive]
+    StaysUndecided {
+        /// The file.
+        file: PathBuf,
+        /// The place of the stolen key's statement in the log.
         index: u64,
     },
     /// The signer or their federation had withdrawn a file, and the new statement makes it trusted.

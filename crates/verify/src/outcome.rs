@@ -1,18 +1,21 @@
 //! The rules that turn all statements about a file into one outcome.
 
-use std::{collections::BTreeSet, fmt};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fmt,
+};
 
 use serde::Serialize;
 
 use crate::{
-    Account, Statement,
+    Account, Author, Statement,
     account::{
         captioned,
         links::{Links, Tie},
         replaces,
     },
     statement::Nature,
-    theft::WAYS_OUT,
+    theft::{WAYS_OUT, WAYS_OUT_OF_LINK},
     withdrawal::Withdrawal,
 };
 
@@ -153,10 +156,18 @@ impl Facts {
     /// Returns the standing statement that vouches best for the file under its present name. Among equally good ones of
     /// one author, that is the one with the current words.
     pub(crate) fn voucher(&self, account: &Account) -> Option<&Statement> {
-        let first = self.with(Fate::Stands).min_by_key(|statement| rank(statement))?;
-        let Some(author) = account.author_of(first) else { return Some(first) };
-        let equals = self.with(Fate::Stands).filter(|other| rank(other) == rank(first) && author.has(other));
-        captioned(equals).pop().or(Some(first))
+        let first = self.leader()?;
+        account.author_of(first).and_then(|author| self.last_word(author, rank(first))).or(Some(first))
+    }
+
+    /// Returns the standing statement whose author vouches for the file: the oldest of the best rank.
+    fn leader(&self) -> Option<&Statement> {
+        self.with(Fate::Stands).min_by_key(|statement| rank(statement))
+    }
+
+    /// Returns an author's current caption among the standing statements of one rank.
+    fn last_word(&self, author: &Author, wanted: Rank) -> Option<&Statement> {
+        captioned(self.with(Fate::Stands).filter(|it| rank(it) == wanted && author.has(it))).pop()
     }
 
     pub(crate) fn decide(&self, account: &Account) -> Decision {
@@ -206,11 +217,11 @@ impl Facts {
             (Doubt::VoidedFinding, format!("a thief may have voided the finding in {finding}"))
         });
         let loose = self.loose_findings.first().map(|(finding, tie)| {
-            let reason = match tie {
-                Tie::Undecided => format!(
-                    "a statement that a thief may have signed links it to the finding in {finding}; {WAYS_OUT}"
+            let reason = match self.links.undecided_to(finding).filter(|_| *tie == Tie::Undecided) {
+                Some(link) => format!(
+                    "entry {link}, which a thief may have signed, links it to the finding in {finding}; {WAYS_OUT_OF_LINK}"
                 ),
-                Tie::Firm | Tie::Loose => format!("a withdrawn statement links it to the finding in {finding}"),
+                None => format!("a withdrawn statement links it to the finding in {finding}"),
             };
             (Doubt::VoidedFinding, reason)
         });
@@ -239,6 +250,7 @@ impl Facts {
         }
         let voucher = self.voucher(account);
         let first_remark = self.with(Fate::Stands).find(|statement| !statement.is_plain());
+        let swap = self.swap_of_author(account, &undecided);
 
         undecided.into_iter().rfind(|statement| {
             if !statement.is_plain() {
@@ -249,12 +261,44 @@ impl Facts {
             let rivals_voucher = |voucher: &Statement| {
                 author.has(voucher) && rank(statement) <= rank(voucher) && replaces(statement, Some(voucher))
             };
-            replaces(statement, author.current.as_ref()) || voucher.is_some_and(rivals_voucher)
+            replaces(statement, author.current.as_ref())
+                || voucher.is_some_and(rivals_voucher)
+                || swap == Some(statement.index)
         })
+    }
+
+    /// Returns the index of the last undecided statement by which another author may vouch first, and with other words.
+    fn swap_of_author(&self, account: &Account, undecided: &[&Statement]) -> Option<u64> {
+        let leader = self.leader()?;
+        let words = self.voucher(account)?.caption();
+        let would_lead = |it: &Statement| (rank(it), it.index) < (rank(leader), leader.index);
+
+        let mut swaps = Vec::new();
+        for author in account.authors.iter().filter(|author| !author.has(leader)) {
+            let mut by_rank: BTreeMap<Rank, Vec<&Statement>> = BTreeMap::new();
+            for statement in undecided.iter().filter(|it| it.is_plain() && author.has(it)) {
+                by_rank.entry(rank(statement)).or_default().push(statement);
+            }
+            for (rank, own) in by_rank.into_iter().filter(|(_, own)| own.iter().any(|it| would_lead(it))) {
+                // One statement may put the author first, and another may have the words.
+                let current = self.last_word(author, rank);
+                swaps.extend(own.into_iter().filter(|it| {
+                    if replaces(it, current) {
+                        it.caption() != words
+                    } else {
+                        would_lead(it) && current.and_then(Statement::caption) != words
+                    }
+                }));
+            }
+        }
+        swaps.into_iter().map(Statement::index).max()
     }
 }
 
+/// Whether a statement gives the file another name, and whether it says more than a caption.
+type Rank = (bool, bool);
+
 /// Orders statements by how well they vouch for a file, the best first.
-fn rank(statement: &Statement) -> (bool, bool) {
+fn rank(statement: &Statement) -> Rank {
     (statement.is_renamed, !statement.is_plain())
 }

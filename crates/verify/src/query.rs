@@ -7,10 +7,14 @@ pub(crate) mod proof;
 
 use std::{fmt, sync::Arc, time::SystemTime};
 
+use jurat_council::CouncilHistory;
 use jurat_crypto::{Digest, Vkey};
 
 pub use self::{listing::Listing, missing::Missing};
-use crate::{Anchor, Failure, Source, lookup::Lookup, search::What, statement::unix_millis, view::View};
+use crate::{
+    Anchor, Failure, Source, anchor::history_at, lookup::Lookup, search::What, statement::unix_millis,
+    view::View,
+};
 
 /// Number of results at which a search stops, unless it has another limit.
 const DEFAULT_LIMIT: usize = 100;
@@ -44,7 +48,7 @@ pub enum Found {
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Warning {
-    /// The checkpoint is over an hour old, so the source may be holding entries back.
+    /// The checkpoint is over an hour old or of unknown age, so the source may be holding entries back.
     Stale(String),
     /// The policy proves no time, so a stale checkpoint goes unnoticed.
     Undated,
@@ -57,6 +61,7 @@ pub enum Warning {
 /// The extent of a search's results.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
+#[expect(clippy::struct_excessive_bools, reason = "callers read each of these facts by itself")]
 pub struct Extent {
     /// The number of results.
     pub count: usize,
@@ -64,9 +69,60 @@ pub struct Extent {
     pub is_cut: bool,
     /// True if the source withholds an entry, which may match whatever its stand-in says.
     pub has_gap: bool,
-    /// True if the source has proven that it left out no result, at a checkpoint that is not stale. Without that, an empty
-    /// list doesn't show that there is nothing.
+    /// True if the source has proven that it left out no result, at a checkpoint that is dated and not stale. Without that,
+    /// an empty list doesn't show that there is nothing.
     pub is_proven: bool,
+    /// True if the results would be proven, but the checkpoint can have no date: your policy proves no time, or the
+    /// source says that its log is empty.
+    pub lacks_only_date: bool,
+}
+
+/// What is known about the age of a search's checkpoint.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Age {
+    Fresh,
+    /// The log is empty, or the reader's policy accepts the checkpoint without a date.
+    Undatable,
+    /// The log may have later entries.
+    Doubtful,
+}
+
+impl Age {
+    /// Judges a checkpoint, and warns unless it is fresh. Without an anchor, the source's own history dates it.
+    fn of(
+        lookup: &mut Lookup,
+        anchor: Option<&Anchor>,
+        history: impl FnOnce() -> Result<CouncilHistory, Failure>,
+        report: &mut dyn FnMut(Found),
+    ) -> Self {
+        if anchor.is_none()
+            && let Ok(own) = history().map(Anchor::from)
+            && let Ok((endorsement, _)) = own.endorse(&lookup.log.note)
+        {
+            let recency = own.recency(&endorsement);
+            (lookup.as_of, lookup.superseded) = (recency.by_present_council(), recency.superseded);
+        }
+        if !warn_if_stale(lookup, report) {
+            return Self::Doubtful;
+        }
+        if lookup.as_of.is_some() {
+            return Self::Fresh;
+        }
+        if anchor.is_some_and(|anchor| anchor.history().is_none()) {
+            report(Found::Warning(Warning::Undated));
+            return Self::Undatable;
+        }
+        let words =
+            "nothing shows that the council has dated the source's checkpoint, so it may be of any age";
+        report(Found::Warning(Warning::Stale(words.into())));
+        Self::Doubtful
+    }
+
+    /// Returns the extent of a search. `is_whole` says that the source left out nothing up to its checkpoint.
+    fn extent(self, count: usize, is_cut: bool, has_gap: bool, is_whole: bool) -> Extent {
+        let is = |age| is_whole && !has_gap && self == age;
+        Extent { count, is_cut, has_gap, is_proven: is(Self::Fresh), lacks_only_date: is(Self::Undatable) }
+    }
 }
 
 impl Query {
@@ -115,15 +171,14 @@ impl Query {
         let view = View::of(Arc::new(log), self.anchor.as_ref())?;
         let anchor = view.anchor()?;
         let mut lookup = view.open_files(|node| Lookup::of_log(node, anchor))?;
-        let is_fresh = warn_if_stale(&lookup, &mut report);
+        let age = Age::of(&mut lookup, anchor, || history_at(&*view.first().source), &mut report);
 
         let matches = self.what.search(&mut lookup, self.limit)?;
         for (index, attestation) in &matches.entries {
             report(Listing::looked_up(*index, attestation, None, &lookup).into());
         }
         let has_gap = matches.redacted.iter().any(|redaction| redaction.decision().is_none());
-        let is_proven = is_fresh && !has_gap;
-        let mut extent = Extent { count: matches.entries.len(), is_cut: matches.is_cut, has_gap, is_proven };
+        let mut extent = age.extent(matches.entries.len(), matches.is_cut, has_gap, true);
         for redaction in &matches.redacted {
             if !self.what.matches_redacted(redaction) {
                 missing::warn_if_withheld(redaction, &mut report);

@@ -12,9 +12,12 @@ use jurat_log::UnixMillis;
 pub(crate) use self::timeline::{Stamp, Timeline};
 use crate::{Anchor, Failure, Statement, lookup::Answers};
 
-/// The ways to settle an undecided statement, for the end of a message.
-pub const WAYS_OUT: &str = "ask another node, or have the signer's federation date the theft, or restate or withdraw the \
-    statement with a clean key";
+/// The ways to settle an undecided caption, for the end of a message that names its entry.
+pub const WAYS_OUT: &str = "ask another node, preferably a member, or have the signer's federation date the theft, \
+    withdraw the entry as an admin, or sign the caption with a clean key that has not signed those words before";
+/// The same for an undecided link. Withdrawing or restating it doesn't help, since a withdrawn link leaves a doubt too.
+pub(crate) const WAYS_OUT_OF_LINK: &str = "ask another node, preferably a member; if the link is the thief's, have the \
+    signer's federation date the theft at least 30 seconds before it; if the finding is wrong, have that withdrawn";
 
 /// Whether a statement was logged before or after the theft of its key.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -72,11 +72,17 @@ export function lastWord(chosen, statements) {
   return captioned(equals)[0] ?? chosen;
 }
 
-/** Returns the statement that a strict reader gets. @param {Known[]} standing The oldest first, and at least one. */
-export function voucherAmong(standing) {
-  const named = standing.filter(({ claim }) => !claim.verdict.renamed);
-  return lastWord(named.find(({ isPlain }) => isPlain) ?? named[0] ?? standing[0], standing);
-}
+/** Orders statements by how well they vouch for a file, the best first. @param {Known} statement */
+const rankOf = ({ claim, isPlain }) => 2 * Number(Boolean(claim.verdict.renamed)) + Number(!isPlain);
+
+/** @param {Known} one @param {Known} other */
+const byPrecedence = (one, other) => rankOf(one) - rankOf(other) || one.index - other.index;
+
+/** Returns the statement whose author vouches for the file. @param {Known[]} standing At least one. */
+const leaderAmong = (standing) => [...standing].sort(byPrecedence)[0];
+
+/** Returns the statement that a strict reader gets. @param {Known[]} standing At least one. */
+export const voucherAmong = (standing) => lastWord(leaderAmong(standing), standing);
 
 /** Whether a statement would put other words in the place of its author's, if it stood. @param {Known} one @param {Known} [other] */
 export function wouldReplace(one, other) {
@@ -85,6 +91,32 @@ export function wouldReplace(one, other) {
   if (!caption || caption === present) return false;
   if (!other || !present) return true;
   return isOfFolder(one) === isOfFolder(other) ? one.index > other.index : isOfFolder(other);
+}
+
+/**
+ * Returns the undecided statements by which another author may vouch first, and with other words.
+ * @param {Known[]} undecided
+ * @param {Known[]} standing
+ */
+function swapsOfAuthor(undecided, standing) {
+  /** @param {Known} [one] */
+  const wordsOf = (one) => (one ? wordsIn(one.claim.verdict).caption : null);
+  /** @param {Known} one */
+  const groupOf = (one) => `${rankOf(one)} ${one.author}`;
+  const leader = leaderAmong(standing);
+  const words = wordsOf(voucherAmong(standing));
+  /** @param {Known} one */
+  const wouldLead = (one) => byPrecedence(one, leader) < 0;
+
+  const ofOthers = undecided.filter((one) => one.isPlain && one.author !== leader.author);
+  return groups(ofOthers, groupOf).flatMap((own) => {
+    // One statement may put the author first, and another may have the words.
+    if (!own.some(wouldLead)) return [];
+    const [current] = captioned(standing.filter((one) => groupOf(one) === groupOf(own[0])));
+    return own.filter((one) =>
+      wouldReplace(one, current) ? wordsOf(one) !== words : wouldLead(one) && wordsOf(current) !== words,
+    );
+  });
 }
 
 /**
@@ -99,8 +131,10 @@ export function pivotalAmong(judged) {
   const voucher = voucherAmong(standing);
   const toRead = standing.find(({ isPlain }) => !isPlain);
   const currents = new Map(groups(standing, ({ author }) => author).map((own) => [own[0].author, captioned(own)[0]]));
+  const swaps = new Set(swapsOfAuthor(undecided, standing));
 
   return newestFirst(undecided).find((one) => {
+    if (swaps.has(one)) return true;
     if (!one.isPlain) return one.index < (toRead?.index ?? Infinity);
     // A strict reader passes over a statement that gives the file another name.
     const mayVouch = one.author === voucher.author && (!one.claim.verdict.renamed || voucher.claim.verdict.renamed);

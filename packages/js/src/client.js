@@ -11,7 +11,6 @@ import {
   isRenamed,
   notChecked,
   notEnrolled,
-  refuseUndecided,
   refuseUnseen,
   retractionIn,
   unreached,
@@ -43,6 +42,7 @@ import {
   withdrawalSubject,
   writeEnvelope,
 } from "./statement.js";
+import { lastingDoubt, refuseUndecided, undecidedAgainst } from "./undecided.js";
 import { checkedDigest, verify } from "./verify.js";
 import { parseVkey } from "./vkey.js";
 import { mayWithdraw, WITHDRAWAL_TYPE } from "./withdrawal.js";
@@ -108,6 +108,8 @@ export async function attest(file, key, node, anchor, options = {}) {
   const known = new Map([[sha256, past]]);
   const ofFiles = vouches ? withoutOtherPhotos(subjects, await pastsOf(subjects, known, desk)) : [];
   const ofOriginals = isCaption ? await pastsOfOriginals(ofFiles, known, desk) : [];
+  /** @type {import("./account.js").Known[]} */
+  let undecided = [];
   if (isCaption || (type === PLAIN_TYPE && Object.keys(predicate).length === 0)) {
     const own = subjects.filter((one) => one.digest.sha256 === sha256 && !isRenamed(subject, [one]));
     const call = {
@@ -116,7 +118,11 @@ export async function attest(file, key, node, anchor, options = {}) {
       wanted: options.photo ? subjects : own,
       payloadOf: (/** @type {Draft} */ draft) => writer.payloadOf(draft.subjects, type, draft.predicate),
     };
-    const revised = revise({ subjects, predicate }, call, [...ofFiles, ...ofOriginals], desk);
+    const draft = { subjects, predicate };
+    if (call.isRoutine && !desk.hasLogged(call.payloadOf(draft), ofFiles)) {
+      undecided = undecidedAgainst(draft, ofFiles, ofOriginals, desk);
+    }
+    const revised = revise(draft, call, [...ofFiles, ...ofOriginals], desk);
     ({ subjects, predicate } = revised);
     if (revised.notice) notices.push(revised.notice);
     // A repeated statement may have further sizes.
@@ -124,12 +130,14 @@ export async function attest(file, key, node, anchor, options = {}) {
   }
   const pasts = [...known.values()];
   const retraction = retractionIn(pasts, desk);
-  const isRepeated = desk.hasLogged(writer.payloadOf(subjects, type, predicate), ofFiles);
-  if (options.routine && !isRepeated) refuseUndecided([...ofFiles, ...ofOriginals], desk);
   if (retraction && options.routine) throw new Failure("withdrawn", `${retraction}, so it was skipped`);
   if (options.routine) await refuseUnseen(pasts, [known.get(subjects[0].digest.sha256) ?? past, ...ofOriginals], desk);
+  refuseUndecided(undecided);
   notices.unshift(...notChecked([...pasts, ...ofOriginals]));
   for (const { message } of notices) warn(message);
+  const isRepeated = isCaption && desk.hasLogged(writer.payloadOf(subjects, type, predicate), ofFiles);
+  const doubt = isRepeated && lastingDoubt(predicate.caption, ofFiles[0], desk);
+  if (doubt) warn(doubt);
 
   const logged = await writer.log(subjects, type, predicate, sha256);
   const status = await statusOf(desk, sha256, logged);
@@ -225,7 +233,8 @@ export async function withdrawAll(file, reason, key, node, anchor, options = {})
   /** @param {Known} one */
   const isMeant = (one) => one.isPlain && (colleagues || desk.isOwn(one));
 
-  const { taken: all, others, shared, family, ever, gap } = await retractionOf(sha256, past, desk, Boolean(colleagues));
+  const found = await retractionOf(sha256, past, desk, Boolean(colleagues));
+  const { taken: all, others, shared, family, ever, undecided, gap } = found;
   const taken = all.filter(({ claim }) => claim.signed.id !== spared);
   const withdrawals = [];
   for (const { claim } of taken) withdrawals.push(await writer.withdraw(claim.signed.id, reason));
@@ -242,6 +251,10 @@ export async function withdrawAll(file, reason, key, node, anchor, options = {})
     withdrawals,
   );
   for (const other of others) warnOfOtherPhoto(other, "a size");
+  for (const index of undecided) {
+    const problem = `entry ${index} links further sizes to the photo, but a thief may have signed it`;
+    warn(`${problem}, so they are left out; if they are yours, withdraw them by name`);
+  }
   for (const size of ever.sizes) if (!family.sizes.has(size)) await warnOfFormerSize(desk, size, ever);
   const still = left && [
     ...left,

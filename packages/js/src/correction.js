@@ -4,7 +4,7 @@ import { provenFederation, wordsIn } from "./account.js";
 import { baseName } from "./claim.js";
 import { Failure } from "./failure.js";
 import { quoted } from "./options.js";
-import { stands, WAYS_OUT } from "./outcome.js";
+import { stands } from "./outcome.js";
 import { MAX_RENDITIONS, subjectsIn } from "./photo.js";
 import { photosAmong, sizesOf } from "./sizes.js";
 import { unusable } from "./source.js";
@@ -48,24 +48,6 @@ export async function refuseUnseen(pasts, ofOriginals, desk) {
   if (outage && (await desk.offersLookups())) {
     throw unusable(`can't look up whether the file was withdrawn, so it was skipped: ${outage}; try again`);
   }
-}
-
-/**
- * Stops a routine run whose statement depends on whether a thief made another one.
- * @param {Past[]} pasts
- * @param {Desk} desk
- */
-export function refuseUndecided(pasts, desk) {
-  const pivotal = pasts.flatMap((past) => desk.pivotalIn(past));
-  if (pivotal.length > 0 && pivotal.every(({ claim }) => claim.dating?.hasFailed)) {
-    const problem = `can't get the receipt that dates entry ${pivotal[0].index}, whose key was stolen`;
-    throw unusable(`${problem}, so the file was skipped; try again`);
-  }
-  // A retracted file is skipped with the reason of its withdrawal.
-  const [correction] = pasts.filter((past) => !desk.isRetracted(past)).flatMap((past) => desk.pivotalIn(past));
-  if (!correction) return;
-  const problem = `entry ${correction.index} may be a thief's or a correction by its signer, so the file was skipped`;
-  throw new Failure("withdrawn", `${problem}; ${WAYS_OUT}`);
 }
 
 /** @param {Past[]} pasts @returns {Notice[]} */

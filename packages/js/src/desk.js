@@ -3,7 +3,7 @@
 // Each of them can bring bad news: that it was withdrawn, or outlives a withdrawal. A colleague's words and sizes count
 // only if they were logged during that key's time in the federation.
 
-import { captioned, wordsIn, wouldReplace } from "./account.js";
+import { captioned, wordsIn } from "./account.js";
 import { FINAL } from "./answers.js";
 import { equal, fromUtf8 } from "./bytes.js";
 import { Failure, reportOf } from "./failure.js";
@@ -11,7 +11,7 @@ import { gapsIn, isSeenToStand, offersLookups } from "./gaps.js";
 import { fingerprint, publicKey } from "./identity.js";
 import { inquire } from "./inquiry.js";
 import { provenStanding } from "./lookup.js";
-import { mayStand, stands } from "./outcome.js";
+import { stands } from "./outcome.js";
 import { NO_SUBJECT } from "./photo-lists.js";
 import { isBrowser, unusable } from "./source.js";
 
@@ -50,7 +50,8 @@ export function isInTerm({ index, claim }) {
 }
 
 /** Whether the federation's readers trust a statement. @param {Known} statement */
-const isVouched = (statement) => statement.claim.verdict.attestor_key?.role === "attestor" && isInTerm(statement);
+export const isVouched = (statement) =>
+  statement.claim.verdict.attestor_key?.role === "attestor" && isInTerm(statement);
 
 /** @param {Known} statement */
 export const captionIn = ({ claim }) => wordsIn(claim.verdict).caption;
@@ -115,19 +116,8 @@ export class Desk {
 
   /** Returns a colleague's correction that a caption would replace, for any of some files. @param {unknown} caption @param {Past[]} pasts */
   correctionAgainst(caption, pasts) {
-    // An undecided statement may be that correction, or may make a later one a correction.
-    const ifClean = pasts.map(({ statements }) => ({
-      statements: statements.map((one) => (one.isUndecided ? { ...one, isStolen: false } : one)),
-    }));
-    const corrections = [...pasts, ...ifClean].flatMap((past) => this.colleaguesCorrection(past) ?? []);
+    const corrections = pasts.flatMap((past) => this.colleaguesCorrection(past) ?? []);
     return corrections.find((one) => captionIn(one) !== caption);
-  }
-
-  /** Returns the undecided statements that would give a file other words, or end its retraction. @param {Past} past */
-  pivotalIn(past) {
-    const undecided = past.statements.filter((one) => this.counts(one) && mayStand(one) && !stands(one));
-    const current = this.lastWord(past);
-    return this.isRetracted(past) ? undecided : undecided.filter((one) => wouldReplace(one, current));
   }
 
   /** Returns the statement in which a colleague wrote the current caption, if it changed what was said before. @param {Past} past */

@@ -545,7 +545,7 @@ interface Proven {
   entries: number | null;
   /** `true` if nobody attested the file; `null` if that is not proven either way. */
   absent: boolean | null;
-  /** `true` if the proof shows no entry, and `as_of` is over an hour ago. The file may have been attested since. */
+  /** `true` if the proof shows no entry, and `as_of` is `null` or over an hour ago. The file may have been attested since. */
   stale: boolean;
   log_size: number | null;
   /** Nothing is known about later entries. */

@@ -10,6 +10,7 @@
  * @property {boolean} isFinding
  * @property {boolean} [isLoose] Whether it is a trusted key's finding that no standing statement links to the file.
  * @property {"withdrawn" | "undecided"} [linkedBy] The best statement that links such a finding.
+ * @property {number} [link] The index of that statement, if it is undecided.
  * @property {boolean} isPlain
  * @property {boolean} isStolen Whether a thief may have signed it, so that it is void or undecided.
  * @property {boolean} [isUndecided] Whether the signer may have signed it too, since it isn't proven to follow the theft.
@@ -55,9 +56,14 @@ const REASONS = {
   "unknown-signer": "the evidence holds, but it is not a statement that you trust",
 };
 
-/** The ways to settle an undecided statement. */
+/** The ways to settle an undecided caption. */
 export const WAYS_OUT =
-  "ask another node, or have the signer's federation date the theft, or restate or withdraw the statement with a clean key";
+  "ask another node, preferably a member, or have the signer's federation date the theft, withdraw the entry as an " +
+  "admin, or sign the caption with a clean key that has not signed those words before";
+/** Withdrawing or restating an undecided link doesn't help, since a withdrawn link leaves a doubt too. */
+const WAYS_OUT_OF_LINK =
+  "ask another node, preferably a member; if the link is the thief's, have the signer's federation date the theft at " +
+  "least 30 seconds before it; if the finding is wrong, have that withdrawn";
 
 /** An answer without a time, or dated far ahead, may be of any age. @param {string | null} time @param {number} now */
 export function isStale(time, now) {
@@ -113,7 +119,7 @@ export function decide({ statements, isRefuted, erased = [], doubts = [], pivota
     const links = `links the file to the finding in entry ${loose.index}`;
     const reason =
       loose.linkedBy === "undecided"
-        ? `a statement that a thief may have signed ${links}; ${WAYS_OUT}`
+        ? `entry ${loose.link}, which a thief may have signed, ${links}; ${WAYS_OUT_OF_LINK}`
         : `a withdrawn statement ${links}`;
     return { outcome: "unchecked", reason, doubt, decisive };
   }

@@ -20,12 +20,12 @@ export const UNPROVEN = {
 };
 
 /**
- * Whether a proof shows no entry, but only up to a time that is too long ago, or that former members have given.
+ * Whether a proof shows no entry, but only up to a time that is unknown or too long ago, or that former members have given.
  * @param {{ entries: number | null, as_of: string | null, dated_by: api.DatedBy }} proven
  * @param {Date | number} now
  */
 export const isStaleAbsence = ({ entries, as_of, dated_by }, now = Date.now()) =>
-  entries === 0 && as_of !== null && (dated_by.former_members || isStale(as_of, Number(now)));
+  entries === 0 && (dated_by.former_members || isStale(as_of, Number(now)));
 
 /** @type {typeof api.verifyProof} */
 export async function verifyProof(file, proof, anchor, options = {}) {

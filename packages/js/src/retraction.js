@@ -1,7 +1,7 @@
 // The statements that go with a file when it is withdrawn.
 
 import { Family, filesIn } from "./family.js";
-import { stands } from "./outcome.js";
+import { mayStand, stands } from "./outcome.js";
 import { photosAmong } from "./sizes.js";
 
 /** @import { Known } from "./account.js" */
@@ -24,7 +24,7 @@ const supersedes = (later, earlier) =>
 
 /**
  * Returns a file's photo as a federation knows it, the same with the files that only a superseded statement links to it,
- * and the reason if some may be missing.
+ * the indexes of the undecided statements that link further files, and the reason if some may be missing.
  * @param {string} sha256
  * @param {Past} past That of the file.
  * @param {Desk} desk
@@ -32,16 +32,24 @@ const supersedes = (later, earlier) =>
 async function familiesOf(sha256, past, desk) {
   const links = [];
   const all = [];
+  const read = [...past.statements];
   let { gap } = past;
   for (const original of new Set(photosIn(past).map((one) => one.original))) {
     const ofOriginal = original === sha256 ? past : await desk.pastOf(original);
     gap ??= ofOriginal.gap;
+    read.push(...ofOriginal.statements);
     const photos = photosIn(ofOriginal).filter((one) => one.original === original);
     const current = photos.filter((one) => !photos.some((later) => supersedes(later, one))).map(filesIn);
     if (current.flat().includes(sha256)) links.push(...current);
     all.push(...photos.map(filesIn));
   }
-  return { family: new Family(sha256, links), ever: new Family(sha256, all), gap };
+
+  const ever = new Family(sha256, all);
+  const open = photosAmong(oldestFirst(read).filter((one) => one.isPlain && mayStand(one) && !stands(one)));
+  const undecided = open.filter((one) => filesIn(one).some((size) => !ever.sizes.has(size)));
+  const failed = undecided.find(({ claim }) => claim.dating?.hasFailed);
+  if (failed) gap ??= `can't get the receipt that dates entry ${failed.index}, which links further sizes`;
+  return { family: new Family(sha256, links), ever, undecided: undecided.map(({ index }) => index), gap };
 }
 
 /**
@@ -56,8 +64,10 @@ export async function retractionOf(sha256, past, desk, colleagues) {
   const isOpen = (one) => one.isPlain && one.withdrawn === "no" && (colleagues || desk.isOwn(one));
   const direct = past.statements.filter(isOpen);
   const own = new Family(sha256, photosAmong(direct).map(filesIn));
-  const found = colleagues ? await familiesOf(sha256, past, desk) : { family: own, ever: own, gap: past.gap };
-  const { family, ever } = found;
+  const found = colleagues
+    ? await familiesOf(sha256, past, desk)
+    : { family: own, ever: own, undecided: [], gap: past.gap };
+  const { family, ever, undecided } = found;
 
   const linked = [];
   const others = [];
@@ -75,7 +85,7 @@ export async function retractionOf(sha256, past, desk, colleagues) {
   }
   // The photo's statements go last. After a failure, they lead the next attempt to its other sizes.
   const taken = [...oldestFirst(linked).filter((one) => !filesIn(one).includes(sha256)), ...direct];
-  return { taken, others: oldestFirst(others), shared, family, ever, gap };
+  return { taken, others: oldestFirst(others), shared, family, ever, undecided, gap };
 }
 
 /** @param {Past} past That of a size. @param {Family} family */

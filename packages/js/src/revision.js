@@ -79,7 +79,7 @@ export async function pastsOfOriginals(ofFiles, known, desk) {
  * @param {Past[]} pasts
  * @param {Desk} desk
  */
-function withoutWithdrawnCorrections(caption, pasts, desk) {
+export function withoutWithdrawnCorrections(caption, pasts, desk) {
   const copies = pasts.flatMap((past) => desk.copiesOfWithdrawnCorrections(past)).map(({ index }) => index);
   /** @param {Known} one */
   const stays = (one) => !caption || captionIn(one) === caption || !copies.includes(one.index);

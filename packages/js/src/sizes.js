@@ -18,6 +18,17 @@ export const photosAmong = (statements) =>
     })
     .sort((one, other) => other.index - one.index);
 
+/** @param {PhotoStatement} statement */
+const familyOf = ({ author, original }) => `${original} ${author}`;
+
+/**
+ * Whether a stolen key's link may be its owner's. A thief can name an early date with the key, and would so shed the
+ * findings behind its owner's links, so only a federation's date makes a link void.
+ * @param {Known} link
+ */
+const isOpenLink = ({ isStolen, isUndecided, claim }) =>
+  isStolen && (isUndecided || claim.verdict.attestor_key?.revoked_by === "itself");
+
 /**
  * Returns the statements that give a file its sizes: the firm ones first, and then the newest.
  * @param {Known[]} near Trusted statements about the file.
@@ -28,9 +39,7 @@ export const photosAmong = (statements) =>
 export function linksOf(near, far, withUndecided) {
   /** @param {Known[]} statements */
   const usable = (statements) =>
-    photosAmong(statements.filter(({ isStolen, isUndecided }) => !isStolen || (withUndecided && isUndecided)));
-  /** @param {PhotoStatement} statement */
-  const familyOf = ({ author, original }) => `${original} ${author}`;
+    photosAmong(statements.filter((one) => !one.isStolen || (withUndecided && isOpenLink(one))));
 
   const direct = usable(near);
   const families = new Set(direct.map(familyOf));
@@ -68,7 +77,23 @@ export function withLooseFindings(statements, links, possible, file) {
     const digests = one.claim.signed.attestation.statement.subjects.map(({ sha256 }) => sha256 ?? "");
     const ties = digests.flatMap((sha256) => isFirm.get(sha256) ?? []);
     const isLoose = one.isTheirs && one.isFinding && ties.length > 0 && !ties.includes(true);
-    const linkedBy = digests.some((sha256) => certain.has(sha256)) ? "withdrawn" : "undecided";
-    return isLoose ? { ...one, isLoose, linkedBy, isTheirs: false, isJudged: false } : one;
+    if (!isLoose) return one;
+    const loose = { ...one, isLoose, isTheirs: false, isJudged: false };
+    if (digests.some((sha256) => certain.has(sha256))) return { ...loose, linkedBy: "withdrawn" };
+    return { ...loose, linkedBy: "undecided", link: undecidedTo(digests, possible) };
   });
+}
+
+/**
+ * Returns the index of an undecided link on the way to some sizes: the oldest that names one, or else the oldest.
+ * @param {string[]} digests
+ * @param {Link[]} links
+ */
+function undecidedTo(digests, links) {
+  /** @param {Link} link */
+  const namesOne = ({ photo }) => photo.files.some(({ sha256 }) => digests.includes(sha256));
+  const families = new Set(links.filter(namesOne).map(familyOf));
+  const undecided = links.filter((link) => link.isStolen && families.has(familyOf(link)));
+  undecided.sort((one, other) => one.index - other.index);
+  return (undecided.find(namesOne) ?? undecided[0])?.index;
 }

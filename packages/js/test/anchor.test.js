@@ -79,6 +79,12 @@ test("a statement from before its key's enrolment is marked", () => {
   assert.deepEqual([null, 0, 4, 6].map(isMarked), [undefined, undefined, undefined, true]);
 });
 
+test("a proof of absence from before a solo log grew has no date, and is stale", async () => {
+  const { history, file, proof } = JSON.parse(readFileSync(new URL("../../receipts/solo-proof.json", import.meta.url)));
+  const { valid, absent, as_of, stale } = await verifyProof(file, proof, JSON.stringify(history));
+  assert.deepEqual([valid, absent, as_of, stale], [true, true, null, true]);
+});
+
 test("a proof of absence is stale after an hour, and one of an entry never is", async () => {
   const after = async (file, minutes) => {
     const { as_of } = await verifyProof(file, proofs[file], until(3));

@@ -19,6 +19,7 @@ from jurat._verdict import with_standing
 
 COUNCIL = json.loads((pathlib.Path(__file__).parents[2] / "receipts" / "changed-council.json").read_bytes())
 RENEWED = json.loads((pathlib.Path(__file__).parents[2] / "receipts" / "new-keys.json").read_bytes())
+SOLO = json.loads((pathlib.Path(__file__).parents[2] / "receipts" / "solo-proof.json").read_bytes())
 
 
 def until(epoch):
@@ -47,6 +48,12 @@ class Anchors(unittest.TestCase):
             return jurat.verify_proof(*given, now=as_of + datetime.timedelta(minutes=minutes)).stale
 
         self.assertEqual([after("epoch 4\n", 60), after("epoch 4\n", 61), after("epoch 3\n", 61)], [False, True, False])
+
+    def test_a_proof_of_absence_from_before_a_solo_log_grew_has_no_date_and_is_stale(self):
+        verdict = jurat.verify_proof(
+            SOLO["file"].encode(), SOLO["proof"].encode(), json.dumps(SOLO["history"]).encode()
+        )
+        self.assertEqual((verdict.valid, verdict.absent, verdict.as_of, verdict.stale), (True, True, None, True))
 
     def test_a_conflicting_history_and_another_network_are_refused(self):
         with self.assertRaisesRegex(jurat.Failure, "conflict from epoch 1"):

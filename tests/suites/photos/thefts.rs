@@ -170,6 +170,74 @@ fn hiding_the_date_of_a_correction_revives_the_old_caption_for_no_reader_and_no_
 }
 
 #[test]
+fn a_restated_caption_ends_the_doubt_or_says_why_it_does_not() {
+    let desk = Desk::newsroom();
+    desk.write("a", "a photo");
+    desk.write("copy", "a photo");
+    desk.log("a --caption true --key day.key");
+    let doubtful = desk.log("a --caption forged --key night.key -o night/");
+    desk.run("revoke --key night.key --yes").success();
+
+    let repeated = desk.run("attest a --caption true --key day.key").success();
+    assert!(
+        repeated.stderr.contains(&format!("nothing new is logged, and entry {doubtful}")),
+        "{repeated:?}"
+    );
+    assert_eq!(desk.says("a --online")[0], "unchecked");
+
+    let restated = desk.run("attest copy --caption true --key day.key").success();
+    assert!(restated.stderr.contains(&format!("overrules the one in entry {doubtful}")), "{restated:?}");
+    assert!(!restated.stderr.contains("can't look up"), "{restated:?}");
+    assert_eq!(desk.says("a --online"), json!(["trusted", "true"]));
+}
+
+#[test]
+fn an_undecided_link_fails_a_retraction_only_if_its_look_up_fails() {
+    let desk = Desk::newsroom();
+    desk.draw("a", 1);
+    desk.write("new.png", Drawing::new(1, 240, 160).png());
+    let link = desk.log("--photo a.png --rendition a-s.png --key night.key -o night/");
+    desk.log("--photo a.png --rendition new.png --key day.key");
+    desk.lose_night_key();
+
+    let silent = desk.without_receipt(link, None);
+    let late = desk.without_receipt(link, Some(desk.late_receipt(link)));
+    let retract =
+        |node: &str| format!("withdraw new.png --colleagues --reason staged --key lab --node {node}");
+    desk.refuses(&retract(&silent), 3, "is older than the theft");
+    desk.refuses(&retract(&late), 0, &format!("entry {link} links further sizes"));
+
+    desk.run("withdraw late.jurat --reason staged --key lab").success();
+    let again = desk.run(&retract(&silent)).success();
+    assert!(!again.stderr.contains("further sizes"), "{again:?}");
+}
+
+#[test]
+fn a_checkpoint_without_a_date_proves_no_absence() {
+    let desk = Desk::newsroom();
+    desk.write("a", "a photo");
+    let key = fs::read_to_string(desk.at("night.pub")).unwrap().trim().to_owned();
+    let liar = desk.spoiler(|path, answer| {
+        if path.starts_with("/api/v1/council") {
+            answer.status = 404;
+        }
+    });
+    let find = |what: &str, node: &str| desk.run_as("none.toml", &format!("find {what} --node {node}"));
+
+    for (what, honest_code) in [(&*key, 1), ("a --prove -o a.proof", 0)] {
+        let honest = find(what, &desk.url);
+        assert!(honest.code == Some(honest_code) && !honest.stderr.contains("date"), "{honest:?}");
+        let undated = find(what, &liar.url);
+        assert!(undated.code == Some(3) && undated.stderr.contains("may be of any age"), "{undated:?}");
+    }
+    find(&format!("a --prove -o a.proof --size {}", desk.size()), &liar.url).success();
+
+    let empty = Desk::open();
+    let search = empty.run_as("none.toml", &format!("find {key} --node {}", empty.url));
+    assert!(search.code == Some(1) && search.stderr.contains("proves nothing"), "{search:?}");
+}
+
+#[test]
 fn a_replay_decides_a_theft_without_naming_an_entry() {
     let desk = Desk::newsroom();
     desk.write("a", "a photo");

@@ -247,8 +247,8 @@ pub(crate) fn forewarnings(reader: &Reader, file: &Path, attestation: &Attestati
         } else if caption.as_ref().is_some_and(|caption| past.is_outdated(caption)) {
             let current = past.current().and_then(|it| it.caption.clone());
             warnings.push(Warning::OldCaption { file: file.into(), current });
-        } else {
-            warnings.extend(caption.and_then(|caption| past.doubt_about(&caption)).as_ref().map(unchecked));
+        } else if let Some(index) = caption.and_then(|caption| past.undecided_after(&caption)) {
+            warnings.push(Warning::OverrulesUndecided { file: file.into(), index });
         }
     }
     warnings.extend(reader.read(|log| Ok(log.not_enrolled(file, attestation)), |_| true).unwrap_or_default());

@@ -39,6 +39,12 @@ impl Authorship {
         })
     }
 
+    /// Returns the place of the last undecided statement that would replace a caption, if that is the current one.
+    pub(super) fn undecided_after(&self, caption: &str) -> Option<u64> {
+        self.last_word().filter(|it| it.found.caption.as_deref() == Some(caption))?;
+        self.undecided_captions().last().map(|it| it.found.index)
+    }
+
     /// Returns the undecided statements that may be a colleague's correction which still holds. The key's own later copy
     /// of their words doesn't end that.
     fn undecided_corrections(&self) -> impl Iterator<Item = &Authored> {
@@ -118,14 +124,8 @@ impl Past {
         )))
     }
 
-    /// Returns the reason why a caption may have been replaced, although it seems to be current.
-    pub(crate) fn doubt_about(&self, caption: &str) -> Option<Failure> {
-        let says_it = |it: &Authored| it.found.caption.as_deref() == Some(caption);
-        let mut repeated =
-            self.with_originals().filter(|authorship| authorship.last_word().is_some_and(says_it));
-        let index = repeated.find_map(|authorship| authorship.undecided_captions().next())?.found.index;
-        Some(Failure::Unreachable(format!(
-            "entry {index} may have corrected this caption, unless a thief signed it"
-        )))
+    /// Returns the place of an undecided statement that may have replaced a caption, although that seems to be current.
+    pub(crate) fn undecided_after(&self, caption: &str) -> Option<u64> {
+        self.with_originals().find_map(|authorship| authorship.undecided_after(caption))
     }
 }

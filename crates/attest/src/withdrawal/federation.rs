@@ -124,13 +124,17 @@ impl Chooser<'_> {
         }
 
         let ever = Family::of(*digest, &all);
-        let adds_size =
-            |it: &&Found| digests_in(&it.attestation).iter().any(|size| !ever.sizes.contains(size));
-        warnings.extend(undecided.iter().find(adds_size).map(|Found { index, .. }| {
-            Warning::MayHaveMore(format!(
-                "entry {index} links further sizes to it, unless a thief signed that entry"
-            ))
-        }));
+        undecided.retain(|(it, _)| digests_in(&it.attestation).iter().any(|size| !ever.sizes.contains(size)));
+        let mut named = BTreeSet::new();
+        for (Found { index, .. }, reason) in undecided.into_iter().filter(|(it, _)| named.insert(it.index)) {
+            warnings.push(match reason {
+                Undecided::Failed(failure) => Warning::MayHaveMore(format!(
+                    "can't look up whether entry {index}, which links further sizes to it, is older than the theft of its \
+                     key: {failure}"
+                )),
+                Undecided::Undated | Undecided::Unproven => Warning::UndecidedLink(index),
+            });
+        }
         (Family::of(*digest, &links), ever)
     }
 
@@ -144,16 +148,22 @@ impl Chooser<'_> {
             && reason(later) != reason(earlier)
     }
 
-    /// Returns the federation's photo statements about a file. A thief's would link any file to it, so those that another
-    /// node may prove to be clean go into `undecided`.
-    fn photos_about(&self, digest: &Digest, undecided: &mut Vec<Found>) -> Vec<(Found, PhotoStatement)> {
+    /// Returns the federation's photo statements about a file. A thief's would link any file to it, so the undecided ones go
+    /// into `undecided`, unless they are withdrawn.
+    fn photos_about(
+        &self,
+        digest: &Digest,
+        undecided: &mut Vec<(Found, Undecided)>,
+    ) -> Vec<(Found, PhotoStatement)> {
         let mut photos = Vec::new();
         for statement in self.log.authorship(digest, self.own).all.into_iter().filter(|it| it.is_plain) {
             let Some(photo) = photo_in(&statement.found) else { continue };
             match self.log.provenance(&statement.found) {
                 Provenance::Clean | Provenance::Unknown => photos.push((statement.found, photo)),
-                Provenance::Void | Provenance::Undecided(Undecided::Undated) => {}
-                Provenance::Undecided(_) => undecided.push(statement.found),
+                Provenance::Undecided(reason) if !statement.is_withdrawn() => {
+                    undecided.push((statement.found, reason));
+                }
+                Provenance::Undecided(_) | Provenance::Void => {}
             }
         }
         photos

@@ -179,7 +179,7 @@ pub(crate) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
     let what = read_term(&arguments.what)?;
     let query = arguments.query(context, &what)?;
     let report = |found| print(&found, output);
-    let Extent { count, is_cut, has_gap, is_proven, .. } = match node {
+    let Extent { count, is_cut, has_gap, is_proven, lacks_only_date, .. } = match node {
         Some(node) => query.at_node(log_source::node_source(context, node)?, report)?,
         None => query.in_log(log_source::source_in(context, place)?, report)?,
     };
@@ -206,6 +206,9 @@ pub(crate) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
     let has_range = arguments.since.is_some() || arguments.until.is_some();
     Err(match what {
         Term::Attestor(_) if is_proven => Failure::False("nothing found for this key".into()),
+        Term::Attestor(_) if lacks_only_date => {
+            Failure::False("nothing found for this key, which proves nothing, since the checkpoint has no date".into())
+        }
         Term::Attestor(_) if has_range => Failure::False(
             "nothing found in this period, which proves nothing; a search without --since and --until is proven complete"
                 .into(),

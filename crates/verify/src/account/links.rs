@@ -9,10 +9,12 @@ use std::{
 
 use jurat_api::internal::{PhotoFile, PhotoStatement};
 use jurat_crypto::Digest;
+use jurat_log::{Subject, validate_attestation};
 
 use super::{AuthorId, Size};
+use crate::Statement;
 
-/// A trusted photo statement that is not void.
+/// A trusted photo statement, unless a federation's date of a theft makes it void.
 #[derive(Debug, Clone)]
 pub(crate) struct Link {
     pub(crate) index: u64,
@@ -67,6 +69,19 @@ impl Links {
     /// Returns the files of the links that have this strength.
     pub(crate) fn digests(&self, wanted: Tie) -> BTreeSet<Digest> {
         self.tied().filter(|(tie, _)| *tie == wanted).flat_map(|(_, link)| link.photo.digests()).collect()
+    }
+
+    /// Returns the index of an undecided link on the way to a finding: the oldest that names its size, or else the oldest.
+    pub(crate) fn undecided_to(&self, finding: &Statement) -> Option<u64> {
+        let statement = validate_attestation(&finding.attestation).ok()?;
+        let disputed: BTreeSet<_> = statement.subjects().iter().filter_map(Subject::sha256).collect();
+        let names_it = |link: &Link| link.photo.files().any(|size| disputed.contains(&size.digest));
+        let photo_of = |link: &Link| (link.photo.original.digest, link.author.clone());
+
+        let links = || self.tied().map(|(_, link)| link);
+        let photos: BTreeSet<_> = links().filter(|link| names_it(link)).map(photo_of).collect();
+        let undecided = links().filter(|link| link.tie == Tie::Undecided && photos.contains(&photo_of(link)));
+        undecided.min_by_key(|link| (!names_it(link), link.index)).map(|link| link.index)
     }
 
     /// Returns an author's sizes, each as its newest firm link describes it, or else its newest loose one.

@@ -4,12 +4,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use jurat_api::{internal::RedactedEntry, log_json::FoundAttestation, time::rfc3339, url::escape};
 use jurat_crypto::{Digest, Vkey};
-use jurat_log::internal::Redaction;
+use jurat_log::{TreeSize, internal::Redaction};
 
-use super::{Extent, Found, Listing, Missing, Query, Warning, missing, warn_if_stale};
+use super::{Age, Extent, Found, Listing, Missing, Query, Warning, missing};
 use crate::{
     Failure,
     advice::Advice,
+    anchor::checkpoint,
     lookup::{Claims, Hit, Lookup, Node, by_attestor},
     names::printable,
     search::What,
@@ -79,7 +80,11 @@ fn search_at(
         Err(failure) if failure.may_pass() && anchor.is_none() => Err(failure.to_string()),
         lookup => Ok(lookup?),
     };
-    let is_fresh = lookup.as_ref().is_ok_and(|lookup| warn_if_stale(lookup, report));
+    let age = match &mut lookup {
+        Ok(lookup) => Age::of(lookup, anchor, || candidate.history(), report),
+        Err(_) if view.target() == 0 && shows_empty_log(candidate) => Age::Undatable,
+        Err(_) => Age::Doubtful,
+    };
 
     let mut uses = Uses { queries: [what.query()].into(), ..Uses::default() };
     let gap = match (what, &mut lookup) {
@@ -105,7 +110,7 @@ fn search_at(
 
     let is_cut = found.len() > query.limit;
     let is_whole = match (what, &lookup) {
-        (_, Err(_)) => false,
+        (_, Err(_)) => age == Age::Undatable && found.is_empty(),
         // The scan has found the key's entries, but only the node knows their times.
         (What::Attestor(_), Ok(_)) => {
             gap.is_none() && uses.indexes.iter().all(|index| found.contains_key(index))
@@ -123,8 +128,7 @@ fn search_at(
         }
     };
     let has_gap = uses.redacted.values().any(|redaction| redaction.decision().is_none());
-    let is_proven = is_whole && is_fresh && !has_gap;
-    let extent = Extent { count: found.len().min(query.limit), is_cut, has_gap, is_proven };
+    let extent = age.extent(found.len().min(query.limit), is_cut, has_gap, is_whole);
 
     let mut confirmed = 0;
     for found in found.into_values().take(query.limit) {
@@ -140,8 +144,15 @@ fn search_at(
         });
         report(result);
     }
-    let is_final = is_proven && confirmed == extent.count && lookup.is_ok_and(|lookup| lookup.gaps() == 0);
+    let is_final = (extent.is_proven || extent.lacks_only_date)
+        && confirmed == extent.count
+        && lookup.is_ok_and(|lookup| lookup.gaps() == 0);
     Ok(Answer { extent, confirmed, is_final })
+}
+
+fn shows_empty_log(node: &Candidate) -> bool {
+    let note = node.source.ask("checkpoint").unwrap_or_default();
+    checkpoint(&String::from_utf8_lossy(&note)).is_some_and(|shown| shown.size() == TreeSize::EMPTY)
 }
 
 fn incomplete(words: &str) -> Found {

@@ -50,7 +50,13 @@ impl Recency {
         if self.dated_by.former_members {
             return Some("the proof is stale: it is from before a change of the council".into());
         }
-        let time = self.as_of().filter(|_| self.time.is_some_and(|time| is_stale(time, unix_millis(now))))?;
+        let Some(time) = self.time else {
+            return Some(
+                "the proof is stale: nothing shows that the council has dated it, so it may be of any age"
+                    .into(),
+            );
+        };
+        let time = self.as_of().filter(|_| is_stale(time, unix_millis(now)))?;
         Some(format!("the proof is stale: it says nothing about the time after {time}"))
     }
 }

@@ -24,7 +24,6 @@ from ._correction import (
     not_checked,
     not_enrolled,
     pasts_of,
-    refuse_undecided,
     refuse_unseen,
     retraction_in,
     unreached,
@@ -50,6 +49,7 @@ from ._source import unusable
 from ._stamp import submit_and_pay
 from ._statement import STATEMENT_TYPE, parse_attestation, signed_message, withdrawal_subject, write_envelope
 from ._text import Failure, quoted
+from ._undecided import lasting_doubt, refuse_undecided, undecided_against
 from ._verdict import Judgement, Verdict, judged
 from ._verify import Question
 from ._withdrawal import WITHDRAWAL_TYPE, may_withdraw
@@ -192,7 +192,10 @@ def attest(
     known = {sha256: past}
     of_files = without_other_photos(subjects, pasts_of(subjects, known, desk)) if vouches else []
     of_originals = pasts_of_originals(of_files, known, desk) if "caption" in words else []
+    undecided: list[Known] = []
     if type == PLAIN_TYPE and words.keys() <= {"caption"}:
+        if routine and not desk.has_logged(_payload_of(subjects, key, type, words), of_files):
+            undecided = undecided_against(Draft(subjects, words), of_files, of_originals, desk)
         reviser = Reviser(
             desk=desk,
             pasts=without_withdrawn_corrections(words.get("caption"), of_files + of_originals, desk),
@@ -209,15 +212,17 @@ def attest(
 
     pasts = list(known.values())
     retraction = retraction_in(pasts, desk)
-    if routine and not desk.has_logged(_payload_of(subjects, key, type, words), of_files):
-        refuse_undecided(of_files + of_originals, desk)
     if retraction and routine:
         raise Failure("withdrawn", f"{retraction}, so it was skipped")
     if routine:
         refuse_unseen(pasts, [known.get(digest_of(subjects[0]), past), *of_originals], desk)
+    refuse_undecided(undecided)
     notices = not_checked(pasts + of_originals) + notices
     for notice in notices:
         warnings.warn(notice.message, stacklevel=2)
+    is_repeated = desk.has_logged(_payload_of(subjects, key, type, words), of_files)
+    if is_repeated and (doubt := lasting_doubt(words.get("caption"), of_files[0], desk)):
+        warnings.warn(doubt, stacklevel=2)
 
     logged = _submit(_sign_subjects(subjects, key, type, words), sha256, nodes, checker)
     status = _status_of(logged, sha256, desk)
@@ -309,6 +314,9 @@ def withdraw_all(
     notes = [_of_other_photo(each, "a size") for each in found.others]
     for size in sorted(found.ever.sizes - found.family.sizes):
         notes += _of_former_size(size, desk.past_of(size), found.ever)
+    for index in found.undecided:
+        problem = f"entry {index} links further sizes to the photo, but a thief may have signed it"
+        notes.append(f"{problem}, so they are left out; if they are yours, withdraw them by name")
     for note in notes:
         warnings.warn(note, stacklevel=2)
     return [replace(withdrawal, still_standing=left) for withdrawal in withdrawals]

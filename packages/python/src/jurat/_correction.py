@@ -9,7 +9,6 @@ from ._claim import base_name
 from ._desk import Desk, Past
 from ._json import fields_of, text_of
 from ._known import Known
-from ._outcome import WAYS_OUT
 from ._photo import MAX_RENDITIONS, Subject, subjects_in
 from ._sizes import Link, photos_among, sizes_of
 from ._source import unusable
@@ -76,19 +75,6 @@ def refuse_unseen(pasts: Sequence[Past], of_originals: Sequence[Past], desk: Des
     outage = next((past.outage for past in (*pasts, *of_originals) if past.outage), None)
     if outage and desk.offers_lookups():
         raise unusable(f"can't look up whether the file was withdrawn, so it was skipped: {outage}; try again")
-
-
-def refuse_undecided(pasts: Sequence[Past], desk: Desk) -> None:
-    """Stops a routine run whose statement depends on whether a thief made another one."""
-    pivotal = [each for past in pasts for each in desk.pivotal_in(past)]
-    if pivotal and all(each.claim.dating and each.claim.dating.has_failed for each in pivotal):
-        problem = f"can't get the receipt that dates entry {pivotal[0].index}, whose key was stolen"
-        raise unusable(f"{problem}, so the file was skipped; try again")
-    # A retracted file is skipped with the reason of its withdrawal.
-    corrections = [each for past in pasts if not desk.is_retracted(past) for each in desk.pivotal_in(past)]
-    if corrections:
-        problem = f"entry {corrections[0].index} may be a thief's or a correction by its signer"
-        raise Failure("withdrawn", f"{problem}, so the file was skipped; {WAYS_OUT}")
 
 
 def not_checked(pasts: Sequence[Past]) -> list[Notice]:

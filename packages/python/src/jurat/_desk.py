@@ -13,7 +13,7 @@ from ._gaps import NO_SUBJECT, Hidden, gaps_in, is_seen_to_stand, offers_lookups
 from ._identity import Pins, Standing, is_in_term, public_key
 from ._inquiry import Conclusion, Inquiry
 from ._known import Known, newest_first
-from ._last_word import captioned, would_replace
+from ._last_word import captioned
 from ._lookup import Listing, Lookup, Search
 from ._nodes import Grade, Nodes
 from ._source import unusable
@@ -76,7 +76,7 @@ class Desk:
         That holds for all of its statements, or for all that its federation's readers trust.
         """
         return all(
-            self._are_taken_back(some) or self._are_taken_back(list(filter(_is_vouched, some)))
+            self._are_taken_back(some) or self._are_taken_back(list(filter(is_vouched, some)))
             for some in (past.statements, [*past.statements, *past.presumed])
         )
 
@@ -90,7 +90,7 @@ class Desk:
 
     def last_word(self, past: Past) -> Known | None:
         """The statement whose caption readers get. A federation's readers count only its attestors."""
-        return self.current(Past(list(filter(_is_vouched, past.statements)))) or self.current(past)
+        return self.current(Past(list(filter(is_vouched, past.statements)))) or self.current(past)
 
     def is_outdated(self, caption: object, pasts: Sequence[Past]) -> bool:
         """Whether the author has replaced or withdrawn a caption for any of some files."""
@@ -105,19 +105,8 @@ class Desk:
 
     def correction_against(self, caption: object, pasts: Sequence[Past]) -> Known | None:
         """A colleague's correction that a caption would replace, for any of some files."""
-        # An undecided statement may be that correction, or may make a later one a correction.
-        if_clean = (
-            Past([replace(each, is_stolen=False) if each.is_undecided else each for each in past.statements])
-            for past in pasts
-        )
-        corrections = map(self._colleagues_correction, (*pasts, *if_clean))
+        corrections = map(self._colleagues_correction, pasts)
         return next((each for each in corrections if each and each.said.caption != caption), None)
-
-    def pivotal_in(self, past: Past) -> list[Known]:
-        """The undecided statements that would give a file other words, or end its retraction."""
-        undecided = [each for each in past.statements if self.counts(each) and each.may_stand and not each.stands]
-        current = self.last_word(past)
-        return undecided if self.is_retracted(past) else [each for each in undecided if would_replace(each, current)]
 
     def _colleagues_correction(self, past: Past) -> Known | None:
         """The statement in which a colleague wrote the current caption, if it changed what was said before."""
@@ -126,7 +115,7 @@ class Desk:
             return None
         caption = current.said.caption
         # A routine run copies the current caption to new sizes, which doesn't make it that key's own.
-        equals = [each for each in past.statements if self.counts(each) and _is_vouched(each) == _is_vouched(current)]
+        equals = [each for each in past.statements if self.counts(each) and is_vouched(each) == is_vouched(current)]
         *_, first = takewhile(lambda each: each.said.caption == caption, captioned(equals))
         is_correction = any(each.index < first.index and each.said.caption != caption for each in past.statements)
         return first if is_correction and not self.is_own(first) else None
@@ -270,7 +259,7 @@ def _federation_in(standing: Standing | None) -> str | None:
     return standing.federation.id if standing and standing.federation else None
 
 
-def _is_vouched(statement: Known) -> bool:
+def is_vouched(statement: Known) -> bool:
     """Whether an attestor logged a statement during their time in the federation."""
     key = statement.claim.verdict.attestor_key
     return key is not None and key.role == "attestor" and is_in_term(key, statement.index)

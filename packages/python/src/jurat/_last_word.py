@@ -1,6 +1,6 @@
 """The rules that give a file its account. They read no clock and send no request."""
 
-from collections.abc import Callable, Hashable, Iterable, Sequence
+from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from typing import TypeVar
 
 from ._account import Account, Author, Logged, Retraction, Said
@@ -20,9 +20,18 @@ def last_word(chosen: Known, statements: Iterable[Known]) -> Known:
     return next(iter(captioned(equals)), chosen)
 
 
+def _rank_of(statement: Known) -> tuple[bool, bool]:
+    """Orders statements by how well they vouch for a file, the best first."""
+    return bool(statement.claim.verdict.renamed), not statement.is_plain
+
+
+def _precedence_of(statement: Known) -> tuple[tuple[bool, bool], int]:
+    return _rank_of(statement), statement.index
+
+
 def voucher_among(standing: Sequence[Known]) -> Known:
-    """The statement that a strict reader gets. `standing` has the oldest first, and at least one."""
-    return last_word(min(standing, key=lambda each: (each.claim.verdict.renamed, not each.is_plain)), standing)
+    """The statement that a strict reader gets. `standing` has at least one."""
+    return last_word(min(standing, key=_precedence_of), standing)
 
 
 def would_replace(one: Known, other: Known | None) -> bool:
@@ -33,6 +42,30 @@ def would_replace(one: Known, other: Known | None) -> bool:
     if not other or not present:
         return True
     return one.index > other.index if one.is_of_folder == other.is_of_folder else other.is_of_folder
+
+
+def _swaps_of_author(undecided: Sequence[Known], standing: Sequence[Known]) -> Iterator[Known]:
+    """The undecided statements by which another author may vouch first, and with other words."""
+    leader = min(standing, key=_precedence_of)
+    words = voucher_among(standing).said.caption
+
+    def would_lead(one: Known) -> bool:
+        return _precedence_of(one) < _precedence_of(leader)
+
+    def group_of(one: Known) -> Hashable:
+        return _rank_of(one), one.author
+
+    for own in _groups((each for each in undecided if each.is_plain and each.author != leader.author), group_of):
+        # One statement may put the author first, and another may have the words.
+        if not any(map(would_lead, own)):
+            continue
+        current = next(iter(captioned(each for each in standing if group_of(each) == group_of(own[0]))), None)
+        for one in own:
+            if would_replace(one, current):
+                if one.said.caption != words:
+                    yield one
+            elif would_lead(one) and (current.said.caption if current else None) != words:
+                yield one
 
 
 def pivotal_among(judged: Sequence[Known]) -> Known | None:
@@ -48,8 +81,11 @@ def pivotal_among(judged: Sequence[Known]) -> Known | None:
     to_read = next((each for each in standing if not each.is_plain), None)
     authors = _groups(standing, lambda each: each.author)
     currents = {own[0].author: next(iter(captioned(own)), None) for own in authors}
+    swaps = {each.index for each in _swaps_of_author(undecided, standing)}
 
     def is_pivotal(one: Known) -> bool:
+        if one.index in swaps:
+            return True
         if not one.is_plain:
             return not to_read or one.index < to_read.index
         # A strict reader passes over a statement that gives the file another name.

@@ -20,10 +20,15 @@ DOUBTS: dict[Doubt, str] = {
     "or this device's clock is wrong",
     "key-unproven": "the standing of the signer's key is not proven",
 }
-# The ways to settle an undecided statement.
+# The ways to settle an undecided caption.
 WAYS_OUT = (
-    "ask another node, or have the signer's federation date the theft, "
-    "or restate or withdraw the statement with a clean key"
+    "ask another node, preferably a member, or have the signer's federation date the theft, withdraw the entry as an "
+    "admin, or sign the caption with a clean key that has not signed those words before"
+)
+# Withdrawing or restating an undecided link doesn't help, since a withdrawn link leaves a doubt too.
+WAYS_OUT_OF_LINK = (
+    "ask another node, preferably a member; if the link is the thief's, have the signer's federation date the theft at "
+    "least 30 seconds before it; if the finding is wrong, have that withdrawn"
 )
 REASONS: dict[Outcome, str] = {
     "invalid": "the file has changed, or its evidence is forged or from another history",
@@ -47,6 +52,8 @@ class Facts:
     is_finding: bool = False
     linked_by: Literal["withdrawn", "undecided"] | None = None
     """Set for a trusted key's finding that no standing statement links to the file: the best one that does."""
+    link: int | None = None
+    """The index of that statement, if it is undecided."""
     is_plain: bool = False
     is_stolen: bool = False
     """Whether a thief may have signed it, so that it is void or undecided."""
@@ -89,7 +96,7 @@ class Decision:
         if self.doubt == "voided-finding" and self.loose_finding:
             links = f"links the file to the finding in entry {self.loose_finding.index}"
             if self.loose_finding.linked_by == "undecided":
-                return f"a statement that a thief may have signed {links}; {WAYS_OUT}"
+                return f"entry {self.loose_finding.link}, which a thief may have signed, {links}; {WAYS_OUT_OF_LINK}"
             return f"a withdrawn statement {links}"
         if self.doubt == "incomplete" and self.pivotal:
             problem = "may be a thief's or its signer's own, and would change what the file says"

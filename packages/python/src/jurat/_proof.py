@@ -26,7 +26,7 @@ class Proven:
     absent: bool | None = None
     """`True` if nobody attested the file; `None` if that is not proven either way."""
     stale: bool = False
-    """`True` if the proof shows no entry, and `as_of` is over an hour ago. The file may have been attested since."""
+    """`True` if the proof shows no entry, and `as_of` is `None` or over an hour ago. There may be one by now."""
     log_size: int | None = None
     as_of: str | None = None
     """Nothing is known about later entries."""
@@ -68,8 +68,7 @@ def verify_proof(
 
 
 def is_stale_absence(proven: Proven, now: datetime.datetime | None) -> bool:
-    is_old = proven.dated_by.former_members or is_stale(proven.as_of, now)
-    return proven.entries == 0 and proven.as_of is not None and is_old
+    return proven.entries == 0 and (proven.dated_by.former_members or is_stale(proven.as_of, now))
 
 
 def check_proof(sha256: str, proof: SubjectProof, anchor: Anchor, *, is_saved: bool = False) -> ProofVerdict:

@@ -20,6 +20,8 @@ class Retraction:
     others: list[Known] = field(default_factory=list)
     """The statements about other photos that share a size."""
     shared: set[str] = field(default_factory=set)
+    undecided: list[int] = field(default_factory=list)
+    """The indexes of the undecided statements that link further files."""
 
 
 def retraction_of(sha256: str, past: Past, desk: Desk, *, colleagues: bool) -> Retraction:
@@ -58,16 +60,24 @@ def _of_federation(sha256: str, past: Past, desk: Desk) -> Retraction:
     """Finds the files that share an original with a file."""
     links: list[list[str]] = []
     named: list[list[str]] = []
+    read = list(past.statements)
     gap = past.gap
     for original in {each.digests[0] for each in _photos_in(past)}:
         of_original = past if original == sha256 else desk.past_of(original)
         gap = gap or of_original.gap
+        read += of_original.statements
         photos = [each for each in _photos_in(of_original) if each.digests[0] == original]
         current = [each.digests for each in photos if not any(_supersedes(later, each) for later in photos)]
         if any(sha256 in files for files in current):
             links += current
         named += (each.digests for each in photos)
-    return Retraction(Family(sha256, links), Family(sha256, named), gap)
+
+    ever = Family(sha256, named)
+    doubtful = photos_among(each for each in read if each.is_plain and each.may_stand and not each.stands)
+    undecided = [each for each in doubtful if not ever.sizes.issuperset(each.digests)]
+    if failed := next((each for each in undecided if each.claim.dating and each.claim.dating.has_failed), None):
+        gap = gap or f"can't get the receipt that dates entry {failed.index}, which links further sizes"
+    return Retraction(Family(sha256, links), ever, gap, undecided=[each.index for each in undecided])
 
 
 def _photos_in(past: Past) -> list[Known]:

@@ -23,6 +23,20 @@ def photos_among(statements: Iterable[Known]) -> list[Known]:
     return newest_first(each for each in statements if digests_of_photo(each.claim.attestation))
 
 
+def _family_of(photo: Known) -> tuple[str, str | None]:
+    return photo.digests[0], photo.author
+
+
+def _is_open_link(stolen: Known) -> bool:
+    """Whether a stolen key's link may be its owner's.
+
+    A thief can name an early date with the key, and would so shed the findings behind its owner's links, so only a
+    federation's date makes a link void.
+    """
+    key = stolen.claim.verdict.attestor_key
+    return stolen.is_undecided or (key is not None and key.revoked_by == "itself")
+
+
 def links_of(near: Sequence[Known], far: Sequence[Known], *, with_undecided: bool) -> list[Link]:
     """The statements that give a file its sizes: the firm ones first, and then the newest.
 
@@ -31,16 +45,13 @@ def links_of(near: Sequence[Known], far: Sequence[Known], *, with_undecided: boo
     """
 
     def is_usable(photo: Known) -> bool:
-        return not photo.is_stolen or (with_undecided and photo.is_undecided)
-
-    def family_of(photo: Known) -> tuple[str, str | None]:
-        return photo.digests[0], photo.author
+        return not photo.is_stolen or (with_undecided and _is_open_link(photo))
 
     direct = [each for each in photos_among(near) if is_usable(each)]
-    families = {family_of(each) for each in direct}
-    standing = {family_of(each) for each in direct if each.stands}
-    related = [each for each in photos_among(far) if is_usable(each) and family_of(each) in families]
-    links = [Link(each, each.stands and family_of(each) in standing) for each in newest_first(direct + related)]
+    families = {_family_of(each) for each in direct}
+    standing = {_family_of(each) for each in direct if each.stands}
+    related = [each for each in photos_among(far) if is_usable(each) and _family_of(each) in families]
+    links = [Link(each, each.stands and _family_of(each) in standing) for each in newest_first(direct + related)]
     return sorted(links, key=lambda link: not link.is_firm)
 
 
@@ -73,6 +84,17 @@ def with_loose_findings(
         if not (statement.is_theirs and statement.is_finding and ties == {False}):
             return statement
         loose = replace(statement, is_theirs=False, is_judged=False)
-        return replace(loose, linked_by="undecided" if certain.isdisjoint(statement.digests) else "withdrawn")
+        if not certain.isdisjoint(statement.digests):
+            return replace(loose, linked_by="withdrawn")
+        return replace(loose, linked_by="undecided", link=_undecided_to(set(statement.digests), possible))
 
     return list(map(set_apart, statements))
+
+
+def _undecided_to(digests: set[str], links: Sequence[Link]) -> int | None:
+    """The index of an undecided link on the way to some sizes: the oldest that names one, or else the oldest."""
+    photos = [link.statement for link in links]
+    families = {_family_of(each) for each in photos if not digests.isdisjoint(each.digests)}
+    undecided = (each for each in photos if each.is_stolen and _family_of(each) in families)
+    first = min(undecided, key=lambda each: (digests.isdisjoint(each.digests), each.index), default=None)
+    return first.index if first else None

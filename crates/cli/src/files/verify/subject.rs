@@ -49,7 +49,7 @@ struct SubjectVerdict {
     batch_time: Option<String>,
     /// The [time](formats.md#times) up to which the proof holds, or null.
     as_of: Option<String>,
-    /// True if the proof shows no entry, and that time is over an hour ago or the word of former members. The file may have been attested since.
+    /// True if the proof shows no entry, and that time is null, over an hour ago or the word of former members. The file may have been attested since.
     stale: bool,
     /// Those who vouch for that time.
     dated_by: DatedBy,

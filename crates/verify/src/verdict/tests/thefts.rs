@@ -108,6 +108,67 @@ fn a_hidden_or_late_receipt_of_a_correction_revives_no_caption() {
 }
 
 #[test]
+fn a_hidden_or_late_receipt_puts_no_other_author_first() {
+    let [suspect, bystander] = [r#"{"caption":"suspect"}"#, r#"{"caption":"bystander"}"#];
+    for (first, last, may_swap) in
+        [(suspect, bystander, true), ("{}", bystander, true), ("{}", suspect, false)]
+    {
+        // The desk's key is an author of its own, and the stranger's is Ana's colleague.
+        let mut story = Story::of(&[Enrol(Ana), Enrol(Stranger)]);
+        story.show(Ana, &[photo()], first);
+        story.show(Desk, &[photo()], suspect);
+        story.show(Stranger, &[photo()], last);
+        story.show(Desk, &[Digest::of(b"other")], "{}");
+        assert!(story.take(ReportTheft(Ana, 3)));
+        let honest = story.node(None);
+        let liars = story.liars(&honest);
+        let truth = (Outcome::Trusted, Some(story.index_of(2)));
+        // The reader has no receipt of the first statement.
+        let (hidden, agency) = (story.index_of(0), story.index_of(1));
+        story.said.swap(0, 1);
+        assert_eq!(answer(&story.judged_at(honest.clone())), truth);
+
+        for liar in &liars[..2] {
+            let verdict = story.judged_at(liar.clone());
+            if may_swap {
+                assert!(
+                    verdict.reason().starts_with(&format!("entry {hidden} may be a thief's")),
+                    "{verdict}"
+                );
+                assert_eq!(answer(&story.judged_at(Nodes(vec![liar.clone(), honest.clone()]))), truth);
+            } else {
+                assert_eq!(answer(&verdict), (Outcome::Trusted, Some(agency)));
+            }
+        }
+    }
+}
+
+#[test]
+fn a_date_that_only_the_stolen_key_names_sheds_no_finding() {
+    let [original, other] = [Digest::of(b"original"), Digest::of(b"other size")];
+    let mut story = Story::of(&[Enrol(Ana), Enrol(Desk)]);
+    story.show(Desk, &[original, photo()], "{}");
+    story.show(Ana, &[original, other], "{}");
+    story.show(Desk, &[other], r#"{"finding":"a second ship"}"#);
+    let since = OrderedTime(time_of(story.said[1].0) - 40_000);
+    let revocation = Operation::self_revocation(Ana.key().verifying_key(), Some(since)).unwrap();
+    assert!(story.log.operate(revocation, &[Ana.key()]));
+    let verdicts = |story: &Story| {
+        let mut node = story.node(None);
+        story.log.answer(&mut node, vec![original, other], &[]);
+        [story.judged_at(node), story.verdict(story.replayed(), true, Duration::ZERO)]
+    };
+    for verdict in verdicts(&story) {
+        assert_eq!(verdict.doubt(), Some(Doubt::VoidedFinding), "{verdict}");
+    }
+
+    assert!(story.take(ReportTheft(Ana, 1)));
+    for verdict in verdicts(&story) {
+        assert_eq!(verdict.outcome(), Outcome::Trusted, "{verdict}");
+    }
+}
+
+#[test]
 fn a_caption_is_void_only_from_the_allowed_skew_after_the_theft() {
     for (lead, expected) in [(29_999, Outcome::Unchecked), (30_000, Outcome::Trusted)] {
         let mut story = Story::of(&[Enrol(Ana), Vouch(Ana), Vouch(Ana)]);
@@ -184,6 +245,11 @@ fn an_undecided_link_keeps_a_finding_and_a_void_one_adds_none() {
         for liar in &story.liars(&honest)[2..4] {
             let verdict = story.judged_at(liar.clone());
             assert_eq!(verdict.doubt(), Some(Doubt::VoidedFinding), "{verdict}");
+            let link = format!("entry {}, which a thief may have signed, links it", story.index_of(1));
+            assert!(
+                verdict.reason().starts_with(&link) && verdict.reason().contains("30 seconds"),
+                "{verdict}"
+            );
             let account = verdict.account().unwrap();
             assert_eq!(account.doubtful_findings[0].index(), story.index_of(2));
             assert!(account.authors[0].sizes.iter().all(|size| size.digest != other));
