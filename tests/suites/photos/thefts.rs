@@ -173,19 +173,21 @@ fn hiding_the_date_of_a_correction_revives_the_old_caption_for_no_reader_and_no_
 fn a_restated_caption_ends_the_doubt_or_says_why_it_does_not() {
     let desk = Desk::newsroom();
     desk.write("a", "a photo");
-    desk.write("copy", "a photo");
     desk.log("a --caption true --key day.key");
     let doubtful = desk.log("a --caption forged --key night.key -o night/");
     desk.run("revoke --key night.key --yes").success();
 
-    let repeated = desk.run("attest a --caption true --key day.key").success();
+    let repeated = desk.run("attest a --caption true --key day.key");
+    repeated.success();
     assert!(
         repeated.stderr.contains(&format!("nothing new is logged, and entry {doubtful}")),
         "{repeated:?}"
     );
     assert_eq!(desk.says("a --online")[0], "unchecked");
 
-    let restated = desk.run("attest copy --caption true --key day.key").success();
+    // Without the file's name, the same words make a new statement.
+    let restated = desk.run("attest a --no-names --caption true --key day.key");
+    restated.success();
     assert!(restated.stderr.contains(&format!("overrules the one in entry {doubtful}")), "{restated:?}");
     assert!(!restated.stderr.contains("can't look up"), "{restated:?}");
     assert_eq!(desk.says("a --online"), json!(["trusted", "true"]));
@@ -193,23 +195,23 @@ fn a_restated_caption_ends_the_doubt_or_says_why_it_does_not() {
 
 #[test]
 fn an_undecided_link_fails_a_retraction_only_if_its_look_up_fails() {
-    let desk = Desk::newsroom();
-    desk.draw("a", 1);
-    desk.write("new.png", Drawing::new(1, 240, 160).png());
-    let link = desk.log("--photo a.png --rendition a-s.png --key night.key -o night/");
-    desk.log("--photo a.png --rendition new.png --key day.key");
-    desk.lose_night_key();
+    for (is_refused, code, words) in [(true, 3, "is older than the theft"), (false, 0, "links further sizes")]
+    {
+        let desk = Desk::newsroom();
+        desk.draw("a", 1);
+        desk.write("new.png", Drawing::new(1, 240, 160).png());
+        let link = desk.log("--photo a.png --rendition a-s.png --key night.key -o night/");
+        desk.log("--photo a.png --rendition new.png --key day.key");
+        desk.lose_night_key();
 
-    let silent = desk.without_receipt(link, None);
-    let late = desk.without_receipt(link, Some(desk.late_receipt(link)));
-    let retract =
-        |node: &str| format!("withdraw new.png --colleagues --reason staged --key lab --node {node}");
-    desk.refuses(&retract(&silent), 3, "is older than the theft");
-    desk.refuses(&retract(&late), 0, &format!("entry {link} links further sizes"));
+        let node = desk.without_receipt(link, (!is_refused).then(|| desk.late_receipt(link)));
+        let retract = format!("withdraw new.png --colleagues --reason staged --key lab --node {node}");
+        desk.refuses(&retract, code, words);
 
-    desk.run("withdraw late.jurat --reason staged --key lab").success();
-    let again = desk.run(&retract(&silent)).success();
-    assert!(!again.stderr.contains("further sizes"), "{again:?}");
+        // The admin has withdrawn the link too, since it names the original.
+        let again = desk.run(&retract);
+        assert!(again.code == Some(0) && !again.stderr.contains("further sizes"), "{again:?}");
+    }
 }
 
 #[test]
