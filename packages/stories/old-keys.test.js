@@ -224,6 +224,8 @@ let savedAsOf;
 test("until the council changes, its quorum is believed", async () => {
   for (const name of Object.keys(clients)) assert.equal(await attestThroughForger(name, "before"), 0, name);
   await assertAll("judge", ["photo.txt", await relay(replay)], "trusted");
+  // Verdicts read the certified checkpoint, but `log entry` and `find --prove` read this one.
+  await replay("/checkpoint");
 
   await run(`find photo.txt --prove -o photo.proof --council council.json --node ${honest}`);
   await run(`pack photo.txt -o photo.zip --council council.json --node ${honest}`);
