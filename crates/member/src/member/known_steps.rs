@@ -1,7 +1,7 @@
 //! The steps that a node knows before it has executed them: those of the history that its operator gave it, and the links
 //! that other nodes have sent. The node never contradicts them.
 //!
-//! `docs/architecture.md`, "Ended epochs", has the argument.
+//! `docs/internals/membership.md`, "Ended epochs", has the argument.
 
 use jurat_pbft::{Council, Epoch, EpochLink, ReplicaId, Sequence, StateDigest};
 use serde::{Deserialize, Serialize};

@@ -1,4 +1,4 @@
-//! The rules for nodes that know of a step. `docs/architecture.md`, "Ended epochs", has their reasons.
+//! The rules for nodes that know of a step. `docs/internals/membership.md`, "Ended epochs", has their reasons.
 
 use jurat_log::{Checkpoint, Cosignature, Note, TreeSize};
 use jurat_member::{Effects, Frame, Ledger as _, Sealed, Standing};
