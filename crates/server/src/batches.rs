@@ -191,8 +191,69 @@ fn search(
     from: Option<&Checkpoint>,
     get: impl Fn(&str, usize) -> Option<Vec<u8>>,
 ) -> impl Iterator<Item = StoredBatch> {
-    let sequence = from.and_then(|from| BatchStamp::of(from).ok()?).map_or(1, |stamp| stamp.sequence);
-    published_batches(sequence, get).take(MAX_SEARCHED_BATCHES)
+    published_batches(sequence_of(from), get).take(MAX_SEARCHED_BATCHES)
+}
+
+/// Returns the sequence of a checkpoint's batch, or that of the first batch.
+fn sequence_of(checkpoint: Option<&Checkpoint>) -> u64 {
+    checkpoint.and_then(|checkpoint| BatchStamp::of(checkpoint).ok()?).map_or(1, |stamp| stamp.sequence)
+}
+
+/// The last checkpoint in some batches, unverified. The search goes on past gaps and damaged lines, since a checkpoint
+/// proves itself.
+#[derive(Debug, Default)]
+pub(crate) struct LastCheckpoint {
+    note: Option<String>,
+    /// True if a damaged line, or a batch with further entries, comes after it.
+    pub(crate) is_followed: bool,
+}
+
+impl LastCheckpoint {
+    /// Searches a published copy's files of batches, from that of the checkpoint `from` up to the first missing one.
+    pub(crate) fn in_copy(from: Option<&Checkpoint>, get: impl Fn(&str, usize) -> Option<Vec<u8>>) -> Self {
+        let first = sequence_of(from).saturating_sub(1) / PUBLISHED_BATCHES;
+        let numbers = first..first + MAX_SEARCHED_BATCHES as u64 / PUBLISHED_BATCHES;
+        let mut last = Self::default();
+        for content in numbers.map_while(|number| get(&published_path(number), MAX_PUBLISHED_BYTES)) {
+            last.search(Cursor::new(content));
+        }
+        last
+    }
+
+    /// Searches the batches of a backup.
+    pub(crate) fn in_backup(file: &BatchFile) -> Self {
+        let mut last = Self::default();
+        if let Some(content) = file.open() {
+            last.search(content);
+        }
+        last
+    }
+
+    fn search(&mut self, mut content: impl BufRead) {
+        loop {
+            let mut line = Vec::new();
+            match content.by_ref().take(MAX_LINE_BYTES).read_until(b'\n', &mut line) {
+                Ok(0) => return,
+                Ok(_) => {}
+                Err(_) => {
+                    self.is_followed = true;
+                    return;
+                }
+            }
+            match str::from_utf8(&line).ok().and_then(StoredBatch::from_line) {
+                Some(StoredBatch { checkpoint: note @ Some(_), .. }) => {
+                    *self = Self { note, is_followed: false }
+                }
+                Some(batch) => self.is_followed |= batch.is_undated(),
+                None => self.is_followed = true,
+            }
+        }
+    }
+
+    /// Returns the checkpoint, if the batches have one.
+    pub(crate) fn note(&self) -> Option<Note> {
+        Note::parse(self.note.as_ref()?.as_bytes()).ok()
+    }
 }
 
 /// The file of batches beside the tiles of a backup.
@@ -208,9 +269,12 @@ impl BatchFile {
 
     /// Returns the batches up to the first one that is missing or damaged.
     pub fn read(&self) -> impl Iterator<Item = StoredBatch> + use<> {
+        self.open().into_iter().flat_map(read_batches)
+    }
+
+    fn open(&self) -> Option<BufReader<File>> {
         // Opening a pipe would wait for its writer.
-        let file = self.0.is_file().then(|| File::open(&self.0).ok()).flatten();
-        file.map(BufReader::new).into_iter().flat_map(read_batches)
+        self.0.is_file().then(|| File::open(&self.0).ok())?.map(BufReader::new)
     }
 
     /// Returns the number of entries whose batches the file has undamaged.

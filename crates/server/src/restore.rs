@@ -14,6 +14,7 @@ mod divergence;
 mod error;
 mod files;
 mod hashes;
+mod lost_checkpoint;
 mod merged;
 mod opened;
 mod plan;

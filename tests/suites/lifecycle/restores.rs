@@ -328,6 +328,61 @@ fn no_damage_to_a_file_that_can_be_computed_stops_a_restore() {
     world.check();
 }
 
+/// Damages a line in a file of batches, counted from its end.
+fn damage_line(file: &Path, from_end: usize) {
+    let mut lines: Vec<_> =
+        fs::read_to_string(file).unwrap().lines().map(|line| format!("{line}\n")).collect();
+    lines.iter_mut().nth_back(from_end).unwrap().insert(0, 'x');
+    fs::write(file, lines.concat()).unwrap();
+}
+
+#[test]
+fn a_lost_checkpoint_is_never_replaced_by_a_smaller_one_in_silence() {
+    let mut world = World::new();
+    let size = (0..4).map(|_| world.attest().1 + 1).max().unwrap();
+    world.stop();
+    world.run("backup HOME later").success();
+    let whole = format!("found: {size} entries");
+
+    // The first damage leaves the last batch readable. The second one leaves only the bundles as a sign of it.
+    let damages: [Damage; 3] = [
+        |file| damage_line(file, 2),
+        |file| {
+            let text = fs::read_to_string(file).unwrap();
+            fs::write(file, &text[..=text.trim_end().rfind('\n').unwrap()]).unwrap();
+        },
+        |file| damage_line(file, 0),
+    ];
+    for (backup, folder, batches) in
+        [("backup", COPY, "decisions/0"), ("later", "HOME/backup-log", "batches")]
+    {
+        world.replace("HOME", backup);
+        let files = ["checkpoint", batches].map(|name| world.path(folder).join(name));
+        let sound = files.clone().map(|file| fs::read(file).unwrap());
+        for (of_checkpoint, of_batches) in (0..3).flat_map(|one| (0..3).map(move |other| (one, other))) {
+            DAMAGES[of_checkpoint](&files[0]);
+            damages[of_batches](&files[1]);
+            let said = world.run("council rejoin HOME").stderr;
+            let is_right = match (of_checkpoint, of_batches) {
+                (_, 0) => said.contains(&whole),
+                (0, _) if folder == COPY => {
+                    said.contains(&format!("lost: the copy's entries from {} on", size - 1))
+                }
+                _ => said.contains("seems to have more") && !said.contains("found:"),
+            };
+            assert!(is_right, "damages {of_checkpoint} and {of_batches} in {folder}: {said}");
+            files.iter().zip(&sound).for_each(|(file, content)| fs::write(file, content).unwrap());
+        }
+    }
+
+    // Any sound copy of the same checkpoint replaces it.
+    world.replace("HOME", "backup");
+    DAMAGES[1](&world.path(COPY).join("checkpoint"));
+    damage_line(&world.path(COPY).join("decisions/0"), 0);
+    let said = world.run("council rejoin HOME --reach later/backup-log/checkpoint").stderr;
+    assert!(said.contains(&whole), "{said}");
+}
+
 #[test]
 fn a_node_whose_copy_has_moved_asks_for_a_backup_and_an_old_one_promises_nothing() {
     let mut world = World::new();

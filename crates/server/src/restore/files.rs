@@ -18,6 +18,8 @@ use crate::publisher::{BucketReader, LIST, read_redactions};
 
 /// Maximum size of a bundle, in bytes.
 pub(super) const MAX_BUNDLE_BYTES: usize = TILE_WIDTH * (2 + MAX_ENTRY_BYTES);
+/// Maximum number of bundles that are requested at once. Each may have the largest size.
+pub(super) const BUNDLES_AT_ONCE: usize = 16;
 /// Maximum size of a copy's list of redactions, in bytes.
 const MAX_LIST_BYTES: usize = 16 << 20;
 /// Time limit for reading a file from a disk, which may hang.

@@ -21,6 +21,8 @@ pub enum RestoreLoss {
     Dates(u64),
     /// The decisions from the entry with this index on.
     Decisions(u64),
+    /// The entries that a published copy without a checkpoint may have beyond this many.
+    UncertainEnd(u64),
     /// The entries that only the node's own branch has.
     OwnBranch,
     /// The published copy, whose place with this name has no log.
@@ -40,6 +42,11 @@ impl fmt::Display for RestoreLoss {
             Self::Decisions(index) => write!(
                 f,
                 "lost: the decisions from entry {index} on, so the log can never grow into a council or change its key"
+            ),
+            Self::UncertainEnd(size) => write!(
+                f,
+                "lost: the copy's entries from {size} on, since it has no checkpoint and its decisions don't cover them. \
+                 A receipt for one proves that the log forked, so name the latest receipt with --reach"
             ),
             Self::OwnBranch => f.write_str(
                 "lost: the entries that this node took after it fell behind its copy. A receipt for one proves that the \

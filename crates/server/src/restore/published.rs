@@ -17,15 +17,12 @@ use jurat_member::{CouncilHistory, EpochStep, MAX_HISTORY_BYTES};
 
 use super::{
     Files, ReadFailure,
-    files::{Folder, MAX_BUNDLE_BYTES, is_hash_tile, latest},
+    files::{BUNDLES_AT_ONCE, Folder, MAX_BUNDLE_BYTES, is_hash_tile, latest},
 };
 use crate::{
     Config, batches::decided_history, publisher::BucketReader, redactions::Withheld,
     salvage::certified_checkpoint,
 };
-
-/// Maximum number of bundles that are requested at once. Each may have the largest size.
-const BUNDLES_AT_ONCE: usize = 16;
 
 /// A node's published copy.
 pub struct Published {

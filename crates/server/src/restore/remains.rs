@@ -2,18 +2,20 @@
 
 use std::{collections::BTreeMap, path::Path, rc::Rc};
 
+use jurat_api::internal::counts;
 use jurat_crypto::Digest;
-use jurat_log::{BatchStamp, Checkpoint, MAX_NOTE_BYTES, Note, leaf_hash};
+use jurat_log::{Checkpoint, MAX_NOTE_BYTES, Note, TreeSize, leaf_hash};
 use jurat_member::CouncilHistory;
 
 use super::{
     Files, Published, ReadFailure, Warn,
     files::{Folder, Pool, latest},
     hashes::SpareTree,
+    lost_checkpoint::{self, Replacement},
     opened::OpenedCopy,
 };
 use crate::{
-    batches::{self, BatchFile},
+    batches::{self, BatchFile, LastCheckpoint},
     comparison::{Branch, Relation, compare},
     redactions::Withheld,
     salvage::certified_checkpoint,
@@ -36,6 +38,8 @@ pub struct Remains {
     pub(super) withheld: Withheld,
     /// The files of all copies, including those that are too incomplete to be opened alone.
     pub(super) pool: Pool,
+    /// The size at which the published copy was opened, if it has no checkpoint and shows signs of later entries.
+    pub(super) uncertain_end: Option<TreeSize>,
     /// True if the node's own data contradicts its published copy.
     pub(super) abandons_own_log: bool,
 }
@@ -96,14 +100,31 @@ impl Remains {
     ) -> Result<Checkpoint, ReadFailure> {
         let files = Rc::new(Folder::at(tiles)?);
         let batches = BatchFile::beside(tiles);
-        let note = match latest(&*files).and_then(|note| verify(&note, history).map(|_| note)) {
+        let note = match certified_note(&*files, history) {
             Ok(note) => note,
             Err(failure) => {
-                let last = batches.read().filter_map(|batch| batch.checkpoint).last();
-                let note =
-                    last.and_then(|note| Note::parse(note.as_bytes()).ok()).ok_or_else(|| failure.clone())?;
-                warn(&format!("{}: {failure}; using the checkpoint of its last batch", tiles.display()));
-                note
+                match lost_checkpoint::replace(
+                    &*files,
+                    &LastCheckpoint::in_backup(&batches),
+                    &self.notes,
+                    history,
+                )? {
+                    Some(Replacement::Whole(note)) => {
+                        warn(&format!(
+                            "{}: the checkpoint is missing or damaged; using a sound copy of it",
+                            tiles.display()
+                        ));
+                        note
+                    }
+                    Some(Replacement::Short(_, size)) => {
+                        return Err(ReadFailure::Invalid(format!(
+                            "the backup's checkpoint is missing or damaged, and its file 'batches' has none beyond {}, \
+                             although the backup seems to have more: use another backup",
+                            counts::entries(size)
+                        )));
+                    }
+                    None => return Err(failure),
+                }
             }
         };
         let checkpoint = verify(&note, history)?;
@@ -141,15 +162,7 @@ impl Remains {
         copy: &Rc<Published>,
         history: &CouncilHistory,
     ) -> Result<Option<&OpenedCopy>, ReadFailure> {
-        let backup = self.batches.last().map(|(end, _)| end);
-        let decided = || last_decided(&**copy, backup).or_else(|| last_decided(&**copy, None));
-        let note = match latest(&**copy).or_else(|failure| decided().ok_or(failure)) {
-            Err(_) if copy.get("checkpoint", MAX_NOTE_BYTES)?.is_none() => return Ok(None),
-            Ok(shown) if certified_checkpoint(&shown, history).is_none() => {
-                decided().filter(|decided| is_damaged(&shown, decided, history)).unwrap_or(shown)
-            }
-            note => note?,
-        };
+        let Some(note) = self.published_note(copy, history)? else { return Ok(None) };
         let mut end = self.add_note(note, history)?;
         // The node would refuse to start behind these decisions, so the log must reach them.
         if let Some((note, _)) = later_decided(&**copy, &end, history) {
@@ -163,6 +176,39 @@ impl Remains {
             .or_else(|failure| OpenedCopy::pooled(&self.pool, spare).next().ok_or(failure))?;
         self.copies.push(log);
         Ok(self.copies.last())
+    }
+
+    /// Returns the checkpoint of the published copy or its replacement, or `None` if the copy has no log.
+    fn published_note(
+        &mut self,
+        copy: &Published,
+        history: &CouncilHistory,
+    ) -> Result<Option<Note>, ReadFailure> {
+        let failure = match certified_note(copy, history) {
+            Ok(note) => return Ok(Some(note)),
+            Err(failure) => failure,
+        };
+        let search = |from| LastCheckpoint::in_copy(from, |path, limit| copy.get(path, limit).ok()?);
+        let mut decided = search(self.batches.last().map(|(end, _)| end));
+        if decided.note().is_none() {
+            decided = search(None);
+        }
+        let has_file = copy.get("checkpoint", MAX_NOTE_BYTES)?.is_some();
+        match lost_checkpoint::replace(copy, &decided, &self.notes, history)? {
+            Some(Replacement::Whole(note)) => Ok(Some(note)),
+            Some(Replacement::Short(_, size)) if has_file => Err(ReadFailure::Invalid(format!(
+                "its file 'checkpoint' is damaged, and its decisions have none beyond {}, although the copy seems to \
+                 have more. Delete that file, and name the log's latest receipt with --reach",
+                counts::entries(size)
+            ))),
+            // A node that died in its first round leaves the same files, so the operator decides.
+            Some(Replacement::Short(note, size)) => {
+                self.uncertain_end = Some(size);
+                Ok(Some(note))
+            }
+            None if has_file || decided.note().is_some() => Err(failure),
+            None => Ok(None),
+        }
     }
 
     /// Adds the log at the largest known checkpoint, with each file from any copy that has it.
@@ -204,17 +250,10 @@ fn verify(note: &Note, history: &CouncilHistory) -> Result<Checkpoint, ReadFailu
     certified_checkpoint(note, history).ok_or_else(|| ReadFailure::Invalid(uncertified.into()))
 }
 
-/// Returns true if damage explains why a copy's checkpoint is not certified. The other explanation is a later epoch, and a
-/// restore that went back to the last `decided` checkpoint of this one would fork the log.
-fn is_damaged(shown: &Note, decided: &Note, history: &CouncilHistory) -> bool {
-    let stamp = Checkpoint::parse(shown.text()).ok().and_then(|shown| BatchStamp::of(&shown).ok()?);
-    let names_later_epoch = stamp.is_some_and(|stamp| stamp.epoch > history.epoch().0);
-    !names_later_epoch || shown.signatures().first() == decided.signatures().first()
-}
-
-/// Returns the last checkpoint in a copy's decisions, unverified. The search begins at the batch of `from`.
-fn last_decided(files: &dyn Files, from: Option<&Checkpoint>) -> Option<Note> {
-    batches::last_decided(from, |path, limit| files.get(path, limit).ok()?)
+/// Returns the checkpoint that some files show, which the council must have certified.
+fn certified_note(files: &dyn Files, history: &CouncilHistory) -> Result<Note, ReadFailure> {
+    let note = latest(files)?;
+    verify(&note, history).map(|_| note)
 }
 
 /// Returns the last checkpoint in a copy's decisions, if it is certified and larger than the one that the copy shows.
@@ -223,7 +262,7 @@ fn later_decided(
     shown: &Checkpoint,
     history: &CouncilHistory,
 ) -> Option<(Note, Checkpoint)> {
-    let note = last_decided(files, Some(shown))?;
+    let note = batches::last_decided(Some(shown), |path, limit| files.get(path, limit).ok()?)?;
     let later = certified_checkpoint(&note, history).filter(|later| later.size() > shown.size())?;
     Some((note, later))
 }

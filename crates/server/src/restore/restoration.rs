@@ -12,7 +12,7 @@ use jurat_store::LogReader;
 
 use super::{
     Plan, Published, ReadFailure, Remains, RestoreError, RestoreLoss, Warn, divergence::CopiedBranch,
-    files::redactions, hashes::SpareTree,
+    files::redactions, hashes::SpareTree, lost_checkpoint::has_bundle_beyond,
 };
 use crate::{
     Config, NodeFiles, RunError,
@@ -159,6 +159,13 @@ impl Restoration {
         }
         let mut plan = remains.plan(config, history, warn)?;
         losses.extend(plan.losses());
+        if let (Some(copy), Some(end)) = (published, remains.uncertain_end) {
+            let restored = TreeSize::new(plan.size()).unwrap_or(TreeSize::MAX);
+            // The copy records a failure to read it, which is handled below.
+            if restored <= end || has_bundle_beyond(&**copy, restored).unwrap_or(true) {
+                losses.push(RestoreLoss::UncertainEnd(plan.size()));
+            }
+        }
         if let (Some(copy), Some(copied)) = (published, &copied)
             && copied.tree.outcome() == Some(false)
         {

@@ -1,0 +1,69 @@
+//! The replacement of a checkpoint that a copy or a backup has lost.
+//!
+//! A smaller replacement would drop acknowledged entries, and the node would then sign a second root at their size. So a
+//! replacement must be the same checkpoint, or reach as far as anything else that the source shows.
+
+use jurat_log::{
+    BatchStamp, Checkpoint, MAX_NOTE_BYTES, Note, TILE_WIDTH, TileCoord, TileKind, TreeSize,
+    internal::redacted_path,
+};
+use jurat_member::CouncilHistory;
+
+use super::{
+    Files, ReadFailure,
+    files::{BUNDLES_AT_ONCE, MAX_BUNDLE_BYTES},
+};
+use crate::{batches::LastCheckpoint, salvage::certified_checkpoint};
+
+/// A certified checkpoint in the place of a lost one.
+pub(super) enum Replacement {
+    /// The source has no entry beyond this checkpoint for which a receipt can exist.
+    Whole(Note),
+    /// The source shows signs of entries beyond this checkpoint, which has this size.
+    Short(Note, TreeSize),
+}
+
+/// Finds the replacement for the uncertified checkpoint in some files, among their `decided` one and those `known` from
+/// other sources. Returns `None` if there is none, or if the checkpoint may be sound and of a later epoch.
+pub(super) fn replace(
+    files: &dyn Files,
+    decided: &LastCheckpoint,
+    known: &[Note],
+    history: &CouncilHistory,
+) -> Result<Option<Replacement>, ReadFailure> {
+    let shown = files.get("checkpoint", MAX_NOTE_BYTES)?.and_then(|bytes| Note::parse(&bytes).ok());
+    let last = decided.note().and_then(|note| Some((certified_checkpoint(&note, history)?, note)));
+    if let Some(shown) = &shown {
+        // Either half of a note identifies its checkpoint.
+        let is_same = |note: &&Note| {
+            note.text() == shown.text() || note.signatures().first() == shown.signatures().first()
+        };
+        if let Some(same) = last.iter().map(|(_, note)| note).chain(known).find(is_same) {
+            return Ok(Some(Replacement::Whole(same.clone())));
+        }
+    }
+
+    let shown = shown.and_then(|note| Checkpoint::parse(note.text()).ok());
+    let stamp = shown.as_ref().and_then(|shown| BatchStamp::of(shown).ok()?);
+    let names_later_epoch = stamp.is_some_and(|stamp| stamp.epoch > history.epoch().0);
+    let Some((last, note)) = last.filter(|_| !names_later_epoch) else { return Ok(None) };
+    let is_short = decided.is_followed
+        || shown.is_some_and(|shown| shown.size() > last.size())
+        || has_bundle_beyond(files, last.size())?;
+    Ok(Some(if is_short { Replacement::Short(note, last.size()) } else { Replacement::Whole(note) }))
+}
+
+/// Returns true if some files have a bundle with the entry that follows a log of this size.
+pub(super) fn has_bundle_beyond(files: &dyn Files, size: TreeSize) -> Result<bool, ReadFailure> {
+    let number = size.value() / TILE_WIDTH as u64;
+    let bundles =
+        (1..=TILE_WIDTH).rev().filter_map(|width| TileCoord::new(TileKind::Entries, number, width).ok());
+    let later = bundles.filter(|bundle| number * TILE_WIDTH as u64 + bundle.width() as u64 > size.value());
+    let paths: Vec<_> = later.flat_map(|bundle| [bundle.path(), redacted_path(bundle)]).collect();
+    for paths in paths.chunks(BUNDLES_AT_ONCE) {
+        if files.get_all(paths, MAX_BUNDLE_BYTES)?.iter().any(Option::is_some) {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
