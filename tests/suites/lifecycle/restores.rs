@@ -328,6 +328,25 @@ fn no_damage_to_a_file_that_can_be_computed_stops_a_restore() {
     world.check();
 }
 
+#[test]
+fn a_nodes_own_tiles_supply_the_hashes_that_its_pruned_copy_has_lost() {
+    let mut world = World::new();
+    attest_many(&mut world, 260);
+    world.stop();
+    world.replace("snapshot", "HOME");
+    world.start();
+    let size = world.attest().1 + 1;
+    world.stop();
+    world.replace("HOME", "snapshot");
+    for name in ["tile/entries/000", "tile/0/000", "tile/1/000.p/1"] {
+        fs::remove_file(world.path(COPY).join(name)).unwrap();
+    }
+    let restored = world.run("council rejoin HOME --accept-risk");
+    assert!(restored.success().stderr.contains(&format!("found: {size} entries")), "{restored:?}");
+    world.start();
+    world.check();
+}
+
 /// Damages a line in a file of batches, counted from its end.
 fn damage_line(file: &Path, from_end: usize) {
     let mut lines: Vec<_> =
@@ -431,7 +450,9 @@ fn a_later_backup_in_reach_supplies_its_entries_and_its_withholdings() {
 
     world.replace("HOME", "backup");
     assert!(world.run("council rejoin HOME --accept-risk").stderr.contains("is withheld: name a backup"));
-    world.run("council rejoin HOME --accept-risk --reach later").success();
+    DAMAGES[1](&world.path("later/backup-log/checkpoint"));
+    let restored = world.run("council rejoin HOME --accept-risk --reach later");
+    assert!(restored.success().stderr.contains("the checkpoint is missing or damaged"), "{restored:?}");
     world.start();
     world.check();
 }
@@ -454,6 +475,8 @@ fn a_losing_clone_stays_stopped_when_the_copy_goes_back_but_a_snapshot_does_not(
         (0..count).for_each(|_| drop(world.attest()));
         world.stop();
 
+        // A request for a new copy that was left over is no choice of a branch.
+        fs::write(world.path("loser/new-copy"), "").unwrap();
         let code = world.run("run loser").code;
         assert_eq!((code, world.run("run snapshot").code), (Some(3), Some(3)));
         world.replace("later", COPY);
@@ -462,6 +485,8 @@ fn a_losing_clone_stays_stopped_when_the_copy_goes_back_but_a_snapshot_does_not(
             let refused = world.run(line);
             assert!(refused.code == code && refused.stderr.contains("has forked from"), "{refused:?}");
         }
+        let said = world.run("council rejoin loser").stderr;
+        assert!(said.contains("lost: any entries of a clone") && said.contains("stopped at 2"), "{said}");
         world.replace("HOME", "snapshot");
         world.start();
         world.stop();

@@ -35,28 +35,35 @@ impl LogFiles for NamedLog {
 }
 
 /// Reads files as receipts or checkpoints, and opens everything else as a log.
-pub(crate) fn open(places: &[impl AsRef<OsStr>], history: &CouncilHistory) -> Result<Remains, Failure> {
+pub(crate) fn open(
+    places: &[impl AsRef<OsStr>],
+    history: &CouncilHistory,
+    output: Output,
+) -> Result<Remains, Failure> {
     let mut remains = Remains::default();
     for place in places.iter().map(Path::new) {
         let named = |message| format!("{}: {message}", without_passwords(&names::shown(place)));
-        add(&mut remains, place, history).map_err(|failure| failure.map(named))?;
+        add(&mut remains, place, history, output).map_err(|failure| failure.map(named))?;
     }
     Ok(remains)
 }
 
 /// Adds a receipt, a checkpoint, a backup or a log, which the council must have certified.
-pub(crate) fn add(remains: &mut Remains, place: &Path, history: &CouncilHistory) -> Result<(), Failure> {
+fn add(remains: &mut Remains, place: &Path, history: &CouncilHistory, output: Output) -> Result<(), Failure> {
     if place.is_file() {
         if let Some(entry) = entry_in(place) {
             remains.add_entry(entry.encode());
         }
-        return remains.add_note(read_checkpoint(place)?, history).map(drop).map_err(stopped);
+        return add_checkpoint(remains, place, history);
     }
 
     if NodeDir::exists(place) && place.join(BACKUP_LOG).is_dir() {
         let list = Withheld::path(&NodeDir::as_written(place)?.config);
         remains.add_withheld(Withheld::read(&list).map_err(Failure::unreachable)?);
-        return add(remains, &place.join(BACKUP_LOG), history);
+        return add(remains, &place.join(BACKUP_LOG), history, output);
+    }
+    if BatchFile::beside(place).0.is_file() {
+        return remains.add_backup(place, history, &warner(output)).map(drop).map_err(stopped);
     }
 
     let mut tiles = Tiles::new(source(place.as_os_str())?);
@@ -66,6 +73,15 @@ pub(crate) fn add(remains: &mut Remains, place: &Path, history: &CouncilHistory)
         Err(failure) => (tiles.latest().map_err(|_| failure)?, tiles),
     };
     remains.add_log(Rc::new(NamedLog(tiles)), note, BatchFile::beside(place), history).map_err(stopped)
+}
+
+/// Adds the checkpoint in a file, which the council must have certified.
+pub(crate) fn add_checkpoint(
+    remains: &mut Remains,
+    file: &Path,
+    history: &CouncilHistory,
+) -> Result<(), Failure> {
+    remains.add_note(read_checkpoint(file)?, history).map(drop).map_err(stopped)
 }
 
 /// Gives the reason why a restore stops its exit code.
@@ -131,7 +147,7 @@ pub(crate) fn rebuild_lost_index(config: &Config, from: &[String], output: Outpu
     let history = kept_history(config)?;
     let mut solo = None;
     if history.council().size() == 1 {
-        let mut remains = open(from, &history)?;
+        let mut remains = open(from, &history, output)?;
         // The tiles have the entries, so only the batches come from the published copy.
         let published = Published::of(config);
         if let Some(copy) = &published {

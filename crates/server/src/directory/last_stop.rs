@@ -67,6 +67,11 @@ impl LastStop {
         Some(Self { reason: text.lines().next()?.into(), suspect: suspect.unwrap_or(Suspect::Unknown) })
     }
 
+    /// Returns the time and the reason of a stop at a fork, if no branch has been chosen since.
+    pub(crate) fn open_fork(config: &Config) -> Option<String> {
+        has_forked(config).then(|| Self::of(config).map(|stop| stop.reason).unwrap_or_default())
+    }
+
     /// Lets a node start that has stopped at a fork, once a restore has decided on its branch.
     pub fn resolve_fork(config: &Config) -> io::Result<()> {
         if has_forked(config) { fs::remove_file(LAST_STOP.path(config)) } else { Ok(()) }
@@ -80,10 +85,9 @@ fn has_forked(config: &Config) -> bool {
 
 /// Refuses a node that has stopped at a fork, unless its operator keeps its branch by asking for a new copy.
 pub(crate) fn check(config: &Config) -> Result<(), RunError> {
-    if !has_forked(config) || NewCopy::of(config).is_allowed() {
+    let Some(reason) = LastStop::open_fork(config).filter(|_| !NewCopy::of(config).is_allowed()) else {
         return Ok(());
-    }
-    let reason = LastStop::of(config).map(|stop| stop.reason).unwrap_or_default();
+    };
     Err(RunError::Stopped(format!(
         "this node has forked from its published copy, and doesn't start until you run 'jurat council rejoin' or start \
          a new copy: docs/recovery.md, \"A fork\". It stopped at {reason}"
@@ -96,6 +100,8 @@ pub(crate) fn record(config: &Config, reason: &RunError, suspect: Suspect) {
 
 /// Records a stop after which the node must not start by itself.
 pub(crate) fn record_fork(config: &Config, reason: &str) {
+    // A request for a new copy that is older than this stop is no choice between its branches.
+    NewCopy::of(config).consume();
     write(config, &format!("{reason}\n{FORKED}\n{}", Suspect::Storage.line()));
 }
 

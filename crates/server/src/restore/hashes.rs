@@ -43,7 +43,9 @@ impl SpareTree {
         };
         // Only the root tells which copy is right if they differ, so each gets to be the first.
         let size = self.checkpoint.size();
-        let mut trees = self.pool.rotations().filter_map(|pool| ComputedTree::new(pool, size).map(Rc::new));
+        // A source of another branch confirms its own bundles, so each is also left out once.
+        let pools = self.pool.rotations().chain(self.pool.rotations().map(|pool| Pool(pool.0[1..].to_vec())));
+        let mut trees = pools.filter_map(|pool| ComputedTree::new(pool, size).map(Rc::new));
         open(self.computed.get_or_init(|| trees.find(|tree| open(tree).is_some())).as_ref()?)
     }
 }

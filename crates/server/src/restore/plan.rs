@@ -1,12 +1,12 @@
 //! The plan of a solo log's restore. Making it changes nothing, so that the operator learns the losses first.
 
-use std::{cmp::Reverse, collections::BTreeSet, fmt, io, path::Path, rc::Rc};
+use std::{cmp::Reverse, collections::BTreeSet, fmt, io, path::Path};
 
 use jurat_api::internal::counts;
 use jurat_log::Checkpoint;
 use jurat_member::CouncilHistory;
 
-use super::{Remains, RestoreError, Warn, files::Folder, merged::Merged};
+use super::{Remains, RestoreError, Warn, merged::Merged};
 use crate::{
     Config, RunError,
     batches::published_batches,
@@ -25,6 +25,8 @@ pub enum RestoreLoss {
     UncertainEnd(u64),
     /// The entries that only the node's own branch has.
     OwnBranch,
+    /// The other branch of a fork, at which the node has stopped at this time and for this reason.
+    OtherBranch(String),
     /// The published copy, whose place with this name has no log.
     MissingCopy(String),
     /// The published copy, which can't be used for this reason.
@@ -51,6 +53,12 @@ impl fmt::Display for RestoreLoss {
             Self::OwnBranch => f.write_str(
                 "lost: the entries that this node took after it fell behind its copy. A receipt for one proves that the \
                  log forked",
+            ),
+            Self::OtherBranch(stop) => write!(
+                f,
+                "lost: any entries of a clone that the copy lacks. This node has stopped at a fork, which the copy doesn't \
+                 show, so the copy may have gone back, and this restore keeps the node's branch. A receipt of the other \
+                 branch proves that the log forked, so name the latest receipt with --reach. The node stopped at {stop}"
             ),
             Self::MissingCopy(name) => write!(f, "lost: the published copy, since {name} has no log"),
             Self::UnusableCopy(reason) => write!(f, "lost: {reason}"),
@@ -100,10 +108,10 @@ impl Remains {
     ) -> Result<Plan, RestoreError> {
         let mut kept = Salvage::usable_log(config, history.genesis().network())?;
         let mut old_tiles = Salvage::logs_aside(config);
-        if self.abandons_own_log {
+        if self.abandons_own_log.get() {
             kept = None;
         } else if kept.is_some() {
-            self.pool.0.push(Rc::new(Folder::at(&config.data.join("log"))?));
+            self.pool_own_tiles(config)?;
         } else if config.data.join("log/checkpoint").exists() {
             old_tiles.push(config.data.join("log"));
         }
@@ -170,7 +178,7 @@ impl Remains {
         salvage: &Salvage,
         history: &CouncilHistory,
     ) -> Result<(), RunError> {
-        if self.abandons_own_log {
+        if self.abandons_own_log.get() {
             salvage.abandon_log()?;
         } else if let Some(moved) = salvage.discard_unusable_log()? {
             // The plan has read these tiles at their former place, and has reported any damage.

@@ -1,6 +1,6 @@
 //! The remains of a log outside its node: receipts, checkpoints, mirrors, backups and its published copy.
 
-use std::{collections::BTreeMap, path::Path, rc::Rc};
+use std::{cell::Cell, collections::BTreeMap, path::Path, rc::Rc};
 
 use jurat_api::internal::counts;
 use jurat_crypto::Digest;
@@ -15,10 +15,11 @@ use super::{
     opened::OpenedCopy,
 };
 use crate::{
+    Config,
     batches::{self, BatchFile, LastCheckpoint},
     comparison::{Branch, Relation, compare},
     redactions::Withheld,
-    salvage::certified_checkpoint,
+    salvage::{Salvage, certified_checkpoint},
 };
 
 /// Checkpoints that the council has certified, and the copies of the log that some of them came with.
@@ -41,7 +42,21 @@ pub struct Remains {
     /// The size at which the published copy was opened, if it has no checkpoint and shows signs of later entries.
     pub(super) uncertain_end: Option<TreeSize>,
     /// True if the node's own data contradicts its published copy.
-    pub(super) abandons_own_log: bool,
+    pub(super) abandons_own_log: Rc<Cell<bool>>,
+    /// True if the pool has the node's own tiles.
+    has_own_tiles: bool,
+}
+
+/// The tiles in a node's data. A restore that abandons them moves them away first, so its plan must not rely on them.
+struct OwnTiles {
+    folder: Folder,
+    is_abandoned: Rc<Cell<bool>>,
+}
+
+impl Files for OwnTiles {
+    fn get(&self, path: &str, limit: usize) -> Result<Option<Vec<u8>>, ReadFailure> {
+        if self.is_abandoned.get() { Ok(None) } else { self.folder.get(path, limit) }
+    }
 }
 
 impl Remains {
@@ -91,8 +106,24 @@ impl Remains {
         self.add_log(files, note, BatchFile::beside(tiles), history)
     }
 
-    /// Adds the tiles of the backup that the node comes from, and returns the checkpoint that the log must reach.
-    pub(super) fn add_backup(
+    /// Lets the node's own tiles, and those that it has set aside, supply the files that other sources lack.
+    pub(super) fn pool_own_tiles(&mut self, config: &Config) -> Result<(), ReadFailure> {
+        if std::mem::replace(&mut self.has_own_tiles, true) {
+            return Ok(());
+        }
+        let current = config.data.join("log");
+        if current.exists() {
+            let is_abandoned = self.abandons_own_log.clone();
+            self.pool.0.push(Rc::new(OwnTiles { folder: Folder::at(&current)?, is_abandoned }));
+        }
+        for tiles in Salvage::logs_aside(config) {
+            self.pool.0.push(Rc::new(Folder::at(&tiles)?));
+        }
+        Ok(())
+    }
+
+    /// Adds the tiles of a backup, and returns the checkpoint that the log must reach.
+    pub fn add_backup(
         &mut self,
         tiles: &Path,
         history: &CouncilHistory,

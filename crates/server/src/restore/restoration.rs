@@ -16,7 +16,7 @@ use super::{
 };
 use crate::{
     Config, NodeFiles, RunError,
-    directory::{last_backup::LastBackup, new_copy::NewCopy},
+    directory::{last_backup::LastBackup, last_stop::LastStop, new_copy::NewCopy},
     redactions::Withheld,
     salvage::Salvage,
 };
@@ -137,6 +137,8 @@ impl Restoration {
         let mut rows: Vec<_> = lists.flatten().collect();
         rows.retain(|row| row.by.as_ref().is_none_or(|node| node == config.name.as_str()));
 
+        // A pruned copy lacks the old bundles, from which a lost tile of hashes is computed.
+        remains.pool_own_tiles(config)?;
         let mut backed_up = LastBackup::of(config).size();
         if let Some(tiles) = node.backup {
             backed_up = remains.add_backup(tiles, history, warn)?.size().value();
@@ -156,6 +158,9 @@ impl Restoration {
                     "the copy's file 'checkpoint' is damaged: delete it, so that the node publishes there again",
                 );
             }
+        }
+        if !remains.abandons_own_log.get() {
+            losses.extend(LastStop::open_fork(config).map(RestoreLoss::OtherBranch));
         }
         let mut plan = remains.plan(config, history, warn)?;
         losses.extend(plan.losses());
@@ -248,7 +253,7 @@ fn read_published(
             losses.push(RestoreLoss::OwnBranch);
         }
         divergence.entries.into_iter().for_each(|entry| remains.add_entry(entry));
-        remains.abandons_own_log = true;
+        remains.abandons_own_log.set(true);
     }
     Ok(Some(CopiedLog { tree, withheld }))
 }
@@ -260,7 +265,7 @@ fn check_reach(node: &SoloNode<'_>, plan: &Plan, remains: &Remains) -> Result<()
     if node.history.council().size() > 1 {
         return Err(RestoreError::GrowthIncomplete);
     }
-    if Salvage::has_journal(node.config) && !remains.abandons_own_log {
+    if Salvage::has_journal(node.config) && !remains.abandons_own_log.get() {
         return Ok(());
     }
     if node.published.is_some() && remains.have_forked() {

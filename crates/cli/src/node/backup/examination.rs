@@ -146,7 +146,7 @@ fn check_log(
     if !tiles.exists() {
         return Ok(CopiedLog::default());
     }
-    remains::add(&mut Remains::default(), &tiles.join("checkpoint"), history)?;
+    remains::add_checkpoint(&mut Remains::default(), &tiles.join("checkpoint"), history)?;
     let log = LogArguments::latest_of(tiles).open(None)?;
     for bundle in 0..log.bundles() {
         interruption.map_or(Ok(()), Interruption::check)?;

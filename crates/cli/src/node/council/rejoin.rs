@@ -128,7 +128,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
 
     let lost = lost_members(arguments, &files, &history)?;
     check_stopped(arguments, &config, &history, output)?;
-    let mut remains = remains::open(&arguments.reach, &history)?;
+    let mut remains = remains::open(&arguments.reach, &history, output)?;
     let tiles =
         Some(arguments.dir.join(layout::BACKUP_LOG)).filter(|tiles| restored.is_some() && tiles.exists());
     let node = SoloNode {

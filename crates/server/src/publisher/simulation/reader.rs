@@ -6,12 +6,12 @@ use std::convert::Infallible;
 
 use jurat_crypto::Digest;
 use jurat_log::{
-    Checkpoint, Fetch, LogReader, Note, TILE_WIDTH, TileCoord,
+    Checkpoint, Fetch, LogReader, Note, TILE_WIDTH, TileCoord, TileKind,
     internal::{item_hash, redacted_path},
 };
 use jurat_member::CouncilHistory;
 
-use super::store::Files;
+use super::{store::Files, tile_at};
 use crate::{
     batches::{last_decided, published_batches},
     publisher::{CHECKPOINT, bucket_reader::unless_shadow},
@@ -59,6 +59,16 @@ impl<'a> CopiedLog<'a> {
         let checkpoint = later.filter(|later| later.size() > shown.size()).unwrap_or(shown);
         let reader = LogReader::open(&checkpoint, tiles).map_err(|error| error.to_string())?;
         Ok(Self { checkpoint, tiles, reader })
+    }
+
+    /// Returns true if the copy has lost its checkpoint, and has a bundle with entries beyond its last decision.
+    pub(super) fn has_uncertain_end(&self) -> bool {
+        let is_beyond = |tile: TileCoord| {
+            let end = tile.index() * TILE_WIDTH as u64 + tile.width() as u64;
+            tile.kind() == TileKind::Entries && end > self.checkpoint.size().value()
+        };
+        self.tiles.get(CHECKPOINT).is_none_or(|note| Note::parse(&note).is_err())
+            && self.tiles.files.keys().any(|name| tile_at(name).is_some_and(is_beyond))
     }
 
     /// Returns the leaf hash and the time of each entry.

@@ -3,7 +3,7 @@
 use std::{path::Path, sync::Arc};
 
 use jurat_crypto::Digest;
-use jurat_log::{Checkpoint, LeafIndex, internal::item_hash};
+use jurat_log::{Checkpoint, LeafIndex, Note, internal::item_hash};
 use jurat_store::{DataDir, LogReader, LogStore, StdFs};
 
 use super::{
@@ -14,8 +14,9 @@ use super::{
 };
 use crate::{
     Config,
+    publisher::CHECKPOINT,
     redactions::Withheld,
-    restore::{Files, Published, ReadFailure, Remains, Restoration, RestoreError, SoloNode},
+    restore::{Files, Published, ReadFailure, Remains, Restoration, RestoreError, RestoreLoss, SoloNode},
     salvage::Salvage,
 };
 
@@ -59,12 +60,17 @@ impl World {
         Ok((remains, restoration))
     }
 
-    /// Restores the log from the files of a copy into an empty directory, which must lose nothing.
-    pub(super) fn restore(&self, files: store::Files) -> Restored {
+    /// Restores the log from the files of a copy into an empty directory, which must lose nothing. Only if the copy itself
+    /// leaves its end open, the operator has to delete a damaged checkpoint, and to accept the loss of undecided entries.
+    pub(super) fn restore(&self, mut files: store::Files) -> Restored {
         let dir = tempfile::tempdir().unwrap();
         let config = config_in(dir.path());
+        let is_uncertain = self.has_uncertain_end();
+        if is_uncertain {
+            files.remove(CHECKPOINT);
+        }
         let (mut remains, restoration) = self.plan(files, &config, None).unwrap();
-        assert!(restoration.losses.is_empty(), "a restore has losses: {:?}", restoration.losses);
+        assert!(is_lossless(&restoration, is_uncertain), "a restore has losses: {:?}", restoration.losses);
 
         let identity = &self.blank.identity;
         let network = identity.history.genesis().network();
@@ -92,11 +98,42 @@ impl World {
             .collect()
     }
 
-    /// Returns true if `rejoin` would stop on a node's data, or lose something, so that the operator starts a new copy.
+    fn has_uncertain_end(&self) -> bool {
+        self.read(|log| Ok(log.has_uncertain_end())).unwrap_or(false)
+    }
+
+    /// Returns true if `rejoin` has a reason to refuse a node, judged without its code: the copy can't be read, or it
+    /// contradicts the node without showing a checkpoint of its own branch. Like `rejoin`, this knows nothing of the receipts.
+    fn may_refuse(&self, node: &Node) -> bool {
+        let Ok(last) = self.read(|log| log.receipts().map(|_| log.checkpoint.to_text())) else { return true };
+        let mut pairs = self.branches[last.as_str()].iter().zip(&node.batches);
+        let is_continued = pairs.all(|(copied, own)| copied.checkpoint == own.checkpoint);
+        let shown = self.cloud.state().files.get(CHECKPOINT).and_then(|note| Note::parse(note).ok());
+        let is_own = |shown: Note| node.batches.iter().any(|own| own.checkpoint.to_text() == *shown.text());
+        !is_continued && shown.is_none_or(is_own)
+    }
+
+    /// Returns true if `rejoin` would stop on a node's data, or lose something, so that the operator starts a new copy. It
+    /// must have a reason for that.
     pub(super) fn needs_new_copy(&self, node: &Node) -> bool {
         let dir = tempfile::tempdir().unwrap();
-        let files = self.cloud.state().files.clone();
+        let mut files = self.cloud.state().files.clone();
+        let is_uncertain = self.has_uncertain_end();
+        if is_uncertain {
+            files.remove(CHECKPOINT);
+        }
         let planned = self.plan(files, &config_in(dir.path()), Some(&node.log()));
-        !planned.is_ok_and(|(_, restoration)| restoration.losses.is_empty())
+        let refusal = match planned {
+            Ok((_, restoration)) if is_lossless(&restoration, is_uncertain) => return false,
+            Ok((_, restoration)) => format!("{:?}", restoration.losses),
+            Err(error) => error.to_string(),
+        };
+        assert!(self.may_refuse(node), "a restore refuses a copy that it can follow: {refusal}");
+        true
     }
+}
+
+/// Returns true if a restore lists no loss, apart from the end of a copy that `is_uncertain`.
+fn is_lossless(restoration: &Restoration, is_uncertain: bool) -> bool {
+    restoration.losses.iter().all(|loss| is_uncertain && matches!(loss, RestoreLoss::UncertainEnd(_)))
 }
