@@ -319,6 +319,13 @@ fn no_damage_to_a_file_that_can_be_computed_stops_a_restore() {
         }
     }
 
+    // The rehearsal names the file, since the copy's readers need it.
+    let sound = fs::read(&files[2]).unwrap();
+    DAMAGES[0](&files[2]);
+    let checked = world.run("doctor backup --strict");
+    assert!(checked.code != Some(0) && checked.stdout.contains("tile/0/002"), "{checked:?}");
+    fs::write(&files[2], sound).unwrap();
+
     // All tiles of hashes are damaged at once, and so is a bundle that the other source has.
     let tiles = files.iter().filter(|file| !file.ends_with("checkpoint"));
     tiles.zip(DAMAGES.iter().cycle()).for_each(|(file, damage)| damage(file));
@@ -398,8 +405,11 @@ fn a_lost_checkpoint_is_never_replaced_by_a_smaller_one_in_silence() {
     world.replace("HOME", "backup");
     DAMAGES[1](&world.path(COPY).join("checkpoint"));
     damage_line(&world.path(COPY).join("decisions/0"), 0);
-    let said = world.run("council rejoin HOME --reach later/backup-log/checkpoint").stderr;
-    assert!(said.contains(&whole), "{said}");
+    for damage in [|_: &Path| (), DAMAGES[2], DAMAGES[0]] {
+        damage(&world.path(COPY).join("checkpoint"));
+        let said = world.run("council rejoin HOME --reach later/backup-log/checkpoint").stderr;
+        assert!(said.contains(&whole) && !said.contains("lost: the copy's"), "{said}");
+    }
 }
 
 #[test]
@@ -455,6 +465,36 @@ fn a_later_backup_in_reach_supplies_its_entries_and_its_withholdings() {
     assert!(restored.success().stderr.contains("the checkpoint is missing or damaged"), "{restored:?}");
     world.start();
     world.check();
+}
+
+#[test]
+fn another_backup_in_reach_brings_back_no_withholding_that_has_ended() {
+    let mut world = World::new();
+    let [released, erased] = [(); 2].map(|()| world.attest().1);
+    for index in [released, erased] {
+        world.run(&format!("log withhold HOME {index} --reason order")).success();
+    }
+    world.run("backup HOME middle").success();
+    world.run(&format!("log withhold HOME {released} --undo")).success();
+    world
+        .run(&format!("proposal create --erase {erased} --description order --key HOME --node NODE"))
+        .success();
+    until_true("the erasure", || {
+        let list = fs::read_to_string(world.path(COPY).join("api/v1/redactions")).unwrap_or_default();
+        list.contains("\"decision\":") && !list.contains("\"decision\":null")
+    });
+    world.attest();
+    world.run("backup HOME later").success();
+    world.stop();
+
+    // Nothing tells a restore from the oldest backup that the first withholding has ended.
+    for (backup, withheld) in [("later", vec![]), ("backup", vec![released])] {
+        world.replace("HOME", backup);
+        let said = world.run("council rejoin HOME --reach middle").stderr;
+        let stays = |index: &u64| said.contains(&format!("entry {index} stays withheld"));
+        assert!(said.contains("found:"), "{said}");
+        assert_eq!([released, erased].into_iter().filter(stays).collect::<Vec<_>>(), withheld, "{said}");
+    }
 }
 
 #[test]

@@ -8,7 +8,7 @@ use jurat_member::CouncilHistory;
 use jurat_server::{
     Config,
     internal::{
-        BatchFile, KeptData, LogFiles, Published, ReadFailure, Remains, RestoreError, Salvage, Withheld,
+        BatchFile, KeptData, LogFiles, Published, ReadFailure, Remains, RestoreError, Salvage,
         layout::BACKUP_LOG,
     },
 };
@@ -58,9 +58,8 @@ fn add(remains: &mut Remains, place: &Path, history: &CouncilHistory, output: Ou
     }
 
     if NodeDir::exists(place) && place.join(BACKUP_LOG).is_dir() {
-        let list = Withheld::path(&NodeDir::as_written(place)?.config);
-        remains.add_withheld(Withheld::read(&list).map_err(Failure::unreachable)?);
-        return add(remains, &place.join(BACKUP_LOG), history, output);
+        let (config, tiles) = (NodeDir::as_written(place)?.config, place.join(BACKUP_LOG));
+        return remains.add_other_backup(&config, &tiles, history, &warner(output)).map_err(stopped);
     }
     if BatchFile::beside(place).0.is_file() {
         return remains.add_backup(place, history, &warner(output)).map(drop).map_err(stopped);

@@ -20,6 +20,8 @@ use super::{
 pub(super) struct SpareTree {
     pool: Pool,
     pub(super) checkpoint: Checkpoint,
+    /// The first fault in the stored tiles.
+    pub(super) fault: OnceCell<String>,
     /// The tree, or `None` in it if the bundles don't lead to the checkpoint's root.
     computed: OnceCell<Option<Rc<ComputedTree>>>,
 }
@@ -27,7 +29,12 @@ pub(super) struct SpareTree {
 impl SpareTree {
     /// Prepares the tree of a checkpoint from the bundles in any of these copies.
     pub(super) fn new(pool: &Pool, checkpoint: &Checkpoint) -> Rc<Self> {
-        Rc::new(Self { pool: pool.clone(), checkpoint: checkpoint.clone(), computed: OnceCell::new() })
+        Rc::new(Self {
+            pool: pool.clone(),
+            checkpoint: checkpoint.clone(),
+            fault: OnceCell::new(),
+            computed: OnceCell::new(),
+        })
     }
 
     /// Returns `None` if no stored tile has failed so far, and otherwise whether the tree could be computed.

@@ -47,10 +47,24 @@ pub(super) fn replace(
     let stamp = shown.as_ref().and_then(|shown| BatchStamp::of(shown).ok()?);
     let names_later_epoch = stamp.is_some_and(|stamp| stamp.epoch > history.epoch().0);
     let Some((last, note)) = last.filter(|_| !names_later_epoch) else { return Ok(None) };
-    let is_short = decided.is_followed
-        || shown.is_some_and(|shown| shown.size() > last.size())
-        || has_bundle_beyond(files, last.size())?;
-    Ok(Some(if is_short { Replacement::Short(note, last.size()) } else { Replacement::Whole(note) }))
+    let covers = |size: TreeSize| -> Result<bool, ReadFailure> {
+        Ok(shown.as_ref().is_none_or(|shown| shown.size() <= size) && !has_bundle_beyond(files, size)?)
+    };
+    if !decided.is_followed && covers(last.size())? {
+        return Ok(Some(Replacement::Whole(note)));
+    }
+    // A receipt may have the checkpoint that the decisions have lost. The source's bundles must end exactly there.
+    for note in known {
+        if let Ok(size) = Checkpoint::parse(note.text()).map(|known| known.size())
+            && size > last.size()
+            && let Ok(before) = TreeSize::new(size.value() - 1)
+            && covers(size)?
+            && has_bundle_beyond(files, before)?
+        {
+            return Ok(Some(Replacement::Whole(note.clone())));
+        }
+    }
+    Ok(Some(Replacement::Short(note, last.size())))
 }
 
 /// Returns true if some files have a bundle with the entry that follows a log of this size.

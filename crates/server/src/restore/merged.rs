@@ -4,7 +4,7 @@ use std::{cell::RefCell, collections::BTreeMap};
 
 use jurat_crypto::Digest;
 use jurat_log::{
-    Checkpoint, TILE_WIDTH, TreeSize,
+    Checkpoint, LeafIndex, TILE_WIDTH, TreeSize,
     internal::{Cause, Redaction},
 };
 
@@ -31,6 +31,19 @@ impl<'a> Merged<'a> {
         let mut copies: Vec<_> = remains.copies.iter().filter(is_part).collect();
         copies.sort_by_key(|copy| copy.size());
         Self { checkpoint, copies, in_receipts: &remains.entries, kept, withheld: RefCell::default() }
+    }
+
+    /// Returns true if a copy proves that this log has erased an entry.
+    pub(super) fn has_erased(&self, index: LeafIndex) -> bool {
+        let is_erased = |item: &Vec<u8>| {
+            Redaction::decode(item).is_some_and(|stand_in| {
+                stand_in.tombstone.index == index && !matches!(stand_in.cause, Cause::Withheld(_))
+            })
+        };
+        let copies = self.copies.iter().filter(|copy| copy.size().contains(index));
+        copies
+            .filter_map(|copy| copy.bundle(index.value() / TILE_WIDTH as u64).ok())
+            .any(|items| items.iter().any(is_erased))
     }
 
     /// Returns an entry, or the proven stand-in of an erased one. Nothing proves the stand-in of a withheld one.

@@ -48,6 +48,7 @@ impl OpenedCopy {
     ) -> Result<T, ReadError<ReadFailure>> {
         match self.stored.as_ref().map_err(Clone::clone).and_then(&read) {
             Err(error) if is_about_hashes(&error) => {
+                self.spare.fault.get_or_init(|| error.to_string());
                 self.repaired.get_or_init(|| self.spare.open(&self.files)).as_ref().map_or(Err(error), read)
             }
             result => result,

@@ -34,6 +34,8 @@ pub struct Backup<'a> {
 pub enum Rehearsal {
     /// Every entry in the backup and the copy would return, as this text says.
     Whole(String),
+    /// Every entry would return, but the copy has this fault, which its readers meet too.
+    Damaged(String),
     /// The restore would stop or lose something, for this reason.
     Lossy(String),
     /// The result is not known, for this reason.
@@ -91,12 +93,17 @@ pub fn rehearse(
     let restored = of_size(restoration.plan.size());
     let running = acknowledged.map(|size| (size, compare(&of_size(size), Some(&restored))));
     let entries = counts::entries(restored.size);
+    let fault = restoration.copy.as_ref().and_then(|copy| copy.hash_fault.as_deref()).unwrap_or_default();
     Ok(Some(match running {
         Some((size, Relation::Ahead)) if is_synchronous => {
             Rehearsal::Lossy(format!("the copy has {entries}, and the running node has acknowledged {size}"))
         }
         _ if copy.certified(history).is_none() => Rehearsal::Unknown(format!(
             "the copy's checkpoint is missing or damaged, so it may have had more than {entries}"
+        )),
+        _ if !fault.is_empty() => Rehearsal::Damaged(format!(
+            "{entries} would return, but the copy in {} is damaged: {fault}",
+            copy.name
         )),
         Some((_, Relation::Same | Relation::Behind)) => {
             Rehearsal::Whole(format!("with the copy in {}, every entry would return: {entries}", copy.name))

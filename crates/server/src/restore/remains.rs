@@ -18,6 +18,7 @@ use crate::{
     Config,
     batches::{self, BatchFile, LastCheckpoint},
     comparison::{Branch, Relation, compare},
+    directory::restored::Restored,
     redactions::Withheld,
     salvage::{Salvage, certified_checkpoint},
 };
@@ -35,8 +36,8 @@ pub struct Remains {
     pub(super) sources: Vec<Rc<dyn Files>>,
     /// The entries in the receipts, by leaf hash.
     pub(super) entries: BTreeMap<Digest, Vec<u8>>,
-    /// The entries that other backups withhold.
-    pub(super) withheld: Withheld,
+    /// The withheld lists of other backups.
+    pub(super) lists: Vec<BackupList>,
     /// The files of all copies, including those that are too incomplete to be opened alone.
     pub(super) pool: Pool,
     /// The size at which the published copy was opened, if it has no checkpoint and shows signs of later entries.
@@ -45,6 +46,22 @@ pub struct Remains {
     pub(super) abandons_own_log: Rc<Cell<bool>>,
     /// True if the pool has the node's own tiles.
     has_own_tiles: bool,
+}
+
+/// The withheld list of a backup.
+pub(super) struct BackupList {
+    pub(super) withheld: Withheld,
+    /// The number of entries in the backup.
+    size: u64,
+    /// The time of the backup in RFC 3339, if its mark has one.
+    time: Option<String>,
+}
+
+impl BackupList {
+    /// Returns true if this list is known to be older than the backup with a size and a mark.
+    pub(super) fn is_older_than(&self, size: u64, mark: &Restored) -> bool {
+        self.size < size || (self.size == size && self.time.as_ref().is_some_and(|time| *time < mark.time))
+    }
 }
 
 /// The tiles in a node's data. A restore that abandons them moves them away first, so its plan must not rely on them.
@@ -73,9 +90,20 @@ impl Remains {
         self.entries.insert(leaf_hash(&entry), entry);
     }
 
-    /// Adds the withheld list of another backup.
-    pub fn add_withheld(&mut self, withheld: Withheld) {
-        self.withheld.0.extend(withheld.0);
+    /// Adds the tiles and the withheld list of another backup, which has these settings.
+    pub fn add_other_backup(
+        &mut self,
+        config: &Config,
+        tiles: &Path,
+        history: &CouncilHistory,
+        warn: Warn<'_>,
+    ) -> Result<(), ReadFailure> {
+        let withheld = Withheld::read(&Withheld::path(config))
+            .map_err(|error| ReadFailure::Unreadable(error.to_string()))?;
+        let size = self.add_backup(tiles, history, warn)?.size().value();
+        let time = Restored::of(config).map(|mark| mark.time).filter(|time| !time.is_empty());
+        self.lists.push(BackupList { withheld, size, time });
+        Ok(())
     }
 
     /// Adds a log that shows the checkpoint in a note. It is a backup if its file of `batches` exists.
@@ -229,7 +257,7 @@ impl Remains {
             Some(Replacement::Whole(note)) => Ok(Some(note)),
             Some(Replacement::Short(_, size)) if has_file => Err(ReadFailure::Invalid(format!(
                 "its file 'checkpoint' is damaged, and its decisions have none beyond {}, although the copy seems to \
-                 have more. Delete that file, and name the log's latest receipt with --reach",
+                 have more. The log's latest receipt in --reach would replace it",
                 counts::entries(size)
             ))),
             // A node that died in its first round leaves the same files, so the operator decides.

@@ -12,11 +12,11 @@ use jurat_store::LogReader;
 
 use super::{
     Plan, Published, ReadFailure, Remains, RestoreError, RestoreLoss, Warn, divergence::CopiedBranch,
-    files::redactions, hashes::SpareTree, lost_checkpoint::has_bundle_beyond,
+    files::redactions, hashes::SpareTree, lost_checkpoint::has_bundle_beyond, merged::Merged,
 };
 use crate::{
     Config, NodeFiles, RunError,
-    directory::{last_backup::LastBackup, last_stop::LastStop, new_copy::NewCopy},
+    directory::{last_backup::LastBackup, last_stop::LastStop, new_copy::NewCopy, restored::Restored},
     redactions::Withheld,
     salvage::Salvage,
 };
@@ -104,6 +104,8 @@ pub struct UsedCopy {
     pub last_written: Option<UnixMillis>,
     /// True if files of its own log are missing or damaged.
     pub is_incomplete: bool,
+    /// The first fault in its tiles of hashes, if the restore had to compute them.
+    pub hash_fault: Option<String>,
 }
 
 impl UsedCopy {
@@ -188,7 +190,8 @@ impl Restoration {
         }
         check_reach(node, &plan, remains)?;
 
-        plan.withheld.0.extend(remains.withheld.0.clone());
+        let listed = withheld_by_other_backups(node, backed_up, &plan, remains);
+        plan.withheld.0.extend(listed.0);
         let mut used = None;
         if let (Some(copy), Some(copied)) = (published, copied) {
             let minimum = TreeSize::new(config.http.minimum_index).unwrap_or(TreeSize::MAX);
@@ -196,6 +199,7 @@ impl Restoration {
                 name: copy.name.clone(),
                 size: copied.tree.checkpoint.size(),
                 last_written: copy.last_written(&copied.tree.checkpoint, history),
+                hash_fault: copied.tree.fault.get().cloned(),
                 is_incomplete: copied.tree.outcome().is_some()
                     || copy.is_incomplete(copied.tree.checkpoint.size(), minimum),
             });
@@ -272,6 +276,20 @@ fn check_reach(node: &SoloNode<'_>, plan: &Plan, remains: &Remains) -> Result<()
         return Err(RestoreError::SourcesForked);
     }
     Err(RestoreError::Unrecoverable { size: plan.size(), missed })
+}
+
+/// Returns the withholdings in other backups' lists that may still be in force. The node's own backup has `size` entries.
+fn withheld_by_other_backups(node: &SoloNode<'_>, size: u64, plan: &Plan, remains: &Remains) -> Withheld {
+    // The list in the node's own backup shows which of the earlier withholdings have ended.
+    let own = node.backup.and_then(|_| Restored::of(node.config));
+    let lists =
+        remains.lists.iter().filter(|list| own.as_ref().is_none_or(|own| !list.is_older_than(size, own)));
+    let mut withheld = Withheld(lists.flat_map(|list| list.withheld.0.clone()).collect());
+    if let Some(target) = plan.target().filter(|_| !withheld.0.is_empty()) {
+        let log = Merged::new(remains, target, 0);
+        withheld.0.retain(|index, _| !log.has_erased(*index));
+    }
+    withheld
 }
 
 /// Selects the listed entries that the restored log would otherwise serve.

@@ -48,7 +48,7 @@ pub(super) fn all(
     let examined = match backup::examine(dir, passphrase.map(|passphrase| passphrase.as_slice()), None) {
         Ok(examined) => examined,
         Err(failure) => {
-            let found = format!("this backup of {time} can't restore its node: {}", failure.message());
+            let found = format!("this backup of {time} may not restore its node: {}", failure.message());
             let first = if passphrase.is_some() { "check the passphrase, or " } else { "" };
             return vec![Finding::wrong(
                 "backup",
@@ -108,6 +108,9 @@ fn of_restore(rehearsal: Result<Option<Rehearsal>, Failure>) -> Option<Finding> 
     Some(match rehearsal {
         Ok(None) => return None,
         Ok(Some(Rehearsal::Whole(found))) => Finding::ok("restore", found),
+        Ok(Some(Rehearsal::Damaged(found))) => {
+            Finding::wrong("restore", found, "check the node's copy with 'jurat log fsck'")
+        }
         Ok(Some(Rehearsal::Lossy(reason))) => Finding::wrong(
             "restore",
             format!("not every entry would return: {reason}"),
