@@ -337,6 +337,9 @@ fn attesting_again_after_a_lossy_restore_keeps_the_dead_receipt_as_evidence() {
     fs::rename(at("unmounted"), at("public")).unwrap();
     assert_refused(&solo, "run council/node-1", "behind its published copy");
     fs::remove_dir_all(at("public")).unwrap();
+    // That stop was at a fork, so the operator has to ask for a new copy again.
+    assert_refused(&solo, "run council/node-1", "has forked from its published copy");
+    fs::write(at("council/node-1/new-copy"), "").unwrap();
     start(&solo, 0);
 
     // The restoration has taken one index, so "noon" gets its old one again. Other statements follow: one while
