@@ -319,6 +319,13 @@ fn no_damage_to_a_file_that_can_be_computed_stops_a_restore() {
         }
     }
 
+    // The rehearsal names the file, since the copy's readers need it.
+    let sound = fs::read(&files[2]).unwrap();
+    DAMAGES[0](&files[2]);
+    let checked = world.run("doctor backup --strict");
+    assert!(checked.code != Some(0) && checked.stdout.contains("tile/0/002"), "{checked:?}");
+    fs::write(&files[2], sound).unwrap();
+
     // All tiles of hashes are damaged at once, and so is a bundle that the other source has.
     let tiles = files.iter().filter(|file| !file.ends_with("checkpoint"));
     tiles.zip(DAMAGES.iter().cycle()).for_each(|(file, damage)| damage(file));
@@ -326,6 +333,83 @@ fn no_damage_to_a_file_that_can_be_computed_stops_a_restore() {
     assert_whole(&world, "all at once");
     world.restore();
     world.check();
+}
+
+#[test]
+fn a_nodes_own_tiles_supply_the_hashes_that_its_pruned_copy_has_lost() {
+    let mut world = World::new();
+    attest_many(&mut world, 260);
+    world.stop();
+    world.replace("snapshot", "HOME");
+    world.start();
+    let size = world.attest().1 + 1;
+    world.stop();
+    world.replace("HOME", "snapshot");
+    for name in ["tile/entries/000", "tile/0/000", "tile/1/000.p/1"] {
+        fs::remove_file(world.path(COPY).join(name)).unwrap();
+    }
+    let restored = world.run("council rejoin HOME --accept-risk");
+    assert!(restored.success().stderr.contains(&format!("found: {size} entries")), "{restored:?}");
+    world.start();
+    world.check();
+}
+
+/// Damages a line in a file of batches, counted from its end.
+fn damage_line(file: &Path, from_end: usize) {
+    let mut lines: Vec<_> =
+        fs::read_to_string(file).unwrap().lines().map(|line| format!("{line}\n")).collect();
+    lines.iter_mut().nth_back(from_end).unwrap().insert(0, 'x');
+    fs::write(file, lines.concat()).unwrap();
+}
+
+#[test]
+fn a_lost_checkpoint_is_never_replaced_by_a_smaller_one_in_silence() {
+    let mut world = World::new();
+    let size = (0..4).map(|_| world.attest().1 + 1).max().unwrap();
+    world.stop();
+    world.run("backup HOME later").success();
+    let whole = format!("found: {size} entries");
+
+    // The first damage leaves the last batch readable. The second one leaves only the bundles as a sign of it.
+    let damages: [Damage; 3] = [
+        |file| damage_line(file, 2),
+        |file| {
+            let text = fs::read_to_string(file).unwrap();
+            fs::write(file, &text[..=text.trim_end().rfind('\n').unwrap()]).unwrap();
+        },
+        |file| damage_line(file, 0),
+    ];
+    for (backup, folder, batches) in
+        [("backup", COPY, "decisions/0"), ("later", "HOME/backup-log", "batches")]
+    {
+        world.replace("HOME", backup);
+        let files = ["checkpoint", batches].map(|name| world.path(folder).join(name));
+        let sound = files.clone().map(|file| fs::read(file).unwrap());
+        for (of_checkpoint, of_batches) in (0..3).flat_map(|one| (0..3).map(move |other| (one, other))) {
+            DAMAGES[of_checkpoint](&files[0]);
+            damages[of_batches](&files[1]);
+            let said = world.run("council rejoin HOME").stderr;
+            let is_right = match (of_checkpoint, of_batches) {
+                (_, 0) => said.contains(&whole),
+                (0, _) if folder == COPY => {
+                    said.contains(&format!("lost: the copy's entries from {} on", size - 1))
+                }
+                _ => said.contains("seems to have more") && !said.contains("found:"),
+            };
+            assert!(is_right, "damages {of_checkpoint} and {of_batches} in {folder}: {said}");
+            files.iter().zip(&sound).for_each(|(file, content)| fs::write(file, content).unwrap());
+        }
+    }
+
+    // Any sound copy of the same checkpoint replaces it.
+    world.replace("HOME", "backup");
+    DAMAGES[1](&world.path(COPY).join("checkpoint"));
+    damage_line(&world.path(COPY).join("decisions/0"), 0);
+    for damage in [|_: &Path| (), DAMAGES[2], DAMAGES[0]] {
+        damage(&world.path(COPY).join("checkpoint"));
+        let said = world.run("council rejoin HOME --reach later/backup-log/checkpoint").stderr;
+        assert!(said.contains(&whole) && !said.contains("lost: the copy's"), "{said}");
+    }
 }
 
 #[test]
@@ -376,9 +460,41 @@ fn a_later_backup_in_reach_supplies_its_entries_and_its_withholdings() {
 
     world.replace("HOME", "backup");
     assert!(world.run("council rejoin HOME --accept-risk").stderr.contains("is withheld: name a backup"));
-    world.run("council rejoin HOME --accept-risk --reach later").success();
+    DAMAGES[1](&world.path("later/backup-log/checkpoint"));
+    let restored = world.run("council rejoin HOME --accept-risk --reach later");
+    assert!(restored.success().stderr.contains("the checkpoint is missing or damaged"), "{restored:?}");
     world.start();
     world.check();
+}
+
+#[test]
+fn another_backup_in_reach_brings_back_no_withholding_that_has_ended() {
+    let mut world = World::new();
+    let [released, erased] = [(); 2].map(|()| world.attest().1);
+    for index in [released, erased] {
+        world.run(&format!("log withhold HOME {index} --reason order")).success();
+    }
+    world.run("backup HOME middle").success();
+    world.run(&format!("log withhold HOME {released} --undo")).success();
+    world
+        .run(&format!("proposal create --erase {erased} --description order --key HOME --node NODE"))
+        .success();
+    until_true("the erasure", || {
+        let list = fs::read_to_string(world.path(COPY).join("api/v1/redactions")).unwrap_or_default();
+        list.contains("\"decision\":") && !list.contains("\"decision\":null")
+    });
+    world.attest();
+    world.run("backup HOME later").success();
+    world.stop();
+
+    // Nothing tells a restore from the oldest backup that the first withholding has ended.
+    for (backup, withheld) in [("later", vec![]), ("backup", vec![released])] {
+        world.replace("HOME", backup);
+        let said = world.run("council rejoin HOME --reach middle").stderr;
+        let stays = |index: &u64| said.contains(&format!("entry {index} stays withheld"));
+        assert!(said.contains("found:"), "{said}");
+        assert_eq!([released, erased].into_iter().filter(stays).collect::<Vec<_>>(), withheld, "{said}");
+    }
 }
 
 #[test]
@@ -399,6 +515,8 @@ fn a_losing_clone_stays_stopped_when_the_copy_goes_back_but_a_snapshot_does_not(
         (0..count).for_each(|_| drop(world.attest()));
         world.stop();
 
+        // A request for a new copy that was left over is no choice of a branch.
+        fs::write(world.path("loser/new-copy"), "").unwrap();
         let code = world.run("run loser").code;
         assert_eq!((code, world.run("run snapshot").code), (Some(3), Some(3)));
         world.replace("later", COPY);
@@ -407,6 +525,8 @@ fn a_losing_clone_stays_stopped_when_the_copy_goes_back_but_a_snapshot_does_not(
             let refused = world.run(line);
             assert!(refused.code == code && refused.stderr.contains("has forked from"), "{refused:?}");
         }
+        let said = world.run("council rejoin loser").stderr;
+        assert!(said.contains("lost: any entries of a clone") && said.contains("stopped at 2"), "{said}");
         world.replace("HOME", "snapshot");
         world.start();
         world.stop();

@@ -20,6 +20,8 @@ use super::{
 pub(super) struct SpareTree {
     pool: Pool,
     pub(super) checkpoint: Checkpoint,
+    /// The first fault in the stored tiles.
+    pub(super) fault: OnceCell<String>,
     /// The tree, or `None` in it if the bundles don't lead to the checkpoint's root.
     computed: OnceCell<Option<Rc<ComputedTree>>>,
 }
@@ -27,7 +29,12 @@ pub(super) struct SpareTree {
 impl SpareTree {
     /// Prepares the tree of a checkpoint from the bundles in any of these copies.
     pub(super) fn new(pool: &Pool, checkpoint: &Checkpoint) -> Rc<Self> {
-        Rc::new(Self { pool: pool.clone(), checkpoint: checkpoint.clone(), computed: OnceCell::new() })
+        Rc::new(Self {
+            pool: pool.clone(),
+            checkpoint: checkpoint.clone(),
+            fault: OnceCell::new(),
+            computed: OnceCell::new(),
+        })
     }
 
     /// Returns `None` if no stored tile has failed so far, and otherwise whether the tree could be computed.
@@ -43,7 +50,9 @@ impl SpareTree {
         };
         // Only the root tells which copy is right if they differ, so each gets to be the first.
         let size = self.checkpoint.size();
-        let mut trees = self.pool.rotations().filter_map(|pool| ComputedTree::new(pool, size).map(Rc::new));
+        // A source of another branch confirms its own bundles, so each is also left out once.
+        let pools = self.pool.rotations().chain(self.pool.rotations().map(|pool| Pool(pool.0[1..].to_vec())));
+        let mut trees = pools.filter_map(|pool| ComputedTree::new(pool, size).map(Rc::new));
         open(self.computed.get_or_init(|| trees.find(|tree| open(tree).is_some())).as_ref()?)
     }
 }

@@ -1,22 +1,26 @@
 //! The remains of a log outside its node: receipts, checkpoints, mirrors, backups and its published copy.
 
-use std::{collections::BTreeMap, path::Path, rc::Rc};
+use std::{cell::Cell, collections::BTreeMap, path::Path, rc::Rc};
 
+use jurat_api::internal::counts;
 use jurat_crypto::Digest;
-use jurat_log::{BatchStamp, Checkpoint, MAX_NOTE_BYTES, Note, leaf_hash};
+use jurat_log::{Checkpoint, MAX_NOTE_BYTES, Note, TreeSize, leaf_hash};
 use jurat_member::CouncilHistory;
 
 use super::{
     Files, Published, ReadFailure, Warn,
     files::{Folder, Pool, latest},
     hashes::SpareTree,
+    lost_checkpoint::{self, Replacement},
     opened::OpenedCopy,
 };
 use crate::{
-    batches::{self, BatchFile},
+    Config,
+    batches::{self, BatchFile, LastCheckpoint},
     comparison::{Branch, Relation, compare},
+    directory::restored::Restored,
     redactions::Withheld,
-    salvage::certified_checkpoint,
+    salvage::{Salvage, certified_checkpoint},
 };
 
 /// Checkpoints that the council has certified, and the copies of the log that some of them came with.
@@ -32,12 +36,44 @@ pub struct Remains {
     pub(super) sources: Vec<Rc<dyn Files>>,
     /// The entries in the receipts, by leaf hash.
     pub(super) entries: BTreeMap<Digest, Vec<u8>>,
-    /// The entries that other backups withhold.
-    pub(super) withheld: Withheld,
+    /// The withheld lists of other backups.
+    pub(super) lists: Vec<BackupList>,
     /// The files of all copies, including those that are too incomplete to be opened alone.
     pub(super) pool: Pool,
+    /// The size at which the published copy was opened, if it has no checkpoint and shows signs of later entries.
+    pub(super) uncertain_end: Option<TreeSize>,
     /// True if the node's own data contradicts its published copy.
-    pub(super) abandons_own_log: bool,
+    pub(super) abandons_own_log: Rc<Cell<bool>>,
+    /// True if the pool has the node's own tiles.
+    has_own_tiles: bool,
+}
+
+/// The withheld list of a backup.
+pub(super) struct BackupList {
+    pub(super) withheld: Withheld,
+    /// The number of entries in the backup.
+    size: u64,
+    /// The time of the backup in RFC 3339, if its mark has one.
+    time: Option<String>,
+}
+
+impl BackupList {
+    /// Returns true if this list is known to be older than the backup with a size and a mark.
+    pub(super) fn is_older_than(&self, size: u64, mark: &Restored) -> bool {
+        self.size < size || (self.size == size && self.time.as_ref().is_some_and(|time| *time < mark.time))
+    }
+}
+
+/// The tiles in a node's data. A restore that abandons them moves them away first, so its plan must not rely on them.
+struct OwnTiles {
+    folder: Folder,
+    is_abandoned: Rc<Cell<bool>>,
+}
+
+impl Files for OwnTiles {
+    fn get(&self, path: &str, limit: usize) -> Result<Option<Vec<u8>>, ReadFailure> {
+        if self.is_abandoned.get() { Ok(None) } else { self.folder.get(path, limit) }
+    }
 }
 
 impl Remains {
@@ -54,9 +90,20 @@ impl Remains {
         self.entries.insert(leaf_hash(&entry), entry);
     }
 
-    /// Adds the withheld list of another backup.
-    pub fn add_withheld(&mut self, withheld: Withheld) {
-        self.withheld.0.extend(withheld.0);
+    /// Adds the tiles and the withheld list of another backup, which has these settings.
+    pub fn add_other_backup(
+        &mut self,
+        config: &Config,
+        tiles: &Path,
+        history: &CouncilHistory,
+        warn: Warn<'_>,
+    ) -> Result<(), ReadFailure> {
+        let withheld = Withheld::read(&Withheld::path(config))
+            .map_err(|error| ReadFailure::Unreadable(error.to_string()))?;
+        let size = self.add_backup(tiles, history, warn)?.size().value();
+        let time = Restored::of(config).map(|mark| mark.time).filter(|time| !time.is_empty());
+        self.lists.push(BackupList { withheld, size, time });
+        Ok(())
     }
 
     /// Adds a log that shows the checkpoint in a note. It is a backup if its file of `batches` exists.
@@ -87,8 +134,24 @@ impl Remains {
         self.add_log(files, note, BatchFile::beside(tiles), history)
     }
 
-    /// Adds the tiles of the backup that the node comes from, and returns the checkpoint that the log must reach.
-    pub(super) fn add_backup(
+    /// Lets the node's own tiles, and those that it has set aside, supply the files that other sources lack.
+    pub(super) fn pool_own_tiles(&mut self, config: &Config) -> Result<(), ReadFailure> {
+        if std::mem::replace(&mut self.has_own_tiles, true) {
+            return Ok(());
+        }
+        let current = config.data.join("log");
+        if current.exists() {
+            let is_abandoned = self.abandons_own_log.clone();
+            self.pool.0.push(Rc::new(OwnTiles { folder: Folder::at(&current)?, is_abandoned }));
+        }
+        for tiles in Salvage::logs_aside(config) {
+            self.pool.0.push(Rc::new(Folder::at(&tiles)?));
+        }
+        Ok(())
+    }
+
+    /// Adds the tiles of a backup, and returns the checkpoint that the log must reach.
+    pub fn add_backup(
         &mut self,
         tiles: &Path,
         history: &CouncilHistory,
@@ -96,14 +159,31 @@ impl Remains {
     ) -> Result<Checkpoint, ReadFailure> {
         let files = Rc::new(Folder::at(tiles)?);
         let batches = BatchFile::beside(tiles);
-        let note = match latest(&*files).and_then(|note| verify(&note, history).map(|_| note)) {
+        let note = match certified_note(&*files, history) {
             Ok(note) => note,
             Err(failure) => {
-                let last = batches.read().filter_map(|batch| batch.checkpoint).last();
-                let note =
-                    last.and_then(|note| Note::parse(note.as_bytes()).ok()).ok_or_else(|| failure.clone())?;
-                warn(&format!("{}: {failure}; using the checkpoint of its last batch", tiles.display()));
-                note
+                match lost_checkpoint::replace(
+                    &*files,
+                    &LastCheckpoint::in_backup(&batches),
+                    &self.notes,
+                    history,
+                )? {
+                    Some(Replacement::Whole(note)) => {
+                        warn(&format!(
+                            "{}: the checkpoint is missing or damaged; using a sound copy of it",
+                            tiles.display()
+                        ));
+                        note
+                    }
+                    Some(Replacement::Short(_, size)) => {
+                        return Err(ReadFailure::Invalid(format!(
+                            "the backup's checkpoint is missing or damaged, and its file 'batches' has none beyond {}, \
+                             although the backup seems to have more: use another backup",
+                            counts::entries(size)
+                        )));
+                    }
+                    None => return Err(failure),
+                }
             }
         };
         let checkpoint = verify(&note, history)?;
@@ -141,15 +221,7 @@ impl Remains {
         copy: &Rc<Published>,
         history: &CouncilHistory,
     ) -> Result<Option<&OpenedCopy>, ReadFailure> {
-        let backup = self.batches.last().map(|(end, _)| end);
-        let decided = || last_decided(&**copy, backup).or_else(|| last_decided(&**copy, None));
-        let note = match latest(&**copy).or_else(|failure| decided().ok_or(failure)) {
-            Err(_) if copy.get("checkpoint", MAX_NOTE_BYTES)?.is_none() => return Ok(None),
-            Ok(shown) if certified_checkpoint(&shown, history).is_none() => {
-                decided().filter(|decided| is_damaged(&shown, decided, history)).unwrap_or(shown)
-            }
-            note => note?,
-        };
+        let Some(note) = self.published_note(copy, history)? else { return Ok(None) };
         let mut end = self.add_note(note, history)?;
         // The node would refuse to start behind these decisions, so the log must reach them.
         if let Some((note, _)) = later_decided(&**copy, &end, history) {
@@ -163,6 +235,39 @@ impl Remains {
             .or_else(|failure| OpenedCopy::pooled(&self.pool, spare).next().ok_or(failure))?;
         self.copies.push(log);
         Ok(self.copies.last())
+    }
+
+    /// Returns the checkpoint of the published copy or its replacement, or `None` if the copy has no log.
+    fn published_note(
+        &mut self,
+        copy: &Published,
+        history: &CouncilHistory,
+    ) -> Result<Option<Note>, ReadFailure> {
+        let failure = match certified_note(copy, history) {
+            Ok(note) => return Ok(Some(note)),
+            Err(failure) => failure,
+        };
+        let search = |from| LastCheckpoint::in_copy(from, |path, limit| copy.get(path, limit).ok()?);
+        let mut decided = search(self.batches.last().map(|(end, _)| end));
+        if decided.note().is_none() {
+            decided = search(None);
+        }
+        let has_file = copy.get("checkpoint", MAX_NOTE_BYTES)?.is_some();
+        match lost_checkpoint::replace(copy, &decided, &self.notes, history)? {
+            Some(Replacement::Whole(note)) => Ok(Some(note)),
+            Some(Replacement::Short(_, size)) if has_file => Err(ReadFailure::Invalid(format!(
+                "its file 'checkpoint' is damaged, and its decisions have none beyond {}, although the copy seems to \
+                 have more. The log's latest receipt in --reach would replace it",
+                counts::entries(size)
+            ))),
+            // A node that died in its first round leaves the same files, so the operator decides.
+            Some(Replacement::Short(note, size)) => {
+                self.uncertain_end = Some(size);
+                Ok(Some(note))
+            }
+            None if has_file || decided.note().is_some() => Err(failure),
+            None => Ok(None),
+        }
     }
 
     /// Adds the log at the largest known checkpoint, with each file from any copy that has it.
@@ -204,17 +309,10 @@ fn verify(note: &Note, history: &CouncilHistory) -> Result<Checkpoint, ReadFailu
     certified_checkpoint(note, history).ok_or_else(|| ReadFailure::Invalid(uncertified.into()))
 }
 
-/// Returns true if damage explains why a copy's checkpoint is not certified. The other explanation is a later epoch, and a
-/// restore that went back to the last `decided` checkpoint of this one would fork the log.
-fn is_damaged(shown: &Note, decided: &Note, history: &CouncilHistory) -> bool {
-    let stamp = Checkpoint::parse(shown.text()).ok().and_then(|shown| BatchStamp::of(&shown).ok()?);
-    let names_later_epoch = stamp.is_some_and(|stamp| stamp.epoch > history.epoch().0);
-    !names_later_epoch || shown.signatures().first() == decided.signatures().first()
-}
-
-/// Returns the last checkpoint in a copy's decisions, unverified. The search begins at the batch of `from`.
-fn last_decided(files: &dyn Files, from: Option<&Checkpoint>) -> Option<Note> {
-    batches::last_decided(from, |path, limit| files.get(path, limit).ok()?)
+/// Returns the checkpoint that some files show, which the council must have certified.
+fn certified_note(files: &dyn Files, history: &CouncilHistory) -> Result<Note, ReadFailure> {
+    let note = latest(files)?;
+    verify(&note, history).map(|_| note)
 }
 
 /// Returns the last checkpoint in a copy's decisions, if it is certified and larger than the one that the copy shows.
@@ -223,7 +321,7 @@ fn later_decided(
     shown: &Checkpoint,
     history: &CouncilHistory,
 ) -> Option<(Note, Checkpoint)> {
-    let note = last_decided(files, Some(shown))?;
+    let note = batches::last_decided(Some(shown), |path, limit| files.get(path, limit).ok()?)?;
     let later = certified_checkpoint(&note, history).filter(|later| later.size() > shown.size())?;
     Some((note, later))
 }

@@ -12,11 +12,11 @@ use jurat_store::LogReader;
 
 use super::{
     Plan, Published, ReadFailure, Remains, RestoreError, RestoreLoss, Warn, divergence::CopiedBranch,
-    files::redactions, hashes::SpareTree,
+    files::redactions, hashes::SpareTree, lost_checkpoint::has_bundle_beyond, merged::Merged,
 };
 use crate::{
     Config, NodeFiles, RunError,
-    directory::{last_backup::LastBackup, new_copy::NewCopy},
+    directory::{last_backup::LastBackup, last_stop::LastStop, new_copy::NewCopy, restored::Restored},
     redactions::Withheld,
     salvage::Salvage,
 };
@@ -104,6 +104,8 @@ pub struct UsedCopy {
     pub last_written: Option<UnixMillis>,
     /// True if files of its own log are missing or damaged.
     pub is_incomplete: bool,
+    /// The first fault in its tiles of hashes, if the restore had to compute them.
+    pub hash_fault: Option<String>,
 }
 
 impl UsedCopy {
@@ -137,6 +139,8 @@ impl Restoration {
         let mut rows: Vec<_> = lists.flatten().collect();
         rows.retain(|row| row.by.as_ref().is_none_or(|node| node == config.name.as_str()));
 
+        // A pruned copy lacks the old bundles, from which a lost tile of hashes is computed.
+        remains.pool_own_tiles(config)?;
         let mut backed_up = LastBackup::of(config).size();
         if let Some(tiles) = node.backup {
             backed_up = remains.add_backup(tiles, history, warn)?.size().value();
@@ -157,8 +161,18 @@ impl Restoration {
                 );
             }
         }
+        if !remains.abandons_own_log.get() {
+            losses.extend(LastStop::open_fork(config).map(RestoreLoss::OtherBranch));
+        }
         let mut plan = remains.plan(config, history, warn)?;
         losses.extend(plan.losses());
+        if let (Some(copy), Some(end)) = (published, remains.uncertain_end) {
+            let restored = TreeSize::new(plan.size()).unwrap_or(TreeSize::MAX);
+            // The copy records a failure to read it, which is handled below.
+            if restored <= end || has_bundle_beyond(&**copy, restored).unwrap_or(true) {
+                losses.push(RestoreLoss::UncertainEnd(plan.size()));
+            }
+        }
         if let (Some(copy), Some(copied)) = (published, &copied)
             && copied.tree.outcome() == Some(false)
         {
@@ -176,7 +190,8 @@ impl Restoration {
         }
         check_reach(node, &plan, remains)?;
 
-        plan.withheld.0.extend(remains.withheld.0.clone());
+        let listed = withheld_by_other_backups(node, backed_up, &plan, remains);
+        plan.withheld.0.extend(listed.0);
         let mut used = None;
         if let (Some(copy), Some(copied)) = (published, copied) {
             let minimum = TreeSize::new(config.http.minimum_index).unwrap_or(TreeSize::MAX);
@@ -184,6 +199,7 @@ impl Restoration {
                 name: copy.name.clone(),
                 size: copied.tree.checkpoint.size(),
                 last_written: copy.last_written(&copied.tree.checkpoint, history),
+                hash_fault: copied.tree.fault.get().cloned(),
                 is_incomplete: copied.tree.outcome().is_some()
                     || copy.is_incomplete(copied.tree.checkpoint.size(), minimum),
             });
@@ -241,7 +257,7 @@ fn read_published(
             losses.push(RestoreLoss::OwnBranch);
         }
         divergence.entries.into_iter().for_each(|entry| remains.add_entry(entry));
-        remains.abandons_own_log = true;
+        remains.abandons_own_log.set(true);
     }
     Ok(Some(CopiedLog { tree, withheld }))
 }
@@ -253,13 +269,27 @@ fn check_reach(node: &SoloNode<'_>, plan: &Plan, remains: &Remains) -> Result<()
     if node.history.council().size() > 1 {
         return Err(RestoreError::GrowthIncomplete);
     }
-    if Salvage::has_journal(node.config) && !remains.abandons_own_log {
+    if Salvage::has_journal(node.config) && !remains.abandons_own_log.get() {
         return Ok(());
     }
     if node.published.is_some() && remains.have_forked() {
         return Err(RestoreError::SourcesForked);
     }
     Err(RestoreError::Unrecoverable { size: plan.size(), missed })
+}
+
+/// Returns the withholdings in other backups' lists that may still be in force. The node's own backup has `size` entries.
+fn withheld_by_other_backups(node: &SoloNode<'_>, size: u64, plan: &Plan, remains: &Remains) -> Withheld {
+    // The list in the node's own backup shows which of the earlier withholdings have ended.
+    let own = node.backup.and_then(|_| Restored::of(node.config));
+    let lists =
+        remains.lists.iter().filter(|list| own.as_ref().is_none_or(|own| !list.is_older_than(size, own)));
+    let mut withheld = Withheld(lists.flat_map(|list| list.withheld.0.clone()).collect());
+    if let Some(target) = plan.target().filter(|_| !withheld.0.is_empty()) {
+        let log = Merged::new(remains, target, 0);
+        withheld.0.retain(|index, _| !log.has_erased(*index));
+    }
+    withheld
 }
 
 /// Selects the listed entries that the restored log would otherwise serve.
