@@ -302,12 +302,12 @@ test("f + 1 keys date a genuine receipt no earlier than its batch allows", async
 });
 
 test("a writer refuses an old quorum's receipt in a false log, and takes an old receipt in the true one", async () => {
-  // The command fails over to the newcomer, whose address is in the history.
-  assert.ok((await attestThroughForger("command", "after")) >= sizeAtChange());
-  assert.equal(await clients.command.judge("after-command.txt", honest), "trusted");
-  for (const name of ["js", "python"]) {
-    assert.match(String(await attestThroughForger(name, "after")), /only an earlier council has signed/, name);
+  for (const name of Object.keys(clients)) {
+    // Each writer fails over to the newcomer, whose address is in the history.
+    const index = await attestThroughForger(name, "after");
+    assert.ok(index >= sizeAtChange(), `${name}: ${index}`);
   }
+  assert.equal(await clients.command.judge("after-command.txt", honest), "trusted");
   for (const [name, client] of Object.entries(clients)) {
     const index = await client.attest(`before-${name}.txt`, honest);
     assert.ok(index > 0 && index <= Object.keys(clients).length, `${name}: ${index}`);

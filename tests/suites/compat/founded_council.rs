@@ -141,7 +141,9 @@ fn a_founded_council_opens_whole_and_finishes_its_founding() {
 #[test]
 fn a_member_rejoins_from_its_backup() {
     let council = Saved::unpack(&["council/press", "backup-lab", "council/court", "council/archive"], 8850);
-    [0, 2, 3].into_iter().for_each(|member| council.start(member));
+    for member in [0, 2, 3] {
+        council.start(member);
+    }
     until_true("the other members", || {
         council.log.http(0).get("/readyz").is_ok_and(|ready| ready.status == 200)
     });

@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 use tempfile::TempDir;
 
 /// The time of the cosignatures, in seconds since 1970.
-const TIME: u64 = 1_800_000_000;
+pub(super) const TIME: u64 = 1_800_000_000;
 
 /// A file with its receipt and policy. The library judges them, without a process.
 pub(crate) struct Fixture {

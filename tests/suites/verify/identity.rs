@@ -10,7 +10,7 @@ use jurat_tests::{Attestor, jurat_in};
 use serde_json::{Value, json};
 
 use crate::verify::{
-    fixture::{Fixture, Receipt, flip_line},
+    fixture::{Fixture, Receipt, TIME, flip_line},
     newsroom::{Newsroom, outcome},
     paper::{Claim, Paper},
 };
@@ -53,10 +53,13 @@ fn the_signer_and_the_statement_are_shown_as_signed() {
 fn one_member_cannot_backdate_a_receipt() {
     let fixture = Fixture::new();
     let mut receipt = fixture.receipt.clone();
+    // The batch is of 2027-01-15T08:00:00Z. With a second key, the date still can't be over 30 s before that.
     for (dates, bound) in [
-        (&[(0, 1), (1, 30), (2, 20), (3, 50)][..], Some("1970-01-01T00:00:21Z")),
-        (&[(0, 1), (0, 2), (1, 30), (2, 40)], Some("1970-01-01T00:00:31Z")),
+        (&[(0, 1), (1, TIME + 30), (2, TIME + 20), (3, TIME + 50)][..], Some("2027-01-15T08:00:21Z")),
+        (&[(0, 1), (0, 2), (1, TIME + 30), (2, TIME + 40)], Some("2027-01-15T08:00:31Z")),
         (&[(0, 1), (1, 0), (2, 0)], None),
+        (&[(0, 1), (1, TIME - 30), (2, TIME)], Some("2027-01-15T07:59:31Z")),
+        (&[(0, 1), (1, 2), (2, TIME)], Some("2027-01-15T07:59:30Z")),
     ] {
         receipt.cosignatures = dates.iter().map(|(member, date)| fixture.cosign(*member, *date)).collect();
         assert_eq!(
