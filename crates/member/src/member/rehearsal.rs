@@ -10,7 +10,7 @@ mod draft;
 use std::collections::{BTreeMap, VecDeque};
 
 use jurat_crypto::Digest;
-use jurat_log::{BatchStamp, UnixMillis, internal::Redaction};
+use jurat_log::{BatchStamp, LeafIndex, UnixMillis, internal::Redaction};
 use jurat_pbft::{Recipient, ReplicaId, RequestDigest, Sequence, StateDigest};
 
 use self::draft::Draft;
@@ -22,6 +22,9 @@ const MAX_BYTES: usize = 128 << 20;
 /// Approximate memory for a batch with its proof, and for each of its entries apart from the content, in bytes.
 const BATCH_OVERHEAD: usize = 2048;
 const ENTRY_OVERHEAD: usize = 256;
+/// Maximum number of entries that come with a batch although it doesn't name them. Execution derives these, and a source
+/// sends them if that saves it single reads.
+const MAX_DERIVED: usize = 4096;
 /// Maximum number of batches that are requested at once, and of proven ones that wait for their execution.
 const RANGE: u64 = 32;
 /// Number of timeouts within which the first source must respond. It doubles with each source that fails.
@@ -167,12 +170,13 @@ impl<L: Ledger> Core<L> {
         }
 
         let max_requests = self.limits.consensus.max_batch_requests;
-        for (mut decided, _) in batches.into_iter().zip(0..RANGE) {
-            let DecidedBatch { batch, proof, entries } = &mut decided;
+        for (decided, _) in batches.into_iter().zip(0..RANGE) {
+            let DecidedBatch { batch, proof, entries } = &decided;
             // This node will serve the proofs to others.
             let is_valid = proof.sequence == download.next
                 && proof.sequence <= link.sequence()
                 && (batch.is_null() || batch.is_well_formed(max_requests))
+                && entries.len() <= batch.requests.len() + MAX_DERIVED
                 && batch.digest() == proof.batch
                 && proof.verify(self.replica.council()).is_ok();
             if !is_valid {
@@ -180,7 +184,6 @@ impl<L: Ledger> Core<L> {
                 rehearsal.fail(self.now.elapsed.saturating_add(self.limits.overdue));
                 break;
             }
-            entries.truncate(max_requests);
             let content: usize = entries.iter().map(|entry| entry.0.len()).sum();
             download.bytes +=
                 BATCH_OVERHEAD + ENTRY_OVERHEAD * batch.requests.len().max(entries.len()) + content;
@@ -223,11 +226,22 @@ impl<L: Ledger> Core<L> {
             has_ended = core.rehearse_batch(decided)?;
         }
         let (size, root) = core.ledger.head();
-        has_ended.then(|| state_digest(size, &root, &core.registry.digest()))
+        let mut entries = batches.iter().flat_map(|decided| &decided.entries);
+        let is_sound = has_ended && entries.all(|entry| !core.is_unproven_stand_in(entry));
+        is_sound.then(|| state_digest(size, &root, &core.registry.digest()))
     }
 }
 
 impl Core<Draft<'_>> {
+    /// Returns true for a stand-in whose erasure the draft doesn't have. Only that decision ties the name by which a batch
+    /// finds the stand-in to the leaf hash that enters the tree, so any batch could otherwise lead to the true root.
+    fn is_unproven_stand_in(&self, entry: &EntryBytes) -> bool {
+        let is_logged = |(index, hash): (LeafIndex, Digest)| {
+            self.ledger.item(index).is_ok_and(|decision| jurat_log::leaf_hash(&decision.0) == hash)
+        };
+        Redaction::decode(&entry.0).is_some_and(|stand_in| !stand_in.proving_leaf().is_some_and(is_logged))
+    }
+
     /// Applies a batch to the draft and the registry, as [`execute`](Core::execute) does. Returns true if the batch ends the
     /// epoch, and `None` if it can't be executed.
     fn rehearse_batch(&mut self, decided: &DecidedBatch) -> Option<bool> {
@@ -266,7 +280,7 @@ impl Core<Draft<'_>> {
     }
 }
 
-/// Returns the digest by which a batch names an entry. A stand-in needs no proof here, since the real execution demands one.
+/// Returns the digest by which a batch names an entry.
 fn name_of(entry: &EntryBytes) -> Digest {
     Redaction::decode(&entry.0).map_or_else(|| jurat_log::leaf_hash(&entry.0), |erased| erased.tombstone.name)
 }
