@@ -295,11 +295,13 @@ impl<L: Ledger> Core<L> {
             if !matches!(event, Event::Submitted(_) | Event::Checked { .. }) {
                 self.offer(std::mem::take(&mut held));
             }
+            self.review_known_steps();
             self.on_event(event, &mut held);
         }
         self.offer(held);
         self.review_displaced();
         self.execute_decisions(EXECUTED_AT_ONCE);
+        self.review_known_steps();
         self.pursue_confirmation();
         self.reconsider();
         self.send_fetches();

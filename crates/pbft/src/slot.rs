@@ -91,6 +91,14 @@ impl Slot {
         self.missing.retain(|digest, _| needed.contains(&Some(*digest)));
     }
 
+    /// Forgets the decision, and the Commits that could bring it back. This replica's promises stay.
+    pub(crate) fn forget_decision(&mut self) {
+        self.decided = None;
+        self.commits.clear();
+        self.fetched_bytes = 0;
+        self.forget_spare_batches();
+    }
+
     /// Returns true if nothing in the slot is needed after its view.
     pub(crate) const fn is_empty(&self) -> bool {
         self.proposal.is_none() && self.prepared.is_none() && self.decided.is_none()

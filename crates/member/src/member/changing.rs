@@ -125,10 +125,10 @@ impl<L: Ledger> Core<L> {
         if let Some(rejoin) = change.rejoin().filter(|_| !self.replica.is_following()) {
             self.allowance(rejoin.id).rejoined_at = Some(self.now.elapsed);
         }
+        let step = EpochStep { change, link, size, root, registry };
+        self.check_given_step(self.history.steps().len(), &step)?;
         let mut history = CouncilHistory::clone(&self.history);
-        history
-            .push_executed(EpochStep { change, link, size, root, registry })
-            .map_err(|error| Halt::Step { sequence, error: Box::new(error) })?;
+        history.push_executed(step).map_err(|error| Halt::Step { sequence, error: Box::new(error) })?;
         self.links.pop_front();
         self.history = Arc::new(history);
         self.electorate = self.electorate_of(self.history.council().epoch().0)?;

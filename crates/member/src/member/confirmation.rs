@@ -21,7 +21,8 @@ const MAX_PATIENCE: u64 = 16;
 /// The confirmation of one epoch's batches.
 #[derive(Debug)]
 pub(super) struct Confirmation {
-    epoch: Epoch,
+    /// The epoch of the batches, and that of the council whose members confirm them.
+    epochs: (Epoch, Epoch),
     /// The batch that each present member has served, for the sequences after the confirmed ones.
     reports: BTreeMap<Sequence, BTreeMap<ReplicaId, BatchDigest>>,
     requests: BTreeMap<ReplicaId, Request>,
@@ -41,9 +42,9 @@ struct Request {
 }
 
 impl Confirmation {
-    fn new(epoch: Epoch, now: u64) -> Self {
+    fn new(epochs: (Epoch, Epoch), now: u64) -> Self {
         Self {
-            epoch,
+            epochs,
             reports: BTreeMap::new(),
             requests: BTreeMap::new(),
             durations: BTreeMap::new(),
@@ -86,9 +87,13 @@ impl<L: Ledger> Core<L> {
             self.confirmation = None;
             return None;
         }
-        let epoch = self.replica.council().epoch();
-        self.confirmation.take_if(|earlier| earlier.epoch != epoch);
-        Some(self.confirmation.get_or_insert_with(|| Confirmation::new(epoch, self.now.elapsed)))
+        let epochs = (self.replica.council().epoch(), self.present_council().epoch());
+        if self.confirmation.as_ref().is_none_or(|earlier| earlier.epochs != epochs) {
+            self.confirmation = Some(Confirmation::new(epochs, self.now.elapsed));
+            // The replica has forgotten its undelivered decisions.
+            self.settle_loans();
+        }
+        self.confirmation.as_mut()
     }
 
     /// Handles a decision without entries. Returns true if it was only needed as a report: the batch itself is copied with
@@ -105,7 +110,7 @@ impl<L: Ledger> Core<L> {
     pub(super) fn note_report(&mut self, from: ReplicaId, proof: &CommitProof) {
         let confirmed = self.replica.confirmed();
         let is_wanted = proof.sequence > confirmed && proof.sequence <= confirmed.plus(2 * RANGE);
-        let is_member = self.present_council().contains(from);
+        let is_member = self.is_present_member(from);
         let Some(state) = self.confirmation().filter(|_| is_wanted && is_member) else { return };
         state.reports.entry(proof.sequence).or_default().entry(from).or_insert(proof.batch);
 
@@ -134,8 +139,7 @@ impl<L: Ledger> Core<L> {
     fn supporters(&self, sequence: Sequence) -> BTreeMap<BatchDigest, BTreeSet<ReplicaId>> {
         let reports = self.confirmation.iter().filter_map(|state| state.reports.get(&sequence)).flatten();
         let mut supporters: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
-        // A further link may have retired a member since its report.
-        for (member, batch) in reports.filter(|(member, _)| self.present_council().contains(**member)) {
+        for (member, batch) in reports {
             supporters.entry(*batch).or_default().insert(*member);
         }
         supporters
@@ -177,7 +181,7 @@ impl<L: Ledger> Core<L> {
         let last = link.sequence().min(first.plus(RANGE - 1));
         let mut free: Vec<(ReplicaId, Sequence)> = present
             .members()
-            .filter(|member| self.replica.is_connected(*member))
+            .filter(|member| self.is_present_member(*member) && self.replica.is_connected(*member))
             .filter(|member| !state.requests.contains_key(member) && !has_reported(member))
             .filter_map(|member| Some((member, self.replica.status_of(member)?.executed.min(last))))
             .filter(|(_, through)| *through >= first)

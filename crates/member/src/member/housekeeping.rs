@@ -8,7 +8,7 @@ use crate::{ClockTrouble, Frame, Halt, Ledger};
 impl<L: Ledger> Core<L> {
     pub(super) fn on_clock(&mut self, member: ReplicaId, wall: u64) {
         let offset = i64::try_from(i128::from(wall) - i128::from(self.now.wall.0)).unwrap_or(i64::MAX);
-        if self.present_council().contains(member) {
+        if self.is_present_member(member) {
             self.clocks.hear(member, offset, self.max_clock_offset(), self.now);
             self.clocks.compare(self.max_clock_offset(), self.present_council().max_faulty(), self.now);
         }

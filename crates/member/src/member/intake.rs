@@ -296,7 +296,9 @@ impl<L: Ledger> Core<L> {
             let fits = |entry: &CheckedEntry| {
                 !entry.is_commitment() && self.has_place_in(Account::Share(primary), entry)
             };
-            if (self.has_room_for(primary) && self.pool.find(&leaf).is_some_and(fits))
+            // Nobody may have verified the entries of a batch that old keys have decided.
+            let is_credible = !self.replica.needs_confirmations();
+            if (is_credible && self.has_room_for(primary) && self.pool.find(&leaf).is_some_and(fits))
                 || self.changes.contains_key(&leaf)
             {
                 self.pool.transfer(&leaf, primary);

@@ -22,16 +22,8 @@ impl Labelled for EarlyLink {
 pub(super) struct KnownSteps {
     /// The history that the operator has given this node.
     given: Option<CouncilHistory>,
-    /// The journaled links from other nodes, in order.
+    /// The journaled links from other nodes. The replica may have refused some of them at the start.
     early: Vec<EpochLink>,
-}
-
-impl KnownSteps {
-    /// Returns the last sequence of the last epoch whose end this node will still know after a restart.
-    fn durable_through(&self) -> Sequence {
-        let given = self.given.as_ref().map(|given| given.council().base());
-        given.max(self.early.last().map(EpochLink::sequence)).unwrap_or(Sequence(0))
-    }
 }
 
 impl<L: Ledger> Core<L> {
@@ -39,22 +31,52 @@ impl<L: Ledger> Core<L> {
     /// start.
     #[doc(hidden)]
     pub fn expect_history(&mut self, given: &CouncilHistory) {
-        let mut common = self.history.steps().iter().zip(given.steps());
-        if let Some((own, _)) = common.find(|(own, given)| !is_same_link(&own.link, &given.link)) {
-            let error = Box::new(StepError::State(own.size));
-            return self.halt(Halt::Step { sequence: own.link.sequence(), error });
-        }
         self.known_steps.given = Some(given.clone());
-        self.replica.trust_chain(given.chain());
+        match self
+            .history
+            .steps()
+            .iter()
+            .enumerate()
+            .try_for_each(|(place, step)| self.check_given_step(place, step))
+        {
+            Ok(()) => self.load_known_steps(),
+            Err(halt) => self.halt(halt),
+        }
+    }
 
-        // The journal's links may continue the given ones.
+    /// Fails if the given history has another step at the place of an executed one.
+    pub(super) fn check_given_step(&self, place: usize, own: &EpochStep) -> Result<(), Halt> {
+        match self.given_history().and_then(|given| given.steps().get(place)) {
+            Some(given) if !is_same_link(&own.link, &given.link) => {
+                Err(Halt::Step { sequence: own.link.sequence(), error: Box::new(StepError::State(own.size)) })
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Passes the given links to the replica, and then those of the journal that continue them.
+    fn load_known_steps(&mut self) {
+        let Some(given) = &self.known_steps.given else { return };
+        self.replica.trust_chain(given.chain());
+        self.confirmation = None;
+
+        let base = given.council().base();
         let mut early = std::mem::take(&mut self.known_steps.early);
-        early.retain(|link| link.sequence() > given.council().base());
+        early.retain(|link| link.sequence() > base);
         self.recall_links(early);
+        self.known_steps.early.retain(|link| self.replica.links_ahead().any(|held| is_same_link(held, link)));
+    }
+
+    /// Loads the given links again if this node has changed its voting key, and so needs more of them.
+    pub(super) fn review_known_steps(&mut self) {
+        if self.effects.halt.is_none() && self.replica.lacks_trusted_links() {
+            self.load_known_steps();
+        }
     }
 
     /// Passes the journal's early links to the replica.
-    pub(crate) fn recall_links(&mut self, links: Vec<EpochLink>) {
+    pub(crate) fn recall_links(&mut self, mut links: Vec<EpochLink>) {
+        links.sort_by_key(EpochLink::sequence);
         for link in &links {
             self.replica.recall_link(link.clone());
         }
@@ -64,15 +86,17 @@ impl<L: Ledger> Core<L> {
 
     /// Journals the links that the replica has just learned. Otherwise a restart would make it trust the old keys again.
     pub(super) fn journal_early_links(&mut self) {
-        let durable = self.known_steps.durable_through();
-        if !self.is_behind_step() || self.replica.newest_council().base() <= durable {
+        let given = self.given_history().map_or(Sequence(0), |given| given.council().base());
+        if !self.is_behind_step() || self.replica.newest_council().base() <= given {
             return;
         }
-        let base = self.history.council().base();
-        self.known_steps.early.retain(|link| link.sequence() > base);
-        for link in self.replica.links_ahead().filter(|link| link.sequence() > durable) {
-            self.effects.records.push(EarlyLink(link.clone()).labelled());
-            self.known_steps.early.push(link.clone());
+        let (early, base) = (&mut self.known_steps.early, self.history.council().base());
+        early.retain(|link| link.sequence() > base);
+        for link in self.replica.links_ahead().filter(|link| link.sequence() > given) {
+            if !early.iter().any(|journaled| is_same_link(journaled, link)) {
+                self.effects.records.push(EarlyLink(link.clone()).labelled());
+                early.push(link.clone());
+            }
         }
     }
 
@@ -103,6 +127,14 @@ impl<L: Ledger> Core<L> {
     /// The council whose limit on faulty members this node relies on.
     pub(super) fn present_council(&self) -> &Council {
         self.replica.newest_council()
+    }
+
+    /// Returns true if the neighbour with this id is a present member. A link names no keys for connections, so an id without
+    /// a seat in a history may belong to a learner that an ended council has admitted.
+    pub(super) fn is_present_member(&self, id: ReplicaId) -> bool {
+        let has_seat = |history: &CouncilHistory| history.seat(id).is_some();
+        self.present_council().contains(id)
+            && (has_seat(&self.history) || self.given_history().is_some_and(has_seat))
     }
 
     /// The history that the operator has given this node.

@@ -105,6 +105,8 @@ impl<L: Ledger> Core<L> {
         };
         let turn = usize::try_from(self.now.wall.0 / TURN).unwrap_or(0) % joins.len().max(1);
         let chosen = joins.iter().find(is_here).or(joins.get(turn)).map(|(leaf, _)| **leaf);
+        // The step has given the next id away, perhaps to another node.
+        let chosen = chosen.filter(|_| !self.is_behind_step());
         if chosen != self.learner {
             self.learner = chosen;
             self.growth.reports.clear();

@@ -49,7 +49,7 @@ impl World {
         world
     }
 
-    fn clock(&self) -> Now {
+    pub(crate) fn clock(&self) -> Now {
         Now { elapsed: self.now, wall: BatchTime(START + self.now) }
     }
 

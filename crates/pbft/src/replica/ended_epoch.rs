@@ -91,6 +91,17 @@ impl Replica {
         }
     }
 
+    /// Returns true if this replica needs further links of the [trusted](Self::trust_chain) chain. It takes them only up to
+    /// the end of its key's membership, and may have got another key since.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn lacks_trusted_links(&self) -> bool {
+        let furthest = self.furthest_council();
+        self.hindsight.trusted.as_ref().is_some_and(|trusted| trusted.epoch() > furthest.epoch())
+            && !self.is_retired()
+            && self.goes_beyond(furthest)
+    }
+
     /// Takes a link that the application has stored, if it is valid and the next one.
     #[doc(hidden)]
     pub fn recall_link(&mut self, link: EpochLink) {
@@ -140,6 +151,17 @@ impl Replica {
         self.hindsight.confirmed.insert(sequence, batch);
         self.lag.stalled = 0;
         self.lag.fetching.get_or_insert_default();
+    }
+
+    /// Forgets all that speaks for an undelivered batch, because keys that no longer count may have supplied it. The true
+    /// batches are confirmed and fetched again.
+    pub(super) fn forget_undelivered(&mut self) {
+        self.hindsight.confirmed.clear();
+        self.slots.range_mut(self.delivered.next()..).for_each(|(_, slot)| slot.forget_decision());
+        // The answers to open requests would be refused, and their senders blamed for that.
+        if let Some(fetching) = &mut self.lag.fetching {
+            fetching.forget_requests();
+        }
     }
 
     /// Returns true if a valid commit proof shows that this batch was decided.

@@ -188,11 +188,13 @@ impl Replica {
     /// Stores the next verified link, and follows it if this replica has executed its last batch.
     pub(super) fn add_link(&mut self, link: EpochLink, next: Council) {
         let certificate = link.certificate.clone();
-        if self.lag.ahead.as_ref().is_some_and(|ahead| ahead.sequence() <= link.sequence()) {
-            self.lag.ahead = None;
-        }
-        let was_credulous = !self.needs_confirmations();
+        // The council that ends here has signed that certificate, so it is outdated, or else false.
+        self.lag.ahead = None;
+        let relied_on = self.needs_confirmations().then(|| self.newest_council().epoch());
         self.lag.links.push((link, next));
+        if self.needs_confirmations() && relied_on != Some(self.newest_council().epoch()) {
+            self.forget_undelivered();
+        }
         if self.lag.links.len() == 1 {
             // The others answer a status with their progress, without which this replica can't ask for the last batches.
             self.next_status = self.now.elapsed;
@@ -203,13 +205,6 @@ impl Replica {
             } else if certificate.sequence() <= self.executed {
                 self.adopt(certificate);
             }
-        }
-        // The answers to open requests would be refused, and their senders blamed for that.
-        if was_credulous
-            && self.needs_confirmations()
-            && let Some(fetching) = &mut self.lag.fetching
-        {
-            fetching.forget_requests();
         }
     }
 }
