@@ -65,7 +65,7 @@ pub(crate) fn check(entries: Vec<EntryBytes>) -> Vec<CheckedEntry> {
     check_in(NetworkId(Digest::of(b"")), entries)
 }
 
-fn check_in(network: NetworkId, entries: Vec<EntryBytes>) -> Vec<CheckedEntry> {
+pub(crate) fn check_in(network: NetworkId, entries: Vec<EntryBytes>) -> Vec<CheckedEntry> {
     check_entries(entries, network, StdRng::seed_from_u64(7)).into_iter().map(Result::unwrap).collect()
 }
 

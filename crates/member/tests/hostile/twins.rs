@@ -11,7 +11,7 @@ use jurat_pbft::{BatchTime, Message, Now, Recipient, ReplicaId};
 
 use crate::hostile::{
     ledger::MemoryLedger,
-    net::{START, attestation, check},
+    net::{START, attestation, check, check_in},
     support,
 };
 
@@ -118,7 +118,7 @@ impl World {
         // A node that halts still journals and sends the output of its last step.
         process.halt = effects.halt.map(|halt| halt.to_string());
         process.journal.extend(effects.records);
-        let executed = process.core.replica().executed();
+        let (executed, network) = (process.core.replica().executed(), process.core.genesis().network());
         if !effects.executed.is_empty() {
             self.push(0, at, Event::Stored(executed));
         }
@@ -130,7 +130,7 @@ impl World {
             }
         }
         for (from, entries) in effects.check {
-            self.push(0, at, Event::Checked { from, refused: 0, entries: check(entries) });
+            self.push(0, at, Event::Checked { from, refused: 0, entries: check_in(network, entries) });
         }
     }
 
