@@ -141,8 +141,8 @@ impl<L: Ledger> Core<L> {
     /// from a disaster assumes that they are honest, and there may be only one.
     pub(super) fn are_all_survivors(&self, members: &BTreeSet<ReplicaId>) -> bool {
         let Some(life) = self.rejoin.incarnation().filter(|_| self.awaits_survivors()) else { return false };
-        let seat = |id| self.given_history().and_then(|given| given.seat(id)).or(self.history.seat(id));
-        let is_lost = |id: &ReplicaId| seat(*id).is_some_and(|seat| life.lost.contains(&seat.member.name));
+        let is_lost =
+            |id: &ReplicaId| self.known_seat(*id).is_some_and(|seat| life.lost.contains(&seat.member.name));
         let mut survivors = self.present_council().members().filter(|id| !is_lost(id)).peekable();
         survivors.peek().is_some() && survivors.all(|id| members.contains(&id))
     }

@@ -7,7 +7,7 @@ use jurat_pbft::{Council, Epoch, EpochLink, ReplicaId, Sequence, StateDigest};
 use serde::{Deserialize, Serialize};
 
 use super::{Core, Standing};
-use crate::{CouncilHistory, EpochStep, Halt, Ledger, Record, StepError, record::Labelled};
+use crate::{CouncilHistory, EpochStep, Halt, Ledger, Record, Seat, StepError, record::Labelled};
 
 /// The journal's record of a link that arrived before the last batch of its epoch.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -132,9 +132,18 @@ impl<L: Ledger> Core<L> {
     /// Returns true if the neighbour with this id is a present member. A link names no keys for connections, so an id without
     /// a seat in a history may belong to a learner that an ended council has admitted.
     pub(super) fn is_present_member(&self, id: ReplicaId) -> bool {
-        let has_seat = |history: &CouncilHistory| history.seat(id).is_some();
-        self.present_council().contains(id)
-            && (has_seat(&self.history) || self.given_history().is_some_and(has_seat))
+        self.present_council().contains(id) && self.known_seat(id).is_some()
+    }
+
+    /// Returns the number of [present members](Self::is_present_member) apart from this node.
+    pub(super) fn other_present_members(&self) -> usize {
+        let seats = self.present_council().members().filter_map(|id| self.known_seat(id));
+        seats.filter(|seat| *seat.member.link.key() != self.rejoin.link).count()
+    }
+
+    /// Returns a seat from the given history, or else from the executed one.
+    pub(super) fn known_seat(&self, id: ReplicaId) -> Option<&Seat> {
+        self.given_history().and_then(|given| given.seat(id)).or_else(|| self.history.seat(id))
     }
 
     /// The history that the operator has given this node.
@@ -160,16 +169,17 @@ impl<L: Ledger> Core<L> {
 
 /// The window in which old keys still matter, for operators.
 impl<L: Ledger> Core<L> {
-    /// Returns the other members that may take an ended epoch for the present one. Only a member that is up to date can
+    /// Returns the other members that may take an exposed epoch for the present one. Only a member that is up to date can
     /// tell.
     #[doc(hidden)]
     pub fn members_in_older_epochs(&self) -> impl Iterator<Item = ReplicaId> {
         let council = self.replica.council();
         let can_tell = self.standing() == Standing::Member && !self.is_behind_step();
         let reported = |id: ReplicaId| self.replica.status_of(id).map_or(Epoch(0), |status| status.epoch);
+        let exposed = (0..council.epoch().0).map(Epoch).rfind(|epoch| self.is_exposed(*epoch));
         council
             .members()
-            .filter(move |id| can_tell && *id != self.replica.id() && reported(*id) < council.epoch())
+            .filter(move |id| can_tell && *id != self.replica.id() && Some(reported(*id)) <= exposed)
     }
 
     /// Returns true if this node should be given the newest history. Without it, a newcomer relies on the keys of an ended

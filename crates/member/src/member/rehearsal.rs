@@ -30,6 +30,9 @@ const RANGE: u64 = 32;
 /// Number of timeouts within which the first source must respond. It doubles with each source that fails.
 const PATIENCE: u64 = 2;
 const MAX_DOUBLINGS: u32 = 4;
+/// Maximum number of times that a request is repeated to a source which has answered earlier ones. A source drops the
+/// requests that exceed its allowance, so a fast node would never finish if it began again each time.
+const MAX_REPEATS: u32 = 3;
 /// Number of timeouts between a download that was too large and the next one.
 const BACKOFF: u64 = 32;
 
@@ -61,6 +64,8 @@ struct Download {
     next: Sequence,
     /// Time of the open request, if there is one.
     asked_at: Option<u64>,
+    /// Number of times that the request for the next batch may still be repeated.
+    repeats_left: u32,
 }
 
 impl Rehearsal {
@@ -76,11 +81,13 @@ impl Rehearsal {
 }
 
 impl<L: Ledger> Core<L> {
-    /// Takes the next step of a rehearsal, or begins one if the confirmations have stalled.
+    /// Takes the next step of a rehearsal, or begins one if the confirmations have stalled or can't suffice.
     pub(super) fn pursue_rehearsal(&mut self) {
         let Some(last) = self.replica.closing_link().map(jurat_pbft::EpochLink::sequence) else { return };
+        let is_only_way = self.other_present_members() <= self.present_council().max_faulty();
         let Some(state) = &mut self.confirmation else { return };
-        let has_stalled = self.now.elapsed >= state.progressed_at.saturating_add(self.limits.overdue);
+        let has_stalled =
+            is_only_way || self.now.elapsed >= state.progressed_at.saturating_add(self.limits.overdue);
         let mut rehearsal = std::mem::take(&mut state.rehearsal);
 
         match std::mem::take(&mut rehearsal.stage) {
@@ -111,7 +118,7 @@ impl<L: Ledger> Core<L> {
         let next = self.replica.confirmed().next();
         self.continue_download(
             rehearsal,
-            Download { batches: VecDeque::new(), bytes: 0, next, asked_at: None },
+            Download { batches: VecDeque::new(), bytes: 0, next, asked_at: None, repeats_left: 0 },
             last,
         );
     }
@@ -129,8 +136,11 @@ impl<L: Ledger> Core<L> {
         }
 
         let patience = timeout.saturating_mul(PATIENCE << rehearsal.failures);
+        if download.asked_at.take_if(|asked_at| now >= asked_at.saturating_add(patience)).is_some() {
+            let Some(left) = download.repeats_left.checked_sub(1) else { return rehearsal.fail(now) };
+            download.repeats_left = left;
+        }
         match download.asked_at {
-            Some(asked_at) if now >= asked_at.saturating_add(patience) => return rehearsal.fail(now),
             None if download.next <= last => {
                 let request = Frame::FetchBatches(download.next, last.min(download.next.plus(RANGE - 1)));
                 self.effects.frames.push((Recipient::One(rehearsal.source), request));
@@ -188,6 +198,7 @@ impl<L: Ledger> Core<L> {
             download.bytes +=
                 BATCH_OVERHEAD + ENTRY_OVERHEAD * batch.requests.len().max(entries.len()) + content;
             download.next = download.next.next();
+            download.repeats_left = MAX_REPEATS;
             download.batches.push_back(decided);
         }
         None

@@ -155,6 +155,47 @@ fn control_the_traitors_true_batches_pass_a_rehearsal() {
 }
 
 #[test]
+fn a_rehearsal_keeps_its_download_while_some_answers_are_lost_or_empty() {
+    // The source has 2 s for each request.
+    for (silence, is_kept) in [(2_500, true), (6_500, true), (8_500, false)] {
+        let mut scene = Scene::rehearsing();
+        let rest = scene.batches.split_off(1);
+        scene.send(TRAITOR, Frame::Batches(scene.batches.clone()));
+        scene.send(TRAITOR, Frame::Batches(Vec::new()));
+        scene.world.run(silence);
+        scene.send(TRAITOR, Frame::Batches(rest));
+        assert_eq!(scene.laggard().history().epoch() == Epoch(1), is_kept, "after {silence} ms");
+    }
+}
+
+#[test]
+fn a_node_that_knows_too_few_present_members_rehearses_at_once() {
+    let mut scene = Scene::new();
+    scene.send_links();
+    let status = *scene.world.core(4).replica().status_of(ReplicaId(TRAITOR)).unwrap();
+    scene.send(TRAITOR, Frame::Consensus(Message::Status(status)));
+    scene.send(TRAITOR, Frame::Batches(scene.batches.clone()));
+    assert_eq!(scene.laggard().history().epoch(), Epoch(1));
+}
+
+#[test]
+fn operators_hear_of_no_member_that_has_missed_only_a_rejoin() {
+    let mut world = founded_with_fifth_rules();
+    world.cut(LAGGARD);
+    start_empty(&mut world, LAGGARD, Some(b"first"));
+    world.connect(&[LAGGARD], &OLD_QUORUM);
+    world.run(10_000);
+
+    // After its start, a node has heard from nobody.
+    let (genesis, keys) = (world.core(0).genesis().clone(), Keys { seed: support::seed(1) });
+    let (ledger, journal) = (MemoryLedger::new(), world.processes[&0].journal.clone());
+    let core =
+        Core::recover(genesis, Limits::default(), &keys, ledger, None, journal, world.clock()).unwrap();
+    assert_eq!((core.history().epoch(), core.standing()), (Epoch(1), Standing::Member));
+    assert_eq!(core.members_in_older_epochs().count(), 0);
+}
+
+#[test]
 fn a_forged_stand_in_proves_no_batch() {
     let index = |index| LeafIndex::new(index).unwrap();
     let erased = |decision| Cause::Erased { decision: index(decision), proposal: Digest::of(b"proposal") };
