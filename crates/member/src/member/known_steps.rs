@@ -7,7 +7,7 @@ use jurat_pbft::{Council, Epoch, EpochLink, ReplicaId, Sequence, StateDigest};
 use serde::{Deserialize, Serialize};
 
 use super::{Core, Standing};
-use crate::{CouncilHistory, EpochStep, Halt, Ledger, Record, StepError, record::Labelled};
+use crate::{CouncilHistory, EpochStep, Halt, Ledger, Record, Seat, StepError, record::Labelled};
 
 /// The journal's record of a link that arrived before the last batch of its epoch.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -22,16 +22,8 @@ impl Labelled for EarlyLink {
 pub(super) struct KnownSteps {
     /// The history that the operator has given this node.
     given: Option<CouncilHistory>,
-    /// The journaled links from other nodes, in order.
+    /// The journaled links from other nodes. The replica may have refused some of them at the start.
     early: Vec<EpochLink>,
-}
-
-impl KnownSteps {
-    /// Returns the last sequence of the last epoch whose end this node will still know after a restart.
-    fn durable_through(&self) -> Sequence {
-        let given = self.given.as_ref().map(|given| given.council().base());
-        given.max(self.early.last().map(EpochLink::sequence)).unwrap_or(Sequence(0))
-    }
 }
 
 impl<L: Ledger> Core<L> {
@@ -39,22 +31,52 @@ impl<L: Ledger> Core<L> {
     /// start.
     #[doc(hidden)]
     pub fn expect_history(&mut self, given: &CouncilHistory) {
-        let mut common = self.history.steps().iter().zip(given.steps());
-        if let Some((own, _)) = common.find(|(own, given)| !is_same_link(&own.link, &given.link)) {
-            let error = Box::new(StepError::State(own.size));
-            return self.halt(Halt::Step { sequence: own.link.sequence(), error });
-        }
         self.known_steps.given = Some(given.clone());
-        self.replica.trust_chain(given.chain());
+        match self
+            .history
+            .steps()
+            .iter()
+            .enumerate()
+            .try_for_each(|(place, step)| self.check_given_step(place, step))
+        {
+            Ok(()) => self.load_known_steps(),
+            Err(halt) => self.halt(halt),
+        }
+    }
 
-        // The journal's links may continue the given ones.
+    /// Fails if the given history has another step at the place of an executed one.
+    pub(super) fn check_given_step(&self, place: usize, own: &EpochStep) -> Result<(), Halt> {
+        match self.given_history().and_then(|given| given.steps().get(place)) {
+            Some(given) if !is_same_link(&own.link, &given.link) => {
+                Err(Halt::Step { sequence: own.link.sequence(), error: Box::new(StepError::State(own.size)) })
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Passes the given links to the replica, and then those of the journal that continue them.
+    fn load_known_steps(&mut self) {
+        let Some(given) = &self.known_steps.given else { return };
+        self.replica.trust_chain(given.chain());
+        self.confirmation = None;
+
+        let base = given.council().base();
         let mut early = std::mem::take(&mut self.known_steps.early);
-        early.retain(|link| link.sequence() > given.council().base());
+        early.retain(|link| link.sequence() > base);
         self.recall_links(early);
+        self.known_steps.early.retain(|link| self.replica.links_ahead().any(|held| is_same_link(held, link)));
+    }
+
+    /// Loads the given links again if this node has changed its voting key, and so needs more of them.
+    pub(super) fn review_known_steps(&mut self) {
+        if self.effects.halt.is_none() && self.replica.lacks_trusted_links() {
+            self.load_known_steps();
+        }
     }
 
     /// Passes the journal's early links to the replica.
-    pub(crate) fn recall_links(&mut self, links: Vec<EpochLink>) {
+    pub(crate) fn recall_links(&mut self, mut links: Vec<EpochLink>) {
+        links.sort_by_key(EpochLink::sequence);
         for link in &links {
             self.replica.recall_link(link.clone());
         }
@@ -64,15 +86,17 @@ impl<L: Ledger> Core<L> {
 
     /// Journals the links that the replica has just learned. Otherwise a restart would make it trust the old keys again.
     pub(super) fn journal_early_links(&mut self) {
-        let durable = self.known_steps.durable_through();
-        if !self.is_behind_step() || self.replica.newest_council().base() <= durable {
+        let given = self.given_history().map_or(Sequence(0), |given| given.council().base());
+        if !self.is_behind_step() || self.replica.newest_council().base() <= given {
             return;
         }
-        let base = self.history.council().base();
-        self.known_steps.early.retain(|link| link.sequence() > base);
-        for link in self.replica.links_ahead().filter(|link| link.sequence() > durable) {
-            self.effects.records.push(EarlyLink(link.clone()).labelled());
-            self.known_steps.early.push(link.clone());
+        let (early, base) = (&mut self.known_steps.early, self.history.council().base());
+        early.retain(|link| link.sequence() > base);
+        for link in self.replica.links_ahead().filter(|link| link.sequence() > given) {
+            if !early.iter().any(|journaled| is_same_link(journaled, link)) {
+                self.effects.records.push(EarlyLink(link.clone()).labelled());
+                early.push(link.clone());
+            }
         }
     }
 
@@ -105,6 +129,23 @@ impl<L: Ledger> Core<L> {
         self.replica.newest_council()
     }
 
+    /// Returns true if the neighbour with this id is a present member. A link names no keys for connections, so an id without
+    /// a seat in a history may belong to a learner that an ended council has admitted.
+    pub(super) fn is_present_member(&self, id: ReplicaId) -> bool {
+        self.present_council().contains(id) && self.known_seat(id).is_some()
+    }
+
+    /// Returns the number of [present members](Self::is_present_member) apart from this node.
+    pub(super) fn other_present_members(&self) -> usize {
+        let seats = self.present_council().members().filter_map(|id| self.known_seat(id));
+        seats.filter(|seat| *seat.member.link.key() != self.rejoin.link).count()
+    }
+
+    /// Returns a seat from the given history, or else from the executed one.
+    pub(super) fn known_seat(&self, id: ReplicaId) -> Option<&Seat> {
+        self.given_history().and_then(|given| given.seat(id)).or_else(|| self.history.seat(id))
+    }
+
     /// The history that the operator has given this node.
     pub(super) const fn given_history(&self) -> Option<&CouncilHistory> {
         self.known_steps.given.as_ref()
@@ -128,16 +169,17 @@ impl<L: Ledger> Core<L> {
 
 /// The window in which old keys still matter, for operators.
 impl<L: Ledger> Core<L> {
-    /// Returns the other members that may take an ended epoch for the present one. Only a member that is up to date can
+    /// Returns the other members that may take an exposed epoch for the present one. Only a member that is up to date can
     /// tell.
     #[doc(hidden)]
     pub fn members_in_older_epochs(&self) -> impl Iterator<Item = ReplicaId> {
         let council = self.replica.council();
         let can_tell = self.standing() == Standing::Member && !self.is_behind_step();
         let reported = |id: ReplicaId| self.replica.status_of(id).map_or(Epoch(0), |status| status.epoch);
+        let exposed = (0..council.epoch().0).map(Epoch).rfind(|epoch| self.is_exposed(*epoch));
         council
             .members()
-            .filter(move |id| can_tell && *id != self.replica.id() && reported(*id) < council.epoch())
+            .filter(move |id| can_tell && *id != self.replica.id() && Some(reported(*id)) <= exposed)
     }
 
     /// Returns true if this node should be given the newest history. Without it, a newcomer relies on the keys of an ended

@@ -10,7 +10,7 @@ mod draft;
 use std::collections::{BTreeMap, VecDeque};
 
 use jurat_crypto::Digest;
-use jurat_log::{BatchStamp, UnixMillis, internal::Redaction};
+use jurat_log::{BatchStamp, LeafIndex, UnixMillis, internal::Redaction};
 use jurat_pbft::{Recipient, ReplicaId, RequestDigest, Sequence, StateDigest};
 
 use self::draft::Draft;
@@ -22,11 +22,17 @@ const MAX_BYTES: usize = 128 << 20;
 /// Approximate memory for a batch with its proof, and for each of its entries apart from the content, in bytes.
 const BATCH_OVERHEAD: usize = 2048;
 const ENTRY_OVERHEAD: usize = 256;
+/// Maximum number of entries that come with a batch although it doesn't name them. Execution derives these, and a source
+/// sends them if that saves it single reads.
+const MAX_DERIVED: usize = 4096;
 /// Maximum number of batches that are requested at once, and of proven ones that wait for their execution.
 const RANGE: u64 = 32;
 /// Number of timeouts within which the first source must respond. It doubles with each source that fails.
 const PATIENCE: u64 = 2;
 const MAX_DOUBLINGS: u32 = 4;
+/// Maximum number of times that a request is repeated to a source which has answered earlier ones. A source drops the
+/// requests that exceed its allowance, so a fast node would never finish if it began again each time.
+const MAX_REPEATS: u32 = 3;
 /// Number of timeouts between a download that was too large and the next one.
 const BACKOFF: u64 = 32;
 
@@ -58,6 +64,8 @@ struct Download {
     next: Sequence,
     /// Time of the open request, if there is one.
     asked_at: Option<u64>,
+    /// Number of times that the request for the next batch may still be repeated.
+    repeats_left: u32,
 }
 
 impl Rehearsal {
@@ -73,11 +81,13 @@ impl Rehearsal {
 }
 
 impl<L: Ledger> Core<L> {
-    /// Takes the next step of a rehearsal, or begins one if the confirmations have stalled.
+    /// Takes the next step of a rehearsal, or begins one if the confirmations have stalled or can't suffice.
     pub(super) fn pursue_rehearsal(&mut self) {
         let Some(last) = self.replica.closing_link().map(jurat_pbft::EpochLink::sequence) else { return };
+        let is_only_way = self.other_present_members() <= self.present_council().max_faulty();
         let Some(state) = &mut self.confirmation else { return };
-        let has_stalled = self.now.elapsed >= state.progressed_at.saturating_add(self.limits.overdue);
+        let has_stalled =
+            is_only_way || self.now.elapsed >= state.progressed_at.saturating_add(self.limits.overdue);
         let mut rehearsal = std::mem::take(&mut state.rehearsal);
 
         match std::mem::take(&mut rehearsal.stage) {
@@ -108,7 +118,7 @@ impl<L: Ledger> Core<L> {
         let next = self.replica.confirmed().next();
         self.continue_download(
             rehearsal,
-            Download { batches: VecDeque::new(), bytes: 0, next, asked_at: None },
+            Download { batches: VecDeque::new(), bytes: 0, next, asked_at: None, repeats_left: 0 },
             last,
         );
     }
@@ -126,8 +136,11 @@ impl<L: Ledger> Core<L> {
         }
 
         let patience = timeout.saturating_mul(PATIENCE << rehearsal.failures);
+        if download.asked_at.take_if(|asked_at| now >= asked_at.saturating_add(patience)).is_some() {
+            let Some(left) = download.repeats_left.checked_sub(1) else { return rehearsal.fail(now) };
+            download.repeats_left = left;
+        }
         match download.asked_at {
-            Some(asked_at) if now >= asked_at.saturating_add(patience) => return rehearsal.fail(now),
             None if download.next <= last => {
                 let request = Frame::FetchBatches(download.next, last.min(download.next.plus(RANGE - 1)));
                 self.effects.frames.push((Recipient::One(rehearsal.source), request));
@@ -167,12 +180,13 @@ impl<L: Ledger> Core<L> {
         }
 
         let max_requests = self.limits.consensus.max_batch_requests;
-        for (mut decided, _) in batches.into_iter().zip(0..RANGE) {
-            let DecidedBatch { batch, proof, entries } = &mut decided;
+        for (decided, _) in batches.into_iter().zip(0..RANGE) {
+            let DecidedBatch { batch, proof, entries } = &decided;
             // This node will serve the proofs to others.
             let is_valid = proof.sequence == download.next
                 && proof.sequence <= link.sequence()
                 && (batch.is_null() || batch.is_well_formed(max_requests))
+                && entries.len() <= batch.requests.len() + MAX_DERIVED
                 && batch.digest() == proof.batch
                 && proof.verify(self.replica.council()).is_ok();
             if !is_valid {
@@ -180,11 +194,11 @@ impl<L: Ledger> Core<L> {
                 rehearsal.fail(self.now.elapsed.saturating_add(self.limits.overdue));
                 break;
             }
-            entries.truncate(max_requests);
             let content: usize = entries.iter().map(|entry| entry.0.len()).sum();
             download.bytes +=
                 BATCH_OVERHEAD + ENTRY_OVERHEAD * batch.requests.len().max(entries.len()) + content;
             download.next = download.next.next();
+            download.repeats_left = MAX_REPEATS;
             download.batches.push_back(decided);
         }
         None
@@ -223,11 +237,22 @@ impl<L: Ledger> Core<L> {
             has_ended = core.rehearse_batch(decided)?;
         }
         let (size, root) = core.ledger.head();
-        has_ended.then(|| state_digest(size, &root, &core.registry.digest()))
+        let mut entries = batches.iter().flat_map(|decided| &decided.entries);
+        let is_sound = has_ended && entries.all(|entry| !core.is_unproven_stand_in(entry));
+        is_sound.then(|| state_digest(size, &root, &core.registry.digest()))
     }
 }
 
 impl Core<Draft<'_>> {
+    /// Returns true for a stand-in whose erasure the draft doesn't have. Only that decision ties the name by which a batch
+    /// finds the stand-in to the leaf hash that enters the tree, so any batch could otherwise lead to the true root.
+    fn is_unproven_stand_in(&self, entry: &EntryBytes) -> bool {
+        let is_logged = |(index, hash): (LeafIndex, Digest)| {
+            self.ledger.item(index).is_ok_and(|decision| jurat_log::leaf_hash(&decision.0) == hash)
+        };
+        Redaction::decode(&entry.0).is_some_and(|stand_in| !stand_in.proving_leaf().is_some_and(is_logged))
+    }
+
     /// Applies a batch to the draft and the registry, as [`execute`](Core::execute) does. Returns true if the batch ends the
     /// epoch, and `None` if it can't be executed.
     fn rehearse_batch(&mut self, decided: &DecidedBatch) -> Option<bool> {
@@ -266,7 +291,7 @@ impl Core<Draft<'_>> {
     }
 }
 
-/// Returns the digest by which a batch names an entry. A stand-in needs no proof here, since the real execution demands one.
+/// Returns the digest by which a batch names an entry.
 fn name_of(entry: &EntryBytes) -> Digest {
     Redaction::decode(&entry.0).map_or_else(|| jurat_log::leaf_hash(&entry.0), |erased| erased.tombstone.name)
 }
