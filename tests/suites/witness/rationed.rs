@@ -106,11 +106,8 @@ fn a_change_of_the_council_ends_a_witnesss_interval() {
         .unwrap();
     until_true("a witnessed checkpoint", || served() == Some(1));
 
-    let (request, node) = (council.dir().join("leave.change"), council.url(0));
-    jurat(["council", "leave", "--member", "node-4", "--council", &node, "-o", path(&request)]).success();
-    for member in &council.members()[..3] {
-        jurat(["council", "sign", path(&request), path(&member.dir)]).success();
-    }
-    jurat(["council", "submit", path(&request), "--node", &node, "--yes"]).success();
+    council.stop(3);
+    jurat(["council", "rejoin", path(&council.members()[3].dir)]).success();
+    council.run(3);
     until_true("the change in the witnessed checkpoint", || served() > Some(1));
 }
