@@ -15,7 +15,7 @@ use crate::{Anchor, Failure, Statement, lookup::Answers};
 /// The ways to settle an undecided caption, for the end of a message that names its entry.
 pub const WAYS_OUT: &str = "ask another node, preferably a member, or have the signer's federation date the theft, \
     withdraw the entry as an admin, or sign the caption with a clean key that has not signed those words before";
-/// The same for an undecided link. Withdrawing or restating it doesn't help, since a withdrawn link leaves a doubt too.
+/// The ways to settle an undecided link. Withdrawing or restating it is none, since a withdrawn link leaves a doubt too.
 pub(crate) const WAYS_OUT_OF_LINK: &str = "ask another node, preferably a member; if the link is the thief's, have the \
     signer's federation date the theft at least 30 seconds before it; if the finding is wrong, have that withdrawn";
 
