@@ -77,7 +77,7 @@ pub struct Extent {
     pub lacks_only_date: bool,
 }
 
-/// What is known about the age of a search's checkpoint.
+/// The age of a search's checkpoint, as far as it is known.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Age {
     Fresh,

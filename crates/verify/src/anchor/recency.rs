@@ -19,7 +19,7 @@ const BEFORE_CHANGE: &str = "the source shows the log only from before a change 
 const AT_CHANGE: &str = "too few present members have dated the source's checkpoint since the council changed; try \
     another node, or again after the log's next entry";
 
-/// What the cosignatures on a checkpoint show about the time at which it was the log's latest.
+/// The time at which a checkpoint was the log's latest, as far as its cosignatures show.
 #[derive(Debug, Clone, Default)]
 pub struct Recency {
     /// The time to report for a pack or a saved proof, which claims nothing about today.
