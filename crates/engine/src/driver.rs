@@ -70,8 +70,8 @@ pub(crate) struct DateRequest {
     pub(crate) durable: oneshot::Sender<()>,
 }
 
-/// An event that waits for the driver. A frame comes with the room that it occupies.
-pub(crate) type QueuedEvent = (Event, Option<Room>);
+/// An event that waits for the driver, with the key of its link. A frame comes with the room that it occupies.
+pub(crate) type QueuedEvent = (Event, [u8; 32], Option<Room>);
 
 /// The reason for which the driver stopped.
 #[derive(Debug, thiserror::Error)]
@@ -231,8 +231,10 @@ impl Driver {
         while let Some(report) = woken.report.take().or_else(|| self.disk.try_recv().ok()) {
             self.feed_report(now, report)?;
         }
-        for (event, _room) in drain(woken.event, &mut self.events) {
-            self.feed_event(now, event);
+        for (event, link_key, _room) in drain(woken.event, &mut self.events) {
+            if !self.core.is_from_displaced_learner(&event, &link_key) {
+                self.feed_event(now, event);
+            }
         }
         let requests = drain(woken.request, &mut self.requests);
         self.feed_entries(now, woken.checked.unwrap_or_default(), requests);

@@ -58,7 +58,8 @@ impl EvidenceKeeper {
             Ok(Kept::New(path)) => {
                 self.stats.kept.fetch_add(1, Relaxed);
                 self.stats.files.fetch_add(1, Relaxed);
-                warn!(%member, ?path, "a member contradicted itself: 'jurat evidence verify' shows what it signed twice");
+                let file = path.display();
+                warn!(%member, ?path, "a member contradicted itself: 'jurat evidence show {file}' shows what it signed twice");
             }
             Ok(Kept::Before(path)) => warn!(%member, ?path, "a member contradicted itself, as is known"),
             Ok(Kept::NoRoom) => {

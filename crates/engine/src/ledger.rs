@@ -10,7 +10,10 @@ use std::{
 
 use jurat_crypto::Digest;
 use jurat_log::{InclusionProof, LeafIndex, SearchTerm, SubjectRoot, TreeSize, UnixMillis};
-use jurat_member::{Appended, CheckedEntry, Core, EntryBytes, Ledger, LedgerError, StateToStore};
+use jurat_member::{
+    Appended, CheckedEntry, Core, EntryBytes, Ledger, LedgerError, StateToStore,
+    internal::MAX_DERIVED_ENTRIES,
+};
 use jurat_store::{Batch, FlushPlan, LogEntry, LogError, LogReader, LogStore};
 use jurat_trust::{
     KeyBytes,
@@ -37,8 +40,6 @@ pub struct StoredLedger {
 /// that can't keep up slows the node down, but does not fill the memory or the journal that covers the
 /// entries.
 const MAX_UNSTORED: usize = 128 << 20;
-/// Maximum number of derived entries that are read in vain, to read a batch's own entries in one pass.
-const MAX_SKIPPED: u64 = 4096;
 
 impl StoredLedger {
     /// Creates a ledger over an open log.
@@ -226,7 +227,7 @@ impl Ledger for StoredLedger {
             return Ok(Vec::new());
         };
         // Nobody asks for records of standing, and a batch may have gigabytes of them.
-        if record.count > leaves.len() as u64 + MAX_SKIPPED {
+        if record.count > (leaves.len() + MAX_DERIVED_ENTRIES) as u64 {
             return leaves.iter().filter_map(|leaf| self.entry(leaf).transpose()).collect();
         }
         let (mut next, end) = (record.first.value(), record.first.value() + record.count);

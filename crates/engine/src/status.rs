@@ -30,6 +30,7 @@ const fn public_silence(millis: u64) -> u64 {
 
 /// Data for metrics in addition to [`Status`].
 #[derive(Debug, Clone)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts, each reported on its own")]
 pub struct Detail {
     /// The node's status.
     pub status: Status,
@@ -42,6 +43,9 @@ pub struct Detail {
     pub(crate) is_copying: bool,
     /// The sequence that the node has to reach, as far as it knows; `None` while it is [current](Core::is_current).
     pub(crate) goal: Option<u64>,
+    /// True if a known step or an honest member's report shows that the node lacks batches.
+    #[doc(hidden)]
+    pub is_surely_behind: bool,
     pub(crate) standing: Standing,
     pub(crate) absence: Option<Absence>,
     /// A problem with the machine's clock.
@@ -66,7 +70,10 @@ impl Detail {
     pub(crate) fn of<L: Ledger>(core: &Core<L>, own_name: &MemberName, peers: &Known, uptime: u64) -> Self {
         let standing = core.standing();
         let (view, replica, history) = (core.view(), core.replica(), core.history());
-        let name = |id| history.seat(id).map_or_else(String::new, |seat| seat.member.name.to_string());
+        // A link names no member.
+        let name = |id: ReplicaId| {
+            core.known_seat(id).map_or_else(|| format!("#{}", id.0), |seat| seat.member.name.to_string())
+        };
         // The replica of a member that rejoins has no id.
         let own = peers.own_id().unwrap_or(replica.id());
         let executed = |id| {
@@ -75,14 +82,18 @@ impl Detail {
         };
         // The replica of a removed node stays in its last epoch, so use the history.
         let council = if standing == Standing::Former { history.council() } else { replica.council() };
-        let ids: Vec<_> = council.members().collect();
+        let epoch = council.epoch();
         let role = match standing {
-            Standing::Member if ids.len() == 1 => "solo",
+            Standing::Member if council.size() == 1 => "solo",
             Standing::Member => "member",
             Standing::Newcomer => "newcomer",
             Standing::Former => "former member",
         };
-        let furthest = replica.reached().0;
+        // A node that is stuck in an ended epoch waits for the present members, and not for those of that epoch.
+        let is_stuck = core.lacks_confirmation();
+        let council = if is_stuck { replica.newest_council() } else { council };
+        let ids: Vec<_> = council.members().collect();
+        let furthest = replica.reached().max(replica.newest_council().base()).0;
         let members: Vec<MemberStatus> = ids
             .iter()
             .map(|id| {
@@ -105,12 +116,13 @@ impl Detail {
         let recovery = RecoveryStatus { invited, ..recovery_status(core, &ids, own) };
         let votes =
             |member: &&MemberStatus| member.connected && !recovery.without_vote.contains(&member.name);
-        let has_quorum = match standing {
-            Standing::Former => members.iter().filter(votes).count() >= council.quorum(),
-            _ => view.has_quorum,
+        let has_quorum = if standing == Standing::Former || (standing == Standing::Member && is_stuck) {
+            members.iter().filter(votes).count() >= council.quorum()
+        } else {
+            view.has_quorum
         };
         let (waiting_entries, waiting_bytes) = core.waiting_in_public();
-        let waits = standing == Standing::Member && (!view.has_quorum || waiting_entries > 0);
+        let waits = standing == Standing::Member && (!has_quorum || is_stuck || waiting_entries > 0);
         let absent = |member: &&MemberStatus| {
             !votes(member) || member.silence.is_none_or(|silence| silence > LONG_SILENCE)
         };
@@ -128,7 +140,7 @@ impl Detail {
             log_size: view.head.0.value(),
             root: view.head.1.to_string(),
             certified_size: view.certified.min(core.ledger().certified()).value(),
-            epoch: council.epoch().0,
+            epoch: epoch.0,
             view: replica.view().0,
             changing_view: replica.is_changing_view(),
             left_out,
@@ -164,6 +176,7 @@ impl Detail {
             dropped_date_gaps: core.dropped_date_gaps(),
             is_copying: core.is_copying(),
             goal: core.goal().map(|goal| goal.0),
+            is_surely_behind: core.is_surely_behind(),
             standing,
             absence: core.absence(),
             clock,
@@ -230,7 +243,7 @@ impl Detail {
 
 /// Describes the recoveries among these members. The driver adds the rejoins, whose times are on the disk.
 fn recovery_status<L: Ledger>(core: &Core<L>, members: &[ReplicaId], own: ReplicaId) -> RecoveryStatus {
-    let name = |id: &ReplicaId| Some(core.history().seat(*id)?.member.name.to_string());
+    let name = |id: &ReplicaId| Some(core.known_seat(*id)?.member.name.to_string());
     let lacks_vote = |id: ReplicaId| {
         if id == own {
             core.replica().is_following()

@@ -125,6 +125,7 @@ impl Handle {
         wait: Option<Timeouts>,
     ) -> Result<Vec<Outcome>, SubmitError> {
         let futile = |denial| match denial {
+            Denial::Futile(refusal) => Outcome::Futile(*refusal),
             Denial::Growth(rejection) => Outcome::Futile((*rejection).into()),
             _ => Outcome::Futile(Rejection::Full("entries of this writer").into()),
         };

@@ -25,6 +25,7 @@ pub fn of_denial(denial: &Denial) -> Problem {
         Denial::Spent { wait, .. } => problem(StatusCode::TOO_MANY_REQUESTS, "allowance used up")
             .retry_after(u32::try_from(wait.as_secs() + 1).unwrap_or(u32::MAX)),
         Denial::Unpaid(price) => problem(StatusCode::PAYMENT_REQUIRED, "stamp needed").price(*price),
+        Denial::Futile(refusal) => of_order(refusal),
         Denial::Growth(rejection) => of_order(&(**rejection).clone().into()),
         Denial::PlaceTaken => problem(StatusCode::SERVICE_UNAVAILABLE, "overloaded").retry_after(1),
         Denial::Behind => problem(StatusCode::SERVICE_UNAVAILABLE, "not ready").retry_after(1),

@@ -302,6 +302,27 @@ mod tests {
         assert!(matches!(receiver.receive().await, Err(ChannelError::Io(_))));
     }
 
+    #[tokio::test]
+    async fn the_line_shows_no_frame_and_no_repetition() {
+        let (sender, _receiver) = channel().await;
+        let (here, mut tap) = duplex(1000);
+        let mut sender = sender.session.sender(here);
+        let frame = b"the name of a source, and of her office";
+        for _ in 0..2 {
+            sender.push(frame);
+            sender.flush().await.unwrap();
+        }
+        drop(sender);
+
+        let mut seen = Vec::new();
+        tap.read_to_end(&mut seen).await.unwrap();
+        assert!(seen.len() > 2 * frame.len());
+        let (first, second) = seen.split_at(seen.len() / 2);
+        for part in frame.windows(8).chain(first.windows(8)) {
+            assert!(second.windows(8).all(|other| other != part));
+        }
+    }
+
     #[tokio::test(start_paused = true)]
     async fn a_slow_line_is_not_a_dead_one() {
         const PATIENCE: Duration = Duration::from_secs(5);

@@ -1,10 +1,17 @@
 //! The interface to the log that the core appends to.
 
 use jurat_crypto::Digest;
-use jurat_log::{InclusionProof, LeafIndex, SearchTerm, SubjectRoot, TreeSize, UnixMillis};
+use jurat_log::{
+    InclusionProof, LeafIndex, SearchTerm, SubjectRoot, TreeSize, UnixMillis,
+    internal::{Redaction, Tombstone, is_erasable},
+};
 use jurat_trust::{KeyBytes, internal::Notice};
 
 use super::{CheckedEntry, EntryBytes, LedgerError};
+
+/// Maximum number of entries that [`Ledger::entries_of`] returns although the batch doesn't name them. Execution has derived
+/// these, and a ledger returns them if that saves it single reads. A node that rehearses refuses a batch with more.
+pub const MAX_DERIVED_ENTRIES: usize = 4096;
 
 /// A log with synchronous appends and look-ups. Appended entries become durable later; until then, the
 /// journal contains them.
@@ -96,6 +103,12 @@ pub trait Ledger {
         Err(LedgerError(format!("this ledger can't read entry {index}, which a proposal would erase")))
     }
 
+    /// Returns the digest of an entry's tombstone, or `None` if the entry can't be erased.
+    #[doc(hidden)]
+    fn tombstone_digest(&self, index: LeafIndex) -> Result<Option<Digest>, LedgerError> {
+        Ok(digest_of_tombstone(index, &self.item(index)?.0))
+    }
+
     /// Returns the time of the batch that appended an entry, if the ledger can tell.
     #[doc(hidden)]
     fn time_of(&self, index: LeafIndex) -> Option<UnixMillis> {
@@ -137,6 +150,16 @@ pub trait Ledger {
 
     /// Returns the stored checkpoint with the smallest size that is at least `size`.
     fn certified_from(&self, size: TreeSize) -> Result<Option<String>, LedgerError>;
+}
+
+/// Returns the digest of the tombstone for a logged entry or its stand-in, or `None` if the entry can't be erased.
+pub(crate) fn digest_of_tombstone(index: LeafIndex, item: &[u8]) -> Option<Digest> {
+    let tombstone = match Redaction::decode(item) {
+        Some(erased) => erased.tombstone,
+        None if is_erasable(item) => Tombstone::of(index, item)?,
+        None => return None,
+    };
+    Some(Digest::of(&tombstone.encode()))
 }
 
 /// State of the log after an append.

@@ -74,6 +74,7 @@ pub mod internal {
     pub use crate::member::entries_in;
     pub use crate::{
         incarnation::Incarnation,
+        ledger::MAX_DERIVED_ENTRIES,
         member::{
             dates::{Checkpoints, Sizes},
             disaster::Muster,
@@ -83,7 +84,7 @@ pub mod internal {
             renewal::Renewal,
             roll_call::RollCall,
         },
-        recovery::Start,
+        recovery::{Start, records_for_rejoin},
         round_trips::{Echo, RoundTrips},
         window::Load,
     };

@@ -21,7 +21,7 @@ mod ordering;
 pub(crate) mod pausing;
 mod rations;
 mod refresh;
-mod rehearsal;
+pub(crate) mod rehearsal;
 pub(crate) mod rejoin;
 pub(crate) mod relay;
 pub(crate) mod renewal;
@@ -188,6 +188,8 @@ pub struct Core<L> {
     known_steps: known_steps::KnownSteps,
     /// The confirmation of the current epoch's batches, if old keys could forge their proofs.
     confirmation: Option<confirmation::Confirmation>,
+    /// The batches that a rehearsal has proven, until they are executed.
+    rehearsed: Option<rehearsal::ProvenBatches>,
     clocks: Clocks,
     /// Time at which each member was last heard.
     heard: BTreeMap<ReplicaId, u64>,
@@ -261,6 +263,7 @@ impl<L: Ledger> Core<L> {
             growth: growth::Growth::default(),
             known_steps: known_steps::KnownSteps::default(),
             confirmation: None,
+            rehearsed: None,
             clocks: Clocks::default(),
             heard: BTreeMap::new(),
             versions: BTreeMap::new(),

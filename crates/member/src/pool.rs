@@ -2,12 +2,15 @@
 //!
 //! Each entry is charged to an [`Account`]. Every member has a reserved share, which nobody else can use up.
 
-use std::{collections::BTreeMap, hash::BuildHasher as _};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    hash::BuildHasher as _,
+};
 
 use foldhash::fast::FixedState;
 use hashbrown::{HashTable, hash_table::Entry};
 use jurat_crypto::Digest;
-use jurat_pbft::{ReplicaId, internal::Source};
+use jurat_pbft::{ReplicaId, RequestDigest, internal::Source};
 
 use super::{CheckedEntry, EntryBytes, Limits, window::Load};
 
@@ -195,6 +198,12 @@ impl Pool {
             .collect()
     }
 
+    /// Returns the [unverified](CheckedEntry::is_unverified) entries, whatever their accounts.
+    pub(super) fn unverified(&self) -> BTreeSet<RequestDigest> {
+        let unverified = self.entries.iter().filter(|waiting| waiting.entry.is_unverified());
+        unverified.map(|waiting| RequestDigest(*waiting.entry.leaf())).collect()
+    }
+
     #[inline]
     fn hash(&self, leaf: &Digest) -> u64 {
         self.hasher.hash_one(leaf.halves())
@@ -232,10 +241,6 @@ impl Pool {
     /// Returns the number and the bytes of all entries but private commitments.
     pub(super) fn public(&self) -> (usize, usize) {
         (self.len() - self.private.entries, self.bytes - self.private.bytes)
-    }
-
-    pub(super) fn iter(&self) -> impl Iterator<Item = (&Digest, &EntryBytes)> {
-        self.entries().map(|entry| (entry.leaf(), entry.bytes()))
     }
 
     /// The entries with the results of their checks, by leaf hash.

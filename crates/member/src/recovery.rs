@@ -7,13 +7,13 @@ use std::{
     sync::Arc,
 };
 
-use jurat_crypto::Digest;
+use jurat_crypto::{Digest, NetworkId};
 use jurat_log::{BatchStamp, TreeSize, UnixMillis};
 use jurat_pbft::{Batch, BatchTime, CommitProof, Decision, Now, Replica, RequestDigest, Sequence};
 use jurat_trust::{OrderedTime, Registry, SnapshotError};
 use serde::{Deserialize, Serialize};
 
-use self::replay::Replay;
+use self::replay::{Replay, Voucher};
 use super::{
     CheckedEntry, Core, CouncilHistory, EntryBytes, EntryRefusal, Genesis, GenesisError, Halt, HistoryError,
     Keys, Ledger, Limits, Record,
@@ -22,10 +22,11 @@ use super::{
     electorate::Electorate,
     incarnation::Incarnation,
     layout::{Reader, push_block},
-    member::{Ending, renewal::Overtaken},
+    member::{Ending, rehearsal::JournaledBatch, renewal::Overtaken},
     pool::Account,
     record::Labelled,
     state_digest,
+    validation::find_forgery,
 };
 use jurat_codec as codec;
 
@@ -350,6 +351,7 @@ impl<L: Ledger> Core<L> {
             companions,
             erasures,
             early_links,
+            rehearsed,
         } = journal;
         let registry = registry.map_or_else(|| history.genesis().registry(), Ok)?;
         let journaled: BTreeSet<Sequence> = promises.iter().filter_map(decided_sequence).collect();
@@ -385,6 +387,8 @@ impl<L: Ledger> Core<L> {
         if let Some(halt) = core.effects.halt.take() {
             return Err(halt.into());
         }
+        core.drop_unverified();
+        core.resume_rehearsal(rehearsed);
         core.resume_changes(overtaken);
         core.resume_waiting();
         // A decision may have been executed for the first time, so the promises that follow from it are kept.
@@ -425,19 +429,15 @@ impl<L: Ledger> Core<L> {
     }
 
     /// Adds the journal's entries that are not in the log to the pool.
-    fn hold(&mut self, entries: BTreeMap<Digest, (EntryBytes, bool)>) -> Result<(), RecoverError> {
+    fn hold(&mut self, entries: BTreeMap<Digest, (EntryBytes, Voucher)>) -> Result<(), RecoverError> {
         let network = self.genesis().network();
-        for (leaf, (entry, is_own)) in entries {
-            let leaf =
-                jurat_log::internal::Redaction::decode(&entry.0).map_or(leaf, |erased| erased.tombstone.name);
+        for (name, (entry, voucher)) in entries {
             // Most entries are in the log, and decoding an entry takes much longer than finding it.
-            if self.ledger.index_of(&leaf).map_err(Halt::from)?.is_none() {
-                let account = if is_own { Account::Share } else { Account::Relay };
-                self.pool.insert(
-                    CheckedEntry::assume_checked(leaf, entry, network, &mut self.attestors)?,
-                    account(self.replica.id()),
-                    0,
-                );
+            if self.ledger.index_of(&name).map_err(Halt::from)?.is_none() {
+                let entry = CheckedEntry::assume_checked(name, entry, network, &mut self.attestors)?;
+                let entry = if voucher == Voucher::Decision { entry.unverified() } else { entry };
+                let account = if voucher == Voucher::Client { Account::Share } else { Account::Relay };
+                self.pool.insert(entry, account(self.replica.id()), 0);
             }
         }
         Ok(())
@@ -467,12 +467,18 @@ impl<L: Ledger> Core<L> {
             records.push(Record::Consensus(decided));
         }
         let own = Some(Account::Share(self.replica.id()));
-        let mut waiting = [Vec::new(), Vec::new()];
-        for (leaf, entry) in self.pool.iter() {
-            waiting[usize::from(self.pool.account_of(leaf) != own)].push(entry.clone());
+        let (mut submitted, mut foreign, mut unverified) = (Vec::new(), Vec::new(), Vec::new());
+        for entry in self.pool.entries() {
+            let kind = match self.pool.account_of(entry.leaf()) {
+                _ if entry.is_unverified() => &mut unverified,
+                account if account == own => &mut submitted,
+                _ => &mut foreign,
+            };
+            kind.push(entry.bytes().clone());
         }
-        records.extend(entry_records(&waiting[0]));
-        records.extend(foreign_records(&waiting[1]));
+        records.extend(entry_records(&submitted));
+        records.extend(foreign_records(&foreign));
+        records.extend(unverified_records(&unverified));
         // The replica may have forgotten a decision that waits for its execution. Its entries are in the pool.
         for Decision { batch, proof, .. } in &self.decisions {
             records.push(Record::Consensus(jurat_pbft::Record::Decided(batch.clone(), proof.clone())));
@@ -494,6 +500,7 @@ impl<L: Ledger> Core<L> {
         records.extend(self.companions_record());
         records.extend(self.solo_erasure_records());
         records.extend(self.early_link_records());
+        records.extend(self.rehearsal_records());
         records
     }
 }
@@ -512,6 +519,39 @@ const FOREIGN: Record = Record::Entries(Vec::new());
 /// Like [`entry_records`], for entries that no client of this node has submitted.
 pub(super) fn foreign_records(entries: &[EntryBytes]) -> Vec<Record> {
     entry_records(entries).into_iter().flat_map(|record| [record, FOREIGN]).collect()
+}
+
+/// The first item of a record with unverified entries. It is no record of its own, which a crash could cut off.
+const UNVERIFIED: &[u8] = b"\xffunverified";
+
+/// Like [`entry_records`], for [unverified](CheckedEntry::is_unverified) entries.
+pub(super) fn unverified_records(entries: &[EntryBytes]) -> Vec<Record> {
+    let mut records = entry_records(entries);
+    for record in &mut records {
+        if let Record::Entries(entries) = record {
+            entries.insert(0, EntryBytes(UNVERIFIED.to_vec().into()));
+        }
+    }
+    records
+}
+
+/// Returns the records that a node keeps when it gives up its journal. Clients may have been promised their entries.
+///
+/// The decisions go, so the entries of a forged one must not pass for a client's. A rehearsal only continues the log
+/// that it has begun.
+#[must_use]
+pub fn records_for_rejoin(records: Vec<Record>, network: NetworkId, keeps_log: bool) -> Vec<Record> {
+    let keep = |record: Record| {
+        let is_stray = !keeps_log && JournaledBatch::of_record(&record).is_some();
+        let (Record::Entries(mut entries), false) = (record, is_stray) else { return None };
+        let named: Vec<_> = jurat_log::leaf_hashes(&entries).into_iter().zip(entries.clone()).collect();
+        let is_marked = entries.first().is_some_and(|first| first.0[..] == *UNVERIFIED);
+        if !is_marked && find_forgery(&named, network).is_some() {
+            entries.insert(0, EntryBytes(UNVERIFIED.to_vec().into()));
+        }
+        Some(Record::Entries(entries))
+    };
+    records.into_iter().filter_map(keep).collect()
 }
 
 /// Creates the records that contain these entries.

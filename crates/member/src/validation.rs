@@ -22,6 +22,8 @@ pub struct CheckedEntry {
     content: Content,
     /// The reason, if the log's indexes would not find the entry.
     unfindable: Option<Arc<StatementError>>,
+    /// True if only a commit proof vouches for the entry.
+    is_unverified: bool,
 }
 
 /// The part of an entry that its execution depends on.
@@ -63,6 +65,17 @@ impl CheckedEntry {
         read(leaf, bytes, network, keys, None)
     }
 
+    /// Marks an entry that came with a decision, unless reading it was all that a check would do.
+    pub(super) const fn unverified(mut self) -> Self {
+        self.is_unverified = !self.is_commitment() && !self.is_council_change();
+        self
+    }
+
+    /// Returns true if only a commit proof vouches for the entry's signatures, or for a stand-in.
+    pub(super) const fn is_unverified(&self) -> bool {
+        self.is_unverified
+    }
+
     /// Creates the entry of a private commitment, which needs no checks.
     #[must_use]
     pub fn commitment(private: PrivateCommitment) -> Self {
@@ -96,7 +109,7 @@ impl CheckedEntry {
     }
 
     fn new(leaf: Digest, bytes: EntryBytes, terms: Vec<SearchTerm>, content: Content) -> Self {
-        Self { leaf, bytes, terms: terms.into(), content, unfindable: None }
+        Self { leaf, bytes, terms: terms.into(), content, unfindable: None, is_unverified: false }
     }
 
     /// Returns an error if the log's indexes would not find everything that the entry is about. Nodes refuse

@@ -251,6 +251,14 @@ impl Slot {
         is_last
     }
 
+    /// Records that these bodies are no longer available.
+    pub(crate) fn lose_bodies(&mut self, lost: &BTreeSet<RequestDigest>) {
+        for (digest, missing) in &mut self.missing {
+            let requests = self.batches.get(digest).into_iter().flat_map(|batch| &batch.requests);
+            missing.extend(requests.filter(|request| lost.contains(request)));
+        }
+    }
+
     /// Number of votes held from a member.
     pub(crate) fn votes_of(&self, member: ReplicaId) -> usize {
         let phases = [Phase::PrePrepare, Phase::Prepare, Phase::Commit];

@@ -3,6 +3,7 @@
 //! ```text
 //! <hex SHA-256 of the origin>/keys         the log's Ed25519 keys that are named after it, one per line
 //! <hex SHA-256 of the origin>/other-keys   the origin, then the log's other keys, one per line
+//! <hex SHA-256 of the origin>/council.json the history of the log's council, if the keys were taken from it
 //! <hex SHA-256 of the origin>/served       of the node's own log: last checkpoint that others cosigned
 //! <hex SHA-256 of the origin>/checkpoint   last checkpoint cosigned by the witness
 //! <hex SHA-256 of the origin>/forks/<hex SHA-256 of the evidence>.evidence
@@ -38,6 +39,7 @@ const MAX_OTHER_KEY_LINE: usize = 2100;
 
 const KEYS: &str = "keys";
 const OTHER_KEYS: &str = "other-keys";
+const HISTORY: &str = "council.json";
 const SERVED: &str = "served";
 const CHECKPOINT: &str = "checkpoint";
 
@@ -132,12 +134,8 @@ impl WitnessDir {
     /// cosigning continues from there if the log is added again.
     pub fn forget(&self, origin: &Origin) -> Result<bool, WitnessDirError> {
         let mut was_known = false;
-        for path in [KEYS, OTHER_KEYS].map(|name| self.dir_of(origin).join(name)) {
-            if self.vfs.file_len(&path)?.is_some() {
-                self.vfs.remove_file(&path)?;
-                sync_parent(&*self.vfs, &path)?;
-                was_known = true;
-            }
+        for path in [KEYS, OTHER_KEYS, HISTORY].map(|name| self.dir_of(origin).join(name)) {
+            was_known |= self.remove(&path)?;
         }
         Ok(was_known)
     }
@@ -221,6 +219,16 @@ impl WitnessDir {
         }
     }
 
+    /// Removes a file durably. Returns false if it didn't exist.
+    fn remove(&self, path: &Path) -> Result<bool, DiskError> {
+        let exists = self.vfs.file_len(path)?.is_some();
+        if exists {
+            self.vfs.remove_file(path)?;
+            sync_parent(&*self.vfs, path)?;
+        }
+        Ok(exists)
+    }
+
     fn replace(&self, path: &Path, content: &[u8]) -> Result<(), DiskError> {
         if let Some(dir) = path.parent()
             && self.vfs.file_len(path)?.is_none()
@@ -252,6 +260,30 @@ impl WitnessDir {
         }
         let lines: String = keys.iter().chain([key]).map(|key| format!("{key}\n")).collect();
         Ok(self.replace(&dir.join(OTHER_KEYS), format!("{origin}\n{lines}").as_bytes())?)
+    }
+
+    /// Replaces all keys of a log by those of the present members in its council's history, and keeps that history. The keys
+    /// are named after the log. They are written last and at once, so a crash never leaves them beside retired ones, nor only
+    /// some of them, of which fewer would have to sign.
+    pub fn trust_only(
+        &self,
+        origin: &Origin,
+        members: &[Vkey],
+        history: &[u8],
+    ) -> Result<(), WitnessDirError> {
+        if members.len() > MAX_LOG_KEYS {
+            return Err(WitnessDirError::TooManyKeys(origin.clone()));
+        }
+        self.replace(&self.history_path(origin), history)?;
+        self.remove(&self.dir_of(origin).join(OTHER_KEYS))?;
+        let text: String = members.iter().map(|key| format!("{key}\n")).collect();
+        Ok(self.replace(&self.dir_of(origin).join(KEYS), text.as_bytes())?)
+    }
+
+    /// Returns the place at which [`trust_only`](Self::trust_only) keeps a history.
+    #[must_use]
+    pub fn history_path(&self, origin: &Origin) -> PathBuf {
+        self.dir_of(origin).join(HISTORY)
     }
 
     /// Returns a log's keys of all types and names.

@@ -14,6 +14,7 @@ mod checker;
 mod clients;
 mod conspiracy;
 mod dice;
+pub mod downloads;
 mod effects;
 mod erasures;
 mod growth;

@@ -3,15 +3,17 @@
 //! All members serve honestly until the council has made its changes. Then the adversary starts a twin for each of its
 //! keys, from a disk of an earlier epoch. The twins are ordinary nodes that continue that epoch with other entries. During the
 //! siege, the [victims](Victim) reach only them. Afterwards the victims reach the honest members too, and must catch up.
+//! [Readers](readers) get checkpoints that the adversary has signed.
 
 mod adversary;
 mod operators;
+mod readers;
 mod rules;
 
 use std::{collections::BTreeMap, sync::Arc};
 
 use jurat_crypto::Digest;
-use jurat_member::{CouncilHistory, Effects, Frame, Neighbour, former_members};
+use jurat_member::{CouncilHistory, Effects, Frame, Neighbour};
 use jurat_pbft::{Epoch, ReplicaId};
 
 use crate::{
@@ -136,6 +138,21 @@ impl World {
         self.script.histories.last().expect("the first epoch").clone()
     }
 
+    /// Returns the history up to the first epoch from which on the adversary has at most f keys.
+    fn oldest_safe_history(&self) -> Arc<CouncilHistory> {
+        let is_safe = |history: &&Arc<CouncilHistory>| {
+            let faulty = history.council().members().filter(|member| !self.setting.is_honest(*member));
+            faulty.count() <= history.council().max_faulty()
+        };
+        self.script
+            .histories
+            .iter()
+            .rev()
+            .take_while(is_safe)
+            .last()
+            .map_or_else(|| self.history(), Arc::clone)
+    }
+
     /// Returns the honest members of the present council.
     fn honest_members(&self) -> Vec<usize> {
         let members = self.history().council().members().map(|member| usize::from(member.0));
@@ -166,15 +183,11 @@ impl Script for World {
     }
 
     fn neighbour(&self, p: usize, other: usize) -> Option<Neighbour> {
-        let (process, id) = (&self.processes[p], self.id_at(p, other));
-        let history = process.known_history()?;
-        if self.is_twin(p) || history.council().contains(id) {
-            Some(Neighbour::Member)
-        } else if former_members(history).contains(&id) {
-            Some(Neighbour::Former)
-        } else {
-            process.core()?.learners().iter().any(|learner| learner.id == id).then_some(Neighbour::Learner)
+        let process = &self.processes[p];
+        if self.is_twin(p) {
+            return process.core().map(|_| Neighbour::Member);
         }
+        process.neighbour(self.id_at(p, other))
     }
 
     fn can_reach(&self, a: usize, b: usize) -> bool {

@@ -166,7 +166,7 @@ pub(super) struct Wanted {
 }
 
 impl Wanted {
-    const fn new(at: u64, change: Membership) -> Self {
+    pub(super) const fn new(at: u64, change: Membership) -> Self {
         Self { at, change, starts_after: 0, odd_name: None }
     }
 }

@@ -85,6 +85,8 @@ pub enum Plant {
     ForgottenHistory,
     /// A node that restarts has forgotten the links that it could not follow yet.
     ForgottenLinks,
+    /// A reader verifies under the founders' keys, although it has a later history.
+    ForgetfulReader,
 }
 
 /// The source of weights of [`Plant::ZeroWeights`].
@@ -111,7 +113,7 @@ impl rand::TryCryptoRng for Zeros {}
 
 impl Plant {
     /// All bugs.
-    pub const ALL: [Self; 32] = [
+    pub const ALL: [Self; 33] = [
         Self::LyingDisk,
         Self::ForgottenJournal,
         Self::HastyVotes,
@@ -144,6 +146,7 @@ impl Plant {
         Self::ImpatientFounder,
         Self::ForgottenHistory,
         Self::ForgottenLinks,
+        Self::ForgetfulReader,
     ];
 
     /// Adds the bug to a plan.

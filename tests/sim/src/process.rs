@@ -9,7 +9,8 @@ use std::{path::Path, sync::Arc, sync::atomic::Ordering};
 use jurat_crypto::{Digest, Seed};
 use jurat_engine::{Job, JournalStats, Receipts, Released, write_jobs};
 use jurat_member::{
-    Core, CouncilHistory, Effects, Event, Frame, Genesis, Keys, Limits, RecoverError, internal::Start,
+    Core, CouncilHistory, Effects, Event, Frame, Genesis, Keys, Limits, Neighbour, RecoverError,
+    former_members, internal::Start,
 };
 use jurat_pbft::{BatchTime, Council, Input, Now, ReplicaId, Sequence, View};
 use jurat_server::{OnDisk, RunError};
@@ -127,6 +128,18 @@ impl Process {
         let own = self.core()?.history();
         let further = |given: &&Arc<CouncilHistory>| given.steps().len() > own.steps().len();
         Some(self.given.as_ref().filter(further).unwrap_or(own))
+    }
+
+    /// Returns the relation of another node to this one, if this one runs and keeps a link to it.
+    pub(super) fn neighbour(&self, id: ReplicaId) -> Option<Neighbour> {
+        let history = self.known_history()?;
+        if history.council().contains(id) {
+            Some(Neighbour::Member)
+        } else if former_members(history).contains(&id) {
+            Some(Neighbour::Former)
+        } else {
+            self.core()?.learners().iter().any(|learner| learner.id == id).then_some(Neighbour::Learner)
+        }
     }
 
     /// Passes the given history to a node that has just started. A real node reads it from the file beside its data.

@@ -8,7 +8,7 @@ pub struct Seen(BTreeMap<&'static str, u64>);
 
 impl Seen {
     /// The ingredients that must occur in a few hundred histories of all scenarios.
-    pub const ALL: [&'static str; 29] = [
+    pub const ALL: [&'static str; 31] = [
         "backdated checkpoints offered",
         "batches copied with entries",
         "copies with a lie",
@@ -16,6 +16,7 @@ impl Seen {
         "disks lost alone",
         "disks lost in disasters",
         "disks rolled back",
+        "early dates that readers bounded by the batch",
         "epochs after the first",
         "epochs after the first with a traitor",
         "false pasts of an old quorum",
@@ -25,6 +26,7 @@ impl Seen {
         "founders that told several stories",
         "invitations called off",
         "kills while a solo log grew",
+        "late dates that readers took for former members' word",
         "letters read",
         "letters that expired",
         "lies in later epochs",

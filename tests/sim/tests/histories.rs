@@ -12,7 +12,11 @@ use std::{
     thread,
 };
 
-use jurat_sim::{Outcome, Plan, Plant, Scenario, Seen, load, play, shrink};
+use jurat_sim::{
+    Outcome, Plan, Plant, Scenario, Seen,
+    downloads::{self, Gap},
+    load, play, shrink,
+};
 
 /// Histories that each change is tried on. `cargo xtask sim` plays more.
 const SEEDS: u64 = 200;
@@ -82,6 +86,30 @@ fn a_newcomer_takes_only_the_tombstones_that_the_council_decided() {
     assert!(!assert_that_all_hold(&plans).missing().contains(&"false tombstones for a gap"));
 }
 
+/// With `--nocapture`, this prints the figures in `docs/internals/catching-up.md`.
+#[expect(clippy::print_stdout, reason = "the manual has these figures")]
+fn assert_at_most_twice_the_download(batches: u64, entries: u64, is_private: bool) {
+    for members in [4, 7] {
+        let gap = Gap { members, batches, entries, is_private, ends_epoch: false };
+        let [plain, across] = [gap, Gap { ends_epoch: true, ..gap }].map(downloads::measure);
+        println!("{gap:?}: {plain} bytes, and {across} across an ended epoch");
+        assert!(plain < across && across <= 2 * plain, "{gap:?}: {plain} and {across} bytes");
+    }
+}
+
+#[test]
+fn small_batches_of_an_ended_epoch_take_at_most_twice_the_download() {
+    assert_at_most_twice_the_download(100, 1, true);
+    assert_at_most_twice_the_download(100, 1, false);
+}
+
+/// `JURAT_BATCH_ENTRIES=2048` fills the batches, which takes minutes.
+#[test]
+fn larger_batches_of_an_ended_epoch_take_at_most_twice_the_download() {
+    let entries = std::env::var("JURAT_BATCH_ENTRIES").map_or(16, |entries| entries.parse().unwrap());
+    assert_at_most_twice_the_download(34, entries, false);
+}
+
 /// Each line of the file is a scenario and a seed that once failed, and why.
 #[test]
 fn histories_that_once_failed_hold_for_ever() {
@@ -141,6 +169,7 @@ fn symptom(plant: Plant) -> (Scenario, &'static str) {
         Plant::ImpatientFounder => (Scenario::Growth, "patience"),
         Plant::ForgottenHistory => (Scenario::OldKeys, "agreement"),
         Plant::ForgottenLinks => (Scenario::OldKeys, "abstention"),
+        Plant::ForgetfulReader => (Scenario::OldKeys, "readers"),
     }
 }
 

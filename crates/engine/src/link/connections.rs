@@ -325,13 +325,14 @@ impl Links {
         let link = self.next_link.fetch_add(1, Ordering::Relaxed);
         *peer.round_trips() = RoundTrips::default();
         outbox.open(link, version);
-        let open = OpenLink { links: self, member, outbox, link };
+        let key = *peer.link_key.as_bytes();
+        let open = OpenLink { links: self, member, key, outbox, link };
         self.counters.established.add();
         if self.may_tell() {
             info!(member = %name, protocol = %version, "link up");
         }
         for event in [Event::Speaks(member, version), Event::Up(member)] {
-            if self.events.send((event, None)).await.is_err() {
+            if self.events.send((event, key, None)).await.is_err() {
                 return;
             }
         }
@@ -354,7 +355,7 @@ impl Links {
             info!(member = %name, reason = ended, "link down");
         }
         if open.close() {
-            let _ = self.events.send((Event::Down(member), None)).await;
+            let _ = self.events.send((Event::Down(member), key, None)).await;
         }
     }
 
@@ -438,7 +439,8 @@ impl Links {
                 frame => frame,
             };
             let room = inflow.room_for(size).await;
-            if self.events.send((Event::Frame(member, frame), room)).await.is_err() {
+            if self.events.send((Event::Frame(member, frame), *peer.link_key.as_bytes(), room)).await.is_err()
+            {
                 return "the node stops";
             }
         }
@@ -449,6 +451,7 @@ impl Links {
 struct OpenLink<'a> {
     links: &'a Links,
     member: ReplicaId,
+    key: [u8; 32],
     outbox: &'a Outbox,
     link: u64,
 }
@@ -468,7 +471,7 @@ impl Drop for OpenLink<'_> {
     fn drop(&mut self) {
         if self.close() {
             // With a full queue, the core takes the member for silent until the next link.
-            let _ = self.links.events.try_send((Event::Down(self.member), None));
+            let _ = self.links.events.try_send((Event::Down(self.member), self.key, None));
         }
     }
 }

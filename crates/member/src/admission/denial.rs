@@ -4,6 +4,8 @@ use std::time::Duration;
 
 use jurat_trust::{Rejection, internal::Payer};
 
+use crate::OrderRefusal;
+
 /// The reason why an entry is not ordered. It leaves nothing in the log, and can be submitted again.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Denial {
@@ -19,6 +21,9 @@ pub enum Denial {
          keys: ask a member's admin to sign your registration too, and then the council to admit you"
     )]
     UnknownFederation,
+    /// The entry counts as a stranger's only because of a fault for which any log would refuse it.
+    #[error(transparent)]
+    Futile(Box<OrderRefusal>),
     /// A known writer's envelope has another name.
     #[error(
         "this envelope may be in the log under another name, so it counts as a stranger's: submit it under its first \

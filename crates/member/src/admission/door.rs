@@ -2,14 +2,15 @@
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
+use jurat_council::internal::judge_by_key;
 use jurat_log::Entry;
 use jurat_trust::{
-    MILLIS_PER_DAY, Registry, SignedOperation,
+    Act, MILLIS_PER_DAY, OrderedTime, Registry, Rejection, SignedOperation,
     internal::{Payer, Payers},
 };
 
 use super::{Bill, Denial, Envelope, Hurdle, Records, Search, Terms, Writing, writing::MAX_LASTING_BYTES};
-use crate::EntryBytes;
+use crate::{EntryBytes, OrderRefusal};
 
 /// Time in which a member's ration grows by several revocations.
 const RATION_WAIT: Duration = Duration::from_secs(10);
@@ -110,7 +111,7 @@ impl Door {
         let records = Records { registry, search, has_rival: &|_| false };
         let mut ahead = BTreeMap::new();
         let screen = |entry: &EntryBytes| {
-            let bill = self.bill(entry, records)?;
+            let bill = self.bill(entry, records, wall)?;
             let Some(payer) = bill.payer else { return Ok(None) };
             let ahead = ahead.entry(payer).or_default();
             self.require_room(bill, *ahead, entry.0.len() as u64, wall)?;
@@ -120,7 +121,7 @@ impl Door {
         entries.iter().map(screen).collect()
     }
 
-    fn bill(&self, entry: &EntryBytes, records: Records<'_>) -> Result<Bill, Denial> {
+    fn bill(&self, entry: &EntryBytes, records: Records<'_>, wall: u64) -> Result<Bill, Denial> {
         let operation;
         let writing = if let Some(envelope) = Envelope::read(&entry.0) {
             Writing::Attestation(envelope)
@@ -135,7 +136,11 @@ impl Door {
         };
 
         let bill = self.terms.bill(&writing, records);
-        self.terms.permit(&writing, bill)?;
+        if let Err(denial) = self.terms.permit(&writing, bill) {
+            let is_as_stranger = bill.payer == Some(Payer::Strangers);
+            let fault = is_as_stranger.then(|| fault_of(&writing, records.registry, wall)).flatten();
+            return Err(fault.map_or(denial, |fault| Denial::Futile(fault.into())));
+        }
 
         // Members don't hold each other to this limit, since an older one would wait in vain for its clients' entries.
         if bill.payer == Some(Payer::Strangers)
@@ -146,4 +151,27 @@ impl Door {
         }
         Ok(bill)
     }
+}
+
+/// Returns the fault that makes a known writer's entry look like a stranger's, such as a retired key or a used sequence
+/// number. Anyone can name a known federation here, but learns only what the registry publishes, costs no verification of
+/// a signature, and waits for the answer as for any other refusal.
+fn fault_of(writing: &Writing<'_>, registry: &Registry, wall: u64) -> Option<OrderRefusal> {
+    let checked = match writing {
+        Writing::Attestation(envelope) => return judge_by_key(registry, envelope.key, || Ok(())).err(),
+        Writing::Operation(checked) => checked,
+        Writing::Commitment | Writing::ByCouncil => return None,
+    };
+    let operation = checked.operation();
+    let is_known = registry.voucher(&operation.federation).is_ok_and(|federation| federation.admitted);
+    let has_sponsor = || {
+        let mut holders = checked.signers().filter_map(|key| registry.key_report(&key).federation);
+        matches!(operation.act, Act::Register(_)) && holders.any(|holder| holder.admitted)
+    };
+    if !is_known && !has_sponsor() {
+        return None;
+    }
+    let rejection = registry.check(checked, registry.time().max(OrderedTime(wall))).err()?;
+    // The evidence is verified only after the door, so it may well be sound.
+    (rejection != Rejection::UnverifiedEvidence).then(|| rejection.into())
 }

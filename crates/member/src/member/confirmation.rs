@@ -91,7 +91,7 @@ impl<L: Ledger> Core<L> {
         if self.confirmation.as_ref().is_none_or(|earlier| earlier.epochs != epochs) {
             self.confirmation = Some(Confirmation::new(epochs, self.now.elapsed));
             // The replica has forgotten its undelivered decisions.
-            self.settle_loans();
+            self.drop_unverified();
         }
         self.confirmation.as_mut()
     }
@@ -131,8 +131,7 @@ impl<L: Ledger> Core<L> {
     fn next_to_confirm(&self) -> Option<Sequence> {
         let next = self.replica.confirmed().next();
         let last = self.replica.closing_link()?.sequence().min(self.replica.executed().plus(MAX_LEAD));
-        let is_rehearsed = self.confirmation.as_ref()?.rehearsal.is_proven();
-        (next <= last && !is_rehearsed).then_some(next)
+        (next <= last && !self.is_rehearsed()).then_some(next)
     }
 
     /// Returns the members that have served each batch for a sequence.
@@ -157,6 +156,7 @@ impl<L: Ledger> Core<L> {
     /// Takes the next step towards the confirmation of the batches that this node lacks.
     pub(super) fn pursue_confirmation(&mut self) {
         let (now, timeout) = (self.now.elapsed, self.limits.overdue);
+        self.prune_rehearsed();
         let Some(state) = self.confirmation() else { return };
         state.expire_requests(now, timeout);
         match self.next_to_confirm() {
@@ -164,6 +164,7 @@ impl<L: Ledger> Core<L> {
             None => self.confirmation.iter_mut().for_each(|state| state.progressed_at = now),
         }
         self.pursue_rehearsal();
+        self.pass_on_rehearsed();
     }
 
     /// Asks as many further members as the batch at `first` lacks supporters.
@@ -178,7 +179,9 @@ impl<L: Ledger> Core<L> {
         let awaited = awaited.filter(|(member, _)| !has_reported(member)).count();
         let lacking = (present.max_faulty() + 1).saturating_sub(agreeing + awaited);
 
-        let last = link.sequence().min(first.plus(RANGE - 1));
+        // A member serves at most a window of decisions, and a longer request would stay open until it expires.
+        let range = RANGE.min(self.limits.consensus.window_of(present));
+        let last = link.sequence().min(first.plus(range.saturating_sub(1)));
         let mut free: Vec<(ReplicaId, Sequence)> = present
             .members()
             .filter(|member| self.is_present_member(*member) && self.replica.is_connected(*member))

@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 
 use jurat_crypto::Digest;
 use jurat_log::internal::StandingEntry;
-use jurat_pbft::{Input, Message, Recipient, ReplicaId, RequestDigest, Sequence, Serve};
+use jurat_pbft::{Input, Message, ProvenBatch, Recipient, ReplicaId, RequestDigest, Sequence, Serve};
 
 use super::{Core, entries::FETCH_ANSWER_BYTES};
 use crate::{DecidedBatch, EntryBytes, Frame, Ledger, LedgerError, ProtocolVersion, Sealed, pool::Account};
@@ -48,6 +48,13 @@ impl<L: Ledger> Core<L> {
             let reported = self.replica.reached().max(self.reported_by_quorum().unwrap_or(Sequence(0)));
             reported.max(self.present_council().base())
         })
+    }
+
+    /// Returns true if a known step proves that this node lacks batches, or if f + 1 members report such batches. Unlike
+    /// the [goal](Self::goal), liars can't feign that.
+    #[doc(hidden)]
+    pub fn is_surely_behind(&self) -> bool {
+        self.is_behind_step() || (!self.is_current && self.replica.reached() > self.replica.executed())
     }
 
     /// A node is current from the moment at which it has all that a quorum reports, until it has to fetch decisions or
@@ -248,20 +255,22 @@ impl<L: Ledger> Core<L> {
     }
 
     /// Passes a copied batch to the replica with its entries, if it is proven and needed.
-    pub(super) fn take_batch(&mut self, from: ReplicaId, decided: DecidedBatch) {
+    fn take_batch(&mut self, from: ReplicaId, decided: DecidedBatch) {
         let DecidedBatch { batch, proof, mut entries } = decided;
         entries.truncate(self.limits.consensus.max_batch_requests.max(batch.requests.len()));
         let sequence = proof.sequence;
         let Some(proven) = self.replica.prove(self.now, from, batch, proof) else { return };
         self.note_pooled(sequence, &proven.batch().requests);
+        self.hold_proven(proven, jurat_log::leaf_hashes(&entries).into_iter().zip(entries).collect());
+    }
+
+    /// Passes a proven batch to the replica, with those of the entries that it names. Each comes with its name.
+    pub(super) fn hold_proven(&mut self, proven: ProvenBatch, mut entries: Vec<(Digest, EntryBytes)>) {
         let mut named: BTreeSet<&RequestDigest> = proven.batch().requests.iter().collect();
         // Parsing costs far more than hashing, so repeated entries are skipped first.
-        let is_needed = |(leaf, _): &(Digest, EntryBytes)| {
-            named.remove(&RequestDigest(*leaf)) && self.pool.get(leaf).is_none()
-        };
-        let needed = jurat_log::leaf_hashes(&entries).into_iter().zip(entries).filter(is_needed).collect();
+        entries.retain(|(leaf, _)| named.remove(&RequestDigest(*leaf)) && self.pool.get(leaf).is_none());
         self.pace.note_supply(self.now.elapsed);
-        let held = self.hold_decided(needed).requests;
+        let held = self.hold_decided(entries).requests;
         let requests = held.into_iter().map(|(_, request, size)| (request, size)).collect();
         self.consensus(Input::Proven(proven, requests));
     }

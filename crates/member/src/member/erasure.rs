@@ -3,7 +3,8 @@
 //! Each member compares the proposed tombstones with its own log, so nobody can approve a false one. The result is the
 //! same for all: a member that lacks an entry has the tombstone that the others made from it.
 
-use jurat_log::internal::{Erasure, Redaction, Tombstone, is_erasable};
+use jurat_crypto::Digest;
+use jurat_log::internal::{Erasure, Tombstone};
 use jurat_trust::{
     Act, ActionError, CheckedOperation, DecodeError, Event, OrderedTime, ProposalStatus, Rejection,
     internal::ERASE,
@@ -53,20 +54,16 @@ impl<L: Ledger> Core<L> {
                 return Err(refusal("index in this log"));
             }
 
-            let entry = self.ledger.item(index).map_err(|error| {
+            let actual = self.ledger.tombstone_digest(index).map_err(|error| {
                 self.halt(error);
                 refusal("index of a readable entry")
             })?;
-            let actual = match Redaction::decode(&entry.0) {
-                Some(erased) => Some(erased.tombstone),
-                None if is_erasable(&entry.0) => Tombstone::of(index, &entry.0),
-                None => {
-                    return Err(refusal(
-                        "entry to erase: only attestations other than withdrawals, and refused entries are",
-                    ));
-                }
+            let Some(actual) = actual else {
+                return Err(refusal(
+                    "entry to erase: only attestations other than withdrawals, and refused entries are",
+                ));
             };
-            if actual.as_ref() != Some(tombstone) {
+            if actual != Digest::of(&tombstone.encode()) {
                 return Err(refusal("index for this tombstone, which describes another entry"));
             }
         }

@@ -9,7 +9,7 @@ use super::{Core, Standing};
 use crate::{
     CheckedEntry, EntryBytes, EntryRefusal, Ledger, LedgerError,
     pool::{Account, Extra},
-    recovery::{entry_records, foreign_records},
+    recovery::{entry_records, foreign_records, unverified_records},
     window::Load,
 };
 
@@ -29,6 +29,8 @@ pub(super) enum Origin {
 pub(super) struct Held {
     /// Entries that were new, or that a client submitted while they were waiting for another member.
     new: Vec<EntryBytes>,
+    /// New entries that are [unverified](CheckedEntry::is_unverified). They are not among the others.
+    unverified: Vec<EntryBytes>,
     /// New entries that may be ordered, each with its lane and its [weight](Core::weight_of).
     pub(super) requests: Vec<(Source, RequestDigest, usize)>,
     /// Entries that were waiting already, each with the account of its latest sender.
@@ -91,7 +93,7 @@ impl<L: Ledger> Core<L> {
         let mut entries = Vec::with_capacity(decided.len());
         for (leaf, entry) in decided {
             match CheckedEntry::assume_checked(leaf, entry, network, &mut self.attestors) {
-                Ok(entry) => entries.push(entry),
+                Ok(entry) => entries.push(entry.unverified()),
                 // A faulty primary may name any logged entry again, even one that the council wrote. Executing the
                 // earlier batches puts it in the log here too.
                 Err(EntryRefusal::MadeInOrder) => self.counters.repeated_entries += 1,
@@ -233,6 +235,7 @@ impl<L: Ledger> Core<L> {
 
         let records = if origin == Origin::Client { entry_records } else { foreign_records };
         self.effects.records.extend(records(&held.new));
+        self.effects.records.extend(unverified_records(&held.unverified));
         held
     }
 
@@ -241,7 +244,8 @@ impl<L: Ledger> Core<L> {
         let loan = Account::Loan(self.replica.primary());
         match origin {
             Origin::Client => Some(self.own_account()),
-            Origin::Decision => Some(loan),
+            // The decisions after an epoch's last batch are void, and their entries would wait in the next epoch.
+            Origin::Decision => (self.ending.is_none() || !entry.is_unverified()).then_some(loan),
             // Changes have their own limit.
             Origin::Member(account) if entry.is_council_change() => Some(account),
             // A commitment is claimed afterwards, since it must fit its sender's allowance.
@@ -263,12 +267,18 @@ impl<L: Ledger> Core<L> {
         let weight = self.weight_of(&entry);
         let member = account.member();
         let sender = if let Origin::Member(sender) = origin { sender } else { account };
+        let is_unverified = entry.is_unverified();
+        // A client's entry must outlast the decision that has brought a copy of it, or a stand-in.
+        if origin == Origin::Client && self.pool.find(&leaf).is_some_and(CheckedEntry::is_unverified) {
+            self.pool.remove(&leaf);
+            held.repeated.push((account, leaf));
+        }
         if self.pool.insert(entry, account, self.now.elapsed) {
             held.repeated.extend((sender != account).then_some((sender, leaf)));
             if !self.is_held_back(&leaf) {
                 held.requests.push((account.source(), RequestDigest(leaf), weight));
             }
-            return held.new.push(bytes);
+            return if is_unverified { held.unverified.push(bytes) } else { held.new.push(bytes) };
         }
 
         held.repeated.push((sender, leaf));
@@ -296,9 +306,7 @@ impl<L: Ledger> Core<L> {
             let fits = |entry: &CheckedEntry| {
                 !entry.is_commitment() && self.has_place_in(Account::Share(primary), entry)
             };
-            // Nobody may have verified the entries of a batch that old keys have decided.
-            let is_credible = !self.replica.needs_confirmations();
-            if (is_credible && self.has_room_for(primary) && self.pool.find(&leaf).is_some_and(fits))
+            if (self.has_room_for(primary) && self.pool.find(&leaf).is_some_and(fits))
                 || self.changes.contains_key(&leaf)
             {
                 self.pool.transfer(&leaf, primary);
@@ -309,6 +317,22 @@ impl<L: Ledger> Core<L> {
         }
         self.counters.overflowed_entries += dropped.len() as u64;
         self.replica.withdraw_all(&dropped);
+    }
+
+    /// Drops the [unverified](CheckedEntry::is_unverified) entries, except those of the batches that wait for their
+    /// execution. Old keys may have forged a decision, so its entries must go whenever it is forgotten: at a start, after
+    /// an epoch's last batch, and before the first confirmation under a newer council.
+    ///
+    /// No vote depends on this copy. The first quorum for a true entry has f + 1 honest members that have verified theirs.
+    pub(crate) fn drop_unverified(&mut self) {
+        let mut dropped = self.pool.unverified();
+        for needed in self.decisions.iter().flat_map(|decision| &decision.batch.requests) {
+            dropped.remove(needed);
+        }
+        for RequestDigest(leaf) in &dropped {
+            self.pool.remove(leaf);
+        }
+        self.replica.lose_bodies(&dropped);
     }
 
     /// Returns the account of this node's clients.

@@ -7,7 +7,7 @@ use jurat_pbft::{Council, Epoch, EpochLink, ReplicaId, Sequence, StateDigest};
 use serde::{Deserialize, Serialize};
 
 use super::{Core, Standing};
-use crate::{CouncilHistory, EpochStep, Halt, Ledger, Record, Seat, StepError, record::Labelled};
+use crate::{CouncilHistory, EpochStep, Event, Halt, Ledger, Record, Seat, StepError, record::Labelled};
 
 /// The journal's record of a link that arrived before the last batch of its epoch.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -135,6 +135,14 @@ impl<L: Ledger> Core<L> {
         self.present_council().contains(id) && self.known_seat(id).is_some()
     }
 
+    /// Returns true if a frame has come on the link of a learner whose id belongs to another node by now. The runtime closes
+    /// that link, but must also drop the frames that are queued: they would count as the word of a present member.
+    #[doc(hidden)]
+    pub fn is_from_displaced_learner(&self, event: &Event, link_key: &[u8; 32]) -> bool {
+        let Event::Frame(from, _) = event else { return false };
+        self.known_seat(*from).is_some_and(|seat| seat.member.link.key().as_bytes() != link_key)
+    }
+
     /// Returns the number of [present members](Self::is_present_member) apart from this node.
     pub(super) fn other_present_members(&self) -> usize {
         let seats = self.present_council().members().filter_map(|id| self.known_seat(id));
@@ -142,7 +150,8 @@ impl<L: Ledger> Core<L> {
     }
 
     /// Returns a seat from the given history, or else from the executed one.
-    pub(super) fn known_seat(&self, id: ReplicaId) -> Option<&Seat> {
+    #[doc(hidden)]
+    pub fn known_seat(&self, id: ReplicaId) -> Option<&Seat> {
         self.given_history().and_then(|given| given.seat(id)).or_else(|| self.history.seat(id))
     }
 

@@ -121,7 +121,13 @@ impl<L: Ledger> Core<L> {
             let sequence = decision.sequence;
             match self.execute(decision) {
                 Ok((state, None)) => self.consensus(Input::Executed(sequence, state)),
-                Ok((state, Some(change))) => self.consensus(Input::EpochEnded(sequence, state, change)),
+                Ok((state, Some(change))) => {
+                    // At a start, the pool also has the entries of the journal's later epochs.
+                    if !is_start {
+                        self.drop_unverified();
+                    }
+                    self.consensus(Input::EpochEnded(sequence, state, change));
+                }
                 Err(halt) => return self.halt(halt),
             }
         }

@@ -82,7 +82,7 @@ impl<L: Ledger> Core<L> {
         self.effects.sealed.push(Sealed::Send(Recipient::One(to), Frame::Bulletins(answer.wrap())));
     }
 
-    /// Stores the proven stand-ins of entries that decided batches lack. Ignores other extensions.
+    /// Stores the proven stand-ins of entries that decided batches or a rehearsal lack. Ignores other extensions.
     pub(super) fn on_erased(&mut self, from: ReplicaId, message: &BulletinMessage) {
         if message.extension_kind() != Some(ProvenErasures::KIND) {
             return;
@@ -93,9 +93,11 @@ impl<L: Ledger> Core<L> {
         };
         answer.erased.truncate(super::entries::FETCH_LIMIT);
         answer.erased.retain(|(item, _)| {
-            Redaction::decode(&item.0).is_some_and(|erased| {
-                self.replica.is_wanted_for_decision(&RequestDigest(erased.tombstone.name))
-            })
+            let Some(name) = Redaction::decode(&item.0).map(|erased| erased.tombstone.name) else {
+                return false;
+            };
+            self.replica.is_wanted_for_decision(&RequestDigest(name))
+                || self.confirmation.as_ref().is_some_and(|state| state.rehearsal.lacks_erasure(&name))
         });
         let now = self.now.elapsed;
         if answer.erased.is_empty() || !self.allowance(from).may_send_checkpoint(now) {
@@ -104,8 +106,14 @@ impl<L: Ledger> Core<L> {
         }
 
         match self.verified_history(&answer.history.0).and_then(|history| answer.verify(&history)) {
-            Some(erased) => {
+            Some(mut erased) => {
                 self.note_solo_erasures(&erased);
+                if let Some(state) = &mut self.confirmation {
+                    for (name, stand_in) in &erased {
+                        state.rehearsal.note_erasure(name, stand_in);
+                    }
+                }
+                erased.retain(|(name, _)| self.replica.is_wanted_for_decision(&RequestDigest(*name)));
                 let held = self.hold_decided(erased);
                 self.offer(held);
             }

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use jurat_crypto::{Digest, SigningKey, VerifyingKey};
+use jurat_log::internal::Redaction;
 use jurat_pbft::{EpochLink, Record as Promise, Sequence, internal::Roster};
 
 use crate::{
@@ -12,15 +13,27 @@ use crate::{
     member::{
         growth::{ClaimedErasures, Companions},
         known_steps::EarlyLink,
+        rehearsal::JournaledBatch,
     },
     record::Labelled as _,
 };
 
+/// The reason for which a node has stored an entry, the weakest first.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Voucher {
+    /// A decision named it, so it was not verified.
+    Decision,
+    /// Another member sent it.
+    Member,
+    /// A client of this node submitted it.
+    Client,
+}
+
 /// The content of a journal.
 #[derive(Default)]
 pub(super) struct Replay {
-    /// Entries by leaf hash, each with true if a client of this node submitted it.
-    pub(super) entries: BTreeMap<Digest, (EntryBytes, bool)>,
+    /// Entries and stand-ins, by the digests with which batches name them.
+    pub(super) entries: BTreeMap<Digest, (EntryBytes, Voucher)>,
     /// Records of the replica, in order.
     pub(super) promises: Vec<Promise>,
     /// Size, root and date of each cosignature.
@@ -36,6 +49,8 @@ pub(super) struct Replay {
     pub(super) erasures: Vec<Digest>,
     /// The links that arrived before the last batches of their epochs.
     pub(super) early_links: Vec<EpochLink>,
+    /// The batches that rehearsals have proven, in the journal's order.
+    pub(super) rehearsed: Vec<JournaledBatch>,
 }
 
 impl FromIterator<Record> for Replay {
@@ -58,10 +73,18 @@ impl FromIterator<Record> for Replay {
                 _ if let Some(renewal) = Renewal::of_record(&record) => {
                     replay.overtaken.extend(renewal.change());
                 }
-                Record::Entries(new) => {
-                    let is_own = records.next_if_eq(&super::FOREIGN).is_none();
+                _ if let Some(batch) = JournaledBatch::of_record(&record) => replay.rehearsed.push(batch),
+                Record::Entries(mut new) => {
+                    let voucher = if new.first().is_some_and(|first| first.0[..] == *super::UNVERIFIED) {
+                        new.remove(0);
+                        Voucher::Decision
+                    } else if records.next_if_eq(&super::FOREIGN).is_some() {
+                        Voucher::Member
+                    } else {
+                        Voucher::Client
+                    };
                     for (leaf, entry) in jurat_log::leaf_hashes(&new).into_iter().zip(new) {
-                        replay.entries.entry(leaf).or_insert((entry, false)).1 |= is_own;
+                        replay.add_entry(leaf, entry, voucher);
                     }
                 }
                 Record::Consensus(promise) => replay.promises.push(promise),
@@ -73,6 +96,16 @@ impl FromIterator<Record> for Replay {
 }
 
 impl Replay {
+    /// Keeps the last body of each name. A body is journaled when it enters the pool, so the earlier ones had been dropped.
+    fn add_entry(&mut self, leaf: Digest, entry: EntryBytes, voucher: Voucher) {
+        let stand_in = Redaction::decode(&entry.0);
+        let (name, voucher) = stand_in.map_or((leaf, voucher), |of| (of.tombstone.name, Voucher::Decision));
+        match self.entries.get_mut(&name) {
+            Some((known, best)) if *known == entry => *best = voucher.max(*best),
+            _ => drop(self.entries.insert(name, (entry, voucher))),
+        }
+    }
+
     /// Refuses the journal of another member or network. The history has the councils of all sequences up to `known`.
     pub(super) fn check_owner(
         &self,

@@ -1,21 +1,21 @@
 //! A quorum of an ended epoch forges batches, certificates and links for a member that lags.
 
-use jurat_crypto::{Digest, KeyUse};
+use jurat_crypto::{Digest, KeyUse, SigningKey};
 use jurat_log::{
     LeafIndex,
     internal::{Cause, Erasure, Redaction, Tombstone},
 };
 use jurat_member::{
     CheckedEntry, Core, CouncilHistory, DecidedBatch, EntryBytes, Event, Frame, Keys, Ledger as _, Limits,
-    Sealed, Standing, internal::Start,
+    Record, Sealed, Standing, State, internal::Start,
 };
 use jurat_pbft::{
     Batch, BatchTime, Checkpoint, CheckpointCertificate, CommitProof, Council, Epoch, Message, Phase,
-    ReplicaId, RequestDigest, Sequence, StateDigest, View, Vote,
+    ReplicaId, RequestDigest, Sequence, Signed, StateDigest, Status, View, Vote,
 };
 use jurat_trust::{
     Act, ActionType, Description, Draft, FederationId, KeySet, Name, NewTeam, Operation, OrderedTime,
-    ProposalId, RulesVersion, Settings, TeamId, internal::ERASE,
+    ProposalId, RevocationTerms, RulesVersion, Settings, TeamId, internal::ERASE,
 };
 
 use crate::hostile::{
@@ -24,23 +24,23 @@ use crate::hostile::{
     net::{START, attestation},
     old_keys::replacement,
     support,
-    twins::{Process, World},
+    twins::{Process, TWIN, World},
 };
 
-const LAGGARD: u16 = 3;
-const TRAITOR: u16 = 2;
+pub(super) const LAGGARD: u16 = 3;
+pub(super) const TRAITOR: u16 = 2;
 /// The founders whose keys the adversary has, once members 4 and 5 have replaced the first two.
 const OLD_QUORUM: [u16; 3] = [0, 1, TRAITOR];
 
 /// A world in which the laggard has executed only sequence 1, and has missed two replacements.
-struct Scene {
-    world: World,
-    history: CouncilHistory,
+pub(super) struct Scene {
+    pub(super) world: World,
+    pub(super) history: CouncilHistory,
     /// The true batches of the first epoch, from sequence 2 on.
-    batches: Vec<DecidedBatch>,
+    pub(super) batches: Vec<DecidedBatch>,
 }
 
-fn founded() -> CouncilHistory {
+pub(super) fn founded() -> CouncilHistory {
     CouncilHistory::new(support::genesis(4)).unwrap()
 }
 
@@ -56,10 +56,20 @@ fn replace_two(world: &mut World, start: impl Fn(&mut World, u16, &CouncilHistor
 
 fn decided(council: &Council, sequence: Sequence, name: Digest, entry: EntryBytes) -> DecidedBatch {
     let batch = Batch { time: BatchTime(START + 1_000), requests: vec![RequestDigest(name)] };
+    sign_batch(council, sequence, batch, vec![entry])
+}
+
+/// Lets the old quorum decide a batch.
+pub(super) fn sign_batch(
+    council: &Council,
+    sequence: Sequence,
+    batch: Batch,
+    entries: Vec<EntryBytes>,
+) -> DecidedBatch {
     let vote = Vote { phase: Phase::Commit, view: View(0), sequence, batch: batch.digest() };
     let commits = OLD_QUORUM.map(|id| (ReplicaId(id), support::sign(council, ReplicaId(id), vote).1)).into();
     let proof = CommitProof { view: vote.view, sequence, batch: vote.batch, commits };
-    DecidedBatch { batch, proof, entries: vec![entry] }
+    DecidedBatch { batch, proof, entries }
 }
 
 fn forged_entry() -> CheckedEntry {
@@ -71,7 +81,7 @@ fn forged_batch(council: &Council, sequence: Sequence) -> DecidedBatch {
 }
 
 impl Scene {
-    fn new() -> Self {
+    pub(super) fn new() -> Self {
         let mut world = World::founded(4);
         world.cut(LAGGARD);
         (1..=3).for_each(|number| drop(world.log(0, number)));
@@ -96,36 +106,52 @@ impl Scene {
         core.take_effects()
     }
 
-    fn laggard(&self) -> &Core<MemoryLedger> {
+    pub(super) fn laggard(&self) -> &Core<MemoryLedger> {
         self.world.core(LAGGARD)
     }
 
-    fn send(&mut self, from: u16, frame: Frame) {
+    pub(super) fn send(&mut self, from: u16, frame: Frame) {
         self.world.step(LAGGARD, Event::Frame(ReplicaId(from), frame));
         self.world.run(100);
     }
 
-    fn send_link(&mut self, step: usize) {
+    pub(super) fn send_link(&mut self, step: usize) {
         self.send(TRAITOR, Frame::Consensus(Message::Epoch(self.history.steps()[step].link.clone())));
     }
 
-    fn send_links(&mut self) {
+    pub(super) fn send_links(&mut self) {
         (0..2).for_each(|step| self.send_link(step));
         assert!(self.laggard().is_behind_step());
     }
 
-    fn give(&mut self, history: &CouncilHistory) {
+    pub(super) fn give(&mut self, history: &CouncilHistory) {
         self.world.processes.get_mut(&LAGGARD).unwrap().core.expect_history(history);
     }
 
-    /// Makes the laggard ask the traitor for the batches of a rehearsal.
-    fn begin_rehearsal(&mut self) {
-        let status = *self.world.core(4).replica().status_of(ReplicaId(TRAITOR)).unwrap();
-        self.send(TRAITOR, Frame::Consensus(Message::Status(status)));
+    fn current_status(&self) -> Status {
+        *self.world.core(4).replica().status_of(ReplicaId(TRAITOR)).unwrap()
+    }
+
+    /// Lets a present member tell the laggard that it has no batch either.
+    pub(super) fn report_lag(&mut self, member: u16) {
+        let status = Status { executed: Sequence(0), ..self.current_status() };
+        self.world.step(LAGGARD, Event::Up(ReplicaId(member)));
+        self.send(member, Frame::Consensus(Message::Status(status)));
+    }
+
+    /// Lets a node claim to have all batches, and waits until the confirmations have stalled.
+    pub(super) fn offer_source(&mut self, source: u16) {
+        self.send(source, Frame::Consensus(Message::Status(self.current_status())));
         self.world.run(1_200);
     }
 
-    fn rehearsing() -> Self {
+    /// Makes the laggard ask the traitor for the batches of a rehearsal.
+    pub(super) fn begin_rehearsal(&mut self) {
+        self.report_lag(4);
+        self.offer_source(TRAITOR);
+    }
+
+    pub(super) fn rehearsing() -> Self {
         let mut scene = Self::new();
         scene.give(&scene.history.clone());
         scene.begin_rehearsal();
@@ -133,7 +159,7 @@ impl Scene {
     }
 
     /// Links the laggard to the honest members alone, and checks that it reaches their epoch.
-    fn assert_catches_up(mut self) {
+    pub(super) fn assert_catches_up(mut self) {
         for old in OLD_QUORUM {
             self.world.step(LAGGARD, Event::Down(ReplicaId(old)));
         }
@@ -200,8 +226,9 @@ fn a_forged_stand_in_proves_no_batch() {
     let index = |index| LeafIndex::new(index).unwrap();
     let erased = |decision| Cause::Erased { decision: index(decision), proposal: Digest::of(b"proposal") };
     let (forged, garbage) = (forged_entry().bytes().clone(), EntryBytes(vec![9; 40].into()));
-    for (body, cause) in
-        [(&forged, Cause::Withheld("x".into())), (&garbage, erased(2)), (&forged, erased(1_000))]
+    // A decision beyond the link is not refuted, but its proof never comes.
+    for (body, cause, refuted) in
+        [(&forged, Cause::Withheld("x".into()), 1), (&garbage, erased(2), 1), (&forged, erased(1_000), 0)]
     {
         let mut scene = Scene::rehearsing();
         let (name, mut batches) = (jurat_log::leaf_hash(&body.0), scene.batches.clone());
@@ -211,8 +238,9 @@ fn a_forged_stand_in_proves_no_batch() {
         batches[0] = decided(founded().council(), Sequence(2), name, stand_in);
 
         scene.send(TRAITOR, Frame::Batches(batches));
+        scene.world.run(10_000);
         assert_eq!(scene.laggard().replica().confirmed(), Sequence(1));
-        assert_eq!(scene.laggard().counters().bad_entries, 1);
+        assert_eq!(scene.laggard().counters().bad_entries, refuted);
         scene.assert_catches_up();
     }
 }
@@ -252,6 +280,151 @@ fn a_learner_of_the_ended_council_confirms_nothing() {
 
     scene.world.step(LAGGARD, Event::Down(ReplicaId(4)));
     scene.assert_catches_up();
+}
+
+#[test]
+fn a_learners_queued_frames_lapse_once_another_node_has_its_id() {
+    let mut scene = Scene::new();
+    let frame = Event::Frame(ReplicaId(4), Frame::Clock(START));
+    let is_dropped = |scene: &Scene, seed: u8| {
+        let key = support::seed(seed).signing_key(KeyUse::Link).verifying_key();
+        scene.laggard().is_from_displaced_learner(&frame, key.as_bytes())
+    };
+    assert_eq!([200, 5].map(|seed| is_dropped(&scene, seed)), [false, false]);
+
+    scene.send_links();
+    scene.offer_source(TRAITOR);
+    scene.send(TRAITOR, Frame::Batches(scene.batches.clone()));
+    assert_eq!([200, 5].map(|seed| is_dropped(&scene, seed)), [true, false]);
+}
+
+impl Scene {
+    /// Lets the old quorum decide an entry after a gap, so that the laggard only stores it.
+    fn plant(&mut self, sequence: u64, entry: &EntryBytes) {
+        let name = jurat_log::leaf_hash(&entry.0);
+        let batch = decided(founded().council(), Sequence(sequence), name, entry.clone());
+        self.send(TRAITOR, Frame::Batches(vec![batch]));
+    }
+
+    /// Makes the laggard vote for a batch at its next sequence.
+    fn propose(&mut self, batch: Batch) {
+        let statement =
+            Vote { phase: Phase::PrePrepare, view: View(0), sequence: Sequence(2), batch: batch.digest() };
+        let (signer, signature) =
+            (ReplicaId(0), support::sign(founded().council(), ReplicaId(0), statement).1);
+        self.send(0, Frame::Consensus(Message::PrePrepare(Signed { signer, statement, signature }, batch)));
+        let is_vote = |record: &Record| matches!(record, Record::Consensus(jurat_pbft::Record::Accepted(vote, _)) if vote.statement == statement);
+        assert!(self.world.processes[&LAGGARD].journal.iter().any(is_vote));
+    }
+
+    /// Restarts the laggard from its whole journal, or from its stored state and a compacted one.
+    pub(super) fn restart(&mut self, is_compacted: bool) {
+        let (now, keys) = (self.world.clock(), Keys { seed: support::seed(LAGGARD as u8 + 1) });
+        let Process { core, journal, .. } = self.world.processes.get_mut(&LAGGARD).unwrap();
+        let (mut ledger, mut state) = (MemoryLedger::new(), None);
+        if is_compacted {
+            let stored = core.state(None);
+            state = Some(State::decode(&stored.state, stored.snapshot.as_deref()).unwrap());
+            (ledger, *journal) = (core.ledger().clone(), core.live_records());
+            ledger.room = usize::MAX;
+        }
+        let genesis = core.genesis().clone();
+        *core =
+            Core::recover(genesis, Limits::default(), &keys, ledger, state, journal.clone(), now).unwrap();
+    }
+}
+
+/// Returns an attestation with an invalid signature.
+pub(super) fn altered_entry() -> EntryBytes {
+    let mut bytes = forged_entry().bytes().0.to_vec();
+    let digit = bytes.windows(10).position(|text| text == b"aaaaaaaaaa").unwrap();
+    bytes[digit] = b'b';
+    EntryBytes(bytes.into())
+}
+
+#[test]
+fn a_forged_entry_goes_with_its_decision_although_it_was_resent_or_proposed() {
+    let forged = altered_entry();
+    let ends: [fn(&mut Scene); 4] = [
+        Scene::send_links,
+        |scene| scene.restart(false),
+        |scene| scene.restart(true),
+        |scene| {
+            scene.send(TRAITOR, Frame::Batches(scene.batches.clone()));
+            scene.plant(20, &altered_entry());
+            scene.send(TRAITOR, Frame::Entries(vec![altered_entry()]));
+            scene.send_link(0);
+            assert_eq!(scene.laggard().history().epoch(), Epoch(1));
+        },
+    ];
+    for (number, end) in ends.iter().enumerate() {
+        let mut scene = Scene::new();
+        let (sent, submitted) = (attestation(67, 10), attestation(68, 10));
+        scene.send(TRAITOR, Frame::Entries(vec![sent.bytes().clone()]));
+        scene.plant(20, &forged);
+        scene.plant(21, submitted.bytes());
+        scene.world.step(LAGGARD, Event::Submitted(vec![submitted.clone()]));
+        scene.send(TRAITOR, Frame::Entries(vec![forged.clone()]));
+        let requests = vec![RequestDigest(jurat_log::leaf_hash(&forged.0))];
+        scene.propose(Batch { time: scene.world.clock().wall, requests });
+        assert!(scene.laggard().keeps(&forged));
+
+        end(&mut scene);
+        let kept = [&forged, sent.bytes(), submitted.bytes()].map(|entry| scene.laggard().keeps(entry));
+        assert_eq!(kept, [false, true, true], "end {number}");
+    }
+}
+
+#[test]
+fn a_vote_saves_no_false_stand_in_for_a_true_batch() {
+    let mut scene = Scene::new();
+    let DecidedBatch { batch, entries, .. } = scene.batches[0].clone();
+    let tombstone = Tombstone::of(LeafIndex::new(1).unwrap(), &entries[0].0).unwrap();
+    let name = tombstone.name;
+    scene.plant(20, &EntryBytes(Redaction { tombstone, cause: Cause::Withheld("x".into()) }.encode().into()));
+    scene.propose(batch);
+
+    scene.give(&scene.history.clone());
+    scene.world.connect(&[LAGGARD], &[4, 5]);
+    scene.world.run(5_000);
+    assert_eq!(scene.laggard().ledger().entry(&name).unwrap().as_ref(), Some(&entries[0]));
+    scene.assert_catches_up();
+}
+
+#[test]
+fn a_restart_executes_the_last_stand_in_of_a_name() {
+    let mut world = World::founded(4);
+    let logged = attestation(0, 10);
+    let mut stand_ins = [0, 1].map(|number| {
+        let tombstone = Tombstone::of(LeafIndex::default(), &logged.bytes().0).unwrap();
+        let erasure = Erasure { proposal: Digest::of(&[number]), tombstone };
+        EntryBytes(erasure.logged_at(LeafIndex::new(1).unwrap()).encode().into())
+    });
+    for _ in 0..2 {
+        stand_ins.reverse();
+        let mut journal = stand_ins.clone().map(|stand_in| Record::Entries(vec![stand_in])).to_vec();
+        let rest = world.processes[&0].journal.iter();
+        journal.extend(rest.filter(|record| !matches!(record, Record::Entries(_))).cloned());
+        world.start(TWIN, 4, journal);
+        assert_eq!(world.core(TWIN).ledger().entry(logged.leaf()).unwrap().as_ref(), Some(&stand_ins[1]));
+    }
+}
+
+#[test]
+fn a_restart_uses_no_stand_in_of_a_dropped_decision() {
+    let mut world = World::founded(4);
+    let logged = attestation(0, 10);
+    for (number, entry) in (0..8_u8).flat_map(|number| [(number, logged.clone()), (number, forged_entry())]) {
+        let tombstone = Tombstone::of(LeafIndex::default(), &entry.bytes().0).unwrap();
+        let erasure = Erasure { proposal: Digest::of(&[number]), tombstone };
+        let stand_in = EntryBytes(erasure.logged_at(LeafIndex::new(1).unwrap()).encode().into());
+        let foreign = [Record::Entries(vec![stand_in]), Record::Entries(Vec::new())];
+        world.start(TWIN, 4, foreign.into_iter().chain(world.processes[&0].journal.clone()).collect());
+
+        let core = world.core(TWIN);
+        assert_eq!(core.ledger().entry(logged.leaf()).unwrap().as_ref(), Some(logged.bytes()));
+        assert_eq!(core.view().waiting_entries, 0);
+    }
 }
 
 #[test]
@@ -397,6 +570,38 @@ fn a_stand_in_passes_a_rehearsal_that_reaches_its_erasure() {
     batches[0].entries = vec![EntryBytes(erasure.logged_at(decision).encode().into())];
     scene.send(TRAITOR, Frame::Batches(batches));
     assert_eq!(scene.laggard().replica().confirmed(), scene.history.steps()[0].link.sequence());
+    // The source may have no checkpoint with which to prove the erasure.
+    assert_eq!(scene.laggard().history().epoch(), Epoch(1));
+}
+
+#[test]
+fn a_rehearsal_remembers_that_an_unlisted_revocation_has_lost_its_date() {
+    let mut world = founded_with_fifth_rules();
+    let network = world.core(0).genesis().network();
+    let revocation = |number: u32, by: &str, since| {
+        let key = SigningKey::from_seed(Digest::of(&number.to_be_bytes()).as_bytes());
+        operation_in(network, by, 0, RevocationTerms::new(since, false).revoke(key.verifying_key()), &[key])
+    };
+    let submit = |world: &mut World, entries| {
+        world.step(0, Event::Submitted(entries));
+        world.run(500);
+    };
+    submit(&mut world, (1..=1024).map(|number| revocation(number, "-", None)).collect());
+    submit(&mut world, vec![revocation(0, "-", Some(OrderedTime(5)))]);
+    let first = world.core(LAGGARD).replica().executed().next();
+    world.cut(LAGGARD);
+    for by in ["-".into(), format!("-{}", Digest::of(b"a name"))] {
+        submit(&mut world, vec![revocation(0, &by, None)]);
+    }
+    let counted = world.core(0).counters();
+    assert_eq!([counted.applied_operations, counted.refused_operations], [1026, 1]);
+    replace_two(&mut world, start_with_history);
+
+    let mut scene = Scene::of(world, first);
+    scene.give(&scene.history.clone());
+    scene.begin_rehearsal();
+    scene.send(TRAITOR, Frame::Batches(scene.batches.clone()));
+    assert_eq!(scene.laggard().history().epoch(), Epoch(1));
 }
 
 #[test]

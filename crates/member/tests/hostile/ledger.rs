@@ -61,7 +61,10 @@ impl Ledger for MemoryLedger {
     }
 
     fn entry(&self, leaf: &Digest) -> Result<Option<EntryBytes>, LedgerError> {
-        Ok(self.entries.get(leaf).map(|(_, bytes)| bytes.clone()))
+        Ok(self
+            .entries
+            .get(leaf)
+            .map(|(_, bytes)| EntryBytes(jurat_log::submitted_form(&bytes.0).to_vec().into())))
     }
 
     fn entries_with(&self, term: SearchTerm, limit: usize) -> Vec<EntryBytes> {
@@ -96,8 +99,8 @@ impl Ledger for MemoryLedger {
     fn self_revocation(&self, key: &KeyBytes) -> Result<Option<Notice>, LedgerError> {
         assert!(self.finds_revocations);
         let mut with_key =
-            self.entries.values().filter(|(_, bytes)| memchr::memmem::find(&bytes.0, &key.0).is_some());
-        Ok(with_key.find_map(|(_, bytes)| {
+            self.items.values().rev().filter(|(bytes, _)| memchr::memmem::find(&bytes.0, &key.0).is_some());
+        Ok(with_key.find_map(|(bytes, _)| {
             let Ok(Entry::RegistryOperation(operation)) = Entry::decode(&bytes.0) else { return None };
             Notice::of(
                 SignedOperation::decode(operation.as_bytes()).ok()?.operation(),
@@ -123,8 +126,8 @@ impl Ledger for MemoryLedger {
             }
             let index = LeafIndex::new(self.tree.size().value()).unwrap();
             self.items.insert(index, (bytes.clone(), time));
+            self.tree.append(jurat_log::internal::item_hash(&bytes.0));
             assert!(self.entries.insert(leaf, (index, bytes)).is_none(), "logged twice");
-            self.tree.append(leaf);
         }
         Ok(Appended { size: self.tree.size(), root: self.tree.root() })
     }

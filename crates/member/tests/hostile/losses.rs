@@ -250,6 +250,20 @@ fn one_low_report_does_not_make_a_member_current() {
 }
 
 #[test]
+fn only_the_reports_of_two_members_show_that_a_member_is_behind() {
+    let mut net = council(NOBODY, 1);
+    let high =
+        Status { executed: Sequence(1_000_000), ..*net.cores[&1].replica().status_of(ReplicaId(2)).unwrap() };
+    net.stop(0);
+    for (reporter, is_behind) in [(2, false), (1, true)] {
+        net.step(3, Event::Frame(ReplicaId(reporter), Frame::Consensus(Message::Status(high))));
+        net.step(3, Event::Down(ReplicaId(0)));
+        assert_eq!(net.cores[&3].goal(), Some(high.executed));
+        assert_eq!(net.cores[&3].is_surely_behind(), is_behind);
+    }
+}
+
+#[test]
 fn a_member_gets_no_entries_while_it_asks_for_a_pause_and_the_waiting_ones_afterwards() {
     for is_end_lost in [false, true] {
         let mut net = council(NOBODY, 0);

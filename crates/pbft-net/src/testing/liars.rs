@@ -89,6 +89,10 @@ impl World {
             self.replacement.is_none() && self.honest().iter().all(|host| self.hosts[*host].votes());
         // A liar that dropped its own request would wait for the response for ever, and could never vote again.
         if has_quorum && !matches!(frame, Frame::FetchBundles(_)) && self.tells(self.plot.silence) {
+            // A link has one open request at most, so this silence lasts until the liar ends the response.
+            if matches!(frame, Frame::Fetched) {
+                self.plot.unanswered.insert((liar, victim));
+            }
             return Vec::new();
         }
         let lie = match &frame {

@@ -17,6 +17,8 @@ use crate::{BoxError, Context, Counter, Problem, Recovery, StateMachine, Status}
 
 /// The variable that names the seeds to play, as `FIRST..END`.
 const SEEDS: &str = "JURAT_REPLICATED_SEEDS";
+/// One history of each kind, and one in which a disk is lost while a liar owes a response.
+const USUAL_SEEDS: [u64; 7] = [0, 1, 2, 3, 4, 5, 81];
 const KINDS: [Kind; 6] = [benign, liars, replaced_keys, refusals, bad_release, slow_link];
 /// The highest amount that the first version accepts, and that a stricter one does.
 pub(super) const LIMIT: u64 = 9_999;
@@ -323,9 +325,14 @@ pub(super) fn play(seed: u64) -> Result<u64, Finding> {
 #[test]
 #[expect(clippy::print_stderr, reason = "a long sweep shows each failure at once")]
 fn generated_histories_keep_every_invariant() {
-    let seeds = env::var(SEEDS).unwrap_or_else(|_| "0..6".into());
-    let (first, end) = seeds.split_once("..").unwrap();
-    let seeds = Mutex::new(first.parse::<u64>().unwrap()..end.parse().unwrap());
+    let seeds: Vec<u64> = match env::var(SEEDS) {
+        Ok(range) => {
+            let (first, end) = range.split_once("..").unwrap();
+            (first.parse().unwrap()..end.parse().unwrap()).collect()
+        }
+        Err(_) => USUAL_SEEDS.into(),
+    };
+    let seeds = Mutex::new(seeds.into_iter());
     let next_seed = || seeds.lock().unwrap().next();
     let work = || {
         let failure = |seed| {

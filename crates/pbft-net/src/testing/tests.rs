@@ -8,7 +8,7 @@ use std::{
     sync::atomic::{AtomicU64, Ordering},
 };
 
-use jurat_pbft::ReplicaId;
+use jurat_pbft::{ReplicaId, Sequence};
 use jurat_store::{Fault, MemFs, Survivors};
 
 use super::{
@@ -255,6 +255,26 @@ fn a_liar_that_ignores_probes_does_not_hold_up_the_calls_beside_a_refused_update
 }
 
 #[test]
+fn a_lost_disk_is_replaced_once_a_silent_liar_ends_the_response_that_it_owes() {
+    let mut world = found(0, 4, 0).unwrap();
+    world.hosts[0].version = Version::of::<Bank<0, 10>>();
+    world.ledger.add_version(world.hosts[0].version).unwrap();
+    world.crash(0, Some(0));
+    world.settle(&mut transfers(|_| 1, 0)).unwrap();
+    world.hosts[0].is_liar = true;
+    world.plot.silence = 1;
+    world.hosts[2].line.is_cut_off = true;
+    // Member 3 can't see that the liar refuses this update, and its later calls wait behind it.
+    world.call(3, &mut transfers(|_| 11, 0)).unwrap();
+    world.run_until(2_000, &mut ordinary(), |_| false).unwrap();
+    assert_eq!(world.count(3, Counter::CancelledBundles), 0);
+
+    world.begin_replacement(2, true).unwrap();
+    wait_for(&mut world, "the replacement", |world| world.replacement.is_none());
+    assert_ne!(world.count(3, Counter::CancelledBundles), 0);
+}
+
+#[test]
 fn a_member_that_is_behind_does_not_stop_for_a_release_that_was_rolled_back() {
     let mut world = found(0, 4, 0).unwrap();
     let mut release = Version::of::<Bank<0, LIMIT, true>>();
@@ -410,7 +430,10 @@ fn one_replaced_key_completes_no_proof_even_after_a_restart() {
     world.hosts[3].kill(Some(Survivors::Nothing));
     world.crash(3, None);
     world.start(3, None).unwrap();
-    assert_eq!(world.hosts[3].process.as_ref().unwrap().driver.known().last(), learnt.last());
+    let driver = &world.hosts[3].process.as_ref().unwrap().driver;
+    assert_eq!(driver.known().last(), learnt.last());
+    // The replica has the link before any frame arrives, so it casts no vote in the ended epoch.
+    assert_eq!(driver.replica().closing_link(), learnt.links_from(Sequence(0)).next());
     assert!(!world.run_until(10_000, &mut ordinary(), |world| world.executed(3) > 0).unwrap());
     for host in [0, 3] {
         world.hosts[host].line.is_cut_off = false;

@@ -40,6 +40,10 @@ pub(super) struct EpochEnds {
 impl Replica {
     /// Records that the application made this sequence the last of the epoch.
     pub(super) fn note_ending(&mut self, sequence: Sequence, change: Change) {
+        // No batch follows this one, so a link with a later end would never be reached and compared.
+        if let Some(end) = self.closing_link().map(EpochLink::sequence).filter(|end| *end > sequence) {
+            self.ready.halt = Some(Halt::EpochEnd(end));
+        }
         match self.council.successor_with(&change, self.companions_in(&self.council, &change), sequence) {
             Ok(next) => self.epoch.ending = Some(Ending { sequence, change, next }),
             Err(error) => self.ready.halt = Some(Halt::Change(error)),

@@ -54,6 +54,17 @@ impl Replica {
         }
     }
 
+    /// Like [`withdraw_all`](Self::withdraw_all), for bodies that undelivered batches may name. Those lack them again.
+    #[doc(hidden)]
+    pub fn lose_bodies(&mut self, lost: &alloc::collections::BTreeSet<RequestDigest>) {
+        for request in lost {
+            self.requests.withdraw(request);
+        }
+        for (_, slot) in self.slots.range_mut(self.delivered.next()..) {
+            slot.lose_bodies(lost);
+        }
+    }
+
     /// Like [`is_wanted`](Self::is_wanted), but only for batches that a quorum has prepared or committed. The
     /// application must accept such a body, whatever it thinks of it.
     #[doc(hidden)]

@@ -45,6 +45,14 @@ impl Replica {
         })
     }
 
+    /// Like [`prove`](Self::prove), for a batch that the application has kept and [confirmed](Self::confirm). No sender's
+    /// later mistakes can keep it out.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn prove_confirmed(&mut self, batch: Batch, proof: CommitProof) -> Option<ProvenBatch> {
+        self.prove_decision(batch, proof)
+    }
+
     /// Returns a known decision that lacks bodies. The member that sent it first may have withheld them.
     ///
     /// The sender must show the whole batch, so that the work that it causes is proportional to its bytes.

@@ -175,3 +175,23 @@ fn one_record_is_replaced_at_a_time() {
     });
     assert_eq!(witness.record(&log).read().unwrap().as_deref(), Some(&b"40"[..]));
 }
+
+#[test]
+fn no_fault_leaves_a_councils_keys_beside_retired_ones() {
+    let (log, members) = (origin("a.example/log"), [2, 3].map(|seed| key("a.example/log", seed)));
+    for at in 0.. {
+        let fs = MemFs::new();
+        let dir = witness(&fs);
+        dir.trust_for(&log, &key("another.example", 1).into()).unwrap();
+        let steps = AtomicU64::new(0);
+        fs.set_faults(move |_| (steps.fetch_add(1, Ordering::Relaxed) == at).then_some(Fault::PowerCut));
+        if dir.trust_only(&log, &members, b"a history").is_ok() {
+            assert_eq!(dir.all_keys(&log).unwrap().len(), members.len());
+            break;
+        }
+        for (outcome, fs) in outcomes(&fs, at) {
+            let dir = WitnessDir::new(Arc::new(fs), "/node/witness");
+            assert!(dir.all_keys(&log).unwrap().len() <= members.len(), "at {at}, {outcome}");
+        }
+    }
+}

@@ -1,9 +1,9 @@
 //! The adversary: its twins, and the checkpoints that it dates again.
 
 use jurat_crypto::KeyUse;
-use jurat_log::{Checkpoint, Cosignature, Note, TreeSize, UnixSeconds};
+use jurat_log::{Checkpoint, Cosignature, Note, NoteSignature, TreeSize, UnixSeconds};
 use jurat_member::{
-    EntryBytes, Frame, Ledger as _,
+    EntryBytes, Frame, Ledger as _, Seat,
     internal::{Checkpoints, Extension as _, Sizes},
 };
 use jurat_pbft::{Message, Recipient, ReplicaId};
@@ -14,7 +14,7 @@ use crate::{plan::Crash, process::EPOCH};
 /// Duration of the siege, in milliseconds. The twins need some seconds to change their council without its newcomer.
 const SIEGE: u64 = 10_000;
 /// The date that the adversary gives to true checkpoints: a year before the log began, in seconds since the Unix epoch.
-const FALSE_DATE: u64 = EPOCH / 1000 - 365 * 86_400;
+pub(super) const FALSE_DATE: u64 = EPOCH / 1000 - 365 * 86_400;
 
 impl World {
     fn twins(&self) -> std::ops::Range<usize> {
@@ -42,6 +42,9 @@ impl World {
             if !history.council().contains(member) {
                 self.script.faces.extend(spare_links.pop().map(|face| (p, face)));
             }
+        }
+        if let Err(what) = self.deceive_readers() {
+            self.violate("readers", what);
         }
         self.prepare_victims();
     }
@@ -121,39 +124,47 @@ impl World {
 
     /// Returns the first true checkpoints of these sizes, with false dates by all keys that the adversary has.
     fn backdated_notes(&self, sizes: Sizes) -> Vec<EntryBytes> {
+        let notes = self.true_notes(sizes.after, sizes.through, 8);
+        let notes = notes.iter().map(|(note, checkpoint)| self.redated(note, checkpoint, FALSE_DATE));
+        notes.map(|note| EntryBytes(note.to_string().into_bytes().into())).collect()
+    }
+
+    /// Returns an honest member's first checkpoints after one size and up to another.
+    pub(super) fn true_notes(&self, mut after: u64, through: u64, most: usize) -> Vec<(Note, Checkpoint)> {
         let source = self.honest_members().into_iter().find(|p| !self.is_victim(*p));
         let Some(core) = source.and_then(|p| self.processes[p].core()) else { return Vec::new() };
         let mut notes = Vec::new();
-        let mut after = sizes.after;
         while let Ok(Some(note)) =
             core.ledger().certified_from(TreeSize::new(after + 1).expect("a small log"))
         {
             let note = Note::parse(note.as_bytes()).expect("a stored note");
             let checkpoint = Checkpoint::parse(note.text()).expect("a stored checkpoint");
             after = checkpoint.size().value();
-            if after > sizes.through || notes.len() == 8 {
+            if after > through || notes.len() == most {
                 break;
             }
-            notes.push(EntryBytes(self.backdated(&note, &checkpoint).to_string().into_bytes().into()));
+            notes.push((note, checkpoint));
         }
         notes
     }
 
-    fn backdated(&self, note: &Note, checkpoint: &Checkpoint) -> Note {
+    /// Gives a true note another date, by all keys of its epoch that the adversary has.
+    pub(super) fn redated(&self, note: &Note, checkpoint: &Checkpoint, date: u64) -> Note {
         let history = self.history();
         let seats = history.members_of(history.epoch_at(checkpoint.size()));
-        let forge = |seat: &jurat_member::Seat| {
-            let key = self.setting.seeds[usize::from(seat.id.0)].signing_key(KeyUse::Cosign);
-            let cosignature =
-                Cosignature::sign(checkpoint, &key, UnixSeconds::new(FALSE_DATE).expect("a date"));
-            cosignature.to_line(seat.member.cosign.name().clone(), key.verifying_key())
-        };
-        let forged: Vec<_> = seats.filter(|seat| !self.setting.is_honest(seat.id)).map(forge).collect();
+        let seats = seats.filter(|seat| !self.setting.is_honest(seat.id));
+        let forged: Vec<_> = seats.map(|seat| self.cosignature(seat, checkpoint, date)).collect();
         let kept = note.signatures().iter().filter(|line| forged.iter().all(|other| other.id() != line.id()));
 
         let mut lines = kept.chain(&forged).cloned();
-        let mut backdated = Note::new(note.text().clone(), lines.next().expect("a line"));
-        lines.for_each(|line| backdated.add(line).expect("few lines"));
-        backdated
+        let mut redated = Note::new(note.text().clone(), lines.next().expect("a line"));
+        lines.for_each(|line| redated.add(line).expect("few lines"));
+        redated
+    }
+
+    pub(super) fn cosignature(&self, seat: &Seat, checkpoint: &Checkpoint, date: u64) -> NoteSignature {
+        let key = self.setting.seeds[usize::from(seat.id.0)].signing_key(KeyUse::Cosign);
+        let cosignature = Cosignature::sign(checkpoint, &key, UnixSeconds::new(date).expect("a date"));
+        cosignature.to_line(seat.member.cosign.name().clone(), key.verifying_key())
     }
 }

@@ -98,11 +98,7 @@ impl World {
     /// keys.
     pub(super) fn prepare_victims(&mut self) {
         let newest = self.history();
-        let is_safe = |history: &&Arc<CouncilHistory>| {
-            let faulty = history.council().members().filter(|member| !self.setting.is_honest(*member));
-            faulty.count() <= history.council().max_faulty()
-        };
-        let oldest = self.script.histories.iter().rev().take_while(is_safe).last().unwrap_or(&newest).clone();
+        let oldest = self.oldest_safe_history();
 
         for (p, victim) in self.script.victims.clone() {
             let is_minimal = matches!(victim, Victim::Laggard | Victim::Latecomer) && self.dice.happens(700);

@@ -5,12 +5,12 @@
 
 use crate::support;
 
-use jurat_crypto::{Digest, KeyUse};
-use jurat_log::{BatchStamp, Checkpoint, MAX_COUNCIL_CHANGE_BYTES, SubjectRoot, TreeSize, UnixMillis};
-use jurat_member::{
+use jurat_council::{
     ChangeRefusal, CouncilChange, CouncilHistory, EpochOfError, EpochStep, HistoryError, MembershipChange,
     NewcomerError, StepError,
 };
+use jurat_crypto::{Digest, KeyUse};
+use jurat_log::{BatchStamp, Checkpoint, MAX_COUNCIL_CHANGE_BYTES, SubjectRoot, TreeSize, UnixMillis};
 use jurat_pbft::{ChangeError, CouncilError, Epoch, LinkError, ReplicaId};
 use proptest::prelude::*;
 
@@ -151,14 +151,14 @@ fn a_change_that_makes_no_sense_is_refused_however_many_sign() {
     // A new name does not allow a node to reuse the keys of a former member.
     let (peer, http) = (newcomer(&history, 7).peer, newcomer(&history, 7).http);
     let (network, epoch) = (history.genesis().network(), history.epoch());
-    let again = jurat_member::Newcomer::of_seed(support::name(7), peer, http, &seed(2), network, epoch);
+    let again = jurat_council::Newcomer::of_seed(support::name(7), peer, http, &seed(2), network, epoch);
     let again = CouncilChange::new(epoch, MembershipChange::Add(again));
     let (newcomer, holder) = (support::name(7), support::name(2));
     assert_eq!(refused(&history, &all(&history, again)), ChangeRefusal::KeyTaken { newcomer, holder });
 
     // A description that was altered after the joining node had signed it.
     let mut moved = support::newcomer(&history, 7);
-    moved.http = jurat_member::HttpUrl::new("http://elsewhere.example").expect("a URL");
+    moved.http = jurat_council::HttpUrl::new("http://elsewhere.example").expect("a URL");
     let moved = all(&history, CouncilChange::new(epoch, MembershipChange::Add(moved)));
     let unproven = NewcomerError::Unproven(support::name(7), "link");
     assert_eq!(refused(&history, &moved), ChangeRefusal::Newcomer(unproven));
@@ -274,7 +274,7 @@ fn rejoin(history: &CouncilHistory, signer: u8, nonce: u64) -> CouncilChange {
 #[test]
 fn a_member_rejoins_a_limited_number_of_times_and_no_policy_changes() {
     let mut history = founded();
-    for number in 1..=jurat_member::internal::MAX_REJOINS as u64 {
+    for number in 1..=jurat_council::internal::MAX_REJOINS as u64 {
         let request = rejoin(&history, 4, number);
         history.push(step(&history, request.clone(), number, number)).expect("a valid step");
         assert!(matches!(request.follow(&history), Err(ChangeRefusal::OtherEpoch { .. })));

@@ -3,8 +3,8 @@
 #![expect(clippy::expect_used, reason = "a test fails by panicking")]
 
 use jurat_council::internal::policy_for_epoch;
+use jurat_council::{ChangeRefusal, CouncilChange, CouncilHistory, EpochStep};
 use jurat_log::{Policy, TreeSize, UnixMillis};
-use jurat_member::{ChangeRefusal, CouncilChange, CouncilHistory, EpochStep};
 use jurat_pbft::ReplicaId;
 
 use crate::support::{genesis, join, newcomer, replace, signed, step};

@@ -1,0 +1,111 @@
+//! The batches that a rehearsal has proven, until they are executed.
+//!
+//! The members may have divided the same entries into other batches, which would not continue these. So a node that has
+//! begun these finishes them, whatever it learns of later councils, and also after a restart.
+
+use std::collections::{BTreeMap, VecDeque};
+
+use jurat_log::internal::Redaction;
+use jurat_pbft::{Checkpoint, Epoch};
+use serde::{Deserialize, Serialize};
+
+use super::{RANGE, trial::Rehearsed};
+use crate::{Core, Ledger, Record, record::Labelled};
+
+/// The remaining batches of an epoch, without a gap.
+#[derive(Debug)]
+pub(crate) struct ProvenBatches {
+    /// The end of the epoch, to which they lead.
+    end: Checkpoint,
+    /// The council whose checkpoint has proven some of the stand-ins. The link doesn't prove those.
+    relies_on: Option<Epoch>,
+    batches: VecDeque<Rehearsed>,
+}
+
+/// The journal's record of a proven batch. It has only the stand-ins, since any member supplies the other entries.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct JournaledBatch {
+    end: Checkpoint,
+    relies_on: Option<Epoch>,
+    rehearsed: Rehearsed,
+}
+
+impl Labelled for JournaledBatch {
+    const LABEL: &[u8] = b"\xffrehearsed batch";
+}
+
+impl<L: Ledger> Core<L> {
+    fn known_end(&self) -> Option<Checkpoint> {
+        self.replica.closing_link().map(|link| link.certificate.checkpoint)
+    }
+
+    /// Returns true if a rehearsal has proven the rest of the epoch.
+    pub(in crate::member) fn is_rehearsed(&self) -> bool {
+        self.rehearsed.as_ref().is_some_and(|proven| Some(proven.end) == self.known_end())
+    }
+
+    /// Journals all batches of a successful trial, before the first of them is executed.
+    pub(super) fn keep_rehearsed(&mut self, batches: Vec<Rehearsed>, relies_on: Option<Epoch>) {
+        self.rehearsed =
+            self.known_end().map(|end| ProvenBatches { end, relies_on, batches: batches.into() });
+        let records = self.rehearsal_records();
+        self.effects.records.extend(records);
+    }
+
+    /// Returns the records of the proven batches that are not executed.
+    pub(crate) fn rehearsal_records(&self) -> Vec<Record> {
+        let Some(ProvenBatches { end, relies_on, batches }) = &self.rehearsed else { return Vec::new() };
+        let record = |rehearsed: &Rehearsed| {
+            let mut rehearsed = rehearsed.clone();
+            rehearsed.entries.retain(|(_, entry)| Redaction::decode(&entry.0).is_some());
+            JournaledBatch { end: *end, relies_on: *relies_on, rehearsed }.labelled()
+        };
+        batches.iter().filter(|next| next.proof.sequence > self.replica.executed()).map(record).collect()
+    }
+
+    /// Restores the journal's last rehearsal. If a crash has cut it short, none of its batches was executed.
+    pub(crate) fn resume_rehearsal(&mut self, journaled: Vec<JournaledBatch>) {
+        let Some(&JournaledBatch { end, relies_on, .. }) = journaled.last() else { return };
+        let journaled =
+            journaled.into_iter().filter(|record| (record.end, record.relies_on) == (end, relies_on));
+        let mut by_sequence: BTreeMap<_, _> =
+            journaled.map(|record| (record.rehearsed.proof.sequence.0, record.rehearsed)).collect();
+        let rest = self.replica.executed().next().0..=end.sequence.0;
+        let batches: Option<_> = rest.map(|sequence| by_sequence.remove(&sequence)).collect();
+        self.rehearsed = batches.map(|batches| ProvenBatches { end, relies_on, batches });
+    }
+
+    /// Forgets the executed batches, and all of them if a given history has replaced their link. If the council that has
+    /// proven their stand-ins is retired, the members must supply those entries, or prove their erasure again.
+    pub(in crate::member) fn prune_rehearsed(&mut self) {
+        let (executed, end) = (self.replica.executed(), self.known_end());
+        let present = self.present_council().epoch();
+        self.rehearsed.take_if(|proven| {
+            while proven.batches.pop_front_if(|first| first.proof.sequence <= executed).is_some() {}
+            if proven.relies_on.take_if(|epoch| *epoch < present).is_some() {
+                for rehearsed in &mut proven.batches {
+                    rehearsed.entries.retain(|(_, entry)| Redaction::decode(&entry.0).is_none());
+                }
+            }
+            proven.batches.is_empty() || end.is_some_and(|end| end != proven.end)
+        });
+    }
+
+    /// Confirms the next proven batches, and passes them to the replica. It fetches the entries that were not kept.
+    ///
+    /// A batch stays until it is executed, since the replica forgets it when it learns of a newer council.
+    pub(in crate::member) fn pass_on_rehearsed(&mut self) {
+        let Some(proven) = self.rehearsed.take() else { return };
+        let reach = self.replica.executed().plus(RANGE.min(self.limits.consensus.window));
+        for rehearsed in proven.batches.iter().take_while(|rehearsed| rehearsed.proof.sequence <= reach) {
+            if rehearsed.proof.sequence == self.replica.confirmed().next() {
+                let Rehearsed { batch, proof, entries } = rehearsed.clone();
+                self.replica.confirm(proof.batch);
+                if let Some(decided) = self.replica.prove_confirmed(batch, proof) {
+                    self.hold_proven(decided, entries);
+                }
+            }
+        }
+        self.rehearsed = Some(proven);
+    }
+}
