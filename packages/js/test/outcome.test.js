@@ -38,3 +38,20 @@ test("a thief can't clear a finding", () => {
     }
   }
 });
+
+test("each open question leaves its own doubt", () => {
+  const plain = theirs({ isFinding: false, isPlain: true, isStolen: false, withdrawn: "no" }, 2);
+  const loose = { ...plain, index: 3, isTheirs: false, isJudged: false, isFinding: true, isLoose: true };
+  const doubtOf = (facts) => decide({ statements: [plain], ...facts }).doubt;
+  for (const linkedBy of ["withdrawn", "undecided"]) {
+    const doubts = ["yes", "by-suspect", "no"].map((withdrawn) =>
+      doubtOf({ statements: [plain, { ...loose, linkedBy, withdrawn }] }),
+    );
+    assert.deepEqual(doubts, [null, "voided-finding", "voided-finding"]);
+  }
+  assert.deepEqual(
+    [[1], [1, 3]].map((erased) => doubtOf({ erased })),
+    [null, "erased"],
+  );
+  assert.deepEqual([doubtOf({ pivotal: plain }), doubtOf({ statements: [] })], ["incomplete", "no-evidence"]);
+});

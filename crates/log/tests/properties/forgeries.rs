@@ -295,16 +295,18 @@ fn a_checkpoint_is_as_recent_as_a_quorum_says() {
         Cosignature::sign(&log.checkpoint, &key, time).to_line(name, key.verifying_key())
     };
     let text = log.checkpoint.to_text();
-    let mut note = Note::new(text.clone(), text.sign(KeyName::new(ORIGIN).unwrap(), &log_key(0)));
-    for (place, seconds) in (0..).zip([100, 90, 80, 4_000_000_000]) {
-        note.add(at(place, seconds)).unwrap();
-    }
-    let date = |groups: &str| {
+    let date_by = |clocks: [u64; 4], groups: &str| {
+        let mut note = Note::new(text.clone(), text.sign(KeyName::new(ORIGIN).unwrap(), &log_key(0)));
+        for (place, seconds) in (0..).zip(clocks) {
+            note.add(at(place, seconds)).unwrap();
+        }
         let text = policy(MEMBERS, groups).to_string();
         let listed = text.lines().filter(|line| !line.starts_with("witness own-"));
         let policy = Policy::parse(listed.map(|line| format!("{line}\n")).collect::<String>().as_bytes());
         policy.unwrap().check(&note).unwrap().time().map(|time| time.0)
     };
+    let date = |groups: &str| date_by([100, 90, 80, 4_000_000_000], groups);
+    assert_eq!(date_by([100, 90, 0, 0], &(group("out", "3") + "quorum out\n")), None, "zero is no date");
     assert_eq!(date(&(group("out", "3") + "quorum out\n")), Some(90_000));
     assert_eq!(date(&(group("out", "all") + "quorum out\n")), Some(80_000));
     // If no cosignature is required, any date counts.

@@ -4,6 +4,8 @@
 
 mod council;
 mod entries;
+#[cfg(feature = "ecdsa")]
+mod foreign_logs;
 #[cfg(feature = "ml-dsa")]
 mod forgeries;
 mod fork_evidence;
@@ -15,6 +17,7 @@ mod plain;
 mod policies;
 mod reader;
 mod receipts;
+mod refusals;
 mod statements;
 mod subject_verification;
 mod subjects;
