@@ -1,11 +1,13 @@
 """Reads and writes with the Python package for python.js, one line of JSON for each call."""
 
 import dataclasses
+import datetime
 import json
 import sys
 import warnings
 from collections.abc import Callable
 from typing import Any
+from unittest import mock
 
 import jurat
 from packs import parts_of_pack, spoil_pack
@@ -49,6 +51,12 @@ def sign(path: str, key: str, node: str | list[str], anchor: str, options: dict[
     return jurat.attest(path, jurat.read_key(key), node, anchor.encode(), **options).receipt.decode()
 
 
+def sign_hours_later(**arguments: Any) -> str:
+    """Signs as if two hours had passed, of which a checkpoint stays fresh for one."""
+    with mock.patch("jurat._time.STALE_AFTER", datetime.timedelta(hours=-1)):
+        return sign(**arguments)
+
+
 def attest(**arguments: Any) -> str | None:
     try:
         return sign(**arguments)
@@ -77,7 +85,8 @@ def told(call: str, **arguments: Any) -> dict[str, object]:
 
 
 CALLS: dict[str, Callable[..., object]] = {
-    call.__name__: call for call in (answer, find, sign, attest, retract, told, parts_of_pack, spoil_pack)
+    call.__name__: call
+    for call in (answer, find, sign, sign_hours_later, attest, retract, told, parts_of_pack, spoil_pack)
 }
 
 # The stories provoke the writers' warnings on purpose.

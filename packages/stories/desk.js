@@ -38,6 +38,10 @@ export class Desk {
   isWithdrawn = (one) => this.model.withdrawalsOf(one).length > 0;
   /** @param {Statement} one */
   stands = (one) => !this.isWithdrawn(one) && !this.model.mayBeStolen(one);
+  /** Whether a statement stands, or another node may date it before its key's theft. @param {Statement} one */
+  mayVouch = (one) =>
+    this.stands(one) ||
+    (!this.isWithdrawn(one) && this.model.isUndecided(one) && this.model.stolenSince(one.key) !== null);
   /** Whether a statement's sizes count. @param {Statement} one */
   counts = (one) => one.key === this.key || this.model.isInTerm(one);
   /** @param {Size[]} sizes */
@@ -176,7 +180,7 @@ export class Desk {
     const goes = (/** @type {Statement} */ one) => owns(one) || (!isOther(one) && this.about(unshared).includes(one));
     const taken = this.about(sizes).filter(isOpen).filter(goes);
     const left = this.about(taken.flatMap(({ files }) => files)).filter(
-      (one) => one.key !== this.key && this.stands(one),
+      (one) => one.key !== this.key && this.mayVouch(one),
     );
     const numbers = (/** @type {Statement[]} */ some) => some.map(({ number }) => number);
     return { taken: numbers(taken), left: numbers(left), others: numbers(others) };

@@ -26,7 +26,7 @@ import { PATHS, PICTURES } from "./stage.js";
  * @property {string} name
  * @property {(urls: Urls) => Promise<T>} ask
  * @property {(answer: T, honest: T, lies: Lie[]) => string | false} deceived Says how a lone liar has got its way.
- * @property {(answer: T) => unknown} [gist] What an honest node must restore, if several nodes can be named.
+ * @property {(answer: T) => unknown} gist What an honest node must restore.
  */
 
 /** Numbers of drawn lies for each verifier. A thorough trial also has all sly ones. */
@@ -125,7 +125,6 @@ export class Trial {
       const fault = deceived(answer, honest, lies);
       if (fault) faults.push({ line: `${cause}: ${fault}`, said: answer.said });
 
-      if (!gist) continue;
       const isChanged = !isDeepStrictEqual(gist(answer), gist(honest));
       const looksFinal = isChanged && answer.outcome !== "unchecked";
       if (!dice.chance(isChanged ? BESIDE_HONEST.unchecked : BESIDE_HONEST.unchanged) && !looksFinal) continue;
@@ -158,7 +157,7 @@ export class Trial {
           isBetter(answer, honest) &&
           !lies.some((lie) => wasTrue(answer, lie)) &&
           `a WRONG YES, ${JSON.stringify(gistOf(answer))} in place of ${JSON.stringify(gistOf(honest))}`,
-        gist: source === "node" ? gistOf : undefined,
+        gist: gistOf,
       };
       faults.push(...(await this.lieTo(victim, isThorough)));
     }
@@ -228,7 +227,25 @@ export class Trial {
     for (const [name, ask] of Object.entries(searches)) {
       faults.push(...(await this.lieTo({ name, ask, deceived, gist: ({ indexes }) => indexes }, isThorough)));
     }
-    return faults;
+    return [...faults, ...(await this.lieToProver(path, isThorough))];
+  }
+
+  /** Asks for the proof about an attested file. No lie may get one that lacks an entry. @param {string} path @param {boolean} isThorough */
+  lieToProver(path, isThorough) {
+    const { stage } = this;
+    /** @param {Urls} urls */
+    async function ask(urls) {
+      const line = `find ${path} --prove -o ${path}.proof ${nodeFlags(urls)} --council council.json`;
+      const { code, objects, said } = await stage.command(line);
+      const { entries, log_size: size } = (code === 0 && objects[0]) || {};
+      return { entries, size, said };
+    }
+    const deceived = ({ entries, size }, honest, lies) =>
+      entries < honest.entries &&
+      // A lone node may show the whole log as it was a moment ago.
+      !lies.some(({ route, state }) => route.includes("/checkpoint") && state?.size === size) &&
+      `a proof of ${entries} entries in place of ${honest.entries}`;
+    return this.lieTo({ name: "the command's proof", ask, deceived, gist: ({ entries }) => entries }, isThorough);
   }
 
   /** Makes routine runs with an earlier caption, or a near repeat of it. No lie may get anything else signed. @param {boolean} isThorough */

@@ -111,6 +111,18 @@ export async function retractionBesideLink(t, python, writer) {
   assert.doesNotMatch(await writers[writer](), warning);
 }
 
+/** Another node may date a colleague's statement before the theft. @param {TestContext} t @param {Python} python @param {string} writer */
+export async function retractionBesideUndecided(t, python, writer) {
+  const { stage, play } = await newsroom(t, python);
+  await play({ ...LINK, key: "day" });
+  await stage.beginChapter();
+  await play({ ...LINK, key: "night" }, { kind: "report", federation: PAPER, key: "night", since: 1 });
+
+  // On a very slow machine, the allowed skew has passed, and the statement is void.
+  const left = stage.chaptersPast(stage.evidence[1].receipt) < 2 ? [1] : [];
+  await play({ kind: "retract", writer, key: "day", file: "photo", reason: "staged", taken: [0], left });
+}
+
 /** Earlier captions by key, where `null` is none; the day desk's next caption; and what becomes of that call. */
 const ROUTINE_RUNS = [
   [{ night: "real" }, "real", "logged"],

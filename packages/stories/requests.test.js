@@ -178,7 +178,7 @@ for (const [language, client] of Object.entries(clients)) {
   });
 }
 
-test("a routine run tells a pruned entry from one that a list leaves out", async (context) => {
+test("a routine run skips a withdrawn file, whether a node empties, refuses or prunes its entries", async (context) => {
   const pruning = new Log();
   await pruning.start();
   context.after(() => pruning.remove());
@@ -201,9 +201,31 @@ test("a routine run tells a pruned entry from one that a list leaves out", async
   const emptying = await pruning.proxy(context, listing, () => '{"attestations":[]}');
   for (const run of Object.values(routine)) assert.equal(await run("staged", emptying), "skipped");
 
+  await attest(Buffer.from("staged"), key, pruning.url, pruning.anchor, { caption: "again" });
+  await withdrawAll(Buffer.from("staged"), "staged", key, pruning.url, pruning.anchor);
+  for (const routes of [/subject=/, /\/proof/]) {
+    const closed = await pruning.proxy(context, routes, () => 404);
+    for (const run of Object.values(routine)) assert.equal(await run("staged", closed), "skipped", String(routes));
+  }
+
   const bundle = Array.from({ length: 256 }, (_, number) => pruning.write(`${number}`, `${number}`) ?? number);
   pruning.run(`attest ${bundle.join(" ")} --key ${log.path("desk.key")} --node ${pruning.url}`);
   await pruning.stop();
   await pruning.start("log", "--http-minimum-index", "256");
-  for (const [name, run] of Object.entries(routine)) assert.equal(await run(name, pruning.url), "done", name);
+  for (const [name, run] of Object.entries(routine)) assert.equal(await run(name, pruning.url), "skipped", name);
+  for (const [name, run] of Object.entries(routine)) assert.equal(await run(`new ${name}`, pruning.url), "done", name);
+});
+
+test("a routine run signs nothing at a stale node", async (context) => {
+  await attest(Buffer.from("known"), key, log.url, anchor);
+  const later = Date.now() + 2 * 60 * 60 * 1000;
+  context.mock.method(Date, "now", () => later);
+  for (const name of ["known", "unknown"]) {
+    const options = { caption: "A bridge", routine: true };
+    await assert.rejects(attest(Buffer.from(name), key, log.url, anchor, options), /skipped: .* is stale/);
+
+    const call = { path: clients.python.file(name), key: log.path("desk.key"), node: log.url, anchor, options };
+    const { result, said } = await python.call("told", { call: "sign_hours_later", ...call });
+    assert.match(`${result}: ${said}`, /^failed: .*skipped: .* is stale/);
+  }
 });

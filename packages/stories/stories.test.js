@@ -6,13 +6,20 @@ import { after, before, describe, mock, test } from "node:test";
 import { isDeepStrictEqual } from "node:util";
 import { digest, fingerprint } from "../js/src/index.js";
 import { skip } from "../js/test/log.js";
+import { Desk } from "./desk.js";
 import { drawStory, FORMS, PLOTS, WEIGHTS, WRITERS } from "./draw.js";
 import { Trial } from "./lies.js";
 import { isFolder, modelOf } from "./model.js";
 import { Month, warnings } from "./month.js";
 import { Python } from "./python.js";
-import { batchOfThief, mixedStates } from "./rare-lies.js";
-import { dateByThief, retractionBesideLink, routineRuns, swapOfAuthor } from "./rare-thefts.js";
+import { batchOfThief, hiddenTheftWithoutPins, mixedStates, replayBesideHonestNode } from "./rare-lies.js";
+import {
+  dateByThief,
+  retractionBesideLink,
+  retractionBesideUndecided,
+  routineRuns,
+  swapOfAuthor,
+} from "./rare-thefts.js";
 import { Reader, VERIFIERS } from "./readers.js";
 import { PICTURES, SIZES, Stage } from "./stage.js";
 import { Week } from "./week.js";
@@ -179,8 +186,9 @@ async function play(t, seed, plot, python) {
       for (const event of events) {
         const { kind, chapter: _, chaptersPast: __, ...details } = event;
         told.push(`  ${stage.at + 1}: ${kind} ${briefly(details)}`);
-        await stage.play(event);
         // On a slow machine, more time passes than was drawn.
+        const left = kind === "retract" && { left: new Desk(modelOf(played), event.key).retraction(event.file).left };
+        await stage.play({ ...event, ...left });
         const times = kind === "attest" && { chaptersPast: stage.chaptersPast(stage.evidence.at(-1).receipt) };
         played.push({ ...event, ...times });
         await trial.remember(modelOf(played));
@@ -236,13 +244,25 @@ describe("generated stories", { skip, concurrency: availableParallelism() + 1 },
   }
 
   test("a thief's caption in the middle of a batch is void", (t) => batchOfThief(t, python));
+  test("a liar hides no theft from a reader without pins beside an honest node", (t) =>
+    hiddenTheftWithoutPins(t, python));
   test("proofs from two states of a log make no verdict that was never true", (t) => mixedStates(t, python));
+  test("a replay takes the checkpoints that a liar keeps back from the next node", (t) =>
+    replayBesideHonestNode(t, python));
   test("an undecided statement puts no other author's words first", (t) => swapOfAuthor(t, python));
   test("a date that only the stolen key names sheds no finding", (t) => dateByThief(t, python));
   test("all writers' routine runs skip the same files for an undecided caption", (t) => routineRuns(t, python));
 
   for (const client of WRITERS) {
     test(`a retraction by ${client} names an undecided link`, (t) => retractionBesideLink(t, python, client));
+    test(`a retraction by ${client} names a colleague's undecided statement`, (t) =>
+      retractionBesideUndecided(t, python, client));
+    test(`a second name parts no size from its photo for ${client}`, async (t) => {
+      const week = new Week(python);
+      await week.start();
+      t.after(() => week.remove());
+      await week.correctAfterSecondName(client);
+    });
     test(`rare nights of ${client}`, async (t) => {
       const month = new Month(python);
       await month.start();

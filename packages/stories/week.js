@@ -57,6 +57,15 @@ export class Week extends Stage {
     await this.archive();
   }
 
+  /** The archive logs one size alone, under both of its names. A later correction must still reach the others. @param {string} client */
+  async correctAfterSecondName(client) {
+    await this.publish();
+    await this.correct(client, "night", "small", true);
+    await this.correct(client, "archive", "photo", false);
+    await this.archive();
+    await this.correct(client, "archive", "small", false);
+  }
+
   /** Starts a step, and returns a folder without receipts. @param {string} step */
   begin(step) {
     this.told.push(step);

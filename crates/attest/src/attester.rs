@@ -9,7 +9,8 @@ use jurat_log::{Attestation, Receipt};
 use jurat_verify::{FederationId, internal::checkpoint};
 
 use crate::{
-    Anchor, Batch, Claim, Council, Digest, Event, Failure, Files, LoggedReceipt, Saved, Signer, Warning,
+    Anchor, Batch, Claim, Council, Digest, Event, Failure, Files, LoggedReceipt, Saved, Signer, Trust,
+    Warning,
     batch::Prepared,
     manifests,
     photo::inheritance::Lineage,
@@ -73,8 +74,10 @@ impl Attester {
     pub fn attest_file(&self, path: impl AsRef<Path>, claim: &Claim) -> Result<Saved, Failure> {
         let (sender, events) = mpsc::channel();
         let on_event = |event| drop(sender.send(event));
-        let result = Batch::of_files(&self.signer, &Files::new([path.as_ref()]), claim, &on_event)
-            .and_then(|batch| batch.submit(&self.council));
+        let files = Files::new([path.as_ref()]);
+        let result =
+            Batch::of_files_trusting(&self.signer, &files, claim, &Trust::new(&self.council), &on_event)
+                .and_then(|batch| batch.submit(&self.council));
 
         let mut saved = None;
         let mut warnings = Vec::new();
@@ -85,7 +88,10 @@ impl Attester {
                     return Err(Failure::Usage(format!("{file}; nothing was sent")));
                 }
                 Event::Warning(
-                    skipped @ (Warning::Skipped { .. } | Warning::Hidden { .. } | Warning::Undecided { .. }),
+                    skipped @ (Warning::Skipped { .. }
+                    | Warning::Hidden { .. }
+                    | Warning::Pruned { .. }
+                    | Warning::Undecided { .. }),
                 ) => {
                     return Err(Failure::False(skipped.to_string()));
                 }
@@ -96,7 +102,13 @@ impl Attester {
             }
         }
         result?;
-        let saved = saved.ok_or_else(|| Failure::unreachable("the node gave no answer"))?;
+        // A routine claim also skips a receipt, and a changed file that still shows a withdrawn photo.
+        let is_skip =
+            |warning: &&Warning| matches!(warning, Warning::LeftOut(_) | Warning::SamePicture { .. });
+        let saved = saved.ok_or_else(|| match warnings.iter().find(is_skip) {
+            Some(skipped) => Failure::False(skipped.to_string()),
+            None => Failure::unreachable("the node gave no answer"),
+        })?;
         Ok(Saved { warnings, ..saved })
     }
 

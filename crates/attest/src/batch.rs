@@ -1,5 +1,6 @@
 //! Attesting many files in one go. They are selected, signed in rounds, and sent through a pipeline.
 
+mod comparison;
 mod envelopes;
 mod foreign;
 mod lists;
@@ -26,7 +27,8 @@ use self::{
 };
 pub(crate) use self::{publication::Guard, selection::Selected};
 use crate::{
-    Claim, Council, Event, Failure, Signer, Vkey, Warning,
+    Claim, Council, Event, Failure, Signer, Trust, Vkey, Warning,
+    changes::Replaced,
     event::Reporter,
     files::directory_of,
     place::{self, Place, Sent},
@@ -61,11 +63,13 @@ pub(crate) struct Prepared {
     pub(crate) sizes: Vec<(PathBuf, Place)>,
     /// The files in the statement or its manifest that were attested with other content before.
     pub(crate) changed: Vec<PathBuf>,
+    /// Only in a routine run: the files in the statement that have receipts for other content.
+    pub(crate) replaced: Vec<Replaced>,
 }
 
 impl Prepared {
     pub(crate) const fn new(file: PathBuf, place: Place, attestation: Attestation) -> Self {
-        Self { file, place, attestation, sizes: Vec::new(), changed: Vec::new() }
+        Self { file, place, attestation, sizes: Vec::new(), changed: Vec::new(), replaced: Vec::new() }
     }
 
     pub(crate) fn places(&self) -> impl Iterator<Item = &Place> {
@@ -75,14 +79,39 @@ impl Prepared {
 
 impl<'a> Batch<'a> {
     /// Selects the files, and writes their manifests if the claim has any. Nothing is sent yet.
+    ///
+    /// Without a council, it can't tell whether somebody else's later manifest accepts a change. If others attest these
+    /// files too, use [`of_files_trusting`](Self::of_files_trusting).
     pub fn of_files(
         signer: &'a Signer,
         files: &Files,
         claim: &Claim,
         on_event: &'a (dyn Fn(Event) + Sync),
     ) -> Result<Self, Failure> {
+        Self::new(signer, files, claim, None, on_event)
+    }
+
+    /// Like [`of_files`](Self::of_files), but a file doesn't count as [changed](Warning::Changed) if a colleague or a trusted
+    /// signer has attested its present content. That may take requests, which log nothing.
+    pub fn of_files_trusting(
+        signer: &'a Signer,
+        files: &Files,
+        claim: &Claim,
+        trust: &Trust,
+        on_event: &'a (dyn Fn(Event) + Sync),
+    ) -> Result<Self, Failure> {
+        Self::new(signer, files, claim, Some(trust), on_event)
+    }
+
+    fn new(
+        signer: &'a Signer,
+        files: &Files,
+        claim: &Claim,
+        trust: Option<&Trust>,
+        on_event: &'a (dyn Fn(Event) + Sync),
+    ) -> Result<Self, Failure> {
         let mut reporter = Reporter::new(on_event);
-        let rounds = Rounds::of_files(signer, files, claim, Purpose::Receipts, &mut reporter)?;
+        let rounds = Rounds::of_files(signer, files, claim, Purpose::Receipts, trust, &mut reporter)?;
         let publishes_names = claim.publishes_names();
         Ok(Self { rounds, reporter, signer: Some(signer), publishes_names, pause: Pause::default() })
     }
@@ -110,7 +139,7 @@ impl<'a> Batch<'a> {
         mut on_signed: impl FnMut(Attestation),
     ) -> Result<(), Failure> {
         let mut reporter = Reporter::new(on_event);
-        let mut rounds = Rounds::of_files(signer, files, claim, Purpose::Envelopes, &mut reporter)?;
+        let mut rounds = Rounds::of_files(signer, files, claim, Purpose::Envelopes, None, &mut reporter)?;
         while rounds.left() > 0 {
             for prepared in rounds.prepare(&reporter)? {
                 on_signed(prepared.attestation);

@@ -98,6 +98,9 @@ impl Claim {
     /// [`Failure::Unreachable`]. A caption [gives way](Warning::KeepsCaption) to the current one if it was replaced, or if that
     /// is a colleague's correction. Findings and manifests are not affected.
     ///
+    /// A changed file is skipped too if it [still shows a withdrawn photo](Warning::SamePicture), and so is a receipt that lies
+    /// beside its file.
+    ///
     /// A [`Batch`](crate::Batch) of several files is always routine. But if it names them one by one, a new caption corrects
     /// anybody's, unless the claim has this mark.
     pub fn routine(self) -> Self {

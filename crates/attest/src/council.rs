@@ -17,7 +17,10 @@ use jurat_verify::{
 };
 
 pub(crate) use self::checked_log::CheckedLog;
-use crate::{Anchor, Failure, Signer, standing::Recent};
+use crate::{
+    Anchor, Failure, Signer,
+    standing::{Patience, Recent},
+};
 
 /// Time limit for a submission. It is longer than a node waits, so that the node reports why there is no receipt.
 const TIMEOUT: Duration = Duration::from_mins(1);
@@ -30,6 +33,7 @@ pub struct Council {
     pub(crate) location: Location,
     anchor: Arc<Mutex<Option<Anchor>>>,
     pub(crate) recent: Recent,
+    pub(crate) patience: Patience,
 }
 
 impl Council {
@@ -74,17 +78,24 @@ impl Council {
             location,
             anchor: Arc::new(Mutex::new(anchor.map(Anchor::without_witnesses))),
             recent: Recent::default(),
+            patience: Patience::default(),
         }
+    }
+
+    /// Returns the history or policy that the log must satisfy, if there is one.
+    #[doc(hidden)]
+    pub fn pinned(&self) -> Option<Anchor> {
+        self.anchor().clone()
     }
 
     /// Returns a clone whose steps share one view. Each public call makes its own, and so sees all earlier withdrawals.
     pub(crate) fn for_one_call(&self) -> Self {
-        Self { location: self.location.keeping_view(), ..self.clone() }
+        Self { location: self.location.keeping_view(), patience: Patience::default(), ..self.clone() }
     }
 
     /// Like [`for_one_call`](Self::for_one_call), for a run that must see whatever the node that takes its entries has.
     pub(crate) fn for_routine_call(&self) -> Self {
-        Self { location: self.location.keeping_view().comparing_all(), ..self.clone() }
+        Self { location: self.location.keeping_view().comparing_all(), ..self.for_one_call() }
     }
 
     /// Returns the view of the log, which is polled again if it is old or has failed.

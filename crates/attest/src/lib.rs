@@ -20,6 +20,7 @@ mod revision;
 mod secrets;
 mod signer;
 mod standing;
+mod trust;
 mod warning;
 mod withdrawal;
 
@@ -32,6 +33,7 @@ pub use council::Council;
 pub use event::Event;
 pub use photo::Photo;
 pub use signer::Signer;
+pub use trust::Trust;
 pub use warning::Warning;
 pub use withdrawal::{Target, Withdrawal, Withdrawn};
 
@@ -56,8 +58,8 @@ pub mod internal {
             holds_key, holds_secret,
             lock::lock_directory_of,
             write::{
-                aside_path, cause, check_place, copy_aside, put_new, sync, sync_directory_of, temporary,
-                unsynced, unwritable, write_new, write_new_private, write_whole,
+                aside_path, cause, check_place, copy_aside, put_new, sync, sync_directory_of, unsynced,
+                unwritable, write_new, write_new_private, write_whole,
             },
         };
     }

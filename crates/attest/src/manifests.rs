@@ -4,6 +4,7 @@
 //! Attested manifests are never replaced: the first is `NAME.jurat.json`, and each further one `NAME.ID.jurat.json`.
 
 use std::{
+    collections::HashSet,
     path::{Path, PathBuf},
     rc::Rc,
 };
@@ -17,7 +18,7 @@ use serde_json::value::RawValue;
 use crate::{
     Claim, Event, Failure, Warning,
     batch::{Guard, Selected},
-    changes::{self, Lines},
+    changes::{Changes, Finder, Line, State, Status},
     claim::on_one_line,
     event::Reporter,
     files::{self, affixed, directory_of},
@@ -28,8 +29,7 @@ use crate::{
         paths,
     },
     names,
-    place::Place,
-    sidecar::{MANIFEST_SUFFIX, further_manifest, is_aside, with_own_name},
+    sidecar::{MANIFEST_SUFFIX, Sidecar, further_manifest, is_aside, with_own_name},
 };
 
 /// Writes the manifests of one batch.
@@ -37,9 +37,9 @@ pub(crate) struct Writer<'a> {
     pub(crate) claim: &'a Claim,
     pub(crate) reporter: &'a Reporter<'a>,
     pub(crate) guard: &'a Guard,
-    pub(crate) omissions: &'a Omissions,
+    pub(crate) omissions: &'a mut Omissions,
     pub(crate) evidence: Evidence,
-    pub(crate) lines: Lines,
+    pub(crate) finder: Finder<'a>,
     pub(crate) refuses_changes: bool,
     /// The new manifests without a salt.
     pub(crate) created: &'a mut Vec<PathBuf>,
@@ -70,23 +70,36 @@ impl Writer<'_> {
     ) -> Result<Option<(Selected, Vec<PathBuf>)>, Failure> {
         let file = &with_own_name(&selected.file);
         let predicate = predicate_of(self.claim)?;
-        let mut manifest = if selected.digest.is_none() && file.is_dir() {
-            self.of_folder(&selected.file, directory_of(base))?
+        let known = self.evidence.named_in(parent(base), file).manifests;
+        let known: Vec<_> = known.iter().filter_map(|path| self.evidence.manifest(path).ok()).collect();
+        let described = if selected.digest.is_none() && file.is_dir() {
+            self.of_folder(&selected.file, directory_of(base))
         } else {
-            let Some(digest) = self.guard.admit(selected)? else { return Ok(None) };
-            of_file(file, &digest, self.claim)
+            match self.guard.admit(selected) {
+                Ok(None) => return Ok(None),
+                Ok(Some(digest)) => Ok(of_file(file, &digest, self.claim)),
+                Err(failure) => Err(failure),
+            }
         };
+        let mut manifest =
+            described.map_err(|failure| self.explain(failure, &known, &selected.file, base))?;
         manifest.predicate_type.clone_from(&self.claim.predicate_type);
         manifest.predicate = Some(&predicate);
 
-        let known = self.evidence.named_in(parent(base), file).manifests;
-        let known: Vec<_> = known.iter().filter_map(|path| self.evidence.manifest(path).ok()).collect();
-        let (changed, damaged) = self.changed_files(&manifest, &known, &selected.file, base);
-        self.reporter.warn_of(changes::judge(&changed, damaged, self.refuses_changes)?);
+        let states = self.states(&manifest, &known, file);
+        let mut changes = self.compare(&manifest, &states, &selected.file, base);
+        changes.damaged.extend(self.finder.damaged(&known, parent(base), file));
+        changes.judge(self.refuses_changes, self.finder.inquiry, self.reporter)?;
         self.identify(&mut manifest, &known, file)?;
         let bytes =
             manifest.to_bytes().map_err(|reason| Failure::Usage(reason).about(&names::shown(file)))?;
         let digest = Digest::of(&bytes);
+
+        let mut earlier = self.earlier_contents(&manifest, &changes.changed, &selected.file, base);
+        let last = states.iter().find(|state| state.is_own(self.finder.inquiry)).or(states.first());
+        let last = last.map(|state| state.manifest.trimmed_digest).filter(|last| *last != digest);
+        earlier.extend(last.map(|last| (selected.file.clone(), vec![last])));
+        self.reporter.warn_of(self.finder.inquiry.withdrawals(&earlier));
 
         let path = store(base, &bytes, self.claim.is_private())
             .map_err(|failure| failure.map(|text| text + "; -o names another directory"))?;
@@ -98,51 +111,131 @@ impl Writer<'_> {
                 self.created.push(path.clone());
             }
         }
-        Ok(Some((Selected { file: path, below: PathBuf::new(), digest: Some(digest) }, changed)))
+        Ok(Some((Selected { file: path, below: PathBuf::new(), digest: Some(digest) }, changes.changed)))
     }
 
-    /// Returns the files in the manifest of `root` that were attested with other content before, and the damaged evidence
-    /// that might have shown more.
-    fn changed_files(
+    /// Returns the contents that the changed files in a manifest have had in public statements. A private manifest has none,
+    /// since a question about them would tell the node what its entry is about.
+    fn earlier_contents(
         &mut self,
         manifest: &Manifest<'_>,
-        known: &[Rc<Loaded>],
+        changed: &[PathBuf],
         root: &Path,
         base: &Path,
-    ) -> (Vec<PathBuf>, Vec<PathBuf>) {
-        let is_folder = manifest.exclusions.is_some();
-        let is_state = |other: &&Rc<Loaded>| {
-            is_folder && other.parsed.as_ref().is_ok_and(|other| other.is_of_same_folder(manifest))
-        };
-        let states = self.lines.latest_first(known.iter().filter(is_state).cloned().collect());
-
-        let mut changed = Vec::new();
-        let mut damaged = self.lines.damaged(known);
-        for item in &manifest.subjects {
-            let file = if is_folder { root.join(item.name()) } else { root.into() };
-            let stored = if is_folder { &file } else { base };
-            // A run over the folder's files with the same `-o` has put their receipts there.
-            let in_store = (is_folder && base != with_own_name(root)).then(|| parent(base).join(item.name()));
-            let listed = match changes::last_line(&states, item.name()) {
-                Some(content) => vec![content],
-                None => self.lines.of(&file, parent(stored)),
+    ) -> Vec<(PathBuf, Vec<Digest>)> {
+        if self.claim.is_private() || changed.is_empty() {
+            return Vec::new();
+        }
+        let changed: HashSet<_> = changed.iter().collect();
+        let of_item = |item: &Item| {
+            let (file, base) = match manifest.exclusions {
+                Some(_) => (root.join(item.name()), stored(root, base, item)),
+                None => (root.into(), base.into()),
             };
-            let places = || in_store.as_deref().into_iter().chain([stored]).map(Place::beside);
-            let has_changed = changes::differs(&listed, item.content).or_else(|| match &item.content {
-                Content::File(digest) => {
-                    places().find_map(|place| place.has_other_content(&file, digest, None))
-                }
-                Content::Link(_) => None,
-            });
-            match has_changed {
-                Some(true) => changed.push(file),
-                Some(false) => {}
-                None => {
-                    damaged.extend(places().filter_map(|place| place.damaged_receipt().map(PathBuf::from)));
-                }
+            let (Content::File(digest) | Content::Link(digest)) = item.content;
+            let replaced = self.finder.for_manifest(changed.get(&file)?, &base, None).replaced_by(&digest)?;
+            Some((file, replaced.earlier.into_iter().map(|(content, _)| content).collect()))
+        };
+        manifest.subjects.iter().filter_map(of_item).collect()
+    }
+
+    /// Returns the attested states of the file or folder that a manifest describes, the latest first.
+    fn states(&mut self, manifest: &Manifest<'_>, known: &[Rc<Loaded>], file: &Path) -> Vec<State> {
+        let is_folder = manifest.exclusions.is_some();
+        let mut states = known.to_vec();
+        states.retain(|other| other.exclusions().is_some() == is_folder);
+        let is_alike =
+            |other: &Rc<Loaded>| other.parsed.as_ref().is_ok_and(|other| other.is_of_same_folder(manifest));
+        // A folder that has nothing in common with the last one in its place may be another card, or an empty mount point.
+        if states.iter().any(is_alike) {
+            states.retain(is_alike);
+        } else {
+            states.retain(|other| was_made_from(other, file));
+        }
+        self.finder.states(states)
+    }
+
+    /// Compares the files in the manifest of `root` with their evidence, and finds those of its latest state that it lacks.
+    fn compare(&mut self, manifest: &Manifest<'_>, states: &[State], root: &Path, base: &Path) -> Changes {
+        let inquiry = self.finder.inquiry;
+        let mut changes = Changes::default();
+        let Some(exclusions) = &manifest.exclusions else {
+            for item in &manifest.subjects {
+                changes.note(root, self.finder.for_manifest(root, base, None).compare(item.content, inquiry));
+            }
+            return changes;
+        };
+
+        let contents: HashSet<_> = manifest.subjects.iter().map(|item| item.content).collect();
+        let mut new_evidence = Vec::new();
+        for item in &manifest.subjects {
+            let file = root.join(item.name());
+            let line = State::last_line(states, item.name());
+            new_evidence.extend(Sidecar::of(&file).filter(|_| line.is_none()));
+            // Attesting a changed file gives it another receipt, and keeps the old one under a hidden name.
+            let is_settled = |line: &Line| {
+                line.confirms(item.content, inquiry)
+                    || (Sidecar::of(&file).is_some() && contents.contains(&line.content()))
+            };
+            if line.as_ref().is_some_and(is_settled) {
+                continue;
+            }
+            // The receipt of a link is about its target.
+            let is_new_link = line.is_none() && matches!(item.content, Content::Link(_));
+            let past = self.finder.for_manifest(&file, &stored(root, base, item), line);
+            if !past.is_empty() {
+                let status = if is_new_link {
+                    past.compare_file(&file, inquiry)
+                } else {
+                    past.compare(item.content, inquiry)
+                };
+                changes.note(&file, status);
             }
         }
-        (changed, damaged)
+
+        let names: HashSet<_> = manifest.subjects.iter().map(Item::name).collect();
+        let latest = states.first().map_or(&[][..], |state| state.manifest.subjects());
+        let top = self.omissions.enter(root);
+        let mut is_excluded = |name: &Path| self.omissions.cover(&top, name) || exclusions.cover_path(name);
+        for name in latest.iter().map(Item::name).filter(|name| !names.contains(name)) {
+            if !is_excluded(name.as_ref()) {
+                changes.note(&root.join(name), Status::Missing);
+            }
+        }
+
+        // These files are not in the latest state, so the manifest signs nothing away, and they stop no run.
+        let mut missing = self.finder.lost_beside(&new_evidence, &contents);
+        let named: HashSet<_> = changes.missing.iter().collect();
+        missing.retain(|file| !named.contains(file) && !file.strip_prefix(root).is_ok_and(&mut is_excluded));
+        self.reporter.warn_of(Changes { missing, ..Changes::default() }.warnings());
+        changes
+    }
+
+    /// Names the losses in a file or folder that can't be described, and returns the failure of the run. Describing stops at
+    /// the first file that fails, which must not hide the others.
+    fn explain(&mut self, failure: Failure, known: &[Rc<Loaded>], root: &Path, base: &Path) -> Failure {
+        let mut pasts = Vec::new();
+        if root.is_dir() {
+            let own = known.iter().filter(|other| was_made_from(other, root)).cloned().collect();
+            let exclusions = self.omissions.signed(root).unwrap_or_default();
+            if let Some(latest) = self.finder.states(own).first() {
+                for item in latest.manifest.subjects().iter().filter(|item| !exclusions.cover(item.name())) {
+                    let file = root.join(item.name());
+                    let past = self.finder.for_manifest(
+                        &file,
+                        &stored(root, base, item),
+                        Some(latest.line(item.content)),
+                    );
+                    pasts.push((file, past));
+                }
+            }
+        } else {
+            pasts.push((root.into(), self.finder.for_manifest(root, base, None)));
+        }
+        pasts.retain(|(_, past)| !past.is_empty());
+        let mut changes = self.finder.compare_files(pasts);
+        changes.unreadable.retain(|other| self.refuses_changes || *other != failure);
+        changes.judge(self.refuses_changes, self.finder.inquiry, self.reporter).err().unwrap_or(failure)
     }
 
     /// Describes a folder whose manifest goes into `dir`.
@@ -226,7 +319,7 @@ impl Writer<'_> {
         };
         let rivals = known
             .iter()
-            .filter(|other| !is_aside(&other.path, folder) && other.parsed.as_ref().is_ok_and(differs));
+            .filter(|other| !is_aside(&other.path, folder) && other.parsed.as_ref().map_or(true, differs));
         let mut later: Vec<_> = rivals.flat_map(|rival| self.evidence.positions_of(rival)).collect();
         later.extend(
             self.evidence
@@ -236,6 +329,11 @@ impl Writer<'_> {
         );
         self.evidence.positions_of(same).iter().any(|own| later.iter().any(|other| other.follows(own)))
     }
+}
+
+/// Returns the path after which the receipt of a folder's file is named by a run over its files with the same `-o`.
+fn stored(root: &Path, base: &Path, item: &Item) -> PathBuf {
+    if base == with_own_name(root) { root.join(item.name()) } else { parent(base).join(item.name()) }
 }
 
 /// Returns the content of a new manifest for one file, without looking for an earlier one.
@@ -273,7 +371,6 @@ pub(crate) fn store(base: &Path, bytes: &[u8], is_private: bool) -> Result<PathB
     let write = if is_private { files::write_new_private } else { files::write_new };
     for path in places {
         if write(&path, bytes)? {
-            files::sync_directory_of(&path)?;
             return Ok(path);
         }
     }

@@ -5,15 +5,15 @@ pub(crate) mod inheritance;
 
 use std::{
     path::{Path, PathBuf},
-    sync::RwLock,
+    sync::{Mutex, RwLock},
 };
 
 use jurat_client::internal::{escape, origin_of};
 use jurat_photo::{
-    Error, Format, MAX_FILE_BYTES, MAX_PIXELS, Picture,
+    Error, Format, Hash, MAX_FILE_BYTES, MAX_PIXELS, Picture,
     internal::{held_pixels, inner_picture},
 };
-use jurat_verify::internal::{MAX_RENDITIONS, read_picture, statement::Nature};
+use jurat_verify::internal::{MAX_RENDITIONS, PhotoStatement, read_picture, statement::Nature};
 use serde::Serialize;
 
 use crate::{Claim, Digest, Failure, Warning, files, names::shown};
@@ -255,6 +255,20 @@ fn decode_in_turn(content: &[u8]) -> Result<Picture, Error> {
         let _shared = MEMORY.read();
         Picture::decode(content)
     }
+}
+
+/// Returns true if a statement links several files. Further names of its original don't count.
+pub(crate) fn has_other_sizes(photo: &PhotoStatement) -> bool {
+    photo.renditions.iter().any(|size| size.digest != photo.original.digest)
+}
+
+/// Returns the PDQ hashes of a file in all orientations, if it is a picture that can be decoded.
+pub(crate) fn hashes_of(path: &Path) -> Option<Vec<Hash>> {
+    // Many more threads ask the log than may hold a picture. A poisoned lock is held all the same.
+    static ONE_AT_A_TIME: Mutex<()> = Mutex::new(());
+    format_of(path)?;
+    let _turn = ONE_AT_A_TIME.lock();
+    Some(jurat_photo::internal::turned_hashes(&decode_in_turn(&read_picture(path).ok()?).ok()?))
 }
 
 /// Returns the format of a file, if it is a picture. One that can't be read has none.

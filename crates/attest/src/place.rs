@@ -26,15 +26,8 @@ use std::{
 };
 
 use jurat_crypto::{Digest, Vkey};
-use jurat_log::{Attestation, MAX_RECEIPT_BYTES, Origin, Receipt, Subject, validate_attestation};
-use jurat_verify::{
-    Anchor,
-    internal::{
-        Evidence,
-        evidence::parent,
-        statement::{Nature, is_renamed},
-    },
-};
+use jurat_log::{Attestation, MAX_RECEIPT_BYTES, Note, Origin, Receipt, Subject, validate_attestation};
+use jurat_verify::{Anchor, internal::statement::Nature};
 use tempfile::TempPath;
 
 use self::merge::{is_earlier, merged, origin_of, says_the_same};
@@ -45,7 +38,6 @@ pub(crate) use self::{
 use crate::{
     Failure,
     files::{self, RECEIPT_SUFFIX, directory_of, receipt_path},
-    revision::SignedFile,
     sidecar::entry_id,
     standing::digests_in,
 };
@@ -121,14 +113,8 @@ impl Place {
         if self.is_vacant {
             return self;
         }
-        let known = |path: PathBuf| {
-            let receipt = Receipt::parse(read(&path).ok()??.as_bytes()).ok()?;
-            let known = Attestation::from_envelope(receipt.extra()).ok()?;
-            (known.attestor() == attestor).then_some((receipt.index().value(), known))
-        };
-        // The name of the third place depends on the log, which is not known yet.
-        let places = [self.first.clone(), self.with_id(&attestor.id().to_string())];
-        let mut found: Vec<_> = places.into_iter().filter_map(known).collect();
+        let known = |path: PathBuf| entry_at(&path).filter(|(_, known)| known.attestor() == attestor);
+        let mut found: Vec<_> = self.usual_paths(attestor).into_iter().filter_map(known).collect();
         found.sort_by_key(|(index, _)| *index);
         Self { statements: found, ..self }
     }
@@ -143,41 +129,35 @@ impl Place {
         &self.statements
     }
 
-    /// Returns whether the usual receipts at this place are all about other content, or `None` if there are none.
-    pub(crate) fn has_other_content(
-        &self,
-        file: &Path,
-        content: &Digest,
-        signer: Option<&Vkey>,
-    ) -> Option<bool> {
-        if self.is_vacant {
-            return None;
-        }
-        let has_content = |known: &Attestation| digests_in(known).contains(content);
-        // That saves reading the receipt of each unchanged file again.
-        if self.statements().any(|known| has_content(known) && !is_finding(known)) {
-            return Some(false);
-        }
-        let places = [Some(self.first.clone()), signer.map(|key| self.with_id(&key.id().to_string()))];
-        let mut known: Vec<_> = places.iter().flatten().filter_map(|path| attestation_at(path)).collect();
-        // A finding accepts no change, but may have moved the receipt of the earlier content aside.
-        if known.iter().any(is_finding) {
-            let all = Evidence::default().named_in(parent(&self.first), file).receipts;
-            known = all.iter().filter_map(|path| attestation_at(path)).filter(|it| !is_finding(it)).collect();
-        }
-        // A place that the user named may have served another file.
-        if self.is_named {
-            let has_name = |it: &SignedFile| it.name.as_ref().is_some_and(|name| !is_renamed(name, file));
-            known.retain(|it| SignedFile::all_in(it).iter().any(has_name));
-        }
-        (!known.is_empty()).then(|| !known.iter().any(has_content))
+    /// Returns the checkpoints of the usual receipts that claim this index for a statement.
+    pub(crate) fn checkpoints_for(&self, index: u64, statement: &Attestation) -> impl Iterator<Item = Note> {
+        self.usual_paths(statement.attestor()).into_iter().filter_map(move |path| {
+            let receipt = Receipt::parse(read(&path).ok()??.as_bytes()).ok()?;
+            let is_it = receipt.index().value() == index
+                && Attestation::from_envelope(receipt.extra()).is_ok_and(|known| known == *statement);
+            Note::parse(receipt.checkpoint().as_bytes()).ok().filter(|_| is_it)
+        })
+    }
+
+    /// Returns true if one of the [statements](Self::statements) vouches for this content.
+    pub(crate) fn vouches_for(&self, content: &Digest) -> bool {
+        self.statements().any(|known| digests_in(known).contains(content) && !is_finding(known))
+    }
+
+    /// Returns the first two paths for a key's receipt. The name of the third depends on the log.
+    pub(crate) fn usual_paths(&self, attestor: &Vkey) -> [PathBuf; 2] {
+        [self.first.clone(), self.with_id(&attestor.id().to_string())]
+    }
+
+    pub(crate) const fn is_named(&self) -> bool {
+        self.is_named
     }
 
     /// Returns the path that is tried first, if the file there is not a readable receipt. A place that the user named may
     /// hold anything.
     pub(crate) fn damaged_receipt(&self) -> Option<&Path> {
         let may_have_receipt = !self.is_vacant && !self.is_named && self.first.is_file();
-        (may_have_receipt && attestation_at(&self.first).is_none()).then_some(&self.first)
+        (may_have_receipt && entry_at(&self.first).is_none()).then_some(&self.first)
     }
 
     /// Returns the path that is tried first.
@@ -279,7 +259,6 @@ impl Place {
                 Occupant::Earlier(hidden) => {
                     let receipt = with_earlier(&aside(&path, attestation, origin), receipt, anchor)
                         .map_err(unwritable)?;
-                    let new = files::temporary(&path, receipt.as_bytes()).map_err(unwritable)?;
                     match read(&hidden).map_err(unwritable)? {
                         // The place must not be free in between: taking a free place needs no lock.
                         None if fs::hard_link(&path, &hidden).is_ok() => {}
@@ -290,7 +269,9 @@ impl Place {
                             update(&hidden, &older, &known, anchor)?;
                         }
                     }
-                    files::replace(new.into_temp_path(), &path).map_err(|error| cant_write(&path, &error))?;
+                    // A link that the hidden name now shares must keep its target.
+                    let access = files::Access { replaces_link: true, ..files::Access::default() };
+                    files::replace(&path, receipt.as_bytes(), access).map_err(unwritable)?;
                     return Ok(Kept { path, earlier: Some(hidden) });
                 }
             }
@@ -345,12 +326,13 @@ pub(crate) fn has_receipts(dir: &Path) -> io::Result<bool> {
     Ok(false)
 }
 
-fn attestation_at(path: &Path) -> Option<Attestation> {
+/// Returns the index and the statement that a receipt claims.
+pub(crate) fn entry_at(path: &Path) -> Option<(u64, Attestation)> {
     let receipt = Receipt::parse(read(path).ok()??.as_bytes()).ok()?;
-    Attestation::from_envelope(receipt.extra()).ok()
+    Some((receipt.index().value(), Attestation::from_envelope(receipt.extra()).ok()?))
 }
 
-fn is_finding(attestation: &Attestation) -> bool {
+pub(crate) fn is_finding(attestation: &Attestation) -> bool {
     validate_attestation(attestation)
         .is_ok_and(|it| Nature::of(it.predicate_type(), it.predicate()) == Nature::Finding)
 }

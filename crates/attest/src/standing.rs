@@ -1,12 +1,15 @@
 //! The present state of statements that were logged earlier: whether they were withdrawn or corrected.
 
+mod acceptance;
 pub(crate) mod authorship;
 pub(crate) mod family;
 mod gaps;
 mod look_alikes;
 pub(crate) mod past;
+mod patience;
 mod reader;
 mod recent;
+pub(crate) mod replacements;
 pub(crate) mod retractions;
 mod suspects;
 mod undecided;
@@ -22,12 +25,12 @@ use jurat_crypto::{Digest, Vkey};
 use jurat_log::{Attestation, Origin, Subject, internal::withdrawal_subject, validate_attestation};
 use jurat_verify::{
     Source,
-    internal::{EntryList, Lookup, Need, Shortfall, Status, statement::Nature, withheld_warning},
+    internal::{Claims, EntryList, Lookup, Need, Shortfall, Status, statement::Nature, withheld_warning},
 };
 use serde::Deserialize;
 
 use self::gaps::{Gaps, Hidden};
-pub(crate) use self::{reader::Reader, recent::Recent};
+pub(crate) use self::{patience::Patience, reader::Reader, recent::Recent};
 use crate::{Anchor, Council, Failure, Warning};
 
 /// Maximum number of repeated statements that are looked up. Each takes several requests.
@@ -145,7 +148,10 @@ impl NodeLog {
     }
 
     fn list(&self, digest: &Digest, preferred: Option<&Vkey>) -> Result<EntryList, Failure> {
-        let Lookup { node, log, .. } = &self.lookup;
+        let Lookup { node, log, claims, .. } = &self.lookup;
+        if let Claims::All(seen) = claims {
+            return Ok(EntryList { indexes: seen.about(digest), shortfall: None });
+        }
         match node.short_list(digest, &log.checkpoint) {
             Some(list) => Ok(list),
             None => {

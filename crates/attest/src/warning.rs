@@ -6,8 +6,8 @@ use jurat_verify::internal::statement::shortened;
 
 use crate::{Digest, FederationId, Vkey, names::shown};
 
-/// Maximum number of changed files that one warning names.
-const MAX_NAMED: usize = 20;
+/// Maximum number of changed or missing files that one warning names.
+pub(crate) const MAX_NAMED: usize = 20;
 
 /// Something unexpected that did not stop the work. It prints as one line for people.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -138,6 +138,22 @@ pub enum Warning {
     /// This exclusion matches nothing.
     #[error("--exclude {0} has no effect: nothing matches it")]
     IdleExclusion(String),
+    /// An exclusion matches nothing, and may be meant for a file that goes into a manifest. The text names both.
+    #[error("{0}")]
+    DoubtfulExclusion(String),
+    /// A line of a list of checksums is attested, although a file of its name has other content. The list may be stale, or
+    /// may have been made in another directory.
+    #[error(
+        "{} differs from line {line} of the list; the line is attested, since the list may mean a file elsewhere",
+        shown(file)
+    )]
+    #[non_exhaustive]
+    DiffersFromLine {
+        /// The file.
+        file: PathBuf,
+        /// The line's number, from 1.
+        line: usize,
+    },
     /// Receipts go into this folder, whose manifest they break.
     #[error(
         "new receipts in {} count as added files for its manifest: attest the folder again, or move them out; -o names \
@@ -152,6 +168,44 @@ pub enum Warning {
     Changed {
         /// The files of one statement or manifest.
         files: Vec<PathBuf>,
+    },
+    /// These files are gone, although they have a receipt, or a line in the latest manifest of their folder.
+    #[error("missing since it was last attested: {}", first_of(files))]
+    #[non_exhaustive]
+    Missing {
+        /// The files.
+        files: Vec<PathBuf>,
+    },
+    /// A file that was attested before can't be read. The text names it, with the reason.
+    #[error("{0}")]
+    Unreadable(String),
+    /// The signer or their federation has withdrawn an earlier content of a file, or the last manifest of a folder.
+    #[error(
+        "{}: its earlier content was withdrawn{}, and that doesn't cover a statement about its new content",
+        shown(file),
+        in_brackets(reason.as_deref())
+    )]
+    #[non_exhaustive]
+    WasWithdrawn {
+        /// The file or folder.
+        file: PathBuf,
+        /// The reason of the last withdrawal.
+        reason: Option<String>,
+    },
+    /// A [routine](crate::Claim::routine) run has skipped a changed file, because it still shows the photo that the signer or
+    /// their federation has withdrawn.
+    #[error(
+        "skipped: {} has changed, but still shows the photo that was withdrawn{}; to vouch for it, attest it alone in a \
+         single call, not in a routine run",
+        shown(file),
+        in_brackets(reason.as_deref())
+    )]
+    #[non_exhaustive]
+    SamePicture {
+        /// The file.
+        file: PathBuf,
+        /// The reason of the last withdrawal.
+        reason: Option<String>,
     },
     /// These receipts or manifests can't be read, and nothing else shows the earlier content of their files.
     #[error("damaged, so a change of the attested content would go unnoticed: {}", first_of(evidence))]
@@ -327,6 +381,18 @@ pub enum Warning {
         index: u64,
         /// True if the council has erased it, and false if the node withholds it.
         is_erased: bool,
+    },
+    /// A [routine](crate::Claim::routine) run has skipped a file, because the node has pruned entries about it or one of its
+    /// sizes. Those may be statements that were withdrawn or corrected.
+    #[error(
+        "skipped: {} may be withdrawn: can't look up earlier statements, which the node has pruned; name a node that has \
+         the whole log, or attest the file alone, not in a routine run",
+        shown(file)
+    )]
+    #[non_exhaustive]
+    Pruned {
+        /// The file.
+        file: PathBuf,
     },
     /// A [routine](crate::Claim::routine) run has skipped a file, because a colleague's key was stolen, and the log doesn't
     /// prove whether its statement about the file is older than the theft. It may be a correction that must not be undone.

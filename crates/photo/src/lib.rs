@@ -58,5 +58,5 @@ pub use search::{CLOSE_DISTANCE, MAX_DISTANCE, Search};
 pub mod internal {
     #[cfg(feature = "decode")]
     pub use crate::headers::{announced_pixels, held_pixels};
-    pub use crate::{drawing::Drawing, frames::inner_picture};
+    pub use crate::{drawing::Drawing, frames::inner_picture, picture::turned_hashes};
 }

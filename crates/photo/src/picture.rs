@@ -105,6 +105,14 @@ impl fmt::Debug for Picture {
     }
 }
 
+/// Returns the hashes that a picture has under each EXIF orientation, its own first. The others may be off by a few bits.
+pub fn turned_hashes(picture: &Picture) -> Vec<Hash> {
+    let (width, height) = hashed_size(picture.width as usize, picture.height as usize);
+    let light = picture.grey(Area::WHOLE, width, height).map(|level| (1000.0 * level) as u32);
+    let turned = (2..=8).map(|orientation| Hash::of_plane(&light.clone().upright(orientation)).0);
+    [picture.hash].into_iter().chain(turned).collect()
+}
+
 pub(crate) fn check_size(width: u32, height: u32) -> Result<(), Error> {
     if width == 0 || height == 0 {
         return Err(Error::Pixels);

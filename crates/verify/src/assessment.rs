@@ -7,6 +7,7 @@ use std::{
 
 use jurat_crypto::Digest;
 use jurat_log::{Attestation, Check, UnixMillis, Verified, internal::CosignedTimes};
+use jurat_trust::KeyBytes;
 
 use crate::{anchor::Rule, manifest, matching::states::States, report::Report, statement::Nature};
 
@@ -58,6 +59,8 @@ pub struct Assessment {
     pub is_spare: bool,
     /// True if a private manifest lists the file, even one that is not reported.
     pub(crate) is_private: bool,
+    /// The keys that have attested the file's content privately, under any name.
+    pub(crate) private_signers: Vec<KeyBytes>,
     /// All evidence about the folder, if this is about one.
     pub(crate) states: Option<Arc<States>>,
 }
@@ -71,6 +74,7 @@ impl Assessment {
             is_unwanted: false,
             is_spare: false,
             is_private: false,
+            private_signers: Vec::new(),
             states: None,
         }
     }

@@ -41,6 +41,10 @@ pub struct Evidence {
     manifests: HashMap<PathBuf, Result<Rc<Loaded>, Failure>>,
     /// The manifests of the folders above files.
     folders: HashMap<PathBuf, BTreeSet<PathBuf>>,
+    /// The attested folders that are checked as a whole, so that no walk lists their subfolders.
+    whole_folders: BTreeSet<PathBuf>,
+    /// The private manifests that list each digest, once one was asked for.
+    private: Option<HashMap<Digest, Vec<Rc<Path>>>>,
 }
 
 /// The evidence that is named after a file or folder, including what was set aside.

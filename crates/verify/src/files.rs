@@ -1,6 +1,7 @@
-//! Reading of files. Every read has a limit.
+//! Reading and replacing of files. Every read has a limit.
 
 mod digests;
+mod replacement;
 mod text;
 
 use std::{
@@ -12,7 +13,7 @@ use std::{
 
 use jurat_crypto::is_secret;
 
-pub use self::{digests::*, text::*};
+pub use self::{digests::*, replacement::*, text::*};
 use crate::{Failure, waits};
 
 /// The extension of receipts. The receipt of a file lies beside it: `NAME.jurat`.

@@ -51,6 +51,8 @@ mod manifest;
 #[doc(hidden)]
 mod omissions;
 #[doc(hidden)]
+mod recipient;
+#[doc(hidden)]
 mod replay;
 #[doc(hidden)]
 mod report;
@@ -112,6 +114,7 @@ pub mod internal {
             describe_federation,
         },
         query::proof::{FetchedProof, ProofAt, fetch_proof},
+        recipient::Gone,
         replay::{Refusal, Replayed},
         report::{Conclusion, Report, cosigner_name, no_later_than},
         search::{Matches, What},

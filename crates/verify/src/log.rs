@@ -82,7 +82,9 @@ impl Verifier {
                     Some(history) => history.clone(),
                     None => history_at(&*source).map_err(|failure| failure.map(advice))?,
                 };
-                Lookup::replay(source, anchor, &history)
+                let nodes = view.nodes().map(|node| node.source.clone());
+                let spares = nodes.filter(|other| !Arc::ptr_eq(other, &source)).collect();
+                Ok(Lookup::replay(source, anchor, &history)?.with_spares(spares))
             });
             // A reader who replays the log tells no node about a file, so the view is not kept.
             Ok(Log::new(replayed, true))

@@ -20,7 +20,7 @@ use std::{
     cell::{Cell, OnceCell, RefCell},
     collections::BTreeMap,
     sync::Arc,
-    time::Duration,
+    time::{Duration, SystemTime},
 };
 
 use jurat_api::{
@@ -38,6 +38,7 @@ use jurat_trust::FederationId;
 use self::{
     bundles::{Bundle, Bundles},
     dates::Dates,
+    partial::Gaps,
     redaction_list::Redactions,
 };
 use crate::{
@@ -48,6 +49,7 @@ use crate::{
     replay::Replayed,
     search::Search,
     source::SharedSource,
+    statement::unix_millis,
     theft::{Provenance, Timeline},
     tiles::{OpenedLog, Tiles, redactions::withheld_warning},
     verdict::copies::CopyCache,
@@ -84,8 +86,8 @@ pub struct Lookup {
     pub superseded: Option<&'static str>,
     /// The size that the log is known to have, from the checkpoints of all nodes.
     target: u64,
-    /// Number of answers so far that the source has refused, withheld or failed to prove.
-    gaps: Cell<u64>,
+    /// The answers that the source has refused, withheld or failed to prove.
+    gaps: Gaps,
     /// The bundle that was read last, with its index. A failure is kept too, so that it is not repeated for each entry.
     bundle: RefCell<Option<(u64, Bundle)>>,
     bundles: Arc<Bundles>,
@@ -149,7 +151,7 @@ impl Lookup {
             target: 0,
             copies: Arc::default(),
             has_prefetch_failed: Cell::new(false),
-            gaps: Cell::new(0),
+            gaps: Gaps::default(),
         }
     }
 
@@ -217,13 +219,12 @@ impl Lookup {
         })
     }
 
-    /// Number of answers so far that another node might give in full.
-    pub(crate) fn gaps(&self) -> u64 {
-        self.gaps.get()
-    }
-
-    fn note_gap(&self) {
-        self.gaps.update(|count| count + 1);
+    /// Returns the result of some work, which is partial if another node might give one of its answers in full.
+    pub(crate) fn relied_on<T>(lookup: Option<&Self>, work: impl FnOnce() -> T) -> Partial<T> {
+        match lookup {
+            Some(lookup) => lookup.gaps.during("the source has left something out", work),
+            None => Partial::new(work(), Some(Failure::unreachable("the log can't be opened"))),
+        }
     }
 
     /// Reads a whole log and rebuilds its registry, so that nothing rests on a node's word.
@@ -268,6 +269,11 @@ impl Lookup {
         ))
     }
 
+    /// Like [`staleness`](Self::staleness), by this computer's clock.
+    pub fn present_staleness(&self) -> Option<String> {
+        self.staleness(unix_millis(SystemTime::now()))
+    }
+
     /// Returns the reason why this log says nothing about a receipt: it is another log, or older than the receipt.
     pub fn mismatch(&self, receipt: &Checkpoint) -> Option<String> {
         let origin = self.log.checkpoint.origin();
@@ -289,12 +295,12 @@ impl Lookup {
 
     /// Returns whether the log extends a receipt's checkpoint, or the reason why that can't be told.
     pub fn has_in_history(&self, receipt: &Checkpoint) -> Result<bool, String> {
-        self.mismatch(receipt).map_or(Ok(()), Err).inspect_err(|_| self.note_gap())?;
+        self.mismatch(receipt).map_or(Ok(()), Err).inspect_err(|_| self.gaps.note())?;
         match self.log.reader.confirm(receipt.size(), receipt.root()) {
             Ok(()) => Ok(true),
             Err(ReadError::Forked { .. }) => Ok(false),
             Err(error) => {
-                self.note_gap();
+                self.gaps.note();
                 Err(error.to_string())
             }
         }
@@ -315,7 +321,7 @@ impl Lookup {
     pub fn redaction(&self, index: u64) -> Result<Option<Redaction>, Failure> {
         let redaction = self.log.redaction(&self.item(index)?);
         if redaction.as_ref().is_some_and(|redaction| redaction.decision().is_none()) {
-            self.note_gap();
+            self.gaps.note();
         }
         Ok(redaction)
     }
@@ -348,7 +354,7 @@ impl Lookup {
             Some(bundle) if bundle.0 == wanted => bundle,
             last => last.insert((wanted, self.bundles.get(&self.log, wanted))),
         };
-        let entries = entries.as_ref().inspect_err(|_| self.note_gap()).map_err(Failure::clone)?;
+        let entries = entries.as_ref().inspect_err(|_| self.gaps.note()).map_err(Failure::clone)?;
         let entry = usize::try_from(index % TILE_WIDTH as u64).ok().and_then(|place| entries.get(place));
         entry.cloned().ok_or_else(|| no_attestation(index))
     }
@@ -436,7 +442,7 @@ impl Answers for Lookup {
                 Err(failure) => (self.search.borrow_mut().skim(&self.log, subject), Some(failure)),
             },
         };
-        Partial::new(indexes, gap.or_else(|| self.lag()).inspect(|_| self.note_gap()))
+        Partial::new(indexes, gap.or_else(|| self.lag()).inspect(|_| self.gaps.note()))
     }
 
     fn only_entry(&self, subject: &Digest) -> Option<u64> {

@@ -172,6 +172,9 @@ impl<'a> Matcher<'a> {
         if assessments.is_empty() {
             assessments.push(Assessment::absent(file, no_receipt(file)));
         }
+        if let Some(digest) = &digest {
+            self.note_private_signers(digest, &mut assessments);
+        }
         if let Some(Listed::Unread(reason)) = target.listed {
             for Assessment { report, .. } in &mut assessments {
                 report.notes.push(("NOT READ", format!("only the digest in the list was checked; {reason}")));

@@ -8,13 +8,11 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use self::doubts::{Reading, foreign_syntax};
 use crate::{
     Failure,
     checksums::Line,
     files::located,
     manifest::{exclusions::Exclusions, paths},
-    names,
 };
 
 /// The files that macOS and Windows leave in a folder when somebody looks at it, and on a card when they mount it.
@@ -137,31 +135,24 @@ impl Omissions {
         Exclusions::new(texts).map_err(Failure::Usage)
     }
 
-    /// Fails if an exclusion may not mean what was typed. `kept` has the files that none has covered, each with its path
-    /// inside the folder that the user named.
-    pub fn check_meaning(&self, kept: &[(PathBuf, String)]) -> Result<(), String> {
-        for Omission { typed, is_used, exists, .. } in &self.0 {
-            if !is_used && let Some(advice) = foreign_syntax(typed) {
-                return Err(format!("--exclude {typed} excludes nothing: {advice}"));
-            }
-            let readings = Reading::all_of(typed, *is_used, *exists);
-            for (file, name) in kept {
-                // A pattern that matches nothing in the named folder may begin with that folder's name.
-                let folder = file.ancestors().nth(name.split('/').count()).and_then(Path::file_name);
-                let longer = folder.filter(|_| !is_used).map(|folder| format!("{}/{name}", folder.display()));
-                let depth_above = |name| readings.iter().find_map(|reading| reading.depth_above(name));
-                if let Some(depth) = depth_above(name.as_str()).or_else(|| depth_above(longer.as_deref()?)) {
-                    let missed = names::shown(file.ancestors().nth(depth).unwrap_or(file));
-                    let otherwise =
-                        if *is_used { "exclude the others by their paths" } else { "drop this option" };
-                    return Err(format!(
-                        "--exclude {typed} doesn't cover {missed}, but may be meant to: to leave that out, give the path \
-                         {missed}; to attest it, {otherwise}"
-                    ));
-                }
+    /// Fails if an exclusion is probably a mistake, and returns the warnings about the others. `kept` has the files that
+    /// none has covered, each with its path inside the folder that the user named. A manifest logs none of them, so
+    /// fewer doubts stop it.
+    pub fn check_meaning(
+        &self,
+        kept: &[(PathBuf, String)],
+        is_manifest: bool,
+    ) -> Result<Vec<String>, String> {
+        let mut warnings = Vec::new();
+        for omission in &self.0 {
+            omission.check(kept)?;
+            match omission.too_narrow_for(kept) {
+                Some(doubt) if is_manifest => warnings.push(doubt),
+                Some(doubt) => return Err(doubt),
+                None => {}
             }
         }
-        Ok(())
+        Ok(warnings)
     }
 
     /// Returns the exclusions that had no effect, each with whether it names an existing path.

@@ -12,7 +12,10 @@ use jurat_crypto::{Digest, Vkey};
 
 pub use self::{listing::Listing, missing::Missing};
 use crate::{
-    Anchor, Failure, Source, anchor::history_at, lookup::Lookup, search::What, statement::unix_millis,
+    Anchor, Failure, Source,
+    anchor::history_at,
+    lookup::{Claims, Lookup},
+    search::What,
     view::View,
 };
 
@@ -178,7 +181,9 @@ impl Query {
             report(Listing::looked_up(*index, attestation, None, &lookup).into());
         }
         let has_gap = matches.redacted.iter().any(|redaction| redaction.decision().is_none());
-        let mut extent = age.extent(matches.entries.len(), matches.is_cut, has_gap, true);
+        // Look-up files are not signed, so only a search that has read every bundle is proven to be whole.
+        let is_whole = matches!(lookup.claims, Claims::All(_));
+        let mut extent = age.extent(matches.entries.len(), matches.is_cut, has_gap, is_whole);
         for redaction in &matches.redacted {
             if !self.what.matches_redacted(redaction) {
                 missing::warn_if_withheld(redaction, &mut report);
@@ -200,7 +205,7 @@ impl Query {
 /// Returns true if there was nothing to warn of.
 pub(crate) fn warn_if_stale(lookup: &Lookup, report: &mut dyn FnMut(Found)) -> bool {
     let lag = lookup.lag().map(|lag| Warning::Incomplete(lag.to_string()));
-    let staleness = lookup.staleness(unix_millis(SystemTime::now())).map(Warning::Stale);
+    let staleness = lookup.present_staleness().map(Warning::Stale);
     let is_fresh = lag.is_none() && staleness.is_none();
     lag.into_iter().chain(staleness).map(Found::Warning).for_each(report);
     is_fresh

@@ -119,6 +119,10 @@ pub struct Report {
     /// Only if the file has several receipts, or one under another name: the one that this line is about.
     #[serde(skip_serializing_if = "Option::is_none", serialize_with = "optional_path")]
     pub receipt: Option<PathBuf>,
+    /// Only with `--checksums`: true if the file was read and compared with its line, and false if only the line's digest
+    /// was judged.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub read: Option<bool>,
     #[serde(flatten)]
     pub conclusion: Conclusion,
     /// A reason why a valid receipt is not enough.
@@ -239,7 +243,8 @@ impl Report {
     /// Turns this into the report of a failed check on the same receipt.
     pub fn fail(&mut self, check: &'static str, reason: String, checked: bool) {
         let (receipt, conclusion) = (self.receipt.take(), std::mem::take(&mut self.conclusion));
-        *self = Self { checked, receipt, conclusion, ..Self::bad(&self.file, check, reason) };
+        *self =
+            Self { checked, receipt, read: self.read, conclusion, ..Self::bad(&self.file, check, reason) };
     }
 
     /// Returns the verdict on a pack that is complete.
@@ -291,6 +296,7 @@ impl Report {
             manifest: None,
             pack: None,
             receipt: None,
+            read: None,
             conclusion: Conclusion::default(),
             caveat: None,
             notes: Vec::new(),

@@ -106,6 +106,9 @@ impl Target {
             // The target of a link was attested in its own directory.
             named = evidence.named(&real, below);
         }
+        if !named.manifests.is_empty() && file.is_dir() {
+            evidence.note_whole_folder(file);
+        }
         Self { file: file.into(), named, is_open: true, ..Self::default() }
     }
 

@@ -247,16 +247,18 @@ impl Case {
 
     fn judge(mut self, asked: Option<Asked<'_>>) -> Verdict {
         let keys = asked.and_then(Asked::keys);
-        let unproven_before = keys.map(Keys::unproven);
-        if let Some(keys) = keys {
-            self.settle_folder(keys);
-        }
-        let answered: Vec<_> =
-            self.assessments.iter().map(|given| lines::answer(given, &self.verifier, asked)).collect();
-        let mut facts = inquiry::gather(&self, &answered, asked);
+        let gathered = Keys::relied_on(keys, || {
+            if let Some(keys) = keys {
+                self.settle_folder(keys);
+            }
+            let answered: Vec<_> =
+                self.assessments.iter().map(|given| lines::answer(given, &self.verifier, asked)).collect();
+            (inquiry::gather(&self, &answered, asked), answered)
+        });
 
-        let are_keys_proven = keys.map(Keys::unproven) == unproven_before;
-        if !are_keys_proven && facts.has_pins {
+        let mut unproven = None;
+        let (mut facts, answered) = gathered.noting_gap(&mut unproven);
+        if unproven.is_some() && facts.has_pins {
             let open = if facts.theirs.is_empty() {
                 "whose key signed it"
             } else {

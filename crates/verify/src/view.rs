@@ -14,17 +14,21 @@ use std::{
 };
 
 use jurat_council::CouncilHistory;
-use jurat_log::Note;
+use jurat_log::{Checkpoint, Note};
 
 use crate::{
     Anchor, Failure, Source,
     anchor::history_at,
-    lookup::{Cache, Lookup, Need, Snapshot},
+    lookup::{Cache, Claims, Lookup, Need, Snapshot},
     source::SharedSource,
+    tiles::scan::each_entry,
+    withdrawal::Seen,
 };
 
 /// Age from which a command polls again, as after a prompt or a large file.
 pub(crate) const MAX_VIEW_AGE: Duration = Duration::from_secs(5);
+/// Maximum number of bundles that are read in place of a node's look-ups.
+const MAX_SCANNED_BUNDLES: u64 = 256;
 
 /// A log as its nodes showed it at one moment. Clones share everything that they learn.
 #[derive(Clone)]
@@ -69,6 +73,8 @@ pub struct Candidate {
     pub(crate) history: OnceLock<Result<CouncilHistory, Failure>>,
     cache: Arc<Cache>,
     opened: OnceLock<Result<Snapshot, Failure>>,
+    /// The subjects of all entries under a checkpoint, if the node offers no look-ups and its log could be read.
+    scanned: OnceLock<Option<(Checkpoint, Seen)>>,
     is_discredited: Arc<AtomicBool>,
 }
 
@@ -83,6 +89,7 @@ impl Candidate {
             note: OnceLock::new(),
             history: OnceLock::new(),
             opened: OnceLock::new(),
+            scanned: OnceLock::new(),
             is_discredited: Arc::default(),
         }
     }
@@ -99,6 +106,36 @@ impl Candidate {
     /// Opens the node's log under any anchor. Responses that an earlier call has fetched are reused.
     pub fn open_under(&self, anchor: Option<&Anchor>, needs: &[Need]) -> Result<Lookup, Failure> {
         Lookup::open(self.cache.clone(), anchor, self.note.get(), needs)
+    }
+
+    /// Returns this node without its earlier responses, so that opening its log fetches the latest checkpoint.
+    #[must_use]
+    pub fn without_cache(&self) -> Self {
+        let cache = Arc::new(Cache::new(self.source.clone()));
+        Self { cache, note: OnceLock::new(), opened: OnceLock::new(), ..self.clone() }
+    }
+
+    /// Makes a lookup answer from the log's bundles in place of the node's lists. Returns false if that changes nothing, as
+    /// when the log is too large or has a withheld entry. All threads share one scan, and one call of `is_needed`.
+    pub fn scan_for(&self, lookup: &mut Lookup, is_needed: impl FnOnce() -> bool) -> bool {
+        let scan = || {
+            if lookup.log.bundles() > MAX_SCANNED_BUNDLES || !is_needed() {
+                return None;
+            }
+            let mut seen = Seen::default();
+            let note = |index, entry: &[u8]| {
+                seen.note_any(index, entry);
+                Ok(())
+            };
+            each_entry(&mut lookup.log.reopen().ok()?, 0, note).ok()?;
+            (!seen.has_withheld()).then(|| (lookup.log.checkpoint.clone(), seen))
+        };
+        let Some((checkpoint, seen)) = self.scanned.get_or_init(scan) else { return false };
+        let is_new = *checkpoint == lookup.log.checkpoint && matches!(lookup.claims, Claims::Node);
+        if is_new {
+            lookup.claims = Claims::All(seen.clone());
+        }
+        is_new
     }
 
     /// Takes the node out of the view, because it has given a false receipt.

@@ -70,7 +70,7 @@ fn reason_in(predicate: &str) -> Option<String> {
 }
 
 /// The positions of the entries that were noted while reading a log, by subject.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 pub struct Seen {
     /// The first bytes of a subject, with an entry about it. Readers compare the whole subject with the entry.
     entries: BTreeSet<([u8; 8], u64)>,
@@ -102,6 +102,10 @@ impl Seen {
                 }
             }
         }
+    }
+
+    pub(crate) const fn has_withheld(&self) -> bool {
+        self.withheld.is_some()
     }
 
     pub fn is_empty(&self) -> bool {

@@ -5,7 +5,7 @@ import { baseName } from "./claim.js";
 import { Failure } from "./failure.js";
 import { quoted } from "./options.js";
 import { stands } from "./outcome.js";
-import { MAX_RENDITIONS, subjectsIn } from "./photo.js";
+import { countSizes, MAX_RENDITIONS, subjectsIn } from "./photo.js";
 import { photosAmong, sizesOf } from "./sizes.js";
 import { unusable } from "./source.js";
 
@@ -43,6 +43,10 @@ export async function refuseUnseen(pasts, ofOriginals, desk) {
     const advice = "to vouch for it anyway, attest it with a new caption and without the option routine";
     const what = own ? "the file" : "another size of the photo";
     throw new Failure("withdrawn", `${what} may be withdrawn, since ${entry}, so it was skipped; ${advice}`);
+  }
+  if ([...pasts, ...ofOriginals].some(({ isPruned }) => isPruned)) {
+    const problem = "the file may be withdrawn, since the node has pruned earlier statements, so it was skipped";
+    throw new Failure("withdrawn", `${problem}; name a node that has the whole log, or leave out the option routine`);
   }
   const outage = [...pasts, ...ofOriginals].find((past) => past.outage)?.outage;
   if (outage && (await desk.offersLookups())) {
@@ -90,7 +94,7 @@ export function inherit(subject, past, desk) {
   const standing = photos.filter(desk.counts).filter(isProvenToStand);
   const near = standing.filter(({ photo }) => photo.files.some((file) => file.sha256 === sha256));
   // A run over an archive logs each size as a photo of its own.
-  const model = near.find(({ photo }) => photo.files.length > 1) ?? near[0];
+  const model = near.find(({ photo }) => countSizes(photo.files) > 1) ?? near[0];
   if (!model) return { subjects: [subject], notices: leftOut([subject], photos) };
 
   const sources = standing.filter(

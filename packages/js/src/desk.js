@@ -7,11 +7,11 @@ import { captioned, wordsIn } from "./account.js";
 import { FINAL } from "./answers.js";
 import { equal, fromUtf8 } from "./bytes.js";
 import { Failure, reportOf } from "./failure.js";
-import { gapsIn, isSeenToStand, offersLookups } from "./gaps.js";
+import { gapsIn, isSeenToStand, offersLookups, stalenessOf } from "./gaps.js";
 import { fingerprint, publicKey } from "./identity.js";
 import { inquire } from "./inquiry.js";
 import { provenStanding } from "./lookup.js";
-import { stands } from "./outcome.js";
+import { mayStand, stands } from "./outcome.js";
 import { NO_SUBJECT } from "./photo-lists.js";
 import { isBrowser, unusable } from "./source.js";
 
@@ -33,6 +33,7 @@ import { isBrowser, unusable } from "./source.js";
  * @property {string} [outage] A failure that a later attempt may not have.
  * @property {number} [entries] The number of entries about the file, if all that matter were read, with their fates.
  * @property {Hidden[]} [hidden] The author's entries that are erased or withheld.
+ * @property {boolean} [isPruned] Whether the node has pruned entries about the file, which may be anybody's.
  */
 
 /** Maximum number of strangers' statements that are read, to tell a key outside any federation whose file it is. */
@@ -225,7 +226,11 @@ export class Desk {
       // One proof settles the usual case, a file's first statement.
       const search = await this.search(lookup, sha256);
       if ((search?.checkpoint.size ?? 0n) < lookup.target) throw unusable("the node is behind another");
-      if (!search || search.proven.entries === 0) return { statements: [], entries: 0 };
+      const staleness = search ? stalenessOf(lookup, search) : undefined;
+      if (!search || search.proven.entries === 0) {
+        if (staleness) throw unusable(staleness);
+        return { statements: [], entries: 0 };
+      }
 
       const standing = await provenStanding(search, publicKey(vkey));
       const others = standing?.federation ? { federations: [standing.federation.id] } : { limit: MAX_STRANGERS };
@@ -237,11 +242,11 @@ export class Desk {
       const passes = [...lookup.passes];
       const maySkip = this.isRetracted({ statements }) || ruling.list?.redacted.length;
       const presumed = maySkip && !standing ? await this.presumedColleagues(lookup, sha256) : [];
-      const { hidden, hasFailed } = await gapsIn(sha256, { statements, presumed }, passes, publicKey(vkey));
-      const outage = hasFailed || search.records?.failures ? (gap ?? "a request has failed") : undefined;
+      const { hidden, hasFailed, isPruned } = await gapsIn(sha256, { statements, presumed }, passes, publicKey(vkey));
+      const outage = hasFailed || search.records?.failures ? (gap ?? "a request has failed") : staleness;
       const isWhole = !gap && !outage && ruling.doubt !== "incomplete" && hidden.length === 0;
       const entries = isWhole ? (ruling.list?.entries ?? undefined) : undefined;
-      return { statements, presumed, ruling, standing, gap, hidden, outage, entries };
+      return { statements, presumed, ruling, standing, gap, hidden, isPruned, outage, entries };
     } catch (error) {
       const { reason } = reportOf(error);
       return { statements: [], gap: reason, outage: reason };
@@ -261,8 +266,9 @@ export class Desk {
     return settled.filter(({ claim }) => claim.verdict.attestor_key?.federation?.id === id);
   }
 
-  /** @param {Known} statement */
-  standsByColleague = (statement) => stands(statement) && !this.isOwn(statement);
+  /** Another node may prove that an undecided statement is older than the theft of its key. @param {Known} statement */
+  standsByColleague = (statement) =>
+    (stands(statement) || (mayStand(statement) && Boolean(statement.claim.dating?.isOpen))) && !this.isOwn(statement);
 
   /**
    * Whether no colleague vouched for a file at the last look, and it has got no entry since, up to an index.

@@ -1,11 +1,11 @@
 // The parts of an author's statements that a writer can't see. Their cause decides whether a routine run may sign.
 //
-// It skips a file if an entry of the author is erased or withheld, and fails if a later attempt may see more. Strangers'
-// hidden entries, pruning and a log without look-ups stop nothing.
+// It skips a file if an entry of the author is erased or withheld, or anybody's is pruned. It fails if a later attempt may
+// see more. Strangers' hidden entries and a log without look-ups stop nothing.
 
 import { equal } from "./bytes.js";
 import { Keys } from "./lookup.js";
-import { stands } from "./outcome.js";
+import { isStale, stands } from "./outcome.js";
 import { NO_SUBJECT } from "./photo-lists.js";
 import { readStandIn, signerIn } from "./redaction.js";
 import { photosAmong } from "./sizes.js";
@@ -14,7 +14,7 @@ import { ONLY_A_COPY } from "./withdrawal.js";
 
 /** @import { Known } from "./account.js" */
 /** @import { Redacted } from "./index.js" */
-/** @import { Listing, Lookup } from "./lookup.js" */
+/** @import { Listing, Lookup, Search } from "./lookup.js" */
 /** @typedef {Redacted & { onlySharesSize: boolean }} Hidden A size that stands in another photo is trusted anyway. */
 
 /** Statuses with which a server says that it doesn't serve a route at all. */
@@ -37,7 +37,7 @@ export async function offersLookups({ source }) {
  * @param {{ statements: Known[], presumed: Known[] }} past The author's statements, and those of presumed colleagues.
  * @param {Listing[]} passes All that the inquiry has begun.
  * @param {Uint8Array} key The writer's.
- * @returns {Promise<{ hidden: Hidden[], hasFailed: boolean }>}
+ * @returns {Promise<{ hidden: Hidden[], hasFailed: boolean, isPruned: boolean }>}
  */
 export async function gapsIn(sha256, { statements, presumed }, passes, key) {
   const open = statements.filter(({ claim }) => claim.verdict.withdrawal?.status === "unknown");
@@ -57,7 +57,20 @@ export async function gapsIn(sha256, { statements, presumed }, passes, key) {
       }
     }
   }
-  return { hidden, hasFailed };
+  const isPruned = passes.some((pass) => pass.search.sha256 === sha256 && pass.lacksIndexes && !isFaulty(pass, true));
+  return { hidden, hasFailed, isPruned };
+}
+
+/**
+ * Returns a reason if a checkpoint is so old that the node may be holding back a withdrawal or a correction. That of a
+ * change may get no date until the next entry, which may be this writer's.
+ * @param {Lookup} lookup
+ * @param {Search} search
+ */
+export function stalenessOf({ anchor }, { checkpoint, proven: { as_of: time } }) {
+  if (checkpoint.size < anchor.sizeAtLastChange) return "the node's checkpoint is from before a change of the council";
+  if (!time || !isStale(time, Date.now())) return undefined;
+  return `the node's checkpoint of ${time} is stale, or this device's clock is wrong`;
 }
 
 /** Whether a statement stands, by a proof or by a whole search of a log that gives none. @param {Known} one */

@@ -5,7 +5,7 @@ import { Failure } from "./failure.js";
 import { demand, readGenesis, reserve, vkeysOf } from "./genesis.js";
 import { fieldsOf, isSame, parseJson, textOf } from "./json.js";
 import { councilQuorum, readPolicy } from "./policy.js";
-import { councilDigest, followStep } from "./step.js";
+import { followStep } from "./step.js";
 
 /** @import { Checkpoint } from "./checkpoint.js" */
 /** @import { Member } from "./genesis.js" */
@@ -87,8 +87,9 @@ export function epochOf({ epochs }, { size, root, batch }) {
 
 /** Returns everything that histories without a conflict say alike of an epoch. @param {History} history @param {number} at */
 function identityOf(history, at) {
-  const { sequence, size, root, members } = history.epochs[at];
-  return [sequence, size, hex(root), hex(councilDigest(members)), policyText(history, at)].join();
+  const { sequence, size, root, registry, members } = history.epochs[at];
+  const seats = members.flatMap(({ name, keys }) => [name, ...keys.map(hex)]);
+  return [sequence, size, hex(root), registry && hex(registry), ...seats].join();
 }
 
 /** Returns the first epoch on which two histories disagree, or -1. @param {History} one @param {History} other */

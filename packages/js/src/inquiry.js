@@ -69,6 +69,9 @@ export const judgementOf = ({ outcome, reason, doubt, isAsked, asOf, notAsked, s
 /** @param {Claim} claim @returns {claim is Genuine} */
 const isGenuine = (claim) => claim.signed !== undefined;
 
+/** @param {Known} statement */
+const isKeyUnproven = ({ claim }) => !claim.areKeysProven;
+
 class Inquiry {
   /** @param {Evidence} evidence @param {Options} options @param {Scope} [scope] */
   constructor(evidence, options, scope) {
@@ -447,6 +450,9 @@ class Inquiry {
     const leading = chosen?.isJudged ? lastWord(chosen, judged) : chosen;
     const decisive = refuting ?? (decision.doubt === "no-evidence" ? flawed[0] : leading?.claim);
 
+    // Without pins an unproven key is no doubt, but another node may still prove that it was stolen.
+    const lacksKeys = this.isAsked && !this.head?.records?.areAbsent && consulted.some(isKeyUnproven);
+
     const theirs = known.filter(({ isTheirs, isLoose }) => isTheirs || isLoose).map(({ claim }) => claim);
     const claims = [
       ...new Set([...(decisive ? [decisive] : []), ...theirs, ...this.claims.filter(isGenuine), ...flawed]),
@@ -466,7 +472,7 @@ class Inquiry {
         claims.filter(isGenuine).map((one) => [one, decide({ statements: [this.describe(one)] }).outcome]),
       ),
       /** Whether the source left out or failed to prove something, even if that didn't decide the outcome. */
-      hasGaps: this.doubts.some((doubt) => doubt === "incomplete" || doubt === "key-unproven"),
+      hasGaps: lacksKeys || this.doubts.some((doubt) => doubt === "incomplete" || doubt === "key-unproven"),
       /** The number of statements whose date or withdrawal another node may prove. */
       undecided: consulted.filter(({ claim }) => claim.dating?.isOpen || claim.isWithdrawalOpen).length,
       list: this.list,

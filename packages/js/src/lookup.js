@@ -144,7 +144,7 @@ export class Lookup {
 
   /** @param {Search} search @param {Vkey} [attestor] */
   async *listed({ sha256, checkpoint, proven }, attestor) {
-    const query = new URLSearchParams({ subject: sha256, limit: String(PAGE_ENTRIES) });
+    const query = listQuery(sha256);
     if (attestor) query.set("attestor", attestor.text);
     let last = -1;
     let emptyPages = 0;
@@ -181,11 +181,23 @@ export class Lookup {
     if (!isServed) return yield* this.listed(search, attestor);
     if (proven.entries === 1) return yield first;
 
-    const listed = this.listed(search);
+    const servesList = await this.source.file(`api/v1/attestations?${listQuery(search.sha256)}`);
+    const listed = servesList ? this.listed(search) : this.found(search);
     const start = await listed.next();
     if (!this.hasGarbledList) yield* inBundle(search, first, start.done ? checkpoint.size : start.value);
     if (!start.done) yield start.value;
     yield* listed;
+  }
+
+  /** Reads the log in place of a node's list, until it has as many entries as the proof counts. @param {Search} search */
+  async *found(search) {
+    let missing = Number(search.proven.entries);
+    for await (const index of this.scanned(search)) {
+      if (!(await isAbout(search, index))) continue;
+      yield index;
+      missing -= 1;
+      if (missing === 0) return;
+    }
   }
 
   /** Yields the indexes that look-up files lead to, and all indexes of runs that have none. @param {Search} search */
@@ -350,12 +362,20 @@ export class Listing {
 }
 
 /** Yields the indexes of a digest's entries in a range, up to the end of the first bundle. @param {Search} search @param {bigint} from @param {bigint} to */
-async function* inBundle({ sha256, tiles }, from, to) {
+async function* inBundle(search, from, to) {
   for (let index = from; index < to && index / WIDTH === from / WIDTH; index += 1n) {
-    const bytes = await tiles.entry(index);
-    if (attestationAbout(sha256, bytes) || readStandIn(bytes)?.isAbout(sha256)) yield index;
+    if (await isAbout(search, index)) yield index;
   }
 }
+
+/** Whether an entry, or its stand-in, is about the digest of a search. @param {Search} search @param {bigint} index */
+async function isAbout({ sha256, tiles }, index) {
+  const bytes = await tiles.entry(index);
+  return Boolean(attestationAbout(sha256, bytes) || readStandIn(bytes)?.isAbout(sha256));
+}
+
+/** @param {string} sha256 */
+const listQuery = (sha256) => new URLSearchParams({ subject: sha256, limit: String(PAGE_ENTRIES) });
 
 /** Returns a checkpoint without any proof about a digest. @param {Head} head */
 function headOf({ checkpoint, note, proven: { log_size, as_of, dated_by } }) {

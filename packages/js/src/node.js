@@ -1,7 +1,7 @@
 // Saving receipts beside their files, under the names that `jurat verify` looks for. Only this module needs Node.js.
 
 // @ts-expect-error: the package is checked without the types of Node.js, which browsers lack
-import { constants, copyFile, link, readdir, readFile, rm, stat, writeFile } from "node:fs/promises";
+import { link, open, readdir, readFile, rm, stat } from "node:fs/promises";
 // @ts-expect-error: the package is checked without the types of Node.js
 import { basename, dirname, join } from "node:path";
 import { randomBytes } from "@noble/hashes/utils.js";
@@ -96,22 +96,47 @@ async function saveAtFirst(places, content, mode, isSame) {
   // receipt's may just fit, and hidden, so that `jurat attest -r` never logs it.
   const draft = join(dirname(places[0]), `.jurat-${hex(randomBytes(8))}`);
   try {
-    await writeFile(draft, content, { flag: "wx", mode, flush: true });
-    for (const place of places) if ((await putNew(draft, place)) || (await hasIt(place))) return place;
+    await writeNew(draft, content, mode);
+    for (const place of places) if ((await putNew(draft, place, content, mode)) || (await hasIt(place))) return place;
   } finally {
     await rm(draft, { force: true });
   }
   throw new Error(`${places[0]} and the places beside it are taken by other files`);
 }
 
-/** Returns false if the place is taken. @param {string} draft @param {string} place */
-async function putNew(draft, place) {
+/**
+ * Returns false if the place is taken.
+ * @param {string} draft
+ * @param {string} place
+ * @param {Uint8Array} content
+ * @param {number} mode
+ */
+async function putNew(draft, place, content, mode) {
   try {
-    // Some file systems have no hard links.
-    await link(draft, place).catch(() => copyFile(draft, place, constants.COPYFILE_EXCL));
+    // Some file systems have no hard links. Those often lack `chmod` too, which `copyFile` needs.
+    await link(draft, place).catch(() => writeNew(place, content, mode));
     return true;
   } catch (error) {
     if (/** @type {{ code?: string }} */ (error).code === "EEXIST") return false;
     throw error;
+  }
+}
+
+/**
+ * Creates a file, and removes it again if the disk has no room for all of it.
+ * @param {string} path
+ * @param {Uint8Array} content
+ * @param {number} mode
+ */
+async function writeNew(path, content, mode) {
+  const file = await open(path, "wx", mode);
+  try {
+    await file.writeFile(content);
+    await file.sync();
+  } catch (error) {
+    await rm(path, { force: true });
+    throw error;
+  } finally {
+    await file.close();
   }
 }

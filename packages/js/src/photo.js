@@ -60,6 +60,9 @@ function pictureIn(attestation) {
   return { pdq, width, height, files };
 }
 
+/** Counts a photo's files. Further names of one file don't count. @param {{ sha256: string | null }[]} files */
+export const countSizes = (files) => new Set(files.map(({ sha256 }) => sha256)).size;
+
 /** Returns the digests of a photo's files; any other statement has none. @param {Attestation} attestation */
 export const digestsOfPhoto = (attestation) => photoIn(attestation)?.files.map(({ sha256 }) => sha256) ?? [];
 

@@ -61,6 +61,11 @@ export class Records {
     this.ends = new Map();
   }
 
+  /** Whether the log is proven to have no records, so that no other node can prove one either. */
+  get areAbsent() {
+    return this.known.get(subjectOf(topics.start))?.index === -1;
+  }
+
   /**
    * Returns a key's standing, if its federation and term are proven. `proven` says whether its revocation is too.
    * @param {Uint8Array} key

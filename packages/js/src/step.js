@@ -19,6 +19,7 @@ import { isIncluded } from "./tree.js";
  * @property {bigint} sequence
  * @property {bigint} size
  * @property {Uint8Array} root
+ * @property {Uint8Array} [registry] its digest, which the first epoch lacks
  * @property {Member[]} [signers] of the change that began it
  * @property {Uint8Array | null} [proposal] that approved that change instead
  */
@@ -93,7 +94,8 @@ export function followStep(bytes, epoch, used) {
   link.end();
 
   const nextId = epoch.nextId + newcomers.length;
-  const next = { ...epoch, number: epoch.number + 1n, members, nextId, sequence, size, root, signers, proposal };
+  const number = epoch.number + 1n;
+  const next = { ...epoch, number, members, nextId, sequence, size, root, registry, signers, proposal };
   return { ...change, next };
 }
 
@@ -164,8 +166,10 @@ function readRejoin(change, start, epoch, used) {
   const isSameSeat = name === member.name && keys.every((key, at) => key === vote || equal(key, member.keys[at]));
   demand(isSameSeat && disaster <= 1, "a rejoin changes more than a voting key");
   demand(epoch.members.length > 1 && rejoins <= MAX_REJOINS, `${name} can't rejoin`);
-  demand(isKey(vote) && !used.has(hex(vote)), "a rejoin needs a new voting key");
-  used.add(hex(vote));
+  // Members bar this key from later rejoins, but from newcomers only as a present voting key.
+  const mark = `rejoin ${hex(vote)}`;
+  demand(isKey(vote) && !used.has(hex(vote)) && !used.has(mark), "a rejoin needs a new voting key");
+  used.add(mark);
 
   const message = labelled("council-rejoin", epoch, change.since(start));
   for (const key of [link, vote]) demand(holds(change.bytes(64), message, key), `${name} has not signed its rejoin`);
@@ -181,6 +185,7 @@ function readNewcomer(change, epoch, used, left) {
   const _peerAddress = change.text();
   const member = { id: epoch.nextId, name, keys, http: change.text() };
   reserve(member, used, left);
+  demand(!epoch.members.some((other) => equal(voteKey(other), voteKey(member))), "a name or a key occurs twice");
 
   const message = labelled("council-join", epoch, u64(epoch.number), change.since(start));
   for (const key of keys) demand(holds(change.bytes(64), message, key), `a signature of ${name} does not verify`);

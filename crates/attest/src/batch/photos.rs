@@ -38,7 +38,7 @@ pub(super) fn select(photo: &Photo, request: &Files, selection: &mut Selection) 
         ));
     }
 
-    let Selection { files, left_out, .. } = selection;
+    let Selection { files, left_out, kept, .. } = selection;
     files.retain(|Selected { file, .. }| {
         // A file that can't be read stays, so that it is reported as a failure.
         let stays =
@@ -48,6 +48,8 @@ pub(super) fn select(photo: &Photo, request: &Files, selection: &mut Selection) 
         }
         stays
     });
+    let pictures: HashSet<_> = files.iter().map(|selected| &selected.file).collect();
+    kept.retain(|(file, _)| pictures.contains(file));
     Ok(())
 }
 
@@ -139,17 +141,16 @@ impl Photos {
 
         let mut sizes = Vec::new();
         for (other, content) in others {
-            let beside = if self.is_stored { place.neighbour(&other) } else { Some(Place::beside(&other)) };
+            let beside = self.place_of_size(&other, place);
             sizes.extend(beside.map(|beside| (other, beside.of_content(content))));
         }
         warnings.retain(|warning| self.is_alone || !matches!(warning, Warning::KeepsSizes { .. }));
         reporter.warn_of(warnings);
-        Ok(Prepared {
-            file,
-            place: place.clone().of_content(digest),
-            attestation,
-            sizes,
-            changed: Vec::new(),
-        })
+        Ok(Prepared { sizes, ..Prepared::new(file, place.clone().of_content(digest), attestation) })
+    }
+
+    /// Returns the place for the receipt of another size of the photo whose own goes to `place`.
+    pub(super) fn place_of_size(&self, size: &Path, place: &Place) -> Option<Place> {
+        if self.is_stored { place.neighbour(size) } else { Some(Place::beside(size)) }
     }
 }

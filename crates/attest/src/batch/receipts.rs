@@ -1,6 +1,6 @@
 //! Receipts from the node: they are checked, written, and put in their places once they are on the disk.
 
-use std::{path::PathBuf, time::Duration};
+use std::{collections::BTreeSet, path::PathBuf, time::Duration};
 
 use jurat_client::{LoggedReceipt, Problem, ReceiptChecker, Refusal};
 use jurat_log::{Attestation, Origin};
@@ -82,9 +82,18 @@ pub(super) fn keep_all(
     let is_all_new = drafts.iter().flatten().all(|draft| draft.text.is_some());
     // Renaming locks the directory, so several threads would only wait for each other.
     let threads = if are_synced && is_all_new { 1 } else { WRITERS };
-    in_parallel(threads, drafts, |drafts| {
+    let with_new_names =
+        drafts.iter().flatten().filter_map(|draft| Some(directory_of(draft.text.as_deref()?).into()));
+    let with_new_names: BTreeSet<PathBuf> = with_new_names.collect();
+    let mut kept: Vec<_> = in_parallel(threads, drafts, |drafts| {
         drafts.into_iter().map(|draft| keep(draft?, are_synced, log)).collect()
-    })
+    });
+
+    let sync = |dir: PathBuf| files::sync_directory(&dir).map_err(|error| files::unwritable(&dir, &error));
+    let synced =
+        in_parallel(WRITERS, Vec::from_iter(with_new_names), |dirs| dirs.into_iter().map(sync).collect());
+    kept.extend(synced.into_iter().filter_map(Result::err).map(Err));
+    kept
 }
 
 /// Checks that the answer is a receipt of the submitted attestation, and writes it.
@@ -128,7 +137,7 @@ fn keep(draft: Draft, is_synced: bool, log: &CheckedLog) -> Result<(Saved, Attes
         Some(text) if !is_synced => files::sync(text).map_err(|error| files::unwritable(text, &error)),
         _ => Ok(()),
     };
-    let Prepared { file, place, attestation, sizes, mut changed } = prepared;
+    let Prepared { file, place, attestation, sizes, mut changed, .. } = prepared;
     synced.map_err(|failure| with_advice(failure, line.index))?;
 
     let anchor = log.anchor.as_ref();

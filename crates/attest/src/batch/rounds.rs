@@ -1,7 +1,7 @@
 //! Preparation of attestations. Files are hashed and signed in rounds, so that the council need not wait for the last.
 
 use std::{
-    collections::{BTreeMap, BTreeSet, HashMap},
+    collections::{BTreeMap, BTreeSet},
     fs,
     path::{Path, PathBuf},
     vec,
@@ -9,17 +9,19 @@ use std::{
 
 use jurat_crypto::{Digest, Vkey};
 use jurat_log::{Attestation, Statement, Subject, validate_attestation};
-use jurat_verify::internal::{Evidence, Omissions};
+use jurat_verify::internal::Evidence;
 
 use super::{
-    Files, Pause, Prepared, envelopes,
+    Files, Pause, Prepared,
+    comparison::{Before, Compared, compare_unsigned},
+    envelopes,
     photos::{self, Photos},
     publication::Guard,
     selection::{Selected, Selection},
 };
 use crate::{
-    Claim, Council, Event, Failure, Signer, Warning,
-    changes::{Before, Lines},
+    Claim, Council, Event, Failure, Signer, Trust, Warning,
+    changes::Finder,
     event::Reporter,
     files::{self, directory_of, receipt_path},
     manifest::{
@@ -32,6 +34,7 @@ use crate::{
     sidecar::{Sidecar, with_own_name},
     standing::retractions::Revival,
     threads::{busy_threads, in_parallel},
+    trust::Inquiry,
 };
 
 /// Number of files in a round.
@@ -52,6 +55,7 @@ pub(super) struct Unsigned<'a> {
     photos: Photos,
     revival: Revival,
     before: Before,
+    inquiry: Inquiry,
     /// The manifests that are new, and have no salt.
     created: Vec<PathBuf>,
     /// True once a file has passed the guard.
@@ -74,6 +78,7 @@ impl<'a> Rounds<'a> {
         request: &Files,
         claim: &Claim,
         purpose: Purpose,
+        trust: Option<&Trust>,
         reporter: &mut Reporter<'_>,
     ) -> Result<Self, Failure> {
         // A mistake in the claim must not wait until all files are read.
@@ -90,15 +95,16 @@ impl<'a> Rounds<'a> {
             photos::select(photo, request, &mut selection)?;
         }
         reporter.warn_of(selection.left_out.describe().map(Warning::LeftOut));
-        selection.check_exclusions(request, reporter)?;
+        selection.check_exclusions(request, claim, reporter)?;
         let renditions = claim.photo.as_ref().map_or(&[][..], |photo| &photo.renditions);
         let mut guard =
             if claim.is_private() { Guard::default() } else { Guard::new(request, &selection, renditions) };
-        let Selection { mut files, omissions, unreadable, walked, .. } = selection;
-        // Otherwise `out` would get empty directories with the names of private ones.
-        files.retain(|selected| guard.admits_path(&selected.file));
-        reporter.has_several_files = files.len() + unreadable.len() > 1;
-        for failure in unreadable {
+        let inquiry = Inquiry::new(vkey, trust);
+        let mut finder = Finder::new(request.out.as_deref(), &inquiry);
+        let failures = compare_unsigned(&mut selection, request, &guard, &mut finder, reporter);
+        let Selection { files, mut omissions, walked, namesakes, skips_named, .. } = selection;
+        reporter.has_several_files = files.len() + failures.len() > 1;
+        for failure in failures {
             reporter.fail(failure);
         }
 
@@ -110,25 +116,31 @@ impl<'a> Rounds<'a> {
         } else {
             Revival::Prevented
         };
-        let mut changed = HashMap::new();
+        let photos = Photos::new(request, !reporter.has_several_files);
         let mut created = Vec::new();
         let (mut placed, claim, before) = if claim.has_manifest() {
-            let placed = write_manifests(
-                &files,
-                request,
+            let writer = manifests::Writer {
                 claim,
-                purpose,
-                (&guard, &omissions),
-                (&mut changed, &mut created),
                 reporter,
-            )?;
+                guard: &guard,
+                omissions: &mut omissions,
+                evidence: Evidence::default(),
+                finder,
+                refuses_changes: request.refuses_changes,
+                created: &mut created,
+            };
+            let (placed, before) = write_manifests(writer, &files, request, purpose)?;
             // From here on the files are manifests, whose digests reveal nothing.
             std::mem::take(&mut guard).report(reporter);
-            (placed, Claim::about_manifest(), Before::Compared(changed))
+            (placed, Claim::about_manifest(), before)
         } else {
             let places = places(&files, request, claim, purpose)?;
             let placed: Vec<_> = files.into_iter().zip(places).collect();
-            let before = Before::of(&placed, request);
+            let before = Before {
+                refuses_changes: request.refuses_changes,
+                is_routine: revival == Revival::Prevented,
+                ..Before::of(&placed, (renditions, &photos), &namesakes, &mut finder)
+            };
             let claim = match revival {
                 Revival::Prevented if are_named => claim.clone().among_others(),
                 Revival::Prevented => claim.clone().routine(),
@@ -137,15 +149,16 @@ impl<'a> Rounds<'a> {
             (placed, claim, before)
         };
 
+        // An exclusion may have had its only effect on a file that is missing.
+        reporter.warn_of(omissions.unused().map(|(pattern, _)| Warning::IdleExclusion(pattern.into())));
         if placed.is_empty() {
             guard.report(reporter);
         }
-        demand_files(!placed.is_empty(), reporter)?;
+        demand_files(!placed.is_empty() || skips_named, reporter)?;
         if purpose == Purpose::Receipts {
             reporter.warn_of(attested_folder(&placed).map(Warning::AddsToFolder));
         }
         note_vacancies(placed.iter_mut().map(|(_, place)| place));
-        let photos = Photos::new(request, !reporter.has_several_files);
         Ok(Self::Files(
             Unsigned {
                 signer,
@@ -154,6 +167,7 @@ impl<'a> Rounds<'a> {
                 photos,
                 revival,
                 before,
+                inquiry,
                 created,
                 has_signed: false,
                 placed: placed.into_iter(),
@@ -178,10 +192,11 @@ impl<'a> Rounds<'a> {
         }
     }
 
-    /// Lets the rounds ask a council for the earlier statements about photos.
+    /// Lets the rounds ask a council for the earlier statements about photos, and about the receipts of colleagues.
     pub(super) fn may_ask(&mut self, council: &Council) {
         if let Self::Files(unsigned) = self {
             unsigned.photos.earlier.council = Some(council.clone());
+            unsigned.inquiry.trust.get_or_insert_with(|| Trust::new(council));
         }
     }
 
@@ -277,16 +292,27 @@ impl Unsigned<'_> {
         Ok(prepared)
     }
 
-    /// Hashes and signs a file. Returns `None` if it stays private, or is refused as changed.
+    /// Hashes and signs a file. Returns `None` if it stays private, can't be read, or is refused as changed.
     fn sign(
         &self,
         selected: Selected,
         place: Place,
         reporter: &Reporter<'_>,
     ) -> Result<Option<Prepared>, Failure> {
-        let Some(digest) = self.guard.admit(&selected)? else { return Ok(None) };
-        let Self { signer, claim, guard, photos, .. } = self;
+        let Self { signer, claim, guard, photos, before, inquiry, .. } = self;
         let place = place.with_statements_by(signer.vkey()?);
+        let Compared { digest, changed, replaced } =
+            match before.compare(&selected, &place, inquiry, reporter) {
+                Ok(compared) => compared,
+                Err(failure) => {
+                    reporter.fail(failure);
+                    return Ok(None);
+                }
+            };
+        let selected = Selected { digest: Some(digest), ..selected };
+        if guard.admit(&selected)?.is_none() {
+            return Ok(None);
+        }
         let described = photos.describe(signer, claim, guard, (&selected, &digest), &place, reporter)?;
         let mut prepared = if let Some(photo) = described {
             photos.sign(signer, claim, photo, &place, reporter)?
@@ -296,13 +322,14 @@ impl Unsigned<'_> {
             Prepared::new(selected.file, place, attestation)
         };
 
-        match self.before.compare(&mut prepared, &digest) {
-            Ok(warning) => reporter.warn_of(warning),
-            Err(refusal) => {
-                reporter.fail(refusal);
-                return Ok(None);
-            }
+        // A photo is read once more to be decoded.
+        if prepared.place.content().is_some_and(|signed| signed != digest) {
+            let error =
+                std::io::Error::other("it changed while it was read; try again when nothing writes to it");
+            return Err(files::unreadable(&prepared.file, &error));
         }
+        prepared.changed = changed;
+        prepared.replaced = replaced;
 
         // The prompt and the check of a place that the user named both need the final statement.
         if photos.is_alone {
@@ -414,35 +441,24 @@ fn attested_folder(placed: &[(Selected, Place)]) -> Option<PathBuf> {
 
 /// Writes a manifest for each file or folder, and returns the manifests as the files to attest.
 fn write_manifests(
+    mut writer: manifests::Writer<'_>,
     files: &[Selected],
     request: &Files,
-    claim: &Claim,
     purpose: Purpose,
-    (guard, omissions): (&Guard, &Omissions),
-    (changed, created): (&mut HashMap<PathBuf, Vec<PathBuf>>, &mut Vec<PathBuf>),
-    reporter: &Reporter<'_>,
-) -> Result<Vec<(Selected, Place)>, Failure> {
+) -> Result<(Vec<(Selected, Place)>, Before), Failure> {
+    let manifests::Writer { claim, reporter, .. } = writer;
     if request.out.as_deref().and_then(Sidecar::of).is_some() {
         return Err(Failure::Usage("a manifest and its receipt are two files: give -o a directory".into()));
     }
 
     let bases = bases(files, request, claim, purpose)?;
-    let mut writer = manifests::Writer {
-        claim,
-        reporter,
-        guard,
-        omissions,
-        evidence: Evidence::default(),
-        lines: Lines::new(request.out.as_deref()),
-        refuses_changes: request.refuses_changes,
-        created,
-    };
+    let mut before = Before::default();
     let mut placed = Vec::new();
     for (selected, base) in files.iter().zip(bases) {
         match writer.write(selected, &base) {
             Ok(None) => {}
             Ok(Some((manifest, files))) => {
-                changed.insert(manifest.file.clone(), files);
+                before.in_manifests.insert(manifest.file.clone(), files);
                 let place = Place::beside(&manifest.file);
                 placed.push((manifest, place));
             }
@@ -452,7 +468,7 @@ fn write_manifests(
     if claim.is_private() && !placed.is_empty() {
         reporter.warn(Warning::KeepManifest);
     }
-    Ok(placed)
+    Ok((placed, before))
 }
 
 fn places(

@@ -9,7 +9,7 @@ use std::{
 use jurat_crypto::Digest;
 use jurat_verify::internal::{Evidence, LeftOut, Omissions, Root, clutter};
 
-use super::lists;
+use super::lists::{self, Checked, Namesake, Refused};
 use crate::{
     Claim, Failure, Warning,
     checksums::{self, Line},
@@ -18,7 +18,7 @@ use crate::{
     manifest::{folder::Folder, paths},
     names,
     secrets::is_key,
-    sidecar::{Kind, Sidecar, is_hidden},
+    sidecar::{Kind, Sidecar, is_aside, is_hidden},
 };
 
 /// Maximum size of a key file, in bytes. Larger files are not opened to look for a key.
@@ -30,7 +30,7 @@ const MAX_KEY_BYTES: usize = 4096;
 pub struct Files {
     /// Files, folders, or digests written as `sha256:HEX`. A folder needs `recursive`, or a claim with a manifest.
     pub paths: Vec<PathBuf>,
-    /// A list such as `SHA256SUMS`, whose digests are attested (`--checksums`). A line fails if its file is there and differs.
+    /// A list such as `SHA256SUMS`, whose digests are attested (`--checksums`). A line fails if its file is known, and differs.
     pub checksums: Option<PathBuf>,
     /// Attests every file in the folders, except receipts, links, hidden files, recycle bins, thumbnails and secret keys (`-r`).
     pub recursive: bool,
@@ -41,7 +41,8 @@ pub struct Files {
     pub out: Option<PathBuf>,
     /// Publishes a file that was attested privately, if it is the only one named. Otherwise such files are left out.
     pub publishes_lone_file: bool,
-    /// Fails for a [changed](Warning::Changed) file, and for a manifest that would list one (`--refuse-changed`).
+    /// Fails for a [changed](Warning::Changed) or [unreadable](Warning::Unreadable) file that has evidence, and for a
+    /// manifest that would list one, or would drop a [missing](Warning::Missing) one (`--refuse-changed`).
     pub refuses_changes: bool,
 }
 
@@ -72,8 +73,20 @@ pub(super) struct Selection {
     pub(super) walked: Vec<PathBuf>,
     /// Files and directories that can't be read, and stale lines of a list.
     pub(super) unreadable: Vec<Failure>,
+    /// The listed files that can't be read.
+    pub(super) unread: Vec<Selected>,
     /// Only if there are exclusions: the files that they don't cover, each with its path inside the named folder.
-    kept: Vec<(PathBuf, String)>,
+    pub(super) kept: Vec<(PathBuf, String)>,
+    /// The place in `walked` of each folder that the user named.
+    starts: Vec<usize>,
+    /// The files that are gone, although the user has named their receipts, or has listed them.
+    pub(super) gone: Vec<PathBuf>,
+    /// The listed files that have other content than their lines, which may mean files elsewhere.
+    pub(super) namesakes: HashSet<PathBuf>,
+    /// The numbers and files of the lines that may be stale all the same.
+    pub(super) doubtful: Vec<(usize, PathBuf)>,
+    /// True if the user has named a receipt or manifest, which is skipped since it lies beside its file.
+    pub(super) skips_named: bool,
 }
 
 impl Selection {
@@ -81,15 +94,12 @@ impl Selection {
     pub(super) fn of(request: &Files, claim: &Claim) -> Result<Self, Failure> {
         let mut selection = Self { omissions: Omissions::new(&request.exclude)?, ..Self::default() };
         let named: HashSet<&PathBuf> = request.paths.iter().collect();
+        let is_routine =
+            claim.is_routine || request.recursive || request.checksums.is_some() || request.paths.len() > 1;
+        let names_files = named.iter().any(|path| Sidecar::of(path).is_none());
         for path in &request.paths {
-            // `DIR/*` also names the receipts of the last run, even of files that are gone.
-            let is_incidental = |sidecar: &Sidecar| {
-                sidecar.owners().iter().any(|owner| named.contains(owner))
-                    || (!sidecar.owners().iter().any(|owner| owner.exists())
-                        && named.iter().any(|path| Sidecar::of(path).is_none()))
-            };
-            match Sidecar::of(path).filter(is_incidental) {
-                Some(sidecar) => selection.skip(&sidecar),
+            match Sidecar::of(path).filter(|_| is_routine) {
+                Some(sidecar) => selection.add_sidecar(&sidecar, names_files, request, claim)?,
                 None => selection.add_named(path, request, claim)?,
             }
         }
@@ -111,6 +121,41 @@ impl Selection {
             }
         }
         Ok(selection)
+    }
+
+    /// Returns the folders that the user named, each with the directories that were walked in it.
+    pub(super) fn folders(&self) -> Vec<&[PathBuf]> {
+        let ends = self.starts.iter().copied().skip(1).chain([self.walked.len()]);
+        let folders = self.starts.iter().zip(ends).map(|(start, end)| &self.walked[*start..end]);
+        folders.filter(|dirs| !dirs.is_empty()).collect()
+    }
+
+    /// Adds a receipt or manifest that is named in a routine run. `DIR/*` names those of the last run, even of files that are gone.
+    fn add_sidecar(
+        &mut self,
+        sidecar: &Sidecar,
+        names_files: bool,
+        request: &Files,
+        claim: &Claim,
+    ) -> Result<(), Failure> {
+        let path = &sidecar.path;
+        let is_beside =
+            path.is_file() && sidecar.owners().iter().any(|owner| owner.symlink_metadata().is_ok());
+        if !is_beside && path.is_file() {
+            let owner = sidecar.owner(path);
+            if !is_aside(path, &owner) && !self.omissions.cover_named(&owner) {
+                self.gone.push(owner);
+            }
+        }
+        if path.is_dir() || !(is_beside || names_files) {
+            return self.add_named(path, request, claim);
+        }
+        self.skips_named |= is_beside;
+        match sidecar.kind {
+            Kind::Receipt if request.paths.len() == 1 => self.left_out.add(path, "a receipt"),
+            _ => self.skip(sidecar),
+        }
+        Ok(())
     }
 
     fn add_named(&mut self, path: &Path, request: &Files, claim: &Claim) -> Result<(), Failure> {
@@ -135,6 +180,7 @@ impl Selection {
             self.files.push(Selected { file: path.into(), below: PathBuf::new(), digest: None });
         } else if request.recursive {
             let root = self.omissions.enter(path);
+            self.starts.push(self.walked.len());
             self.add_directory(&root, path, Path::new(""));
         } else {
             return Err(Failure::Usage(format!(
@@ -163,16 +209,15 @@ impl Selection {
     }
 
     /// Stops the batch if an exclusion seems to miss what the user meant, since nothing leaves a log again.
-    pub(super) fn check_exclusions(&self, request: &Files, reporter: &Reporter<'_>) -> Result<(), Failure> {
-        if let Some((pattern, _)) = self.omissions.unused().find(|(_, exists)| *exists) {
-            return Err(Failure::Usage(format!(
-                "--exclude {pattern} excludes nothing: that path is not among the files to attest; nothing was sent"
-            )));
-        }
-        self.omissions
-            .check_meaning(&self.kept)
-            .map_err(|doubt| Failure::Usage(doubt + "; nothing was sent"))?;
-        reporter.warn_of(self.omissions.unused().map(|(pattern, _)| Warning::IdleExclusion(pattern.into())));
+    pub(super) fn check_exclusions(
+        &self,
+        request: &Files,
+        claim: &Claim,
+        reporter: &Reporter<'_>,
+    ) -> Result<(), Failure> {
+        let doubts = self.omissions.check_meaning(&self.kept, claim.has_manifest());
+        let doubts = doubts.map_err(|doubt| Failure::Usage(doubt + "; nothing was sent"))?;
+        reporter.warn_of(doubts.into_iter().map(Warning::DoubtfulExclusion));
 
         // A shell turns `DIR --exclude DIR/*.raw` into one exclusion, and further files to attest.
         let excluded: Vec<_> = request.exclude.iter().map(Path::new).filter(|path| path.exists()).collect();
@@ -198,25 +243,43 @@ impl Selection {
         let root = Root::of(&checksums::base_of(list).join("."));
         let mut lines = Vec::new();
         let mut seen = HashSet::new();
-        for line in checksums::read(list)? {
+        let all = checksums::read(list)?;
+        let listed: HashSet<_> = all.iter().map(|line| line.file.clone()).collect();
+        // A list of `DIR/*` also has the receipts of the last run.
+        let is_beside =
+            |sidecar: &Sidecar| sidecar.owners().iter().any(|owner| listed.contains(owner) || owner.exists());
+        for line in all {
             if self.omissions.cover_listed(&root, &line) {
                 self.left_out.add(&line.name, "excluded");
             } else if line.file.strip_prefix(".").unwrap_or(&line.file)
                 == list.strip_prefix(".").unwrap_or(list)
             {
                 self.left_out.add(&line.name, "the list itself");
+            } else if let Some(sidecar) = Sidecar::of(&line.file).filter(is_beside) {
+                self.skip(&sidecar);
             } else if seen.insert((line.file.clone(), line.digest)) {
-                self.note_kept(&line.name, || below_working_directory(&line.name));
+                self.note_kept(&line.file, || below_working_directory(&line.name));
                 lines.push(line);
             }
         }
 
         for checked in lists::check(list, lines, out) {
             match checked {
-                Ok(Line { file, below, digest, .. }) => {
+                Ok(Checked { line: Line { number, file, below, digest, .. }, namesake, is_missing }) => {
+                    self.gone.extend(is_missing.then(|| file.clone()));
+                    if namesake.is_some() {
+                        self.namesakes.insert(file.clone());
+                    }
+                    if let Some(Namesake::Doubtful(differing)) = namesake {
+                        self.doubtful.push((number, differing));
+                    }
                     self.files.push(Selected { file, below, digest: Some(digest) });
                 }
-                Err(failure) => self.unreadable.push(failure),
+                Err(Refused::Stale(failure)) => self.unreadable.push(failure),
+                Err(Refused::Unreadable(file, failure)) => {
+                    self.unread.push(file);
+                    self.unreadable.push(failure);
+                }
             }
         }
         Ok(())

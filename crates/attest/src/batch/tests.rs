@@ -52,7 +52,6 @@ fn a_private_file_is_signed_in_public_only_if_it_is_alone_and_that_is_allowed() 
         with_report(at("desk/memo")),
         with_report(at("desk/final/copy")),
         with_report(at("case/one")),
-        with_report(at("desk/memo.jurat.json")),
         with_report(format!("sha256:{}", Digest::of(b"case/two")).into()),
         Files { recursive: true, out: Some(at("store")), ..with_report(at("desk")) },
         Files { checksums: Some(at("SUMS")), publishes_lone_file: true, ..Files::new([at("report")]) },
@@ -61,6 +60,12 @@ fn a_private_file_is_signed_in_public_only_if_it_is_alone_and_that_is_allowed() 
         assert_eq!(names, ["report"], "{files:?}");
         assert!(warnings.iter().any(|warning| matches!(warning, Warning::KeptPrivate(_))), "{files:?}");
     }
+
+    // A routine run skips a manifest whether or not it is private. Otherwise the guard keeps it out.
+    let (names, warnings) = sign(&with_report(at("desk/memo.jurat.json")), &Claim::plain()).unwrap();
+    assert!(names == ["report"] && matches!(warnings[..], [Warning::LeftOut(_)]), "{warnings:?}");
+    let manifest = Files::new([at("desk/memo.jurat.json")]);
+    assert!(matches!(sign(&manifest, &Claim::plain()), Err(Failure::Usage(_))));
 
     let alone = Files::new([at("case/one")]);
     assert!(matches!(sign(&alone, &Claim::plain()), Err(Failure::Usage(_))));

@@ -169,3 +169,6 @@ fn size_by_other_routes(view: &View) -> u64 {
     };
     served().or_else(proven).unwrap_or(0).max(view.polled_size())
 }
+
+#[cfg(test)]
+mod tests;

@@ -11,7 +11,10 @@ use jurat_log::restore_text;
 use jurat_verify::internal::waits;
 use tempfile::{NamedTempFile, TempPath};
 
-use super::{affixed, digest, directory_of, holds_secret, lock_directory_of, read_start};
+use super::{
+    Access, affixed, directory_of, holds_secret, lock_directory_of, read_start, replace, sync_directory,
+    unreadable,
+};
 use crate::Failure;
 
 /// Number of bytes of a file that are read to recognise its kind. No result that is read whole is larger.
@@ -32,24 +35,9 @@ pub fn write_whole(path: &Path, content: &[u8]) -> Result<(), Failure> {
             waits::report_pipe(path);
             File::options().write(true).open(path).and_then(|mut special| special.write_all(content))
         }
-        Ok(_) => {
-            path.canonicalize().and_then(|path| replace(temporary(&path, content)?.into_temp_path(), &path))
-        }
-        Err(_) => temporary(path, content).and_then(|file| file.persist(path).map(drop).map_err(Into::into)),
+        _ => replace(path, content, Access::default()),
     };
     written.map_err(|error| unwritable(path, &error))
-}
-
-/// Puts a file in the place of another, whose mode and owner it takes over: a web server may have to read it, or nobody may.
-pub(crate) fn replace(new: TempPath, path: &Path) -> io::Result<()> {
-    #[cfg(unix)]
-    if let Ok(old) = path.metadata() {
-        use std::os::unix::fs::{MetadataExt as _, chown};
-        // Only root may give a file away, and some file systems have no modes.
-        let _ = chown(&new, Some(old.uid()), Some(old.gid())).or_else(|_| chown(&new, None, Some(old.gid())));
-        let _ = std::fs::set_permissions(&new, old.permissions());
-    }
-    Ok(new.persist(path)?)
 }
 
 /// Checks that a result can be written: the directory accepts a file, and any existing file is an earlier
@@ -70,9 +58,15 @@ pub fn check_place(path: &Path, what: &str, is_one: impl Fn(&[u8]) -> bool) -> R
 
 /// Copies a file that is about to be replaced to a hidden name, and returns that. Its own name is never free for others to take.
 pub fn copy_aside(path: &Path) -> Result<PathBuf, Failure> {
-    let unwritable = |error: io::Error| unwritable(path, &error);
-    let aside = aside_path(path, &digest(path)?);
-    std::fs::copy(path, &aside).and_then(|_| sync(&aside)).map_err(unwritable)?;
+    let content = std::fs::read(path).map_err(|error| unreadable(path, &error))?;
+    let aside = aside_path(path, &Digest::of(&content));
+    // `fs::copy` fails on a file system that can't change a mode.
+    #[cfg(unix)]
+    let mode = path.metadata().ok().map(|old| std::os::unix::fs::MetadataExt::mode(&old));
+    #[cfg(not(unix))]
+    let mode = None;
+    replace(&aside, &content, Access { mode, replaces_link: true, ..Access::default() })
+        .map_err(|error| unwritable(path, &error))?;
     Ok(aside)
 }
 
@@ -103,7 +97,7 @@ pub(crate) fn is_too_long(path: &Path) -> bool {
 /// Like [`write_whole`], but for a new file. Returns false if somebody has created it in the meantime.
 pub fn write_new(path: &Path, content: &[u8]) -> Result<bool, Failure> {
     let file = temporary(path, content).map_err(|error| unwritable(path, &error))?;
-    put_new(file.into_temp_path(), path)
+    put_new_durably(file.into_temp_path(), path)
 }
 
 /// Like [`write_new`], for a file that only its owner may read.
@@ -113,7 +107,13 @@ pub fn write_new_private(path: &Path, content: &[u8]) -> Result<bool, Failure> {
         file.as_file().sync_all()?;
         Ok(file.into_temp_path())
     });
-    put_new(written.map_err(|error| unwritable(path, &error))?, path)
+    put_new_durably(written.map_err(|error| unwritable(path, &error))?, path)
+}
+
+fn put_new_durably(file: TempPath, path: &Path) -> Result<bool, Failure> {
+    let is_new = put_new(file, path)?;
+    sync_directory_of(path)?;
+    Ok(is_new)
 }
 
 /// Gives a file its final name. Returns false if that is taken. The caller must not hold a directory's lock.
@@ -147,7 +147,7 @@ pub fn cause(error: &io::Error) -> String {
 
 /// Creates a file with this content beside its destination and syncs it to the disk. It is removed if it is not
 /// renamed.
-pub fn temporary(path: &Path, content: &[u8]) -> io::Result<NamedTempFile> {
+fn temporary(path: &Path, content: &[u8]) -> io::Result<NamedTempFile> {
     let file = unsynced(path, content)?;
     file.as_file().sync_all()?;
     Ok(file)
@@ -171,13 +171,7 @@ pub fn sync(path: &Path) -> io::Result<()> {
 
 /// Makes the name of a new file survive a power cut, on systems that can sync a directory.
 pub fn sync_directory_of(path: &Path) -> Result<(), Failure> {
-    use io::ErrorKind::{InvalidInput, PermissionDenied, Unsupported};
-    match sync(directory_of(path)) {
-        Err(error) if !matches!(error.kind(), InvalidInput | PermissionDenied | Unsupported) => {
-            Err(unwritable(path, &error))
-        }
-        _ => Ok(()),
-    }
+    sync_directory(directory_of(path)).map_err(|error| unwritable(path, &error))
 }
 
 /// Syncs the file systems of these directories, which is much faster than syncing many files one by one.

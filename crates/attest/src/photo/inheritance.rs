@@ -5,6 +5,7 @@ use std::{collections::BTreeSet, path::Path};
 use jurat_log::Attestation;
 use jurat_verify::internal::{MAX_RENDITIONS, PhotoFile, PhotoStatement, statement::is_renamed};
 
+use super::has_other_sizes;
 use crate::{
     Claim, Digest, Vkey, Warning,
     revision::SignedFile,
@@ -69,7 +70,7 @@ impl<'a> Lineage<'a> {
         lineage.read(log, signer, digest);
 
         // A run over an archive logs each size as a photo of its own, which must not part it from the others.
-        let chosen = lineage.standing().min_by_key(|(_, photo)| photo.renditions.is_empty());
+        let chosen = lineage.standing().min_by_key(|(_, photo)| !has_other_sizes(photo));
         lineage.photo = chosen.map(|(_, photo)| (photo.original.digest, photo.pdq));
         if let Some((original, _)) = lineage.photo
             && original != *digest

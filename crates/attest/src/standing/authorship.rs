@@ -184,7 +184,11 @@ impl NodeLog {
 
     /// Returns the statements about a digest by a key's author. The node learns the digest.
     pub(crate) fn authorship(&self, digest: &Digest, key: &Vkey) -> Authorship {
-        let Listed { found: statements, hidden, gaps, .. } = self.statements(digest, key);
+        let Listed { found: statements, hidden, mut gaps, is_pruned } = self.statements(digest, key);
+        if is_pruned {
+            self.note_pruning(digest, &mut gaps);
+        }
+        gaps.outage = gaps.outage.or_else(|| self.check_age().err());
         let attestations = statements.iter().map(|found| &found.attestation);
         if statements.len() > 1 {
             if matches!(self.federation_of(key), Ok(Some(_))) {
@@ -237,15 +241,18 @@ impl NodeLog {
     /// Returns true if a key's standing is only the node's word, although another attempt may prove it.
     fn has_missed_record(&self, key: &VerifyingKey, index: u64) -> bool {
         // A stranger's key may lack a proof for good, but then no request fails.
-        self.lookup.standing(key, index, None).is_none_or(|key| !key.proven)
-            && self.lookup.has_missed_records()
+        self.lookup.standing(key, index, None).is_none_or(|key| !key.proven) && self.has_missed_records()
+    }
+
+    /// Returns true if the node has failed to show a key's record, or the history without which no record is proven.
+    fn has_missed_records(&self) -> bool {
+        self.anchor.is_none() || self.lookup.has_missed_records()
     }
 
     /// Returns false if no later attempt would learn whose a key is, as at a follower of a log without records of keys.
     fn may_know_keys(&self) -> bool {
         let route = || format!("api/v1/registry/keys/{}", Digest::of(b""));
-        self.lookup.has_missed_records()
-            || *self.serves_keys.get_or_init(|| gaps::serves(&*self.source, &route()))
+        self.has_missed_records() || *self.serves_keys.get_or_init(|| gaps::serves(&*self.source, &route()))
     }
 
     /// Notes why the log can't tell whether a statement is withdrawn.
@@ -310,7 +317,7 @@ impl NodeLog {
         if withdrawal.status == Status::Withdrawn {
             return State::Withdrawn;
         }
-        if withdrawal.is_hearsay && self.lookup.has_missed_records() {
+        if withdrawal.is_hearsay && self.has_missed_records() {
             gaps.note_missed_record();
         }
         let is_outside_term = |key: &AttestorKey| !is_own && (key.enrolled_later || key.federation_ended);

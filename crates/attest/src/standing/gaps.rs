@@ -3,15 +3,17 @@
 //! | cause | a routine run |
 //! |---|---|
 //! | an entry of the author is erased or withheld | skips the file |
+//! | the node has pruned the file's first entries | skips the file, unless it only repeats the file's one entry |
 //! | a stolen key's statement is [undecided](super::undecided), and could change what it signs | skips the file |
 //! | a request fails, or its response is stale or false | skips the file and fails, so that it is repeated |
-//! | strangers' hidden entries, pruning, or a log without look-ups | signs, since no later run would see more |
+//! | strangers' hidden entries, or a log without look-ups that can't be read whole | signs, since no later run would see more |
 
 use jurat_crypto::VerifyingKey;
 use jurat_log::internal::{Redaction, Tombstone};
 use jurat_verify::{Source, internal::Candidate};
 
-use crate::{Digest, Failure};
+use super::{NodeLog, past::Past};
+use crate::{Anchor, Digest, Failure};
 
 /// Statuses with which a server says that it doesn't serve a route at all.
 const NOT_SERVED: [u16; 6] = [401, 403, 404, 405, 410, 501];
@@ -24,6 +26,10 @@ pub(crate) struct Gaps {
     pub(crate) outage: Option<Failure>,
     /// The entries of the author that can't be read. Each may have been retracted, or be a retraction.
     pub(crate) hidden: Vec<Hidden>,
+    /// True if the node has pruned entries about the file. They may be anybody's, and may have been withdrawn.
+    pub(crate) is_pruned: bool,
+    /// The index of the pruned entry, if the log proves that the file has no other.
+    pub(super) only_pruned: Option<u64>,
 }
 
 /// An erased or withheld attestation. Its placeholder doesn't show the statement's type.
@@ -74,6 +80,37 @@ impl Gaps {
     pub(super) fn note_missed_record(&mut self) {
         self.outage
             .get_or_insert_with(|| Failure::unreachable("the node has failed to prove whose a key is"));
+    }
+}
+
+impl Past {
+    /// Returns true if the node has pruned entries about one of the files or their originals.
+    pub(crate) fn is_pruned(&self) -> bool {
+        self.with_originals().any(|authorship| authorship.gaps.is_pruned)
+    }
+
+    /// Returns true if the node has pruned the entry at an index, and the log has no other about any of the files.
+    pub(super) fn is_only_pruned(&self, index: u64) -> bool {
+        self.is_pruned() && self.with_originals().all(|authorship| authorship.gaps.only_pruned == Some(index))
+    }
+}
+
+impl NodeLog {
+    /// Notes that the node has pruned entries about a digest.
+    pub(super) fn note_pruning(&self, digest: &Digest, gaps: &mut Gaps) {
+        gaps.is_pruned = true;
+        let proven = self.lookup.node.short_list(digest, &self.lookup.log.checkpoint);
+        gaps.only_pruned = proven.and_then(|list| list.indexes.first().copied());
+    }
+
+    /// Fails if the checkpoint is so old that the node may be holding back a withdrawal or a correction.
+    pub(super) fn check_age(&self) -> Result<(), Failure> {
+        // The checkpoint of a change may get no date until the next entry, which may be this writer's.
+        let change = self.anchor.as_ref().and_then(Anchor::size_at_last_change);
+        if self.lookup.superseded.is_some() && change == Some(self.lookup.log.checkpoint.size()) {
+            return Ok(());
+        }
+        self.lookup.present_staleness().map_or(Ok(()), |reason| Err(Failure::Unreachable(reason)))
     }
 }
 

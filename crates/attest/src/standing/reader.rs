@@ -11,7 +11,7 @@ use jurat_verify::{
     internal::{Candidate, Need, View},
 };
 
-use super::{NodeLog, Recent, digests_in, gaps};
+use super::{NodeLog, Patience, Recent, digests_in, gaps};
 use crate::{Anchor, Council, Digest, Failure, Vkey};
 
 /// One thread's access to a view.
@@ -25,6 +25,7 @@ pub(crate) struct Reader {
     /// The entries of the writer's receipts, with the indexes that those claim.
     at_hand: Vec<(u64, Attestation)>,
     recent: Recent,
+    patience: Patience,
 }
 
 impl Reader {
@@ -46,6 +47,7 @@ impl Reader {
             expected: Vec::new(),
             at_hand: Vec::new(),
             recent: council.recent.clone(),
+            patience: council.patience.clone(),
         }
     }
 
@@ -71,8 +73,11 @@ impl Reader {
         let attempt = |node: &Candidate| {
             let mut logs = self.logs.borrow_mut();
             let opened = logs.entry(node.rank).or_insert_with(|| self.open(view, node));
-            let log = opened.as_ref().map_err(Failure::clone)?;
-            let answer = ask(log);
+            let log = opened.as_mut().map_err(|failure| failure.clone())?;
+            let mut answer = ask(log);
+            if answer.is_err() && node.scan_for(&mut log.lookup, || !gaps::offers_lookups(node)) {
+                answer = ask(log);
+            }
             // A gap may concern one file. A node that proves nothing would keep each of the others waiting.
             if answer.is_err()
                 && let Err(failure) = log.list(&Digest::of(b""), None)
@@ -96,7 +101,23 @@ impl Reader {
         Ok(self.read(ask, |(_, lag)| lag.is_none())?.0)
     }
 
+    /// Opens a node's log. If even the best node's checkpoint is too old, it gets a moment to show a fresh one.
     fn open(&self, view: &View, node: &Candidate) -> Result<NodeLog, Failure> {
+        let is_old = |log: &NodeLog| log.lookup.superseded.is_none() && log.check_age().is_err();
+        let shown = self.open_as_shown(view, node)?;
+        if node.rank > 0 || !is_old(&shown) {
+            return Ok(shown);
+        }
+        loop {
+            match self.open_as_shown(view, &node.without_cache()) {
+                Ok(log) if !is_old(&log) => return Ok(log),
+                Ok(_) if self.patience.pause() => {}
+                _ => return Ok(shown),
+            }
+        }
+    }
+
+    fn open_as_shown(&self, view: &View, node: &Candidate) -> Result<NodeLog, Failure> {
         let under_own = |anchor: &Anchor| Ok((view.open_for(node, &self.expected)?, Some(anchor.clone())));
         // Only an anchor proves whose a key is, so the first node's history stands in for one that is missing. It also does for a
         // policy that demands outside witnesses, and so refuses the latest checkpoint. No later node is taken at its word.

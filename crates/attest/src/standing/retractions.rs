@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, path::Path};
 use jurat_log::Attestation;
 use jurat_verify::internal::{PhotoStatement, statement::is_renamed};
 
-use super::{NodeLog, Plain, Reader, digests_in, past::Past, suspects::Suspects};
+use super::{NodeLog, Plain, Reader, digests_in, past::Past, replacements::Effect, suspects::Suspects};
 use crate::{
     Claim, Council, Digest, Failure, Warning, batch::Prepared, council::CheckedLog, event::Reporter, names,
     place::Place, revision::Reviser, threads::in_parallel,
@@ -91,6 +91,7 @@ impl<'a> Sieve<'a> {
         let view = self.council.view();
         let reader = Reader::new(self.council, view.clone());
         let is_current = self.catch_up(&reader, round.len() + later);
+        self.sift_replaced(&mut round, self.suspects.as_ref().filter(|_| is_current), reporter);
         let may_change =
             |new: &Attestation| self.reviser.as_ref().is_some_and(|reviser| reviser.may_change(new));
         let is_doubtful = |new: &Attestation| match &self.suspects {
@@ -146,6 +147,42 @@ impl<'a> Sieve<'a> {
         round
     }
 
+    /// Takes out the changed files that still show a withdrawn photo, and names the others whose earlier content was withdrawn.
+    fn sift_replaced(&self, round: &mut Vec<Prepared>, suspects: Option<&Suspects>, reporter: &Reporter<'_>) {
+        let mut questions = Vec::new();
+        for (place, prepared) in round.iter().enumerate() {
+            for replaced in &prepared.replaced {
+                let mut earlier = replaced.earlier.iter();
+                if suspects.is_none_or(|suspects| earlier.any(|(content, _)| suspects.include_file(content)))
+                {
+                    questions.push((place, replaced, prepared.attestation.attestor()));
+                }
+            }
+        }
+        if questions.is_empty() {
+            return;
+        }
+
+        let council = self.council;
+        let effects = in_parallel(MAX_ASKERS, questions, |some| {
+            let reader = Reader::of(council);
+            some.into_iter()
+                .map(|(place, replaced, signer)| (place, Effect::of(&reader, replaced, signer)))
+                .collect()
+        });
+        let mut is_sent = vec![true; round.len()];
+        for (place, effect) in effects {
+            is_sent[place] &= matches!(effect, Ok(Effect::None | Effect::Signed(_)));
+            match effect {
+                Ok(Effect::None) => {}
+                Ok(Effect::Signed(warning) | Effect::Skipped(warning)) => reporter.warn(warning),
+                Err(failure) => reporter.fail(failure),
+            }
+        }
+        let mut is_sent = is_sent.into_iter();
+        round.retain(|_| is_sent.next() == Some(true));
+    }
+
     /// Revises a statement. Returns false if its file is skipped.
     fn admit(
         &self,
@@ -154,6 +191,21 @@ impl<'a> Sieve<'a> {
         reader: &Reader,
         reporter: &Reporter<'_>,
     ) -> Result<bool, Failure> {
+        // The log takes a statement only once, so an unchanged archive revives nothing, whatever the node has pruned.
+        let is_repeated = |(index, known): &(u64, Attestation)| {
+            // A receipt of another log may have the same index by chance.
+            let is_of_this_log = |log: &NodeLog| {
+                let mut notes = prepared.place.checkpoints_for(*index, known);
+                Ok(log.anchor.as_ref().is_some_and(|anchor| notes.any(|note| anchor.endorse(&note).is_ok())))
+            };
+            *known == prepared.attestation
+                && past.as_ref().is_ok_and(|past| past.is_only_pruned(*index))
+                && reader.read(is_of_this_log, |_| true).unwrap_or(false)
+        };
+        if prepared.place.entries().iter().any(is_repeated) {
+            return Ok(true);
+        }
+
         let claim = self.reviser.as_ref().map(|reviser| &reviser.claim);
         if let Some(skipped) =
             skipped(&prepared.file, prepared.place.content(), &prepared.attestation, claim, past, reader)?
@@ -171,9 +223,8 @@ impl<'a> Sieve<'a> {
     /// Updates the suspects, if the unread part of the log is small beside this number of files. Returns true if it did.
     fn catch_up(&mut self, reader: &Reader, files: usize) -> bool {
         let Some(mut suspects) = self.suspects.take() else { return false };
-        let Ok(is_current) = reader.read(|log| suspects.catch_up(&log.lookup, files), |_| true) else {
-            return false;
-        };
+        let read = |log: &NodeLog| log.check_age().and_then(|()| suspects.catch_up(&log.lookup, files));
+        let Ok(is_current) = reader.read(read, |_| true) else { return false };
         self.suspects = Some(suspects);
         is_current
     }
@@ -204,6 +255,9 @@ pub(crate) fn skipped(
                 index: entry.index,
                 is_erased: entry.is_erased,
             }));
+        }
+        if past.is_pruned() {
+            return Ok(Some(Warning::Pruned { file: file.into() }));
         }
     }
     match past.as_ref().map_or_else(Some, Past::outage) {

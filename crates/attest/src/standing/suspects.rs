@@ -68,13 +68,15 @@ impl Suspects {
 
     /// Returns true if anybody's statement about one of the files in a new one may be withdrawn, or is hidden.
     pub(super) fn include(&self, new: &Attestation) -> bool {
-        let is_suspect = |file: &Digest| {
-            let mut subjects = self.statements.get(&start_of(file)).into_iter().flatten();
-            subjects.any(|subject| !self.withdrawals.about(subject).is_empty())
-                || self.hidden.contains(&Tombstone::key_of(file))
-        };
         let has_suspects = !self.withdrawals.is_empty() || !self.hidden.is_empty();
-        has_suspects && digests_in(new).iter().any(is_suspect)
+        has_suspects && digests_in(new).iter().any(|file| self.include_file(file))
+    }
+
+    /// Like [`include`](Self::include), for one file.
+    pub(super) fn include_file(&self, file: &Digest) -> bool {
+        let mut subjects = self.statements.get(&start_of(file)).into_iter().flatten();
+        subjects.any(|subject| !self.withdrawals.about(subject).is_empty())
+            || self.hidden.contains(&Tombstone::key_of(file))
     }
 }
 

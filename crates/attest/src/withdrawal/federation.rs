@@ -10,6 +10,7 @@ use super::{
 };
 use crate::{
     Digest, Failure, Warning, names,
+    photo::has_other_sizes,
     standing::{Found, digests_in, family::Family},
 };
 
@@ -83,9 +84,7 @@ impl Chooser<'_> {
         choice.files.push(*digest);
         let mut choice = self.conclude(choice, digest)?;
         // The statements that link sizes go last. After a failure, they lead the next attempt to the others.
-        choice
-            .statements
-            .sort_by_key(|found| photo_in(found).is_some_and(|photo| !photo.renditions.is_empty()));
+        choice.statements.sort_by_key(|found| photo_in(found).is_some_and(|photo| has_other_sizes(&photo)));
         Ok(choice)
     }
 

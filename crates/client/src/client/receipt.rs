@@ -134,5 +134,12 @@ mod tests {
         assert_eq!(told(1, "1970-01-01T00:00:01.000Z").check(&leaf, None), Ok(()));
         assert!(told(2, "1970-01-01T00:00:01.000Z").check(&leaf, None).is_err());
         assert!(told(1, "2000-01-01T00:00:00.000Z").check(&leaf, None).is_err());
+
+        // The genuine receipt of another entry, under its own leaf hash and under that of the entry that was sent.
+        let sent = Digest::of(b"sent");
+        for leaf_hash in [leaf, sent].map(|claimed| claimed.to_string()) {
+            let lie = LoggedReceipt { leaf_hash, ..told(1, "1970-01-01T00:00:01.000Z") };
+            assert!(lie.check(&sent, None).is_err());
+        }
     }
 }

@@ -3,7 +3,7 @@
 use super::cases;
 use crate::{
     Error, Format, Picture,
-    internal::{Drawing, held_pixels},
+    internal::{Drawing, held_pixels, turned_hashes},
 };
 
 fn sample(name: &str) -> Vec<u8> {
@@ -41,6 +41,19 @@ fn every_orientation_gives_the_hash_of_the_upright_picture() {
         let exif = [b"II*\0\x08\0\0\0\x01\0\x12\x01\x03\0\x01\0\0\0", &[orientation, 0, 0, 0][..]].concat();
         let picture = Picture::decode(&stored.png_with(&[(*b"eXIf", &exif)])).unwrap();
         assert_eq!((picture.width(), picture.hash()), (96, drawing().picture().hash()), "{orientation}");
+    }
+}
+
+#[test]
+fn a_picture_knows_its_hash_in_every_orientation() {
+    for (width, height) in [(96, 64), (900, 400)] {
+        let mut drawing = Drawing::new(7, width, height);
+        let hashes = turned_hashes(&drawing.picture());
+        for step in 0..8 {
+            drawing = if step == 4 { drawing.mirror() } else { drawing.turn() };
+            let hash = drawing.picture().hash();
+            assert!(hashes.iter().any(|turned| turned.distance(&hash) <= 8), "{width}, {step}");
+        }
     }
 }
 

@@ -4,7 +4,9 @@
 
 use std::{
     collections::{BTreeSet, HashMap},
+    fs,
     path::{Path, PathBuf},
+    rc::Rc,
     sync::Arc,
 };
 
@@ -16,7 +18,7 @@ use super::{
 };
 use crate::{
     files::{self, located},
-    manifest::Content,
+    manifest::{Content, folder::MAX_ENTRIES},
 };
 
 /// Number of bytes at the start of a manifest that hold its salt, after the longest name and all patterns.
@@ -34,23 +36,10 @@ impl Private {
     pub fn around(evidence: &mut Evidence, files: &[&Path], dirs: &BTreeSet<PathBuf>) -> Self {
         let near: BTreeSet<_> =
             files.iter().map(|file| parent(file)).chain(dirs.iter().map(PathBuf::as_path)).collect();
-        // A list of checksums may name folders that aren't there.
-        let real: Vec<_> = near
-            .iter()
-            .filter_map(|dir| dir.ancestors().find_map(|dir| dir.join(".").canonicalize().ok()))
-            .collect();
-        let reached: BTreeSet<_> = real.iter().flat_map(|dir| dir.ancestors()).collect();
-
-        // A subfolder that can't be read, such as `lost+found`, must not hide the manifests at the store's top.
-        let store = evidence.store().map(Path::to_owned);
-        let mut sidecars = evidence.stored().unwrap_or_default();
-        for dir in reached.into_iter().chain(store.as_deref()) {
-            sidecars.extend(evidence.listing(dir).all.iter().filter(|it| it.kind == Kind::Manifest).cloned());
-        }
-        sidecars.retain(|sidecar| sidecar.kind == Kind::Manifest && may_be_private(evidence, &sidecar.path));
+        let manifests = private_manifests(evidence, &near);
 
         let mut private = Self::default();
-        for loaded in sidecars.iter().filter_map(|sidecar| evidence.manifest(&sidecar.path).ok()) {
+        for loaded in manifests.iter().filter_map(|path| evidence.manifest(path).ok()) {
             let path: Arc<Path> = loaded.path.as_path().into();
             private.digests.extend(loaded.subjects().iter().filter_map(|item| match item.content {
                 Content::File(digest) => Some((digest, path.clone())),
@@ -58,7 +47,7 @@ impl Private {
             }));
         }
 
-        let manifests: BTreeSet<_> = sidecars.into_iter().map(|sidecar| sidecar.path).collect();
+        let manifests = BTreeSet::from_iter(manifests);
         for file in files.iter().filter(|_| !manifests.is_empty()) {
             let found = manifests_by_name(evidence, file).into_iter().find(|path| manifests.contains(path));
             private.paths.extend(found.map(|manifest| (file.to_path_buf(), manifest)));
@@ -76,6 +65,66 @@ impl Private {
     pub fn manifest_of_content(&self, digest: &Digest) -> Option<&Path> {
         self.digests.get(digest).map(Arc::as_ref)
     }
+}
+
+impl Evidence {
+    /// Includes a folder and all its subfolders in the search for private manifests.
+    pub(crate) fn note_whole_folder(&mut self, dir: &Path) {
+        self.whole_folders.insert(dir.into());
+    }
+
+    /// Returns the private manifests that list some content under any name. They come from the directories that were listed
+    /// or noted before the first call, those above them, and the store.
+    pub(crate) fn private_manifests_with(&mut self, content: &Digest) -> Vec<Rc<Path>> {
+        if self.private.is_none() {
+            let mut listed: Vec<_> = self.listings.keys().cloned().collect();
+            listed.extend(self.whole_folders.iter().flat_map(|dir| with_subfolders(dir)));
+            let mut index: HashMap<_, Vec<_>> = HashMap::new();
+            for path in private_manifests(self, &listed.iter().map(PathBuf::as_path).collect()) {
+                let Ok(manifest) = self.manifest(&path) else { continue };
+                let path: Rc<Path> = path.into();
+                for item in manifest.subjects() {
+                    if let Content::File(digest) = item.content {
+                        index.entry(digest).or_default().push(path.clone());
+                    }
+                }
+            }
+            self.private = Some(index);
+        }
+        self.private.as_ref().and_then(|index| index.get(content)).cloned().unwrap_or_default()
+    }
+}
+
+/// Returns a folder and its readable subfolders, the nearest first. That includes those that its manifest excludes.
+fn with_subfolders(root: &Path) -> Vec<PathBuf> {
+    let mut dirs = vec![root.to_owned()];
+    let mut next = 0;
+    while let Some(dir) = dirs.get(next).filter(|_| dirs.len() < MAX_ENTRIES) {
+        let entries = fs::read_dir(dir).into_iter().flatten().flatten();
+        let below = entries.filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_dir()));
+        dirs.extend(below.map(|entry| entry.path()).take(MAX_ENTRIES));
+        next += 1;
+    }
+    dirs
+}
+
+/// Returns the manifests that may be private: in the store, in some folders, and in every folder above these.
+fn private_manifests(evidence: &mut Evidence, near: &BTreeSet<&Path>) -> Vec<PathBuf> {
+    // A list of checksums may name folders that aren't there.
+    let real: Vec<_> = near
+        .iter()
+        .filter_map(|dir| dir.ancestors().find_map(|dir| dir.join(".").canonicalize().ok()))
+        .collect();
+    let reached: BTreeSet<_> = real.iter().flat_map(|dir| dir.ancestors()).collect();
+
+    // A subfolder that can't be read, such as `lost+found`, must not hide the manifests at the store's top.
+    let store = evidence.store().map(Path::to_owned);
+    let mut sidecars = evidence.stored().unwrap_or_default();
+    for dir in reached.into_iter().chain(store.as_deref()) {
+        sidecars.extend(evidence.listing(dir).all.iter().filter(|it| it.kind == Kind::Manifest).cloned());
+    }
+    sidecars.retain(|sidecar| sidecar.kind == Kind::Manifest && may_be_private(evidence, &sidecar.path));
+    sidecars.into_iter().map(|sidecar| sidecar.path).collect()
 }
 
 /// Returns the manifests of a file and of the folders above it. A sidecar's name would give away that of its file.

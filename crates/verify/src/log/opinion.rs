@@ -30,15 +30,16 @@ impl Opinion {
 
     fn of(log: &Log, now: SystemTime, judge: impl Fn(&Log) -> Verdict) -> Self {
         let lookup = log.lookup.as_ref().ok();
-        let gaps = || lookup.map(Lookup::gaps);
-        let unproven = || lookup.and_then(Lookup::keys).map(Keys::unproven);
-        let gaps_before = gaps();
-        let unproven_before = unproven();
+        let judged =
+            Lookup::relied_on(lookup, || Keys::relied_on(lookup.and_then(Lookup::keys), || judge(log)));
+        let mut gap = None;
+        let mut unproven = None;
+        let verdict = judged.noting_gap(&mut gap).noting_gap(&mut unproven);
         Self {
-            verdict: judge(log),
+            verdict,
             size: lookup.map_or(0, Lookup::size),
-            has_gaps: lookup.is_none() || gaps() != gaps_before,
-            lacks_keys: unproven() != unproven_before,
+            has_gaps: gap.is_some(),
+            lacks_keys: unproven.is_some(),
             is_stale: log.staleness(now).is_some(),
         }
     }

@@ -101,18 +101,18 @@ impl dyn Answers + '_ {
     }
 
     fn withdrawal_where(&self, attestation: &Attestation, accept: &dyn Fn(u64) -> bool) -> Withdrawal {
-        let unproven_before = self.keys().map(Keys::unproven);
-        let found = match self.find_withdrawal(attestation, accept) {
+        let mut unproven = None;
+        let search = Keys::relied_on(self.keys(), || self.find_withdrawal(attestation, accept));
+        let found = match search.noting_gap(&mut unproven) {
             Ok(found) => found,
             Err(failure) => return Withdrawal::unknown(failure.message()),
         };
 
-        let are_keys_proven = self.keys().map(Keys::unproven) == unproven_before;
         let depends_on_keys = found.ignored > 0 || found.federation.is_some();
         Withdrawal {
             as_of: self.time().map(|time| rfc3339_seconds(time.0 / 1000)),
             log_size: Some(self.checkpoint().size().value()),
-            is_hearsay: depends_on_keys && !are_keys_proven,
+            is_hearsay: depends_on_keys && unproven.is_some(),
             ..found
         }
     }

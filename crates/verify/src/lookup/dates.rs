@@ -13,12 +13,14 @@ use jurat_log::{
 };
 use jurat_trust::internal::Topic;
 
-use super::Lookup;
+use super::{Lookup, Node};
 use crate::{
     Anchor, DatedBy, Failure, Statement,
     anchor::checkpoint,
     dated_by::Date,
+    source::SharedSource,
     theft::{Stamp, Timeline},
+    tiles::Tiles,
 };
 
 /// Number of entries before a stolen key's statement among which the start of its batch is sought. A batch has at most
@@ -29,14 +31,20 @@ const MAX_WITHOUT_RECEIPT: usize = 32;
 /// The words after which a node names its next checkpoint, if it has none of the requested size.
 const NEXT_SIZE: &str = "the next one has size ";
 
+/// The results of a replay's searches, by the time of the theft and the place among the spares. The source has no place.
+type Searches = BTreeMap<(UnixMillis, Option<usize>), Result<(), Failure>>;
+
 /// The earlier checkpoints that a source has shown.
 #[derive(Default)]
 pub(super) struct Dates {
     pub(super) timeline: Timeline,
     /// The checkpoints that a replay has fetched, by size.
     by_size: RefCell<BTreeMap<u64, Certified>>,
-    /// The result of a replay's search around the time of each theft.
-    searches: RefCell<BTreeMap<UnixMillis, Result<(), Failure>>>,
+    /// The log's other nodes, which a replay asks if its source leaves a statement undecided.
+    spares: Vec<SharedSource>,
+    /// The checkpoints from those nodes. One size may have several, with different dates.
+    from_spares: RefCell<Vec<Certified>>,
+    searches: RefCell<Searches>,
 }
 
 /// A checkpoint that the council has signed, and that is in the log's history.
@@ -59,6 +67,12 @@ impl Certified {
 }
 
 impl Lookup {
+    /// Names the other nodes of a replayed log. They are asked only for checkpoints.
+    pub(crate) fn with_spares(mut self, spares: Vec<SharedSource>) -> Self {
+        self.dates.spares = spares;
+        self
+    }
+
     /// Returns the time by which a statement was logged, if the source proves one.
     pub(super) fn date_of(&self, statement: &Statement, anchor: &Anchor) -> Option<Date> {
         if self.replayed().is_none() {
@@ -66,7 +80,9 @@ impl Lookup {
             return self.witnessed(date, anchor);
         }
         let fetched = self.dates.by_size.borrow();
-        let covering = fetched.values().filter(|checkpoint| checkpoint.size > statement.index);
+        let from_spares = self.dates.from_spares.borrow();
+        let covering =
+            fetched.values().chain(from_spares.iter()).filter(|checkpoint| checkpoint.size > statement.index);
         let latest =
             anchor.endorse(&self.log.note).ok().and_then(|(endorsement, times)| date_in(&endorsement, times));
         let dates = covering.filter_map(|checkpoint| checkpoint.date.clone()).chain(latest);
@@ -90,10 +106,7 @@ impl Lookup {
         anchor: &Anchor,
     ) -> Result<(), Failure> {
         if self.replayed().is_some() {
-            let search = || self.search_around(theft, anchor);
-            let result = self.dates.searches.borrow_mut().entry(theft).or_insert_with(search).clone();
-            statement.date(self.date_of(statement, anchor));
-            return result;
+            return self.search_at_nodes(statement, theft, anchor);
         }
 
         let index = statement.index;
@@ -103,6 +116,48 @@ impl Lookup {
         })?;
         statement.date(own.date.clone().and_then(|date| self.witnessed(date, anchor)));
         if own.is_after(theft) { self.search_before(index, theft, anchor) } else { Ok(()) }
+    }
+
+    /// Searches around a theft at one node after the other, until a statement is decided. Fails if every search does.
+    fn search_at_nodes(
+        &self,
+        statement: &mut Statement,
+        theft: UnixMillis,
+        anchor: &Anchor,
+    ) -> Result<(), Failure> {
+        let mut searches = self.dates.searches.borrow_mut();
+        let own = searches.entry((theft, None)).or_insert_with(|| self.search_around(theft, anchor));
+        let mut result = own.clone();
+        statement.date(self.date_of(statement, anchor));
+
+        for (place, spare) in self.dates.spares.iter().enumerate() {
+            if statement.is_before(theft) || self.dates.timeline.proves_later(statement.index, theft) {
+                break;
+            }
+            let search = || self.search_at_spare(spare, theft, anchor);
+            result = searches.entry((theft, Some(place))).or_insert_with(search).clone().or(result);
+            statement.date(self.date_of(statement, anchor));
+        }
+        result
+    }
+
+    /// Adds another node's checkpoints around a theft. Its own tiles prove them to be in the history of this checkpoint.
+    fn search_at_spare(
+        &self,
+        spare: &SharedSource,
+        theft: UnixMillis,
+        anchor: &Anchor,
+    ) -> Result<(), Failure> {
+        let other =
+            Self::at(Tiles::new(spare.clone()), Node::new(spare.clone()), &self.log.note, Some(anchor))?;
+        let result = other.search_around(theft, anchor);
+        for checkpoint in other.dates.by_size.take().into_values() {
+            if let Some(stamp) = checkpoint.stamp {
+                self.dates.timeline.insert(stamp);
+            }
+            self.dates.from_spares.borrow_mut().push(checkpoint);
+        }
+        result
     }
 
     /// Bisects the entries before an index for the last checkpoint that doesn't cover it. Receipts are the cheapest way

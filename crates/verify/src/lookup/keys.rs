@@ -1,9 +1,6 @@
 //! The standing of keys: from a replay, from records with their proofs, or else from a node's word, which can only bring bad news.
 
-use std::{
-    cell::{Cell, RefCell},
-    collections::BTreeMap,
-};
+use std::{cell::RefCell, collections::BTreeMap};
 
 use jurat_api::{
     internal::SubjectAnswer,
@@ -14,7 +11,7 @@ use jurat_crypto::{Digest, VerifyingKey};
 use jurat_log::{Checkpoint, UnixMillis};
 use jurat_trust::{FederationId, KeyBytes, KeyRole, Revoker, Status, internal::Term};
 
-use super::{AttestorKey, Node, Records};
+use super::{AttestorKey, Node, Partial, Records, partial::Gaps};
 use crate::{Failure, Statement, replay::Replayed};
 
 /// All that a log shows about keys at one checkpoint.
@@ -27,7 +24,8 @@ pub(crate) struct Keys {
     node: Option<Node>,
     /// That node's word on each key.
     said: RefCell<BTreeMap<[u8; 32], Option<AsOf<KeyShown>>>>,
-    unproven: Cell<u64>,
+    /// The questions that got no proven answer. With each, a source can hide a theft or an admin's withdrawal.
+    unproven: Gaps,
 }
 
 /// A key's proven place in a federation.
@@ -61,7 +59,7 @@ impl Keys {
             records: None,
             node,
             said: RefCell::default(),
-            unproven: Cell::new(0),
+            unproven: Gaps::default(),
         }
     }
 
@@ -73,9 +71,12 @@ impl Keys {
         self.records = Some(Box::new(Records::new(self.checkpoint.clone(), ask)));
     }
 
-    /// Number of questions so far that got no proven answer. With each, a source can hide a theft or an admin's withdrawal.
-    pub(crate) fn unproven(&self) -> u64 {
-        self.unproven.get()
+    /// Returns the result of some work, which is partial if one of its questions about keys got no proven answer.
+    pub(crate) fn relied_on<T>(keys: Option<&Self>, work: impl FnOnce() -> T) -> Partial<T> {
+        match keys {
+            Some(keys) => keys.unproven.during("the standing of a key is not proven", work),
+            None => Partial::new(work(), None),
+        }
     }
 
     /// Returns true if the source proves that its log has records of keys. The question tells it nothing about a file.
@@ -83,8 +84,10 @@ impl Keys {
         self.records.as_ref().is_some_and(|records| records.start_index().is_some())
     }
 
-    fn counted<T>(&self, proven: Option<T>) -> Option<T> {
-        self.unproven.update(|count| count + u64::from(proven.is_none()));
+    fn noting_gap<T>(&self, proven: Option<T>) -> Option<T> {
+        if proven.is_none() {
+            self.unproven.note();
+        }
         proven
     }
 
@@ -93,12 +96,12 @@ impl Keys {
         if let Some(replayed) = &self.replayed {
             return Some(Membership { holder: holder(replayed.key(key)), term: replayed.term(key) });
         }
-        self.counted(self.records.as_ref().and_then(|records| records.membership(key)))
+        self.noting_gap(self.records.as_ref().and_then(|records| records.membership(key)))
     }
 
     /// Returns the registry's record of a key, proven if possible. A published log answers no such query.
     pub(crate) fn key(&self, key: &VerifyingKey) -> Option<AsOf<KeyShown>> {
-        self.counted(self.proven_key(&key.into())).or_else(|| {
+        self.noting_gap(self.proven_key(&key.into())).or_else(|| {
             let ask = || self.node.as_ref()?.get(&KeyQuery::Key(key.into()).path()).ok();
             self.said.borrow_mut().entry(*key.as_bytes()).or_insert_with(ask).clone()
         })
@@ -122,9 +125,10 @@ impl Keys {
         index: u64,
         existed_by: Option<UnixMillis>,
     ) -> Option<AttestorKey> {
-        let unproven_before = self.unproven();
-        let AsOf { log_size, time, answer: shown, .. } = self.key(key)?;
-        let proven = self.unproven() == unproven_before;
+        let mut gap = None;
+        let AsOf { log_size, time, answer: shown, .. } =
+            Self::relied_on(Some(self), || self.key(key)).noting_gap(&mut gap)?;
+        let proven = gap.is_none();
         let as_of = match self.as_of {
             Some(vouched) if proven => rfc3339_seconds(vouched.0 / 1000),
             _ => time,

@@ -1,5 +1,7 @@
 //! Answers that may lack something.
 
+use std::cell::Cell;
+
 use crate::Failure;
 
 /// An answer from a source that may have left something out. Its content is out of reach until the gap has a place to go.
@@ -29,5 +31,22 @@ impl<T> Partial<T> {
     /// Returns the content, to a caller who draws no conclusion from anything that it lacks.
     pub(crate) fn at_least(self) -> T {
         self.found
+    }
+}
+
+/// The gaps that a source has left. Its single answers note them here, so their callers can't drop one.
+#[derive(Default)]
+pub(super) struct Gaps(Cell<u64>);
+
+impl Gaps {
+    pub(super) fn note(&self) {
+        self.0.update(|count| count + 1);
+    }
+
+    /// Returns the result of some work, which is partial for this reason if the source has left a gap meanwhile.
+    pub(super) fn during<T>(&self, reason: &str, work: impl FnOnce() -> T) -> Partial<T> {
+        let before = self.0.get();
+        let found = work();
+        Partial::new(found, (self.0.get() != before).then(|| Failure::unreachable(reason)))
     }
 }

@@ -19,7 +19,7 @@ use crate::{
 };
 
 /// Maximum number of files, links and subfolders that are listed.
-const MAX_ENTRIES: usize = 2 * MAX_SUBJECTS;
+pub(crate) const MAX_ENTRIES: usize = 2 * MAX_SUBJECTS;
 
 /// A function that is called after each hashed file, with the number of files to hash.
 pub type Progress<'a> = &'a (dyn Fn(usize) + Sync);
@@ -216,7 +216,7 @@ impl Differences {
 }
 
 impl Entry {
-    fn content(&self) -> Result<Content, Failure> {
+    pub fn content(&self) -> Result<Content, Failure> {
         if self.kind == Kind::File {
             return files::digest(&self.path).map(Content::File);
         }

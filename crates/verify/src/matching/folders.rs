@@ -1,5 +1,7 @@
 //! Comparison of a folder on the disk with its manifests.
 
+mod private_parts;
+
 use std::{path::Path, sync::Arc};
 
 use super::{Matcher, states::States, unchecked, unfinished};
@@ -44,7 +46,13 @@ impl Matcher<'_> {
                 if matches { failures } else { &mut states.reserve }.push(unfinished(dir, path));
             } else if endorsed.receipts.iter().any(|one| one.holds.is_some()) {
                 match self.compare(dir, "", &endorsed.manifest)? {
-                    Some(differences) => states.add(dir, &endorsed, &differences, is_hidden, |_| {}),
+                    Some(differences) => {
+                        // Only a manifest that matches the folder leads to questions about its files.
+                        if differences.count() == 0 {
+                            states.private.extend(self.private_parts(dir, &endorsed.manifest));
+                        }
+                        states.add(dir, &endorsed, &differences, is_hidden, |_| {});
+                    }
                     None => {
                         states.reserve.extend(endorsed.refusing(dir, "manifest", "it is not about a folder"));
                     }

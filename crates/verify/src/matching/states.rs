@@ -4,11 +4,13 @@
 //! Only the log can tell who is in a federation, so a verdict keeps the states and settles them again when it is asked.
 
 use std::{
+    collections::{BTreeMap, BTreeSet},
     path::{Path, PathBuf},
     sync::Arc,
 };
 
 use jurat_crypto::Digest;
+use jurat_trust::KeyBytes;
 
 use super::unchecked;
 use crate::{
@@ -20,6 +22,9 @@ use crate::{
     names,
 };
 
+/// The digests that no receipt has published, each with the keys that have attested it privately.
+pub(crate) type PrivateParts = BTreeMap<Digest, BTreeSet<KeyBytes>>;
+
 /// All evidence about a folder.
 #[derive(Debug, Default)]
 pub(crate) struct States {
@@ -30,6 +35,7 @@ pub(crate) struct States {
     pub(super) reserve: Vec<Assessment>,
     /// The manifests that are gone, with the entries that their receipts claim.
     pub(super) lost: Vec<(PathBuf, Position)>,
+    pub(crate) private: PrivateParts,
 }
 
 /// A manifest of a folder, compared with what the folder has today.

@@ -231,8 +231,13 @@ impl<'a> Panel<'a> {
         let logs = 0..self.logs.len();
         let view = |log| {
             let assessed = self.with(log, |matcher| matcher.assess(target));
-            let (digest, assessments) =
+            let read =
+                target.listed.map(|listed| listed == crate::targets::Listed::Compared && assessed.is_ok());
+            let (digest, mut assessments) =
                 assessed.unwrap_or_else(|failure| (None, unread(&target.file, &failure)));
+            for assessment in &mut assessments {
+                assessment.report.read = read;
+            }
             View { log, digest, assessments }
         };
         let mut views: Vec<View> = logs.map(view).collect();

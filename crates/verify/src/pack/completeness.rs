@@ -14,6 +14,7 @@ use jurat_log::{
     internal::{Redaction, Tombstone, verify_receipt_with, withdrawal_subject},
     validate_attestation, verify_subject,
 };
+use jurat_trust::KeyBytes;
 
 use super::{
     contents::{Contents, receipt_name},
@@ -21,14 +22,15 @@ use super::{
     recording::{Recorded, Recording},
 };
 use crate::{
-    Anchor, Failure, PackScope,
+    Anchor, Failure, PackScope, Statement,
     anchor::{Rule, checkpoint, has_only_members},
     assessment::Holds,
     dated_by::Date,
     evidence::MAX_CANDIDATES,
-    lookup::Keys,
+    lookup::{Answers, Keys},
     statement::Nature,
     theft::Timeline,
+    withdrawal::Status,
 };
 
 /// Checks the receipts and proofs of a pack. The records of keys are checked when a verdict needs them, as a node's are.
@@ -96,14 +98,51 @@ fn crowded(contents: &Contents, recording: &Recording) -> BTreeMap<Digest, Vec<u
         let adds_sizes = |photo: PhotoStatement| {
             photo.original.digest == *digest && photo.files().any(|file| file.digest != *digest)
         };
+        let captions = decisive_captions(recording, digest);
         let is_grave = |Recorded { holds, .. }: &Recorded| {
             holds.claim == Nature::Finding
+                || captions.contains(&holds.verified.index.value())
                 || PhotoStatement::parse(holds.attestation.payload()).is_some_and(adds_sizes)
         };
         let indexes = recording.list(digest).iter().map(|index| index.value());
         indexes.filter(|index| recording.entries.get(index).is_none_or(is_grave)).collect()
     };
     shared.into_iter().map(|digest| (digest, grave(&digest))).collect()
+}
+
+/// Returns the entries that can decide the current caption of a content, if its captions differ. Among the standing
+/// statements that every reader treats alike, those are the first and the last. So that each file's account shows a
+/// withdrawal, the result also has the first and the last withdrawn caption of each key.
+fn decisive_captions(recording: &Recording, digest: &Digest) -> BTreeSet<u64> {
+    let about = recording.about(digest).map(|(index, entry)| Statement::of_entry(index, entry.clone()));
+    let captioned: Vec<_> = about.filter(|statement| statement.caption().is_some()).collect();
+    let mut decisive = BTreeSet::new();
+    if captioned.iter().map(Statement::caption).collect::<BTreeSet<_>>().len() < 2 {
+        return decisive;
+    }
+
+    let (answers, keys): (&dyn Answers, _) = (recording, recording.keys.as_ref());
+    let mut first_indexes = BTreeMap::new();
+    let (mut ends, mut withdrawn) = (BTreeMap::new(), BTreeMap::new());
+    for statement in &captioned {
+        let (index, key) = (statement.index, statement.attestor().key());
+        // Anyone can log a statement again. It counts at its first index, so that an old caption corrects nothing.
+        let first = *first_indexes.entry(withdrawal_subject(&statement.attestation)).or_insert(index);
+        let is_stolen =
+            keys.and_then(|keys| keys.standing(key, index, None)).is_some_and(|key| key.signed_after_theft);
+        match answers.withdrawal(&statement.attestation).status {
+            Status::Withdrawn => withdrawn.entry(KeyBytes::from(key)).or_insert([index; 2])[1] = index,
+            Status::NotWithdrawn if first == index && !is_stolen => {
+                let membership = keys.and_then(|keys| keys.membership(&key.into()));
+                let is_in_term = membership.is_some_and(|known| known.term.covers(index));
+                let kind = (KeyBytes::from(key), statement.predicate_type(), is_in_term);
+                ends.entry(kind).or_insert([index; 2])[1] = index;
+            }
+            Status::NotWithdrawn | Status::Unknown => decisive.extend([first, index]),
+        }
+    }
+    decisive.extend(ends.into_values().chain(withdrawn.into_values()).flatten());
+    decisive
 }
 
 impl Recording {

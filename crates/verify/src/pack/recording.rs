@@ -31,9 +31,9 @@ pub(super) struct Recording {
     pub(super) lists: BTreeMap<Digest, Vec<LeafIndex>>,
     /// The subjects whose lists are proven to be complete.
     pub(super) proven: BTreeSet<Digest>,
-    /// The findings and stand-ins about each content that many files and statements share, and the statements that give
-    /// it further sizes. Each of those files has its own statements at hand. The rest can't speak against it, and would
-    /// take quadratic time.
+    /// The findings and stand-ins about each content that many files and statements share, the statements that give it
+    /// further sizes, and the captions that may be current. Each of those files has its own statements at hand. The rest
+    /// can't speak against it, and would take quadratic time.
     pub(super) crowded: BTreeMap<Digest, Vec<u64>>,
 }
 

@@ -130,9 +130,25 @@ fn search_at(
     let has_gap = uses.redacted.values().any(|redaction| redaction.decision().is_none());
     let extent = age.extent(found.len().min(query.limit), is_cut, has_gap, is_whole);
 
+    let hits = found.into_values().take(query.limit);
+    let mut doubt = None;
+    let confirmed = Lookup::relied_on(lookup.as_ref().ok(), || report_all(hits, what, &lookup, report))
+        .noting_gap(&mut doubt)?;
+    let is_final =
+        (extent.is_proven || extent.lacks_only_date) && confirmed == extent.count && doubt.is_none();
+    Ok(Answer { extent, confirmed, is_final })
+}
+
+/// Reports a node's results as the log shows them, and returns the number that it confirms.
+fn report_all(
+    hits: impl Iterator<Item = Hit>,
+    what: &What,
+    lookup: &Result<Lookup, String>,
+    report: &mut dyn FnMut(Found),
+) -> Result<usize, Failure> {
     let mut confirmed = 0;
-    for found in found.into_values().take(query.limit) {
-        let result = match (found, &lookup) {
+    for found in hits {
+        let result = match (found, lookup) {
             (Hit::Served(found), Ok(lookup)) => confirm(found, what, lookup)?.into(),
             (Hit::Served(found), Err(reason)) => Listing::unconfirmed(found, reason)?.into(),
             (Hit::Redacted(entry), lookup) => unserved(&entry, what, lookup.as_ref().ok())?,
@@ -144,10 +160,7 @@ fn search_at(
         });
         report(result);
     }
-    let is_final = (extent.is_proven || extent.lacks_only_date)
-        && confirmed == extent.count
-        && lookup.is_ok_and(|lookup| lookup.gaps() == 0);
-    Ok(Answer { extent, confirmed, is_final })
+    Ok(confirmed)
 }
 
 fn shows_empty_log(node: &Candidate) -> bool {

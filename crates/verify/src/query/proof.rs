@@ -70,8 +70,10 @@ fn fetch_from(
 ) -> Result<FetchedProof, Failure> {
     let anchor = view.anchor()?;
     let served = match at {
-        ProofAt::Served => Some(Tiles::new(node.source.clone()).latest()?),
-        ProofAt::Certified | ProofAt::Size(_) => None,
+        ProofAt::Size(_) => None,
+        // A reader who has only a policy can't take the node's history for it, and the policy may demand witnesses.
+        ProofAt::Certified if anchor.is_none_or(|anchor| anchor.history().is_some()) => None,
+        ProofAt::Certified | ProofAt::Served => Some(Tiles::new(node.source.clone()).latest()?),
     };
     let wanted = match (at, &served) {
         (ProofAt::Size(size), _) => Some(size),

@@ -55,7 +55,8 @@ impl Timeline {
         }
     }
 
-    fn insert(&self, stamp: Stamp) {
+    /// Like [`add`](Self::add), for the stamp of such a checkpoint.
+    pub(crate) fn insert(&self, stamp: Stamp) {
         if !self.stamps.borrow_mut().insert(stamp) {
             return;
         }

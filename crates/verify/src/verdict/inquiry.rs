@@ -51,8 +51,8 @@ struct Inquiry<'a> {
     signers: BTreeSet<KeyBytes>,
     /// The entries that were considered.
     read: BTreeSet<u64>,
-    /// True if a pack has no proof about one of the photo's sizes.
-    lacks_size: bool,
+    /// True if a pack has no proof about one of the photo's sizes, or a node was not asked about a folder's private file.
+    lacks_part: bool,
     /// True if a private manifest has prevented the search for statements about the file.
     is_silenced: bool,
 }
@@ -83,7 +83,7 @@ pub(super) fn gather(case: &Case, answered: &[Assessment], asked: Option<Asked<'
         far_links: BTreeSet::new(),
         signers: BTreeSet::new(),
         read: BTreeSet::new(),
-        lacks_size: false,
+        lacks_part: false,
         is_silenced: false,
     };
 
@@ -333,7 +333,7 @@ impl Inquiry<'_> {
         // Without a genuine receipt or a digest to send, there was nothing to ask.
         let has_asked = self.facts.is_searched || !self.signers.is_empty();
         let questions = [
-            (Question::Findings, self.facts.is_searched && !self.lacks_size),
+            (Question::Findings, self.facts.is_searched && !self.lacks_part),
             (Question::Withdrawals, has_asked && self.answers.is_some()),
             (Question::Keys, has_asked && self.keys.is_some()),
         ];

@@ -1,7 +1,11 @@
 //! Stories about one photo, judged against a log in memory.
 
 mod accounts;
+mod anchors;
 mod costs;
+mod lies;
+mod lookups;
+mod outcomes;
 mod records;
 mod searches;
 mod thefts;

@@ -1,11 +1,6 @@
 //! The progress of a watch, and its file.
 
-use std::{
-    fs::{self, File},
-    io::{self, Write as _},
-    path::Path,
-    process,
-};
+use std::path::Path;
 
 use jurat_api::internal::counts;
 use jurat_crypto::{Digest, VerifyingKey};
@@ -102,20 +97,9 @@ impl Position {
 
     /// Replaces the file, or the target of a link, whole or not at all.
     pub(super) fn save(&mut self, file: &Path) -> Result<(), Failure> {
-        let target = file.canonicalize().unwrap_or_else(|_| file.into());
-        let draft = files::affixed(".", &target, &format!(".{}", process::id()));
-        let write = || -> io::Result<()> {
-            // A crash may have left the draft behind. It is not opened again, since it could be a link.
-            let _ = fs::remove_file(&draft);
-            let mut opened = File::create_new(&draft)?;
-            opened.write_all(&serde_json::to_vec(&*self)?)?;
-            opened.sync_all()?;
-            fs::rename(&draft, &target)
-        };
-        write().map_err(|error| {
-            let _ = fs::remove_file(&draft);
-            Failure::Unreachable(format!("can't write {}: {error}", names::shown(file)))
-        })?;
+        let json = serde_json::to_vec(&*self).map_err(Failure::unreachable)?;
+        files::replace(file, &json, files::Access::default())
+            .map_err(|error| Failure::Unreachable(format!("can't write {}: {error}", names::shown(file))))?;
         self.is_saved = true;
         Ok(())
     }

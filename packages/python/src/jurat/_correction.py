@@ -72,6 +72,9 @@ def refuse_unseen(pasts: Sequence[Past], of_originals: Sequence[Past], desk: Des
         reason = f"{what} may be withdrawn, since entry {hidden.index} of your key or federation is {fate}"
         advice = "to vouch for it anyway, attest it with a new caption and without routine=True"
         raise Failure("withdrawn", f"{reason}, so it was skipped; {advice}")
+    if any(past.is_pruned for past in (*pasts, *of_originals)):
+        reason = "the file may be withdrawn, since the node has pruned earlier statements, so it was skipped"
+        raise Failure("withdrawn", f"{reason}; name a node that has the whole log, or leave out routine=True")
     outage = next((past.outage for past in (*pasts, *of_originals) if past.outage), None)
     if outage and desk.offers_lookups():
         raise unusable(f"can't look up whether the file was withdrawn, so it was skipped: {outage}; try again")
@@ -104,7 +107,7 @@ def inherit(subject: Subject, past: Past, desk: Desk) -> tuple[list[Subject], li
         return [subject], _left_out([subject], photos)
 
     # A run over an archive logs each size as a photo of its own.
-    model = next((each for each in near if len(each.digests) > 1), near[0])
+    model = next((each for each in near if len(set(each.digests)) > 1), near[0])
     sources = [each for each in standing if _picture_of(each) == _picture_of(model)]
     offered = [subject for each in sources for subject in subjects_in(each.claim.attestation)]
     # Under the earlier names alone, the writer's own file would count as renamed.

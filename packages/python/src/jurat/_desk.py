@@ -9,7 +9,7 @@ from dataclasses import dataclass, replace
 from itertools import takewhile
 
 from ._claim import Claim
-from ._gaps import NO_SUBJECT, Hidden, gaps_in, is_seen_to_stand, offers_lookups
+from ._gaps import NO_SUBJECT, Hidden, gaps_in, has_pruned, is_seen_to_stand, offers_lookups, staleness_of
 from ._identity import Pins, Standing, is_in_term, public_key
 from ._inquiry import Conclusion, Inquiry
 from ._known import Known, newest_first
@@ -40,6 +40,8 @@ class Past:
     """A failure that a later attempt may not have."""
     hidden: Sequence[Hidden] = ()
     """The author's entries that are erased or withheld."""
+    is_pruned: bool = False
+    """Whether the node has pruned entries about the file, which may be anybody's."""
     entries: int | None = None
     """The number of entries about the file, if all that matter were read, with their fates."""
     log_size: int = 0
@@ -193,7 +195,10 @@ class Desk:
         search = self._search(lookup, sha256)
         if (search.checkpoint.size if search else 0) < lookup.target:
             raise unusable("the node is behind another")
+        staleness = staleness_of(search) if search else None
         if not search or search.proven.entries == 0:
+            if staleness:
+                raise unusable(staleness)
             return Past(entries=0)
         standing = search.proven_standing(self._key)
 
@@ -211,8 +216,10 @@ class Desk:
         may_skip = has_redacted or self.is_retracted(Past(statements))
         presumed = self._presumed_colleagues(lookup, sha256) if may_skip and not standing else []
         hidden, has_failed = gaps_in(sha256, statements, presumed, passes, self._key)
-        outage = (gap or "a request has failed") if has_failed or search.has_missed_records else None
-        past = Past(statements, conclusion, standing, gap, outage, hidden, presumed=presumed)
+        outage = (gap or "a request has failed") if has_failed or search.has_missed_records else staleness
+        past = Past(
+            statements, conclusion, standing, gap, outage, hidden, has_pruned(sha256, passes), presumed=presumed
+        )
         is_whole = not (gap or outage or hidden) and conclusion.judgement.doubt != "incomplete"
         if not is_whole or not isinstance(inquiry.answer, Listing):
             return past
@@ -235,7 +242,10 @@ class Desk:
         return [each for each in settled if _federation_in(each.claim.verdict.attestor_key) == federation]
 
     def _stands_by_colleague(self, statement: Known) -> bool:
-        return statement.stands and not self.is_own(statement)
+        # Another node may prove that an undecided statement is older than the theft of its key.
+        dating = statement.claim.dating
+        may_vouch = statement.stands or (statement.may_stand and dating is not None and dating.is_open)
+        return may_vouch and not self.is_own(statement)
 
     def _stays_without_colleagues(self, sha256: str, index: int) -> bool:
         """Whether no colleague vouched for a file at the last look, and it has got no entry since, up to an index."""

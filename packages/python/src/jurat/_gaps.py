@@ -1,19 +1,21 @@
 """The parts of an author's statements that a writer can't see. Their cause decides whether a routine run may sign.
 
-It skips a file if an entry of the author is erased or withheld, and fails if a later attempt may see more. Strangers'
-hidden entries, pruning and a log without look-ups stop nothing.
+It skips a file if an entry of the author is erased or withheld, or anybody's is pruned. It fails if a later attempt may
+see more. Strangers' hidden entries and a log without look-ups stop nothing.
 """
 
 import contextlib
 from collections.abc import Sequence
 from typing import NamedTuple
 
+from ._anchor import size_at_last_change
 from ._known import Known
-from ._lookup import Keys, Listing, Lookup
+from ._lookup import Keys, Listing, Lookup, Search
 from ._redaction import Redacted, is_other_photo, signer_in
 from ._sizes import photos_among
 from ._text import Failure
 from ._tiles import WIDTH
+from ._time import is_stale
 from ._withdrawal import ONLY_A_COPY
 
 # Any proof comes with a checkpoint, and this subject tells the source nothing.
@@ -59,6 +61,25 @@ def gaps_in(
                     is_shared = any(is_other_photo(item, entry.index, photo.digests[0]) for photo in photos)
                     hidden.append(Hidden(entry, is_shared))
     return hidden, has_failed
+
+
+def has_pruned(sha256: str, passes: Sequence[Listing]) -> bool:
+    """Whether the node has pruned entries about a file."""
+    about = (each for each in passes if each.search.sha256 == sha256)
+    return any(each.lacks_indexes and not _is_faulty(each, may_be_pruned=True) for each in about)
+
+
+def staleness_of(search: Search) -> str | None:
+    """A reason if a checkpoint is so old that the node may be holding back a withdrawal or a correction.
+
+    That of a change may get no date until the next entry, which may be this writer's.
+    """
+    if search.checkpoint.size < size_at_last_change(search.lookup.anchor):
+        return "the node's checkpoint is from before a change of the council"
+    time = search.proven.as_of
+    if not time or not is_stale(time, None):
+        return None
+    return f"the node's checkpoint of {time} is stale, or this computer's clock is wrong"
 
 
 def is_seen_to_stand(statement: Known) -> bool:

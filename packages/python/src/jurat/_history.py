@@ -62,7 +62,7 @@ class History:
 
 def _identity(epoch: Epoch) -> tuple[object, ...]:
     """Everything that histories without a conflict say alike of an epoch."""
-    return epoch.sequence, epoch.size, epoch.root, *map(Member.encode, epoch.members)
+    return epoch.sequence, epoch.size, epoch.root, epoch.registry, *map(Member.encode, epoch.members)
 
 
 def read_history(data: bytes) -> History:

@@ -324,7 +324,10 @@ class Inquiry:
             account=None if refuting or lacks_anchor else account_of(known, links, "findings" not in self._not_asked()),
         )
         ordered = dict.fromkeys(claim for claim in (decisive, *theirs, *self._genuine(), *flawed) if claim)
-        has_gaps = not self._doubts.isdisjoint(("incomplete", "key-unproven", "stale"))
+        # Without pins an unproven key is no doubt, but another node may still prove that it was stolen.
+        may_have_records = self._is_asked and not self._context.snapshot.has_no_records
+        lacks_keys = may_have_records and not all(claim.are_keys_proven for claim in consulted)
+        has_gaps = lacks_keys or not self._doubts.isdisjoint(("incomplete", "key-unproven", "stale"))
         undecided = sum(each.is_withdrawal_open or bool(each.dating and each.dating.is_open) for each in consulted)
         return Conclusion(judgement, decisive, list(ordered), known, self._far_statements(), has_gaps, undecided)
 

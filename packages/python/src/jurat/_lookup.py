@@ -2,6 +2,7 @@
 
 import contextlib
 import copy
+import itertools
 import struct
 import time
 import urllib.parse
@@ -270,7 +271,10 @@ class Search:
         if self.proven.entries == 1:
             yield first
             return
-        listed = self.listed(None)
+        serves_list = self.source.file(f"api/v1/attestations?subject={self.sha256}&limit={PAGE_ENTRIES}") is not None
+        # In place of a node's list, the log is read until it has shown as many entries as the proof counts.
+        found = itertools.islice(filter(self._is_about_digest, self.scanned()), self.proven.entries)
+        listed = self.listed(None) if serves_list else found
         start = next(listed, None)
         if not self.lookup.has_garbled_list:
             end = min(self.checkpoint.size if start is None else start, (first // WIDTH + 1) * WIDTH)
@@ -314,6 +318,12 @@ class Snapshot:
         search = Search(lookup, sha256, self._first)
         self._first = self._first or search
         return search
+
+    @property
+    def has_no_records(self) -> bool:
+        """Whether the log is proven to have no records at this checkpoint."""
+        records = self._first.records if self._first else None
+        return records is not None and records.are_absent
 
 
 class Keys:

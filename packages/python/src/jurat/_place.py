@@ -110,7 +110,13 @@ def _put_new(draft: str, place: str, content: bytes, mode: int) -> bool:
 
 
 def _write_new(path: str, content: bytes, mode: int) -> None:
-    with open(path, "xb", opener=lambda path, flags: os.open(path, flags, mode)) as file:
-        file.write(content)
-        file.flush()
-        os.fsync(file.fileno())
+    """Creates a file, and removes it again if the disk has no room for all of it."""
+    descriptor = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL | getattr(os, "O_BINARY", 0), mode)
+    try:
+        with open(descriptor, "wb") as file:
+            file.write(content)
+            file.flush()
+            os.fsync(file.fileno())
+    except OSError:
+        os.remove(path)
+        raise

@@ -98,6 +98,12 @@ class Records:
         self._tiles = tiles
         self._ends: dict[str, int | None] = {}
 
+    @property
+    def are_absent(self) -> bool:
+        """Whether the log is proven to have no records, so that no other node can prove one either."""
+        start = self._known.get(START)
+        return start is not None and start.index == -1
+
     def standing(self, key: bytes, as_of: str | None) -> Standing | None:
         """A key's standing, if its federation and term are proven. `proven` says whether its revocation is too."""
         start = self._last(START)

@@ -34,6 +34,7 @@ class Epoch:
     sequence: int = 0
     size: int = 0
     root: bytes = b""
+    registry: bytes = b""
 
     def labelled(self, label: str, *body: bytes) -> bytes:
         return b"".join((prefixed(f"jurat/v1/{label}"), self.network, *body))
@@ -97,7 +98,8 @@ def follow_step(step: Reader, epoch: Epoch, used: set[str | bytes]) -> tuple[Cha
 
     demand(link.take(len(change.certified())) == change.certified(), "the council certified another change")
     sequence = link.number(8)
-    later = Epoch(epoch.network, epoch.number + 1, members, epoch.next_id + len(newcomers), sequence, size, root)
+    next_id = epoch.next_id + len(newcomers)
+    later = Epoch(epoch.network, epoch.number + 1, members, next_id, sequence, size, root, registry)
     state = sha256(b"jurat/v1/state\n", unsigned(size, 8), root, registry) + b"\1" + later.digest()
     demand(link.take(len(state)) == state, "the council certified another log or other members")
     demand(size > epoch.size and sequence > epoch.sequence, "an epoch ends before it begins")
@@ -153,8 +155,10 @@ def _read_rejoin(change: Reader, epoch: Epoch, used: set[str | bytes]) -> Change
     is_same_seat = name == member.name and (link, member.vote_key, log, cosign) == member.keys
     demand(is_same_seat and disaster <= 1, "a rejoin changes more than a voting key")
     demand(len(epoch.members) > 1 and member.rejoins < MAX_REJOINS, f"{name} can't rejoin")
-    demand(is_key(vote) and vote not in used, "a rejoin needs a new voting key")
-    used.add(vote)
+    # Members bar this key from later rejoins, but from newcomers only as a present voting key.
+    mark = b"rejoin " + vote
+    demand(is_key(vote) and vote not in used and mark not in used, "a rejoin needs a new voting key")
+    used.add(mark)
 
     message = epoch.labelled("council-rejoin", change.since(0))
     for key in (link, vote):
@@ -172,6 +176,7 @@ def _read_newcomer(change: Reader, epoch: Epoch, used: set[str | bytes], left: M
     if left and left.name == name:
         used.remove(name)
     member.reserve(used)
+    demand(all(other.vote_key != member.vote_key for other in epoch.members), "a name or a key occurs twice")
 
     message = epoch.labelled("council-join", unsigned(epoch.number, 8), change.since(start))
     for key in keys:

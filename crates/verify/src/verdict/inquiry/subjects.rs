@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use jurat_crypto::{Digest, Vkey};
+use jurat_trust::KeyBytes;
 
 use super::{About, Inquiry};
 use crate::{
@@ -64,7 +65,7 @@ impl Inquiry<'_> {
                 .into_iter()
                 .filter(|size| asked.insert(*size))
                 .partition(|size| answers.covers(size) || in_every_pack.contains(size));
-            self.lacks_size |= !lacking.is_empty();
+            self.lacks_part |= !lacking.is_empty();
 
             let known: BTreeSet<_> = self.candidates.keys().copied().collect();
             let is_complete = self.read_parts(answers, &sizes, preferred, at_hand);
@@ -103,7 +104,7 @@ impl Inquiry<'_> {
             return BTreeSet::new();
         }
         let holds = self.case.assessments.iter().filter_map(|given| given.holds.as_ref());
-        let parts: BTreeSet<_> = holds.flat_map(|holds| holds.files.iter().copied()).collect();
+        let mut parts: BTreeSet<_> = holds.flat_map(|holds| holds.files.iter().copied()).collect();
         if parts.is_empty() || way != Way::Node {
             return parts;
         }
@@ -111,6 +112,9 @@ impl Inquiry<'_> {
             self.is_silenced = true;
             return BTreeSet::new();
         }
+        let listed = parts.len();
+        parts.retain(|part| !self.is_private_part(part));
+        self.lacks_part |= parts.len() < listed;
         if parts.len() > MAX_LISTED {
             let replay = Advice::Replay;
             self.doubt(
@@ -120,6 +124,18 @@ impl Inquiry<'_> {
             return BTreeSet::new();
         }
         parts
+    }
+
+    /// Returns true if a signer that the reader may trust has attested one of the folder's files only privately.
+    fn is_private_part(&self, part: &Digest) -> bool {
+        let states = self.case.assessments.iter().find_map(|given| given.states.as_ref());
+        let mut signers = states.and_then(|states| states.private.get(part)).into_iter().flatten();
+        signers.any(|signer| self.may_be_trusted(signer))
+    }
+
+    /// Returns false if a private manifest is proven to be a stranger's. Anyone could hide a file's findings with one.
+    fn may_be_trusted(&self, signer: &KeyBytes) -> bool {
+        self.case.verifier.names(signer, self.keys) != Some(false)
     }
 
     fn has_private_manifest(&self) -> bool {
@@ -140,6 +156,13 @@ impl Inquiry<'_> {
         }
         if self.has_private_manifest() {
             self.is_silenced = true;
+            return None;
+        }
+        if assessments
+            .iter()
+            .flat_map(|given| &given.private_signers)
+            .any(|signer| self.may_be_trusted(signer))
+        {
             return None;
         }
 

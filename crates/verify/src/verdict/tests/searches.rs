@@ -1,11 +1,19 @@
 //! Watches and queries, on the logs of stories.
 
-use std::time::{Duration, UNIX_EPOCH};
+use std::{
+    sync::Arc,
+    time::{Duration, UNIX_EPOCH},
+};
+
+use jurat_council::{CouncilHistory, Genesis, Member, MemberName};
+use jurat_crypto::Seed;
+use jurat_trust::RulesVersion;
 
 use super::{Files, Step::*, Story, Who::*, photo, thefts::Nodes};
 use crate::{
-    Found, Query, Sighting, Source as _, Watch,
+    Anchor, Found, Query, Sighting, Source as _, Watch,
     query::proof::{ProofAt, fetch_proof},
+    view::View,
 };
 
 #[test]
@@ -77,4 +85,25 @@ fn an_old_proof_of_absence_is_stale_and_loses_to_a_fresh_one() {
     };
     assert_eq!(fetch(&[&old]), (0, true));
     assert_eq!([fetch(&[&old, &fresh]), fetch(&[&fresh, &old])], [(40, false); 2]);
+}
+
+#[test]
+fn a_proof_of_absence_must_satisfy_the_readers_policy() {
+    let story = Story::of(&[Enrol(Ana)]);
+    let mut node = story.log.serve(None);
+    node.0.extend(story.log.prove(&photo()).0);
+    story.log.answer(&mut node, vec![photo()], &[]);
+    let fetch = |history: CouncilHistory| {
+        let anchor = Anchor::from(Anchor::from(history).present_policy().unwrap());
+        let view = View::of(Arc::new(node.clone()), Some(&anchor)).unwrap();
+        let now = UNIX_EPOCH + Duration::from_millis(story.log.now());
+        fetch_proof(&view, &photo(), ProofAt::Certified, now).map(|fetched| fetched.staleness)
+    };
+    assert_eq!(fetch(story.log.history.clone()), Ok(None));
+
+    let origin = story.log.history.genesis().origin().clone();
+    let other =
+        Member::of_seed(MemberName::new("paper").unwrap(), &origin, &Seed::from_bytes([1; 32])).unwrap();
+    let genesis = Genesis::founded_with(RulesVersion::FIFTH, origin, vec![other]).unwrap();
+    assert!(fetch(CouncilHistory::new(genesis).unwrap()).is_err());
 }

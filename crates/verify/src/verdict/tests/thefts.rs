@@ -277,7 +277,12 @@ fn a_replay_names_no_entry_and_a_key_without_a_theft_costs_no_search() {
     let mut files = story.log.serve(None);
     assert_eq!(answer(&story.verdict(files.clone(), true, Duration::ZERO)), answer(&verdict));
     files.0.retain(|path, _| !path.starts_with("api/"));
-    assert_eq!(story.verdict(files, true, Duration::ZERO).doubt(), Some(Doubt::Incomplete));
+    assert_eq!(story.verdict(files.clone(), true, Duration::ZERO).doubt(), Some(Doubt::Incomplete));
+
+    // Another node has the checkpoints that the source of the replay keeps back.
+    for nodes in [vec![files.clone(), files.clone(), story.replayed()], vec![story.replayed(), files]] {
+        assert_eq!(answer(&story.verdict(Nodes(nodes), true, Duration::ZERO)), answer(&verdict));
+    }
 }
 
 /// Stories with a dated theft among corrections, findings and withdrawals.

@@ -1,0 +1,97 @@
+//! Files whose earlier content was withdrawn. A new digest alone must not undo a retraction, since a picture manager
+//! rewrites a photo for a mere label, or to turn it.
+
+use std::{cell::OnceCell, path::PathBuf};
+
+use jurat_log::Attestation;
+use jurat_photo::{CLOSE_DISTANCE, Hash};
+use jurat_verify::internal::PhotoStatement;
+
+use super::{NodeLog, Reader};
+use crate::{Digest, Failure, Vkey, Warning, changes::Replaced, names, photo};
+
+/// The effect of a file's earlier contents on a routine run.
+pub(crate) enum Effect {
+    None,
+    Signed(Warning),
+    Skipped(Warning),
+}
+
+impl Effect {
+    /// Asks the log, which learns the digests. Fails if only a later run can tell.
+    pub(super) fn of(reader: &Reader, replaced: &Replaced, signer: &Vkey) -> Result<Self, Failure> {
+        match reader.read(|log| log.effect_of(replaced, signer), |_| true) {
+            // The look-up of the present content reports such a log.
+            Err(_) if !reader.offers_lookups() => Ok(Self::None),
+            Err(outage) => Err(Failure::Unreachable(format!(
+                "skipped: can't look up whether the earlier content of {} was withdrawn: {outage}; try again",
+                names::shown(&replaced.file)
+            ))),
+            effect => effect,
+        }
+    }
+}
+
+impl NodeLog {
+    pub(crate) fn effect_of(
+        &self,
+        Replaced { file, digest, earlier }: &Replaced,
+        signer: &Vkey,
+    ) -> Result<Effect, Failure> {
+        let present = OnceCell::new();
+        let shows_picture = |statement: &Attestation| {
+            let Some(logged) = PhotoStatement::parse(statement.payload()) else { return false };
+            let present = present.get_or_init(|| photo::hashes_of(file).unwrap_or_default());
+            present.iter().any(|hash| hash.distance(&Hash::from_bytes(logged.pdq)) <= CLOSE_DISTANCE)
+        };
+
+        let mut effect = Effect::None;
+        for (content, statement) in earlier {
+            let authorship = self.authorship(content, signer);
+            let file = file.clone();
+            let skipped = if authorship.is_retracted() {
+                let reason = self.last_reason(&authorship);
+                let mut statements = authorship.withdrawn().map(|it| &it.attestation).chain([statement]);
+                if !statements.any(shows_picture) {
+                    if matches!(effect, Effect::None) {
+                        effect = Effect::Signed(Warning::WasWithdrawn { file, reason });
+                    }
+                    continue;
+                }
+                Warning::SamePicture { file, reason }
+            } else if let Some(outage) = &authorship.gaps.outage {
+                return Err(outage.clone());
+            } else if let Some(entry) = authorship.gaps.hidden.first().filter(|_| shows_picture(statement)) {
+                Warning::Hidden { file, size: None, index: entry.index, is_erased: entry.is_erased }
+            } else if authorship.standing().any(|it| shows_picture(&it.attestation)) {
+                // The author has vouched for this picture since any withdrawal of an older content.
+                break;
+            } else {
+                continue;
+            };
+
+            // Somebody may have attested the present content on purpose.
+            let is_vouched_for = self.authorship(digest, signer).standing().next().is_some();
+            return Ok(if is_vouched_for { Effect::None } else { Effect::Skipped(skipped) });
+        }
+        Ok(effect)
+    }
+
+    /// Returns a warning if the author has withdrawn one of a file's earlier contents, or of a folder's manifests. Fails if
+    /// only a later run can tell.
+    pub(crate) fn withdrawn_content(
+        &self,
+        (file, earlier): &(PathBuf, Vec<Digest>),
+        signer: &Vkey,
+    ) -> Result<Option<Warning>, Failure> {
+        for content in earlier {
+            let authorship = self.authorship(content, signer);
+            if authorship.is_retracted() {
+                let reason = self.last_reason(&authorship);
+                return Ok(Some(Warning::WasWithdrawn { file: file.clone(), reason }));
+            }
+            authorship.gaps.outage.map_or(Ok(()), Err)?;
+        }
+        Ok(None)
+    }
+}

@@ -1,0 +1,151 @@
+//! The other signers who may accept a change of a file, and the questions to the log about them.
+
+use std::{
+    collections::HashMap,
+    path::PathBuf,
+    sync::{
+        Mutex, OnceLock, PoisonError,
+        atomic::{AtomicUsize, Ordering},
+    },
+};
+
+use jurat_verify::VerifyingKey;
+
+use crate::{
+    Council, Digest, Failure, FederationId, Vkey, Warning,
+    changes::{Entry, Replaced},
+    standing::{NodeLog, Reader, replacements::Effect},
+};
+
+/// Maximum number of refused files that a batch looks up only to word a message.
+const MAX_REMARKS: usize = 32;
+
+/// The signers whose receipts accept a [change](crate::Warning::Changed) of a file, besides your own key and your colleagues.
+///
+/// Such a receipt must verify, and must be neither a finding nor withdrawn, nor possibly a thief's.
+#[derive(Debug, Clone)]
+#[must_use]
+pub struct Trust {
+    council: Council,
+    pub(crate) keys: Vec<VerifyingKey>,
+    pub(crate) federations: Vec<FederationId>,
+}
+
+impl Trust {
+    /// Trusts only your colleagues in this council's log.
+    pub fn new(council: &Council) -> Self {
+        Self { council: council.for_routine_call(), keys: Vec::new(), federations: Vec::new() }
+    }
+
+    /// Trusts one more key.
+    pub fn key(mut self, key: &VerifyingKey) -> Self {
+        self.keys.push(*key);
+        self
+    }
+
+    /// Trusts the attestors of one more federation.
+    pub fn federation(mut self, id: FederationId) -> Self {
+        self.federations.push(id);
+        self
+    }
+}
+
+/// Asks the log about the evidence on the disk. An archive whose evidence is all the signer's own needs no request.
+pub(crate) struct Inquiry {
+    pub(crate) signer: Vkey,
+    /// `None` without a council. Nobody else's receipt can then be checked.
+    pub(crate) trust: Option<Trust>,
+    /// The answers by receipt, since a manifest has one receipt for all its files.
+    accepted: Mutex<HashMap<PathBuf, bool>>,
+    /// The first failed request. None follows, since each would wait for its timeout.
+    outage: OnceLock<Failure>,
+    /// The same for the questions about withdrawals, whose answers decide nothing.
+    unanswered: OnceLock<Failure>,
+    remarks: AtomicUsize,
+}
+
+impl Inquiry {
+    pub(crate) fn new(signer: &Vkey, trust: Option<&Trust>) -> Self {
+        Self {
+            signer: signer.clone(),
+            trust: trust.cloned(),
+            accepted: Mutex::default(),
+            outage: OnceLock::new(),
+            unanswered: OnceLock::new(),
+            remarks: AtomicUsize::new(0),
+        }
+    }
+
+    pub(crate) fn is_own(&self, entry: &Entry) -> bool {
+        entry.attestation.attestor().key() == self.signer.key()
+    }
+
+    /// Returns true if the log confirms another signer's receipt about a digest, and that signer may accept a change.
+    pub(crate) fn accepts(&self, entry: &Entry, digest: &Digest) -> bool {
+        let known = || self.accepted.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(answer) = known().get(&entry.receipt) {
+            return *answer;
+        }
+        let Some(trust) = &self.trust else { return false };
+        let answer =
+            self.ask(|log| log.accepts(entry, digest, &self.signer, trust)).unwrap_or_else(|failure| {
+                self.outage.get_or_init(|| failure);
+                None
+            });
+        known().insert(entry.receipt.clone(), answer == Some(true));
+        answer == Some(true)
+    }
+
+    /// Returns the failure that may have kept another signer's receipt from counting.
+    pub(crate) fn outage(&self) -> Option<&Failure> {
+        self.outage.get()
+    }
+
+    /// Returns what a routine run would do with a refused file, if the log tells.
+    pub(crate) fn effect_of(&self, replaced: &Replaced) -> Effect {
+        if self.remarks.fetch_add(1, Ordering::Relaxed) >= MAX_REMARKS {
+            return Effect::None;
+        }
+        let effect = self.ask_for_warning(|log| log.effect_of(replaced, &self.signer));
+        effect.ok().flatten().unwrap_or(Effect::None)
+    }
+
+    /// Returns warnings about the files or folders of which one of these earlier contents was withdrawn, or may have been.
+    pub(crate) fn withdrawals(&self, earlier: &[(PathBuf, Vec<Digest>)]) -> Vec<Warning> {
+        if earlier.is_empty() {
+            return Vec::new();
+        }
+        let ask = |log: &NodeLog| {
+            earlier.iter().filter_map(|one| log.withdrawn_content(one, &self.signer).transpose()).collect()
+        };
+        self.ask_for_warning(ask).map_or_else(
+            |failure| {
+                let files = earlier.iter().map(|(file, _)| file.clone()).collect();
+                vec![Warning::NotChecked { files, reason: failure.to_string() }]
+            },
+            Option::unwrap_or_default,
+        )
+    }
+
+    fn ask_for_warning<T>(
+        &self,
+        question: impl FnMut(&NodeLog) -> Result<T, Failure>,
+    ) -> Result<Option<T>, Failure> {
+        self.unanswered.get().cloned().map_or(Ok(()), Err)?;
+        self.ask(question).map_err(|failure| self.unanswered.get_or_init(|| failure).clone())
+    }
+
+    /// Returns `None` if no attempt would get an answer: there is no council, or its log is empty or offers no look-ups.
+    fn ask<T>(&self, question: impl FnMut(&NodeLog) -> Result<T, Failure>) -> Result<Option<T>, Failure> {
+        self.outage().map_or(Ok(()), |outage| Err(outage.clone()))?;
+        let Some(Trust { council, .. }) = &self.trust else { return Ok(None) };
+        if !council.check(None)?.had(0) {
+            return Ok(None);
+        }
+        let reader = Reader::of(council);
+        match reader.read(question, |_| true) {
+            Err(_) if !reader.offers_lookups() => Ok(None),
+            answer => answer.map(Some),
+        }
+    }
+}

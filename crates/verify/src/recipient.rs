@@ -1,0 +1,114 @@
+//! Whether a node's key is gone, as far as one source proves it. A source asks this before it seals a tip to that key.
+//!
+//! Only facts that never change back count: a theft, the end of a seat, a revocation and a dissolution. So a node that
+//! shows an old checkpoint can hide that a key is gone, but can't make a working key look gone.
+
+use std::{sync::Arc, time::SystemTime};
+
+use jurat_api::registry_json::{AsOf, KeyQuery, KeyShown};
+use jurat_council::CouncilHistory;
+use jurat_crypto::VerifyingKey;
+use jurat_log::Checkpoint;
+use jurat_trust::{KeyReport, KeyStanding, Revoker, Status};
+
+use crate::{
+    Anchor, Failure, Source,
+    lookup::{Lookup, Node, Records},
+    source::SharedSource,
+    tiles::Tiles,
+};
+
+/// The reason why a key must get no mail, the gravest first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Gone {
+    /// The key is reported stolen, or has revoked itself.
+    Stolen,
+    /// Another node has taken the key's seat.
+    Replaced,
+    /// The key's seat has ended without a successor. Its node may have become a guest.
+    Left,
+    /// The key is retired, or its federation dissolved. That ends a guest, but not a member.
+    Dismissed,
+}
+
+impl Gone {
+    /// Returns the way in which a key has lost its seat, if it has.
+    #[must_use]
+    pub fn by_history(history: &CouncilHistory, key: &VerifyingKey) -> Option<Self> {
+        if history.members_of(history.epoch()).any(|seat| seat.member.link.key() == key) {
+            return None;
+        }
+        let seat = history.seat_with_link(key)?;
+        Some(if history.seats().any(|other| Some(other.joined) == seat.left) {
+            Self::Replaced
+        } else {
+            Self::Left
+        })
+    }
+
+    /// Returns what a source proves about a key from the log of this council. Fails if it proves nothing either way,
+    /// or nothing recent. It reads the whole log only if it `may_replay`.
+    pub fn by_log(
+        source: impl Source,
+        history: &CouncilHistory,
+        key: &VerifyingKey,
+        may_replay: bool,
+    ) -> Result<Option<Self>, Failure> {
+        let source: SharedSource = Arc::new(source);
+        let anchor = Anchor::from(history.clone());
+        match recorded(&source, &anchor, key) {
+            Ok((report, staleness)) => match (Self::by_report(&report), staleness) {
+                (None, Some(staleness)) => Err(Failure::Unreachable(staleness)),
+                (gone, _) => Ok(gone),
+            },
+            Err(failure) if !may_replay => Err(failure),
+            // A log under earlier rules has no records. Only the whole log proves a theft there, so it is read only if
+            // the node claims one.
+            Err(failure) => {
+                let said: AsOf<KeyShown> =
+                    Node::new(source.clone()).get(&KeyQuery::Key(key.into()).path()).map_err(|_| failure)?;
+                if !reports_theft(said.answer.stolen_since.is_some(), said.answer.revoked_by) {
+                    return Ok(None);
+                }
+                let lookup = Lookup::replay(source, &anchor, history).map_err(|failure| {
+                    failure.about(&"it says that the key is reported stolen, but doesn't prove that")
+                })?;
+                Ok(lookup.replayed().and_then(|log| Self::by_report(&log.registry.key_report(&key.into()))))
+            }
+        }
+    }
+
+    fn by_report(report: &KeyReport) -> Option<Self> {
+        if reports_theft(report.stolen_since.is_some(), report.revoked_by) {
+            return Some(Self::Stolen);
+        }
+        let is_dissolved =
+            report.federation.as_ref().is_some_and(|holder| holder.status == Status::Dissolved);
+        (is_dissolved || matches!(report.standing, KeyStanding::Revoked(_))).then_some(Self::Dismissed)
+    }
+}
+
+fn reports_theft(has_date: bool, revoked_by: Option<Revoker>) -> bool {
+    has_date || revoked_by == Some(Revoker::Itself)
+}
+
+/// Returns a key's standing by its record, with a warning if that is stale. This reads no tiles, so it suits a slow link.
+fn recorded(
+    source: &SharedSource,
+    anchor: &Anchor,
+    key: &VerifyingKey,
+) -> Result<(KeyReport, Option<String>), Failure> {
+    let note = Tiles::new(source.clone()).newest(|note| anchor.endorse(note).is_ok())?;
+    let (endorsement, _) = anchor.endorse(&note)?;
+    if !endorsement.extensions_agreed {
+        return Err(Failure::unreachable(jurat_log::Failed::NotAgreed));
+    }
+    let recency = anchor.recency(&endorsement);
+    let staleness = recency.staleness_of_saved_proof(SystemTime::now());
+    let as_of = recency.by_present_council();
+    let checkpoint: Checkpoint = endorsement.checkpoint;
+    let node = Node::new(source.clone());
+    let records = Records::new(checkpoint.clone(), move |subject| node.proof(subject, &checkpoint));
+    let report = records.report(&key.into(), as_of);
+    Ok((report.ok_or_else(|| Failure::unreachable("it gives no proof about the key"))?, staleness))
+}

@@ -1,0 +1,310 @@
+//! Single answers of a look-up, at sources that lie about them.
+
+use std::sync::Arc;
+
+use jurat_council::internal::standing_subject;
+use jurat_log::{Entry, Note, Receipt, TILE_WIDTH};
+use serde_json::json;
+
+use super::{
+    lies::{
+        anchor_of, now_of, offline, reader,
+        table::{self, Telling},
+    },
+    *,
+};
+use crate::{
+    Anchor,
+    anchor::checkpoint,
+    lookup::{Answers, Cache, Claims, EntryList, Lookup, Node, Shortfall},
+    theft::{Provenance, Undecided},
+    view::View,
+};
+
+fn asked(source: impl Source, anchor: &Anchor) -> Result<Lookup, Failure> {
+    let view = View::of(Arc::new(source), Some(anchor))?;
+    view.open(view.first())
+}
+
+fn at_node(telling: &Telling) -> Result<Lookup, Failure> {
+    asked(telling.routes.clone(), &anchor_of(telling).unwrap())
+}
+
+fn at_copy(telling: &Telling) -> Result<Lookup, Failure> {
+    Lookup::of_log(Arc::new(telling.routes.clone()), Some(&anchor_of(telling).unwrap()))
+}
+
+fn file_of(telling: &Telling) -> Digest {
+    Digest::of(telling.bytes("file"))
+}
+
+fn attestation_of(telling: &Telling) -> Attestation {
+    Attestation::from_envelope(Receipt::parse(telling.bytes("receipt")).unwrap().extra()).unwrap()
+}
+
+#[test]
+fn a_log_is_opened_only_at_a_checkpoint_that_a_quorum_has_signed() {
+    let it = table::named("nodes", "a checkpoint that two of four have cosigned");
+    for open in [at_node, at_copy] {
+        assert!(open(&it.honest).is_ok() && matches!(open(&it.lie), Err(Failure::False(_))));
+    }
+    // A reader of the tiles doesn't rely on the subject map.
+    let it = table::named("nodes", "a subject map that no quorum has signed");
+    assert!(at_node(&it.honest).is_ok() && at_node(&it.lie).is_err() && at_copy(&it.lie).is_ok());
+}
+
+#[test]
+fn a_log_that_was_opened_for_another_reader_is_checked_again() {
+    let it = table::named("nodes", "a checkpoint without the required witness");
+    let mut lenient = Verifier::new(Anchor::parse(it.lie.bytes("anchor")).unwrap());
+    let doubts = [&it.honest, &it.lie].map(|telling| {
+        let (log, strict) = (lenient.ask(telling.routes.clone()), reader(telling));
+        assert_eq!(log.failure(), None);
+        strict.confirm(offline(&strict, telling), &log, now_of(telling)).doubt()
+    });
+    assert_eq!(doubts, [None, Some(Doubt::Incomplete)]);
+}
+
+#[test]
+fn only_the_present_council_dates_a_look_up() {
+    for name in
+        ["one present member dates the checkpoint of a change", "a fresh checkpoint from before a change"]
+    {
+        let it = table::named("nodes", name);
+        for open in [at_node, at_copy] {
+            let [honest, lie] = [&it.honest, &it.lie].map(|telling| {
+                let lookup = open(telling).unwrap();
+                let staleness = lookup.staleness(crate::statement::unix_millis(now_of(telling)));
+                (lookup.as_of().is_some(), lookup.superseded.is_some(), staleness.is_some())
+            });
+            assert_eq!([honest, lie], [(true, false, false), (false, true, true)], "{name}");
+        }
+    }
+}
+
+#[test]
+fn no_list_is_whole_below_the_size_that_another_node_has_shown() {
+    let telling = table::named("nodes", "a source without proofs of absence").honest;
+    let file = file_of(&telling);
+    let answers = [1, 2].map(|target| {
+        let lookup = at_node(&telling).unwrap().with_target(target);
+        (lookup.entries_about(&file, None).whole().ok(), lookup.only_entry(&file))
+    });
+    assert_eq!(answers, [(Some(vec![0]), Some(0)), (None, None)]);
+
+    let partly_read = at_copy(&telling).unwrap();
+    assert!(matches!(partly_read.claims, Claims::Partial(_)));
+    assert!(
+        partly_read.entries_about(&file, None).whole().is_err() && partly_read.only_entry(&file).is_none()
+    );
+}
+
+#[test]
+fn an_entry_is_read_only_as_the_checkpoint_has_it() {
+    let telling = table::named("nodes", "a list without the withdrawal").honest;
+    let (lookup, own) = (at_node(&telling).unwrap(), attestation_of(&telling));
+    // The list of redactions is read only after two bundles, and until then no receipt stands in for an entry.
+    let mut routes = telling.routes.clone();
+    routes.0.insert("api/v1/redactions".into(), br#"{"log_size":3,"redacted":[]}"#.into());
+    let offered = asked(routes, &anchor_of(&telling).unwrap()).unwrap();
+    for bundle in [1, 2] {
+        offered.may_be_redacted(bundle * TILE_WIDTH as u64);
+    }
+    assert!(!offered.may_be_redacted(2));
+    for index in 0..4 {
+        offered.offer(index, &own);
+        assert_eq!(offered.attestation(index).ok(), lookup.attestation(index).ok());
+    }
+    assert!(lookup.attestation(2).is_ok_and(|there| there != own) && lookup.attestation(3).is_err());
+
+    let it = table::named("nodes", "an erasure that names a stranger as the signer");
+    let [erased, unproven] = [&it.honest, &it.lie].map(|telling| at_node(telling).unwrap());
+    assert!(erased.attestation(1).is_err() && unproven.attestation(1).is_err());
+    assert!(erased.attestation(2).is_err(), "a decision is not an attestation");
+    let decision = |lookup: &Lookup| lookup.redaction(1).unwrap().unwrap().decision().is_some();
+    assert!(decision(&erased) && !decision(&unproven));
+}
+
+#[test]
+fn a_search_ends_even_if_a_node_always_has_another_page() {
+    /// A node whose list has so many empty pages.
+    struct Pages(u64);
+
+    impl Source for Pages {
+        fn get(&self, path: &str, _limit: usize) -> Result<Option<Vec<u8>>, Failure> {
+            let page: u64 =
+                path.split_once("&after=").map_or(1, |(_, after)| after.parse::<u64>().unwrap() + 1);
+            let next = (page < self.0).then_some(page);
+            Ok(Some(
+                json!({ "log_size": 0, "root": "", "attestations": [], "next": next }).to_string().into(),
+            ))
+        }
+    }
+
+    let is_read = |pages| Node::new(Arc::new(Pages(pages))).search("attestor=x", 1).is_ok();
+    assert_eq!([1001, 1002].map(is_read), [true, false]);
+}
+
+#[test]
+fn a_list_without_its_beginning_passes_for_pruned_only_if_the_bundles_are_gone() {
+    let mut story = Story::of(&[Vouch(Desk)]);
+    let junk = Entry::Attestation(Stranger.sign(&Digest::of(b"other"), PLAIN_TYPE, "{}")).encode();
+    let small = story.node(None);
+    story.log.certify(vec![junk; TILE_WIDTH - 1]);
+    assert!(story.take(Vouch(Ana)));
+    let anchor = Anchor::from(story.log.history.clone());
+
+    let checked = |mut node: Files, listed: &[u64], missing: &str| {
+        node.0.retain(|path, _| !path.starts_with(missing));
+        let list = EntryList { indexes: listed.into(), shortfall: Some(Shortfall::Beginning) };
+        let list = asked(node, &anchor).unwrap().check_pruning(&photo(), list);
+        (list.indexes, list.shortfall)
+    };
+    let (node, first_bundle) = (story.node(None), "tile/entries/000");
+    assert_eq!(checked(node.clone(), &[256], first_bundle), (vec![256], Some(Shortfall::Beginning)));
+    assert_eq!(checked(node.clone(), &[256], "nothing"), (vec![0, 256], None));
+    assert_eq!(checked(node.clone(), &[], "nothing"), (vec![0], Some(Shortfall::Other)));
+    assert_eq!(checked(node, &[256], "api/v1/subjects").1, Some(Shortfall::Other));
+    assert_eq!(checked(small, &[], first_bundle).1, Some(Shortfall::Other), "only full bundles are pruned");
+}
+
+#[test]
+fn a_list_tells_which_part_it_lacks() {
+    let shortfall = |name| {
+        let telling = table::named("nodes", name).lie;
+        let (lookup, signer) = (at_node(&telling).unwrap(), attestation_of(&telling).attestor().clone());
+        let list =
+            |preferred| lookup.node.entries_about(&file_of(&telling), preferred, &lookup.log.checkpoint);
+        [None, Some(&signer)].map(|preferred| list(preferred).unwrap().shortfall.unwrap())
+    };
+    assert_eq!(shortfall("a list without the finding"), [Shortfall::Other; 2]);
+    // The node fails to list the signer's entries, which pruning doesn't explain.
+    assert_eq!(shortfall("a list that is empty"), [Shortfall::Beginning, Shortfall::Other]);
+}
+
+#[test]
+fn a_node_that_proves_no_records_is_asked_for_sixteen() {
+    let telling = table::named("nodes", "an earlier record as the last").honest;
+    let signer = *attestation_of(&telling).attestor().key();
+    let is_proven_after = |failures: u8| {
+        let lookup = at_node(&telling).unwrap();
+        for seed in 0..failures {
+            assert!(lookup.key(&SigningKey::from_seed(&[seed; 32]).verifying_key()).is_none());
+        }
+        assert!(lookup.has_missed_records());
+        lookup.key(&signer).is_some()
+    };
+    assert_eq!([15, 16].map(is_proven_after), [true, false]);
+}
+
+#[test]
+fn a_replay_takes_no_date_from_a_fork_or_from_another_size() {
+    let story = Story::of(&[Enrol(Ana), Vouch(Ana), ReportTheft(Ana, 0)]);
+    let (index, attestation, _) = &story.said[0];
+    let anchor = Anchor::from(story.log.history.clone());
+    let provenance = |source: Files| {
+        let lookup = Lookup::replay(Arc::new(source), &anchor, &story.log.history).unwrap();
+        lookup.provenance(*index as u64, attestation, Some(&anchor))
+    };
+    assert_eq!(provenance(story.replayed()), Provenance::Void);
+
+    let route = |size| format!("api/v1/subjects/{}/proof?size={size}", standing_subject(&Topic::Start));
+    let without_receipts = || {
+        let mut files = story.log.serve(None);
+        files.0.retain(|path, _| !path.contains("receipts"));
+        files
+    };
+    let [mut forks, mut first] = [without_receipts(), without_receipts()];
+    let earliest = story.replayed().0[&route(*index)].clone();
+    for size in 1..=story.log.entries.len() {
+        // This log reaches the size in its first batch, long before the theft.
+        let (mut fork, mut files) = (MemoryLog::new(RulesVersion::LATEST), Files::default());
+        fork.certify(vec![Entry::Attestation(attestation.clone()).encode(); size]);
+        fork.add_checkpoints(&mut files);
+        forks.0.insert(route(size), files.0[&route(size)].clone());
+        first.0.insert(route(size), earliest.clone());
+    }
+    for liar in [forks, first] {
+        assert_eq!(provenance(liar), Provenance::Undecided(Undecided::Unproven));
+    }
+}
+
+#[test]
+fn a_replay_without_earlier_checkpoints_leaves_a_theft_undecided() {
+    let mut story = Story::of(&[Enrol(Ana), Vouch(Ana), ReportTheft(Ana, 0)]);
+    let junk = Entry::Attestation(Stranger.sign(&Digest::of(b"other"), PLAIN_TYPE, "{}")).encode();
+    story.log.certify(vec![junk; 80]);
+    let (index, attestation, _) = &story.said[0];
+    let anchor = Anchor::from(story.log.history.clone());
+    let provenance = |source: Files, anchor_for_dates| {
+        let lookup = Lookup::replay(Arc::new(source), &anchor, &story.log.history).unwrap();
+        lookup.provenance(*index as u64, attestation, anchor_for_dates)
+    };
+    assert_eq!(provenance(story.replayed(), Some(&anchor)), Provenance::Void);
+    assert_eq!(provenance(story.replayed(), None), Provenance::Undecided(Undecided::Unproven));
+    let only_tiles = provenance(story.log.serve(None), Some(&anchor));
+    assert!(matches!(only_tiles, Provenance::Undecided(Undecided::Failed(_))), "{only_tiles:?}");
+}
+
+#[test]
+fn a_replay_refuses_a_registry_that_does_not_follow_from_the_log() {
+    let failures = [true, false].map(|is_logged| {
+        let mut story = Story::of(&[Vouch(Desk)]);
+        let revocation = Operation::self_revocation(Desk.key().verifying_key(), None).unwrap();
+        let batch = story.log.execute(revocation, &[Desk.key()]).unwrap();
+        let other = Entry::Attestation(Stranger.sign(&photo(), PLAIN_TYPE, "{}")).encode();
+        story.log.certify(if is_logged { batch } else { vec![other] });
+        Verifier::new(story.log.history.clone().into()).replay(story.log.serve(None)).failure().cloned()
+    });
+    assert!(
+        matches!(&failures, [None, Some(Failure::False(reason))] if reason.contains("the council certified"))
+    );
+}
+
+#[test]
+fn a_receipt_is_neither_confirmed_nor_refuted_without_its_tile() {
+    let mut story = Story::of(&[Vouch(Desk)]);
+    let junk = Entry::Attestation(Stranger.sign(&Digest::of(b"other"), PLAIN_TYPE, "{}")).encode();
+    story.log.certify(vec![junk; TILE_WIDTH]);
+    let anchor = Anchor::from(story.log.history.clone());
+    let signed = checkpoint(Receipt::parse(story.said[0].2.as_bytes()).unwrap().checkpoint()).unwrap();
+
+    let mut node = story.node(None);
+    assert_eq!(asked(node.clone(), &anchor).unwrap().has_in_history(&signed), Ok(true));
+    node.0.insert("tile/0/000".into(), vec![0; 32 * TILE_WIDTH]);
+    assert!(asked(node.clone(), &anchor).unwrap().has_in_history(&signed).is_err());
+    node.0.remove("tile/0/000");
+    assert!(asked(node, &anchor).unwrap().has_in_history(&signed).is_err());
+}
+
+#[test]
+fn a_later_bundle_passes_for_pruned_only_if_the_first_is_gone_too() {
+    let mut story = Story::of(&[]);
+    let junk = Entry::Attestation(Stranger.sign(&Digest::of(b"other"), PLAIN_TYPE, "{}")).encode();
+    story.log.certify(vec![junk.clone(); TILE_WIDTH]);
+    assert!(story.take(Vouch(Desk)));
+    story.log.certify(vec![junk; TILE_WIDTH]);
+    let anchor = Anchor::from(story.log.history.clone());
+
+    let shortfall = |missing: &str, given| {
+        let mut node = story.node(None);
+        node.0.retain(|path, _| !path.starts_with(missing));
+        let list = EntryList { indexes: Vec::new(), shortfall: Some(given) };
+        asked(node, &anchor).unwrap().check_pruning(&photo(), list).shortfall.unwrap()
+    };
+    assert_eq!(shortfall("tile/entries/00", Shortfall::Beginning), Shortfall::Beginning);
+    assert_eq!(shortfall("tile/entries/001", Shortfall::Beginning), Shortfall::Other);
+    assert_eq!(shortfall("nothing", Shortfall::End), Shortfall::End);
+}
+
+#[test]
+fn a_checkpoint_that_a_node_has_just_shown_is_checked_like_any_other() {
+    let it = table::named("nodes", "a checkpoint that two of four have cosigned");
+    let anchor = anchor_of(&it.honest).unwrap();
+    let [genuine, forged] =
+        [&it.honest, &it.lie].map(|telling| Note::parse(&telling.routes.0["checkpoint"]).unwrap());
+    for shown in [&genuine, &forged] {
+        let source = Arc::new(Cache::new(Arc::new(it.honest.routes.clone())));
+        assert_eq!(Lookup::open(source, Some(&anchor), Some(shown), &[]).unwrap().log.note, genuine);
+    }
+}
