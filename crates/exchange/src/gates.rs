@@ -352,7 +352,7 @@ impl GateExchange {
         self.changes.push(PlainRow::removed(GateRow::Gate(*id)));
         self.changes.push(PlainRow::removed(GateRow::Read(*id)));
         self.rows.spend();
-        self.news.extend(held.outage.end(self.woken));
+        self.note_forgotten(id, &held);
         self.drop_invitations(id, held.cursor);
         self.forgotten.truncate(MAX_GATES - 1);
         self.forgotten.push_front((*id, held.last_note));

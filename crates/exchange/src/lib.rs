@@ -46,7 +46,7 @@ pub mod internal {
             GapNotice, GapScope, OpenGap, ReaderTrouble, TipReport, answer_number, expired_answers,
             open_gap_notices, open_reports,
         },
-        mail::{Gap, GapCause, Loss, LossReason, RecordChange, RecordName, end_of_use},
+        mail::{Gap, GapCause, Loss, LossReason, NotNamed, RecordChange, RecordName, end_of_use},
         secrets::{SEALED_SECRET_BYTES, SecretSeal},
     };
 

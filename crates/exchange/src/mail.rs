@@ -17,6 +17,7 @@ mod guests;
 mod inbox;
 mod losses;
 mod messages;
+mod names;
 mod parts;
 mod prekeys;
 mod records;
@@ -28,6 +29,7 @@ mod sent;
 mod shares;
 mod single_letters;
 mod spool;
+mod thefts;
 mod understanding;
 mod unsealed;
 
@@ -44,6 +46,7 @@ use self::{
     filings::{Filing, Filings},
     inbox::Filed,
     messages::MAX_REMEMBERED_MESSAGES,
+    names::Names,
     records::Records,
     ring::Ring,
     sent::SentLetters,
@@ -54,6 +57,7 @@ use self::{
 pub(crate) use self::{
     gaps::GapStart,
     guests::TipOutcome,
+    names::Claims,
     parts::Cargo,
     sent::read_mark,
     understanding::{understands_files, understands_parts},
@@ -63,6 +67,7 @@ pub use self::{
     inbox::{LetterHead, MAX_READ_BYTES, READ_LIFE, Writer},
     losses::{Loss, LossReason},
     messages::{MAX_UNREAD_MESSAGES, NoWriter, NotReceived},
+    names::NotNamed,
     parts::{Incoming, MAX_FILE_NAME_BYTES, MAX_MESSAGE_BYTES, MAX_SHARED_BYTES, NotShared, Outgoing},
     prekeys::end_of_use,
     records::{RecordChange, RecordName},
@@ -73,6 +78,8 @@ pub use self::{
     shares::{MAX_INBOX_BYTES_OF_ONE, MAX_INBOX_OF_ONE},
     single_letters::WaitingLetter,
 };
+#[cfg(test)]
+pub(crate) use self::{names::MAX_KNOWN_GUESTS, thefts::MAX_THEFTS};
 use super::{
     commitments::entry_of,
     files::FileId,
@@ -190,6 +197,9 @@ pub struct MailExchange {
     ring: Ring,
     pub(crate) contact: Contact,
     pub(crate) records: Records,
+    pub(crate) names: Names,
+    /// The stolen keys that this guest knows of from the members' lists.
+    listed_thefts: BTreeSet<[u8; 32]>,
     /// The outcomes that this guest has yet to report to sources.
     pub(crate) tip_outcomes: Vec<TipOutcome>,
     sequence: u64,
@@ -243,6 +253,8 @@ impl MailExchange {
             ring: Ring::default(),
             contact: Contact::default(),
             records: Records::default(),
+            names: Names::default(),
+            listed_thefts: BTreeSet::new(),
             tip_outcomes: Vec::new(),
             sequence: 0,
             counts: MailCounts::default(),

@@ -37,9 +37,13 @@ impl SecretSeal {
     /// Opens a secret, unless it is damaged or another node's.
     #[must_use]
     pub fn open<const N: usize>(&self, sealed: &[u8]) -> Option<Zeroizing<[u8; N]>> {
+        <[u8; N]>::try_from(&self.open_bytes(sealed)?[..]).ok().map(Zeroizing::new)
+    }
+
+    /// Like [`open`](Self::open), for a secret of any length.
+    pub(crate) fn open_bytes(&self, sealed: &[u8]) -> Option<Zeroizing<Vec<u8>>> {
         let (nonce, ciphertext) = sealed.split_last_chunk::<CHECK_BYTES>()?.0.split_first_chunk::<24>()?;
-        let secret = Zeroizing::new(self.cipher().decrypt(nonce.into(), ciphertext).ok()?);
-        <[u8; N]>::try_from(&secret[..]).ok().map(Zeroizing::new)
+        self.cipher().decrypt(nonce.into(), ciphertext).ok().map(Zeroizing::new)
     }
 
     /// Returns a name for something that tells nothing without the node's key.

@@ -40,8 +40,9 @@ impl BulletinExchange {
         for news in std::mem::take(&mut self.gates.news) {
             match news {
                 GateNews::Missed { from, until } => self.mail.note_missed_posts(from, until),
-                GateNews::Joined { may_have_been_member } => {
-                    self.mail.note_joined(may_have_been_member, second);
+                GateNews::Forgotten { gate, from, until } => self.mail.note_forgotten(&gate, from, until),
+                GateNews::Joined { gate, unaware_since } => {
+                    self.mail.note_joined(&gate, unaware_since, second);
                 }
                 GateNews::Notice(notice) => self.mail.keep_gap_notice(notice),
             }

@@ -10,10 +10,12 @@ mod contact;
 mod feed;
 mod gaps;
 mod intake;
+mod names;
 mod notice;
 mod notices;
 mod orders;
 mod sources;
+mod thefts;
 mod ticket;
 mod visit;
 
@@ -201,6 +203,7 @@ impl BulletinExchange {
             }
             self.guests.notices.restore(notice);
         }
+        self.mail.restore_names();
         self.count_lists();
     }
 
@@ -219,6 +222,7 @@ impl BulletinExchange {
             self.count_lists();
             self.admit_guests();
         }
+        self.remember_names(now);
         // A council without guests neither signs nor sends anything for them.
         if self.me.is_none() || !self.guests.is_visitor() && self.guests.standings.is_empty() {
             return;

@@ -1,8 +1,10 @@
 //! The count of the answers to each source, by which the source learns of those that it has missed.
 //!
 //! The id of an answer has its number. When the last answer to a source expires, a notice with that number takes its
-//! place for some weeks. The notice is sealed in advance, so the source's key need not be kept.
-//! A [report](super::reports) is repeated in the same way.
+//! place for some weeks. A [report](super::reports) is repeated in the same way.
+//!
+//! Each week's copy is sealed separately, because bytes that return to the public list would mark the item as a tip's. All
+//! copies are sealed in advance, so the source's key need not be kept.
 
 use jurat_bulletin::UnixSeconds;
 use jurat_codec as codec;
@@ -18,7 +20,7 @@ use crate::mail::Cargo;
 /// The topic under which notices are sealed.
 pub(super) const EXPIRED: &[u8] = b"jurat/v1/answers-expired";
 /// Number of weeks for which a notice stands in for expired answers.
-const NOTICE_WEEKS: u8 = 4;
+pub(super) const NOTICE_WEEKS: u8 = 4;
 /// Maximum number of reports that are repeated.
 const MAX_REPORTS: usize = 1_024;
 /// Time after which a notice that found no room is tried again, in seconds.
@@ -26,7 +28,9 @@ const RETRY: u32 = 3_600;
 /// The mark before the number in an id.
 const NUMBERED: [u8; 4] = *b"\0no.";
 /// The beginning of a stored count, which has the row of a note.
-const MARK: &[u8] = b"\0answered\0";
+const MARK: &[u8] = b"\0answered-2\0";
+/// The beginning of a count that release 8 or an earlier one has stored, and the label in the name of every count's row.
+const FORMER_MARK: &[u8] = b"\0answered\0";
 
 /// The answers to one source, or a report.
 #[derive(Debug, Serialize, Deserialize)]
@@ -36,12 +40,20 @@ pub(super) struct Answered {
     /// The second in which the last answer or notice expires.
     until: u32,
     notices_left: u8,
-    notice: Vec<u8>,
+    /// The sealed copies that were not spread yet.
+    copies: Vec<Vec<u8>>,
 }
 
 impl Answered {
     pub(super) fn decode(bytes: &[u8]) -> Option<Self> {
-        codec::decode(bytes.strip_prefix(MARK)?).ok()
+        if let Some(stored) = bytes.strip_prefix(MARK) {
+            return codec::decode(stored).ok();
+        }
+        let (count, until, notices_left, notice): (u32, u32, u8, Vec<u8>) =
+            codec::decode(bytes.strip_prefix(FORMER_MARK)?).ok()?;
+        // There is only one copy, and no key to seal another. It is spread only if it never was.
+        let is_unspread = notices_left == NOTICE_WEEKS + u8::from(count == 0);
+        Some(Self { count, until, notices_left, copies: if is_unspread { vec![notice] } else { Vec::new() } })
     }
 
     pub(super) fn row(&self, source: Digest) -> PlainRow {
@@ -67,7 +79,7 @@ fn number_in(id: LetterId) -> Option<u32> {
 }
 
 fn name_of(source: &VerifyingKey) -> Digest {
-    Digest::of_parts(&[MARK, source.as_bytes()])
+    Digest::of_parts(&[FORMER_MARK, source.as_bytes()])
 }
 
 impl GateExchange {
@@ -80,23 +92,23 @@ impl GateExchange {
         LetterId(id)
     }
 
-    /// Records an answer, with the notice of its expiry.
+    /// Records an answer, with the copies of the notice of its expiry.
     pub(super) fn count_answer(
         &mut self,
         to: &VerifyingKey,
         id: LetterId,
-        notice: Vec<u8>,
+        copies: Vec<Vec<u8>>,
         now: UnixSeconds,
     ) {
         let count = number_in(id).unwrap_or_default();
         let answered =
-            Answered { count, until: now.0.saturating_add(ITEM_LIFE), notices_left: NOTICE_WEEKS, notice };
+            Answered { count, until: now.0.saturating_add(ITEM_LIFE), notices_left: NOTICE_WEEKS, copies };
         self.changes.push(answered.row(name_of(to)));
         self.answered.insert(name_of(to), answered);
     }
 
-    /// Has a sealed report spread at once, and again in each of the next weeks.
-    pub(super) fn schedule_report(&mut self, notice: Vec<u8>) {
+    /// Has one copy of a report spread at once, and another in each of the next weeks.
+    pub(super) fn schedule_report(&mut self, copies: Vec<Vec<u8>>) {
         let reports = self.answered.iter().filter(|(_, answered)| answered.count == 0);
         if reports.clone().count() >= MAX_REPORTS
             && let Some((&oldest, _)) = reports.min_by_key(|(_, report)| (report.notices_left, report.until))
@@ -106,8 +118,8 @@ impl GateExchange {
             self.counts.refuse("report");
         }
 
-        let name = Digest::of(&notice);
-        let report = Answered { count: 0, until: 0, notices_left: 1 + NOTICE_WEEKS, notice };
+        let name = Digest::of(&copies.concat());
+        let report = Answered { count: 0, until: 0, notices_left: 1 + NOTICE_WEEKS, copies };
         self.changes.push(report.row(name));
         self.answered.insert(name, report);
     }
@@ -124,8 +136,10 @@ impl GateExchange {
             let purpose =
                 if answered.count == 0 { Purpose::Report } else { Purpose::Answer(Cargo::Attachment) };
             if self.has_room(purpose) {
-                if self.is_member {
-                    self.keep_own(spool::INVITATION, &answered.notice, now);
+                if let Some(copy) = answered.copies.pop()
+                    && self.is_member
+                {
+                    self.keep_own(spool::INVITATION, &copy, now);
                 }
                 answered.notices_left -= 1;
                 answered.until = now.0.saturating_add(ITEM_LIFE);
@@ -134,6 +148,20 @@ impl GateExchange {
             }
             self.changes.push(answered.row(source));
             self.answered.insert(source, answered);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_only_copy_of_an_earlier_release_is_not_spread_twice() {
+        for (count, notices_left, copies) in [(0_u32, 5_u8, 1), (0, 4, 0), (3, 4, 1), (3, 3, 0)] {
+            let row = [FORMER_MARK, &codec::encode(&(count, 7_u32, notices_left, vec![1_u8; 40]))].concat();
+            let answered = Answered::decode(&row).unwrap();
+            assert_eq!((answered.count, answered.until, answered.copies.len()), (count, 7, copies));
         }
     }
 }

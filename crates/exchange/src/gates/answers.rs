@@ -18,7 +18,11 @@ use jurat_crypto::{
 use rand::{RngExt as _, rngs::StdRng};
 use zeroize::Zeroizing;
 
-use super::{GateExchange, ITEM_LIFE, Purpose, answer_number, answered::EXPIRED, spool};
+use super::{
+    GateExchange, ITEM_LIFE, Purpose, answer_number,
+    answered::{EXPIRED, NOTICE_WEEKS},
+    spool,
+};
 use crate::mail::Cargo;
 
 /// The topic under which answers are sealed.
@@ -137,10 +141,11 @@ impl GateExchange {
             |content| Letter { id, created: now.0, expires: now.0.saturating_add(ITEM_LIFE), content };
         let sealed =
             seal(&letter(padded(text)?), &self.key, &readers, &context(self.network, ANSWER), entropy)?;
-        let notice =
-            seal(&letter(padded(b"")?), &self.key, &readers, &context(self.network, EXPIRED), entropy)?;
+        let notice = letter(padded(b"")?);
+        let seal_notice = |_| seal(&notice, &self.key, &readers, &context(self.network, EXPIRED), entropy);
+        let copies = (0..NOTICE_WEEKS).map(seal_notice).collect::<Result<_, _>>()?;
 
-        self.count_answer(to, id, notice, now);
+        self.count_answer(to, id, copies, now);
         Ok(self.keep_own(spool::INVITATION, &sealed, now))
     }
 

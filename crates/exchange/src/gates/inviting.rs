@@ -71,6 +71,8 @@ impl GateExchange {
             let prekey = VerifyingKey::from_bytes(key).ok();
             match prekey.and_then(|owner| mail.key_for_invitations(&owner, now)) {
                 Some(prekey) => ready.push((key, prekey.clone())),
+                // The theft was reported while the change waited for the log.
+                None if mail.is_stolen(&key) => {}
                 None => later.push(key),
             }
         }
@@ -108,6 +110,11 @@ impl GateExchange {
             return;
         };
         match Invitation::decode(&opened.letter.content) {
+            // The gate would remove the thief, but keep whoever else the thief has invited.
+            Ok(_) if mail.is_stolen(opened.author.as_bytes()) => {
+                self.counts.refuse("bad_invitation");
+                self.set_done(&id);
+            }
             Ok(invitation) if self.joining.len() < MAX_JOINING => {
                 self.joining.insert(id, Joining { from: opened.author, invitation, is_reported: false });
             }
@@ -231,7 +238,9 @@ impl GateExchange {
         held.readers.joined = invited.min(now.0);
         let former = self.gates.remove(&id);
         let missed = former.as_ref().and_then(|former| former.outage.end(now));
-        self.news.push(GateNews::Joined { may_have_been_member: missed.is_none() && epoch >= FIRST_RETURN });
+        let may_have_been_member = missed.is_none() && epoch >= FIRST_RETURN;
+        let unaware_since = may_have_been_member.then(|| former.as_ref().map_or(0, last_sign_of_membership));
+        self.news.push(GateNews::Joined { gate: id, unaware_since });
         self.news.extend(missed);
         if let Some(former) = former {
             held.follow(former);
@@ -250,6 +259,12 @@ impl GateExchange {
         let topic = Digest::of(b"jurat/v1/gate-invitation");
         SealContext { network: self.network, topic, epoch: 0 }
     }
+}
+
+/// Returns the last second at which this node is known to have been in a gate: its invitation, or the latest post it got.
+fn last_sign_of_membership(held: &HeldGate) -> u32 {
+    let written = held.notes.values().filter_map(|note| Some(note.written?.second.min(note.time)));
+    written.fold(held.readers.joined, u32::max)
 }
 
 const fn reason(error: JoinError) -> &'static str {

@@ -87,8 +87,10 @@ impl Outage {
 pub(crate) enum GateNews {
     /// This node may lack the posts of a period.
     Missed { from: u32, until: u32 },
-    /// This node has joined a gate, of which it may have been a member without knowing.
-    Joined { may_have_been_member: bool },
+    /// This node has forgotten a gate, and may lack its posts of a period.
+    Forgotten { gate: GateId, from: u32, until: u32 },
+    /// This node has joined a gate. If it may have been a member without knowing, `unaware_since` is the earliest time.
+    Joined { gate: GateId, unaware_since: Option<u32> },
     /// Another node has a gap.
     Notice(GapNotice),
 }
@@ -128,6 +130,16 @@ impl GateExchange {
     /// Returns the time of the oldest kept message of a later epoch.
     fn first_unreadable(&self, id: &GateId, held: &HeldGate) -> Option<u32> {
         self.spool.times(*id, held.gate.as_ref()?.epoch().saturating_add(1)..=u64::MAX).min()
+    }
+
+    /// Records the gap that remains of a gate which this node forgets while it can't follow.
+    pub(super) fn note_forgotten(&mut self, id: &GateId, held: &HeldGate) {
+        let until = self.woken.0;
+        // The owner may act before the missing change counts as overdue.
+        let awaited = || held.awaits_commit().then(|| self.first_unreadable(id, held).unwrap_or(until));
+        if let Some(from) = held.outage.since.or_else(awaited) {
+            self.news.push(GateNews::Forgotten { gate: *id, from, until });
+        }
     }
 
     /// Records the gaps for messages and invitations that have expired before this node could use them.

@@ -8,7 +8,7 @@ use jurat_bulletin::UnixSeconds;
 use jurat_crypto::{Digest, SealingPublicKey, SigningKey, VerifyingKey};
 use rand::rngs::StdRng;
 
-use super::{AnswerLetter, GateExchange, answers::open_all};
+use super::{AnswerLetter, GateExchange, answered::NOTICE_WEEKS, answers::open_all};
 use crate::mail::{LossReason, TipOutcome};
 
 /// The topic under which reports are sealed.
@@ -43,10 +43,10 @@ pub fn open_reports(bytes: &[u8], reader: &SigningKey) -> Option<Vec<TipReport>>
 }
 
 impl GateExchange {
-    /// Seals a report, and schedules it for spreading.
+    /// Seals a copy of a report for each week, and schedules them for spreading.
     pub(crate) fn report(&mut self, tip: &TipOutcome, now: UnixSeconds, entropy: &mut StdRng) {
-        match self.seal_report(tip, now, entropy) {
-            Some(sealed) => self.schedule_report(sealed),
+        match (0..=NOTICE_WEEKS).map(|_| self.seal_report(tip, now, entropy)).collect() {
+            Some(copies) => self.schedule_report(copies),
             None => self.counts.refuse("report"),
         }
     }

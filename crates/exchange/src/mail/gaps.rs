@@ -5,6 +5,7 @@
 
 use jurat_bulletin::UnixSeconds;
 use jurat_crypto::Digest;
+use jurat_gates::GateId;
 use serde::{Deserialize, Serialize};
 
 use super::{EARLY, MailExchange, SENT_LIFE};
@@ -15,6 +16,8 @@ const MAX_GAPS_ALIKE: usize = 16;
 /// Time after its end for which a gap explains a missing change of a gate, in seconds. The gap of an absence ends a week
 /// before the node's return, and the log may need another hour to arrive.
 const RECENT: u32 = ITEM_LIFE + 3_600;
+/// Maximum time between two periods of missed posts that are shown as one gap, in seconds.
+const MAX_PAUSE: u32 = 24 * 3_600;
 
 /// The cause of a gap.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -76,6 +79,14 @@ impl Gap {
         now.0 <= self.until.saturating_add(SENT_LIFE)
     }
 
+    /// Returns the gap's id. That of a gate which was forgotten depends on the gate, so that the node recognises the gate
+    /// on its return. Whoever knows the gate can recognise it too, so such an id lasts no longer than it is needed.
+    pub(crate) fn id(&self, forgotten: Option<&GateId>) -> Digest {
+        let from = self.from.unwrap_or(0).to_be_bytes();
+        let gate = forgotten.map_or(&[][..], |gate| gate.0.as_bytes());
+        Digest::of_parts(&[&[self.cause as u8], &from, &self.until.to_be_bytes(), gate])
+    }
+
     const fn concerns_posts(&self) -> bool {
         !matches!(self.cause, GapCause::MessagesExpired | GapCause::Replaced | GapCause::InvitedLate)
     }
@@ -93,6 +104,12 @@ impl MailExchange {
 
     /// Records a gap that begins with a contact with the council.
     pub(super) fn note_gap(&mut self, contact: Option<u32>, until: u32, cause: GapCause) {
+        let gap = self.new_gap(contact, until, cause);
+        self.records.gaps.insert(gap.id(None), gap);
+    }
+
+    /// Returns a gap, and makes room for its record.
+    fn new_gap(&mut self, contact: Option<u32>, until: u32, cause: GapCause) -> Gap {
         // Clocks differ, and mail may have reached a member while its last reply was under way.
         let mut from = contact.map(|contact| contact.min(until).saturating_sub(EARLY));
         let mut until = until;
@@ -113,9 +130,7 @@ impl MailExchange {
         let start =
             if self.reached_before_start().is_some() { GapStart::Unknown } else { GapStart::LastContact };
         let of_guests = affects_guests.then_some(start);
-        let id = Digest::of_parts(&[&[cause as u8], &from.unwrap_or(0).to_be_bytes(), &until.to_be_bytes()]);
-        let gap = Gap { from, until, cause, seen_in_inbox: None, seen_in_gates: None, of_guests };
-        self.records.gaps.insert(id, gap);
+        Gap { from, until, cause, seen_in_inbox: None, seen_in_gates: None, of_guests }
     }
 
     /// Records that this run began without the mail since a contact. One restore leaves several signs, and makes one gap.
@@ -137,23 +152,52 @@ impl MailExchange {
 
     /// Records that a gate may lack the posts of a period. They expire one by one, so a gap grows until it is seen.
     pub(crate) fn note_missed_posts(&mut self, mut from: u32, mut until: u32) {
-        for (_, gap) in
-            self.records.gaps.expire(|gap| gap.cause == GapCause::CutOff && gap.seen_in_gates.is_none())
-        {
-            from = from.min(gap.from.unwrap_or(0).saturating_add(EARLY));
-            until = until.max(gap.until);
+        for (id, gap) in self.gaps() {
+            let start = gap.from.unwrap_or(0).saturating_add(EARLY);
+            let is_near =
+                start <= until.saturating_add(MAX_PAUSE) && from <= gap.until.saturating_add(MAX_PAUSE);
+            if gap.cause == GapCause::CutOff && gap.seen_in_gates.is_none() && is_near && id == gap.id(None) {
+                self.records.gaps.remove(&id);
+                from = from.min(start);
+                until = until.max(gap.until);
+            }
         }
         self.note_gap(Some(from), until, GapCause::CutOff);
     }
 
-    /// Records that this node has joined a gate.
-    pub(crate) fn note_joined(&mut self, may_have_been_member: bool, now: UnixSeconds) {
+    /// Records that this node has forgotten a gate which it could not follow since a second.
+    pub(crate) fn note_forgotten(&mut self, gate: &GateId, from: u32, until: u32) {
+        let gap = self.new_gap(Some(from), until, GapCause::CutOff);
+        self.records.gaps.insert(gap.id(Some(gate)), gap);
+    }
+
+    /// Records that this node has joined a gate. If it may have been a member without knowing, `unaware_since` is the
+    /// earliest second of that.
+    pub(crate) fn note_joined(&mut self, gate: &GateId, unaware_since: Option<u32>, now: UnixSeconds) {
         // The notice of a later absence must not seem to cover the invitation.
         self.contact.must_store = true;
+        let forgotten = self.detach_from_gates(|id, gap| *id == gap.id(Some(gate)));
+        let Some(unaware_since) = unaware_since else { return };
+
+        // A gap that ended while this node still had the gate can't have cost it the gate or an invitation.
+        let since = unaware_since.max(forgotten.unwrap_or(0));
         let earlier = self.records.gaps.values().filter(|gap| gap.concerns_posts() && gap.is_remembered(now));
-        if may_have_been_member && let Some(from) = earlier.map(|gap| gap.until).min() {
+        if let Some(from) = earlier.map(|gap| gap.until).filter(|until| *until >= since).min() {
             self.note_gap(Some(from), now.0, GapCause::InvitedLate);
         }
+    }
+
+    /// Gives some gaps ids that don't depend on a gate. Returns the latest end of those whose id has changed.
+    fn detach_from_gates(&mut self, is_due: impl Fn(&Digest, &Gap) -> bool) -> Option<u32> {
+        let mut latest = None;
+        for (id, gap) in self.gaps() {
+            if is_due(&id, &gap) && id != gap.id(None) {
+                self.records.gaps.remove(&id);
+                self.records.gaps.insert(gap.id(None), gap);
+                latest = Some(gap.until);
+            }
+        }
+        latest
     }
 
     /// Returns the earliest second of the gaps in which this node may have missed a change that it has just heard of.
@@ -183,8 +227,9 @@ impl MailExchange {
         }
     }
 
-    /// Forgets the gaps that the reader saw long ago.
+    /// Forgets the gaps that the reader saw long ago, and the gates of all old ones.
     pub(super) fn expire_gaps(&mut self, now: UnixSeconds) {
+        self.detach_from_gates(|_, gap| gap.cause == GapCause::CutOff && !gap.is_remembered(now));
         self.records
             .gaps
             .expire(|gap| gap.seen_in_inbox.is_some_and(|seen| seen.saturating_add(SENT_LIFE) < now.0));

@@ -233,6 +233,9 @@ impl MailExchange {
     }
 
     fn insert(&mut self, id: Digest, filed: Filed) {
+        if filed.writer == Writer::Member {
+            self.names.correspondents.insert(*filed.from.as_bytes());
+        }
         // The letter has found room after all, or its storage key is back.
         if self.records.losses.get(&id).is_some_and(|loss| loss.reason != LossReason::Incomplete) {
             self.records.losses.remove(&id);

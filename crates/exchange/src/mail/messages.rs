@@ -95,7 +95,7 @@ impl MailExchange {
     /// promise now. Returns `None` if the node accepts no messages.
     #[must_use]
     pub fn message_terms(&self, now: UnixSeconds) -> Option<(&SignedPrekey, Effort)> {
-        let prekey = self.prekeys.get(self.key.verifying_key().as_bytes())?;
+        let prekey = self.prekey_for_sealing(self.key.verifying_key().as_bytes())?;
         prekey.key_at(now.0)?;
         (self.max_messages > 0 && !self.contact.has_left).then(|| (prekey, self.message_price(Cargo::Words)))
     }

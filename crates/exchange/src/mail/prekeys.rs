@@ -31,13 +31,18 @@ impl MailExchange {
         if known.all(is_lasting) { INBOX_LIFE } else { WEEK }
     }
 
+    /// Returns a node's latest prekey, unless its key is reported stolen. Whatever is sealed to a node gets its prekey here.
+    pub(super) fn prekey_for_sealing(&self, owner: &[u8; 32]) -> Option<&SignedPrekey> {
+        self.prekeys.get(owner).filter(|_| !self.is_stolen(owner))
+    }
+
     /// Returns the prekey for writing to a node, and the last second in which such a message is sure to wait for it.
     pub(crate) fn usable_prekey(
         &self,
         owner: &[u8; 32],
         now: UnixSeconds,
     ) -> Option<(&SignedPrekey, UnixSeconds)> {
-        let prekey = self.prekeys.get(owner).filter(|prekey| now.0 < end_of_use(prekey))?;
+        let prekey = self.prekey_for_sealing(owner).filter(|prekey| now.0 < end_of_use(prekey))?;
         if !is_lasting(prekey) {
             return Some((prekey, UnixSeconds(end_of_use(prekey).min(now.0.saturating_add(WEEK)))));
         }
@@ -123,7 +128,7 @@ impl MailExchange {
     /// one. An invitation waits for only a week, so a node that has been away for half of that is not invited.
     #[must_use]
     pub fn key_for_invitations(&self, owner: &VerifyingKey, now: UnixSeconds) -> Option<&SealingPublicKey> {
-        let prekey = self.prekeys.get(owner.as_bytes())?;
+        let prekey = self.prekey_for_sealing(owner.as_bytes())?;
         let is_recent = prekey.begins().saturating_add(WEEK / 2) >= now.0;
         prekey.key_at(prekey.begins()).filter(|_| is_recent)
     }

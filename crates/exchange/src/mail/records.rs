@@ -104,11 +104,15 @@ pub(crate) struct Records {
     pub(super) announced: Table<u32>,
     /// The notices of other nodes' gaps, by their link keys.
     pub(super) notices: Table<Vec<GapNotice>>,
+    /// The keys of members and guests that are reported stolen.
+    pub(super) thefts: Table<()>,
+    /// The sealed [names](super::names) of the guests that this node has met.
+    pub(super) names: Table<Vec<u8>>,
 }
 
 impl Records {
     /// Returns each table with the kind of its rows. Lower kinds belong to mail, gates and notices.
-    fn tables(&mut self) -> [(u8, &mut dyn Stored); 12] {
+    fn tables(&mut self) -> [(u8, &mut dyn Stored); 14] {
         [
             (33, &mut self.reached),
             (34, &mut self.replaced),
@@ -122,6 +126,8 @@ impl Records {
             (42, &mut self.introduced),
             (43, &mut self.announced),
             (44, &mut self.notices),
+            (45, &mut self.thefts),
+            (46, &mut self.names),
         ]
     }
 

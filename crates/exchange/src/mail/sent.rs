@@ -148,6 +148,7 @@ impl MailExchange {
     /// Remembers a letter, and forgets the oldest if there are too many.
     pub(super) fn note_sent(&mut self, id: Digest, sent: Sent) {
         self.store(MailRow::Sent(id), codec::encode(&sent));
+        self.names.correspondents.insert(sent.to);
         self.sent.insert(id, sent);
         if self.sent.letters.len() > MAX_SENT
             && let Some(oldest) =
@@ -208,6 +209,7 @@ impl MailExchange {
         let Ok(sent) = codec::decode::<Sent>(value) else { return false };
         // The next letter comes after it, though the clock was set back meanwhile.
         self.sequence = self.sequence.max(sent.sequence);
+        self.names.correspondents.insert(sent.to);
         self.sent.insert(id, sent);
         true
     }

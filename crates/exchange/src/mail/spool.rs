@@ -89,6 +89,9 @@ impl MailExchange {
         let PrivatePayload::Mail { recipient, .. } = &event.payload else {
             return Err(PrivateRefusal::Schema.into());
         };
+        if self.is_stolen(recipient) {
+            return Err(MailRefusal::PrekeyOfNobody);
+        }
         if !self.spooled.has_room(&event.author, 1, bytes.len()) {
             return Err(MailRefusal::MailboxFull);
         }
@@ -103,6 +106,16 @@ impl MailExchange {
         };
         self.spooled.insert(event.commitment, letter);
         Ok(())
+    }
+
+    /// Removes the letters that wait for stolen keys. They were written before the report, but the thief would get them.
+    pub(super) fn drop_letters_to_stolen_keys(&mut self) {
+        let doomed = self.spooled.iter().filter(|(_, letter)| self.is_stolen(&letter.recipient));
+        for id in doomed.map(|(id, _)| *id).collect::<Vec<_>>() {
+            self.spooled.remove(&id);
+            self.remove(MailRow::Letter(id));
+            self.note_handed_over(&id);
+        }
     }
 
     /// Handles a member's notice, sent over its own link, that it has a letter, has read or lost it, or understands

@@ -35,7 +35,7 @@ impl Guests {
         self.is_guest(key) || self.admitted.len() < MAX_GUESTS && alike.count() < MAX_GUESTS_OF_ONE
     }
 
-    fn name_of(&self, key: &Key) -> Option<String> {
+    pub(super) fn name_of(&self, key: &Key) -> Option<String> {
         let GuestStanding::Vouched(federation) = self.standings.get(key)? else { return None };
         Some(format!("{}@{federation}", self.card_of(key)?.name()?))
     }
@@ -77,21 +77,6 @@ impl BulletinExchange {
         self.admit_guests();
     }
 
-    /// Returns the guests, including this node if it is one, as `NAME@FEDERATION`. Guests that share a name get their keys
-    /// for names, so that none is taken for the other.
-    #[must_use]
-    pub fn guest_names(&self) -> BTreeMap<VerifyingKey, String> {
-        let keys = self.guests.admitted.iter().copied().chain([self.guests.key.verifying_key()]);
-        let named: Vec<_> =
-            keys.filter_map(|key| Some((key, self.guests.name_of(key.as_bytes())?))).collect();
-        let is_unique = |name: &String| named.iter().filter(|(_, other)| other == name).count() == 1;
-        let hex = |key: &VerifyingKey| data_encoding::HEXLOWER.encode(key.as_bytes());
-        named
-            .iter()
-            .map(|(key, name)| (*key, if is_unique(name) { name.clone() } else { hex(key) }))
-            .collect()
-    }
-
     /// Returns the keys that were guests, and that no federation vouches for any more.
     #[must_use]
     pub fn dismissed_guests(&self) -> BTreeSet<[u8; 32]> {
@@ -129,7 +114,8 @@ impl BulletinExchange {
             GuestStanding::Vouched(federation) => (*key, Some(EntryBytes(federation.as_bytes().into()))),
             GuestStanding::Dismissed => (*key, None),
         });
-        self.guests.renew(Content::List(listed.collect()), LIST_MILLIS, now);
+        let list = listed.chain(self.theft_entries()).collect();
+        self.guests.renew(Content::List(list), LIST_MILLIS, now);
     }
 
     /// Updates a guest's view of all guests from the members' lists.
@@ -137,6 +123,7 @@ impl BulletinExchange {
         if !self.guests.is_visitor() {
             return;
         }
+        self.count_listed_thefts();
         let mut votes: BTreeMap<(Key, GuestStanding), BTreeSet<Key>> = BTreeMap::new();
         for list in self.guests.notices.of_kind(Kind::List).filter(|list| self.has_seat(&list.author)) {
             let Content::List(listed) = &list.content else { continue };
@@ -156,6 +143,12 @@ impl BulletinExchange {
 
     /// Tells mail and gates who takes part: the members, and the guests that have a card and a federation.
     pub(in crate::bulletins) fn admit_guests(&mut self) {
+        // A guest's own copy of the log may be ahead of the lists.
+        for (key, standing) in &mut self.guests.standings {
+            if self.mail.is_stolen(key) {
+                *standing = GuestStanding::Dismissed;
+            }
+        }
         let guests = &self.guests;
         let keys = guests.standings.keys().filter(|key| **key != guests.own && !self.has_seat(key));
         let keys = keys.filter(|key| guests.name_of(key).is_some());

@@ -108,6 +108,10 @@ impl BulletinExchange {
         if !is_own && (self.guests.is_visitor() || !self.guests.is_guest(author.as_bytes())) {
             return Err(Refused::Bad);
         }
+        // The author has yet to learn of the theft. It would offer the letter again and again if that were refused.
+        if !is_own && self.mail.is_stolen(&recipient) {
+            return Ok(());
+        }
         let id = Digest::of(letter);
         if self.guests.notices.acknowledgement(&recipient, id).is_some() {
             return Ok(());

@@ -1,5 +1,7 @@
 //! A council of four with two guests, in virtual time. The last member may cheat its visitors.
 
+mod thefts;
+
 use jurat_bulletin::{BoardLimits, Effort, Message, MessageRefusal, UnixSeconds};
 use jurat_crypto::{Letter, LetterId, NetworkId, SealingKey, SignedPrekey, seal};
 use jurat_log::PrivateCommitment;

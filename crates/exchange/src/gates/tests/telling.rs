@@ -94,3 +94,28 @@ fn answers_of_one_second_keep_their_order_and_leave_a_notice_for_four_weeks() {
         assert_eq!(notice.as_ref().and_then(answer_number), (week < 5).then_some(6));
     }
 }
+
+#[test]
+fn no_report_or_notice_returns_to_the_public_list_with_the_same_bytes() {
+    let mut council = Council::new(2);
+    let tip = crate::mail::TipOutcome { id: Digest::of(b"tip"), source: public(9), file: None, lost: None };
+    council.nodes[0].gates.report(&tip, council.now, &mut council.entropy);
+    council.nodes[0].gates.answer(&public(9), b"thanks", council.now, &mut council.entropy).unwrap();
+
+    let mut seen = BTreeSet::new();
+    let mut reports = Vec::new();
+    for week in 0..5 {
+        council.run();
+        let gates = &council.nodes[1].gates;
+        let items: Vec<_> = gates.items().map(|id| spool::body(&gates.item(&id).unwrap()).to_vec()).collect();
+        assert_eq!(items.len(), 2, "in week {week}");
+        for item in items {
+            // Not even a part of the ciphertext returns.
+            assert!(item.chunks_exact(32).all(|part| seen.insert(part.to_vec())), "in week {week}");
+        }
+        reports.extend(open_reports(&gates.answers(), &key(9)).unwrap());
+        council.restart(0);
+        council.now.0 += ITEM_LIFE + 1;
+    }
+    assert_eq!(reports, [reports[0]; 5], "the source sees one report");
+}

@@ -397,3 +397,73 @@ fn a_node_that_is_cut_off_joins_only_once_its_owner_forgets_the_gate() {
     assert_eq!(story.troubles(), []);
     assert!(story.read.contains(&(ANA, story.posts[0].id)));
 }
+
+#[test]
+fn no_gap_covers_the_weeks_between_two_absences() {
+    for is_cut_off in [true, false] {
+        let mut story = Story::new(0);
+        let holiday = |story: &mut Story| {
+            story.world.stop(ANA);
+            if is_cut_off {
+                story.rotate();
+            }
+            story.pass(9);
+            story.world.start(ANA);
+            (0..2).for_each(|_| story.pass(0));
+            assert_eq!(story.is_cut_off(ANA), is_cut_off);
+            if is_cut_off {
+                story.forget(ANA);
+            }
+            // The laptop is off until the editor has acted.
+            story.world.stop(ANA);
+            story.remove(ANA);
+            assert!(story.invite(&[ANA]));
+            story.world.start(ANA);
+            (0..2).for_each(|_| story.pass(0));
+        };
+
+        holiday(&mut story);
+        for _ in 0..3 {
+            story.pass(3);
+            story.post(EDITOR);
+            story.pass(0);
+            story.pass(3);
+        }
+        holiday(&mut story);
+        story.look(ANA);
+        assert!(story.gaps.iter().any(|(_, gap)| gap.contains(&(story.world.second - 8 * DAY))));
+        for post in story.posts.iter().filter(|post| post.reader == ANA) {
+            let covering: Vec<_> = story.gaps.iter().filter(|(_, gap)| gap.contains(&post.second)).collect();
+            assert!(covering.is_empty(), "{post:?} has arrived, and is in {covering:?}");
+        }
+    }
+}
+
+#[test]
+fn the_trace_of_a_forgotten_gate_ends_with_a_return_or_after_a_quarter() {
+    for returns in [true, false] {
+        let mut story = Story::new(0);
+        let has_trace = |story: &Story| {
+            let gaps = story.world.well(ANA).unwrap().mail().gaps();
+            assert!(gaps.iter().any(|(_, gap)| gap.cause == GapCause::CutOff), "nobody has seen the gap yet");
+            gaps.iter().any(|(id, gap)| *id == gap.id(Some(&story.gate)))
+        };
+        story.world.stop(ANA);
+        story.rotate();
+        story.pass(9);
+        story.world.start(ANA);
+        (0..2).for_each(|_| story.pass(0));
+        story.forget(ANA);
+        story.remove(ANA);
+        assert!(has_trace(&story));
+
+        if returns {
+            assert!(story.invite(&[ANA]));
+            story.pass(0);
+            story.forget(ANA);
+        } else {
+            (0..16).for_each(|_| story.pass(6));
+        }
+        assert!(!has_trace(&story));
+    }
+}
