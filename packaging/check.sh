@@ -14,8 +14,6 @@ if command -v systemd-analyze >/dev/null; then
     done
     said=$(systemd-analyze verify --man=no "$units/jurat@press.service" "$units/jurat-backup@press.service" \
         "$units/jurat-backup@press.timer" 2>&1) || failed=yes
-    # systemd before 254 ignores these two, as the manual says.
-    said=$(echo "$said" | grep -v "Unknown key 'Restart\(Steps\|MaxDelaySec\)'" || true)
     if [ -n "$said" ] || [ -n "${failed-}" ]; then
         echo "$said" >&2
         exit 1

@@ -191,3 +191,30 @@ fn an_old_copy_of_the_solo_log_stops_and_rejoins_as_a_member() {
     scene.kill("court");
     scene.attest("afterwards", "lab");
 }
+
+/// A page shows the keys that it was made with as today's, so it must not take them from the founder alone.
+#[test]
+fn no_page_is_made_from_a_log_that_ends_before_the_council() {
+    let mut scene = Scene::new();
+    assert!(scene.running.remove("lab").unwrap().stop().success());
+    crate::recovery::copy(&scene.dir.path().join("lab"), &scene.dir.path().join("copy"));
+    for name in NODES {
+        scene.start(name);
+    }
+    scene.sign();
+    scene.run(&scene.submission(60)).success();
+    scene.attest("afterwards", "lab");
+    scene.run(&format!("council show {} --keep grown.json", scene.url("lab"))).success();
+    let page = format!("page --council grown.json --registry {} --out", scene.url("lab"));
+    scene.run(&format!("{page} present.html")).success();
+
+    // No member is left to tell the old copy that its log has grown.
+    for name in NODES {
+        scene.kill(name);
+    }
+    fs::remove_dir_all(scene.dir.path().join("lab")).unwrap();
+    fs::rename(scene.dir.path().join("copy"), scene.dir.path().join("lab")).unwrap();
+    scene.start("lab");
+    scene.assert_refused(&format!("{page} old.html"), "only from before its council took over");
+    assert!(!scene.dir.path().join("old.html").exists());
+}

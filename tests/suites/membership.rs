@@ -402,6 +402,7 @@ fn operators_change_the_council_with_commands() {
         requested.success().stderr.contains("the federation of node-1 needs an admission"),
         "{requested:?}"
     );
+    assert!(requested.stdout.contains("retract the \"jurat use\" line"), "{requested:?}");
     // Each signer asks its own node for the epoch.
     (1..4).for_each(|member| until_is(&council, member, "member", 1));
     let members = council.members();
@@ -410,11 +411,18 @@ fn operators_change_the_council_with_commands() {
     }
     let submitted = submit(path(&leave), &url);
     assert_eq!(submitted.success().json()["epoch"], 2);
-    assert!(submitted.stderr.contains("--admit FEDERATION"), "{submitted:?}");
+    assert!(submitted.stderr.contains("--admit fed:node-1 "), "{submitted:?}");
     until_true("node-1 to know that it left", || {
         council.status(0).is_some_and(|status| status["role"] == "former member")
     });
     assert_eq!(attest("third", &council.url(0)).code, Some(3));
+    let former = path(&members[0].dir);
+    assert!(council.stop(0).success());
+    assert!(jurat(["doctor", former]).stdout.contains("retract the \"jurat use\" line"));
+    council.run(0);
+    council.until_answers(0);
+    assert_eq!(jurat(["doctor", former]).stdout.matches("retract the").count(), 1);
+    jurat(["log", "entry", "0", "--log", &council.url(0)]).success();
     // With one more founder gone, the first policy's quorum can no longer be reached.
     council.kill(2);
     attest("third", &url).success();

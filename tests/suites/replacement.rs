@@ -5,6 +5,8 @@
 
 mod anchors;
 mod new_keys;
+mod stalls;
+mod witnesses;
 
 use std::{
     env, fs,

@@ -4,6 +4,8 @@
 //! keep them: without the checkpoints its entries would lose their dates, and without the decisions no other node could
 //! join it.
 
+pub(crate) mod survivors;
+
 use std::{
     fs::File,
     io::{self, BufRead, BufReader, Cursor, Read as _, Write},
@@ -13,7 +15,6 @@ use std::{
 use data_encoding::BASE64;
 use jurat_crypto::Digest;
 use jurat_log::{BatchStamp, Checkpoint, LeafIndex, Note};
-use jurat_member::CouncilHistory;
 use jurat_store::{LogError, LogReader};
 use serde::{Deserialize, Serialize};
 
@@ -29,6 +30,9 @@ pub(crate) const PUBLISHED_BATCHES: u64 = 64;
 const MAX_PUBLISHED_BYTES: usize = 16 << 20;
 /// Maximum number of unverified batches that are searched for a checkpoint. A server could offer them without end.
 const MAX_SEARCHED_BATCHES: usize = 1 << 20;
+
+/// The beginning of a line among a copy's decisions that bars a file from being committed. It is not a batch.
+pub(crate) const VOID: &str = "void ";
 
 /// An executed batch without its entries.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -175,85 +179,14 @@ pub(crate) fn last_decided_below(
     from: Option<&Checkpoint>,
     get: impl Fn(&str, usize) -> Option<Vec<u8>>,
 ) -> Option<Note> {
-    let batches = search(from, get).take_while(|batch| batch.first < index);
+    let batches = published_batches(sequence_of(from), get).take(MAX_SEARCHED_BATCHES);
+    let batches = batches.take_while(|batch| batch.first < index);
     Note::parse(batches.filter_map(|batch| batch.checkpoint).last()?.as_bytes()).ok()
-}
-
-/// Returns the last history in a published copy's batches, if it is valid. The search begins at the batch of `from`.
-pub(crate) fn decided_history(
-    from: Option<&Checkpoint>,
-    get: impl Fn(&str, usize) -> Option<Vec<u8>>,
-) -> Option<CouncilHistory> {
-    CouncilHistory::from_json(search(from, get).filter_map(|batch| batch.history).last()?.as_bytes()).ok()
-}
-
-fn search(
-    from: Option<&Checkpoint>,
-    get: impl Fn(&str, usize) -> Option<Vec<u8>>,
-) -> impl Iterator<Item = StoredBatch> {
-    published_batches(sequence_of(from), get).take(MAX_SEARCHED_BATCHES)
 }
 
 /// Returns the sequence of a checkpoint's batch, or that of the first batch.
 fn sequence_of(checkpoint: Option<&Checkpoint>) -> u64 {
     checkpoint.and_then(|checkpoint| BatchStamp::of(checkpoint).ok()?).map_or(1, |stamp| stamp.sequence)
-}
-
-/// The last checkpoint in some batches, unverified. The search goes on past gaps and damaged lines, since a checkpoint
-/// proves itself.
-#[derive(Debug, Default)]
-pub(crate) struct LastCheckpoint {
-    note: Option<String>,
-    /// True if a damaged line, or a batch with further entries, comes after it.
-    pub(crate) is_followed: bool,
-}
-
-impl LastCheckpoint {
-    /// Searches a published copy's files of batches, from that of the checkpoint `from` up to the first missing one.
-    pub(crate) fn in_copy(from: Option<&Checkpoint>, get: impl Fn(&str, usize) -> Option<Vec<u8>>) -> Self {
-        let first = sequence_of(from).saturating_sub(1) / PUBLISHED_BATCHES;
-        let numbers = first..first + MAX_SEARCHED_BATCHES as u64 / PUBLISHED_BATCHES;
-        let mut last = Self::default();
-        for content in numbers.map_while(|number| get(&published_path(number), MAX_PUBLISHED_BYTES)) {
-            last.search(Cursor::new(content));
-        }
-        last
-    }
-
-    /// Searches the batches of a backup.
-    pub(crate) fn in_backup(file: &BatchFile) -> Self {
-        let mut last = Self::default();
-        if let Some(content) = file.open() {
-            last.search(content);
-        }
-        last
-    }
-
-    fn search(&mut self, mut content: impl BufRead) {
-        loop {
-            let mut line = Vec::new();
-            match content.by_ref().take(MAX_LINE_BYTES).read_until(b'\n', &mut line) {
-                Ok(0) => return,
-                Ok(_) => {}
-                Err(_) => {
-                    self.is_followed = true;
-                    return;
-                }
-            }
-            match str::from_utf8(&line).ok().and_then(StoredBatch::from_line) {
-                Some(StoredBatch { checkpoint: note @ Some(_), .. }) => {
-                    *self = Self { note, is_followed: false }
-                }
-                Some(batch) => self.is_followed |= batch.is_undated(),
-                None => self.is_followed = true,
-            }
-        }
-    }
-
-    /// Returns the checkpoint, if the batches have one.
-    pub(crate) fn note(&self) -> Option<Note> {
-        Note::parse(self.note.as_ref()?.as_bytes()).ok()
-    }
 }
 
 /// The file of batches beside the tiles of a backup.

@@ -19,18 +19,20 @@ mod owner_streams;
 mod owner_tcp;
 mod queue;
 pub(crate) mod reader_requests;
+mod recipients;
 mod rows;
 mod secret_files;
 mod standing;
 mod startup;
 mod storage_keys;
 mod streams;
+pub(crate) mod thefts;
 mod transfers;
 
 use std::{
     net::IpAddr,
     sync::{
-        Arc, OnceLock, PoisonError, RwLock, RwLockReadGuard, Weak,
+        Arc, Mutex, OnceLock, PoisonError, RwLock, RwLockReadGuard, Weak,
         atomic::{AtomicBool, AtomicU64, Ordering::Relaxed},
     },
 };
@@ -65,6 +67,7 @@ pub(crate) use rows::{Row, row_of};
 pub(crate) use standing::Standing;
 pub(crate) use startup::{check, replace_lost};
 pub(crate) use streams::{LastSeen, MAX_STREAMS, MAX_STREAMS_OF_ONE, StreamItem, StreamQueue};
+pub(crate) use thefts::reports_theft;
 
 /// Access to the bulletins for the rest of the node.
 pub(crate) struct Bulletins {
@@ -79,6 +82,7 @@ pub(crate) struct Bulletins {
     services: OnceLock<Weak<Shared>>,
     /// True from the discovery of a rollback until its gap is recorded.
     is_rolled_back: AtomicBool,
+    theft_alarms: Mutex<Vec<String>>,
     streams: AtomicU64,
     missed: AtomicU64,
     syncs: AtomicU64,
@@ -200,6 +204,9 @@ impl Bulletins {
 
     /// Answers a request of the owner whose content may be a sealed file. Returns `None` if the node is stopping.
     async fn owner_sends(&self, request: OwnerRequest, staged: Option<Staged>) -> Option<OwnerAnswer> {
+        if request.encrypts() && !self.has_caught_up().await {
+            return Some(OwnerAnswer::Refused(owner::BEHIND.into()));
+        }
         let (asker, answer) = oneshot::channel();
         let is_to_source = matches!(request, OwnerRequest::Answer { .. });
         if !self.queue.push(Job::Owner(request, staged.map(Box::new), asker)) {

@@ -8,6 +8,8 @@ pub(crate) mod last_run;
 pub(crate) mod last_stop;
 pub mod layout;
 pub(crate) mod new_copy;
+pub(crate) mod replacement;
 pub(crate) mod restored;
 pub(crate) mod run_mark;
+pub(crate) mod service;
 pub(crate) mod setting;

@@ -44,7 +44,7 @@ use super::{
     on_disk::tell_conversion,
     outside_witnesses::{OutsideWitnesses, Witnessed},
     photos::PhotoLists,
-    problems::{self, Alarm, problem_of_disk, problems_of_status},
+    problems::{self, Alarm, OwnDirectory, Position, problem_of_disk, problems_of_status},
     publisher::{Place, Progress, Publisher},
     sockets::{listen, local_address, reach_proxy},
     version,
@@ -61,6 +61,7 @@ pub(crate) struct Following {
     data: PathBuf,
     patience: Arc<Patience>,
     disk: problems::DiskWatch,
+    directory: OwnDirectory,
     /// An alarm about the withheld entry at which the copy has stopped.
     waits_for: watch::Sender<Option<String>>,
     pub(crate) log: LogView,
@@ -116,6 +117,7 @@ pub(crate) async fn run_follower_with(
     ));
 
     let store = open_log(&dir, || tell_conversion(dir.path()))?;
+    let directory = OwnDirectory::new(&config, &later, record.as_ref());
     let _record = record.and_then(|record| record.keep(listening.http, &config.data));
     let reader = store.reader();
     let rules = Rules::new(&log, &mirrors).map_err(RunError::Stopped)?;
@@ -140,6 +142,7 @@ pub(crate) async fn run_follower_with(
         data: config.data.clone(),
         patience: dir.patience(),
         disk: problems::DiskWatch::new(&dir),
+        directory,
         name: config.name.to_string(),
         origin,
         started: Instant::now(),
@@ -352,7 +355,9 @@ impl Following {
         found.extend(self.disk.problem());
         found.extend(DiskSpace::of(&self.data).and_then(problem_of_disk));
         found.extend(problems::of_mirrors(&self.mirrors, &status.origin));
-        NodeStatus { status, recovery, problems: Some(found) }
+        let copy_disk = self.publishing.as_ref().and_then(|copy| copy.report().disk);
+        found.extend(self.directory.safeguards(Position::Follower).of_files(None, copy_disk));
+        self.directory.complete(NodeStatus { status, recovery, problems: Some(found) })
     }
 
     /// Returns the status without the list of problems. Fields that only members have are 0 or empty.

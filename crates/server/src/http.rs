@@ -55,8 +55,8 @@ use super::mirror::Mirrors;
 const PAGE_BYTES: usize = 20 << 16;
 
 /// Returns all routes of a node. `openapi.json` describes each of them.
-fn routes() -> [(&'static str, MethodRouter<Arc<Shared>>); 55] {
-    [
+fn routes() -> Vec<(&'static str, MethodRouter<Arc<Shared>>)> {
+    vec![
         ("/", get(read::front_page)),
         ("/checkpoint", get(read::checkpoint)),
         ("/plain-checkpoint", get(plain_checkpoint::get)),
@@ -104,6 +104,7 @@ fn routes() -> [(&'static str, MethodRouter<Arc<Shared>>); 55] {
         ("/api/v1/uploads/{address}/{file}", get(files::terms).post(files::pay)),
         ("/api/v1/files/{file}", get(files::chunks).post(files::append)),
         ("/api/v1/answers", get(answers::all)),
+        ("/api/v1/departures", get(answers::departures)),
         ("/api/v1/guests", get(guests::host).post(guests::visit)),
         ("/api/v1/events", get(events::events)),
         ("/status", get(read::status)),
@@ -153,7 +154,7 @@ mod tests {
         let description: serde_json::Value = serde_json::from_str(read::OPENAPI).unwrap();
         let described: BTreeSet<String> = description["paths"].as_object().unwrap().keys().cloned().collect();
         // OpenAPI has no notation for a parameter that spans slashes.
-        let served: BTreeSet<String> = routes().map(|(path, _)| path.replace("{*", "{")).into();
+        let served: BTreeSet<String> = routes().iter().map(|(path, _)| path.replace("{*", "{")).collect();
         assert_eq!(described, served);
     }
 }

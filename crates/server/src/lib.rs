@@ -78,14 +78,16 @@ pub mod internal {
         files::{FileContent, FileError, Files, MAX_CHUNKS_AT_ONCE, files_dir, intact_chunks, write_chunks},
         health::{Health, LossJson, SentReport, TroubledReader},
         reader_requests::{HeldFile, HeldNote, Outlook, ReaderAnswer, ReaderRequest, Selection},
+        thefts::{Marked, marked_name},
     };
     pub use crate::config::{later::LaterSettings, read_settings};
     pub use crate::directory::{
         admin_keys::KnownAdmins,
         enrolment::{Enrolment, PreparedKey},
-        last_backup::{BackupSizes, LastBackup},
+        last_backup::{BackupRecord, LastBackup},
         last_run::LastRun,
         layout,
+        service::{Service, is_same_disk, place_of_backups},
     };
 
     pub use jurat_api::internal::{
@@ -104,16 +106,18 @@ pub mod internal {
     pub use crate::on_disk::is_unused;
     pub use crate::pages::{PageSettings, PinnedAttestor, PinnedFederation, PinnedKey};
     pub use crate::problems::{
-        Upkeep, free_federation, problem_of_copy_disk, problem_of_disk, problems_of_older_node,
-        problems_of_registry, registration_of,
+        Position, RETRACTION, Safeguards, Upkeep, backup_command, complete_commands, free_federation,
+        problem_of_copy_disk, problem_of_disk, problems_of_older_node, problems_of_registry, quoted,
+        registration_of,
     };
     pub use crate::publisher::{
         BETTER_STORES, BucketReader, BucketTrial, CopyReport, WITHOUT_CONDITIONS, audit_copy,
     };
     pub use crate::redactions::Withheld;
     pub use crate::restore::{
-        Backup, Files as LogFiles, OwnLog, Plan, Published, ReadFailure, Rehearsal, Remains, Restoration,
-        RestoreError, RestoreLoss, SoloNode, UsedCopy, Warn, rehearse,
+        Backup, Files as LogFiles, HistorySource, LostIndex, NewestHistory, OwnLog, Plan, Published,
+        ReadFailure, RebuiltIndex, Rehearsal, Remains, Restoration, RestoreError, RestoreLoss, SoloNode,
+        UsedCopy, Warn, rehearse,
     };
     pub use crate::salvage::{KeptData, LogCopy, LogEnd, Salvage, VerifiedBatches};
     pub use crate::startup::{Role, Startup};

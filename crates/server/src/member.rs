@@ -28,7 +28,7 @@ use crate::{
     on_disk::{open_data, recover, rehearse, tell_conversion, tell_losses},
     outside_witnesses::{OutsideWitnesses, PlainSigner, Witnessed},
     photos::PhotoLists,
-    problems::{MemberProblems, keep_logging},
+    problems::{MemberProblems, OwnDirectory, keep_logging},
     publisher::{Place, Publisher, RollbackCheck},
     sockets::{listen, local_address, reach_proxy},
     witness::{NodeWitness, WitnessedLog, witness_named},
@@ -92,6 +92,7 @@ pub async fn run_with(
     if is_solo && record.as_ref().is_some_and(|record| record.has_moved_copy(&config)) {
         LastBackup::of(&config).outdate();
     }
+    let directory = OwnDirectory::new(&config, &later, record.as_ref());
     let _record = record.and_then(|record| record.keep(listening.http, &config.data));
     let NodeFiles { genesis, council, seed, member: own } = files;
     let (name, addresses) = (own.name.clone(), links.addresses);
@@ -159,7 +160,7 @@ pub async fn run_with(
         link_key: seed.signing_key(KeyUse::Link),
         waiting_votes: 0.into(),
         invitations: Invitations::new(call_off),
-        problems: MemberProblems::new(&config, &dir, later.needs_backup),
+        problems: MemberProblems::new(&config, &dir, directory),
         http_stats: stats,
         requests,
     });

@@ -1,12 +1,15 @@
 //! The one list of a node's problems. `/status`, `jurat status`, `jurat doctor`, the node's log and the metric
 //! `jurat_problems` all show it, so that none of them looks fine while another doesn't.
 //!
-//! The list is public, so a command in its advice says `DIR` for the node's directory. `doctor` and `status` fill that in.
+//! A command in its advice says `DIR` for the node's directory, until [`commands`] fills that in.
 
+mod commands;
 mod hung_disk;
 mod of_member;
 mod of_registry;
 mod of_status;
+mod own_directory;
+mod safeguards;
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -15,14 +18,18 @@ use jurat_engine::{SourceShown, internal::DiskSpace};
 use tokio::{sync::watch, time::sleep};
 use tracing::{info, warn};
 
+pub use self::{
+    commands::{complete_commands, quoted},
+    of_registry::{Upkeep, free_federation, problems_of_registry, registration_of},
+    of_status::problems_of_older_node,
+    safeguards::{Position, RETRACTION, Safeguards, backup_command},
+};
 pub(crate) use self::{
     hung_disk::DiskWatch,
     of_member::MemberProblems,
+    of_registry::is_adopting,
     of_status::{Alarm, AlarmKind, problems_of_status},
-};
-pub use self::{
-    of_registry::{Upkeep, free_federation, problems_of_registry, registration_of},
-    of_status::problems_of_older_node,
+    own_directory::OwnDirectory,
 };
 use crate::mirror::{EMPTY_LOG, Mirrors};
 
@@ -108,8 +115,11 @@ impl Known {
     /// Returns the problems that have begun and ended. One begins at its second look, so that a restart causes none.
     fn update(&mut self, problems: Vec<Trouble>) -> (Vec<Trouble>, Vec<Trouble>) {
         // A count or a duration in its words doesn't make it a new problem.
-        let identity =
-            |problem: &Trouble| problem.found.replace(|c: char| c.is_ascii_digit(), "") + &problem.advice;
+        let identity = |problem: &Trouble| {
+            // The name of a new backup has the time.
+            let advice = problem.advice.split(" backup-").next().unwrap_or_default();
+            problem.found.replace(|c: char| c.is_ascii_digit(), "") + advice
+        };
         let present = problems.into_iter().filter(Trouble::needs_person);
         let present: BTreeMap<_, _> = present.map(|problem| (identity(&problem), problem)).collect();
 

@@ -2,18 +2,22 @@
 //!
 //! A restore has three steps, and only the last one writes:
 //!
-//! 1. [`Remains`] collects the sources, and verifies their checkpoints.
+//! 1. [`Remains`] collects the sources, and verifies their checkpoints by the [`NewestHistory`].
 //! 2. [`Restoration::survey`] compares them with each other and with the node's own data. It returns a [`Plan`] with
 //!    its losses, or the [reason](RestoreError) why the restore must stop.
 //! 3. [`Remains::restore`] applies the plan to the node's data directory.
 //!
 //! `jurat council rejoin` takes all three steps, and so does the publisher's simulation. A [rehearsal](rehearse) takes
-//! the first two.
+//! the first two. `jurat log fsck --repair` replaces a [`LostIndex`] by the same plan.
 
 mod divergence;
 mod error;
 mod files;
+mod fragments;
+mod guesses;
 mod hashes;
+mod history;
+mod index;
 mod lost_checkpoint;
 mod merged;
 mod opened;
@@ -26,6 +30,8 @@ mod restoration;
 pub use self::{
     error::{ReadFailure, RestoreError},
     files::Files,
+    history::{HistorySource, NewestHistory},
+    index::{LostIndex, RebuiltIndex},
     plan::{Plan, RestoreLoss},
     published::Published,
     rehearsal::{Backup, Rehearsal, rehearse},

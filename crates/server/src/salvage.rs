@@ -20,14 +20,14 @@ use jurat_engine::{Clock, StoredLedger};
 use jurat_log::{Checkpoint, TreeSize};
 use jurat_member::{
     Ledger as _, MemberName, Record, State,
-    internal::{Absence, Incarnation},
+    internal::{Absence, Incarnation, records_for_rejoin},
 };
 use jurat_store::{
     DataDir, DataDirError, DiskError, Journal, JournalError, LogError, LogReader, LogStore, ScratchFs, StdFs,
     catch_damage,
 };
 pub use survey::VerifiedBatches;
-pub(crate) use survey::{Survey, certified_checkpoint};
+pub(crate) use survey::{OfferedBatches, Survey, certified_checkpoint};
 
 use crate::{Config, NodeFiles, RunError, bulletins, examine};
 
@@ -60,6 +60,7 @@ pub enum KeptData {
 #[derive(Debug)]
 pub struct Salvage {
     dir: DataDir,
+    network: NetworkId,
     /// The place for unusable files. It is created when it is needed.
     aside: PathBuf,
 }
@@ -125,7 +126,7 @@ impl Salvage {
         durably("create", &marker, File::create(&marker).map(drop))?;
 
         let last = numbers_aside(&config.data).max().unwrap_or(0);
-        Ok(Self { dir, aside: config.data.join(format!("lost-{}", last.saturating_add(1))) })
+        Ok(Self { dir, network, aside: config.data.join(format!("lost-{}", last.saturating_add(1))) })
     }
 
     /// Lets the node start again. Returns the place of the files that were set aside, if there are any.
@@ -151,8 +152,7 @@ impl Salvage {
     ) -> Result<(), RunError> {
         let mut records = self.usable_journal()?;
         if kept != KeptData::LogAndJournal {
-            // Clients may have been promised these entries.
-            records.retain(|record| matches!(record, Record::Entries(_)));
+            records = records_for_rejoin(records, self.network, kept != KeptData::Nothing);
             self.set_aside(&JOURNAL)?;
         }
         if kept == KeptData::Nothing {

@@ -91,7 +91,7 @@ impl Succession {
                 ),
                 format!(
                     "if that key isn't yours, run '{}'. If it is, add another key and retire this one",
-                    Self::report_of_theft(federation, former)
+                    Self::report_of_theft(federation, former).replace(" --node URL", " --node DIR")
                 ),
             )
         })

@@ -360,7 +360,8 @@ impl NodeWitness {
         self.0.forks.fetch_add(1, Ordering::Relaxed);
         match self.0.dir.keep_fork(origin, evidence.to_string().as_bytes()) {
             Ok(path) => {
-                error!(%origin, ?path, "a log has forked: 'jurat evidence verify' shows who signed both histories");
+                let file = path.as_ref().map_or_else(|| "FILE".into(), |path| path.to_string_lossy());
+                error!(%origin, ?path, "a log has forked: 'jurat evidence show {file}' shows who signed both histories");
             }
             Err(error) => error!(%origin, %error, "a log has forked, and the evidence can't be kept"),
         }

@@ -159,10 +159,10 @@ fn data_that_is_missing_or_damaged_is_refused() {
     );
     // The right edge of the log; `jurat log fsck` checks the rest.
     let (tile, bundle) = ("data/log/tile/0/000.p/5", "data/log/tile/entries/000.p/5");
-    refused(&|dir| remove(dir, tile), &[tile, "is missing", "a mirror or a backup", "`jurat log fsck`"]);
+    refused(&|dir| remove(dir, tile), &[tile, "is missing", "a mirror or a backup", "`jurat log fsck "]);
     refused(
         &|dir| flip(&dir.join(tile), 100),
-        &["data/log", "make the root", "5 leaves", "`jurat log fsck`"],
+        &["data/log", "make the root", "5 leaves", "`jurat log fsck "],
     );
     refused(&|dir| truncate(dir, tile, 100), &[tile, "has 100 bytes instead of 160"]);
     refused(&|dir| remove(dir, bundle), &[bundle, "is missing"]);
@@ -389,7 +389,7 @@ fn what_a_node_can_start_without_is_named() {
     let log = dir.join("mirrors").join("0".repeat(64));
     fs::create_dir_all(&log).unwrap();
     write(&log, "sources", b"http://127.0.0.1:9\n");
-    named(&["policy is missing", "'jurat mirror add'"]);
+    named(&["policy is missing", "'jurat mirror add "]);
     write(&log, "policy", b"what");
     named(&["policy", "add the log again with its policy"]);
     // The operator must restore or discard a damaged file.

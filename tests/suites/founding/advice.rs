@@ -2,33 +2,51 @@
 
 use std::fs;
 
-use jurat_tests::until_true;
+use jurat_tests::{until, until_true};
 
-use super::{Organisation, founded};
+use super::{Organisation, founded_with};
 
 /// Returns the commands between quotes in a text.
-fn commands_in(text: &str) -> Vec<&str> {
+pub(super) fn commands_in(text: &str) -> Vec<&str> {
     text.split("'jurat ").skip(1).map(|rest| rest.split('\'').next().unwrap()).collect()
 }
 
-/// Runs all commands that `doctor` prints for a check.
+/// Runs all commands that `doctor` prints for a check, and waits until it no longer advises them.
 #[track_caller]
 pub(super) fn follow_advice(one: &Organisation, check: &str) {
-    let findings = one.run("doctor node --json").json_lines();
-    let advice = findings
-        .iter()
-        .filter(|finding| finding["check"] == check)
-        .filter_map(|finding| finding["advice"].as_str());
-    let commands: Vec<_> = advice.flat_map(commands_in).collect();
-    assert!(!commands.is_empty(), "{check}: {findings:?}");
-    for command in commands {
+    let with_commands = || {
+        let mut findings = one.run("doctor node --json").json_lines();
+        findings.retain(|finding| {
+            finding["check"] == check
+                && !commands_in(finding["advice"].as_str().unwrap_or_default()).is_empty()
+        });
+        findings
+    };
+    let followed = with_commands();
+    assert!(!followed.is_empty(), "{check}: {:?}", one.run("doctor node"));
+    for command in followed.iter().flat_map(|finding| commands_in(finding["advice"].as_str().unwrap())) {
         one.shell(&format!("jurat {command}")).success();
     }
+    until("the advice to end", || {
+        let mut present = with_commands();
+        present.retain(|finding| followed.iter().any(|old| old["found"] == finding["found"]));
+        if present.is_empty() { Ok(()) } else { Err(format!("{present:?}")) }
+    });
 }
 
 #[test]
 fn the_advice_to_a_plain_founder_makes_it_safe() {
-    let all = founded();
+    follow_all_advice("open", "known");
+}
+
+#[test]
+fn the_advice_works_with_known_writers_too() {
+    follow_all_advice("known", "limited");
+}
+
+/// Founds a council with some terms for writers, and ends with a vote on others.
+fn follow_all_advice(terms: &str, later_terms: &str) {
+    let all = founded_with(&format!("--writers {terms}"));
     let [press, archive, lab, _] = &all;
     let _nodes = all.each_ref().map(|one| {
         one.accept("").success();
@@ -49,13 +67,13 @@ fn the_advice_to_a_plain_founder_makes_it_safe() {
 
     // Only the missing spare needs a person, unless the node asks for all safeguards.
     until_true("the notes", || {
-        is(&[("federation", true), ("key", false), ("backup", false), ("federation", false)])
+        is(&[("federation", false), ("federation", true), ("key", false), ("backup", false)])
     });
     let settings = press.node().join("node.toml");
     fs::write(&settings, format!("needs_safeguards = true\n{}", fs::read_to_string(&settings).unwrap()))
         .unwrap();
     until_true("the warnings", || {
-        is(&[("federation", true), ("key", true), ("backup", true), ("federation", true)])
+        is(&[("backup", true), ("federation", true), ("federation", true), ("key", true)])
     });
     follow_advice(press, "federation");
     follow_advice(press, "backup");
@@ -65,7 +83,7 @@ fn the_advice_to_a_plain_founder_makes_it_safe() {
     press
         .shell("printenv JURAT_PASSPHRASE > phrase; jurat passphrase node --new-passphrase-file phrase")
         .success();
-    until_true("the old backup", || is(&[("backup", true)]));
+    until_true("the old backup", || is(&[("backup", true), ("backup", false)]));
     follow_advice(press, "backup");
     until_true("the disk", || is(&[("backup", false)]));
 
@@ -73,10 +91,13 @@ fn the_advice_to_a_plain_founder_makes_it_safe() {
     assert!(refused.code == Some(2) && refused.stderr.contains("set announce = \"127.0.0.1:"), "{refused:?}");
 
     // A vote's advice works from the node's directory, and as far as it can from its URL.
-    press.shell("jurat proposal create --writers known --description closed --key node").success();
+    press
+        .shell(&format!("jurat proposal create --writers {later_terms} --description terms --key node"))
+        .success();
     for one in [archive, lab] {
         one.until_status("jurat proposal show", true);
         let remote = one.run(&format!("status {}", one.url())).stdout;
+        assert!(remote.contains(&format!("--node {}'", one.url())), "{remote}");
         one.run(commands_in(&remote).iter().find(|command| command.starts_with("proposal show")).unwrap())
             .success();
         let pending = one.run("pending --node node").stdout;
@@ -89,7 +110,7 @@ fn the_advice_to_a_plain_founder_makes_it_safe() {
             one.run(command).success();
         }
     }
-    press.until_status("writers    known", true);
+    press.until_status(&format!("writers    {later_terms}"), true);
 }
 
 #[test]

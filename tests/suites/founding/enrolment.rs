@@ -4,7 +4,7 @@ use std::{fs, os::unix::fs::PermissionsExt as _, process::Stdio};
 
 use jurat_tests::{Process, until_true};
 
-use super::{ORIGIN, Organisation, advice::follow_advice, founded};
+use super::{ORIGIN, Organisation, advice::follow_advice, founded, founded_with};
 
 const KEYS: &str = "--key desk.key --spare spare.key";
 
@@ -91,7 +91,7 @@ fn a_correction_keeps_the_operators_choices_and_a_backup_its_addresses() {
     // The node has no data yet by which to tell its disk.
     press.run("backup node first").success();
     assert_eq!(read("first/press.member"), read("node/press.member"));
-    assert_eq!(read("node/last-backup"), "0\non another disk: none\n");
+    assert!(read("node/last-backup").starts_with("0\non another disk: none\nmade: "));
 }
 
 #[test]
@@ -135,11 +135,11 @@ fn a_refused_operation_is_a_problem_until_its_remedy() {
 
     // The lab uses both of its prepared sequence numbers at another member, before its own node runs.
     lab.run("keygen --name early").success();
-    lab.run(&format!(
+    let early = lab.run(&format!(
         "federation add-attestors early.key --sequence 2 --key node --key early.key --node {}",
         press.url()
-    ))
-    .success();
+    ));
+    assert!(early.success().stderr.contains("voids their signatures"), "{early:?}");
     let _lab = lab.start();
     lab.until_status("refuses the operation for this member's first writer", true);
     follow_advice(lab, "enrolment");
@@ -205,4 +205,96 @@ fn a_newcomer_whose_name_is_taken_gets_another() {
     fs::write(paper.machine.path().join("report"), "news").unwrap();
     paper.shell("jurat attest report --key desk.key --node node").success();
     paper.run("verify report --federation fed:paper-3 --council node --node node --strict").success();
+}
+
+#[test]
+fn a_colleague_is_enrolled_after_the_first_keys_and_a_revocation_does_not_wait() {
+    let all = founded_with("--writers known");
+    for one in &all {
+        one.accept(KEYS).success();
+    }
+    let press = &all[0];
+    let _press = press.start();
+    press
+        .shell("rm spare.key; unset JURAT_PASSPHRASE; jurat keygen --name mia; jurat keygen --name noa")
+        .success();
+    let enrol = |key: &str| press.run(&format!("federation add-attestors {key} --key node --key {key}"));
+
+    let early = enrol("mia.key");
+    assert!(early.code == Some(3) && early.stderr.contains("nothing was submitted"), "{early:?}");
+    // The command would go on asking for a minute.
+    let said = press.machine.path().join("said");
+    let mut command = jurat_tests::command();
+    command.args("federation retire-key mia.key --key node".split(' ')).current_dir(press.machine.path());
+    let revocation = Process(command.stderr(fs::File::create(&said).unwrap()).spawn().unwrap());
+    until_true("the warning", || fs::read_to_string(&said).unwrap().contains("voids their signatures"));
+    assert!(!fs::read_to_string(&said).unwrap().contains("waiting for the node"));
+    drop(revocation);
+    let file =
+        press.run("federation add-attestors noa.key --key node --key noa.key --sign-only noa.json --json");
+    assert!(file.success().json()["sequence"] == 3 && file.stderr.contains("first keys"), "{file:?}");
+
+    let _others = [&all[1], &all[2]].map(Organisation::start);
+    press.until_status("not in the registry yet", false);
+    press.run("operation submit noa.json --node node").success();
+    assert_eq!(enrol("mia.key").success().stderr, "");
+    let shown = press.run("federation show fed:press --node node --json").success().json();
+    assert_eq!(shown["admin_keys"].as_array().unwrap().len(), 2);
+}
+
+#[test]
+fn a_corrected_url_leaves_the_policy_and_the_writers_name() {
+    let all = ["press", "archive", "lab", "court"].map(Organisation::new);
+    let press = &all[0];
+    let prepare = |host: &str| {
+        let port = press.ports.base();
+        let places =
+            format!("--peer 127.0.0.1:{} --http https://{host} --http-listen 127.0.0.1:{port}", port + 1);
+        press
+            .run(&format!("council prepare node --name press --origin {ORIGIN} {places}"))
+            .success()
+            .stdout
+            .clone()
+    };
+    let follow = |said: &str, start: &str| {
+        let commands: Vec<_> = said.lines().map(str::trim).filter(|line| line.starts_with(start)).collect();
+        assert!(!commands.is_empty(), "{said}");
+        press.shell(&commands.join("\n")).success();
+    };
+    let signer = |key: &str| {
+        press.shell(&format!("date +%N > news; jurat attest news --key {key} --node node")).success();
+        press.run("verify news --federation fed:press --council node --node node").success().stdout.clone()
+    };
+    prepare("typo.invalid");
+    all[1..].iter().for_each(|one| _ = one.prepare("").success());
+    for one in &all {
+        let file = one.node().join(format!("{}.member", one.name));
+        for other in &all {
+            other.receive(&file);
+        }
+    }
+    press.shell("jurat council found *.member --writers known").success();
+    all[1..].iter().for_each(|other| other.receive(&press.machine.path().join("genesis.json")));
+    press.accept(KEYS).success();
+
+    // The copy of the member file, which `accept` reads again, still has the typo.
+    let said = prepare("second.invalid");
+    assert!(said.contains("replace https://typo.invalid in their file policy"), "{said}");
+    follow(&said, "jurat council accept");
+    let policy = || fs::read_to_string(press.node().join("policy")).unwrap();
+    assert!(policy().contains("https://second.invalid") && !policy().contains("typo"));
+    assert!(!prepare("second.invalid").contains("writer"));
+
+    let _nodes = [press, &all[1], &all[2]].map(|one| {
+        one.accept("").success();
+        one.start()
+    });
+    press.until_status("not in the registry yet", false);
+    assert!(signer("renamed.key").contains("second.invalid/renamed"));
+
+    let said = prepare("third.invalid");
+    assert!(policy().contains("https://third.invalid") && !said.contains("restart"), "{said}");
+    assert!(!policy().contains("second.invalid"), "{}", policy());
+    follow(&said, "jurat ");
+    assert!(signer("renamed-2.key").contains("third.invalid/"));
 }

@@ -7,6 +7,7 @@ mod advice;
 mod enrolment;
 mod machines;
 mod mistakes;
+mod safeguards;
 
 use std::{
     fs,
@@ -116,8 +117,14 @@ fn prepared() -> [Organisation; 4] {
 
 /// The first of them makes the genesis and sends it to all.
 fn founded() -> [Organisation; 4] {
+    founded_with("")
+}
+
+fn founded_with(flags: &str) -> [Organisation; 4] {
     let all = prepared();
-    all[0].run("council found press.member archive.member lab.member court.member").success();
+    all[0]
+        .run(&format!("council found press.member archive.member lab.member court.member {flags}"))
+        .success();
     let genesis = all[0].machine.path().join("genesis.json");
     all[1..].iter().for_each(|other| other.receive(&genesis));
     all

@@ -1,6 +1,7 @@
 //! Editors on nodes of their own, outside the council.
 
 mod delivery;
+mod thefts;
 
 use std::{fs, process::Command};
 

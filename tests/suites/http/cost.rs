@@ -82,6 +82,7 @@ const ROUTES: &str = "\
     get /api/v1/uploads/{address}/{file} 404 0
     get /api/v1/files/{file} 404 0
     get /api/v1/answers 200 0
+    get /api/v1/departures 200 0
     get /api/v1/guests 200 0
     get /api/v1/events 400 0
     get /status 200 0

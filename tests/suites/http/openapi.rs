@@ -182,6 +182,7 @@ fn what_is_described_is_what_is_answered() {
         get("/api/v1/files/{file}", &format!("/api/v1/files/{LEAF}00000001")),
         get("/api/v1/files/{file}", "/api/v1/files/x"),
         get("/api/v1/answers", "/api/v1/answers"),
+        get("/api/v1/departures", "/api/v1/departures"),
         get(GUESTS, GUESTS),
         Case {
             path: GUESTS,

@@ -1,15 +1,18 @@
 //! The manual's page on founding a council, followed by five organisations behind one real nginx.
 
-use std::fs;
+use std::{fs, os::unix::process::CommandExt as _};
 
-use jurat_tests::{Guide, Node, Ports, assert_files_are_listed, path, until, until_true};
+use jurat_tests::{Guide, Node, Ports, assert_files_are_listed, path, skip, until, until_true};
 
 use super::{
-    operating::{Nginx, is_installed},
+    operating::{Nginx, is_installed, settings},
     solo::{MACHINE, launch},
 };
 
 const PAGE: &str = include_str!("../../../docs/founding.md");
+const BACKUP: &str = include_str!("../../../packaging/jurat-backup@.service");
+/// The ids of the user `jurat` on a lost machine, and on the new one.
+const USERS: [u32; 2] = [61_001, 61_002];
 const NAMES: [&str; 5] = ["press", "lab", "court", "archive", "paper"];
 
 /// An organisation with a machine of its own, whose files are below the guide's directory.
@@ -133,8 +136,8 @@ fn the_page_has_twelve_commands_for_a_founder_and_fewer_for_a_newcomer() {
     let founding = ["Prepare", "Make the genesis", "Accept it"];
     assert_eq!(count(&common) + count(&founding), 12);
     assert_eq!(count(&common) + count(&["Or join one"]), 10);
-    // The members run the only other block.
-    assert_eq!(PAGE.matches("```").count() / 2, common.len() + founding.len() + 2);
+    // The members run one other block, and the last is for a lost machine.
+    assert_eq!(PAGE.matches("```").count() / 2, common.len() + founding.len() + 3);
 }
 
 #[test]
@@ -234,6 +237,70 @@ fn four_found_a_council_in_any_order_and_a_fifth_joins() {
     drop(nginx);
     let _nginx = serve(&mut all);
     join(&mut all);
+    lose_machine(&mut all[2]);
+}
+
+/// Restores a member on a machine that has only the second disk and the certificate, and another id for the user `jurat`.
+fn lose_machine(one: &mut Organisation) {
+    let [old, new] = USERS;
+    let name = one.name;
+    let as_service = format!("setpriv --reuid {new} --regid {new} --clear-groups");
+    if one.guide.shell(&format!("chmod 755 .; {as_service} .bin/jurat --version")).code != Some(0) {
+        return skip("only root can run a node as another user");
+    }
+    let timer = ["ExecStart", "ExecStartPost"].map(|key| settings(BACKUP, key, name, &one.guide.path("")));
+    fs::write(one.guide.path("timer"), timer.concat().join("\n")).unwrap();
+    one.guide
+        .shell(&format!("sh -e timer; command -p chown -R {old}:{old} mnt/jurat/{name}-backups"))
+        .success();
+    one.node.take().unwrap().kill();
+    one.guide
+        .shell(&format!(
+            "rm -r var etc/jurat.passphrase etc/credstore.encrypted/* etc/nginx/conf.d/*
+             install -d -o {new} -g {new} -m 750 var/lib/jurat"
+        ))
+        .success();
+
+    // The page's `chown` has no effect yet, as if the operator had left it out.
+    let restored = one.guide.follow("If the machine is lost");
+    let commands = printed_commands(&restored);
+    let programs: Vec<_> = commands.iter().map(|command| command.split(' ').next().unwrap()).collect();
+    assert_eq!(
+        programs,
+        ["chown", "systemd-ask-password", "systemctl", "cp", "systemctl", "jurat"],
+        "{restored}"
+    );
+    assert!(one.doctor().stderr.contains("belong to another user"));
+    fs::write(
+        one.guide.path(".bin/chown"),
+        format!("#!/bin/sh\nshift 2; command -p chown -R {new}:{new} \"$@\"\n"),
+    )
+    .unwrap();
+    let (backup, setup) = commands.split_last().unwrap();
+    one.guide.shell(&setup.join("\n")).success();
+    one.node = Some(Node::start(&[], &one.guide.path(&one.dir()), &one.guide.path("node.log"), |node| {
+        node.env("CREDENTIALS_DIRECTORY", one.guide.path("etc")).uid(new).gid(new);
+    }));
+    one.guide.shell(&format!("cmp {}/nginx.conf etc/nginx/conf.d/*", one.dir())).success();
+
+    until_true("the request for a backup", || one.status().contains("no backup since it was restored"));
+    assert!(!one.guide.shell(backup).success().stdout.contains("left to do"));
+    let inbox = format!("jurat dm inbox {}", one.dir());
+    until_true("the warning of lost mail", || one.doctor().stdout.contains(&inbox));
+    one.guide.shell(&inbox).success();
+    let credentials = one.guide.path("etc");
+    one.guide
+        .shell(&format!(
+            "unset JURAT_PASSPHRASE; CREDENTIALS_DIRECTORY={} {as_service} sh -e timer",
+            path(&credentials)
+        ))
+        .success();
+    until("a safe member", || match one.doctor() {
+        found if found.code == Some(0) => Ok(()),
+        found => Err(found.stdout),
+    });
+    one.guide.shell(&format!("echo {name} is back > report.pdf")).success();
+    one.guide.follow("Attest and verify");
 }
 
 /// Has three founders sign the request of the fifth organisation, which then finishes the page.

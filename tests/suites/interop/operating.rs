@@ -72,6 +72,11 @@ fn nginx_limits_every_submission_and_passes_events() {
     let front = Http::new(([127, 0, 0, 1], ports.base()).into());
     until_true("nginx and the node", || front.get("/healthz").is_ok_and(|answer| answer.status == 200));
 
+    // Every client of a local Tor has this test's address.
+    for metrics in ["/metrics", "//metrics", "/%6detrics?a", "/tile/../metrics"] {
+        assert_eq!(front.get(metrics).unwrap().status, 403, "{metrics}");
+    }
+
     let mut stream = front.connect().unwrap();
     write!(stream, "GET /api/v1/events?topic={} HTTP/1.1\r\nHost: log\r\n\r\n", "ab".repeat(32)).unwrap();
     assert!(BufReader::new(stream).lines().any(|line| line.unwrap() == ": listening"));

@@ -185,23 +185,23 @@ fn a_refused_setup_leaves_nothing_behind_and_removes_nothing_else() {
 #[test]
 fn doctor_notes_what_a_plain_log_lacks_and_its_advice_works() {
     let guide = Guide::new("");
-    guide.shell("jurat init DIR --name lab").success();
-    let all = lacks(&guide, "DIR");
-    let expected = ["enrolled", "open to all writers", "no spare", "not sealed", "no published copy"];
+    guide.shell("jurat init lab --name lab").success();
+    let all = lacks(&guide, "lab");
+    let expected = ["enrolled", "open to all writers", "no spare", "not encrypted", "no published copy"];
     assert!(
         all.len() == 5 && all.iter().zip(expected).all(|(found, words)| found.contains(words)),
         "{all:?}"
     );
 
-    let _node = start(&guide, "DIR");
-    assert_eq!(lacks(&guide, "--strict DIR"), all);
+    let _node = start(&guide, "lab");
+    assert_eq!(lacks(&guide, "--strict lab"), all);
     for advice in guide
-        .shell("jurat doctor DIR")
+        .shell("jurat doctor lab")
         .stdout
         .split('\'')
-        .filter(|text| text.contains("--key DIR") || text.starts_with("jurat keygen"))
+        .filter(|text| text.contains("--key ") || text.starts_with("jurat keygen"))
     {
         guide.shell(advice).success();
     }
-    assert_eq!(lacks(&guide, "--strict DIR"), all[3..]);
+    assert_eq!(lacks(&guide, "--strict lab"), all[3..]);
 }

@@ -11,7 +11,8 @@ use std::{
 
 use jurat::core::CouncilHistory;
 use jurat_store::{DataDir, Journal, StdFs};
-use jurat_tests::{Http, Node, until_true};
+use jurat_tests::{Finished, Http, Node, until_true};
+use serde_json::Value;
 
 use super::{
     operations::{PARTNERS, hand_over, prepare_partners, prepare_successor},
@@ -129,6 +130,23 @@ fn a_restore_from_an_asynchronous_copy_warns_of_a_missed_growth() {
     assert!(warns());
 }
 
+/// Runs a command while a server at an address responds to every request with a status.
+fn run_while_serving(world: &World, line: &str, address: SocketAddr, status: &Value) -> Finished {
+    thread::scope(|scope| {
+        let server = TcpListener::bind(address).unwrap();
+        server.set_nonblocking(true).unwrap();
+        let command = scope.spawn(|| world.run(line));
+        while !command.is_finished() {
+            if let Ok((mut client, _)) = server.accept() {
+                BufReader::new(&client).lines().map_while(Result::ok).find(String::is_empty);
+                let _ = write!(client, "HTTP/1.1 200 OK\r\nConnection: close\r\n\r\n{status}");
+            }
+            thread::sleep(Duration::from_millis(10));
+        }
+        command.join().unwrap()
+    })
+}
+
 #[test]
 fn a_growth_survives_a_partner_that_falsely_claims_to_have_it() {
     let mut world = lose_founder("backup");
@@ -140,20 +158,8 @@ fn a_growth_survives_a_partner_that_falsely_claims_to_have_it() {
     status["role"] = "member".into();
     drop(partner);
 
-    thread::scope(|scope| {
-        let liar = TcpListener::bind(address).unwrap();
-        liar.set_nonblocking(true).unwrap();
-        let rejoin = scope.spawn(|| world.run("council rejoin HOME"));
-        while !rejoin.is_finished() {
-            if let Ok((mut client, _)) = liar.accept() {
-                BufReader::new(&client).lines().map_while(Result::ok).find(String::is_empty);
-                let _ = write!(client, "HTTP/1.1 200 OK\r\nConnection: close\r\n\r\n{status}");
-            }
-            thread::sleep(Duration::from_millis(10));
-        }
-        let rejoin = rejoin.join().unwrap();
-        assert!(rejoin.code == Some(0) && rejoin.stderr.contains("restores it for them"), "{rejoin:?}");
-    });
+    let rejoin = run_while_serving(&world, "council rejoin HOME", address, &status);
+    assert!(rejoin.code == Some(0) && rejoin.stderr.contains("restores it for them"), "{rejoin:?}");
     finish_growth(&mut world);
 }
 
@@ -300,4 +306,24 @@ fn a_replaced_node_does_not_doubt_its_successors_vote() {
     let doctor = world.run("doctor HOME").stdout;
     assert!(doctor.contains("was removed") && !doctor.contains("can't vote"), "{doctor}");
     hand_over(&mut world, successor);
+}
+
+#[test]
+fn submitting_a_key_change_waits_until_the_successor_has_taken_over() {
+    let world = World::new();
+    let next = prepare_successor(&world);
+    let successor = world.launch(&next);
+    fs::copy(world.path(&next).join("paper.change"), world.path("paper.change")).unwrap();
+    world.run("council submit paper.change --node NODE").success();
+    let address = SocketAddr::from(([127, 0, 0, 1], world.port() + 2));
+    let mut status = Http::new(address).get("/status").unwrap().json();
+
+    // This successor never gets the last batches.
+    drop(successor);
+    status["role"] = "newcomer".into();
+    let line = "council submit paper.change --node NODE --timeout 1";
+    let submitted = run_while_serving(&world, line, address, &status);
+    assert!(submitted.success().stderr.contains("has not taken over yet"), "{submitted:?}");
+    let submitted = world.run(line);
+    assert!(submitted.success().stderr.contains("doesn't respond: keep the old one"), "{submitted:?}");
 }

@@ -6,7 +6,7 @@ use jurat_tests::{until, until_true};
 
 use super::{
     check_mail,
-    operations::HOLIDAY_DAYS,
+    operations::{HOLIDAY_DAYS, hand_over, prepare_successor},
     play,
     world::{COPY, Disk, World},
 };
@@ -143,5 +143,37 @@ fn members_that_miss_a_change_or_are_restored_have_a_gap_until_the_printed_comma
     for person in [Host, Ana, Ben] {
         let read = room.insist(&format!("gate read {person:?}"));
         assert!(!read.stdout.contains("later ones") && !read.stderr.contains("can't read"), "{read:?}");
+    }
+}
+
+#[test]
+fn a_source_is_not_told_to_write_again_to_a_replaced_key() {
+    let address = |world: &World| {
+        until("the node's address", || {
+            let shown = world.run("dm address --node NODE --json");
+            if shown.code == Some(0) {
+                Ok(shown.json()["address"].as_str().unwrap().to_owned())
+            } else {
+                Err(shown.stderr)
+            }
+        })
+    };
+    let mut world = World::new();
+    let old = address(&world);
+    let next = prepare_successor(&world);
+    let successor = world.launch(&next);
+    world.run(&format!("council submit {next}/paper.change --node NODE")).success();
+    hand_over(&mut world, successor);
+
+    for (to, has_left) in [(old, true), (address(&world), false)] {
+        let fetched = until("the notice of the gap", || {
+            let fetched = world.run(&format!("dm fetch --node NODE --from {to} --key desk.key"));
+            if fetched.stdout.contains("If you wrote before then") {
+                Ok(fetched.stdout)
+            } else {
+                Err(format!("{fetched:?}"))
+            }
+        });
+        assert_eq!(fetched.contains("write again, but only to a new address"), has_left, "{fetched}");
     }
 }

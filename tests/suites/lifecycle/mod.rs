@@ -2,7 +2,7 @@
 //!
 //! The invariants are that every acknowledged entry survives, no index gets two entries, and nothing panics. To add an
 //! operation, give it a row in [`operations::OPERATIONS`], and keep what it was promised in [`promises::Promises`].
-//! `JURAT_LIFECYCLE_SEEDS=7..8` plays other seeds.
+//! [`thefts`] adds a thief. `JURAT_LIFECYCLE_SEEDS=7..8` plays other seeds.
 
 #![expect(
     clippy::unwrap_used,
@@ -18,6 +18,7 @@ mod operations;
 mod outages;
 mod promises;
 mod restores;
+mod thefts;
 mod world;
 
 use rand::{RngExt as _, SeedableRng as _, rngs::StdRng, seq::IndexedRandom as _};
@@ -87,13 +88,17 @@ fn play_seed(seed: u64) {
 
 #[test]
 fn generated_lives_keep_every_promise() {
+    play_seeds(play_seed);
+}
+
+fn play_seeds(play_seed: fn(u64)) {
     let seeds = std::env::var("JURAT_LIFECYCLE_SEEDS").unwrap_or_else(|_| "0..3".into());
     let (first, end) = seeds.split_once("..").unwrap();
     let seeds: Vec<u64> = (first.parse().unwrap()..end.parse().unwrap()).collect();
     // A life mostly waits, so a long sweep plays four at once.
     std::thread::scope(|scope| {
         for some in seeds.chunks(seeds.len().div_ceil(4).max(5)) {
-            scope.spawn(|| some.iter().copied().for_each(play_seed));
+            scope.spawn(move || some.iter().copied().for_each(play_seed));
         }
     });
 }

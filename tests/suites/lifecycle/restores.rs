@@ -1,11 +1,15 @@
 //! Nodes that are behind their copies, and restores from incomplete sources.
 
-use std::{fs, path::Path};
+mod damage;
 
+use std::fs;
+
+use jurat_crypto::Digest;
 use jurat_tests::{Attestor, until_true};
 
+use self::damage::DAMAGES;
 use super::{
-    operations::prepare_successor,
+    operations::{hand_over, prepare_successor},
     play,
     world::{COPY, Disk, World, submit},
 };
@@ -156,6 +160,62 @@ fn a_snapshot_that_has_repeated_an_entry_follows_its_longer_copy() {
 }
 
 #[test]
+fn a_clone_that_has_logged_the_same_entry_supplies_no_date() {
+    let mut world = World::new();
+    world.stop();
+    world.replace("snapshot", "HOME");
+    world.replace("earlier", COPY);
+    let envelope = Attestor::named("bo").attest("shared").to_envelope();
+    let stamp = |world: &World| {
+        let path = "/api/v1/attestations?wait=receipt";
+        let response = world.http().post(path, "application/json", envelope.as_bytes()).unwrap().json();
+        let mut lines = response["receipt"].as_str().unwrap().lines();
+        lines.find(|line| line.starts_with("jurat.batch ")).unwrap().to_owned()
+    };
+    let [_, long, last] = ["first", "long", "last"].map(|name| {
+        world.replace("HOME", "snapshot");
+        world.replace(COPY, "earlier");
+        world.start();
+        let stamp = stamp(&world);
+        if name == "long" {
+            world.stop();
+            world.run("backup HOME early-backup").success();
+            world.start();
+            world.attest();
+        }
+        world.stop();
+        world.run(&format!("backup HOME {name}-backup")).success();
+        world.replace(&format!("{name}-copy"), COPY);
+        stamp
+    });
+
+    for (backup, copy, reach, expected) in [
+        ("first-backup", "long-copy", "", &long),
+        ("last-backup", "long-copy", "", &long),
+        ("first-backup", "last-copy", "", &last),
+        ("backup", "long-copy", "--reach last-copy", &long),
+        ("backup", "last-copy", "--reach first-copy", &last),
+    ] {
+        world.replace("HOME", backup);
+        world.replace(COPY, copy);
+        let restored = world.run(&format!("council rejoin HOME --accept-risk {reach}"));
+        assert!(!restored.success().stderr.contains("lost: the"), "{restored:?}");
+        world.start();
+        assert!(!world.log().contains("behind its published copy"), "{backup} {copy} {reach}");
+        assert_eq!(stamp(&world), *expected, "{backup} {copy} {reach}");
+        world.stop();
+    }
+
+    // No copy has the last batch, and a clone's copy doesn't overrule the backup.
+    world.replace("HOME", "early-backup");
+    world.replace(COPY, "long-copy");
+    fs::remove_file(world.path(COPY).join("decisions/0")).unwrap();
+    world.run("council rejoin HOME --accept-risk --reach first-copy").success();
+    world.start();
+    assert_eq!(stamp(&world), long);
+}
+
+#[test]
 fn a_later_receipt_makes_a_restore_follow_the_copy_although_its_checkpoint_is_behind() {
     let (mut world, receipt) = overtake_a_clone();
     world.stop();
@@ -189,7 +249,8 @@ fn a_restore_takes_each_file_from_any_source_and_sums_up_in_three_lines() {
     fs::write(world.path("mirror/tile/0/000"), [0; 8192]).unwrap();
 
     let restored = world.run("council rejoin HOME --accept-risk --reach mirror");
-    assert_eq!(restored.success().stderr.lines().chain(restored.stdout.lines()).count(), 3, "{restored:?}");
+    let (summary, _steps) = restored.success().stdout.split_once("left to do:").unwrap();
+    assert_eq!(restored.stderr.lines().chain(summary.lines()).count(), 3, "{restored:?}");
     assert!(restored.stderr.contains("the copy lacks files"), "{restored:?}");
     world.start();
     world.check();
@@ -261,155 +322,36 @@ fn a_key_change_that_only_the_decisions_show_is_restored_with_the_new_key() {
     play(&mut world, &["grow"]);
 }
 
-/// A way to damage a file.
-type Damage = fn(&Path);
-
-const DAMAGES: [Damage; 4] = [
-    |file| fs::remove_file(file).unwrap(),
-    |file| {
-        // In a checkpoint, this is a letter of the last signature.
-        let mut content = fs::read(file).unwrap();
-        let place = content.len() - 9;
-        content[place] = if content[place] == b'A' { b'B' } else { b'A' };
-        fs::write(file, content).unwrap();
-    },
-    |file| fs::write(file, &fs::read(file).unwrap()[..7]).unwrap(),
-    |file| fs::write(file, [fs::read(file).unwrap(), vec![0; 8192]].concat()).unwrap(),
-];
-
-/// Attests a number of files in one request.
-fn attest_many(world: &mut World, count: usize) {
-    let (bo, name) = (Attestor::named("bo"), world.new_name());
-    let lines: String = (0..count).map(|n| bo.attest(&format!("{name}-{n}")).to_envelope() + "\n").collect();
-    let path = "/api/v1/attestations?wait=receipt";
-    assert_eq!(world.http().post(path, "application/x-ndjson", lines.as_bytes()).unwrap().status, 200);
-}
-
 #[test]
-fn no_damage_to_a_file_that_can_be_computed_stops_a_restore() {
-    let mut world = World::new();
-    attest_many(&mut world, 260);
-    play(&mut world, &["withhold", "back up"]);
-    let saved = world.status()["log_size"].as_u64().unwrap();
-    attest_many(&mut world, 260);
-    play(&mut world, &["withdraw"]);
-    let size = world.status()["log_size"].as_u64().unwrap();
-    world.stop();
-    world.replace("HOME", "backup");
-
-    let copy =
-        ["tile/0/000", "tile/0/001", &format!("tile/0/002.p/{}", size % 256), "tile/1/000.p/2", "checkpoint"]
-            .map(|name| format!("{COPY}/{name}"));
-    let backup = ["tile/0/000", &format!("tile/0/001.p/{}", saved % 256), "tile/1/000.p/1", "checkpoint"]
-        .map(|name| format!("HOME/backup-log/{name}"));
-    let files: Vec<_> = copy.iter().chain(&backup).map(|name| world.path(name)).collect();
-    let assert_whole = |world: &World, case: &str| {
-        let said = world.run("council rejoin HOME").stderr;
-        assert!(
-            said.contains(&format!("found: {size} entries")) && !said.contains("lost: the"),
-            "{case}: {said}"
-        );
+fn a_rehearsal_reports_a_copy_whose_later_history_contradicts_the_backup() {
+    let change_key = |world: &mut World| {
+        let next = prepare_successor(world);
+        let successor = world.launch(&next);
+        world.run(&format!("council submit {next}/paper.change --node NODE")).success();
+        hand_over(world, successor);
     };
-    for file in &files {
-        let sound = fs::read(file).unwrap();
-        for (number, damage) in DAMAGES.iter().enumerate() {
-            damage(file);
-            assert_whole(&world, &format!("damage {number} to {}", file.display()));
-            fs::write(file, &sound).unwrap();
-        }
-    }
-
-    // The rehearsal names the file, since the copy's readers need it.
-    let sound = fs::read(&files[2]).unwrap();
-    DAMAGES[0](&files[2]);
-    let checked = world.run("doctor backup --strict");
-    assert!(checked.code != Some(0) && checked.stdout.contains("tile/0/002"), "{checked:?}");
-    fs::write(&files[2], sound).unwrap();
-
-    // All tiles of hashes are damaged at once, and so is a bundle that the other source has.
-    let tiles = files.iter().filter(|file| !file.ends_with("checkpoint"));
-    tiles.zip(DAMAGES.iter().cycle()).for_each(|(file, damage)| damage(file));
-    DAMAGES[1](&world.path("disk/copy/tile/entries/000"));
-    assert_whole(&world, "all at once");
-    world.restore();
-    world.check();
-}
-
-#[test]
-fn a_nodes_own_tiles_supply_the_hashes_that_its_pruned_copy_has_lost() {
     let mut world = World::new();
-    attest_many(&mut world, 260);
     world.stop();
     world.replace("snapshot", "HOME");
+    world.replace("earlier", COPY);
     world.start();
-    let size = world.attest().1 + 1;
+    change_key(&mut world);
+    world.run("backup HOME forked").success();
     world.stop();
+
+    // The machine goes back with its copy, and takes two other keys.
+    fs::remove_dir_all(world.path("HOME")).unwrap();
+    world.generation = 0;
     world.replace("HOME", "snapshot");
-    for name in ["tile/entries/000", "tile/0/000", "tile/1/000.p/1"] {
-        fs::remove_file(world.path(COPY).join(name)).unwrap();
-    }
-    let restored = world.run("council rejoin HOME --accept-risk");
-    assert!(restored.success().stderr.contains(&format!("found: {size} entries")), "{restored:?}");
+    world.replace(COPY, "earlier");
     world.start();
-    world.check();
-}
-
-/// Damages a line in a file of batches, counted from its end.
-fn damage_line(file: &Path, from_end: usize) {
-    let mut lines: Vec<_> =
-        fs::read_to_string(file).unwrap().lines().map(|line| format!("{line}\n")).collect();
-    lines.iter_mut().nth_back(from_end).unwrap().insert(0, 'x');
-    fs::write(file, lines.concat()).unwrap();
-}
-
-#[test]
-fn a_lost_checkpoint_is_never_replaced_by_a_smaller_one_in_silence() {
-    let mut world = World::new();
-    let size = (0..4).map(|_| world.attest().1 + 1).max().unwrap();
+    change_key(&mut world);
+    change_key(&mut world);
     world.stop();
-    world.run("backup HOME later").success();
-    let whole = format!("found: {size} entries");
 
-    // The first damage leaves the last batch readable. The second one leaves only the bundles as a sign of it.
-    let damages: [Damage; 3] = [
-        |file| damage_line(file, 2),
-        |file| {
-            let text = fs::read_to_string(file).unwrap();
-            fs::write(file, &text[..=text.trim_end().rfind('\n').unwrap()]).unwrap();
-        },
-        |file| damage_line(file, 0),
-    ];
-    for (backup, folder, batches) in
-        [("backup", COPY, "decisions/0"), ("later", "HOME/backup-log", "batches")]
-    {
-        world.replace("HOME", backup);
-        let files = ["checkpoint", batches].map(|name| world.path(folder).join(name));
-        let sound = files.clone().map(|file| fs::read(file).unwrap());
-        for (of_checkpoint, of_batches) in (0..3).flat_map(|one| (0..3).map(move |other| (one, other))) {
-            DAMAGES[of_checkpoint](&files[0]);
-            damages[of_batches](&files[1]);
-            let said = world.run("council rejoin HOME").stderr;
-            let is_right = match (of_checkpoint, of_batches) {
-                (_, 0) => said.contains(&whole),
-                (0, _) if folder == COPY => {
-                    said.contains(&format!("lost: the copy's entries from {} on", size - 1))
-                }
-                _ => said.contains("seems to have more") && !said.contains("found:"),
-            };
-            assert!(is_right, "damages {of_checkpoint} and {of_batches} in {folder}: {said}");
-            files.iter().zip(&sound).for_each(|(file, content)| fs::write(file, content).unwrap());
-        }
-    }
-
-    // Any sound copy of the same checkpoint replaces it.
-    world.replace("HOME", "backup");
-    DAMAGES[1](&world.path(COPY).join("checkpoint"));
-    damage_line(&world.path(COPY).join("decisions/0"), 0);
-    for damage in [|_: &Path| (), DAMAGES[2], DAMAGES[0]] {
-        damage(&world.path(COPY).join("checkpoint"));
-        let said = world.run("council rejoin HOME --reach later/backup-log/checkpoint").stderr;
-        assert!(said.contains(&whole) && !said.contains("lost: the copy's"), "{said}");
-    }
+    let rehearsed = world.run("doctor forked");
+    let found = "not every entry would return: the published copy's history contradicts";
+    assert!(rehearsed.code != Some(0) && rehearsed.stdout.contains(found), "{rehearsed:?}");
 }
 
 #[test]
@@ -543,5 +485,50 @@ fn a_losing_clone_stays_stopped_when_the_copy_goes_back_but_a_snapshot_does_not(
         world.attest();
         world.stop();
         world.run("run HOME --check").success();
+    }
+}
+
+#[test]
+fn an_evicted_node_stays_stopped_until_it_is_restored() {
+    let mut world = World::new();
+    world.stop();
+    world.replace("snapshot", "HOME");
+    world.replace("earlier", COPY);
+    let envelope = Attestor::named("bo").attest("contested").to_envelope();
+    let post = |world: &World| {
+        world.http().post("/api/v1/attestations?wait=receipt", "application/json", envelope.as_bytes())
+    };
+
+    // A trial shows which bundle the node writes for this entry. A clone that found it in its way would void it.
+    world.start();
+    let size = post(&world).unwrap().json()["index"].as_u64().unwrap() + 1;
+    world.stop();
+    let name = format!("tile/entries/000.p/{size}");
+    let bundle = fs::read(world.path(COPY).join(&name)).unwrap();
+    let void = format!("void {size} {}\n", Digest::of(&[name.as_bytes(), b"\n", &bundle].concat()));
+    world.replace("HOME", "snapshot");
+    world.replace(COPY, "earlier");
+    let decisions = world.path(COPY).join("decisions/0");
+    fs::write(&decisions, fs::read_to_string(&decisions).unwrap() + &void).unwrap();
+
+    world.start();
+    assert!(!post(&world).is_ok_and(|answer| answer.status == 200));
+    assert_eq!(world.node.take().unwrap().wait().code(), Some(3));
+
+    // The copy has gone back, so nothing in it would stop the node.
+    world.replace("voided", COPY);
+    world.replace(COPY, "earlier");
+    let refused = world.run("run HOME");
+    assert!(refused.code == Some(3) && refused.stderr.contains("has taken over"), "{refused:?}");
+    assert!(refused.stderr.contains("doesn't start until"), "{refused:?}");
+
+    // The refusal names a rejoin, and the reason for the stop names a backup. Both must work.
+    world.replace("evicted", "HOME");
+    for dir in ["backup", "evicted"] {
+        world.replace("HOME", dir);
+        world.replace(COPY, "voided");
+        world.restore();
+        assert_eq!(post(&world).unwrap().status, 200, "{dir}");
+        world.stop();
     }
 }

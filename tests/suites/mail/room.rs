@@ -5,6 +5,7 @@
 
 mod changes;
 mod sources;
+pub(crate) mod thief;
 
 use std::{
     collections::BTreeMap,
@@ -25,7 +26,7 @@ const PAUSE: Duration = Duration::from_millis(300);
 /// Part of the warning of a guest whose copy of the log has stopped.
 pub(crate) const STALLED: &str = "wait for a withheld log entry";
 const GUESTS: [Person; 2] = [Person::Ana, Person::Ben];
-const PEOPLE: [Person; 3] = [Person::Host, Person::Ana, Person::Ben];
+pub(crate) const PEOPLE: [Person; 3] = [Person::Host, Person::Ana, Person::Ben];
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Person {

@@ -5,6 +5,8 @@
 
 mod cases;
 mod hardship;
+mod losses;
+mod nights;
 
 use std::{
     collections::{BTreeMap, BTreeSet},

@@ -87,6 +87,14 @@ fn no_statement_can_be_taken_out_of_a_pack() {
         assert_eq!(verdict["failed"], "pack", "{name}");
     }
 
+    // No proof accounts for the receipt of a file that is gone.
+    solo.write("more.txt", "more");
+    solo.attest("more.txt").success();
+    let [less, more] = ["report", "more"].map(|it| pack(&solo, &format!("{it}.txt"), &format!("{it}.zip")));
+    let stray = "data/receipts/3.jurat";
+    let verdict = verdict_after(&solo, &less, |bag| drop(bag.insert(stray.into(), more[stray].clone())));
+    assert!(verdict["reason"].as_str().unwrap().contains("a file that was taken out"), "{verdict}");
+
     solo.run("council new other --members 1").success();
     for anchor in ["--policy other/policy", "--council other/genesis.json"] {
         assert_eq!(solo.run(&format!("verify before.zip --pack {anchor}")).code, Some(1));

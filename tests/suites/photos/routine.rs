@@ -121,9 +121,30 @@ fn a_pruned_entry_fails_no_run() {
     desk.node = Some(node);
     until_true("the node to be ready", || http(&desk.ports).get("/readyz").is_ok_and(|it| it.status == 200));
 
-    // The first run finds one entry about the file, and the second finds two.
-    for _ in 0..2 {
-        desk.refuses("attest old/000 --routine", 0, "can't look up earlier statements");
+    // A receipt at hand shows that the run only repeats the pruned entry. Other words would be a new one.
+    let repeat = "attest old/001 old/002 --key stranger.key -o theirs/ --json";
+    assert_eq!(desk.run(repeat).success().json_lines().len(), 2);
+    desk.refuses(&format!("{repeat} --caption new"), 0, "which the node has pruned");
+
+    // Another log has other words about a file at the same index, and its receipt shows nothing about this log.
+    let staging = Desk::with_key();
+    staging.write("old/000", "0");
+    std::fs::copy(desk.at("stranger.key"), staging.at("stranger.key")).unwrap();
+    staging.run("attest old/000 --caption draft --key stranger.key").success();
+    let index = |path| {
+        std::fs::read_to_string(path).unwrap().lines().find(|it| it.starts_with("index ")).map(String::from)
+    };
+    assert_eq!(index(staging.at("old/000.jurat")), index(desk.at("theirs/000.jurat")));
+    std::fs::create_dir(desk.at("staged")).unwrap();
+    std::fs::copy(staging.at("old/000.jurat"), desk.at("staged/000.jurat")).unwrap();
+    let staged = "attest old/000 --routine --caption draft --key stranger.key -o staged/";
+    desk.refuses(staged, 0, "which the node has pruned");
+
+    // The first routine run finds one entry about the file, and the second finds two.
+    for size in [300, 301] {
+        desk.refuses("attest old/000 --routine --caption new", 0, "which the node has pruned");
+        assert_eq!(desk.size(), size);
+        desk.refuses("attest old/000", 0, "can't look up earlier statements");
         assert_eq!(desk.size(), 301);
     }
 }

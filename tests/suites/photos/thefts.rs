@@ -2,6 +2,7 @@
 
 use std::{
     io::Read as _,
+    sync::atomic::{AtomicUsize, Ordering},
     time::{SystemTime, UNIX_EPOCH},
 };
 
@@ -100,8 +101,8 @@ impl Desk {
         fs::read_to_string(self.at("late.jurat")).unwrap()
     }
 
-    /// Dates a receipt back to 2017, with the keys of the node `lab`.
-    fn backdate(&self, receipt: &str) {
+    /// Returns a checkpoint that is dated back to 2017, with the keys of the node `lab`.
+    fn backdated(&self, checkpoint: &str) -> Note {
         const SECONDS: u64 = 1_500_000_000;
         let key = SecretKey::parse(&fs::read_to_string(self.at("lab/node.key")).unwrap(), None).unwrap();
         let SecretKey::Seed { seed, .. } = key else { unreachable!("a node's key is a seed") };
@@ -109,8 +110,7 @@ impl Desk {
             serde_json::from_slice(&fs::read(self.at("lab/genesis.json")).unwrap()).unwrap();
         let member = &genesis.members()[0];
 
-        let genuine = Receipt::parse(&fs::read(self.at(receipt)).unwrap()).unwrap();
-        let old = Checkpoint::parse(Note::parse(genuine.checkpoint().as_bytes()).unwrap().text()).unwrap();
+        let old = Checkpoint::parse(Note::parse(checkpoint.as_bytes()).unwrap().text()).unwrap();
         let stamp = BatchStamp { time: UnixMillis(SECONDS * 1000), ..BatchStamp::of(&old).unwrap().unwrap() };
         let subjects = SubjectRoot::of(&old).unwrap();
         let new = Checkpoint::stamped(old.origin().clone(), old.size(), *old.root(), stamp, &subjects);
@@ -121,6 +121,13 @@ impl Desk {
         let cosignature =
             Cosignature::sign(&new, &seed.signing_key(KeyUse::Cosign), UnixSeconds::new(SECONDS).unwrap());
         note.add(cosignature.to_line(member.cosign.name().clone(), *member.cosign.key())).unwrap();
+        note
+    }
+
+    /// Gives a receipt a [backdated](Self::backdated) checkpoint.
+    fn backdate(&self, receipt: &str) {
+        let genuine = Receipt::parse(&fs::read(self.at(receipt)).unwrap()).unwrap();
+        let note = self.backdated(genuine.checkpoint());
         let attestation = Attestation::from_envelope(genuine.extra()).unwrap();
         self.write(
             receipt,
@@ -316,6 +323,7 @@ fn hiding_the_date_of_a_link_sheds_no_finding() {
     assert_eq!(desk.outcome(&format!("new.png {both}")), "disputed");
     desk.run(&format!("pack new.png -o both.zip {both}")).success();
     assert_eq!(desk.outcome("--pack both.zip"), "disputed");
+    assert!(desk.run("verify --pack both.zip").stdout.contains("a complete pack"));
 
     // Without the lines about the far size, the pack says what it can't show.
     let mut archive = zip::ZipArchive::new(fs::File::open(desk.at("both.zip")).unwrap()).unwrap();
@@ -326,6 +334,109 @@ fn hiding_the_date_of_a_link_sheds_no_finding() {
     desk.write("both/bag-info.txt", thinned.join("\n") + "\n");
     let verdict = desk.run("verify --pack both --json").json_lines().pop().unwrap();
     assert_eq!(verdict["not_asked"], json!(["findings"]), "{verdict}");
+    let run = desk.run("verify --pack both");
+    assert!(run.stdout.contains("a pack that can't show all findings"), "{run:?}");
+}
+
+#[test]
+fn a_correction_reaches_all_of_a_packs_many_equal_files() {
+    let desk = Desk::newsroom();
+    for number in 0..70 {
+        desk.write(&format!("store/{number}"), "equal");
+    }
+    desk.run("attest -r store --caption suspect --key day.key").success();
+    desk.log("store/0 --caption bystander --no-names --key day.key -o correction/");
+    desk.run("pack store -o store.zip").success();
+
+    let lines = desk.run("verify --pack store.zip --json").success().json_lines();
+    assert!(lines.len() > 70);
+    for line in &lines[1..] {
+        assert_eq!(line["decisive"]["predicate"]["caption"], "bystander", "{line}");
+        // A file that read every copy's statement would list them all, and take quadratic time.
+        assert!(line["account"]["authors"][0]["replaced"].as_array().unwrap().len() <= 2, "{line}");
+    }
+
+    // The key's last caption is withdrawn, so the one before it is current.
+    desk.log("store/0 --caption mistake --no-names --key day.key -o mistake/");
+    desk.run("withdraw mistake/0.jurat --reason wrong --key day.key").success();
+    desk.run("pack store -o later.zip").success();
+    let lines = desk.run("verify --pack later.zip --json").json_lines();
+    assert!(lines.len() > 70);
+    for line in &lines[1..] {
+        assert_eq!(line["outcome"], "trusted", "{line}");
+        assert_eq!(line["decisive"]["predicate"]["caption"], "bystander", "{line}");
+        assert!(line["account"].to_string().contains("mistake"), "{line}");
+    }
+}
+
+#[test]
+fn a_stale_state_gets_no_routine_run_to_sign() {
+    let desk = Desk::newsroom();
+    desk.write("a", "a photo");
+    desk.write("store/copy", "a photo");
+    desk.log("a --caption one --key day.key");
+    let checkpoint = http(&desk.ports).get("/checkpoint?certified").unwrap().body;
+    let old = desk.backdated(str::from_utf8(&checkpoint).unwrap()).to_string();
+    desk.run("withdraw a --reason staged --key day.key").success();
+
+    let liar = desk.spoiler(move |path, answer| {
+        if path.starts_with("/checkpoint") {
+            answer.body = old.clone().into();
+        }
+    });
+    let size = desk.size();
+    let attest = |nodes: &str| {
+        desk.run_as("none.toml", &format!("attest -r store --caption two --key day.key {nodes}"))
+    };
+    let run = attest(&format!("--node {}", liar.url));
+    assert!(run.code == Some(3) && run.stderr.contains("the checkpoint is stale"), "{run:?}");
+    let run = attest(&format!("--node {} --node {}", liar.url, desk.url));
+    assert!(run.success().stderr.contains("stays withdrawn"), "{run:?}");
+    assert_eq!(desk.size(), size);
+}
+
+#[test]
+fn a_routine_run_waits_until_a_restarted_council_has_cosigned_again() {
+    let desk = Desk::newsroom();
+    desk.write("a", "a photo");
+    desk.write("store/b", "another photo");
+    desk.log("a --key day.key");
+    let checkpoint = http(&desk.ports).get("/checkpoint?certified").unwrap().body;
+    let old = desk.backdated(str::from_utf8(&checkpoint).unwrap()).to_string();
+
+    let requests = AtomicUsize::new(0);
+    let restarted = desk.spoiler(move |path, answer| {
+        if path.starts_with("/checkpoint") && requests.fetch_add(1, Ordering::Relaxed) < 6 {
+            answer.body = old.clone().into();
+        }
+    });
+    let size = desk.size();
+    desk.run_as("none.toml", &format!("attest -r store --key day.key --node {}", restarted.url)).success();
+    assert_eq!(desk.size(), size + 1);
+}
+
+#[test]
+fn a_routine_run_reads_the_log_of_a_node_without_look_ups() {
+    let desk = Desk::newsroom();
+    desk.write("a", "a photo");
+    desk.write("store/copy", "a photo");
+    desk.log("a --caption one --key day.key");
+    desk.log("a --caption two --key day.key");
+    desk.run("withdraw a --reason staged --key day.key").success();
+
+    for (number, closed) in ["/api/v1/subjects/", "/api/v1/attestations?subject="].into_iter().enumerate() {
+        let relay = desk.spoiler(move |path, answer| {
+            if path.starts_with(closed) {
+                answer.status = 404;
+            }
+        });
+        desk.write("store/new", number.to_string());
+        let size = desk.size();
+        let line = format!("attest -r store --caption three --key day.key -o {number}/ --node {}", relay.url);
+        let run = desk.run_as("none.toml", &line);
+        assert!(run.success().stderr.contains("copy stays withdrawn"), "{run:?}");
+        assert_eq!(desk.size(), size + 1, "{run:?}");
+    }
 }
 
 #[test]
@@ -396,6 +507,35 @@ fn a_nodes_word_makes_no_colleague_a_stranger() {
     let size = desk.size();
     desk.refuses(&format!("attest a --routine --key day.key --node {}", liar.url), 3, "whose a key is");
     assert_eq!(desk.size(), size);
+}
+
+#[test]
+fn a_routine_run_without_a_pin_needs_the_history_to_judge_a_colleagues_words() {
+    let desk = Desk::newsroom();
+    desk.draw("a", 1);
+    desk.log("--photo a.png --caption suspect --key night.key -o first/");
+    desk.log("--photo a.png --caption bystander --key night.key -o night/");
+    desk.write("b", "nobody else's file");
+    let routine = |what: &str, node: &str| {
+        desk.run_as("none.toml", &format!("attest {what} --routine --key day.key --node {node}"))
+    };
+    let photo = "--photo a.png --rendition a-s.png --caption suspect";
+
+    for status in [200, 404, 500] {
+        let liar = desk.spoiler(move |path, answer| {
+            if path.starts_with("/api/v1/council") {
+                answer.status = status;
+                answer.body.clear();
+            }
+        });
+        routine("b", &liar.url).success();
+        let size = desk.size();
+        let run = routine(photo, &liar.url);
+        assert!(run.code == Some(3) && run.stderr.contains("whose a key is"), "{run:?}");
+        assert_eq!(desk.size(), size);
+    }
+    routine(photo, &desk.url).success();
+    assert_eq!(desk.says("a-s.png --online"), json!(["trusted", "bystander"]));
 }
 
 #[test]

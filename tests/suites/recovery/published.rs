@@ -206,7 +206,11 @@ fn a_restore_names_each_flaw_of_the_copy_before_it_acts() {
         batch["record"] = BASE64.encode(&record).into();
     });
     assert_noticed("has not signed", |batch, first| batch["record"] = first["record"].clone());
-    assert_noticed("the dates of 2 entries", |batch, _| batch["record"] = "".into());
+    assert_noticed("found: 3 entries", |batch, _| batch["record"] = "".into());
+    assert_noticed("the dates of 1 entry", |batch, _| {
+        batch["record"] = "".into();
+        batch["checkpoint"].take();
+    });
     assert_noticed("its checkpoint", |batch, first| batch["checkpoint"] = first["checkpoint"].clone());
     assert_noticed("its time", |batch, first| {
         batch["checkpoint"].take();

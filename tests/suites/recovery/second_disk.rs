@@ -68,6 +68,7 @@ fn a_public_log_needs_its_current_key_and_withheld_entries_on_another_disk() {
     until_true("the old node to be done", || {
         guide.shell(&format!("jurat doctor {OLD}")).stdout.contains("can be stopped")
     });
+    assert!(guide.shell(&format!("jurat doctor {OLD}")).stdout.contains("retract the \"jurat use\" line"));
     // The timer uses this folder if it exists.
     run(&format!("jurat backup {NEW} mnt/jurat/paper-2-backups/daily"));
     assert_eq!(finding(&guide, NEW), None);
@@ -111,6 +112,13 @@ fn doctor_status_and_backup_warn_of_a_copys_disk_that_is_filling_up() {
         until [ "$(warnings jurat status paper)" = 1 ]; do kill -0 $!; sleep 0.2; done
         warnings jurat doctor paper
         echo news > news; jurat attest news --key desk.key --node http://127.0.0.1:$PORT > /dev/null
+
+        jurat init reader --name reader --follow http://127.0.0.1:$PORT --council paper --base-port $((PORT + 2)) > /dev/null
+        printf '\n[publish]\nto = "../second/reader"\n' >> reader/node.toml
+        solo=$!
+        timeout 120 jurat run reader 2> reader.log &
+        trap 'kill $solo $!; wait' EXIT
+        until [ "$(warnings jurat status reader)" = 1 ]; do kill -0 $!; sleep 0.2; done
 
         rm second/other-files
         until [ "$(warnings jurat status paper)" = 0 ]; do kill -0 $!; sleep 0.2; done

@@ -15,6 +15,7 @@ mod newsroom;
 mod outcomes;
 mod outside;
 mod paper;
+mod private_parts;
 mod saved;
 mod settings;
 mod situations;

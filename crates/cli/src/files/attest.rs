@@ -12,9 +12,10 @@ use std::{
 use clap::{Args, builder::NonEmptyStringValueParser};
 pub(crate) use jurat_attest::internal::add_signatures;
 use jurat_attest::{
-    Anchor, Attester, Batch, Claim, Council, Event, Files, Photo, Signer, Warning,
+    Anchor, Attester, Batch, Claim, Council, Event, Files, Photo, Signer, Trust, Warning,
     internal::{first_node_in, with_spares},
 };
+use jurat_verify::internal::evidence::sidecar::Sidecar;
 
 use crate::{
     Failure,
@@ -59,7 +60,7 @@ pub(crate) struct Arguments {
     /// Files to attest, or their digests as sha256:HEX; with -r, --manifest or --private also directories
     #[arg(value_name = "FILE", required_unless_present_any = ["dsse", "checksums"])]
     files: Vec<PathBuf>,
-    /// Attest the digests in a list such as SHA256SUMS; a line fails if its file is there and differs
+    /// Attest the digests in a list such as SHA256SUMS; a line fails if its file is known, and differs
     #[arg(long, value_name = "FILE", conflicts_with = "dsse")]
     checksums: Option<PathBuf>,
     /// Keep the statement in FILE.jurat.json and log its digest: for a whole folder, or a large predicate
@@ -84,10 +85,10 @@ pub(crate) struct Arguments {
     /// Attest every file in the directories except receipts, links, hidden files, recycle bins, thumbnails, secret keys and withdrawn files
     #[arg(short, long)]
     recursive: bool,
-    /// For loops and scheduled jobs: skip a withdrawn file, and never bring back a replaced caption or replace a colleague's correction; implied by -r and --checksums
+    /// For loops and scheduled jobs: skip a withdrawn file and a receipt beside its file, and never bring back a replaced caption or replace a colleague's correction; implied by -r and --checksums
     #[arg(long, conflicts_with_all = ["dsse", "print_dsse"])]
     routine: bool,
-    /// For archives: refuse a file that has a receipt, or a line in a manifest, for other content, and exit with 1
+    /// For archives: refuse an attested file that has changed or can't be read, and a manifest that would drop a missing one, and exit with 1
     #[arg(long, conflicts_with = "dsse")]
     refuse_changed: bool,
     /// The attestor's key file, the public half of a key in ssh-agent, or a node's directory; with --dsse the signer's
@@ -143,6 +144,7 @@ impl Arguments {
         let has_folder = (self.recursive || self.no_names) && self.files.iter().any(|path| path.is_dir());
         let is_whole = has_folder && self.writes_manifests();
         let (is_signed, signed) = (self.dsse.is_some(), "the envelopes are signed already");
+        let is_evidence = |path: &PathBuf| Sidecar::of(path).is_some();
         let flags = [
             (self.recursive && !has_folder, "-r", "none of these is a directory"),
             (self.recursive && is_whole, "-r", "a folder gets one manifest for all its files"),
@@ -152,9 +154,9 @@ impl Arguments {
                 "a folder's manifest has the names, and the log gets none",
             ),
             (
-                self.routine && self.writes_manifests(),
+                self.routine && self.writes_manifests() && !self.files.iter().any(is_evidence),
                 "--routine",
-                "the log is not asked about the files in a manifest",
+                "a manifest lists withdrawn files too",
             ),
             (is_signed && self.predicate.is_some(), "--predicate", signed),
             (is_signed && self.predicate_type != DEFAULT_PREDICATE_TYPE, "--type", signed),
@@ -259,10 +261,24 @@ pub(crate) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
     let result = if arguments.print_dsse {
         print_envelopes(arguments, &printer, output)
     } else {
-        submit(arguments, &arguments.council(context, anchor)?, &printer, output)
+        let council = arguments.council(context, anchor)?;
+        submit(arguments, &council, &trust(context, &council), &printer, output)
     };
     printer.finish();
     result
+}
+
+/// Returns the signers that the user's settings trust in a council's log. Settings that can't be read stop no writer, and
+/// trust nobody.
+fn trust(context: &Context, council: &Council) -> Trust {
+    let settings = context.settings();
+    let pinned = council.pinned().and_then(|anchor| settings.pin_of(&anchor, false).ok()?);
+    // Signers that were named before any log was pinned count in all.
+    let pin = pinned.map(|(_, pin)| pin).or(settings.pins.first().filter(|pin| !pin.names_log()));
+    let Some(pin) = pin else { return Trust::new(council) };
+    let keys = pin.trusted_keys.iter().filter_map(|key| PublicKey::read(key).ok());
+    let trust = keys.fold(Trust::new(council), |trust, public| trust.key(&public.key));
+    pin.trusted_federations.iter().cloned().fold(trust, Trust::federation)
 }
 
 fn print_envelopes(arguments: &Arguments, printer: &Printer, output: Output) -> Result<(), Failure> {
@@ -291,6 +307,7 @@ fn open_enrolment(arguments: &Arguments, signer: &Signer, council: &Council) -> 
 fn submit(
     arguments: &Arguments,
     council: &Council,
+    trust: &Trust,
     printer: &Printer,
     output: Output,
 ) -> Result<(), Failure> {
@@ -310,7 +327,7 @@ fn submit(
         let warning = open_enrolment(arguments, signer, council);
         awaits_enrolment = warning.is_some();
         output.complain_of(warning);
-        Batch::of_files(signer, &arguments.files(), &arguments.claim(output)?, &on_event)?
+        Batch::of_files_trusting(signer, &arguments.files(), &arguments.claim(output)?, trust, &on_event)?
     };
 
     let predicate = arguments.predicate.as_deref().filter(|_| !arguments.writes_manifests());

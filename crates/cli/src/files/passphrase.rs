@@ -1,9 +1,6 @@
 //! `jurat passphrase`
 
-use std::{
-    fs, io,
-    path::{Path, PathBuf},
-};
+use std::path::PathBuf;
 
 use clap::Args;
 use jurat_client::key_file::{self, KeyFileIoError};
@@ -66,7 +63,9 @@ pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
 
     let sealed = !arguments.remove;
     let new = sealed.then(|| passphrase::read_new(arguments.new_passphrase_file.as_deref())).transpose()?;
-    replace(&key, &KeyText::encode(&key, &secret, new.as_deref().map(Vec::as_slice))?)?;
+    let new_text = KeyText::encode(&key, &secret, new.as_deref().map(Vec::as_slice))?;
+    let access = files::Access { owner: files::Owner::Required, ..files::Access::default() };
+    files::replace(&key, new_text.as_bytes(), access).map_err(|error| files::unwritable(&key, &error))?;
 
     let shown = names::shown(&key);
     let was_sealed = text.is_sealed();
@@ -85,34 +84,4 @@ pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     }
     output.complain_of(exposure.map(|exposure| format!("warning: before you use it: {exposure}")));
     Ok(())
-}
-
-/// Replaces a key file or the target of a link, and keeps its owner and mode. A crash leaves the old file or the new.
-fn replace(key: &Path, text: &KeyText) -> Result<(), Failure> {
-    let unwritable = |error: io::Error| files::unwritable(key, &error);
-    let key = key.canonicalize().map_err(unwritable)?;
-    let old = key.metadata().map_err(unwritable)?;
-
-    let mut file =
-        tempfile::NamedTempFile::with_prefix_in(".jurat-", files::directory_of(&key)).map_err(unwritable)?;
-    io::Write::write_all(&mut file, text.as_bytes()).map_err(unwritable)?;
-    inherit(file.as_file(), &old).map_err(unwritable)?;
-    file.persist(&key).map_err(|failed| unwritable(failed.error))?;
-    files::sync_directory_of(&key)
-}
-
-/// Gives an open file the owner and the mode of another, durably. A path could be swapped by the directory's owner.
-fn inherit(file: &fs::File, old: &fs::Metadata) -> io::Result<()> {
-    #[cfg(unix)]
-    {
-        use std::os::unix::fs::{MetadataExt as _, fchown};
-        // A user may own a key without being in its group.
-        let group = (rustix::process::geteuid().is_root() || old.mode() & 0o070 != 0).then_some(old.gid());
-        fchown(file, Some(old.uid()), group)?;
-    }
-    // A disk without permissions may refuse to set them.
-    if file.metadata()?.permissions() != old.permissions() {
-        file.set_permissions(old.permissions())?;
-    }
-    file.sync_all()
 }

@@ -381,7 +381,7 @@ struct Synced<'a> {
 }
 
 fn sync(arguments: &SyncArguments, output: Output) -> Result<(), Failure> {
-    run::start_logging(&LogConfig { level: "error".into(), ..LogConfig::default() })?;
+    run::start_logging(&LogConfig { level: "error".into(), ..LogConfig::default() }, &arguments.dir)?;
     let config = MirrorConfig { timeout: arguments.timeout, ..MirrorConfig::default() };
     let outgoing = arguments.outgoing.client(&arguments.dir, &config)?;
     let root = known_root(&arguments.dir)?;
@@ -418,7 +418,10 @@ fn serve(arguments: &ServeArguments) -> Result<(), Failure> {
         let message = "this is the directory of a node, which serves its copies itself: 'jurat run'";
         return Err(Failure::Usage(message.into()));
     }
-    run::start_logging(&LogConfig { level: arguments.log_level.clone(), ..LogConfig::default() })?;
+    run::start_logging(
+        &LogConfig { level: arguments.log_level.clone(), ..LogConfig::default() },
+        &arguments.dir,
+    )?;
     let config = MirrorConfig { interval: arguments.interval, timeout: arguments.timeout };
     let outgoing = arguments.outgoing.client(&arguments.dir, &config)?;
     let root = root(&arguments.dir)?;

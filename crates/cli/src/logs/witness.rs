@@ -8,13 +8,17 @@ use clap::{Args, Subcommand};
 use jurat_api::internal::counts;
 use jurat_client::time::rfc3339_seconds;
 use jurat_log::{Checkpoint, Cosignature, Note, Origin, internal::LogKey};
+use jurat_member::CouncilHistory;
 use jurat_server::Config;
 use jurat_store::{StdFs, WitnessDir};
 use serde::Serialize;
 
 use crate::{
     Failure,
-    shared::{context::Context, keys::passphrase::PassphraseArguments, node_dir::NodeDir, output::Output},
+    shared::{
+        context::Context, history::read_history, keys::passphrase::PassphraseArguments, node_dir::NodeDir,
+        output::Output,
+    },
 };
 
 /// Cosign the checkpoints of other logs (C2SP tlog-witness)
@@ -35,8 +39,11 @@ pub(crate) struct TrustArguments {
     /// The node's directory
     dir: PathBuf,
     /// The log's keys
-    #[arg(value_name = "VKEY", required = true)]
+    #[arg(value_name = "VKEY", required_unless_present = "council")]
     keys: Vec<LogKey>,
+    /// Trust the present members in this history of a council, and no other keys of its log
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["keys", "origin"])]
+    council: Option<PathBuf>,
     /// The first line of the log's checkpoints [default: the key's name]
     #[arg(long, value_name = "TEXT")]
     origin: Option<String>,
@@ -127,15 +134,30 @@ pub(crate) fn run(context: &Context, command: &Command, output: Output) -> Resul
 
 fn trust(arguments: &TrustArguments, output: Output) -> Result<(), Failure> {
     let config = NodeDir::confirmed(&arguments.dir)?.config;
+    let refuse_own = |origins: &[Origin]| {
+        if config.own_log().map_err(Failure::unreachable)?.is_some_and(|own| origins.contains(&own)) {
+            let message = "this is the node's own log, whose checkpoints its council cosigns";
+            return Err(Failure::Usage(message.into()));
+        }
+        Ok(())
+    };
+    let dir = witness_dir(&config);
+
+    if let Some(council) = &arguments.council {
+        let history = read_history(council)?;
+        let origin = history.genesis().origin();
+        refuse_own(std::slice::from_ref(origin))?;
+        refuse_outdated(&dir, &history)?;
+        let members: Vec<_> =
+            history.members_of(history.epoch()).map(|seat| seat.member.log.clone()).collect();
+        dir.trust_only(origin, &members, history.to_json().as_bytes()).map_err(Failure::unreachable)?;
+        return show(&dir, origin, output);
+    }
+
     let origin_of = |key: &LogKey| Origin::new(arguments.origin.as_deref().unwrap_or(key.name().as_str()));
     let origins: Result<Vec<Origin>, _> = arguments.keys.iter().map(origin_of).collect();
     let origins = origins.map_err(|error| Failure::Usage(error.to_string()))?;
-    if config.own_log().map_err(Failure::unreachable)?.is_some_and(|own| origins.contains(&own)) {
-        let message = "this is the node's own log, whose checkpoints its council cosigns";
-        return Err(Failure::Usage(message.into()));
-    }
-
-    let dir = witness_dir(&config);
+    refuse_own(&origins)?;
     for (origin, key) in origins.iter().zip(&arguments.keys) {
         dir.trust_for(origin, key).map_err(Failure::unreachable)?;
     }
@@ -145,6 +167,44 @@ fn trust(arguments: &TrustArguments, output: Output) -> Result<(), Failure> {
         .iter()
         .filter(|origin| seen.insert(origin.as_str()))
         .try_for_each(|origin| show(&dir, origin, output))
+}
+
+/// Refuses a history that would bring back retired keys, or those of another network with the same origin.
+fn refuse_outdated(dir: &WitnessDir, history: &CouncilHistory) -> Result<(), Failure> {
+    let origin = history.genesis().origin();
+    let refuse = |reason: String| {
+        Err(Failure::False(format!(
+            "{reason}. Get the newest history of {origin}, or start anew with 'jurat witness forget'"
+        )))
+    };
+
+    let kept = dir.history_path(origin);
+    if kept.try_exists().unwrap_or(true) {
+        // A newer history would meet the same refusal.
+        let advise = |reason: String| {
+            format!(
+                "the witness's own history can't be read: {reason}. Fix that file, or start anew with 'jurat witness \
+                 forget'"
+            )
+        };
+        let kept = read_history(&kept).map_err(|failure| failure.map(advise))?;
+        let (network, epoch) = (kept.genesis().network(), kept.epoch());
+        if network != history.genesis().network() {
+            return refuse(format!("this history is not of network {network}, which the witness trusts"));
+        }
+        if !history.continues(&kept) {
+            return refuse(format!(
+                "this history doesn't continue the witness's, which reaches epoch {epoch}"
+            ));
+        }
+    }
+
+    // Keys that were named one by one come with no history.
+    let keys = dir.keys(origin).map_err(Failure::unreachable)?;
+    match keys.iter().find(|key| history.seats().all(|seat| seat.member.log != **key)) {
+        Some(key) => refuse(format!("the witness trusts {key}, which no member in this history has had")),
+        None => Ok(()),
+    }
 }
 
 fn keys(arguments: &KeysArguments, output: Output) -> Result<(), Failure> {

@@ -10,6 +10,7 @@ mod inbox;
 mod line;
 mod losses;
 mod metrics;
+mod recipient;
 mod send;
 mod sent;
 mod upload;

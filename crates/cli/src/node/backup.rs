@@ -12,8 +12,7 @@ mod solo_log;
 pub(crate) mod timer;
 
 use std::{
-    fs,
-    io::{self, Write as _},
+    fs, io,
     path::{Path, PathBuf},
 };
 
@@ -23,7 +22,7 @@ use jurat_client::time::rfc3339;
 use jurat_server::{
     Config,
     internal::{
-        BackupSizes, DiskSpace, LastBackup, Restored,
+        BackupRecord, DiskSpace, LastBackup, Restored, is_same_disk,
         layout::{BACKUP_LOG, FROM_BACKUP, Setting, VARIABLES},
         problem_of_copy_disk,
     },
@@ -106,7 +105,9 @@ pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     let settings = Settings::read(dir)?;
     let node = NodeDir::confirmed(dir)?;
     let config = &node.config;
-    Restored::check(config).map_err(Failure::unreachable)?;
+    Restored::check(config)
+        .map_err(|error| Failure::Unreachable(advice::for_directory(&error.to_string(), dir)))?;
+    timer::prepare_folder(&node, out, output);
     check_place(config, out)?;
 
     let mut key = KeyText::read(&config.key)?;
@@ -126,7 +127,8 @@ pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     builder.permissions(std::os::unix::fs::PermissionsExt::from_mode(0o700));
     let staging = builder.prefix(".jurat-").tempdir_in(files::directory_of(out)).map_err(unwritable)?;
 
-    let time = rfc3339(jurat_server::unix_millis());
+    let made = jurat_server::unix_millis();
+    let time = rfc3339(made);
     let mut mark = format!(
         "{time}\nThis is a backup. To restore the node, run 'jurat council rejoin' on a copy of it.\n{}\n",
         made_from(dir)
@@ -155,14 +157,10 @@ pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     fs::rename(staging.path(), out).map_err(unwritable)?;
     files::sync_directory_of(out)?;
     let is_first = LastBackup::of(config).read().is_none() && !examined.lacks_seat;
-    let recorded_size = match examined.log {
-        Some(log) if !stays_on_disk(out, config) => Some(log.size),
-        // A newcomer's backup doesn't know of its seat yet.
-        None if config.follow.is_none() && !examined.lacks_seat => Some(0),
-        _ => None,
-    };
-    if let Some(size) = recorded_size
-        && let Err(failure) = record_new(config, out, size)
+    // A newcomer's backup doesn't know of its seat yet.
+    if config.follow.is_none()
+        && (examined.log.is_some() || !examined.lacks_seat)
+        && let Err(failure) = record_new(&node, out, examined.log.map(|log| log.size), made)
     {
         output.complain(&format!("warning: the node won't know of this backup: {failure}"));
     }
@@ -205,39 +203,53 @@ fn stays_on_disk(backup: &Path, config: &Config) -> bool {
 
 fn is_on_own_disk(backup: &Path, config: &Config) -> bool {
     // A member has no data before its first start.
-    files::is_same_disk(backup, if config.data.exists() { &config.data } else { &config.key })
+    is_same_disk(backup, if config.data.exists() { &config.data } else { &config.key })
 }
 
-/// Tells a node of a new backup with this number of entries.
-fn record_new(config: &Config, backup: &Path, size: u64) -> Result<(), Failure> {
-    let off_disk = if is_on_own_disk(backup, config) {
-        LastBackup::of(config).read().and_then(|earlier| earlier.off_disk)
-    } else {
-        Some(size)
-    };
-    write_record(config, BackupSizes { last: size, off_disk, is_outdated: false })
+/// Tells a node of a new backup, with its time, and its number of entries if it has the log.
+fn record_new(node: &NodeDir, backup: &Path, size: Option<u64>, made: u64) -> Result<(), Failure> {
+    let config = &node.config;
+    let mut record = LastBackup::of(config).read().unwrap_or_default();
+    record.made = Some(made);
+    record.is_restored = false;
+    if size.is_none() || !stays_on_disk(backup, config) {
+        record.last = size.unwrap_or(0);
+        record.is_outdated = false;
+    }
+
+    let is_off_disk = !is_on_own_disk(backup, config);
+    if is_off_disk {
+        record.off_disk = Some(record.last);
+    }
+    if is_off_disk || record.off_disk.is_none() {
+        record.place = backup.canonicalize().ok();
+    }
+    // An upgraded package leaves the former node running. The file's own time then stands in for the backup's.
+    if node.last_run()?.is_some_and(|run| run.needs_plain_backup_record()) {
+        (record.made, record.place) = (None, None);
+    }
+    write_record(config, &record)
 }
 
 /// Tells a restored solo node how many of its entries a backup has.
 pub(crate) fn record_backup(config: &Config, size: u64) -> Result<(), Failure> {
     // A restored backup doesn't show which disk it came from.
-    let earlier = LastBackup::of(config).read();
-    let off_disk = earlier.and_then(|earlier| earlier.off_disk).min(Some(size));
-    let is_outdated = earlier.is_some_and(|earlier| earlier.is_outdated);
-    write_record(config, BackupSizes { last: size, off_disk, is_outdated })
+    let earlier = LastBackup::of(config).read().unwrap_or_default();
+    write_record(config, &BackupRecord { last: size, off_disk: earlier.off_disk.min(Some(size)), ..earlier })
 }
 
-fn write_record(config: &Config, sizes: BackupSizes) -> Result<(), Failure> {
+/// Tells a node that it comes from a backup, so that it asks for a new one. That shows that backups work on its machine.
+pub(crate) fn record_restore(config: &Config) -> Result<(), Failure> {
+    let earlier = LastBackup::of(config).read().unwrap_or_default();
+    write_record(config, &BackupRecord { is_restored: true, ..earlier })
+}
+
+fn write_record(config: &Config, record: &BackupRecord) -> Result<(), Failure> {
     let LastBackup(path) = LastBackup::of(config);
     // Root may run this in the node's directory. So it follows no link there, and lets the node's user read the file.
-    let write = || {
-        let mut file = tempfile::NamedTempFile::with_prefix_in(".jurat-", files::directory_of(&path))?;
-        #[cfg(unix)]
-        file.as_file().set_permissions(std::os::unix::fs::PermissionsExt::from_mode(0o644))?;
-        write!(file, "{sizes}")?;
-        file.persist(&path)?.sync_all()
-    };
-    write().map_err(|error| files::unwritable(&path, &error))
+    let access = files::Access { mode: Some(0o644), replaces_link: true, ..files::Access::default() };
+    files::replace(&path, record.to_string().as_bytes(), access)
+        .map_err(|error| files::unwritable(&path, &error))
 }
 
 /// Returns true if a backup lies where a node was or is expected, as it does during a restoration.

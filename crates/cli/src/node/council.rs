@@ -5,6 +5,7 @@ mod addresses;
 mod agreement;
 mod cancel;
 mod change_file;
+mod correction;
 mod federation_name;
 mod former_data;
 mod found;

@@ -1,10 +1,10 @@
 //! `jurat doctor`
 
+mod addresses;
 mod backup;
 mod checks;
-mod member;
 mod reports;
-mod solo;
+mod safeguards;
 
 use std::{net::SocketAddr, path::PathBuf};
 
@@ -60,7 +60,8 @@ struct Finding {
     /// alarm, `ready` if the node is not, `owner port`, `last stop` if it stopped by itself, `registry`, `mirror`
     /// for each mirrored log, `recovery`, `evidence`, `federation`, `enrolment`, `operation`, `succession`, `mail` if a member or a guest is
     /// running, `unread mail` if it has any, `guests` if a solo log holds mail for them,
-    /// `solo log` for each safeguard that one lacks, `key`, `backup` and `address` if they need care. A
+    /// `solo log` for each safeguard that one lacks, `key`, `backup`, `owner` and `address` if they need care,
+    /// `readers` for a former member. A
     /// backup has only `backup`, `key`, `log`, and `restore` if it is a solo log's with a published copy.
     check: String,
     /// `ok`, `warning` (worth knowing; the node works) or `wrong`.
@@ -124,14 +125,21 @@ impl Finding {
 pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
     // The variables and the ports in a backup's settings are those of the node from which it was made.
     let written = NodeDir::as_written(&arguments.dir)?.config;
-    let mut findings = match Restored::of(&written) {
+    let restored = Restored::of(&written);
+    let mut findings = match &restored {
         Some(mark) => {
-            backup::all(&arguments.dir, &mark, arguments.passphrase.read_for(&written.key)?.as_ref(), output)
+            backup::all(&arguments.dir, mark, arguments.passphrase.read_for(&written.key)?.as_ref(), output)
         }
         None => of_node(arguments)?,
     };
+    let complete = |text: &str| match restored {
+        // A command that is only named concerns the backup's node, or a copy of the backup.
+        Some(_) => text.replace(" DIR", &format!(" {}", advice::path(&arguments.dir))),
+        None => advice::for_directory(text, &arguments.dir),
+    };
     for finding in &mut findings {
-        finding.advice = finding.advice.as_deref().map(|text| advice::for_directory(text, &arguments.dir));
+        finding.found = complete(&finding.found);
+        finding.advice = finding.advice.as_deref().map(complete);
         output.result(&*finding, || finding.describe());
     }
 
@@ -157,11 +165,10 @@ fn of_node(arguments: &Arguments) -> Result<Vec<Finding>, Failure> {
     node.config.outgoing.proxy = arguments.outgoing_proxy.or(node.config.outgoing.proxy);
     let NodeDir { config, later, .. } = &node;
     let passphrase = arguments.passphrase.read_for(&config.key)?;
-    let mut findings = checks::all(config, passphrase.as_ref().map(|passphrase| passphrase.as_slice()))?;
+    let mut findings = checks::all(&node, passphrase.as_ref().map(|passphrase| passphrase.as_slice()))?;
     findings.extend(reports::mail(&arguments.dir, &findings));
-    findings.extend(backup::of_node(&node, &findings));
-    findings.extend(solo::notes(&node));
-    findings.extend(member::findings(&node, &findings));
+    findings.extend(safeguards::findings(&node, &findings));
+    findings.extend(addresses::findings(&node));
 
     if let Err(error) = later.check_data(&arguments.dir, config) {
         for finding in

@@ -1,14 +1,17 @@
 //! `jurat run`
 
 use std::{
-    io::{self, IsTerminal, Read},
-    path::PathBuf,
+    io::{self, IsTerminal, Read, Write},
+    path::{Path, PathBuf},
+    sync::Arc,
 };
 
 use clap::Args;
+use jurat_client::key_file::KeyFileIoError;
+use jurat_crypto::KeyFileError;
 use jurat_server::{
-    Config, LogConfig, LogFormat, Loss, NodeFiles,
-    internal::{Role, Startup, Withheld},
+    Config, ConfigError, LogConfig, LogFormat, Loss, NodeFiles, RunError,
+    internal::{Role, Service, Startup, Withheld, complete_commands},
 };
 use tokio::{
     runtime::{Builder, Runtime},
@@ -24,7 +27,9 @@ use tracing_subscriber::{
 
 use crate::{
     Failure, names,
+    node::init::steps::credential_command,
     shared::{
+        advice,
         keys::passphrase::PassphraseArguments,
         node_data::{denied_access, hidden_damage, other_owner},
         node_dir::{NodeDir, Overrides},
@@ -60,6 +65,12 @@ pub(super) fn check_system() -> Result<(), Failure> {
 
 pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     check_system()?;
+    // An operator who reads the node's log is in another working directory.
+    let dir = arguments.dir.canonicalize().unwrap_or_else(|_| arguments.dir.clone());
+    start(arguments, &dir).map_err(|failure| failure.map(|message| advice::for_directory(&message, &dir)))
+}
+
+fn start(arguments: &Arguments, dir: &Path) -> Result<(), Failure> {
     let written = NodeDir::as_written(&arguments.dir)?;
     let NodeDir { config, mut later, .. } = written.clone().with(&arguments.overrides)?;
     warn_of_unread_list(&written.config, &config);
@@ -74,10 +85,11 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let startup =
         Startup::new(&arguments.dir, &written.config, config.clone(), later).map_err(Failure::unreachable)?;
     let passphrase = arguments.passphrase.read_for(&config.key)?;
-    start_logging(&config.log)?;
-    let role = startup.unlock(passphrase.as_deref().map(Vec::as_slice)).map_err(Failure::unreachable)?;
+    start_logging(&config.log, dir)?;
+    let role =
+        startup.unlock(passphrase.as_deref().map(Vec::as_slice)).map_err(|error| locked(&error, dir))?;
     if arguments.check {
-        Output::new(false).print(&format!("ok: configuration, key{}", check_role(&config, &role)?));
+        Output::new(false).print(&format!("ok: configuration, key{}", check_role(&config, &role, dir)?));
         return Ok(());
     }
 
@@ -93,14 +105,30 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     })
 }
 
+/// Explains why a node can't read its files, with the remedy if the passphrase is the cause.
+fn locked(error: &RunError, dir: &Path) -> Failure {
+    let RunError::Config(ConfigError::KeyFile(KeyFileIoError::Content {
+        error: KeyFileError::PassphraseNeeded | KeyFileError::WrongPassphrase,
+        ..
+    })) = error
+    else {
+        return Failure::unreachable(error);
+    };
+    let remedy = Service::of(dir).map_or_else(
+        || "give it with --passphrase-file, or in JURAT_PASSPHRASE".into(),
+        |service| format!("give it to the service with '{}'", credential_command(&service)),
+    );
+    Failure::Unreachable(format!("{error}; {remedy}"))
+}
+
 /// Checks the files that only a member or only a follower has. Returns the end of the line that reports success.
-fn check_role(config: &Config, role: &Role) -> Result<String, Failure> {
+fn check_role(config: &Config, role: &Role, dir: &Path) -> Result<String, Failure> {
     match role {
         Role::Follower(seed) => {
             let log = jurat_server::check_follower_with_key(config, seed).map_err(Failure::unreachable)?;
             Ok(format!("; follows {log}"))
         }
-        Role::Member(files) => match check(config, files)? {
+        Role::Member(files) => match check(config, files, dir)? {
             Some(data) => Ok(format!(", genesis; data in {}", names::shown(&data))),
             None => {
                 Output::new(false).complain(crate::shared::node_data::IF_IT_HAS_RUN);
@@ -124,7 +152,7 @@ fn warn_of_unread_list(written: &Config, used: &Config) {
 }
 
 /// Checks a member's files. Returns the data directory, if there is one.
-fn check(config: &Config, files: &NodeFiles) -> Result<Option<PathBuf>, Failure> {
+fn check(config: &Config, files: &NodeFiles, dir: &Path) -> Result<Option<PathBuf>, Failure> {
     if let Some(damage) = hidden_damage(config, files) {
         return Err(Failure::Unreachable(damage));
     }
@@ -140,7 +168,7 @@ fn check(config: &Config, files: &NodeFiles) -> Result<Option<PathBuf>, Failure>
         return jurat_server::check(config, files).map_err(Failure::unreachable);
     }
     for loss in losses {
-        Output::new(false).complain(&format!("warning: {loss}"));
+        Output::new(false).complain(&advice::for_directory(&format!("warning: {loss}"), dir));
     }
     // Opening the data on the real disk would write a new mark and checkpoint, which hides a loss, and leaves files that
     // belong to whoever checks.
@@ -175,10 +203,33 @@ fn until_stopped<F: Future<Output = Result<(), jurat_server::RunError>>>(
     })
 }
 
-pub(crate) fn start_logging(config: &LogConfig) -> Result<(), Failure> {
+/// Standard error, with the node's directory in the commands of each line. `tracing` writes a line in one call.
+struct LogWriter {
+    dir: Arc<str>,
+}
+
+impl Write for LogWriter {
+    fn write(&mut self, line: &[u8]) -> io::Result<usize> {
+        io::stderr().write_all(complete_commands(&String::from_utf8_lossy(line), &self.dir).as_bytes())?;
+        Ok(line.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        io::stderr().flush()
+    }
+}
+
+/// Starts the log of the node or mirror in a directory.
+pub(crate) fn start_logging(config: &LogConfig, dir: &Path) -> Result<(), Failure> {
+    let word = advice::path(dir);
+    let dir: Arc<str> = match config.format {
+        LogFormat::Text => word.into(),
+        LogFormat::Json => word.replace('\\', r"\\").replace('"', r#"\""#).into(),
+    };
+    let writer = move || LogWriter { dir: dir.clone() };
     // Reporting a failed write would panic once the terminal has hung up.
     let layer =
-        fmt::layer().log_internal_errors(false).with_writer(io::stderr).with_ansi(io::stderr().is_terminal());
+        fmt::layer().log_internal_errors(false).with_writer(writer).with_ansi(io::stderr().is_terminal());
     let layer = match config.format {
         LogFormat::Text => layer.with_target(false).boxed(),
         LogFormat::Json => layer.json().boxed(),

@@ -2,6 +2,7 @@
 
 mod asking;
 mod file;
+mod first_keys;
 mod needs;
 mod obstacle;
 mod show;

@@ -2,6 +2,8 @@
 
 use std::path::Path;
 
+use jurat_server::internal::complete_commands;
+pub(crate) use jurat_server::internal::quoted;
 use jurat_verify::internal::Advice;
 
 use crate::names;
@@ -33,23 +35,28 @@ pub(crate) fn with_flags(message: &str) -> String {
     WORDINGS.iter().fold(message.into(), |text, (advice, wording)| text.replace(&advice.to_string(), wording))
 }
 
-/// Puts a node's directory into the commands in its advice.
-pub(crate) fn for_directory(advice: &str, dir: &Path) -> String {
-    advice.replace(" DIR", &format!(" {}", path(dir)))
+/// Completes the commands in a message about the node in a directory.
+pub(crate) fn for_directory(message: &str, dir: &Path) -> String {
+    complete_commands(message, &path(dir))
 }
 
 /// Puts a node's URL into those commands in its advice that don't need its directory.
 pub(crate) fn for_url(advice: &str, url: &str) -> String {
-    advice.replace(" --node DIR", &format!(" --node {}", quoted(url)))
+    let mut parts = advice.split(" --node ");
+    let mut text = parts.next().unwrap_or_default().to_owned();
+    for part in parts {
+        text += " --node ";
+        if part.starts_with("DIR") || part.starts_with('/') {
+            text += &quoted(url);
+            text += part.trim_start_matches(|c| !matches!(c, ' ' | '\''));
+        } else {
+            text += part;
+        }
+    }
+    text
 }
 
 /// Writes a path as one word for a shell.
 pub(crate) fn path(path: &Path) -> String {
     quoted(&names::shown(path))
-}
-
-/// Writes a text as one word for a shell.
-pub(crate) fn quoted(word: &str) -> String {
-    let is_plain = !word.is_empty() && word.chars().all(|c| c.is_ascii_alphanumeric() || ":._-/".contains(c));
-    if is_plain { word.into() } else { format!("'{}'", word.replace('\'', r"'\''")) }
 }

@@ -64,12 +64,3 @@ pub(crate) fn read_standard_input(limit: usize, what: &str) -> Result<Vec<u8>, F
     }
     Ok(bytes)
 }
-
-/// Returns true if two paths are known to be on one file system.
-pub(crate) fn is_same_disk(one: &Path, other: &Path) -> bool {
-    #[cfg(unix)]
-    let device = |path: &Path| Some(std::os::unix::fs::MetadataExt::dev(&path.metadata().ok()?));
-    #[cfg(not(unix))]
-    let device = |_: &Path| None::<u64>;
-    device(one).is_some() && device(one) == device(other)
-}

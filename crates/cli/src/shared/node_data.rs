@@ -8,7 +8,7 @@ use std::sync::Arc;
 use jurat_server::{Config, NodeFiles};
 use jurat_store::{BulletinStore, DataDir, LogStore, REPAIR_ADVICE, ScratchFs};
 
-pub(crate) use self::system::{denied_access, free_bytes, is_write_denied, other_owner};
+pub(crate) use self::system::{denied_access, foreign_places, free_bytes, is_write_denied, other_owner};
 
 /// The warning that goes with missing data, which may be on a volume that is not mounted.
 pub(crate) const IF_IT_HAS_RUN: &str = "if this node has run before, don't start it without its data: \

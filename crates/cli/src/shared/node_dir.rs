@@ -13,7 +13,7 @@ use jurat_crypto::{KeyUse, VerifyingKey};
 use jurat_member::CouncilHistory;
 use jurat_server::{
     Config, Status,
-    internal::{LastRun, LaterSettings, Restored, layout},
+    internal::{LastRun, LaterSettings, Position, Restored, Safeguards, layout},
 };
 use jurat_store::{DataDir, ScratchFs, StdFs, Vfs as _};
 
@@ -136,7 +136,8 @@ impl NodeDir {
         Restored::of(&self.config).is_some()
     }
 
-    fn last_run(&self) -> Result<Option<LastRun>, Failure> {
+    /// Returns the record of the node's present or last run.
+    pub(crate) fn last_run(&self) -> Result<Option<LastRun>, Failure> {
         // A backup that was copied over the lost node's directory has that node's record beside it.
         if self.is_backup() {
             return Ok(None);
@@ -152,6 +153,30 @@ impl NodeDir {
         let data = self.clone().at_places_of(record.as_ref()).with_fitting_variables().config.data;
         let in_data = LastRun::read_in_data(&self.path, &data).map_err(|error| unreadable(&data, error))?;
         Ok(in_data.or(record))
+    }
+
+    /// Returns true if the node has locked the record of its run.
+    pub(crate) fn is_running(&self) -> bool {
+        matches!(self.last_run(), Ok(Some(record)) if record.is_running())
+    }
+
+    /// Returns the node's relation to its log, if it has a history. Before its first start, only its name tells.
+    pub(crate) fn position(&self) -> Option<Position> {
+        if self.config.follow.is_some() {
+            return Some(Position::Follower);
+        }
+        let history = self.history()?;
+        let seat = match self.owner_of_data() {
+            Some(link) => history.seat_with_link(&link),
+            None => history.seats().filter(|seat| seat.member.name == self.config.name).last(),
+        };
+        Some(Position::of_seat(&history, seat))
+    }
+
+    /// Returns the node's safeguards, if it has a position.
+    pub(crate) fn safeguards(&self) -> Option<Safeguards<'_>> {
+        let position = self.position()?;
+        Some(Safeguards { dir: &self.path, config: &self.config, later: self.later.clone(), position })
     }
 
     /// Returns the path of one of the node's files, or `None` if its setting is absent.

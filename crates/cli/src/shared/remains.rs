@@ -1,18 +1,17 @@
 //! The sources that an operator names for a restore, and the messages of the library that performs it.
 
-use std::{ffi::OsStr, path::Path, rc::Rc, sync::Arc};
+use std::{ffi::OsStr, path::Path, rc::Rc};
 
 use jurat_client::internal::without_passwords;
-use jurat_log::{Attestation, Entry, Fetch as _, MAX_RECEIPT_BYTES, Receipt};
+use jurat_log::{Attestation, Entry, Fetch as _, LeafIndex, MAX_RECEIPT_BYTES, Receipt};
 use jurat_member::CouncilHistory;
 use jurat_server::{
     Config,
     internal::{
-        BatchFile, KeptData, LogFiles, Published, ReadFailure, Remains, RestoreError, Salvage,
-        layout::BACKUP_LOG,
+        BatchFile, HistorySource, LogFiles, LostIndex, NewestHistory, Published, ReadFailure, Remains,
+        RestoreError, layout::BACKUP_LOG,
     },
 };
-use jurat_store::{DataDir, Journal, LogError, LogStore, StdFs};
 
 use crate::{
     Failure, names,
@@ -51,8 +50,8 @@ pub(crate) fn open(
 /// Adds a receipt, a checkpoint, a backup or a log, which the council must have certified.
 fn add(remains: &mut Remains, place: &Path, history: &CouncilHistory, output: Output) -> Result<(), Failure> {
     if place.is_file() {
-        if let Some(entry) = entry_in(place) {
-            remains.add_entry(entry.encode());
+        if let Some((index, entry)) = entry_in(place) {
+            remains.add_entry(index, entry.encode());
         }
         return add_checkpoint(remains, place, history);
     }
@@ -103,11 +102,11 @@ pub(crate) fn warner(output: Output) -> impl Fn(&str) {
     move |warning| output.complain(&format!("warning: {warning}"))
 }
 
-/// Returns the attestation in a file, if that is the receipt of one.
-fn entry_in(file: &Path) -> Option<Entry> {
+/// Returns the attestation in a file with its index, if that is the receipt of one.
+fn entry_in(file: &Path) -> Option<(LeafIndex, Entry)> {
     let bytes = files::read_bounded(file, MAX_RECEIPT_BYTES, "receipt").ok()?;
     let receipt = Receipt::parse(&files::restore_signed(bytes, files::is_receipt)).ok()?;
-    Attestation::from_envelope(receipt.extra()).ok().map(Entry::Attestation)
+    Some((receipt.index(), Entry::Attestation(Attestation::from_envelope(receipt.extra()).ok()?)))
 }
 
 /// Returns the council's history in a node's directory, or its genesis alone.
@@ -128,56 +127,46 @@ pub(crate) fn describe_rejoin(name: &str, is_disaster: bool) -> String {
     )
 }
 
-/// Replaces a missing or damaged index. A solo log builds it from its tiles; a member needs the others' decisions.
-pub(crate) fn rebuild_lost_index(config: &Config, from: &[String], output: Output) -> Result<(), Failure> {
-    let Some(owner) = DataDir::owner(&StdFs, &config.data) else { return Ok(()) };
-    let network = config.read_genesis().map_err(Failure::unreachable)?.network();
-    let dir =
-        DataDir::open_for(Arc::new(StdFs), &config.data, network, &owner).map_err(Failure::unreachable)?;
-    let is_missing = config.data.join("index.redb").metadata().map_or(true, |index| index.len() == 0);
-    if !is_missing && matches!(LogStore::check_index(&config.data), Ok(()) | Err(LogError::Disk(_))) {
-        return Ok(());
+/// Returns the newest history that a rejoin can find, and stores it as the node's.
+pub(crate) fn newest_history(
+    given: Option<CouncilHistory>,
+    config: &Config,
+    published: Option<&Published>,
+    output: Output,
+) -> Result<CouncilHistory, Failure> {
+    let NewestHistory { history, source, .. } =
+        NewestHistory::choose(kept_history(config)?, given, published, config, &warner(output))
+            .map_err(stopped)?;
+    if source == HistorySource::Published {
+        output.complain("the published copy shows that the members have changed since: using its history");
     }
-    // If more than the index is lost, the operator has to decide.
-    Salvage::check_finished(config).map_err(Failure::unreachable)?;
-    Journal::check_begun(&dir).and_then(|()| Journal::read(&dir)).map_err(Failure::unreachable)?;
-    drop(dir);
+    if source != HistorySource::Own {
+        files::write_whole(&config.council, history.to_json().as_bytes())?;
+    }
+    Ok(history)
+}
 
+/// Replaces a missing or damaged index. A solo log may take its batches `from` further sources.
+pub(crate) fn rebuild_lost_index(config: &Config, from: &[String], output: Output) -> Result<(), Failure> {
+    let Some(lost) = LostIndex::of(config).map_err(Failure::unreachable)? else { return Ok(()) };
     let history = kept_history(config)?;
-    let mut solo = None;
-    if history.council().size() == 1 {
-        let mut remains = open(from, &history, output)?;
-        // The tiles have the entries, so only the batches come from the published copy.
-        let published = Published::of(config);
-        if let Some(copy) = &published {
-            remains.add_decisions_of(copy.clone());
-        }
-        let plan = remains.plan(config, &history, &warner(output)).map_err(stopped)?;
-        if let Some(copy) = published
-            && let Err(failure) = copy.check()
-        {
-            output.complain(&format!("warning: {}", copy.unusable(&failure)));
+    let aside = if history.council().size() == 1 {
+        let rebuilt =
+            lost.rebuild(open(from, &history, output)?, &history, &warner(output)).map_err(stopped)?;
+        if let Some(reason) = rebuilt.unusable_copy {
+            output.complain(&format!("warning: {reason}"));
             output.complain(
                 "once it can be read, delete index.redb and repair again, for its dates and decisions",
             );
         }
-        output.complain_of(plan.losses().iter().map(ToString::to_string));
-        solo = Some((remains, plan));
-    }
-    let rebuild = || {
-        let salvage = Salvage::begin(config, network, &owner)?;
-        if let Some((mut remains, plan)) = solo {
-            remains.restore(&plan, &salvage, &history)?;
-            salvage.check_reached(&remains.checkpoints)?;
-        } else {
-            salvage.rejoin(KeptData::Nothing, Vec::new(), &[])?;
-            describe_rejoin(config.name.as_str(), false)
-                .lines()
-                .for_each(|line| output.complain(line.trim()));
-        }
-        salvage.finish()
+        output.complain_of(rebuilt.losses.iter().map(ToString::to_string));
+        rebuilt.aside
+    } else {
+        let aside = lost.rejoin().map_err(Failure::unreachable)?;
+        describe_rejoin(config.name.as_str(), false).lines().for_each(|line| output.complain(line.trim()));
+        aside
     };
-    if let Some(aside) = rebuild().map_err(Failure::unreachable)? {
+    if let Some(aside) = aside {
         output.complain(&format!(
             "the index was unusable, and is replaced; the old log is in {}",
             names::shown(&aside)

@@ -4,7 +4,7 @@
 pub(crate) fn lost_seat_warning(description: &str, id: &str) -> String {
     format!(
         "warning: without a seat, {description} needs an admission. Otherwise its findings stop counting, and nodes' \
-         pages show its files as signed by an unknown key, even the earlier ones. To keep them, pass 'jurat proposal \
-         create --admit {id}' first"
+         pages show its files as signed by an unknown key, even the earlier ones. Unless it is admitted already, first pass \
+         'jurat proposal create --admit {id} --description admission --key MEMBER_DIR'"
     )
 }

@@ -26,8 +26,10 @@ pub(crate) struct Printed {
 }
 
 impl Printed {
-    fn new(line: &str) -> Self {
-        Self { line: line.trim_end().into(), value: serde_json::from_str(line).unwrap() }
+    /// Advice has whole paths, which the page shows as if the commands had run in `/srv`.
+    fn new(line: &str, dir: &Path) -> Self {
+        let shown = line.trim_end().replace(dir.to_str().unwrap(), "/srv");
+        Self { line: shown, value: serde_json::from_str(line).unwrap() }
     }
 }
 
@@ -408,7 +410,7 @@ fn lines(dir: &Path, arguments: &str) -> Vec<Printed> {
     let text = String::from_utf8(output.stdout).unwrap();
     let complaint = String::from_utf8_lossy(&output.stderr);
     assert!(output.status.success() || !text.is_empty(), "jurat {arguments}: {complaint}");
-    text.lines().map(Printed::new).collect()
+    text.lines().map(|line| Printed::new(line, dir)).collect()
 }
 
 fn command(dir: &Path, arguments: &str) -> Command {
@@ -445,7 +447,7 @@ fn status_of_running(dir: &Path, node: &str) -> Printed {
     loop {
         let output = command.output().unwrap();
         if output.status.success() {
-            return Printed::new(str::from_utf8(&output.stdout).unwrap());
+            return Printed::new(str::from_utf8(&output.stdout).unwrap(), dir);
         }
         assert!(Instant::now() < deadline, "{}", String::from_utf8_lossy(&output.stderr));
     }

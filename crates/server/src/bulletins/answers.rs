@@ -69,6 +69,10 @@ impl ExchangeThread {
         now: Now,
     ) -> Result<SentJson, String> {
         let writer = exchange.mail().outside_writer(to).map_err(text)?;
+        // An answer is sealed to the writer's own key, and a node's key can write as a source too.
+        if let Some(owner) = self.stolen_key_of(&writer) {
+            return Err(super::thefts::refusal(&owner));
+        }
         let route = Route { takes_files: true, has_room: exchange.gates().has_room_for_files() };
         let id = match self.pack(draft, None, route)? {
             Packed::Inline(content, file) => {

@@ -13,7 +13,10 @@ use jurat_member::{BulletinExchange, CouncilHistory};
 use jurat_pbft::{Epoch, Now};
 use jurat_trust::{FederationId, KeyStanding, Registry, Status};
 
-use super::{ExchangeThread, Standing};
+use super::{
+    ExchangeThread, Standing,
+    thefts::{LoggedThefts, reports_theft},
+};
 
 /// Interval at which the guests are compared with the registry, in milliseconds.
 const LOOK_MILLIS: u64 = 500;
@@ -27,9 +30,21 @@ pub(super) struct Company {
     look_at: u64,
     guests: BTreeMap<VerifyingKey, String>,
     dismissed: BTreeSet<[u8; 32]>,
+    stolen: BTreeSet<[u8; 32]>,
+    /// The names under which this node knew the guests whose keys are stolen.
+    stolen_guests: BTreeMap<[u8; 32], String>,
+    logged_thefts: LoggedThefts,
 }
 
 impl Company {
+    pub(super) const fn stolen(&self) -> &BTreeSet<[u8; 32]> {
+        &self.stolen
+    }
+
+    pub(super) fn has_guest(&self, key: &VerifyingKey) -> bool {
+        self.guests.contains_key(key)
+    }
+
     /// Tells the exchange of a change of the council.
     pub(super) fn update_council(
         &mut self,
@@ -64,7 +79,7 @@ impl Company {
         }
     }
 
-    /// Brings the guests up to date. Only an `exact` update waits for the registry, or comes before its time.
+    /// Brings the guests and the thefts up to date. Only an `exact` update waits for the registry, or comes before its time.
     pub(super) fn update_guests(
         &mut self,
         standing: &Standing,
@@ -79,14 +94,23 @@ impl Company {
 
         if let Some(member) = standing.member() {
             let history = standing.history();
+            let mut judge = |registry: &Registry| {
+                exchange.judge_guests(|key| guest_standing(registry, &history, key));
+                exchange.judge_thefts(|key| reports_theft(&registry.key_report(&key.into())));
+            };
             if exact {
-                exchange.judge_guests(|key| guest_standing(&member.registry.read().registry, &history, key));
+                judge(&member.registry.read().registry);
             } else if let Some(seen) = member.registry.glance() {
-                exchange.judge_guests(|key| guest_standing(&seen.registry, &history, key));
+                judge(&seen.registry);
             }
         }
+        exchange.judge_thefts(|key| self.logged_thefts.has(standing.log(), key));
+
         self.guests = exchange.guest_names();
         self.dismissed = exchange.dismissed_guests();
+        self.stolen = exchange.stolen_keys();
+        let named = |key: &[u8; 32]| Some((*key, exchange.remembered_name(key)?.to_owned()));
+        self.stolen_guests = self.stolen.iter().filter_map(named).collect();
     }
 }
 
@@ -100,11 +124,17 @@ pub(crate) fn guest_standing(
     let federation = report.federation?;
     let works = matches!(report.standing, KeyStanding::InUse | KeyStanding::InGrace(_));
     let counts = federation.admitted || is_replacing_server(registry, history, &federation.id);
-    Some(if works && counts && federation.status == Status::Active {
+    Some(if works && counts && federation.status == Status::Active && !was_replaced(history, key) {
         GuestStanding::Vouched(federation.id.to_string())
     } else {
         GuestStanding::Dismissed
     })
+}
+
+/// Returns true if another node has taken a key's seat. Theft is the usual reason, and the key may not be retired yet.
+fn was_replaced(history: &CouncilHistory, key: &VerifyingKey) -> bool {
+    let left = history.seat_with_link(key).and_then(|seat| seat.left);
+    left.is_some_and(|left| history.seats().any(|successor| successor.joined == left))
 }
 
 /// Returns true if a federation's member was replaced under its name, and no other federation has taken the new key.
@@ -118,24 +148,15 @@ fn is_replacing_server(registry: &Registry, history: &CouncilHistory, federation
 }
 
 impl ExchangeThread {
-    /// Returns true if a key was a member's or a guest's, and is neither any more.
+    /// Returns true if a key is reported stolen, or was a member's or a guest's and is neither any more.
     pub(super) fn has_left(&self, key: &VerifyingKey) -> bool {
-        self.company.dismissed.contains(key.as_bytes())
-            || self.standing.has_left(key) && !self.company.guests.contains_key(key)
+        self.is_stolen(key)
+            || self.company.dismissed.contains(key.as_bytes())
+            || self.standing.has_left(key) && !self.company.has_guest(key)
     }
 
-    /// Finds a member or a guest by its name or its address.
-    pub(super) fn key_of(&self, named: &str) -> Option<VerifyingKey> {
-        let history = self.standing.history();
-        let members = history
-            .members_of(history.epoch())
-            .map(|seat| (seat.member.link.key(), seat.member.name.as_str()));
-        let guests = self.company.guests.iter().map(|(key, name)| (key, name.as_str()));
-        let all: Vec<_> = members.chain(guests).chain([(&self.own, self.name.as_str())]).collect();
-
-        // An address comes first, since a member's name could look like one.
-        let by_address = all.iter().find(|(key, _)| HEXLOWER.encode(key.as_bytes()) == named);
-        by_address.or_else(|| all.iter().find(|(_, name)| *name == named)).map(|(key, _)| **key)
+    pub(super) fn is_stolen(&self, key: &VerifyingKey) -> bool {
+        self.company.stolen.contains(key.as_bytes())
     }
 
     pub(super) fn name_of_member(&self, key: &VerifyingKey) -> String {
@@ -143,5 +164,11 @@ impl ExchangeThread {
         let own = || (*key == self.own).then(|| self.name.clone());
         let name = self.company.guests.get(key).cloned().or_else(own).or_else(seated);
         name.unwrap_or_else(|| HEXLOWER.encode(key.as_bytes()))
+    }
+
+    /// Returns the name of a key's rightful owner, if the key is reported stolen.
+    pub(super) fn stolen_key_of(&self, key: &VerifyingKey) -> Option<String> {
+        let guest = self.company.stolen_guests.get(key.as_bytes());
+        self.is_stolen(key).then(|| guest.cloned().unwrap_or_else(|| self.name_of_member(key)))
     }
 }

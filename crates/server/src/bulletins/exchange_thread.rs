@@ -156,6 +156,7 @@ impl ExchangeThread {
         // The owner must not post to a guest that has just been revoked.
         let owner_asks = jobs.iter().any(|job| matches!(job, Job::Owner(..) | Job::Reader(..)));
         self.company.update_guests(&self.standing, owner_asks, exchange, now);
+        self.publish_theft_alarms();
 
         exchange.renew_entropy(fresh_entropy());
         // The very first jobs may already need a prekey.

@@ -272,12 +272,11 @@ impl ExchangeThread {
                 GateAnswer::Gates(views.map(|view| self.shown(&view)).collect())
             }
             GateRequest::Invite { gate, members } => {
-                let key = |name: &String| {
-                    self.key_of(name)
-                        .ok_or_else(|| format!("{name} is not a member of the council, nor a guest"))
-                };
+                let key = |name: &String| self.recipient(name, exchange, now);
                 let keys = members.iter().map(key).collect::<Result<Vec<_>, _>>()?;
-                proposed(exchange.invite(&find(exchange, &gate)?, &keys, now))?
+                let gate = find(exchange, &gate)?;
+                self.check_no_thief(&exchange.gates().departed(&gate))?;
+                proposed(exchange.invite(&gate, &keys, now))?
             }
             GateRequest::Remove { gate, members } => {
                 let gate = find(exchange, &gate)?;
@@ -286,13 +285,18 @@ impl ExchangeThread {
                     let named_so = |key: &&VerifyingKey| {
                         self.name_of_member(key) == *name || HEXLOWER.encode(key.as_bytes()) == *name
                     };
-                    let key = inside.iter().find(named_so).copied();
+                    let stolen = || inside.iter().find(|key| self.stolen_key_of(key).as_ref() == Some(name));
+                    let key = inside.iter().find(named_so).or_else(stolen).copied();
                     key.ok_or_else(|| format!("{name} is not a member of the gate"))
                 };
                 let keys = members.iter().map(key).collect::<Result<Vec<_>, _>>()?;
                 proposed(exchange.remove(&gate, &keys, now))?
             }
-            GateRequest::Rotate { gate } => proposed(exchange.rotate(&find(exchange, &gate)?, now))?,
+            GateRequest::Rotate { gate } => {
+                let gate = find(exchange, &gate)?;
+                self.check_no_thief(&exchange.gates().departed(&gate))?;
+                proposed(exchange.rotate(&gate, now))?
+            }
             GateRequest::Outcome { gate, change } => {
                 let change: Digest = change.parse().map_err(text)?;
                 let outcome = exchange.gates().outcome(&find(exchange, &gate)?, &change).map_err(text)?;
@@ -349,7 +353,10 @@ impl ExchangeThread {
             stranded
                 .map_or_else(|| text(refusal), |view| format!("nothing was sent: {}", self.way_back(&view)))
         })?;
+        // One of the changes that were just applied may have added a key that is gone.
+        exchange.expel(|key| self.has_left(key), now);
         let gates = exchange.gates();
+        self.check_no_thief(&gates.departed(gate))?;
         let departed = self.names(&gates.departed(gate)).join(", ");
         if !departed.is_empty() {
             return Err(format!(

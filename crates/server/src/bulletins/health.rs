@@ -98,6 +98,9 @@ pub struct SentReport {
     /// True while the message has not left this node.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub unsent: bool,
+    /// Only if the recipient's key is reported stolen: the name of that key's rightful owner.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stolen_key_of: Option<String>,
 }
 
 impl ExchangeThread {
@@ -138,7 +141,9 @@ impl ExchangeThread {
         let gates = exchange.gates();
         let mut readers = Vec::new();
         for gate in gates.views() {
-            let troubled = gates.troubled_readers(&gate.id, exchange.mail(), UnixSeconds(seconds(now)));
+            let mut troubled = gates.troubled_readers(&gate.id, exchange.mail(), UnixSeconds(seconds(now)));
+            // The advice for these readers is to let them back in.
+            troubled.retain(|(member, ..)| !self.has_left(member));
             readers.extend(troubled.into_iter().map(|(member, trouble, since)| TroubledReader {
                 gate: gate.id.0.to_string(),
                 name: gate.name.as_str().into(),
@@ -163,6 +168,7 @@ impl ExchangeThread {
             sent: self.sent_json(exchange, sent),
             reason: mail.why_lost(&sent.id).map(|reason| reason.to_string()),
             unsent: mail.is_unsent(&sent.id),
+            stolen_key_of: self.stolen_key_of(&sent.to),
         };
         mail.sent(UnixSeconds(seconds(now))).iter().map(report).collect()
     }
@@ -170,7 +176,8 @@ impl ExchangeThread {
     fn alarms(&self, exchange: &BulletinExchange) -> Vec<String> {
         let mut alarms = match &self.standing {
             Standing::Guest(guest) => {
-                Alarm::texts(&guest.following.alarms()).into_iter().chain(guest.stall()).collect()
+                let alarms = Alarm::texts(&guest.following.alarms()).into_iter().chain(guest.stall());
+                alarms.chain(self.bulletins.theft_alarms()).collect()
             }
             Standing::Member(member) => {
                 let services = self.bulletins.services.get().and_then(Weak::upgrade);
@@ -189,7 +196,9 @@ impl ExchangeThread {
                 "the inbox is full, and the members hold {waiting} more: read or erase messages within a week, or those are lost"
             ));
         }
-        alarms.extend(exchange.gates().stranded().map(|gate| self.way_back(&gate)));
+        if !self.is_stolen(&self.own) {
+            alarms.extend(exchange.gates().stranded().map(|gate| self.way_back(&gate)));
+        }
         alarms
     }
 

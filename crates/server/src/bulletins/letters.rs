@@ -5,7 +5,7 @@ use std::io::Read as _;
 use data_encoding::{BASE64, HEXLOWER};
 use jurat_bulletin::UnixSeconds;
 use jurat_client::time::{parse_rfc3339, rfc3339_seconds};
-use jurat_crypto::{Digest, ParseDigestError};
+use jurat_crypto::Digest;
 use jurat_log::{Entry, PrivateCommitment};
 use jurat_member::{BulletinExchange, LetterHead, MAX_MESSAGE_BYTES, Outgoing, SentState, SentView, Writer};
 use jurat_pbft::Now;
@@ -16,6 +16,7 @@ use super::{
     ExchangeThread,
     drafts::{Draft, Packed, Route},
     seconds,
+    thefts::Marked,
 };
 
 /// Size of the contents in one answer from which sealed files are left out, in bytes.
@@ -47,7 +48,8 @@ pub struct SentJson {
     /// Leaf hash of the message's commitment in hexadecimal, if the council orders it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub commitment: Option<String>,
-    /// `waiting`, `delivered`, `read`, `lost`, `expired` without a confirmation, or `undeliverable` if the recipient has left.
+    /// `waiting`, `delivered`, `read`, `lost`, `expired` without a confirmation, or `undeliverable` if the recipient has left or its
+    /// key is reported stolen.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub state: String,
     /// Time at which the message was delivered, read or reported as lost, or until which it is kept for delivery.
@@ -138,8 +140,7 @@ impl ExchangeThread {
         let (reply_to, other) = answered.unzip();
         let to =
             if to.is_empty() { other.ok_or("name the recipient, or the message to answer")? } else { to };
-        let key =
-            self.key_of(&to).ok_or_else(|| format!("{to} is not a member of the council, nor a guest"))?;
+        let key = self.recipient(&to, exchange, now)?;
         let route = Route { takes_files: exchange.mail().takes_files(&key), has_room: true };
         let sent = match self.pack(draft, reply_to, route)? {
             Packed::Inline(content, file) => {
@@ -157,20 +158,20 @@ impl ExchangeThread {
         Ok(SentJson { commitment, ..self.sent_json(exchange, &view) })
     }
 
-    /// Returns the id of a message to which the owner replies, and the name of the other party.
+    /// Returns the id of a message to which the owner replies, and the name or address of the other party.
     fn answered(&self, exchange: &BulletinExchange, id: &str, now: Now) -> Result<(Digest, String), String> {
-        let (id, other) = match self.letter(exchange, id) {
-            Ok(letter) => (letter.id, letter.from),
+        let (id, key, name) = match self.find_letter(exchange, id) {
+            Ok(letter) => (letter.id, letter.from, self.head(exchange, &letter).from),
             Err(reason) => {
-                let mut sent = self.sent_messages(exchange, now);
-                sent.retain(|sent| id.len() >= SHORTEST_ID && sent.id.starts_with(id));
-                if sent.len() != 1 {
-                    return Err(reason);
-                }
-                (sent[0].id.clone(), sent[0].to.clone())
+                let mut sent = exchange.mail().sent(UnixSeconds(seconds(now)));
+                sent.retain(|sent| id.len() >= SHORTEST_ID && sent.id.to_string().starts_with(id));
+                let [sent] = &sent[..] else { return Err(reason) };
+                (sent.id, sent.to, self.name_of_member(&sent.to))
             }
         };
-        Ok((id.parse().map_err(|error: ParseDigestError| error.to_string())?, other))
+        // Only a member's successor gets the replies to its letters, and not if a thief may have written them.
+        let follows_name = !self.company.has_guest(&key) && !self.is_stolen(&key);
+        Ok((id, if follows_name { name } else { HEXLOWER.encode(key.as_bytes()) }))
     }
 
     /// Returns the messages that this node sent, oldest first.
@@ -270,7 +271,11 @@ impl ExchangeThread {
         letter.content = content.map(|content| BASE64.encode(&content));
     }
 
-    pub(super) fn head(&self, exchange: &BulletinExchange, letter: &LetterHead) -> LetterJson {
+    pub(super) fn marked_head(&self, exchange: &BulletinExchange, letter: &LetterHead) -> Marked<LetterJson> {
+        Marked { item: self.head(exchange, letter), stolen_key_of: self.stolen_key_of(&letter.from) }
+    }
+
+    fn head(&self, exchange: &BulletinExchange, letter: &LetterHead) -> LetterJson {
         let (length, file, reply_to) = match exchange.mail().attachment(&letter.id) {
             Some((file, _)) => {
                 (usize::try_from(file.content.length).unwrap_or(usize::MAX), file.name, file.reply_to)

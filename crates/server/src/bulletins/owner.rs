@@ -76,8 +76,11 @@ const DISK_FULL: &str = "the node's disk is full, so it neither sends nor receiv
     a request that it has begun takes effect then";
 const STUCK: &str = "the node's mail is stuck, probably on its disk: see `jurat doctor`; \
     a request that it has begun may still take effect";
+/// The reason for refusing to encrypt something while the node lacks the others' latest batches.
+pub(super) const BEHIND: &str =
+    "nothing was sent: this node is still catching up with the log, which may report a key as stolen";
 /// The reasons for which a request may succeed later.
-pub(crate) const TEMPORARY_REFUSALS: [&str; 4] = [TOO_MANY, STOPPING, DISK_FULL, STUCK];
+pub(crate) const TEMPORARY_REFUSALS: [&str; 5] = [TOO_MANY, STOPPING, DISK_FULL, STUCK, BEHIND];
 /// Number of intervals of [`STILL_BUSY`] for which a request waits.
 const MAX_WAITS: u32 = 15;
 /// Interval at which a command is told that its request is still under way.
@@ -190,6 +193,18 @@ impl<'de> Deserialize<'de> for OwnerRequest {
 }
 
 impl OwnerRequest {
+    /// Returns true if the request encrypts something to other keys.
+    pub(super) const fn encrypts(&self) -> bool {
+        use GateRequest::{Invite, Post, PostMessage, Rotate};
+        matches!(
+            self,
+            Self::Send { .. }
+                | Self::SendMessage { .. }
+                | Self::Answer { .. }
+                | Self::Gate { request: Invite { .. } | Rotate { .. } | Post { .. } | PostMessage { .. } }
+        )
+    }
+
     /// Returns true if success means that something can't be recovered from the disk any more.
     pub(super) const fn erases(&self, reading_erases: bool) -> bool {
         if matches!(self, Self::HasRead { .. } | Self::Gate { request: GateRequest::HasRead { .. } }) {

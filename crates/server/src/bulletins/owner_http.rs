@@ -29,7 +29,8 @@ use super::{
     owner::TOO_MANY,
     owner_events::events,
     owner_streams::{Inflow, body_of},
-    reader_requests::{HeldFile, ReaderAnswer, ReaderRequest, Selection},
+    reader_requests::{HeldFile, HeldNote, ReaderAnswer, ReaderRequest, Selection},
+    thefts::Marked,
 };
 use crate::wording::is_temporary;
 
@@ -116,6 +117,16 @@ async fn ask(bulletins: &Arc<Bulletins>, request: OwnerRequest) -> Result<OwnerA
     accepted(bulletins.owner_asks(request).await)
 }
 
+/// Like [`ask`], for the requests of the commands that read.
+async fn ask_reader(bulletins: &Bulletins, request: ReaderRequest) -> Result<ReaderAnswer, Problem> {
+    match bulletins.reader_asks(request).await.ok_or_else(stopping)? {
+        ReaderAnswer::Refused(reason) => {
+            Err(refusal(StatusCode::UNPROCESSABLE_ENTITY, "the node refuses this", reason))
+        }
+        answer => Ok(answer),
+    }
+}
+
 /// Makes a request whose content is a body of any length.
 async fn ask_with(
     bulletins: Arc<Bulletins>,
@@ -159,30 +170,34 @@ struct Which {
 async fn messages(
     State(bulletins): Owner,
     Query(Which { all }): Query<Which>,
-) -> Result<Json<Vec<LetterJson>>, Problem> {
+) -> Result<Json<Vec<Marked<LetterJson>>>, Problem> {
     let mut letters = letters(&bulletins).await?;
-    letters.retain(|letter| all || letter.read.is_none());
+    letters.retain(|letter| all || letter.item.read.is_none());
     Ok(Json(letters))
 }
 
-pub(super) async fn letters(bulletins: &Arc<Bulletins>) -> Result<Vec<LetterJson>, Problem> {
-    match ask(bulletins, OwnerRequest::Letters).await? {
-        OwnerAnswer::Letters(letters) => Ok(letters),
+pub(super) async fn letters(bulletins: &Bulletins) -> Result<Vec<Marked<LetterJson>>, Problem> {
+    match ask_reader(bulletins, ReaderRequest::Letters).await? {
+        ReaderAnswer::Letters(letters) => Ok(letters.into_iter().map(|(letter, _)| letter).collect()),
         _ => Ok(Vec::new()),
     }
 }
 
-async fn find(bulletins: &Arc<Bulletins>, id: String) -> Result<LetterJson, Problem> {
+async fn find(bulletins: &Bulletins, id: String) -> Result<Marked<LetterJson>, Problem> {
     let not_found = |reason| refusal(StatusCode::NOT_FOUND, "no such message", reason);
-    match bulletins.owner_asks(OwnerRequest::Letter { id }).await.ok_or_else(stopping)? {
-        OwnerAnswer::Letter(letter) => Ok(letter),
-        OwnerAnswer::Refused(reason) => Err(not_found(reason)),
-        _ => Err(not_found(String::new())),
-    }
+    let found = match bulletins.reader_asks(ReaderRequest::WholeLetter(id)).await.ok_or_else(stopping)? {
+        ReaderAnswer::Letters(mut letters) => letters.pop(),
+        ReaderAnswer::Refused(reason) => return Err(not_found(reason)),
+        _ => None,
+    };
+    found.map(|(letter, _)| letter).ok_or_else(|| not_found(String::new()))
 }
 
 /// `GET /v1/messages/{id}`: a message. This does not mark it as read.
-async fn message(State(bulletins): Owner, Path(id): Path<String>) -> Result<Json<LetterJson>, Problem> {
+async fn message(
+    State(bulletins): Owner,
+    Path(id): Path<String>,
+) -> Result<Json<Marked<LetterJson>>, Problem> {
     find(&bulletins, id).await.map(Json)
 }
 
@@ -202,7 +217,7 @@ async fn post_content(
 async fn content_of(bulletins: &Bulletins, request: ReaderRequest) -> Result<Response, Problem> {
     let not_found = |reason: String| refusal(StatusCode::NOT_FOUND, "no such message", reason);
     let found = match bulletins.reader_asks(request).await.ok_or_else(stopping)? {
-        ReaderAnswer::Letters(mut letters) => letters.pop().map(|(letter, file)| (letter.content, file)),
+        ReaderAnswer::Letters(mut letters) => letters.pop().map(|(letter, file)| (letter.item.content, file)),
         ReaderAnswer::Notes(mut notes) => {
             notes.pop_if(|held| held.note.kind == "post").map(|held| (held.note.content, held.file))
         }
@@ -230,13 +245,13 @@ async fn content_of(bulletins: &Bulletins, request: ReaderRequest) -> Result<Res
 
 /// `POST /v1/messages/{id}/read`: marks a message as read.
 async fn read(State(bulletins): Owner, Path(id): Path<String>) -> Result<StatusCode, Problem> {
-    let id = find(&bulletins, id).await?.id;
+    let id = find(&bulletins, id).await?.item.id;
     ask(&bulletins, OwnerRequest::HasRead { id }).await.map(|_| StatusCode::NO_CONTENT)
 }
 
 /// `DELETE /v1/messages/{id}`: erases a message.
 async fn erase(State(bulletins): Owner, Path(id): Path<String>) -> Result<StatusCode, Problem> {
-    let id = find(&bulletins, id).await?.id;
+    let id = find(&bulletins, id).await?.item.id;
     ask(&bulletins, OwnerRequest::Forget { id }).await.map(|_| StatusCode::NO_CONTENT)
 }
 
@@ -301,12 +316,9 @@ async fn see_loss(State(bulletins): Owner, Path(id): Path<String>) -> Result<Res
 }
 
 async fn report(bulletins: &Bulletins, request: ReaderRequest) -> Result<Response, Problem> {
-    match bulletins.reader_asks(request).await.ok_or_else(stopping)? {
+    match ask_reader(bulletins, request).await? {
         ReaderAnswer::Sent(sent) => Ok(Json(sent).into_response()),
         ReaderAnswer::Health(health) => Ok(Json(health).into_response()),
-        ReaderAnswer::Refused(reason) => {
-            Err(refusal(StatusCode::UNPROCESSABLE_ENTITY, "the node refuses this", reason))
-        }
         _ => Ok(StatusCode::NO_CONTENT.into_response()),
     }
 }
@@ -338,10 +350,19 @@ async fn posts(
     State(bulletins): Owner,
     Path(gate): Path<String>,
     Query(After { after }): Query<After>,
-) -> Result<Json<Vec<NoteJson>>, Problem> {
-    match ask_gates(&bulletins, GateRequest::Read { gate, after }).await? {
-        GateAnswer::Notes(notes) => Ok(Json(notes)),
-        _ => Ok(Json(Vec::new())),
+) -> Result<Json<Vec<Marked<NoteJson>>>, Problem> {
+    notes(&bulletins, gate, after).await.map(Json)
+}
+
+pub(super) async fn notes(
+    bulletins: &Bulletins,
+    gate: String,
+    after: u64,
+) -> Result<Vec<Marked<NoteJson>>, Problem> {
+    let marked = |held: HeldNote| Marked { item: held.note, stolen_key_of: held.stolen_key_of };
+    match ask_reader(bulletins, ReaderRequest::Notes(gate, Selection::After(after))).await? {
+        ReaderAnswer::Notes(notes) => Ok(notes.into_iter().map(marked).collect()),
+        _ => Ok(Vec::new()),
     }
 }
 

@@ -2,7 +2,7 @@
 
 use jurat_exchange::internal::{Attachment, FileState, Need};
 use jurat_gates::GateId;
-use jurat_member::{BulletinExchange, GateNote, LetterHead};
+use jurat_member::{BulletinExchange, GateNote, LetterHead, MAX_MESSAGE_BYTES};
 use jurat_pbft::Now;
 use serde::{Deserialize, Serialize};
 
@@ -10,6 +10,7 @@ use super::{
     ExchangeThread, LetterJson, NoteJson, OwnerRequest,
     gate_requests::{READ_BYTES, text},
     health::{Health, SentReport},
+    thefts::{Marked, marked_name},
 };
 use crate::batches::StoredBatch;
 
@@ -23,8 +24,12 @@ pub enum ReaderRequest {
     Outlook(Option<String>),
     /// List the letters whose files are still arriving.
     Arriving,
-    /// Show a letter.
+    /// List the other letters, without their content.
+    Letters,
+    /// Show a letter, without the content of a sealed file.
     Letter(String),
+    /// Show a letter, even with the content of a sealed file if that is small enough.
+    WholeLetter(String),
     /// Show notes of a gate.
     Notes(String, Selection),
     /// List the notes of a gate that stay unread.
@@ -61,7 +66,7 @@ pub enum ReaderAnswer {
     /// What a sender should know.
     Outlook(Outlook),
     /// Letters, without the content of sealed files.
-    Letters(Vec<(LetterJson, Option<HeldFile>)>),
+    Letters(Vec<(Marked<LetterJson>, Option<HeldFile>)>),
     /// Notes of a gate.
     Notes(Vec<HeldNote>),
     /// The numbers of the notes that stay unread.
@@ -124,6 +129,9 @@ pub struct HeldNote {
     pub file: Option<HeldFile>,
     /// Number of its author's posts that are known to be missing before it.
     pub missing: u32,
+    /// Only if its author's key is reported stolen: the name of that key's rightful owner.
+    #[serde(default)]
+    pub stolen_key_of: Option<String>,
 }
 
 impl ExchangeThread {
@@ -134,13 +142,25 @@ impl ExchangeThread {
         now: Now,
     ) -> Result<ReaderAnswer, String> {
         let find = |gate: &str| exchange.gates().find(gate).map_err(text);
-        let shown = |letter: &LetterHead| (self.head(exchange, letter), self.file_of(exchange, letter));
+        let shown =
+            |letter: &LetterHead| (self.marked_head(exchange, letter), self.file_of(exchange, letter));
+        let list = |is_arriving| {
+            let mut letters = self.heads(exchange)?;
+            letters.retain(|letter| self.is_arriving(exchange, letter) == is_arriving);
+            Ok::<_, String>(ReaderAnswer::Letters(letters.iter().map(shown).collect()))
+        };
+        let show = |id: &str, limit| {
+            let (mut letter, file) = shown(&self.find_letter(exchange, id)?);
+            self.add_content(&mut letter.item, exchange, limit);
+            Ok::<_, String>(ReaderAnswer::Letters(vec![(letter, file)]))
+        };
         Ok(match request {
             ReaderRequest::Stream(_) => return Err("content can follow only on the socket".into()),
             ReaderRequest::Batches(_) => return Err("only a member lists batches".into()),
             ReaderRequest::Outlook(gate) => {
                 let departed =
                     gate.as_deref().map(find).transpose()?.map(|gate| exchange.gates().departed(&gate));
+                let name = |key| marked_name(&self.name_of_member(key), self.stolen_key_of(key).as_deref());
                 ReaderAnswer::Outlook(Outlook {
                     max_file: self.bulletins.files.shelf().max_file(),
                     is_cut_off: self.is_cut_off(exchange),
@@ -149,7 +169,7 @@ impl ExchangeThread {
                             .standing
                             .guest()
                             .is_some_and(|guest| guest.has_log && guest.check_log().is_err()),
-                    departed: self.names(&departed.unwrap_or_default()),
+                    departed: departed.iter().flatten().map(name).collect(),
                 })
             }
             ReaderRequest::Health => ReaderAnswer::Health(self.health(exchange, now)),
@@ -166,17 +186,10 @@ impl ExchangeThread {
                 }
                 ReaderAnswer::Done
             }
-            ReaderRequest::Arriving => {
-                let letters = self.heads(exchange)?;
-                ReaderAnswer::Letters(
-                    letters.iter().filter(|letter| self.is_arriving(exchange, letter)).map(shown).collect(),
-                )
-            }
-            ReaderRequest::Letter(id) => {
-                let (mut letter, file) = shown(&self.find_letter(exchange, &id)?);
-                self.add_content(&mut letter, exchange, 0);
-                ReaderAnswer::Letters(vec![(letter, file)])
-            }
+            ReaderRequest::Arriving => list(true)?,
+            ReaderRequest::Letters => list(false)?,
+            ReaderRequest::Letter(id) => show(&id, 0)?,
+            ReaderRequest::WholeLetter(id) => show(&id, MAX_MESSAGE_BYTES)?,
             ReaderRequest::Notes(gate, selection) => {
                 ReaderAnswer::Notes(self.notes(exchange, &find(&gate)?, selection)?)
             }
@@ -218,6 +231,7 @@ impl ExchangeThread {
                 .attachment(note.by == self.own || gates.is_read(gate, number))
                 .map(|(file, need)| self.held(&file, &need)),
             missing: note.id.map_or(0, |post| gates.missing_before(gate, &post)),
+            stolen_key_of: self.stolen_key_of(&note.by),
         };
         let mut notes = match selection {
             Selection::Own => {

@@ -15,6 +15,7 @@ use jurat_exchange::internal::{SEALED_SECRET_BYTES, SecretSeal};
 use zeroize::Zeroizing;
 
 use super::owner::make_private_dir;
+use crate::directory::replacement::{Kind, replace};
 
 /// A directory of secrets. The names of its files reveal nothing but their numbers.
 #[derive(Debug)]
@@ -71,7 +72,7 @@ impl SecretFiles {
     /// Seals a secret that an earlier version stored as it is. The plain copy is overwritten once the other is durable.
     fn migrate(&self, path: &Path, secret: &[u8; 32]) -> io::Result<()> {
         let mut plain = OpenOptions::new().write(true).open(path)?;
-        replace(path, &self.sealed(secret)?)?;
+        replace(path, &self.sealed(secret)?, Kind::Secret)?;
         plain.write_all(&[0; 32])?;
         plain.sync_all()
     }
@@ -79,16 +80,6 @@ impl SecretFiles {
     fn sealed(&self, secret: &[u8; 32]) -> io::Result<Vec<u8>> {
         Ok(self.seal.seal(secret, rand::random()).ok_or(io::ErrorKind::InvalidInput)?)
     }
-}
-
-/// Writes a file durably, for the node's user alone. A crash leaves the old content or the new.
-pub(super) fn replace(path: &Path, bytes: &[u8]) -> io::Result<()> {
-    let dir = path.parent().ok_or(io::ErrorKind::InvalidInput)?;
-    let mut file = tempfile::NamedTempFile::new_in(dir)?;
-    file.write_all(bytes)?;
-    file.as_file().sync_all()?;
-    file.persist(path)?;
-    File::open(dir)?.sync_all()
 }
 
 /// Reads at most `limit` bytes of a secret, and one more to show that the file is too long.

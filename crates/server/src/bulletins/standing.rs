@@ -5,6 +5,7 @@ use std::sync::Arc;
 use jurat_crypto::VerifyingKey;
 use jurat_engine::{Clock, Commitments, Handle};
 use jurat_member::{ClockTrouble, CouncilHistory};
+use jurat_store::LogReader;
 
 use crate::guest::Guest;
 
@@ -41,6 +42,13 @@ impl Standing {
         }
     }
 
+    pub(super) fn log(&self) -> &LogReader {
+        match self {
+            Self::Member(member) => &member.reader,
+            Self::Guest(guest) => &guest.following.log.reader,
+        }
+    }
+
     /// Returns access to the log. A guest's commitments reach it through visits.
     pub(super) fn commitments(&self) -> Commitments {
         match self {
@@ -73,13 +81,21 @@ impl Standing {
         self.member().is_some_and(|member| member.detail().is_former_member() || self.has_left(own))
     }
 
-    /// Refuses to send while the others would take it for expired or dated ahead, or turn this node away.
+    /// Refuses to send while the others would take it for expired or dated ahead, or turn this node away. A member that has
+    /// lost its log refuses too, since it may have forgotten a theft.
     pub(super) fn check_sending(&self, own: &VerifyingKey) -> Result<(), String> {
         if self.is_former_member(own) {
             return Err("nothing was sent: this node has left the council".into());
         }
         if let Some(refusal) = self.guest().and_then(|guest| guest.following.contacts.refusal()) {
             return Err(format!("nothing was sent: {refusal}"));
+        }
+        if self.member().is_some_and(|member| member.detail().recovery.copying.as_deref() == Some("entries"))
+        {
+            return Err(
+                "nothing was sent: this node is still copying the log, which may report a key as stolen"
+                    .into(),
+            );
         }
         match self.member().and_then(|member| member.detail().clock) {
             Some(trouble @ ClockTrouble::OffMembers { offset, .. }) if offset.unsigned_abs() > MAX_OFFSET => {

@@ -1,7 +1,7 @@
 //! Restores bulletins, mail and gates from the disk, and starts their thread.
 
 use std::{
-    sync::{Arc, OnceLock, RwLock, atomic::AtomicU64},
+    sync::{Arc, Mutex, OnceLock, RwLock, atomic::AtomicU64},
     thread::JoinHandle,
 };
 
@@ -104,6 +104,7 @@ impl Bulletins {
             patience: dir.patience(),
             services: OnceLock::new(),
             is_rolled_back: false.into(),
+            theft_alarms: Mutex::default(),
             streams: AtomicU64::default(),
             missed: AtomicU64::default(),
             syncs: AtomicU64::default(),
@@ -130,6 +131,7 @@ impl Bulletins {
             standing,
             streams,
         };
+        state.publish_theft_alarms();
         let thread = std::thread::Builder::new().name("bulletins".into()).spawn(|| state.run())?;
         Ok((bulletins, thread))
     }

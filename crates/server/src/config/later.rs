@@ -9,7 +9,7 @@ use serde::Deserialize;
 use toml::de::{DeTable, DeValue, Deserializer};
 
 use super::{Config, ConfigError};
-use crate::{RunError, on_disk::is_unused};
+use crate::{RunError, directory::layout::SETTINGS, on_disk::is_unused};
 
 /// The section and the name of each field of [`LaterSettings`] that is in a section.
 const KEYS: &[(&str, &str)] = &[
@@ -42,9 +42,9 @@ pub struct LaterSettings {
     pub timeout: Option<u64>,
     /// Average time between two requests to an outside witness, in seconds.
     pub witness_interval: Option<u64>,
-    /// True if a solo log without a backup on another disk needs a person.
+    /// True if the node needs a person while it lacks a recent backup or a writer.
     pub needs_backup: bool,
-    /// True if a council's member needs a person while it lacks a safeguard, such as an encrypted key.
+    /// True if the node needs a person while it lacks a safeguard, such as an encrypted key.
     pub needs_safeguards: bool,
     /// True if a solo log's signatures wait for its published copy.
     /// With either value, a missing copy is an error.
@@ -58,6 +58,18 @@ impl LaterSettings {
     pub(crate) fn limits(&self) -> Limits {
         let usual = Limits::default();
         self.timeout.map_or(usual, |seconds| usual.with_timeout(seconds.saturating_mul(1_000)))
+    }
+
+    /// Returns these settings with the required safeguards as `node.toml` has them at present, so that an edit needs no
+    /// restart. An unreadable file changes nothing.
+    pub(crate) fn with_present_needs(&self, dir: &Path) -> Self {
+        let text = super::read(&dir.join(SETTINGS)).unwrap_or_default();
+        let Ok((_, present)) = parse(&text) else { return self.clone() };
+        Self {
+            needs_backup: present.needs_backup,
+            needs_safeguards: present.needs_safeguards,
+            ..self.clone()
+        }
     }
 
     pub(crate) fn witness_interval(&self) -> Duration {

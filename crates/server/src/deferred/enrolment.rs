@@ -52,7 +52,7 @@ impl Progress {
             None => Note.of(
                 CHECK,
                 "this member's first keys are not in the registry yet",
-                "the node submits them once it has a seat and a quorum; make no other change to your keys until then",
+                "the node submits them once it has a seat and a quorum; other changes of your keys have to wait until then",
             ),
             Some(error) => Warning.of(
                 CHECK,

@@ -19,7 +19,10 @@ use super::{added_keys, is_in_step};
 use crate::{
     Config,
     config::read_bounded,
-    directory::{council_files::replace, layout::KEPT_OPERATIONS},
+    directory::{
+        layout::KEPT_OPERATIONS,
+        replacement::{Kind, replace},
+    },
     http::Shared,
 };
 
@@ -104,7 +107,7 @@ impl KeptOperations {
         if records.is_empty() {
             return fs::remove_file(&self.path);
         }
-        replace(&self.path, &serde_json::to_vec(records)?)
+        replace(&self.path, &serde_json::to_vec(records)?, Kind::Ordinary).map(drop)
     }
 }
 

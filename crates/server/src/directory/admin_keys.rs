@@ -12,7 +12,10 @@ use std::{
     path::PathBuf,
 };
 
-use super::{council_files::replace, layout::ADMIN_KEYS};
+use super::{
+    layout::ADMIN_KEYS,
+    replacement::{Kind, replace},
+};
 use crate::{Config, config::read_bounded};
 
 const HEADING: &str = "# The admin keys of this node's federation that you know, in hex.";
@@ -31,7 +34,12 @@ impl KnownAdmins {
     /// Begins the list with the present admins, or else brings the line of the node's `own` key up to date.
     pub(crate) fn update(&self, own: &String, admins: &[String]) -> io::Result<()> {
         if !self.0.exists() {
-            return replace(&self.0, format!("{HEADING}\n{}\n", admins.join("\n")).as_bytes());
+            return replace(
+                &self.0,
+                format!("{HEADING}\n{}\n", admins.join("\n")).as_bytes(),
+                Kind::Ordinary,
+            )
+            .map(drop);
         }
         let known = self.read()?;
         match (admins.contains(own), known.contains(own)) {
@@ -53,7 +61,7 @@ impl KnownAdmins {
         let text = self.text()?;
         let rest: String =
             text.split_inclusive('\n').filter(|line| !line.trim().eq_ignore_ascii_case(key)).collect();
-        replace(&self.0, rest.as_bytes())
+        replace(&self.0, rest.as_bytes(), Kind::Ordinary).map(drop)
     }
 
     /// Adds keys in hex. A node that has no list yet will find them in the registry.

@@ -2,8 +2,6 @@
 
 use std::{
     error::Error,
-    fs::{self, File},
-    io::{self, Write as _},
     path::{Path, PathBuf},
     sync::Arc,
 };
@@ -15,6 +13,7 @@ use jurat_pbft::Epoch;
 use tokio::{sync::watch, task::spawn_blocking};
 use tracing::warn;
 
+use super::replacement::{Kind, replace};
 use crate::config::read_bounded;
 
 /// Keeps the history in a file, and the policy beside it, until `stop` changes.
@@ -51,33 +50,20 @@ fn update(file: &Path, history: &CouncilHistory) -> Result<(), Box<dyn Error + S
         return Ok(());
     }
     if stored < Some(epoch) && history.unproven().is_empty() {
-        replace(file, history.to_json().as_bytes())?;
+        replace(file, history.to_json().as_bytes(), Kind::Ordinary)?;
     }
 
     let file = file.with_file_name("policy");
     if !file.exists() {
         let policy = history.policy_of(epoch)?.ok_or("the council has no policy")?;
-        return Ok(replace(&file, &policy.to_bytes())?);
+        replace(&file, &policy.to_bytes(), Kind::Ordinary)?;
+        return Ok(());
     }
     let old = read_saved_text(&read_bounded(&file)?, Policy::parse)?;
     let new = policy_for_epoch(&old, history, epoch)
         .ok_or("the policy's members or its group 'council' were edited")?;
     if new.to_bytes() != old.to_bytes() {
-        replace(&file, &new.to_bytes())?;
+        replace(&file, &new.to_bytes(), Kind::Ordinary)?;
     }
     Ok(())
-}
-
-/// Replaces a file or the target of a link, and keeps its permissions. A crash leaves the old content or the new.
-pub(crate) fn replace(path: &Path, content: &[u8]) -> io::Result<()> {
-    let path = path.canonicalize().unwrap_or_else(|_| path.into());
-    let staging = path.with_extension("staging");
-
-    let mut file = File::create(&staging)?;
-    if let Ok(old) = path.metadata() {
-        file.set_permissions(old.permissions())?;
-    }
-    file.write_all(content)?;
-    file.sync_all()?;
-    fs::rename(staging, path)
 }

@@ -6,7 +6,7 @@
 use std::{
     collections::BTreeMap,
     fs::{self, File, TryLockError},
-    io::{self, ErrorKind, Write as _},
+    io::{self, ErrorKind},
     net::SocketAddr,
     path::{self, Path, PathBuf},
 };
@@ -17,6 +17,7 @@ use tracing::warn;
 use super::{
     layout::{LAST_RUN, Setting, named_files},
     new_copy::NewCopy,
+    replacement::{Kind, replace},
 };
 use crate::{Config, config::read_bounded};
 
@@ -29,6 +30,9 @@ const BUCKET: &str = "publish.bucket";
 pub struct LastRun {
     /// The directory's canonical path. A copy has another, and must not lead commands to the original's files.
     dir: PathBuf,
+    /// False for release 8 and earlier, which take a record of backups with a time or a place for no record.
+    #[serde(default)]
+    reads_backup_details: bool,
     http: Choice<SocketAddr>,
     /// The paths by their keys in `node.toml`, absolute or relative to the directory.
     paths: BTreeMap<String, Choice<PathBuf>>,
@@ -61,7 +65,7 @@ impl LastRun {
             );
         }
         let http = Choice { used: used.http.listen, written: Some(written.http.listen) };
-        Ok(Self { dir: dir.canonicalize()?, http, paths, is_running: false })
+        Ok(Self { dir: dir.canonicalize()?, reads_backup_details: true, http, paths, is_running: false })
     }
 
     /// Reads the record in a directory, if a node has run in that very directory.
@@ -91,9 +95,19 @@ impl LastRun {
         Ok((record.dir == dir.canonicalize()?).then_some(record))
     }
 
+    /// Returns the canonical path of the node's directory.
+    pub(crate) fn dir(&self) -> &Path {
+        &self.dir
+    }
+
     /// Returns true if the node that wrote the record is still running.
     pub const fn is_running(&self) -> bool {
         self.is_running
+    }
+
+    /// Returns true if a node is running that can read only the sizes in the record of its backups.
+    pub const fn needs_plain_backup_record(&self) -> bool {
+        self.is_running && !self.reads_backup_details
     }
 
     /// Puts the recorded places into the settings of `dir`. Once the node has stopped, a later edit of `node.toml` prevails.
@@ -152,14 +166,8 @@ impl LastRun {
 
     fn write(&self, folder: &Path) -> io::Result<File> {
         let text = toml::to_string(self).map_err(io::Error::other)?;
-        let mut staging = tempfile::NamedTempFile::with_prefix_in(".jurat-", folder)?;
-        staging.write_all(format!("{HEADING}{text}").as_bytes())?;
         // Everyone who may read the settings needs the record too.
-        #[cfg(unix)]
-        staging.as_file().set_permissions(std::os::unix::fs::PermissionsExt::from_mode(0o644))?;
-        staging.as_file().sync_all()?;
-        staging.as_file().lock()?;
-        Ok(staging.persist(folder.join(LAST_RUN))?)
+        replace(&folder.join(LAST_RUN), format!("{HEADING}{text}").as_bytes(), Kind::Locked)
     }
 }
 

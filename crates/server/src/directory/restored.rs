@@ -32,7 +32,8 @@ impl Restored {
         let Some(Self { time, .. }) = Self::of(config) else { return Ok(()) };
         Err(RunError::Stopped(format!(
             "this node was restored from a backup of {time}, and has forgotten what it signed and withheld since: make \
-             sure that the old node never runs again, then run 'jurat council rejoin' on a copy of the backup; docs/recovery.md"
+             sure that the old node never runs again, then run 'jurat council rejoin'. If this is the backup itself, work on a copy \
+             instead: docs/recovery.md"
         )))
     }
 }

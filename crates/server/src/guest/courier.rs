@@ -83,6 +83,7 @@ impl Courier {
             self.learn_of_council().await?;
             let member =
                 self.seated(&host).ok_or_else(|| failed("the node there is not a member of the council"))?;
+            self.check_not_stolen(member).await?;
             let polls = Instant::now() >= poll_at;
             if polls {
                 poll_at = Instant::now() + self.guest.interval;
@@ -105,6 +106,18 @@ impl Courier {
         let history = self.guest.history.borrow();
         let mut members = history.members_of(history.epoch()).map(|seat| *seat.member.link.key());
         members.find(|key| HEXLOWER.encode(key.as_bytes()) == host.address)
+    }
+
+    /// Refuses a member whose key is reported stolen. Its thief could open each visit, and drop what was handed over.
+    async fn check_not_stolen(&self, member: VerifyingKey) -> Result<(), Trouble> {
+        let is_stolen =
+            self.bulletins.call(move |exchange, _| exchange.stolen_keys().contains(member.as_bytes()));
+        if is_stolen.await.ok_or_else(stopping)? {
+            return Err(failed(
+                "its key is reported stolen; name another member, or its successor, with 'jurat peer add'",
+            ));
+        }
+        Ok(())
     }
 
     async fn learn_of_council(&mut self) -> Result<(), Trouble> {

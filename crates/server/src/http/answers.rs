@@ -13,7 +13,7 @@ use jurat_http::{
 };
 
 use super::{
-    read::{BRIEF, OCTETS},
+    read::{BRIEF, OCTETS, TEXT},
     state::Shared,
 };
 
@@ -22,4 +22,10 @@ use super::{
 pub(crate) async fn all(State(shared): State<Arc<Shared>>, reads: Reads) -> Result<Response, Problem> {
     let answers = reads.run(Lane::Mail, move || Ok(shared.bulletins.answers())).await?;
     Ok(([(header::CONTENT_TYPE, OCTETS), (header::CACHE_CONTROL, BRIEF)], answers).into_response())
+}
+
+/// `GET /api/v1/departures`: the addresses whose answers may be a thief's. Readers get all of them, and so name none.
+pub(crate) async fn departures(State(shared): State<Arc<Shared>>, reads: Reads) -> Result<Response, Problem> {
+    let lines = reads.run(Lane::Mail, move || Ok(shared.bulletins.departures())).await?;
+    Ok(([(header::CONTENT_TYPE, TEXT), (header::CACHE_CONTROL, BRIEF)], lines).into_response())
 }

@@ -21,7 +21,7 @@ use jurat_http::{
 
 use super::{OCTETS, state::Shared};
 use crate::{
-    bulletins::{fresh_entropy, guest_standing, seconds},
+    bulletins::{fresh_entropy, guest_standing, reports_theft, seconds},
     wording::UNVOUCHED,
 };
 
@@ -88,14 +88,17 @@ fn open(shared: &Shared, body: &[u8], now: u32) -> Result<(Ticket, VerifyingKey,
 
 fn voucher(shared: &Shared, guest: &VerifyingKey) -> Result<String, Problem> {
     let history = shared.member.history.borrow().clone();
-    let detail =
-        match guest_standing(&shared.member.registry.for_admission().read().registry, &history, guest) {
-            Some(GuestStanding::Vouched(federation)) => return Ok(federation),
-            Some(GuestStanding::Dismissed) => {
-                "the node's key is revoked, or its federation is not active and seated or admitted"
-            }
-            None => &format!("{UNVOUCHED}: see 'jurat federation add-attestors'"),
-        };
+    let seen = shared.member.registry.for_admission().read();
+    let detail = match guest_standing(&seen.registry, &history, guest) {
+        Some(GuestStanding::Vouched(federation)) => return Ok(federation),
+        Some(GuestStanding::Dismissed) if reports_theft(&seen.registry.key_report(&guest.into())) => {
+            "the node's key is revoked as stolen: set up a new node with 'jurat init --guest'"
+        }
+        Some(GuestStanding::Dismissed) => {
+            "the node's key is revoked, or its federation is not active and seated or admitted"
+        }
+        None => &format!("{UNVOUCHED}: see 'jurat federation add-attestors'"),
+    };
     Err(Problem::new(StatusCode::FORBIDDEN, "not a guest", detail))
 }
 

@@ -93,6 +93,7 @@ pub(crate) fn own_alarms(shared: &Shared) -> Vec<Alarm> {
     }
     alarms.extend(shared.member.entrance.is_paused().then(|| super::writers::DISK_ALARM.into()));
     alarms.extend(fork_alarms(&shared.mirrors, &shared.witness));
+    alarms.extend(shared.bulletins.theft_alarms());
     let absence = absence.into_iter().map(|text| AlarmKind::Rejoining.of(text));
     absence.chain(alarms.into_iter().map(Alarm::other)).chain(shared.log.alarms()).collect()
 }

@@ -30,7 +30,7 @@ use super::{
     read::{BRIEF, JSON},
     state::Shared,
 };
-use crate::problems::Upkeep;
+use crate::problems::{Upkeep, is_adopting};
 
 /// `GET /api/v1/registry` and the other queries to the registry: see [`Query`] and [`KeyQuery`].
 pub(crate) async fn answer(
@@ -126,6 +126,7 @@ pub(crate) fn upkeep(shared: &Shared, registry: &Registry) -> Upkeep {
         members_without_vote: seats.map(|seat| seat.member.link.to_string()).collect(),
         votes_of_former_members,
         waiting_votes: waiting_votes(shared, registry),
+        is_adopting: is_adopting(registry, &(&shared.link_key.verifying_key()).into()),
     }
 }
 

@@ -131,3 +131,6 @@ pub(crate) fn judge(history: &CouncilHistory, note: &Note) -> Result<Checkpoint,
     let policy = history.policy_of(epoch).map_err(|error| error.to_string())?;
     policy.ok_or("the checkpoint is of an epoch that is not known")?.judge(note)
 }
+
+#[cfg(test)]
+mod tests;

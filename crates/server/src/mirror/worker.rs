@@ -274,7 +274,8 @@ impl Worker<'_> {
             FollowOutput::Fork { source, evidence } => {
                 let path = writer.keep_fork(evidence.to_string().as_bytes())?;
                 let source = named(source);
-                error!(%log, source, ?path, "a mirrored log has forked: 'jurat evidence verify' shows who signed both histories");
+                let file = path.as_ref().map_or_else(|| "FILE".into(), |path| path.to_string_lossy());
+                error!(%log, source, ?path, "a mirrored log has forked: 'jurat evidence show {file}' shows who signed both histories");
             }
             FollowOutput::SourceFailed { source, failure, error } => {
                 warn!(%log, source = named(source), failure = failure.word(), error, "a source of a mirrored log failed");

@@ -1,7 +1,7 @@
 //! The problems of a running member.
 
 use std::{
-    sync::{Arc, Mutex, PoisonError},
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
     time::Duration,
 };
 
@@ -11,19 +11,47 @@ use jurat_store::DataDir;
 use tokio::{task::spawn_blocking, time::timeout};
 
 use super::{
-    Alarm, DiskWatch, of_mirrors, of_registry::of_federation, problem_of_copy_disk, problem_of_disk,
-    problems_of_registry, problems_of_status,
+    Alarm, DiskWatch, OwnDirectory, Position, Safeguards, of_mirrors, of_registry::of_federation,
+    problem_of_disk, problems_of_registry, problems_of_status,
 };
 use crate::{
     Config,
     deferred::DeferredProblems,
-    directory::{admin_keys::KnownAdmins, last_backup::LastBackup},
+    directory::admin_keys::KnownAdmins,
     http::{Shared, read, upkeep},
     succession::Succession,
 };
 
-/// Time for which a status waits for the registry, which a slow query may hold.
-const REGISTRY_WAIT: Duration = Duration::from_millis(500);
+/// Time for which a status waits for the registry, which a slow query may hold, and for disks, which may hang.
+const LOOK_TIMEOUT: Duration = Duration::from_millis(500);
+
+/// The problems that a look has found which can block.
+#[derive(Default)]
+struct LastLook {
+    problems: Mutex<Vec<Trouble>>,
+    /// Lets only one thread block.
+    turn: Arc<tokio::sync::Mutex<()>>,
+}
+
+impl LastLook {
+    fn problems(&self) -> MutexGuard<'_, Vec<Trouble>> {
+        self.problems.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Starts another look, and waits briefly for its end.
+    async fn repeat(&self, shared: &Arc<Shared>, look: fn(&Shared)) {
+        let repeated = async {
+            let turn = self.turn.clone().lock_owned().await;
+            let shared = shared.clone();
+            spawn_blocking(move || {
+                look(&shared);
+                drop(turn);
+            })
+            .await
+        };
+        let _ = timeout(LOOK_TIMEOUT, repeated).await;
+    }
+}
 
 /// The state that a member keeps for its list of problems.
 pub(crate) struct MemberProblems {
@@ -31,43 +59,43 @@ pub(crate) struct MemberProblems {
     pub(crate) deferred: DeferredProblems,
     admins: KnownAdmins,
     succession: Succession,
-    last_backup: LastBackup,
-    needs_backup: bool,
-    /// The problems that the registry showed when it was last read.
-    of_registry: Mutex<Vec<Trouble>>,
-    /// Lets only one thread wait for the registry.
-    turn: Arc<tokio::sync::Mutex<()>>,
+    directory: OwnDirectory,
+    of_registry: LastLook,
+    of_files: LastLook,
 }
 
 impl MemberProblems {
-    pub(crate) fn new(config: &Config, dir: &DataDir, needs_backup: bool) -> Self {
+    pub(crate) fn new(config: &Config, dir: &DataDir, directory: OwnDirectory) -> Self {
         Self {
             disk: DiskWatch::new(dir),
             deferred: DeferredProblems::default(),
             admins: KnownAdmins::of(config),
             succession: Succession::of(config),
-            last_backup: LastBackup::of(config),
-            needs_backup,
-            of_registry: Mutex::default(),
-            turn: Arc::default(),
+            directory,
+            of_registry: LastLook::default(),
+            of_files: LastLook::default(),
         }
     }
 }
 
 impl Shared {
-    /// Returns the status, with the registry's present problems unless the registry is busy.
+    /// Returns the status, with the present problems of the registry and the files unless those are slow to read.
     pub(crate) async fn fresh_status(self: Arc<Self>) -> NodeStatus {
-        let refresh = async {
-            let turn = self.problems.turn.clone().lock_owned().await;
-            let shared = self.clone();
-            spawn_blocking(move || {
-                shared.read_registry();
-                drop(turn);
-            })
-            .await
-        };
-        let _ = timeout(REGISTRY_WAIT, refresh).await;
+        tokio::join!(
+            self.problems.of_registry.repeat(&self, Self::read_registry),
+            self.problems.of_files.repeat(&self, Self::read_files),
+        );
         self.status()
+    }
+
+    /// The advice looks for a free name on the second disk, whose failure must not stop the node.
+    fn read_files(&self) {
+        let safeguards = self.safeguards();
+        let copy_disk = self.publishing.as_ref().and_then(|copy| copy.report().disk);
+        let withheld = (safeguards.position == Position::Solo).then(|| self.last_withheld()).flatten();
+        let mut found = safeguards.of_files(withheld, copy_disk);
+        found.retain(Trouble::needs_person);
+        *self.problems.of_files.problems() = found;
     }
 
     pub(crate) fn read_registry(&self) {
@@ -79,6 +107,9 @@ impl Shared {
         let mut found = Vec::new();
         if is_current {
             let history = self.member.history.borrow().clone();
+            let safeguards = self.safeguards();
+            let writers = self.member.entrance.look().0.payers().policy.mode;
+            let is_enrolling = self.problems.deferred.is_enrolling();
             let seen = self.member.registry.read();
             found = problems_of_registry(&upkeep(self, &seen.registry));
             if let Some(own) = history.seat_with_link(&self.link_key.verifying_key()) {
@@ -88,23 +119,38 @@ impl Shared {
                     own,
                     &self.problems.succession,
                     &self.problems.admins,
-                    self.problems.deferred.is_enrolling(),
+                    is_enrolling,
                 ));
+                // The enrolment reports its own keys while they wait for a quorum, or are refused.
+                if !is_enrolling {
+                    found.extend(safeguards.of_registry(
+                        &seen.registry,
+                        &history,
+                        own.member.link.key(),
+                        writers,
+                    ));
+                }
             }
         }
-        *self.problems.of_registry.lock().unwrap_or_else(PoisonError::into_inner) = found;
+        *self.problems.of_registry.problems() = found;
     }
 
-    /// Checks the backups, and leaves mere notes to `doctor`. An erased entry needs none, since the log proves its stand-in.
-    fn problem_of_backup(&self) -> Option<Trouble> {
+    fn safeguards(&self) -> Safeguards<'_> {
+        let history = self.member.history.borrow().clone();
+        let link = self.link_key.verifying_key();
+        self.problems.directory.safeguards(Position::of_seat(&history, history.seat_with_link(&link)))
+    }
+
+    /// Returns the last withheld entry. An erased one needs no backup, since the log proves its stand-in.
+    fn last_withheld(&self) -> Option<LeafIndex> {
         let log = &self.member.reader;
         let redacted = self.log.withheld.redacted(log).ok()?;
-        let last = redacted.range(..log.head().size.value()).rfind(|(_, row)| row.decision.is_none());
-        let last = last.and_then(|(index, _)| LeafIndex::new(*index).ok());
-        self.problems.last_backup.check(last, self.problems.needs_backup).filter(Trouble::needs_person)
+        let (index, _) =
+            redacted.range(..log.head().size.value()).rfind(|(_, row)| row.decision.is_none())?;
+        LeafIndex::new(*index).ok()
     }
 
-    /// Returns the status, with the last known problems of the registry.
+    /// Returns the status, with the last known problems of the registry and the files.
     pub(crate) fn status(&self) -> NodeStatus {
         let detail = self.member.detail();
         let mut status = detail.status.clone();
@@ -143,14 +189,12 @@ impl Shared {
             problems.push(Urgency::Wrong.of("publishing", found, advice));
         }
         problems.extend(self.member.entrance.look().1.and_then(problem_of_disk));
-        problems.extend(self.publishing.as_ref().and_then(|copy| problem_of_copy_disk(copy.report().disk?)));
         problems.extend(of_mirrors(&self.mirrors, &status.origin));
         problems.extend(self.problems.succession.not_carried_over());
-        if status.role == "solo" {
-            problems.extend(self.problem_of_backup());
-        }
+        problems.extend_from_slice(&self.problems.of_files.problems());
         problems.extend(self.problems.deferred.all());
-        problems.extend_from_slice(&self.problems.of_registry.lock().unwrap_or_else(PoisonError::into_inner));
-        NodeStatus { status, recovery: detail.recovery.clone(), problems: Some(problems) }
+        problems.extend_from_slice(&self.problems.of_registry.problems());
+        let whole = NodeStatus { status, recovery: detail.recovery.clone(), problems: Some(problems) };
+        self.problems.directory.complete(whole)
     }
 }

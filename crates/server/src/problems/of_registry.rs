@@ -10,7 +10,10 @@ use jurat_api::{
 };
 use jurat_engine::unix_millis;
 use jurat_member::{CouncilHistory, Seat};
-use jurat_trust::{FederationId, KeyBytes, KeyStanding, MILLIS_PER_DAY, Registry, RulesVersion, Status};
+use jurat_trust::{
+    FederationId, KeyBytes, KeyStanding, MILLIS_PER_DAY, Proposals, Registry, RulesVersion, Status,
+    internal::RECLAIM_VOTES,
+};
 use serde::Deserialize;
 
 use crate::{
@@ -20,6 +23,10 @@ use crate::{
 
 /// Number of digits by which commands name a proposal.
 const SHORT_ID: usize = 12;
+/// The action types of the proposals that lead to newer rules.
+const ADOPTIONS: [&str; 2] = ["registry.rules", RECLAIM_VOTES];
+/// Maximum number of pending proposals among which one of those is looked for.
+const MAX_VOTES_SEARCHED: usize = 32;
 /// Maximum number of characters of a member's name in a suggested id with a suffix.
 const MAX_STEM: usize = 32;
 /// Highest number in the suffix of a suggested id.
@@ -37,6 +44,16 @@ pub struct Upkeep {
     pub(crate) votes_of_former_members: usize,
     #[serde(default)]
     pub(crate) waiting_votes: Vec<WaitingVote>,
+    /// True if a vote on newer rules is under way. Only the node itself knows that.
+    #[serde(skip)]
+    pub(crate) is_adopting: bool,
+}
+
+/// Returns true if the member with this link key has a pending vote on newer rules, whether it has voted or not.
+pub(crate) fn is_adopting(registry: &Registry, link: &KeyBytes) -> bool {
+    let Some(own) = registry.seat_holder(link) else { return false };
+    let pending = registry.list_proposals(Proposals::Awaiting(own), 0, MAX_VOTES_SEARCHED);
+    pending.iter().any(|vote| ADOPTIONS.contains(&vote.action.as_str()) && vote.expires_at.0 >= unix_millis())
 }
 
 /// Returns the waiting votes, and the work that the council's rules need.
@@ -44,6 +61,9 @@ pub struct Upkeep {
 pub fn problems_of_registry(upkeep: &Upkeep) -> Vec<Trouble> {
     let latest = RulesVersion::LATEST;
     let adopt = |rules| {
+        if upkeep.is_adopting {
+            return "the council is voting on newer rules: ask the members who have yet to vote".into();
+        }
         format!(
             "upgrade all members, then run 'jurat proposal create --adopt-rules {rules} --description upgrade --key DIR'"
         )
@@ -130,21 +150,6 @@ pub(super) fn of_federation(
             problems.extend(Succession::rotated(&federation.id, former, &successor.to_string(), history));
         }
     }
-    if registry.key_report(&link(own)).stolen_since.is_some() {
-        problems.push(Warning.of(
-            "federation",
-            "this node's key is reported as stolen, and still holds its seat",
-            "replace the node: docs/operating.md, \"A new key for your own node\"",
-        ));
-    }
-
-    // A solo log ends if its key is lost, whatever becomes of its federation. `doctor` notes its need in case of theft.
-    let nodes = history.seats().filter(|seat| seat.left.is_some()).filter(is_admin).count() + 1;
-    let spares = federation.admin_keys.len().saturating_sub(nodes);
-    let lacks_spare = is_admin(&own) && spares < usize::from(federation.threshold);
-    if lacks_spare && history.council().size() > 1 && !is_enrolling {
-        problems.push(no_spare(&federation, own));
-    }
     problems
 }
 
@@ -213,22 +218,5 @@ pub fn free_federation(name: &str, is_taken: impl Fn(&FederationId) -> bool) -> 
 pub fn registration_of(id: &str, name: &str, spare: &str, file: &str) -> String {
     format!(
         "jurat federation register {id} --name {name} --recoverable --admin DIR --admin {spare} --key DIR --key {file}"
-    )
-}
-
-fn no_spare(FederationShown { id, threshold, recoverable, .. }: &FederationShown, own: &Seat) -> Trouble {
-    let (level, fate) = if *recoverable {
-        (Note, "only a vote of the council gives it new keys")
-    } else {
-        (Warning, "the federation and its staff's keys are lost too")
-    };
-    level.of(
-        "federation",
-        format!("{id} has no spare admin key: if node.key is lost, {fate}"),
-        format!(
-            "run 'jurat keygen --name {}/spare -o new-spare.key > new-spare.pub' and 'jurat federation add-keys new-spare.pub \
-             --threshold {threshold} --key DIR --key new-spare.key', and keep that key on another machine",
-            own.member.name
-        ),
     )
 }

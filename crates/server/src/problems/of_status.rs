@@ -171,7 +171,7 @@ fn sources(following: &FollowingStatus, copied: u64) -> Vec<Trouble> {
             Wrong.of(
                 "source",
                 format!("{name} shows another history of the log, and is not asked any more"),
-                "'jurat evidence show' says who signed it; send that to all who rely on the log",
+                "'jurat doctor DIR' names the file that proves it; send that to all who rely on the log",
             )
         } else if all_fail {
             Wrong.of(

@@ -152,7 +152,7 @@ impl Audit {
                 });
             }
         };
-        let found = source.compare(Writers::Synchronous, |name| {
+        let found = source.examine_copy(Writers::Synchronous, |name| {
             Ok(self.fetch(&[name.into()])?.pop().and_then(|file| file.content))
         });
         let decided = match found {

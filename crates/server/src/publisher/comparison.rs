@@ -27,7 +27,7 @@ pub(super) enum Found {
 impl Source {
     /// Fails if the copy has a valid checkpoint that the log lacks. Others can't stop the node by writing to the copy,
     /// since they can't sign one.
-    pub(super) fn compare(
+    pub(super) fn examine_copy(
         &self,
         writers: Writers,
         mut read: impl FnMut(&str) -> Result<Option<Vec<u8>>, PublishError>,

@@ -187,7 +187,7 @@ impl Publisher {
         stop: &watch::Receiver<bool>,
     ) -> Result<(), PublishError> {
         if self.comparison.found.is_none() {
-            self.compare(replication, tasks, stop)?;
+            self.align_with_copy(replication, tasks, stop)?;
         }
         // A successor may have taken its seat just now, and has then not compared itself yet.
         if self.is_standing_by(replication) || (self.comparison.found.is_none() && replication.is_alone()) {
@@ -198,7 +198,7 @@ impl Publisher {
 
         let outcome = self.publish_among_others(tasks, stop);
         match outcome {
-            Err(PublishError::OtherHistory(_)) => self.compare(replication, tasks, stop)?,
+            Err(PublishError::OtherHistory(_)) => self.align_with_copy(replication, tasks, stop)?,
             // The node stops in any case, but a fork needs other advice.
             Err(PublishError::Behind(_)) => {
                 if matches!(self.read_copy(tasks, stop), Err(PublishError::Forked)) {
@@ -221,10 +221,12 @@ impl Publisher {
     /// Reads the end of the copy. Fails if it has a valid checkpoint that the log lacks.
     fn read_copy(&mut self, tasks: &Handle, stop: &watch::Receiver<bool>) -> Result<Found, PublishError> {
         let writers = self.mode.writers(&self.source);
-        self.source.compare(writers, |name| self.place.read(name, &self.progress, tasks, stop))
+        self.source.examine_copy(writers, |name| self.place.read(name, &self.progress, tasks, stop))
     }
 
-    fn compare(
+    /// Reads the end of a solo log's copy, and takes over its withholdings and its checkpoint. Fails if the node is behind
+    /// the copy, or a required copy is missing.
+    fn align_with_copy(
         &mut self,
         replication: &Replication,
         tasks: &Handle,

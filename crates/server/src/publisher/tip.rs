@@ -14,7 +14,7 @@ use super::{
     redaction_list::LIST,
     source::Source,
 };
-use crate::batches::{PUBLISHED_BATCHES, StoredBatch, published_path, read_run};
+use crate::batches::{PUBLISHED_BATCHES, StoredBatch, VOID, published_path, read_run};
 
 /// The end of a copy that has nothing but this node's batches.
 pub(super) struct Tip {
@@ -52,7 +52,8 @@ impl Void {
     /// Returns the lines of this kind in a file of decisions.
     pub(super) fn all_in(decisions: &[u8]) -> impl Iterator<Item = Self> {
         decisions.split(|byte| *byte == b'\n').filter_map(|line| {
-            let (until, digest) = str::from_utf8(line.strip_prefix(b"void ")?).ok()?.split_once(' ')?;
+            let (until, digest) =
+                str::from_utf8(line.strip_prefix(VOID.as_bytes())?).ok()?.split_once(' ')?;
             Some(Self { until: until.parse().ok()?, digest: digest.parse().ok()? })
         })
     }
@@ -62,7 +63,7 @@ impl Void {
     }
 
     pub(super) fn to_line(&self) -> Vec<u8> {
-        format!("void {} {}\n", self.until, self.digest).into_bytes()
+        format!("{VOID}{} {}\n", self.until, self.digest).into_bytes()
     }
 }
 

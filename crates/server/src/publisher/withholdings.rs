@@ -14,7 +14,10 @@ use super::{
     tip::Tip,
 };
 use crate::{
-    directory::{council_files::replace, layout},
+    directory::{
+        layout,
+        replacement::{Kind, replace},
+    },
     redactions::Withheld,
 };
 
@@ -78,6 +81,6 @@ impl Source {
         let lock = File::create(layout::WITHHELD_LOCK.path(&self.config)).map_err(failed)?;
         lock.lock().map_err(failed)?;
         forgotten.0.extend(self.own_list.current()?.0.clone());
-        replace(&path, forgotten.to_text().as_bytes()).map_err(failed)
+        replace(&path, forgotten.to_text().as_bytes(), Kind::Ordinary).map(drop).map_err(failed)
     }
 }

@@ -1,15 +1,13 @@
 //! A solo node whose data contradicts its published copy, because the one or the other took entries after a rollback.
 
-use jurat_log::{Checkpoint, Note, TreeSize};
+use jurat_log::{Checkpoint, LeafIndex, TreeSize};
 use jurat_member::CouncilHistory;
 use jurat_store::LogReader;
 
-use super::{Files as _, Published, RestoreError, opened::OpenedCopy};
+use super::{Published, RestoreError, files::decided_checkpoint, opened::OpenedCopy};
 use crate::{
-    batches::published_batches,
     comparison::{Branch, Date, Relation, compare},
     redactions::Withheld,
-    salvage::certified_checkpoint,
 };
 
 /// The branch of the log that only the node has, and that the restore gives up.
@@ -17,7 +15,7 @@ pub(super) struct Divergence {
     /// True if the node has served a checkpoint of that branch.
     pub(super) was_served: bool,
     /// The entries that the copy withholds. The node's data may be the last place that has them.
-    pub(super) entries: Vec<Vec<u8>>,
+    pub(super) entries: Vec<(LeafIndex, Vec<u8>)>,
 }
 
 /// The branch of the log that the published copy has.
@@ -41,8 +39,7 @@ impl CopiedBranch<'_> {
 
     /// Returns the date of the copy's batch with a sequence, if its checkpoint is certified and of this branch.
     fn date_of(&self, sequence: u64) -> Option<Date> {
-        let batch = published_batches(sequence, |path, limit| self.files.get(path, limit).ok()?).next()?;
-        let copied = certified_checkpoint(&Note::parse(batch.checkpoint?.as_bytes()).ok()?, self.history)?;
+        let copied = decided_checkpoint(self.files, sequence, self.history)?;
         let date = Date::of_checkpoint(&copied).filter(|_| self.log.has(&copied))?;
         Some(Date { sequence, ..date })
     }
@@ -90,7 +87,8 @@ impl CopiedBranch<'_> {
             return Err(RestoreError::Forked { at_node, in_copy });
         }
 
-        let entries = self.withheld.0.keys().filter_map(|index| Some(own.entry(*index).ok()?.to_vec()));
+        let entries =
+            self.withheld.0.keys().filter_map(|index| Some((*index, own.entry(*index).ok()?.to_vec())));
         Ok(Some(Divergence { was_served: at_node.is_some(), entries: entries.collect() }))
     }
 }

@@ -11,10 +11,15 @@ use jurat_log::{
     Checkpoint, Fetch, MAX_ENTRY_BYTES, MAX_NOTE_BYTES, Note, TILE_WIDTH, TileCoord, TileKind, TreeSize,
     internal::redacted_path,
 };
+use jurat_member::CouncilHistory;
 use tokio::runtime::{Builder, Runtime};
 
 use super::ReadFailure;
-use crate::publisher::{BucketReader, LIST, read_redactions};
+use crate::{
+    batches::published_batches,
+    publisher::{BucketReader, LIST, read_redactions},
+    salvage::certified_checkpoint,
+};
 
 /// Maximum size of a bundle, in bytes.
 pub(super) const MAX_BUNDLE_BYTES: usize = TILE_WIDTH * (2 + MAX_ENTRY_BYTES);
@@ -46,6 +51,16 @@ pub(super) fn latest(files: &dyn Files) -> Result<Note, ReadFailure> {
         return Err(ReadFailure::Unreadable("the log is empty: nothing in it is certified yet".into()));
     }
     Ok(note)
+}
+
+/// Returns the checkpoint of the batch with a sequence in a copy's decisions, if the council has certified it.
+pub(super) fn decided_checkpoint(
+    files: &dyn Files,
+    sequence: u64,
+    history: &CouncilHistory,
+) -> Option<Checkpoint> {
+    let batch = published_batches(sequence, |path, limit| files.get(path, limit).ok()?).next()?;
+    certified_checkpoint(&Note::parse(batch.checkpoint?.as_bytes()).ok()?, history)
 }
 
 /// Returns the rows in a copy's list of redactions.

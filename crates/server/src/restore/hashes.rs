@@ -2,23 +2,35 @@
 
 use std::{
     cell::{OnceCell, RefCell},
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     rc::Rc,
 };
 
 use jurat_crypto::Digest;
 use jurat_log::{
-    Checkpoint, LogReader, TILE_WIDTH, Tile, TileCoord, TileKind, TreeSize, internal::item_hash, split_bundle,
+    Checkpoint, LogReader, TILE_WIDTH, Tile, TileCoord, TileKind, TreeSize,
+    internal::{bundle_widths, item_hash},
+    split_bundle,
 };
 
 use super::{
     Files, ReadFailure,
-    files::{MAX_BUNDLE_BYTES, Pool, Tiles},
+    files::{MAX_BUNDLE_BYTES, Pool, Tiles, latest},
+    fragments::versions,
+    guesses::{Reading, combinations, guesses, readings},
 };
+
+/// Maximum number of trees that are tried for the guesses at damaged bundles.
+const MAX_GUESSED_TREES: usize = 4096;
+
+/// Leaf hashes by index.
+pub(super) type Leaves = BTreeMap<u64, Digest>;
 
 /// The tree of a checkpoint. It is computed only if a stored tile fails, since that reads every bundle.
 pub(super) struct SpareTree {
     pool: Pool,
+    /// The leaves that receipts name.
+    receipted: Leaves,
     pub(super) checkpoint: Checkpoint,
     /// The first fault in the stored tiles.
     pub(super) fault: OnceCell<String>,
@@ -27,10 +39,11 @@ pub(super) struct SpareTree {
 }
 
 impl SpareTree {
-    /// Prepares the tree of a checkpoint from the bundles in any of these copies.
-    pub(super) fn new(pool: &Pool, checkpoint: &Checkpoint) -> Rc<Self> {
+    /// Prepares the tree of a checkpoint from the bundles in any of these copies, and from receipts.
+    pub(super) fn new(pool: &Pool, receipted: &Leaves, checkpoint: &Checkpoint) -> Rc<Self> {
         Rc::new(Self {
             pool: pool.clone(),
+            receipted: receipted.clone(),
             checkpoint: checkpoint.clone(),
             fault: OnceCell::new(),
             computed: OnceCell::new(),
@@ -53,7 +66,62 @@ impl SpareTree {
         // A source of another branch confirms its own bundles, so each is also left out once.
         let pools = self.pool.rotations().chain(self.pool.rotations().map(|pool| Pool(pool.0[1..].to_vec())));
         let mut trees = pools.filter_map(|pool| ComputedTree::new(pool, size).map(Rc::new));
-        open(self.computed.get_or_init(|| trees.find(|tree| open(tree).is_some())).as_ref()?)
+        let fits = |tree: &Rc<ComputedTree>| open(tree).is_some();
+        open(self.computed.get_or_init(|| trees.find(fits).or_else(|| self.guess(fits))).as_ref()?)
+    }
+
+    /// Searches for a tree that `fits`, with guesses at the bundles that no stored tile confirms.
+    fn guess(&self, fits: impl Fn(&Rc<ComputedTree>) -> bool) -> Option<Rc<ComputedTree>> {
+        let size = self.checkpoint.size();
+        let shown =
+            |files: &Rc<dyn Files>| Some(Checkpoint::parse(latest(&**files).ok()?.text()).ok()?.size());
+        let ends: BTreeSet<_> = self.pool.0.iter().filter_map(shown).collect();
+
+        let base = ComputedTree::of(self.pool.clone(), size);
+        let mut doubtful = Vec::new();
+        // The last bundle comes first, since no copy may reach it.
+        for number in (0..size.value().div_ceil(TILE_WIDTH as u64)).rev() {
+            if let Some((leaves, true)) = base.read_leaves(number) {
+                let root = Tile::new(0, number, leaves).ok()?.expand().root();
+                base.roots.borrow_mut().extend(root.map(|root| ((0, number), root)));
+                continue;
+            }
+            let bundle = TileCoord::in_tree(TileKind::Entries, number, size)?;
+            let mut guesses = guesses(&self.readings(bundle, &ends), bundle.width());
+            let stored = |files| base.leaves_in(files, TileKind::Hashes(0), number);
+            guesses.extend(self.pool.0.iter().filter_map(stored));
+            if guesses.is_empty() {
+                return None;
+            }
+            doubtful.push(
+                guesses.into_iter().map(|leaves| (number, Rc::new(Guess::of(number, leaves)))).collect(),
+            );
+        }
+        let tree_with = |guessed: Vec<_>| {
+            Rc::new(ComputedTree { guessed: guessed.into_iter().collect(), ..base.clone() })
+        };
+        combinations(&doubtful).take(MAX_GUESSED_TREES).map(tree_with).find(fits)
+    }
+
+    /// Returns what the receipts and the versions of a bundle suggest for its leaves. `ends` has the sizes of the copies.
+    fn readings(&self, bundle: TileCoord, ends: &BTreeSet<TreeSize>) -> Vec<Reading> {
+        let first = bundle.index() * TILE_WIDTH as u64;
+        // A receipt doesn't extend the copies: it lacks its decision, which the node's journal may have.
+        let indexes = (first..ends.last().map_or(0, |end| end.value())).take(bundle.width());
+        let mut found = vec![indexes.map(|index| self.receipted.get(&index).copied()).collect()];
+
+        // Only the bundle in which a copy ends keeps its shorter versions, and each costs a request.
+        let has_versions =
+            !bundle.is_full() || ends.iter().any(|end| end.value() / TILE_WIDTH as u64 == bundle.index());
+        let widths: Vec<_> =
+            bundle_widths(bundle.index()).filter(|width| has_versions || width.is_full()).collect();
+        for files in &self.pool.0 {
+            found.extend(
+                versions(&**files, &widths)
+                    .flat_map(|(version, content)| readings(&content, version.width())),
+            );
+        }
+        found
     }
 }
 
@@ -76,18 +144,38 @@ impl Files for Repaired {
     }
 }
 
+/// The guessed leaves of a bundle.
+struct Guess {
+    leaves: Vec<Digest>,
+    /// Their root, if the bundle is full. Many trees share it.
+    root: Option<Digest>,
+}
+
+impl Guess {
+    fn of(number: u64, leaves: Vec<Digest>) -> Self {
+        Self { root: Tile::new(0, number, leaves.clone()).ok().and_then(|tile| tile.expand().root()), leaves }
+    }
+}
+
 /// An unverified tree over the bundles in a pool.
+#[derive(Clone)]
 struct ComputedTree {
     pool: Pool,
     size: TreeSize,
+    /// The bundles whose leaves are not read from the pool, by number.
+    guessed: BTreeMap<u64, Rc<Guess>>,
     /// The roots of the full tiles, by level and index. With them, the upper levels read each bundle only once.
     roots: RefCell<BTreeMap<(u8, u64), Digest>>,
 }
 
 impl ComputedTree {
+    fn of(pool: Pool, size: TreeSize) -> Self {
+        Self { pool, size, guessed: BTreeMap::new(), roots: RefCell::default() }
+    }
+
     /// Returns `None` if no copy reaches this size, which then needs no search through the earlier bundles.
     fn new(pool: Pool, size: TreeSize) -> Option<Self> {
-        let tree = Self { pool, size, roots: RefCell::default() };
+        let tree = Self::of(pool, size);
         tree.leaves(size.value().checked_sub(1)? / TILE_WIDTH as u64)?;
         Some(tree)
     }
@@ -105,6 +193,9 @@ impl ComputedTree {
     }
 
     fn root(&self, level: u8, index: u64) -> Option<Digest> {
+        if let Some(guess) = self.guessed.get(&index).filter(|_| level == 0) {
+            return guess.root;
+        }
         if let Some(known) = self.roots.borrow().get(&(level, index)) {
             return Some(*known);
         }
@@ -113,19 +204,27 @@ impl ComputedTree {
         Some(root)
     }
 
-    /// Returns the leaf hashes of a bundle. A bundle may be damaged too, so one that a stored tile confirms comes first.
     fn leaves(&self, number: u64) -> Option<Vec<Digest>> {
+        match self.guessed.get(&number) {
+            Some(guess) => Some(guess.leaves.clone()),
+            None => self.read_leaves(number).map(|(leaves, _)| leaves),
+        }
+    }
+
+    /// Returns the leaf hashes of a bundle, and true if a stored tile confirms them. Such leaves come first, since a bundle
+    /// may be damaged too.
+    fn read_leaves(&self, number: u64) -> Option<(Vec<Digest>, bool)> {
         let mut computed = Vec::new();
         let mut stored = Vec::new();
         for files in &self.pool.0 {
             computed.extend(self.leaves_in(files, TileKind::Entries, number));
             stored.extend(self.leaves_in(files, TileKind::Hashes(0), number));
             if let Some(confirmed) = computed.iter().find(|leaves| stored.contains(leaves)) {
-                return Some(confirmed.clone());
+                return Some((confirmed.clone(), true));
             }
         }
         // The node's own data may have the entries of a bundle that no copy has.
-        computed.into_iter().chain(stored).next()
+        computed.into_iter().chain(stored).next().map(|leaves| (leaves, false))
     }
 
     /// Reads the leaf hashes from one copy's bundle, or from its tile of hashes.

@@ -13,7 +13,7 @@ use super::{
     Files, ReadFailure,
     files::{BUNDLES_AT_ONCE, MAX_BUNDLE_BYTES},
 };
-use crate::{batches::LastCheckpoint, salvage::certified_checkpoint};
+use crate::{batches::survivors::LastCheckpoint, salvage::certified_checkpoint};
 
 /// A certified checkpoint in the place of a lost one.
 pub(super) enum Replacement {
@@ -50,7 +50,7 @@ pub(super) fn replace(
     let covers = |size: TreeSize| -> Result<bool, ReadFailure> {
         Ok(shown.as_ref().is_none_or(|shown| shown.size() <= size) && !has_bundle_beyond(files, size)?)
     };
-    if !decided.is_followed && covers(last.size())? {
+    if !decided.precedes_damage && !decided.precedes_entries && covers(last.size())? {
         return Ok(Some(Replacement::Whole(note)));
     }
     // A receipt may have the checkpoint that the decisions have lost. The source's bundles must end exactly there.

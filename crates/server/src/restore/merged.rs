@@ -5,10 +5,10 @@ use std::{cell::RefCell, collections::BTreeMap};
 use jurat_crypto::Digest;
 use jurat_log::{
     Checkpoint, LeafIndex, TILE_WIDTH, TreeSize,
-    internal::{Cause, Redaction},
+    internal::{Cause, Redaction, bundle_widths},
 };
 
-use super::{Remains, opened::OpenedCopy};
+use super::{Remains, fragments, opened::OpenedCopy};
 use crate::{redactions::Withheld, salvage::LogCopy};
 
 /// The log at one checkpoint, with each entry from the first copy that has it.
@@ -16,12 +16,17 @@ pub(super) struct Merged<'a> {
     checkpoint: &'a Checkpoint,
     /// The copies that the checkpoint extends. The shortest comes first, so that a backup saves downloads.
     copies: Vec<&'a OpenedCopy>,
-    in_receipts: &'a BTreeMap<Digest, Vec<u8>>,
+    remains: &'a Remains,
     /// Number of entries that the node still has. No copy needs to have them, and they are read as empty.
     kept: u64,
     /// The withheld entries in the bundles that were read.
     pub(super) withheld: RefCell<Withheld>,
+    /// The bundles that had to be pieced together, by number, with their faults.
+    pub(super) faults: RefCell<BTreeMap<u64, String>>,
 }
+
+/// An entry, or the reason why it is missing.
+type Slot = Result<Vec<u8>, String>;
 
 impl<'a> Merged<'a> {
     pub(super) fn new(remains: &'a Remains, checkpoint: &'a Checkpoint, kept: u64) -> Self {
@@ -30,7 +35,7 @@ impl<'a> Merged<'a> {
         let is_part = |copy: &&OpenedCopy| whole.iter().any(|whole| whole.has(&copy.checkpoint));
         let mut copies: Vec<_> = remains.copies.iter().filter(is_part).collect();
         copies.sort_by_key(|copy| copy.size());
-        Self { checkpoint, copies, in_receipts: &remains.entries, kept, withheld: RefCell::default() }
+        Self { checkpoint, copies, remains, kept, withheld: RefCell::default(), faults: RefCell::default() }
     }
 
     /// Returns true if a copy proves that this log has erased an entry.
@@ -47,14 +52,42 @@ impl<'a> Merged<'a> {
     }
 
     /// Returns an entry, or the proven stand-in of an erased one. Nothing proves the stand-in of a withheld one.
-    fn proven(&self, item: Vec<u8>) -> Result<Vec<u8>, String> {
+    fn proven(&self, item: Vec<u8>) -> Slot {
         let Some(stand_in) = Redaction::decode(&item) else { return Ok(item) };
         let Cause::Withheld(reason) = stand_in.cause else { return Ok(item) };
         let index = stand_in.tombstone.index;
         self.withheld.borrow_mut().0.insert(index, reason);
-        self.in_receipts.get(&stand_in.tombstone.leaf_hash).cloned().ok_or_else(|| {
+        self.remains.entries.get(&stand_in.tombstone.leaf_hash).cloned().ok_or_else(|| {
             format!("entry {index} is withheld: name a backup or a mirror that has it, or its receipt, with --reach")
         })
+    }
+
+    /// Fills the gaps in a damaged bundle from the other versions of it in any source, and from receipts.
+    fn piece_together(&self, bundle: u64, entries: &mut [Slot]) {
+        let mut whole = self.copies.iter().filter(|copy| copy.size() == self.checkpoint.size());
+        let Some((log, leaves)) = whole.find_map(|copy| Some((copy, copy.leaves(bundle)?))) else { return };
+        let widths: Vec<_> = bundle_widths(bundle).collect();
+        for (_, content) in
+            self.remains.pool.0.iter().flat_map(|files| fragments::versions(&**files, &widths))
+        {
+            for (entry, item) in entries.iter_mut().zip(fragments::find_items(bundle, &content, &leaves)) {
+                // A stand-in records its withholding, even if a backup has supplied the entry.
+                if let Some(item) = item.and_then(|item| log.prove(item)).map(|item| self.proven(item))
+                    && entry.is_err()
+                {
+                    *entry = item;
+                }
+            }
+            if entries.iter().all(Result::is_ok) {
+                return;
+            }
+        }
+        // Receipts come last, since a stand-in shows that its entry must stay withheld.
+        for (entry, leaf) in entries.iter_mut().zip(&leaves).filter(|(entry, _)| entry.is_err()) {
+            if let Some(found) = self.remains.entries.get(leaf) {
+                *entry = Ok(found.clone());
+            }
+        }
     }
 }
 
@@ -70,22 +103,33 @@ impl LogCopy for Merged<'_> {
     fn entries(&self, bundle: u64) -> Result<Vec<Vec<u8>>, String> {
         let indexes = (bundle * TILE_WIDTH as u64..self.checkpoint.size().value()).take(TILE_WIDTH);
         let unread = |index| {
-            if index < self.kept { Ok(Vec::new()) } else { Err(format!("no copy has entry {index}")) }
+            if index < self.kept {
+                Ok(Vec::new())
+            } else {
+                Err(format!("no copy has entry {index}: name its receipt with --reach"))
+            }
         };
         let mut entries: Vec<_> = indexes.map(unread).collect();
 
+        let mut fault = None;
         for copy in self.copies.iter().filter(|copy| bundle < copy.bundles()) {
-            let items = match copy.bundle(bundle) {
-                Ok(items) => items.into_iter().map(|item| self.proven(item)).collect(),
-                Err(failure) => vec![Err(failure.to_string()); entries.len()],
-            };
-            for (entry, item) in entries.iter_mut().zip(items).filter(|(entry, _)| entry.is_err()) {
-                *entry = item;
+            match copy.bundle(bundle) {
+                Ok(items) => {
+                    let items: Vec<_> = items.into_iter().map(|item| self.proven(item)).collect();
+                    for (entry, item) in entries.iter_mut().zip(items).filter(|(entry, _)| entry.is_err()) {
+                        *entry = item;
+                    }
+                }
+                Err(failure) => fault = Some(failure.to_string()),
             }
             if entries.iter().all(Result::is_ok) {
-                break;
+                return entries.into_iter().collect();
             }
         }
-        entries.into_iter().collect()
+
+        let Some(fault) = fault else { return entries.into_iter().collect() };
+        self.piece_together(bundle, &mut entries);
+        self.faults.borrow_mut().insert(bundle, fault.clone());
+        entries.into_iter().map(|entry| entry.map_err(|reason| format!("{fault}; {reason}"))).collect()
     }
 }

@@ -93,7 +93,18 @@ impl OpenedCopy {
 
     /// Returns the items of a bundle. The stand-in of an erased entry is proven, or else becomes that of a withheld one.
     pub(super) fn bundle(&self, number: u64) -> Result<Vec<Vec<u8>>, ReadFailure> {
-        Ok(self.read(|reader| proven_items(reader, number))?)
+        Ok(self.read(|reader| reader.items(number)?.into_iter().map(|item| proven(reader, item)).collect())?)
+    }
+
+    /// Like [`bundle`](Self::bundle), for one item that was found elsewhere and matches its leaf hash.
+    pub(super) fn prove(&self, item: &[u8]) -> Option<Vec<u8>> {
+        self.read(|reader| proven(reader, item.to_vec())).ok()
+    }
+
+    /// Returns the leaf hashes of a bundle's entries.
+    pub(super) fn leaves(&self, number: u64) -> Option<Vec<Digest>> {
+        let tile = self.read(|reader| reader.tile(0, number)).ok()?;
+        (0..tile.coord().width()).map(|place| tile.node(0, place)).collect()
     }
 }
 
@@ -107,16 +118,13 @@ fn is_about_hashes(error: &ReadError<ReadFailure>) -> bool {
     }
 }
 
-fn proven_items(reader: &LogReader<Tiles>, number: u64) -> Result<Vec<Vec<u8>>, ReadError<ReadFailure>> {
-    let mut items = reader.items(number)?;
-    for item in &mut items {
-        let Some(stand_in) = Redaction::decode(item) else { continue };
-        let Some((decision, hash)) = stand_in.proving_leaf() else { continue };
-        match reader.node(0, decision.value()) {
-            Ok(leaf) if leaf == hash => {}
-            Err(TiledNodesError::Read(_, error)) => return Err(error),
-            _ => *item = stand_in.unproven().encode(),
-        }
+/// Turns the stand-in of an erased entry into that of a withheld one, unless the log has its erasure.
+fn proven(reader: &LogReader<Tiles>, item: Vec<u8>) -> Result<Vec<u8>, ReadError<ReadFailure>> {
+    let Some(stand_in) = Redaction::decode(&item) else { return Ok(item) };
+    let Some((decision, hash)) = stand_in.proving_leaf() else { return Ok(item) };
+    match reader.node(0, decision.value()) {
+        Ok(leaf) if leaf == hash => Ok(item),
+        Err(TiledNodesError::Read(_, error)) => Err(error),
+        _ => Ok(stand_in.unproven().encode()),
     }
-    Ok(items)
 }

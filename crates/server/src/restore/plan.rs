@@ -1,17 +1,24 @@
 //! The plan of a solo log's restore. Making it changes nothing, so that the operator learns the losses first.
 
-use std::{cmp::Reverse, collections::BTreeSet, fmt, io, path::Path};
+use std::{
+    cmp::Reverse,
+    collections::{BTreeMap, BTreeSet},
+    fmt, io,
+    ops::Range,
+    path::Path,
+};
 
 use jurat_api::internal::counts;
 use jurat_log::Checkpoint;
 use jurat_member::CouncilHistory;
 
-use super::{Remains, RestoreError, Warn, merged::Merged};
+use super::{Files, Remains, RestoreError, Warn, files::decided_checkpoint, merged::Merged};
 use crate::{
     Config, RunError,
-    batches::published_batches,
+    batches::survivors,
+    comparison::{Branch, Date, Relation, compare},
     redactions::Withheld,
-    salvage::{LogCopy as _, LogEnd, Salvage, Survey, VerifiedBatches},
+    salvage::{LogCopy as _, LogEnd, OfferedBatches, Salvage, Survey, VerifiedBatches},
 };
 
 /// Something that a restore loses, and that a better source would bring back.
@@ -19,10 +26,12 @@ use crate::{
 pub enum RestoreLoss {
     /// The dates of this many entries.
     Dates(u64),
-    /// The decisions from the entry with this index on.
+    /// Some or all decisions from the entry with this index on.
     Decisions(u64),
-    /// The entries that a published copy without a checkpoint may have beyond this many.
+    /// The entries beyond this many, in a published copy whose checkpoint and decisions fail to show its end.
     UncertainEnd(u64),
+    /// The withholdings of these entries, whose bundle is damaged or missing in a copy without a sound list of redactions.
+    Withholdings(Range<u64>),
     /// The entries that only the node's own branch has.
     OwnBranch,
     /// The other branch of a fork, at which the node has stopped at this time and for this reason.
@@ -31,6 +40,13 @@ pub enum RestoreLoss {
     MissingCopy(String),
     /// The published copy, which can't be used for this reason.
     UnusableCopy(String),
+}
+
+impl RestoreLoss {
+    /// Returns true unless this loss leaves every entry in the log.
+    pub(super) const fn may_cost_entries(&self) -> bool {
+        !matches!(self, Self::Dates(_) | Self::Decisions(_) | Self::Withholdings(_))
+    }
 }
 
 impl fmt::Display for RestoreLoss {
@@ -43,12 +59,20 @@ impl fmt::Display for RestoreLoss {
             ),
             Self::Decisions(index) => write!(
                 f,
-                "lost: the decisions from entry {index} on, so the log can never grow into a council or change its key"
+                "lost: the decisions from entry {index} on, or some of them, so the log can never grow into a council or \
+                 change its key"
             ),
             Self::UncertainEnd(size) => write!(
                 f,
-                "lost: the copy's entries from {size} on, since it has no checkpoint and its decisions don't cover them. \
-                 A receipt for one proves that the log forked, so name the latest receipt with --reach"
+                "lost: the copy's entries from {size} on, since neither its checkpoint nor its readable decisions \
+                 cover them. A receipt for one proves that the log forked, so name the latest receipt with --reach"
+            ),
+            Self::Withholdings(entries) => write!(
+                f,
+                "lost: any withholding among the entries {} to {} that is not listed above, since the copy has no \
+                 sound list of them and no sound bundle. If there was one, repeat 'jurat log withhold' before you start the node",
+                entries.start,
+                entries.end.saturating_sub(1)
             ),
             Self::OwnBranch => f.write_str(
                 "lost: the entries that this node took after it fell behind its copy. A receipt for one proves that the \
@@ -77,6 +101,8 @@ pub struct Plan {
     pub(super) missed: Option<u64>,
     /// The entries that a copy was seen to withhold.
     pub(super) withheld: Withheld,
+    /// The bundles that had to be pieced together, by number, with their faults.
+    pub(super) bundle_faults: BTreeMap<u64, String>,
 }
 
 impl Plan {
@@ -90,6 +116,13 @@ impl Plan {
         self.import.as_ref().map(|(checkpoint, _)| checkpoint)
     }
 
+    /// Returns true if no batch was refused, and all entries from an index on have their dates and decisions.
+    pub(super) fn is_whole_from(&self, index: u64) -> bool {
+        self.import
+            .as_ref()
+            .is_none_or(|(_, batches)| batches.refusals.is_empty() && batches.whole_from <= index)
+    }
+
     /// Returns what the restored entries lack.
     pub fn losses(&self) -> Vec<RestoreLoss> {
         let Some((_, batches)) = &self.import else { return Vec::new() };
@@ -100,7 +133,7 @@ impl Plan {
 
 impl Remains {
     /// Finds out how far the copies and the node's own old tiles extend a solo log.
-    pub fn plan(
+    pub(super) fn plan(
         &mut self,
         config: &Config,
         history: &CouncilHistory,
@@ -126,14 +159,17 @@ impl Remains {
         let is_beyond = |checkpoint: &&Checkpoint| checkpoint.size().value() > plan.kept.size;
         let mut missed: Vec<_> = self.checkpoints.iter().filter(is_beyond).collect();
         let mut targets: Vec<_> = self.copies.iter().map(|copy| &copy.checkpoint).filter(is_beyond).collect();
-        targets.sort_by_key(|target| Reverse(target.size()));
+        // A clone may have the same entries with other dates, and the restored node must agree with its copy.
+        targets.sort_by_key(|target| Reverse((target.size(), Some(*target) == self.published_end.as_ref())));
         targets.dedup();
 
         let folder = config.witness.parent().filter(|folder| *folder != "").unwrap_or(Path::new("."));
         for target in targets {
             let copy = Merged::new(self, target, plan.kept.size);
             let survey = tempfile::tempfile_in(folder)
-                .and_then(|spool| self.add_batches(Survey::new(history, &copy, plan.kept, spool), &copy))
+                .and_then(|spool| {
+                    self.add_batches(Survey::new(history, &copy, plan.kept, spool), &copy, history)
+                })
                 .map_err(|error| RestoreError::Spool { folder: folder.into(), error })?;
             match survey.finish() {
                 Ok(batches) => {
@@ -142,6 +178,7 @@ impl Remains {
                     }
                     missed.retain(|known| !copy.extends(known.size(), known.root()));
                     plan.withheld = copy.withheld.take();
+                    plan.bundle_faults = copy.faults.take();
                     plan.import = Some((target.clone(), batches));
                     break;
                 }
@@ -153,22 +190,53 @@ impl Remains {
     }
 
     /// Offers the batches of the backups, and then asks the other copies for the rest.
-    fn add_batches<'a>(&self, mut survey: Survey<'a>, copy: &Merged<'_>) -> io::Result<Survey<'a>> {
-        loop {
-            let before = survey.wanted();
-            for (_, file) in self.batches.iter().filter(|(end, _)| copy.extends(end.size(), end.root())) {
-                survey.add(file.read())?;
-            }
-            for source in &self.sources {
-                let Some(wanted) = survey.wanted() else { break };
-                // Mirrors have no such files, and their servers refuse unknown paths in various ways.
-                survey.add(published_batches(wanted, |path, limit| source.get(path, limit).ok()?))?;
-            }
-            // A later source may have filled the gap at which an earlier one stopped.
-            if survey.wanted() == before {
-                return Ok(survey);
-            }
+    ///
+    /// A clone's batch with the same entries is signed too, but the later batches don't continue its date. So the copies
+    /// that have the log's last batch come first, and a backup whose date contradicts theirs is left out.
+    fn add_batches<'a>(
+        &self,
+        mut survey: Survey<'a>,
+        copy: &Merged<'_>,
+        history: &CouncilHistory,
+    ) -> io::Result<Survey<'a>> {
+        let last = Date::of_checkpoint(copy.checkpoint());
+        let date_in = |source: &dyn Files, sequence| {
+            let decided = decided_checkpoint(source, sequence, history)?;
+            Date::of_checkpoint(&decided).filter(|_| copy.extends(decided.size(), decided.root()))
+        };
+        let mut sources: Vec<_> = self.sources.iter().map(|source| &**source).collect();
+        sources.sort_by_cached_key(|source| last.and_then(|last| date_in(*source, last.sequence)) != last);
+        let is_of_branch = |end: &Checkpoint| {
+            let backup = Branch::of_checkpoint(end, end.size());
+            let date = backup.date.zip(last).and_then(|(own, last)| {
+                if own.sequence < last.sequence {
+                    let has_last = |source: &&&dyn Files| date_in(**source, last.sequence) == Some(last);
+                    sources.iter().filter(has_last).find_map(|source| date_in(*source, own.sequence))
+                } else {
+                    Some(last)
+                }
+            });
+            let log = Branch { date, ..Branch::of_size(copy.checkpoint().size()) };
+            copy.extends(end.size(), end.root()) && compare(&backup, Some(&log)) != Relation::Forked
+        };
+
+        let mut offers: Vec<OfferedBatches<'_>> = Vec::new();
+        for (_, file) in self.batches.iter().filter(|(end, _)| is_of_branch(end)) {
+            let batches: Box<dyn Iterator<Item = _>> = Box::new(survivors::in_backup(file));
+            let mut offer = batches.peekable();
+            survey.add(&mut offer)?;
+            offers.push(offer);
         }
+        let Some(wanted) = survey.wanted() else { return Ok(survey) };
+        for source in sources {
+            // Mirrors have no such files, and their servers refuse unknown paths in various ways.
+            let get = move |path: &str, limit| source.get(path, limit).ok()?;
+            let batches: Box<dyn Iterator<Item = _>> =
+                Box::new(survivors::in_copy(wanted, copy.checkpoint(), get));
+            offers.push(batches.peekable());
+        }
+        survey.add_all(&mut offers)?;
+        Ok(survey)
     }
 
     /// Extends a solo log as planned.

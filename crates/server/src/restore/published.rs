@@ -4,23 +4,29 @@ use std::{
     cell::{OnceCell, RefCell},
     cmp::Ordering,
     collections::BTreeSet,
+    ops::Range,
     rc::Rc,
 };
 
 use jurat_client::internal::without_passwords;
 use jurat_log::{
-    BatchStamp, Checkpoint, MAX_NOTE_BYTES, Note, TileCoord, TreeSize, UnixMillis,
+    BatchStamp, Checkpoint, LeafIndex, MAX_NOTE_BYTES, Note, TILE_WIDTH, TileCoord, TileKind, TreeSize,
+    UnixMillis,
     internal::{Cause, Redaction, redacted_path},
-    split_bundle,
 };
 use jurat_member::{CouncilHistory, EpochStep, MAX_HISTORY_BYTES};
 
 use super::{
     Files, ReadFailure,
-    files::{BUNDLES_AT_ONCE, Folder, MAX_BUNDLE_BYTES, is_hash_tile, latest},
+    files::{BUNDLES_AT_ONCE, Folder, MAX_BUNDLE_BYTES, is_hash_tile, latest, redactions},
+    fragments::{is_item_of, legible_items},
+    opened::OpenedCopy,
 };
 use crate::{
-    Config, batches::decided_history, publisher::BucketReader, redactions::Withheld,
+    Config,
+    batches::survivors::decided_history,
+    publisher::{BucketReader, LIST},
+    redactions::Withheld,
     salvage::certified_checkpoint,
 };
 
@@ -118,11 +124,13 @@ impl Published {
         for bundles in bundles.chunks(BUNDLES_AT_ONCE) {
             let paths: Vec<_> = bundles.iter().copied().map(redacted_path).collect();
             for (bundle, content) in bundles.iter().zip(self.get_all(&paths, MAX_BUNDLE_BYTES)?) {
-                // The backup may have the entries of a damaged bundle, and the list its withholdings.
-                let items = split_bundle(*bundle, content.as_deref().unwrap_or_default()).unwrap_or_default();
-                for stand_in in items.iter().filter_map(|item| Redaction::decode(item)) {
+                // The backup may have the entries of a damaged bundle, so its legible stand-ins count. Their places name
+                // their entries, since a flipped bit in an index would name another.
+                for (index, item) in legible_items(bundle.index(), content.as_deref().unwrap_or_default()) {
+                    let (Some(stand_in), Ok(index)) = (Redaction::decode(item), LeafIndex::new(index)) else {
+                        continue;
+                    };
                     let is_erased = stand_in.decision().is_some_and(|decision| size.contains(decision));
-                    let index = stand_in.tombstone.index;
                     if !is_erased && let Cause::Withheld(reason) = stand_in.unproven().cause {
                         withheld.0.insert(index, reason);
                     }
@@ -130,6 +138,47 @@ impl Published {
             }
         }
         Ok(withheld)
+    }
+
+    /// Returns the entries of which neither the list nor a sound bundle says whether they are withheld. Call it after
+    /// [`withheld_in`](Self::withheld_in), which finds out which bundles have stand-ins.
+    pub(super) fn unknown_withholdings(&self, log: &OpenedCopy) -> Vec<Range<u64>> {
+        if self.has_list() {
+            return Vec::new();
+        }
+        let is_sound = |bundle: TileCoord| {
+            let content =
+                self.get(&redacted_path(bundle), MAX_BUNDLE_BYTES).ok().flatten().unwrap_or_default();
+            let leaves = log.leaves(bundle.index()).unwrap_or_default();
+            let items = legible_items(bundle.index(), &content).zip(&leaves);
+            items.filter(|((index, item), leaf)| is_item_of(item, *index, leaf)).count() == bundle.width()
+        };
+        let redacted =
+            TileCoord::entry_tiles(log.size()).filter(|bundle| !self.is_missing(&redacted_path(*bundle)));
+        redacted.filter(|bundle| !is_sound(*bundle)).map(entries_of).collect()
+    }
+
+    /// Like [`unknown_withholdings`](Self::unknown_withholdings), for those of some requested bundles that this copy of
+    /// a size has in neither form.
+    pub(super) fn vanished_withholdings(
+        &self,
+        size: TreeSize,
+        numbers: impl Iterator<Item = u64>,
+    ) -> Vec<Range<u64>> {
+        let is_gone =
+            |bundle: &TileCoord| self.is_missing(&bundle.path()) && self.is_missing(&redacted_path(*bundle));
+        let bundles = numbers.filter_map(|number| TileCoord::in_tree(TileKind::Entries, number, size));
+        let gone: Vec<_> = bundles.filter(is_gone).map(entries_of).collect();
+        if gone.is_empty() || self.has_list() { Vec::new() } else { gone }
+    }
+
+    /// Returns true if the copy has a sound list of redactions. It has none before its first redaction.
+    fn has_list(&self) -> bool {
+        redactions(self).is_ok() && !self.is_missing(LIST)
+    }
+
+    fn is_missing(&self, path: &str) -> bool {
+        self.missing.borrow().contains(path)
     }
 
     /// Returns true if the copy was found to lack a tile of its own size. The node only appends, so it won't replace that.
@@ -159,6 +208,11 @@ impl Published {
     }
 }
 
+fn entries_of(bundle: TileCoord) -> Range<u64> {
+    let first = bundle.index() * TILE_WIDTH as u64;
+    first..first + bundle.width() as u64
+}
+
 impl Files for Published {
     fn get(&self, path: &str, limit: usize) -> Result<Option<Vec<u8>>, ReadFailure> {
         self.check()?;
@@ -185,7 +239,7 @@ mod tests {
     use std::cell::Cell;
 
     use jurat_crypto::Digest;
-    use jurat_log::{Entry, LeafIndex, PrivateCommitment, TileKind, internal::Tombstone, push_entry};
+    use jurat_log::{Entry, PrivateCommitment, internal::Tombstone, push_entry};
 
     use super::*;
 

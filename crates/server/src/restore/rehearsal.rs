@@ -7,9 +7,13 @@ use jurat_crypto::VerifyingKey;
 use jurat_log::{MAX_NOTE_BYTES, TreeSize};
 use jurat_member::CouncilHistory;
 
-use super::{Files as _, Published, Remains, Restoration, RestoreError, SoloNode, Warn, files::redactions};
+use super::{
+    Files as _, NewestHistory, Published, Remains, Restoration, RestoreError, RestoreLoss, SoloNode, Warn,
+    files::redactions,
+};
 use crate::{
     Config,
+    batches::BatchFile,
     comparison::{Branch, Relation, compare},
     succession::Succession,
 };
@@ -36,7 +40,11 @@ pub enum Rehearsal {
     Whole(String),
     /// Every entry would return, but the copy has this fault, which its readers meet too.
     Damaged(String),
-    /// The restore would stop or lose something, for this reason.
+    /// Every entry would return, without the dates or decisions that the node had already lost, as this text says.
+    LostEarlier(String),
+    /// The entries would return without some of their dates, decisions or withholdings, as this text says.
+    Incomplete(String),
+    /// The restore would stop or lose entries, for this reason.
     Lossy(String),
     /// The result is not known, for this reason.
     Unknown(String),
@@ -60,8 +68,11 @@ pub fn rehearse(
         return Ok(Some(Rehearsal::Unknown(format!("the published copy in {} is missing", copy.name))));
     }
 
-    let history =
-        published.as_ref().filter(|later| later.continues(backup.history)).unwrap_or(backup.history);
+    let history = match NewestHistory::own(backup.history.clone(), backup.config).or_published(published) {
+        Ok(newest) => newest.history,
+        Err(failure) => return Ok(Some(Rehearsal::Lossy(failure.to_string()))),
+    };
+    let history = &history;
     // A council restores its members from each other.
     if history.council().size() > 1 {
         return Ok(None);
@@ -84,19 +95,40 @@ pub fn rehearse(
             return Ok(Some(Rehearsal::Lossy(reason.unwrap_or_else(|| error.to_string()))));
         }
     };
-    if !restoration.losses.is_empty() {
-        let losses: Vec<_> = restoration.losses.iter().map(ToString::to_string).collect();
-        return Ok(Some(Rehearsal::Lossy(losses.join("; "))));
+    Ok(Some(judge(backup, copy, history, &restoration, acknowledged)))
+}
+
+/// Returns the result of a restore that would not stop.
+fn judge(
+    backup: &Backup<'_>,
+    copy: &Published,
+    history: &CouncilHistory,
+    restoration: &Restoration,
+    acknowledged: Option<u64>,
+) -> Rehearsal {
+    let losses = restoration.losses.iter().map(ToString::to_string).collect::<Vec<_>>().join("; ");
+    if restoration.losses.iter().any(RestoreLoss::may_cost_entries) {
+        return Rehearsal::Lossy(losses);
     }
 
     let of_size = |size| Branch::of_size(TreeSize::new(size).unwrap_or(TreeSize::MAX));
     let restored = of_size(restoration.plan.size());
     let running = acknowledged.map(|size| (size, compare(&of_size(size), Some(&restored))));
     let entries = counts::entries(restored.size);
-    let fault = restoration.copy.as_ref().and_then(|copy| copy.hash_fault.as_deref()).unwrap_or_default();
-    Ok(Some(match running {
-        Some((size, Relation::Ahead)) if is_synchronous => {
+    let fault = restoration.copy.as_ref().and_then(|copy| copy.fault.as_deref()).unwrap_or_default();
+    let whole = |found: String| {
+        if losses.is_empty() {
+            Rehearsal::Whole(found)
+        } else {
+            Rehearsal::LostEarlier(format!("{found}. The node itself has already {losses}"))
+        }
+    };
+    match running {
+        Some((size, Relation::Ahead)) if backup.is_synchronous => {
             Rehearsal::Lossy(format!("the copy has {entries}, and the running node has acknowledged {size}"))
+        }
+        _ if !losses.is_empty() && !has_only_earlier_losses(backup, restoration) => {
+            Rehearsal::Incomplete(format!("{entries} would return, but this would be {losses}"))
         }
         _ if copy.certified(history).is_none() => Rehearsal::Unknown(format!(
             "the copy's checkpoint is missing or damaged, so it may have had more than {entries}"
@@ -106,18 +138,27 @@ pub fn rehearse(
             copy.name
         )),
         Some((_, Relation::Same | Relation::Behind)) => {
-            Rehearsal::Whole(format!("with the copy in {}, every entry would return: {entries}", copy.name))
+            whole(format!("with the copy in {}, every entry would return: {entries}", copy.name))
         }
         _ => {
-            let written = restoration.copy.and_then(|copy| copy.last_written);
+            let has_later_entries = restoration.copy.as_ref().is_some_and(|copy| copy.has_later_entries);
+            let but = if has_later_entries { ", except those that lack a decision" } else { "" };
+            let written = restoration.copy.as_ref().and_then(|copy| copy.last_written);
             let written = written.map(|time| format!(". That copy was last written at {}", rfc3339(time.0)));
-            Rehearsal::Whole(format!(
-                "every entry that has reached the copy in {} would return: {entries}{}",
+            whole(format!(
+                "every entry that has reached the copy in {} would return{but}: {entries}{}",
                 copy.name,
                 written.unwrap_or_default()
             ))
         }
-    }))
+    }
+}
+
+/// Returns true if a restore loses only dates and decisions that the node itself lacked when it made the backup.
+fn has_only_earlier_losses(backup: &Backup<'_>, restoration: &Restoration) -> bool {
+    restoration.losses.iter().all(|loss| matches!(loss, RestoreLoss::Dates(_) | RestoreLoss::Decisions(_)))
+        && restoration.plan.is_whole_from(backup.size)
+        && backup.tiles.is_some_and(|tiles| BatchFile::beside(tiles).reach() >= backup.size)
 }
 
 /// Returns the result for a backup that is not known to have the log's current key.

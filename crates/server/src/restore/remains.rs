@@ -4,19 +4,19 @@ use std::{cell::Cell, collections::BTreeMap, path::Path, rc::Rc};
 
 use jurat_api::internal::counts;
 use jurat_crypto::Digest;
-use jurat_log::{Checkpoint, MAX_NOTE_BYTES, Note, TreeSize, leaf_hash};
+use jurat_log::{Checkpoint, LeafIndex, MAX_NOTE_BYTES, Note, TreeSize, leaf_hash};
 use jurat_member::CouncilHistory;
 
 use super::{
     Files, Published, ReadFailure, Warn,
     files::{Folder, Pool, latest},
-    hashes::SpareTree,
+    hashes::{Leaves, SpareTree},
     lost_checkpoint::{self, Replacement},
     opened::OpenedCopy,
 };
 use crate::{
     Config,
-    batches::{self, BatchFile, LastCheckpoint},
+    batches::{BatchFile, survivors::LastCheckpoint},
     comparison::{Branch, Relation, compare},
     directory::restored::Restored,
     redactions::Withheld,
@@ -36,12 +36,18 @@ pub struct Remains {
     pub(super) sources: Vec<Rc<dyn Files>>,
     /// The entries in the receipts, by leaf hash.
     pub(super) entries: BTreeMap<Digest, Vec<u8>>,
+    /// The leaf hashes of those entries.
+    leaves: Leaves,
     /// The withheld lists of other backups.
     pub(super) lists: Vec<BackupList>,
     /// The files of all copies, including those that are too incomplete to be opened alone.
     pub(super) pool: Pool,
+    /// The last checkpoint of the published copy.
+    pub(super) published_end: Option<Checkpoint>,
     /// The size at which the published copy was opened, if it has no checkpoint and shows signs of later entries.
     pub(super) uncertain_end: Option<TreeSize>,
+    /// True if the published copy's decisions end with a damaged line, which may have had a later checkpoint.
+    pub(super) has_damaged_end: bool,
     /// True if the node's own data contradicts its published copy.
     pub(super) abandons_own_log: Rc<Cell<bool>>,
     /// True if the pool has the node's own tiles.
@@ -85,9 +91,16 @@ impl Remains {
         Ok(checkpoint)
     }
 
-    /// Adds a single entry, such as that in a receipt. It takes the place of a stand-in with its hash.
-    pub fn add_entry(&mut self, entry: Vec<u8>) {
-        self.entries.insert(leaf_hash(&entry), entry);
+    /// Adds a single entry, such as that in a receipt. It takes the place of a stand-in or a damaged entry with its hash.
+    pub fn add_entry(&mut self, index: LeafIndex, entry: Vec<u8>) {
+        let leaf = leaf_hash(&entry);
+        self.leaves.insert(index.value(), leaf);
+        self.entries.insert(leaf, entry);
+    }
+
+    /// Prepares the tree of a checkpoint from the sources so far.
+    fn spare_tree(&self, checkpoint: &Checkpoint) -> Rc<SpareTree> {
+        SpareTree::new(&self.pool, &self.leaves, checkpoint)
     }
 
     /// Adds the tiles and the withheld list of another backup, which has these settings.
@@ -117,7 +130,7 @@ impl Remains {
         self.pool.0.push(files.clone());
         let checkpoint = self.add_note(note, history)?;
         // Another copy may have the tiles that this one lacks.
-        let copy = OpenedCopy::new(files.clone(), SpareTree::new(&self.pool, &checkpoint)).ok();
+        let copy = OpenedCopy::new(files.clone(), self.spare_tree(&checkpoint)).ok();
         if batches.0.is_file() {
             self.batches.push((checkpoint, batches));
         } else {
@@ -200,8 +213,15 @@ impl Remains {
         }
     }
 
+    /// Adds only the checkpoints in a node's data. An ordinary rejoin may have set its log aside before a disaster was known.
+    pub fn add_own_checkpoints(&mut self, config: &Config, history: &CouncilHistory, warn: Warn<'_>) {
+        for tiles in Salvage::logs_aside(config).into_iter().chain([config.data.join("log")]) {
+            self.add_own_checkpoint(&tiles, history, warn);
+        }
+    }
+
     /// Adds only the checkpoint of a directory of tiles that the node itself has left, if it has one.
-    pub fn add_own_checkpoint(&mut self, tiles: &Path, history: &CouncilHistory, warn: Warn<'_>) {
+    pub(super) fn add_own_checkpoint(&mut self, tiles: &Path, history: &CouncilHistory, warn: Warn<'_>) {
         let file = tiles.join("checkpoint");
         if file.exists()
             && let Err(failure) = Folder::at(tiles).and_then(|files| self.add_note(latest(&files)?, history))
@@ -211,7 +231,7 @@ impl Remains {
     }
 
     /// Adds only the decisions of the node's published copy, for a node that still has its tiles.
-    pub fn add_decisions_of(&mut self, copy: Rc<Published>) {
+    pub(super) fn add_decisions_of(&mut self, copy: Rc<Published>) {
         self.sources.push(copy);
     }
 
@@ -223,17 +243,20 @@ impl Remains {
     ) -> Result<Option<&OpenedCopy>, ReadFailure> {
         let Some(note) = self.published_note(copy, history)? else { return Ok(None) };
         let mut end = self.add_note(note, history)?;
-        // The node would refuse to start behind these decisions, so the log must reach them.
-        if let Some((note, _)) = later_decided(&**copy, &end, history) {
+        let decided = last_decided(&**copy, Some(&end));
+        self.has_damaged_end = decided.precedes_damage;
+        // The decisions are the commit record, so the log must reach them.
+        if let Some((note, _)) = if_later(&decided, &end, history) {
             end = self.add_note(note, history)?;
         }
 
         self.pool.0.push(copy.clone());
         self.sources.push(copy.clone());
-        let spare = SpareTree::new(&self.pool, &end);
+        let spare = self.spare_tree(&end);
         let log = OpenedCopy::new(copy.clone(), spare.clone())
             .or_else(|failure| OpenedCopy::pooled(&self.pool, spare).next().ok_or(failure))?;
         self.copies.push(log);
+        self.published_end = Some(end);
         Ok(self.copies.last())
     }
 
@@ -247,10 +270,9 @@ impl Remains {
             Ok(note) => return Ok(Some(note)),
             Err(failure) => failure,
         };
-        let search = |from| LastCheckpoint::in_copy(from, |path, limit| copy.get(path, limit).ok()?);
-        let mut decided = search(self.batches.last().map(|(end, _)| end));
+        let mut decided = last_decided(copy, self.batches.last().map(|(end, _)| end));
         if decided.note().is_none() {
-            decided = search(None);
+            decided = last_decided(copy, None);
         }
         let has_file = copy.get("checkpoint", MAX_NOTE_BYTES)?.is_some();
         match lost_checkpoint::replace(copy, &decided, &self.notes, history)? {
@@ -274,7 +296,7 @@ impl Remains {
     pub(super) fn add_pooled(&mut self) {
         let known = self.notes.iter().filter_map(|note| Checkpoint::parse(note.text()).ok());
         if let Some(largest) = known.max_by_key(Checkpoint::size) {
-            self.copies.extend(OpenedCopy::pooled(&self.pool, SpareTree::new(&self.pool, &largest)));
+            self.copies.extend(OpenedCopy::pooled(&self.pool, self.spare_tree(&largest)));
         }
     }
 
@@ -282,8 +304,8 @@ impl Remains {
     /// while it published may have left more entries than `shown`.
     fn add_source(&mut self, files: Rc<dyn Files>, shown: &Checkpoint, history: &CouncilHistory) {
         if history.council().size() == 1
-            && let Some((note, later)) = later_decided(&*files, shown, history)
-            && let Ok(log) = OpenedCopy::new(files.clone(), SpareTree::new(&self.pool, &later))
+            && let Some((note, later)) = if_later(&last_decided(&*files, Some(shown)), shown, history)
+            && let Ok(log) = OpenedCopy::new(files.clone(), self.spare_tree(&later))
             && log.has(shown)
         {
             self.notes.push(note);
@@ -315,13 +337,18 @@ fn certified_note(files: &dyn Files, history: &CouncilHistory) -> Result<Note, R
     verify(&note, history).map(|_| note)
 }
 
-/// Returns the last checkpoint in a copy's decisions, if it is certified and larger than the one that the copy shows.
-fn later_decided(
-    files: &dyn Files,
+/// Searches a copy's decisions for their last checkpoint.
+fn last_decided(files: &dyn Files, from: Option<&Checkpoint>) -> LastCheckpoint {
+    LastCheckpoint::in_copy(from, |path, limit| files.get(path, limit).ok()?)
+}
+
+/// Returns the last checkpoint of a copy's decisions, if it is certified and larger than the one that the copy shows.
+fn if_later(
+    decided: &LastCheckpoint,
     shown: &Checkpoint,
     history: &CouncilHistory,
 ) -> Option<(Note, Checkpoint)> {
-    let note = batches::last_decided(Some(shown), |path, limit| files.get(path, limit).ok()?)?;
+    let note = decided.note()?;
     let later = certified_checkpoint(&note, history).filter(|later| later.size() > shown.size())?;
     Some((note, later))
 }

@@ -21,6 +21,9 @@ use crate::{
     salvage::Salvage,
 };
 
+const LATER_ENTRIES: &str = "; the copy has later entries without a decision, which are left out: if one of them has a \
+    receipt, name the latest with --reach";
+
 /// Opens the log in a node's own data, if that can be continued.
 pub type OwnLog<'a> = &'a dyn Fn() -> Result<Option<LogReader>, RunError>;
 
@@ -104,8 +107,11 @@ pub struct UsedCopy {
     pub last_written: Option<UnixMillis>,
     /// True if files of its own log are missing or damaged.
     pub is_incomplete: bool,
-    /// The first fault in its tiles of hashes, if the restore had to compute them.
-    pub hash_fault: Option<String>,
+    /// The first fault in its tiles, if the restore had to compute hashes or to piece a bundle together.
+    pub fault: Option<String>,
+    /// True if it has a bundle with entries beyond the restored ones. A node that died while it published leaves such a
+    /// bundle, but so does the loss of the last decisions behind an outdated checkpoint.
+    pub has_later_entries: bool,
 }
 
 impl UsedCopy {
@@ -113,7 +119,12 @@ impl UsedCopy {
     pub fn describe(&self) -> String {
         let written = self.last_written.map(|time| format!(" and was last written at {}", rfc3339(time.0)));
         let entries = counts::entries(self.size);
-        format!("the published copy in {}, which has {entries}{}", self.name, written.unwrap_or_default())
+        let later = if self.has_later_entries { LATER_ENTRIES } else { "" };
+        format!(
+            "the published copy in {}, which has {entries}{}{later}",
+            self.name,
+            written.unwrap_or_default()
+        )
     }
 }
 
@@ -156,9 +167,7 @@ impl Restoration {
             }
             copied = read_published(node, copy, own, remains, &mut losses)?;
             if copied.is_some() && copy.has_damaged_checkpoint(history) {
-                warn(
-                    "the copy's file 'checkpoint' is damaged: delete it, so that the node publishes there again",
-                );
+                warn("the copy's file 'checkpoint' is damaged: delete it before you start the node");
             }
         }
         if !remains.abandons_own_log.get() {
@@ -166,17 +175,20 @@ impl Restoration {
         }
         let mut plan = remains.plan(config, history, warn)?;
         losses.extend(plan.losses());
-        if let (Some(copy), Some(end)) = (published, remains.uncertain_end) {
+        let mut has_later_entries = false;
+        if let (Some(copy), Some(copied)) = (published, &copied) {
+            let pieced = plan.bundle_faults.keys().copied();
+            let gone = copy.vanished_withholdings(copied.tree.checkpoint.size(), pieced);
+            losses.extend(gone.into_iter().map(RestoreLoss::Withholdings));
             let restored = TreeSize::new(plan.size()).unwrap_or(TreeSize::MAX);
             // The copy records a failure to read it, which is handled below.
-            if restored <= end || has_bundle_beyond(&**copy, restored).unwrap_or(true) {
+            has_later_entries = has_bundle_beyond(&**copy, restored).unwrap_or(true);
+            if is_end_uncertain(remains, restored, has_later_entries) {
                 losses.push(RestoreLoss::UncertainEnd(plan.size()));
             }
-        }
-        if let (Some(copy), Some(copied)) = (published, &copied)
-            && copied.tree.outcome() == Some(false)
-        {
-            copy.require_hashes();
+            if copied.tree.outcome() == Some(false) {
+                copy.require_hashes();
+            }
         }
 
         if let Some(copy) = published
@@ -199,14 +211,19 @@ impl Restoration {
                 name: copy.name.clone(),
                 size: copied.tree.checkpoint.size(),
                 last_written: copy.last_written(&copied.tree.checkpoint, history),
-                hash_fault: copied.tree.fault.get().cloned(),
+                fault: copied.tree.fault.get().or(plan.bundle_faults.values().next()).cloned(),
+                has_later_entries,
                 is_incomplete: copied.tree.outcome().is_some()
+                    || !plan.bundle_faults.is_empty()
                     || copy.is_incomplete(copied.tree.checkpoint.size(), minimum),
             });
             plan.withheld.0.extend(copied.withheld.0);
         }
-        let last =
-            remains.checkpoints.iter().chain(plan.target()).find(|known| known.size().value() == plan.size());
+        let last = plan
+            .target()
+            .into_iter()
+            .chain(&remains.checkpoints)
+            .find(|known| known.size().value() == plan.size());
         Ok(Self {
             logged_until: last.and_then(|last| BatchStamp::of(last).ok()?).map(|stamp| stamp.time),
             withheld: to_withhold(rows, &plan),
@@ -247,6 +264,7 @@ fn read_published(
         }
     };
 
+    losses.extend(copy.unknown_withholdings(log).into_iter().map(RestoreLoss::Withholdings));
     let tree = log.spare.clone();
     let SoloNode { history, is_synchronous, .. } = *node;
     let branch = CopiedBranch { log, files: copy, history, withheld: &withheld, is_synchronous };
@@ -256,10 +274,18 @@ fn read_published(
         if divergence.was_served || !is_synchronous {
             losses.push(RestoreLoss::OwnBranch);
         }
-        divergence.entries.into_iter().for_each(|entry| remains.add_entry(entry));
+        divergence.entries.into_iter().for_each(|(index, entry)| remains.add_entry(index, entry));
         remains.abandons_own_log.set(true);
     }
     Ok(Some(CopiedLog { tree, withheld }))
+}
+
+/// Returns true if damage may hide entries with receipts in the published copy, beyond the `restored` ones.
+fn is_end_uncertain(remains: &Remains, restored: TreeSize, has_later_entries: bool) -> bool {
+    match remains.uncertain_end {
+        Some(end) => restored <= end || has_later_entries,
+        None => remains.has_damaged_end && has_later_entries,
+    }
 }
 
 /// Fails if a plan lacks the entries of a known checkpoint, and the node's journal can't have them either.

@@ -1,7 +1,7 @@
 //! Extending a solo log by the entries of a copy, which has tiles but no index.
 //!
-//! A backup and a published copy have the batches too. Tiles alone don't show where most batches ended, so an entry beyond
-//! those is dated with the next time that is known, from a checkpoint or an ordered time: never earlier than it was logged.
+//! A backup and a published copy have the batches too. Tiles alone don't show where most batches ended, so an entry whose
+//! batch is lost is dated with the next time that is known, from a checkpoint or an ordered time: never earlier than it was logged.
 
 use std::{collections::BTreeMap, fmt::Display};
 
@@ -14,7 +14,7 @@ use jurat_store::{Batch, LogEntry, LogStore};
 use jurat_trust::{OrderedTime, Registry};
 
 use super::{Salvage, VerifiedBatches, open_log};
-use crate::{RunError, council_proofs::fold};
+use crate::{RunError, batches::StoredBatch, council_proofs::fold};
 
 /// Number of entries in a batch whose true end is unknown.
 const BATCH_ENTRIES: u64 = 2048;
@@ -43,6 +43,18 @@ impl Bounds {
     fn add(&mut self, sequence: u64, size: u64, time: UnixMillis) {
         let known = self.0.entry(sequence).or_insert((size, time));
         *known = (known.0.max(size), known.1.min(time));
+    }
+
+    /// Splits off the bounds of the lost batches before a stored one.
+    fn take_before(&mut self, batch: &StoredBatch) -> Self {
+        let later = self.0.split_off(&batch.sequence);
+        let mut gap = std::mem::replace(&mut self.0, later);
+        // Nothing certifies where the stored batch begins, so an earlier time holds only for the size that came with it.
+        let last = batch.sequence.saturating_sub(1);
+        if gap.get(&last).is_none_or(|(size, _)| *size != batch.first) {
+            gap.insert(last, (batch.first, UnixMillis(batch.time)));
+        }
+        Self(gap)
     }
 
     /// Finds the batches that have their time in the log.
@@ -113,54 +125,65 @@ impl Salvage {
             size: head.size.value(),
             sequence: head.sequence.unwrap_or(0),
         };
-        import.append_stored(copy, batches)?;
 
-        let mut bounds = Bounds::of_entries(copy, import.size)?;
-        let mut certified = Vec::new();
+        let first_undecided = batches.first_undecided.unwrap_or(last.size().value());
+        let mut bounds = Bounds::of_entries(copy, first_undecided)?;
+        let mut certified = BTreeMap::new();
         for note in notes {
             let known = Checkpoint::parse(note.text()).map_err(refused)?;
-            // A batch keeps its own checkpoint, since a copy's may have been cosigned again much later.
-            if import.size < known.size().value()
+            if first_undecided < known.size().value()
                 && known.size() <= last.size()
                 && copy.extends(known.size(), known.root())
             {
                 let stamp = stamp_of(&known)?;
                 bounds.add(stamp.sequence, known.size().value(), stamp.time);
-                certified.push((known.size(), note.to_string()));
+                certified.insert(known.size(), note.to_string());
             }
         }
 
-        import.append_all(copy, bounds)?;
+        let mut entries = entries_from(copy, import.size);
+        for batch in batches.read().map_err(refused)? {
+            if batch.sequence > import.sequence + 1 {
+                import.append_guessed(&mut entries, bounds.take_before(&batch))?;
+            }
+            import.append_stored(&mut entries, &batch)?;
+            // A batch keeps its own checkpoint, since a copy's may have been cosigned again much later.
+            if batch.checkpoint.is_some() {
+                certified.remove(&import.store.reader().head().size);
+            }
+        }
+        import.append_guessed(&mut entries, bounds)?;
         import.conclude(last, certified)
     }
 }
 
-impl Import<'_> {
-    /// Appends batches exactly as they were executed.
-    fn append_stored(&mut self, copy: &dyn LogCopy, batches: &VerifiedBatches) -> Result<(), RunError> {
-        let mut entries = entries_from(copy, self.size);
-        for batch in batches.read().map_err(refused)? {
-            self.flush_if_due()?;
+/// The entries of a copy that are still to be appended.
+type Entries<'a> = dyn Iterator<Item = Result<Vec<u8>, RunError>> + 'a;
 
-            let own = (batch.first..batch.end).zip(&mut entries).map(|(_, entry)| entry);
-            let record = BASE64.decode(batch.record.as_bytes()).map_err(refused)?;
-            self.append(own.collect::<Result<_, _>>()?, UnixMillis(batch.time), record)?;
-            if let Some(note) = &batch.checkpoint {
-                let reader = self.store.reader();
-                reader.put_checkpoint(reader.head().size, note)?;
-            }
+impl Import<'_> {
+    /// Appends a batch exactly as it was executed.
+    fn append_stored(&mut self, entries: &mut Entries<'_>, batch: &StoredBatch) -> Result<(), RunError> {
+        self.flush_if_due()?;
+
+        let own = (self.size..batch.end).zip(entries).map(|(_, entry)| entry);
+        let record = BASE64.decode(batch.record.as_bytes()).map_err(refused)?;
+        self.append(own.collect::<Result<_, _>>()?, UnixMillis(batch.time), record)?;
+        if let Some(note) = &batch.checkpoint {
+            let reader = self.store.reader();
+            reader.put_checkpoint(reader.head().size, note)?;
         }
         Ok(())
     }
 
-    fn append_all(&mut self, copy: &dyn LogCopy, bounds: Bounds) -> Result<(), RunError> {
-        let mut entries = entries_from(copy, self.size);
+    /// Appends batches without decisions, up to the last of some bounds.
+    fn append_guessed(&mut self, entries: &mut Entries<'_>, bounds: Bounds) -> Result<(), RunError> {
         for (last, (size, time)) in bounds.0 {
             while self.sequence < last {
                 self.flush_if_due()?;
 
                 let later = (last - self.sequence - 1).saturating_mul(BATCH_ENTRIES);
-                let batch = (self.size..size.saturating_sub(later)).zip(&mut entries).map(|(_, entry)| entry);
+                let batch =
+                    (self.size..size.saturating_sub(later)).zip(&mut *entries).map(|(_, entry)| entry);
                 self.append(batch.collect::<Result<_, _>>()?, time, Vec::new())?;
             }
         }
@@ -184,7 +207,7 @@ impl Import<'_> {
     }
 
     /// Compares the result with the copy's checkpoint, and stores it.
-    fn conclude(mut self, last: &Checkpoint, certified: Vec<(TreeSize, String)>) -> Result<(), RunError> {
+    fn conclude(mut self, last: &Checkpoint, certified: BTreeMap<TreeSize, String>) -> Result<(), RunError> {
         let reader = self.store.reader();
         if reader.head().root != *last.root() || self.stamp() != stamp_of(last)? {
             return Err(refused("its entries don't lead to the root and the registry in its checkpoint"));

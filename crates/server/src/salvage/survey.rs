@@ -7,6 +7,7 @@ use std::{
     collections::BTreeSet,
     fs::File,
     io::{self, BufReader, Seek as _},
+    iter::Peekable,
 };
 
 use data_encoding::BASE64;
@@ -20,7 +21,13 @@ use jurat_member::CouncilHistory;
 use jurat_pbft::{Batch, CommitProof};
 
 use super::{LogCopy, LogEnd};
-use crate::batches::{StoredBatch, read_run};
+use crate::batches::{StoredBatch, survivors};
+
+/// Maximum number of refused batches that are named. The losses count the entries of all.
+const MAX_REFUSALS: usize = 8;
+
+/// The unverified batches of one source, in ascending order and possibly with gaps.
+pub(crate) type OfferedBatches<'a> = Peekable<Box<dyn Iterator<Item = StoredBatch> + 'a>>;
 
 /// Returns the checkpoint in a note, if the council of its epoch has certified it.
 pub(crate) fn certified_checkpoint(note: &Note, history: &CouncilHistory) -> Option<Checkpoint> {
@@ -42,11 +49,11 @@ enum Flaw {
     Time,
     #[error("its checkpoint is not the certified one")]
     Checkpoint,
-    #[error("{0}")]
-    Unreadable(String),
+    #[error("no copy has its entries")]
+    Unreadable,
 }
 
-/// The batches that a restoration will append.
+/// The batches that a restoration will append. One that follows a gap has a checkpoint.
 #[derive(Debug)]
 pub struct VerifiedBatches {
     /// A long log's batches don't fit into memory, and their source might answer differently a second time.
@@ -55,14 +62,16 @@ pub struct VerifiedBatches {
     pub undated: u64,
     /// Index of the first entry that comes back without its decision.
     pub first_undecided: Option<u64>,
-    /// The reason for each refused batch. It ends its source, so each source has at most one.
+    /// Index from which every entry comes back with its date and its decision.
+    pub whole_from: u64,
+    /// The reasons why the first refused batches were refused.
     pub refusals: Vec<String>,
 }
 
 impl VerifiedBatches {
     pub(super) fn read(&self) -> io::Result<impl Iterator<Item = StoredBatch>> {
         (&self.spool).rewind()?;
-        Ok(read_run(BufReader::new(&self.spool)))
+        Ok(survivors::in_file(BufReader::new(&self.spool)))
     }
 }
 
@@ -74,38 +83,52 @@ pub(crate) struct Survey<'a> {
     end: LogEnd,
     /// The last bundle that was read, with its number.
     bundle: Option<(u64, Vec<Vec<u8>>)>,
+    /// The reason why a bundle can't be read, which ends the walk.
+    failure: Option<String>,
     verified: VerifiedBatches,
 }
 
 impl<'a> Survey<'a> {
     /// Begins after the entries that the node has kept. `spool` is an empty temporary file.
     pub(crate) fn new(history: &'a CouncilHistory, copy: &'a dyn LogCopy, kept: LogEnd, spool: File) -> Self {
-        let verified = VerifiedBatches { spool, undated: 0, first_undecided: None, refusals: Vec::new() };
-        Self { history, copy, end: kept, bundle: None, verified }
+        let verified =
+            VerifiedBatches { spool, undated: 0, first_undecided: None, whole_from: 0, refusals: Vec::new() };
+        Self { history, copy, end: kept, bundle: None, failure: None, verified }
     }
 
-    /// Returns the sequence of the first missing batch, if any is missing.
+    /// Returns the sequence of the first missing batch, if any is missing and the walk can go on.
     pub(crate) fn wanted(&self) -> Option<u64> {
-        (self.end.size < self.copy.checkpoint().size().value()).then_some(self.end.sequence + 1)
+        let is_short = self.end.size < self.copy.checkpoint().size().value();
+        (is_short && self.failure.is_none()).then_some(self.end.sequence + 1)
     }
 
-    /// Takes the missing batches from one source, up to its first flaw.
-    pub(crate) fn add(&mut self, batches: impl Iterator<Item = StoredBatch>) -> io::Result<()> {
-        let Some(wanted) = self.wanted() else { return Ok(()) };
+    /// Takes each batch from any source that has it, and goes on after those that none has.
+    pub(crate) fn add_all(&mut self, sources: &mut [OfferedBatches<'_>]) -> io::Result<()> {
+        while let Some(wanted) = self.wanted() {
+            sources.iter_mut().try_for_each(|source| self.add(source))?;
+            // A later source may have filled the gap at which an earlier one stopped.
+            if self.wanted() != Some(wanted) {
+                continue;
+            }
+            let offers = sources.iter_mut().filter_map(|source| Some((source.peek()?.sequence, source)));
+            let nearest = offers.min_by_key(|(sequence, _)| *sequence).and_then(|(_, source)| source.next());
+            let Some(batch) = nearest else { break };
+            self.resume_at(&batch)?;
+        }
+        Ok(())
+    }
+
+    /// Takes the next batches from one source, up to the first that is missing, flawed or without its decision.
+    pub(crate) fn add(&mut self, source: &mut OfferedBatches<'_>) -> io::Result<()> {
         let mut end = self.end;
         let mut unconfirmed = Vec::new();
-        for batch in batches.skip_while(|batch| batch.sequence < wanted) {
-            match self.check(&batch, end) {
-                Ok(next) => end = next,
-                // `finish` reports a missing entry.
-                Err(Flaw::Unreadable(_)) => break,
-                Err(flaw) => {
-                    self.verified
-                        .refusals
-                        .push(format!("batch {} of a copy is refused: {flaw}", batch.sequence));
-                    break;
-                }
-            }
+        while self.wanted().is_some() {
+            while source.next_if(|batch| batch.sequence <= end.sequence).is_some() {}
+            let is_next =
+                |batch: &StoredBatch| batch.sequence == end.sequence + 1 && !batch.record.is_empty();
+            let Some(batch) = source.next_if(is_next) else { break };
+            let Some(next) = self.verify(&batch, end) else { break };
+            end = next;
 
             // Only a checkpoint proves where a batch ends, so one without it waits for the next.
             let is_confirmed = batch.checkpoint.is_some();
@@ -114,21 +137,61 @@ impl<'a> Survey<'a> {
                 unconfirmed.drain(..).try_for_each(|batch| self.accept(&batch))?;
                 self.end = end;
             }
-            if self.wanted().is_none() {
-                break;
-            }
         }
         Ok(())
     }
 
-    /// Fails unless the copy also has all entries after the verified batches.
-    pub(crate) fn finish(mut self) -> Result<VerifiedBatches, String> {
-        for index in self.end.size..self.copy.checkpoint().size().value() {
-            self.entry(index)?;
-            self.verified.undated += 1;
-            self.verified.first_undecided.get_or_insert(index);
+    /// Takes a batch that lacks its decision, or that follows a gap. Its certified checkpoint proves its sequence, its end
+    /// and its time, whatever came before it.
+    fn resume_at(&mut self, batch: &StoredBatch) -> io::Result<()> {
+        if batch.checkpoint.is_none() || batch.first < self.end.size {
+            return Ok(());
         }
-        Ok(self.verified)
+        let follows_gap = batch.sequence > self.end.sequence + 1;
+        let before = if follows_gap {
+            LogEnd { size: batch.first, sequence: batch.sequence - 1, time: batch.time.saturating_sub(1) }
+        } else {
+            self.end
+        };
+        let Some(end) = self.verify(batch, before) else { return Ok(()) };
+        if follows_gap {
+            self.skip_to(batch.first);
+        }
+        self.end = end;
+        self.accept(batch)
+    }
+
+    /// Passes the entries up to an index, which have lost their batches.
+    fn skip_to(&mut self, end: u64) {
+        self.verified.first_undecided.get_or_insert(self.end.size);
+        self.verified.undated += end - self.end.size;
+        self.verified.whole_from = end;
+        for index in self.end.size..end {
+            if self.entry(index).is_none() {
+                return;
+            }
+        }
+    }
+
+    /// Fails unless the copy has all entries, also those after the verified batches.
+    pub(crate) fn finish(mut self) -> Result<VerifiedBatches, String> {
+        if self.wanted().is_some() {
+            self.skip_to(self.copy.checkpoint().size().value());
+        }
+        self.failure.map_or(Ok(self.verified), Err)
+    }
+
+    /// Like [`check`](Self::check), and records a refusal.
+    fn verify(&mut self, batch: &StoredBatch, before: LogEnd) -> Option<LogEnd> {
+        let flaw = match self.check(batch, before) {
+            Ok(end) => return Some(end),
+            Err(flaw) => flaw,
+        };
+        // `finish` reports a missing entry, and a source may have batches beyond the checkpoint.
+        if !matches!(flaw, Flaw::Unreadable) && self.verified.refusals.len() < MAX_REFUSALS {
+            self.verified.refusals.push(format!("batch {} of a copy is refused: {flaw}", batch.sequence));
+        }
+        None
     }
 
     fn accept(&mut self, batch: &StoredBatch) -> io::Result<()> {
@@ -138,6 +201,9 @@ impl<'a> Survey<'a> {
         if batch.record.is_empty() {
             self.verified.first_undecided.get_or_insert(batch.first);
         }
+        if batch.is_undated() || batch.record.is_empty() {
+            self.verified.whole_from = batch.end;
+        }
         batch.write_line(&mut self.verified.spool)
     }
 
@@ -146,9 +212,12 @@ impl<'a> Survey<'a> {
         if batch.sequence != before.sequence + 1 || batch.first != before.size {
             return Err(Flaw::Gap);
         }
+        if batch.end > self.copy.checkpoint().size().value() {
+            return Err(Flaw::Unreadable);
+        }
         let mut submitted = BTreeSet::new();
         for index in batch.first..batch.end {
-            submitted.extend(request_of(self.entry(index).map_err(Flaw::Unreadable)?));
+            submitted.extend(request_of(self.entry(index).ok_or(Flaw::Unreadable)?));
         }
         if let Some(note) = &batch.checkpoint
             && !self.is_checkpoint_of(batch, note)
@@ -156,7 +225,7 @@ impl<'a> Survey<'a> {
             return Err(Flaw::Checkpoint);
         }
         let after = |time| LogEnd { size: batch.end, sequence: batch.sequence, time };
-        // The backup of a log that was once restored from tiles has such batches.
+        // A log that was once restored from tiles has such batches.
         if batch.record.is_empty() {
             return Ok(after(batch.time.max(before.time)));
         }
@@ -190,15 +259,19 @@ impl<'a> Survey<'a> {
             && self.copy.extends(checkpoint.size(), checkpoint.root())
     }
 
-    fn entry(&mut self, index: u64) -> Result<&[u8], String> {
+    /// Returns an entry of the copy, or records why it can't be read.
+    fn entry(&mut self, index: u64) -> Option<&[u8]> {
         let number = index / TILE_WIDTH as u64;
         let bundle = match self.bundle.take() {
             Some(bundle) if bundle.0 == number => bundle,
-            _ => (number, self.copy.entries(number)?),
+            _ => (number, self.copy.entries(number).map_err(|reason| self.failure = Some(reason)).ok()?),
         };
         let place = usize::try_from(index % TILE_WIDTH as u64).unwrap_or(usize::MAX);
         let entry = self.bundle.insert(bundle).1.get(place);
-        entry.map(Vec::as_slice).ok_or_else(|| format!("no copy has entry {index}"))
+        if entry.is_none() {
+            self.failure = Some(format!("no copy has entry {index}"));
+        }
+        entry.map(Vec::as_slice)
     }
 }
 

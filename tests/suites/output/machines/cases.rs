@@ -18,7 +18,7 @@ use super::{
     hardship::Hardship,
 };
 
-fn log_size(solo: &Solo) -> usize {
+pub(super) fn log_size(solo: &Solo) -> usize {
     solo.run("log tail -n 999 --node {node} --json").success().json_lines().len()
 }
 
@@ -38,10 +38,10 @@ fn a_doubtful_exclusion_stops_the_run_and_a_plain_one_warns() {
         (&["!keep", "^tmp", "tmp$", "@(tmp)", "[0-9]*"], "names, * and ?"),
         (&["~/private", "$HOME/private", "%TEMP%/a"], "not expanded"),
         (&["'*.tmp'", "*.tmp\r", " tmp", "“*.tmp”"], "around it"),
-        (&["*.RAW", ".raw", ".tmp,.raw", ".*.raw"], "give the path ./a.raw;"),
-        (&["*.xmp"], "give the path ./B.XMP;"),
+        (&["*.RAW", ".tmp,.raw", ".*.raw"], "give the path ./a.raw;"),
+        (&["*.xmp", "./*.xmp", "/*.xmp", "../dir/*.xmp", "../DIR/*.xmp", "b.xmp"], "give the path ./B.XMP;"),
         (&["[own]"], "give the path ./trip/[own];"),
-        (&["old/notes", "*/notes/*"], "give the path ./trip/old/notes;"),
+        (&["*/notes/*", "trip/old/Notes", "../dir/Trip/*/notes/"], "give the path ./trip/old/notes;"),
     ] {
         for (pattern, mode) in patterns.iter().flat_map(|pattern| [(pattern, "-r"), (pattern, "--manifest")])
         {
@@ -52,7 +52,24 @@ fn a_doubtful_exclusion_stops_the_run_and_a_plain_one_warns() {
     assert_says(&solo.attest(&format!("{} --exclude old", absolute.display())), 2, "dir/trip/old;");
     assert_says(&solo.attest("-r dir/trip --exclude /trip/old"), 2, "give the path dir/trip/old;");
     assert_says(&solo.attest("-r --exclude dir/a.raw dir/c.xmp dir"), 2, "in quotes");
+    let too_narrow = [(".raw", "give the path ./a.raw;"), ("old/notes", "give the path ./trip/old/notes;")];
+    for (pattern, words) in too_narrow {
+        assert_says(&attest("-r", pattern), 2, words);
+    }
+    solo.files("twins/build/a twins/BUILD");
+    for mode in ["-r", "--manifest"] {
+        assert_says(
+            &solo.attest(&format!("{mode} twins --exclude twins/build")),
+            2,
+            "give the path twins/BUILD;",
+        );
+    }
     assert_eq!(log_size(&solo), 0);
+
+    for (pattern, words) in too_narrow {
+        assert_says(&attest("--manifest", pattern), 0, words);
+    }
+    assert_eq!(solo.attest("-r twins --exclude ./twins/build").success().json()["file"], "twins/BUILD");
 
     for pattern in
         ["*.tmp", "~$*", "$RECYCLE.BIN", "* (copy).*", ".*.swp", "./old", "raw", "Smith, Jo", "new *.raw"]
@@ -102,6 +119,45 @@ fn a_stale_line_is_named_and_not_logged() {
     solo.write("SUMS", format!("{b}  b\n"));
     solo.attest("-r dist -o store").success();
     assert_says(&solo.attest("--checksums SUMS -o store"), 1, "line 1, is stale: ./dist/b");
+}
+
+#[test]
+fn a_line_is_stale_only_if_its_file_is_known() {
+    let solo = Solo::start();
+    solo.files("dist/app dist/install.sh install.sh");
+    let line = |name: &str| format!("{}  {name}\n", Digest::of(format!("dist/{name}").as_bytes()));
+    let attest = |list: &str| solo.attest(&format!("--checksums {list} -o provenance --refuse-changed"));
+    for lines in [line("install.sh"), line("app") + &line("install.sh")] {
+        solo.write("SUMS", &lines);
+        let run = attest("SUMS");
+        assert!(
+            run.success().json_lines().len() == lines.lines().count() && !run.stderr.contains("install"),
+            "{run:?}"
+        );
+    }
+
+    solo.write("dist/SUMS", line("app") + &line("install.sh") + &line("gone"));
+    solo.write("dist/install.sh", "rebuilt");
+    let read = |flags: &str| {
+        let line = format!(
+            "verify --checksums dist/SUMS --receipts provenance -c council/genesis.json --json {flags}"
+        );
+        solo.run(&line).json_lines().iter().map(|line| line["read"].as_bool().unwrap()).collect::<Vec<_>>()
+    };
+    assert_eq!(read(""), [false; 3]);
+    for flags in ["--strict --attestor ana.key", "--strict --attestor ana.key --node {node}"] {
+        assert_eq!(read(flags), [true, true, false]);
+    }
+    solo.write("dist/SUMS", line("app") + &line("install.sh"));
+    assert_says(&attest("dist/SUMS"), 1, "line 2, is stale: dist/install.sh");
+
+    solo.files("dist/install.sh");
+    solo.remove("dist/app");
+    assert_says(&attest("dist/SUMS"), 0, "missing since it was last attested: dist/app");
+
+    // This job has the repository, but not the files of the release.
+    fs::remove_dir_all(solo.path().join("dist")).unwrap();
+    assert_says(&attest("SUMS"), 0, "install.sh differs from line 2 of the list; the line is attested");
 }
 
 #[test]

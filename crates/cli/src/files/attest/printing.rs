@@ -140,8 +140,8 @@ impl Printer {
     fn count(&self, event: &Event) {
         let mut totals = self.totals();
         match event {
-            Event::Warning(Warning::Skipped { .. }) => totals.skipped += 1,
-            Event::Warning(Warning::Hidden { .. }) => totals.hidden += 1,
+            Event::Warning(Warning::Skipped { .. } | Warning::SamePicture { .. }) => totals.skipped += 1,
+            Event::Warning(Warning::Hidden { .. } | Warning::Pruned { .. }) => totals.hidden += 1,
             Event::Warning(Warning::Undecided { .. }) => totals.undecided += 1,
             Event::Failed(_) => totals.failed += 1,
             Event::Saved(receipts) => {
@@ -175,7 +175,7 @@ impl Printer {
                 vec![format!("{attested} {} attested", if attested == 1 { "file" } else { "files" })];
             for (count, what) in [
                 (skipped, "skipped as withdrawn"),
-                (hidden, "skipped for an erased or withheld entry"),
+                (hidden, "skipped for an erased, withheld or pruned entry"),
                 (undecided, "skipped for a stolen key's statement"),
                 (failed, "failed"),
             ] {

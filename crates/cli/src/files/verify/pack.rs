@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use jurat_verify::{Verifier, internal::Report};
+use jurat_verify::{Outcome, Verifier, internal::Report};
 
 use super::{lines::line, printing::Printer};
 use crate::{Failure, names};
@@ -16,7 +16,13 @@ pub(super) fn judge(path: &Path, verifier: &Verifier, printer: &mut Printer<'_>)
     };
 
     let scope = pack.scope();
+    let verdicts = pack.verdicts();
+    let may_lack_findings =
+        verdicts.iter().any(|verdict| verdict.outcome() != Outcome::Invalid && !verdict.covers_parts());
     let (report, headline) = match scope.check_complete() {
+        Ok(()) if may_lack_findings => {
+            (Report::complete(path, scope.clone()), "a pack that can't show all findings")
+        }
         Ok(()) => (Report::complete(path, scope.clone()), "a complete pack"),
         Err(gap) => (Report::unchecked(path, "pack", gap.to_string()), "can't check: an INCOMPLETE pack"),
     };
@@ -24,7 +30,7 @@ pub(super) fn judge(path: &Path, verifier: &Verifier, printer: &mut Printer<'_>)
     let text =
         format!("{}: {headline}; its files follow\n{scope}{}", names::shown(path), unsigned.trim_end());
     printer.report(report, Some(text));
-    for verdict in pack.verdicts() {
+    for verdict in verdicts {
         printer.verdict(pack.verifier(), verdict);
     }
     printer.sum_up();

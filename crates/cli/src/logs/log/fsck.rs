@@ -83,6 +83,11 @@ struct Finding {
 }
 
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
+    let complete = |message: String| crate::shared::advice::for_directory(&message, &arguments.dir);
+    check_node(arguments, output).map_err(|failure| failure.map(complete))
+}
+
+fn check_node(arguments: &Arguments, output: Output) -> Result<(), Failure> {
     let NodeDir { config, later, .. } = NodeDir::in_force(&arguments.dir)?;
     let genesis = config.read_genesis().map_err(Failure::unreachable)?;
     let open = |vfs: Arc<dyn Vfs>| {

@@ -10,13 +10,13 @@ use jurat_log::{
     LeafIndex,
     internal::{Erasure, MAX_REASON_BYTES, is_reason},
 };
-use jurat_server::internal::{LastBackup, Withheld, layout};
+use jurat_server::internal::{Withheld, layout};
 use serde::Serialize;
 
 use crate::{
     Failure, names,
     shared::{
-        files,
+        advice, files,
         log_source::{LogArguments, redactions::warn_of_tile_readers},
         node_dir::NodeDir,
         output::Output,
@@ -63,7 +63,8 @@ fn reason(text: &str) -> Result<String, String> {
 
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
     let Arguments { dir, index, reason, undo } = arguments;
-    let config = NodeDir::confirmed(dir)?.config;
+    let node = NodeDir::confirmed(dir)?;
+    let config = node.config.clone();
     let path = Withheld::path(&config);
     // A restored node must withhold an entry before it has copied it, or it would serve it for a moment.
     if !undo && !config.data.join("log").exists() {
@@ -103,10 +104,12 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
             "warning: followers and guests that lack entry {index} stop copying the log, and those guests can't use their gates. \
              They continue if you erase the entry: docs/withholding.md, \"Erasing\""
         ));
-        if let Some(problem) = LastBackup::of(&config).check(Some(*index), false)
-            && problem.needs_person()
-        {
-            output.complain(&format!("warning: {}: {}", problem.found, problem.advice));
+        if let Some(problem) = node.safeguards().and_then(|safeguards| safeguards.of_withheld(*index)) {
+            output.complain(&format!(
+                "warning: {}: {}",
+                problem.found,
+                advice::for_directory(&problem.advice, dir)
+            ));
         }
     }
 

@@ -16,6 +16,8 @@ use crate::{
 pub(crate) struct Head<'a> {
     pub(crate) id: &'a str,
     pub(crate) from: &'a str,
+    /// The rightful owner of the author's key, if that is reported stolen.
+    pub(crate) stolen_key_of: Option<&'a str>,
     pub(crate) time: &'a str,
     /// The name of the gate that a post is in.
     pub(crate) gate: &'a str,
@@ -37,6 +39,7 @@ pub(crate) fn handle(
     let variables = [
         ("JURAT_ID", head.id),
         ("JURAT_FROM", head.from),
+        ("JURAT_STOLEN_KEY_OF", head.stolen_key_of.unwrap_or_default()),
         ("JURAT_TIME", head.time),
         ("JURAT_GATE", head.gate),
         ("JURAT_FILE", head.file.unwrap_or_default()),

@@ -4,7 +4,7 @@ use std::{path::PathBuf, time::Duration};
 
 use clap::Args;
 use data_encoding::HEXLOWER;
-use hyper::body::Bytes;
+use hyper::{StatusCode, body::Bytes};
 use jurat_client::{internal::without_passwords, time::rfc3339_seconds};
 use jurat_crypto::{SigningKey, VerifyingKey};
 use jurat_exchange::internal::{
@@ -37,7 +37,7 @@ const TIMEOUT: Duration = Duration::from_mins(5);
     Fetching deletes nothing. A file over 55 KiB needs --save, and the node sees that download. A\n\
     guest also reports each message as delivered or lost. A report expires after a week, and is\n\
     republished only while the guest is online, so fetch weekly. After a restore or a key change, the\n\
-    command says to write again."
+    command says to write again. It warns before it shows answers from a key that has left or is stolen."
 )]
 pub(crate) struct Arguments {
     /// A member's node, such as http://127.0.0.1:8100; repeat it to ask several, in case one withholds something
@@ -73,6 +73,9 @@ struct Shown {
     /// The content, in base64; for a [sealed file](messages.md#files) only with `--save`, and up to 4 MiB.
     #[serde(skip_serializing_if = "Option::is_none")]
     content: Option<String>,
+    /// Only if the key that answered has left or is reported stolen: a warning that somebody else may have written this.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    warning: Option<String>,
 }
 
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
@@ -88,9 +91,15 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         let opened = download.and_then(|download| found.open(download, &key));
         result = opened.inspect_err(|failure| output.complain(failure.message()));
     }
-    let Found { mut lines, mut answers, mut notices, mut reports, gaps, histories } = found;
+    let Found { mut lines, mut answers, mut notices, mut reports, gaps, histories, departures } = found;
     if lines.is_empty() {
         return result;
+    }
+
+    // The warning comes first, so that nobody acts on a thief's answer before seeing it.
+    let departure = losses::of_departure(&arguments.from, &histories, &departures);
+    if let Some(warning) = &departure {
+        remark(warning, output);
     }
 
     // Anyone who knows the key could seal something to it, but only the node that the reader wrote to can
@@ -126,7 +135,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         }
         last = number;
         // A file that can't be had keeps no later answer back.
-        result = result.and(show(arguments, answer, &mut lines, output));
+        result = result.and(show(arguments, answer, departure.as_deref(), &mut lines, output));
     }
 
     match notices.last().filter(|notice| Some(position(notice)) > answers.last().map(position)) {
@@ -143,8 +152,10 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         None if answers.is_empty() => output.say("there is no answer"),
         None => {}
     }
-    if let Some(warning) = losses::warning(&arguments.from, &gaps, &histories) {
-        remark(&warning, output);
+    if let Some(warning) = losses::of_restore(&arguments.from, &gaps, &histories) {
+        // Writing again must not lead to a key that has left.
+        let caution = if departure.is_some() { ", but only to a new address" } else { "" };
+        remark(&format!("{warning}{caution}"), output);
     }
     result
 }
@@ -165,21 +176,27 @@ struct Found {
     reports: Vec<TipReport>,
     gaps: Vec<GapNotice>,
     histories: Vec<CouncilHistory>,
+    /// The nodes' lists of stolen keys and dismissed guests.
+    departures: String,
 }
 
 impl Found {
     /// Opens the reader's part of a download.
     fn open(
         &mut self,
-        Download { node, line, sealed, history }: Download<'_>,
+        Download { node, line, sealed, history, departures }: Download<'_>,
         key: &SigningKey,
     ) -> Result<(), Failure> {
+        // A node whose answers are damaged or missing can still warn.
+        self.histories.extend(history);
+        self.departures += &format!("{}\n", String::from_utf8_lossy(&departures));
+
+        let sealed = sealed?;
         let cut_short = || Failure::Unreachable(format!("the answers from {node} are cut short"));
         self.answers.extend(open_answers(&sealed, key).ok_or_else(cut_short)?);
         self.notices.extend(expired_answers(&sealed, key).ok_or_else(cut_short)?);
         self.reports.extend(open_reports(&sealed, key).ok_or_else(cut_short)?);
         self.gaps.extend(open_gap_notices(&sealed).ok_or_else(cut_short)?);
-        self.histories.extend(history);
         self.lines.push(line);
         Ok(())
     }
@@ -189,31 +206,49 @@ impl Found {
 struct Download<'a> {
     node: &'a str,
     line: Line,
-    sealed: Bytes,
+    sealed: Result<Bytes, Failure>,
     history: Option<CouncilHistory>,
+    /// Empty if the node is of an earlier release.
+    departures: Bytes,
 }
 
 impl<'a> Download<'a> {
     fn of(node: &'a str, output: Output) -> Result<Self, Failure> {
         let mut line = Line::new(Context::default().client(node, TIMEOUT)?, output)?;
         // A line repeats requests only once the node has answered one, and a short answer is the likeliest to arrive.
-        line.get("/healthz")?;
-        let sealed = line.get("/api/v1/answers")?.success()?;
+        line.get("/healthz").inspect_err(|_| warn_of_missing_list(node, output))?;
         // The history shows a key change. A proxy for sources may not pass it on, and the answers count without it.
-        let history = line.get_once("/api/v1/council").and_then(|json| CouncilHistory::from_json(&json).ok());
+        let history = line.get_once("/api/v1/council");
+        let history = history.and_then(|json| CouncilHistory::from_json(&json.success().ok()?).ok());
         if history.is_none() {
             output.complain(&format!(
                 "{} gave no history of its council, so a key change can't be seen",
                 without_passwords(node)
             ));
         }
-        Ok(Self { node, line, sealed, history })
+        let departures = match line.get_once("/api/v1/departures") {
+            Some(list) if list.status.is_success() => list.body,
+            Some(refusal) if refusal.status == StatusCode::NOT_FOUND => Bytes::new(),
+            _ => {
+                warn_of_missing_list(node, output);
+                Bytes::new()
+            }
+        };
+        // The answers come last, since the largest download is the likeliest to fail.
+        let sealed = line.get("/api/v1/answers").and_then(|answers| Ok(answers.success()?));
+        Ok(Self { node, line, sealed, history, departures })
     }
+}
+
+fn warn_of_missing_list(node: &str, output: Output) {
+    let node = without_passwords(node);
+    output.complain(&format!("{node} gave no list of stolen keys, so a theft can't be seen"));
 }
 
 fn show(
     arguments: &Arguments,
     answer: &AnswerLetter,
+    warning: Option<&str>,
     lines: &mut [Line],
     output: Output,
 ) -> Result<(), Failure> {
@@ -244,8 +279,14 @@ fn show(
     part.map_or(Ok(()), std::fs::remove_file).map_err(Failure::unreachable)?;
 
     let from = HEXLOWER.encode(answer.author.as_bytes());
-    let shown =
-        Shown { id, from, time: rfc3339_seconds(answer.time.into()), file, content: content.base64() };
+    let shown = Shown {
+        id,
+        from,
+        time: rfc3339_seconds(answer.time.into()),
+        file,
+        content: content.base64(),
+        warning: warning.map(Into::into),
+    };
     let text = || content.shown(shown.file.as_deref(), saved.as_deref(), "--save DIR");
     output.result(&shown, || format!("{}  {}", shown.time, text()));
     Ok(())

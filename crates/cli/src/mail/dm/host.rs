@@ -9,7 +9,7 @@ use jurat_client::{
     internal::without_passwords, key_file, message_json::MessageTermsJson, time::parse_rfc3339,
 };
 use jurat_crypto::{
-    Digest, Letter, LetterId, SealingPublicKey, SignedPrekey, SigningKey, VerifyingKey, seal,
+    Digest, Letter, LetterId, NetworkId, SealingPublicKey, SignedPrekey, SigningKey, VerifyingKey, seal,
 };
 use jurat_exchange::internal::end_of_use;
 use jurat_member::INBOX_LIFE;
@@ -20,11 +20,11 @@ use super::line::{Line, parsed};
 use crate::{
     Failure,
     mail::common::stamping::{MOST_STAMPS, Work, stamp_time, unknown},
-    shared::client,
+    shared::{client, history::TypedNetwork, output::Output},
 };
 
 const PATH: &str = "/api/v1/messages";
-const TIMEOUT: Duration = Duration::from_secs(30);
+pub(super) const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// A node whose terms are known.
 pub(super) struct Host<'a> {
@@ -46,17 +46,88 @@ pub(super) struct Stamped {
     prekey: String,
 }
 
-impl<'a> Host<'a> {
-    /// Asks for the terms, and refuses whatever would waste the work.
-    pub(super) fn connect(url: &'a str, to: VerifyingKey, work: &Work) -> Result<Self, Failure> {
-        let mut line = Line::new(client::for_recipient(url, TIMEOUT)?, work.output)?;
-        let asked = stamp_time().0;
-        let terms: SourceTermsJson =
-            parsed(line.get(&format!("{PATH}?to={}", HEXLOWER.encode(to.as_bytes())))?)?;
+/// A named node, with its response to the request for the recipient's terms.
+pub(super) struct Asked<'a> {
+    pub(super) url: &'a str,
+    pub(super) offer: Offer,
+    /// The seconds of the request and of the response.
+    times: (u32, u32),
+}
 
+pub(super) enum Offer {
+    /// The node takes messages for the recipient.
+    Terms(Box<(Line, SourceTermsJson)>),
+    /// The node takes messages only for other addresses.
+    Elsewhere(Failure),
+    /// The node takes no messages at all. It may be the recipient's.
+    Closed(Failure),
+    /// The node has responded with another error.
+    Failed(Failure),
+    Silent(Failure),
+}
+
+impl<'a> Asked<'a> {
+    pub(super) fn new(url: &'a str, to: &VerifyingKey, output: Output) -> Self {
+        let asked = stamp_time().0;
+        let offer = Self::ask(url, to, output).unwrap_or_else(Offer::Silent);
+        Self { url, offer, times: (asked, stamp_time().0) }
+    }
+
+    fn ask(url: &str, to: &VerifyingKey, output: Output) -> Result<Offer, Failure> {
+        let address = HEXLOWER.encode(to.as_bytes());
+        let mut line = Line::new(client::for_recipient(url, TIMEOUT)?, output)?;
+        let answer = line.get(&format!("{PATH}?to={address}"))?;
+        let is_closed = answer.status == StatusCode::NOT_FOUND;
+        Ok(match parsed::<SourceTermsJson>(answer) {
+            Ok(terms) => match signed_prekey(&terms.message) {
+                Ok(prekey) if prekey.owner() == to => Offer::Terms(Box::new((line, terms))),
+                Ok(prekey) => Offer::Elsewhere(Failure::False(format!(
+                    "this is not the recipient's node, the address is mistyped, or its guest has been away for too long. \
+                     Whoever runs {} has another address, {}; nothing was sent",
+                    without_passwords(url),
+                    HEXLOWER.encode(prekey.owner().as_bytes())
+                ))),
+                Err(failure) => Offer::Failed(failure),
+            },
+            Err(failure) if is_closed => Offer::Closed(failure),
+            Err(failure) => Offer::Failed(failure),
+        })
+    }
+
+    /// Returns the network for which the recipient has signed the prekey that this node offers.
+    pub(super) fn signed_network(&self) -> Option<NetworkId> {
+        let Offer::Terms(offered) = &self.offer else { return None };
+        Some(offered.1.message.stamp.rules()?.network)
+    }
+}
+
+impl<'a> Host<'a> {
+    /// Accepts a node's terms, and refuses whatever would waste the work.
+    pub(super) fn new(
+        Asked { url, offer, times }: Asked<'a>,
+        to: VerifyingKey,
+        published: Option<TypedNetwork>,
+        work: &Work,
+    ) -> Result<Self, Failure> {
+        let (line, terms) = match offer {
+            Offer::Terms(offered) => *offered,
+            Offer::Elsewhere(failure)
+            | Offer::Closed(failure)
+            | Offer::Failed(failure)
+            | Offer::Silent(failure) => {
+                return Err(failure);
+            }
+        };
         let rules = terms.message.stamp.rules().ok_or_else(unknown)?;
-        check_clock(&terms, asked, &rules)?;
-        let prekey = prekey(url, &to, &terms.message, &rules)?;
+        if let Some(published) = published.filter(|published| !published.is(rules.network)) {
+            return Err(Failure::False(format!(
+                "{} offers a key for the network {}, not for {published}, so it may be in other hands; nothing was sent to it",
+                without_passwords(url),
+                rules.network
+            )));
+        }
+        check_clock(&terms, times, &rules)?;
+        let prekey = current_key(&signed_prekey(&terms.message)?)?;
         work.check_price(terms.message.stamp.effort, &rules)?;
         Ok(Self { url, line, terms, rules, written: None, to, prekey })
     }
@@ -106,13 +177,14 @@ impl<'a> Host<'a> {
     }
 }
 
-/// Refuses to work if the node would refuse the time of the stamp. The terms were asked for in the second `asked`.
-fn check_clock(terms: &SourceTermsJson, asked: u32, rules: &Rules) -> Result<(), Failure> {
+/// Refuses to work if the node would refuse the time of the stamp. The terms were requested and received in these
+/// seconds.
+fn check_clock(terms: &SourceTermsJson, (asked, received): (u32, u32), rules: &Rules) -> Result<(), Failure> {
     let Some(node) = terms.time.as_deref().and_then(parse_rfc3339).map(|millis| millis / 1000) else {
         return Ok(());
     };
     let ahead = u64::from(asked).saturating_sub(node);
-    let behind = node.saturating_sub(stamp_time().0.into());
+    let behind = node.saturating_sub(received.into());
     // A clock that is behind must leave a minute for the stamp.
     if ahead <= rules.ahead.into() && behind + 60 <= rules.message_life.into() {
         return Ok(());
@@ -124,26 +196,17 @@ fn check_clock(terms: &SourceTermsJson, asked: u32, rules: &Rules) -> Result<(),
     )))
 }
 
-/// Returns the key to seal to, if it belongs to the addressee: the node that answers at a URL could be somebody
-/// else's.
-fn prekey(
-    url: &str,
-    to: &VerifyingKey,
-    terms: &MessageTermsJson,
-    rules: &Rules,
-) -> Result<SealingPublicKey, Failure> {
+/// Verifies the prekey in a node's terms. Its owner may be somebody else than the recipient.
+fn signed_prekey(terms: &MessageTermsJson) -> Result<SignedPrekey, Failure> {
+    let network = terms.stamp.rules().ok_or_else(unknown)?.network;
     let bytes = HEXLOWER.decode(terms.prekey.as_bytes()).unwrap_or_default();
-    let signed = SignedPrekey::decode(&bytes, rules.network)
-        .map_err(|error| Failure::Unreachable(format!("the node's sealing key is not valid: {error}")))?;
-    if signed.owner() != to {
-        return Err(Failure::False(format!(
-            "this is not the recipient's node, the address is mistyped, or its guest has been away for too long. \
-             Whoever runs {} has another address, {}; nothing was sent",
-            without_passwords(url),
-            HEXLOWER.encode(signed.owner().as_bytes())
-        )));
-    }
-    let key = signed.key_at(signed.begins()).filter(|_| stamp_time().0 < end_of_use(&signed)).cloned();
+    SignedPrekey::decode(&bytes, network)
+        .map_err(|error| Failure::Unreachable(format!("the node's sealing key is not valid: {error}")))
+}
+
+/// Returns the key to seal to, unless its time is over.
+fn current_key(signed: &SignedPrekey) -> Result<SealingPublicKey, Failure> {
+    let key = signed.key_at(signed.begins()).filter(|_| stamp_time().0 < end_of_use(signed)).cloned();
     key.ok_or_else(|| {
         Failure::False(
             "the node's sealing key is not valid at this time: is this machine's clock right?".into(),

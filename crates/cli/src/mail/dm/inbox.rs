@@ -9,7 +9,7 @@ use clap::Args;
 use jurat_crypto::{Digest, Phrase};
 use jurat_server::{
     LetterJson, OwnerAnswer, OwnerRequest,
-    internal::{HeldFile, ReaderAnswer, ReaderRequest},
+    internal::{HeldFile, Marked, ReaderAnswer, ReaderRequest, marked_name},
 };
 use serde::Serialize;
 
@@ -35,8 +35,9 @@ use crate::{
     messages again; your node keeps them for a week (mail.keep_read_days), or until `jurat dm erase`.\n\
     Answer a member or guest with `jurat dm send --reply-to`, and anyone else with `jurat dm answer`.\n\
     --exec gives a message to a command on its standard input, and its metadata in JURAT_ID, JURAT_FROM,\n\
-    JURAT_TIME, JURAT_FILE and JURAT_REPLY_TO. If the command fails, the message stays unread and is\n\
-    skipped. A file stays unread until it is saved. Lost messages and gaps are listed too.")]
+    JURAT_TIME, JURAT_FILE and JURAT_REPLY_TO. Trust JURAT_FROM only if JURAT_STOLEN_KEY_OF is empty.\n\
+    If the command fails, the message stays unread and is skipped. A file stays unread until it is\n\
+    saved. Lost messages and gaps are listed too.")]
 pub(crate) struct Arguments {
     /// Your running node's directory
     pub(super) dir: PathBuf,
@@ -65,6 +66,9 @@ struct Shown<'a> {
     /// Only with `from_anybody`: seven words that stand for the source's key.
     #[serde(skip_serializing_if = "Option::is_none")]
     source_name: Option<String>,
+    /// Only if the author's key is reported stolen: the name of that key's rightful owner. A thief may have written this.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    stolen_key_of: Option<&'a str>,
 }
 
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
@@ -119,7 +123,7 @@ impl Reader<'_> {
     /// Shows a message. Returns true if the reader has got all that there is of it.
     fn show(&mut self, id: &str) -> Result<bool, Failure> {
         let Self { arguments, output, .. } = *self;
-        let (mut letter, file) = match letters(&arguments.dir, &ReaderRequest::Letter(id.into())) {
+        let (mut marked, file) = match letters(&arguments.dir, &ReaderRequest::Letter(id.into())) {
             // Another reader has erased it.
             Err(Failure::False(reason)) => {
                 output.complain(&reason);
@@ -128,24 +132,27 @@ impl Reader<'_> {
             letters => letters?.pop().ok_or_else(other_answer)?,
         };
         // Another reader has read it since it was listed.
-        if letter.read.is_some() && !arguments.all && !arguments.follow {
+        if marked.item.read.is_some() && !arguments.all && !arguments.follow {
             return Ok(false);
         }
 
-        let mut content = Received::at_node(&arguments.dir, letter.content.as_deref(), file.as_ref())?;
+        let mut content = Received::at_node(&arguments.dir, marked.item.content.as_deref(), file.as_ref())?;
         if arguments.save.is_some() || arguments.exec.is_some() {
             content = content.checked()?;
         }
-        letter.content = content.base64();
+        marked.item.content = content.base64();
+        let letter = &marked.item;
+        let stolen_key_of = marked.stolen_key_of.as_deref();
         let name = letter.file.as_deref();
         let saved = content.save(arguments.save.as_deref(), id, name)?;
 
         if !content.is_here() {
-            output.complain(&describe(&letter, &content, None));
+            output.complain(&describe(&marked, &content, None));
         } else if let Some(command) = &arguments.exec {
             let head = Head {
                 id,
                 from: &letter.from,
+                stolen_key_of,
                 time: &letter.time,
                 file: name,
                 reply_to: letter.reply_to.as_deref(),
@@ -155,14 +162,16 @@ impl Reader<'_> {
             self.failures += usize::from(!is_handled);
             return Ok(is_handled);
         } else {
-            let shown = Shown { letter: &letter, source_name: source_name(&letter) };
-            output.result(&shown, || describe(&letter, &content, saved.as_deref()));
+            let shown = Shown { letter, source_name: source_name(letter), stolen_key_of };
+            output.result(&shown, || describe(&marked, &content, saved.as_deref()));
         }
         Ok(saved.is_some() || !content.is_left_out(name, output))
     }
 }
 
-fn letters(dir: &Path, request: &ReaderRequest) -> Result<Vec<(LetterJson, Option<HeldFile>)>, Failure> {
+type HeldLetter = (Marked<LetterJson>, Option<HeldFile>);
+
+fn letters(dir: &Path, request: &ReaderRequest) -> Result<Vec<HeldLetter>, Failure> {
     match ask_reader(dir, request)? {
         ReaderAnswer::Letters(letters) => Ok(letters),
         _ => Err(other_answer()),
@@ -190,13 +199,14 @@ fn source_name(letter: &LetterJson) -> Option<String> {
 }
 
 /// Formats a message for people.
-fn describe(letter: &LetterJson, content: &Received, saved: Option<&Path>) -> String {
+fn describe(marked: &Marked<LetterJson>, content: &Received, saved: Option<&Path>) -> String {
+    let letter = &marked.item;
     let mut line = format!("{}  {}", short_id(&letter.id), letter.time);
     if let Some(arrived) = letter.arrived_late() {
         line += &format!("  (arrived {arrived})");
     }
     line += &source_name(letter).map_or_else(|| "  ".into(), |name| format!("  {name}  anybody, "));
-    line += &letter.from;
+    line += &marked_name(&letter.from, marked.stolen_key_of.as_deref());
     if let Some(id) = &letter.reply_to {
         line += &format!("  (answers {})", short_id(id));
     }

@@ -49,9 +49,9 @@ impl Line {
         self.ask(|_| Ok((path.into(), None)))
     }
 
-    /// Returns the body of a resource that the caller can do without, so the request is not repeated.
-    pub(super) fn get_once(&self, path: &str) -> Option<hyper::body::Bytes> {
-        self.runtime.block_on(self.client.get(path)).ok()?.success().ok()
+    /// Requests a resource that the caller can do without, so the request is not repeated.
+    pub(super) fn get_once(&self, path: &str) -> Option<Answer> {
+        self.runtime.block_on(self.client.get(path)).ok()
     }
 
     pub(super) fn post(&mut self, path: &str, body: &[u8]) -> Result<Answer, Failure> {

@@ -1,12 +1,39 @@
-//! The losses of which a source hears. All are public facts about nodes, so none depends on whether the source wrote.
+//! The losses and thefts of which a source hears. All are public facts about nodes, so none depends on whether the source wrote.
 
+use data_encoding::HEXLOWER;
 use jurat_client::time::rfc3339_seconds;
 use jurat_crypto::VerifyingKey;
 use jurat_exchange::internal::{GapNotice, GapScope};
 use jurat_member::CouncilHistory;
+use jurat_verify::internal::Gone;
 
-/// Returns the warning for a source who wrote to an address.
-pub(super) fn warning(
+/// Returns the warning for a source who wrote to a key that has left or is stolen. `departures` has the nodes' lists.
+pub(super) fn of_departure(
+    to: &VerifyingKey,
+    histories: &[CouncilHistory],
+    departures: &str,
+) -> Option<String> {
+    let address = HEXLOWER.encode(to.as_bytes());
+    let listed: Vec<_> =
+        departures.lines().filter_map(|line| line.strip_prefix(&address)).map(str::trim).collect();
+    let fact = if listed.contains(&"stolen") {
+        "a node says that the key of this address is reported stolen"
+    } else if histories.iter().any(|history| Gone::by_history(history, to).is_some()) {
+        "the node with this address has left the council, or got a new key"
+    } else if listed.is_empty() {
+        return None;
+    } else {
+        "a node says that the guest with this address is dismissed"
+    };
+    // A node's word must not direct the source to a new address.
+    Some(format!(
+        "warning: {fact}. Somebody else may have read your messages and written the answers, and a message or an answer \
+         may be lost. Get the new address from where you got this one, and write again"
+    ))
+}
+
+/// Returns the warning for a source who wrote to a node that has lost mail.
+pub(super) fn of_restore(
     to: &VerifyingKey,
     notices: &[GapNotice],
     histories: &[CouncilHistory],
@@ -21,28 +48,16 @@ pub(super) fn warning(
         }
     };
     let until = notices.iter().filter(concerns_source).map(|notice| notice.until).max();
-    let restored = until.map(|until| {
+    until.map(|until| {
         format!(
             "messages and answers up to {} may be lost, because the node that held them was restored or got a new key. If you wrote \
              before then, write again",
             rfc3339_seconds(until.into())
         )
-    });
-    // The history is only the node's word, so it must not direct the source to a new address.
-    let replaced = histories.iter().any(|history| has_left(history, to)).then(|| {
-        "the node with this address has left the council, or got a new key, so a message or an answer may be lost. Get \
-         the new address from where you got this one, and write again"
-            .to_owned()
-    });
-    replaced.or(restored)
+    })
 }
 
 fn was_solo(history: &CouncilHistory, link: &[u8; 32]) -> bool {
     let mut seats = history.seats().filter(|seat| seat.member.link.key().as_bytes() == link);
     seats.any(|seat| history.members_of(seat.joined).count() == 1)
-}
-
-fn has_left(history: &CouncilHistory, link: &VerifyingKey) -> bool {
-    let is_seated = history.members_of(history.epoch()).any(|seat| seat.member.link.key() == link);
-    history.seat_with_link(link).is_some() && !is_seated
 }

@@ -21,7 +21,7 @@ use crate::{
 pub(crate) struct Arguments {
     /// Your running node's directory
     pub(super) dir: PathBuf,
-    /// The recipient: the name of a member or guest
+    /// The recipient: the name or address of a member or guest; NAME=ADDRESS gives a guest's name to its new key
     #[arg(long, value_name = "NAME", required_unless_present = "reply_to")]
     to: Option<String>,
     #[command(flatten)]

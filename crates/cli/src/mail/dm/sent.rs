@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use jurat_server::{
     OwnerAnswer, OwnerRequest, SentJson,
-    internal::{ReaderAnswer, ReaderRequest, SentReport},
+    internal::{ReaderAnswer, ReaderRequest, SentReport, marked_name},
 };
 
 use crate::{
@@ -40,7 +40,10 @@ fn reports(dir: &Path) -> Result<Vec<SentReport>, Failure> {
         Ok(_) => Err(other_answer()),
         Err(Unserved::UnknownRequest(failure)) => {
             let OwnerAnswer::SentMessages(sent) = ask(dir, &OwnerRequest::Sent)? else { return Err(failure) };
-            Ok(sent.into_iter().map(|sent| SentReport { sent, reason: None, unsent: false }).collect())
+            Ok(sent
+                .into_iter()
+                .map(|sent| SentReport { sent, reason: None, unsent: false, stolen_key_of: None })
+                .collect())
         }
         Err(unserved) => Err(unserved.into()),
     }
@@ -53,8 +56,12 @@ fn shown(report: &SentReport) -> String {
         "expired" => format!("expired {state_time}, unconfirmed"),
         "waiting" if report.unsent => format!("waiting, until {state_time}; it has not left this node"),
         "waiting" => format!("waiting, until {state_time}"),
+        "undeliverable" if report.stolen_key_of.is_some() => {
+            "undeliverable, but the thief may have got it".into()
+        }
         "undeliverable" => "undeliverable: the recipient has left".into(),
         state => format!("{state} {state_time}"),
     };
+    let to = marked_name(to, report.stolen_key_of.as_deref());
     format!("{}  {time}  {to}  {state}", id.get(..8).unwrap_or_default())
 }

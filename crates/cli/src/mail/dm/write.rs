@@ -15,7 +15,8 @@ use serde::Serialize;
 use zeroize::Zeroizing;
 
 use super::{
-    host::Host,
+    host::{Asked, Host, Offer},
+    recipient::{self, Checked},
     upload::{Upload, next},
     words::{self, WordsArguments},
 };
@@ -26,6 +27,7 @@ use crate::{
         stamping::{Work, unknown},
     },
     shared::{
+        history::TypedNetwork,
         keys::{passphrase::PassphraseArguments, signer},
         operation_arguments::public_key,
         output::Output,
@@ -39,17 +41,22 @@ use crate::{
     Only the recipient can open it, and nothing in it names you; the node sees your IP unless --proxy\n\
     hides it. Memorise the eight words shown, since they aren't stored. `jurat dm fetch` needs them\n\
     to decrypt replies, and --again to write as the same sender.\n\
+    Nothing is sent if a named node proves that the recipient's key is stolen or gone, so name a second\n\
+    member. It learns the address and the time, but not the content.\n\
     Without --text and --file the command reads standard input. The size limit is 100 MiB by\n\
     default. Each 640 KiB needs one message's proof of work, up front. To resume an upload, repeat the\n\
     command with --again."
 )]
 pub(crate) struct Arguments {
-    /// The node, such as http://127.0.0.1:8100; for a guest, repeat it to name several members, in case one drops the message
+    /// The node, such as http://127.0.0.1:8100; repeat it to name further members, which can prove that the address is gone, and keep a guest's message
     #[arg(long, value_name = "URL", required = true)]
     node: Vec<String>,
     /// The recipient's address (64 hex digits), which its operator gets from `jurat dm address`
     #[arg(long, value_name = "ADDRESS", value_parser = public_key)]
     to: VerifyingKey,
+    /// The recipient's network id, as hex or quoted words, if it was published with the address
+    #[arg(long, value_name = "ID", value_parser = TypedNetwork::new)]
+    network: Option<TypedNetwork>,
     /// The text to send
     #[arg(long, value_name = "TEXT")]
     text: Option<String>,
@@ -92,6 +99,9 @@ struct Shown {
     /// The words that open the answers; only if the key is new, and only with the first message.
     #[serde(skip_serializing_if = "Option::is_none")]
     words: Option<String>,
+    /// Only if a named node can't tell whether the recipient's key is stolen or gone: a line for each such node.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    warning: Option<String>,
 }
 
 impl Shown {
@@ -152,19 +162,27 @@ struct Source<'a> {
     /// The nodes that have taken everything so far.
     hosts: Vec<Host<'a>>,
     work: Work,
+    warnings: Vec<String>,
 }
 
 impl<'a> Source<'a> {
     fn connect(arguments: &'a Arguments, key: SigningKey, output: Output) -> Result<Self, Failure> {
         let work = Work { threads: arguments.threads, max_effort: arguments.max_effort, attempts: 0, output };
-        let hosts = arguments.node.iter().map(|url| (url.as_str(), Host::connect(url, arguments.to, &work)));
+        let Arguments { to, network, .. } = *arguments;
+        let mut nodes: Vec<_> = arguments.node.iter().map(|url| Asked::new(url, &to, output)).collect();
+        let Checked { is_member, warnings } = recipient::check(&nodes, &to, network, output)?;
+        output.complain_of(warnings.iter().cloned());
+        if is_member {
+            leave_out_other_members(&mut nodes);
+        }
+        let hosts = nodes.into_iter().map(|node| (node.url, Host::new(node, to, network, &work)));
         let hosts = successes(hosts.collect(), output)?;
         if let Some(path) = &arguments.key {
             for host in &hosts {
                 signer::check_network(path, host.rules.network, &without_passwords(host.url))?;
             }
         }
-        Ok(Self { arguments, key, hosts, work })
+        Ok(Self { arguments, key, hosts, work, warnings })
     }
 
     /// Sends one message.
@@ -219,6 +237,7 @@ impl<'a> Source<'a> {
             effort: self.hosts.iter().map(|host| host.terms.message.stamp.effort).max().unwrap_or_default(),
             attempts: self.work.attempts,
             words,
+            warning: (!self.warnings.is_empty()).then(|| self.warnings.join("\n")),
         }
     }
 
@@ -255,6 +274,17 @@ impl<'a> Source<'a> {
             stays
         });
         successes(results, self.work.output)?.pop().ok_or_else(unknown)
+    }
+}
+
+/// Leaves out the nodes that were named only to vouch for a member. That they don't take its messages is no failure,
+/// unless there is no better explanation of why nobody does.
+fn leave_out_other_members(nodes: &mut Vec<Asked<'_>>) {
+    if nodes.iter().any(|node| !matches!(node.offer, Offer::Elsewhere(_))) {
+        nodes.retain(|node| !matches!(node.offer, Offer::Elsewhere(_)));
+    }
+    if nodes.iter().any(|node| matches!(node.offer, Offer::Terms(_))) {
+        nodes.retain(|node| !matches!(node.offer, Offer::Closed(_)));
     }
 }
 

@@ -9,7 +9,7 @@ use clap::Args;
 use jurat_exchange::internal::FileState;
 use jurat_server::{
     GateJson, GateRequest, NoteJson, PlacedNoteJson,
-    internal::{HeldNote, ReaderAnswer, ReaderRequest, Selection},
+    internal::{HeldNote, ReaderAnswer, ReaderRequest, Selection, marked_name},
 };
 use serde::Serialize;
 
@@ -36,7 +36,8 @@ use crate::{
     (mail.keep_read_days). To erase it, use `jurat gate erase`; to answer a post, `jurat gate post\n\
     --reply-to`. A file stays unread until it is saved. --exec gives a post to a command on its\n\
     standard input, and its metadata in JURAT_ID, JURAT_FROM, JURAT_TIME, JURAT_GATE, JURAT_FILE\n\
-    and JURAT_REPLY_TO. If the command fails, the post stays unread.")]
+    and JURAT_REPLY_TO. Trust JURAT_FROM only if JURAT_STOLEN_KEY_OF is empty. If the command fails,\n\
+    the post stays unread.")]
 #[expect(clippy::struct_excessive_bools, reason = "they are flags")]
 pub(crate) struct Arguments {
     /// Your running node's directory
@@ -84,6 +85,9 @@ struct Shown<'a> {
     /// Only after a gap: how many of the author's earlier posts are known not to have arrived.
     #[serde(skip_serializing_if = "Option::is_none")]
     missing_before: Option<u32>,
+    /// Only if the author's key is reported stolen: the name of that key's rightful owner. A thief may have written this.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    stolen_key_of: Option<&'a str>,
 }
 
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
@@ -214,15 +218,17 @@ impl Reader<'_> {
     /// Shows a post or a change. Returns true if the reader has got all that there is of it.
     fn show(&mut self, held: &HeldNote) -> Result<bool, Failure> {
         let Self { arguments, gate, output, .. } = *self;
-        let HeldNote { note, file, missing } = held;
+        let HeldNote { note, file, missing, .. } = held;
+        let stolen_key_of = held.stolen_key_of.as_deref();
+        let author = marked_name(&note.from, stolen_key_of);
         if note.kind != "post" {
-            self.print(note, 0, &format!("({})", done(note)));
+            self.print(note, 0, stolen_key_of, &format!("({})", done(&author, note)));
             return Ok(true);
         }
         if *missing > 0 {
             output.say(&self.line(
                 note,
-                &format!("(gap: at least {missing} of the earlier posts by {} did not arrive)", note.from),
+                &format!("(gap: at least {missing} of the earlier posts by {author} did not arrive)"),
             ));
         }
 
@@ -233,13 +239,14 @@ impl Reader<'_> {
         let name = note.file.as_deref();
         let saved = content.save(arguments.save.as_deref(), note.id.as_ref().unwrap_or(&gate.id), name)?;
 
-        let said = said(note, &content, saved.as_deref());
+        let said = said(&author, note, &content, saved.as_deref());
         if !content.is_here() {
             output.complain(&self.line(note, &said));
         } else if let Some(command) = &arguments.exec {
             let head = Head {
                 id: note.id.as_deref().unwrap_or_default(),
                 from: &note.from,
+                stolen_key_of,
                 time: note.written.as_ref().unwrap_or(&note.time),
                 gate: &gate.name,
                 file: name,
@@ -249,16 +256,22 @@ impl Reader<'_> {
             self.failures += usize::from(!is_handled);
             return Ok(is_handled);
         } else {
-            self.print(&NoteJson { content: content.base64(), ..note.clone() }, *missing, &said);
+            self.print(
+                &NoteJson { content: content.base64(), ..note.clone() },
+                *missing,
+                stolen_key_of,
+                &said,
+            );
         }
         Ok(saved.is_some() || !content.is_left_out(name, output))
     }
 
-    fn print(&self, note: &NoteJson, missing: u32, said: &str) {
+    fn print(&self, note: &NoteJson, missing: u32, stolen_key_of: Option<&str>, said: &str) {
         let placed = PlacedNoteJson { gate: &self.gate.id, name: &self.gate.name, note };
-        self.output.result(&Shown { placed, missing_before: (missing > 0).then_some(missing) }, || {
-            self.line(note, said)
-        });
+        self.output.result(
+            &Shown { placed, missing_before: (missing > 0).then_some(missing), stolen_key_of },
+            || self.line(note, said),
+        );
     }
 
     fn line(&self, note: &NoteJson, said: &str) -> String {
@@ -281,14 +294,14 @@ fn is_arriving(held: &HeldNote) -> bool {
 }
 
 /// A post for people.
-fn said(note: &NoteJson, content: &Received, saved: Option<&Path>) -> String {
+fn said(author: &str, note: &NoteJson, content: &Received, saved: Option<&Path>) -> String {
     let answers = note.reply_to.as_deref().map(|id| format!(" (answers {})", short_id(id)));
     let content = content.shown(note.file.as_deref(), saved, "--all --save DIR");
-    format!("{}{}: {content}", note.from, answers.unwrap_or_default())
+    format!("{author}{}: {content}", answers.unwrap_or_default())
 }
 
 /// A change for people.
-fn done(NoteJson { from, epoch, kind, added, removed, .. }: &NoteJson) -> String {
+fn done(from: &str, NoteJson { epoch, kind, added, removed, .. }: &NoteJson) -> String {
     if kind == "joined" {
         return format!("{from} invited this node: epoch {epoch}");
     }

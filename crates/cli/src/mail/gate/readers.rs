@@ -34,7 +34,10 @@ pub(crate) fn describe(
             "{member} can't read the gate '{name}': it has missed a change, and must first forget the gate. {way_back}"
         ),
         ReaderTrouble::Restored => {
-            format!("{member} probably can't read the gate '{name}': it was restored at {since}. {way_back}")
+            format!(
+                "{member} probably can't read the gate '{name}': it was restored at {since}. Anyone with its key can do that, so \
+                 ask its owner first. {way_back}"
+            )
         }
         ReaderTrouble::MissedInvitation => format!(
             "{member} probably can't read the gate '{name}': it has missed its invitation of {since}, or has yet to forget \

@@ -6,10 +6,11 @@ use jurat_server::GateRequest;
 use super::change::{ChangeArguments, propose};
 use crate::{Failure, shared::output::Output};
 
-/// Rotate your node's keys in a gate, so that stolen keys can't open later posts
+/// Rotate your node's keys in one gate, so that an old copy of its data opens no later posts
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat gate rotate council/node-1 'snow on the pass'\n\
-    Rotate regularly: only rotation stops a thief of the node's data from reading new posts.")]
+    Rotate each gate regularly. This doesn't help if node.key is stolen: report that with\n\
+    `jurat federation revoke-key --stolen-since`, and all gates remove the key.")]
 pub(crate) struct Arguments {
     #[command(flatten)]
     pub(super) change: ChangeArguments,

@@ -2,9 +2,10 @@
 
 use std::{fs, io::ErrorKind, path::Path};
 
+use jurat_server::internal::place_of_backups;
+
 use crate::{
     Failure, names,
-    node::init::steps::place_of_backups,
     shared::{files, node_dir::NodeDir, output::Output},
 };
 
@@ -18,6 +19,13 @@ pub(crate) fn keep_disk(former: &Path, successor: &NodeDir, output: Output) {
     }
     if use_second_disk(successor, output) {
         output.say(&format!("the new node's daily backups go to {}", names::shown(&folder)));
+    }
+}
+
+/// Gives a node its folder on the second disk if a backup is to go there, as after a change of that disk.
+pub(super) fn prepare_folder(node: &NodeDir, backup: &Path, output: Output) {
+    if std::path::absolute(files::directory_of(backup)).ok() == place_of_backups(&node.path) {
+        use_second_disk(node, output);
     }
 }
 

@@ -128,7 +128,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         // A backup with another genesis doesn't restore this member. Usually there is no record to remove.
         let _ = std::fs::remove_file(LastBackup::of(config).0);
     }
-    let policy = complete(&arguments.dir, config, &genesis, &members)?;
+    let policy = complete(&arguments.dir, config, &genesis, &members, &url)?;
     let put_aside = moves.apply()?;
     if is_new && !config.data.join("format").exists() {
         super::node_files::create_solo_data(&arguments.dir, &genesis)?;
@@ -237,13 +237,16 @@ fn complete(
     config: &Config,
     genesis: &Genesis,
     members: &[MemberFile],
+    own_url: &str,
 ) -> Result<PathBuf, Failure> {
     let described = || members.iter().map(|file| file.founder.description());
     let others = described().filter(|member| member.name != config.name);
     let others: BTreeMap<&str, String> =
         others.map(|member| (member.name.as_str(), member.peer.to_string())).collect();
     let url = |member: &Member| described().find(|described| described.name == member.name);
-    let urls = genesis.members().iter().filter_map(url).map(|member| member.http.to_string());
+    let urls = genesis.members().iter().filter_map(url);
+    let urls =
+        urls.map(|member| if member.name == config.name { own_url.into() } else { member.http.to_string() });
     let policy =
         genesis.policy(&urls.collect::<Vec<_>>()).map_err(|error| Failure::False(error.to_string()))?;
     let mut settings = Settings::read(dir)?;

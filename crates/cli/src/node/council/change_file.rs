@@ -7,6 +7,7 @@ use data_encoding::BASE64;
 use jurat_api::internal::counts;
 use jurat_member::{CouncilChange, CouncilHistory, MembershipChange, Newcomer};
 use jurat_pbft::ReplicaId;
+use jurat_trust::FederationId;
 use serde::{Deserialize, Serialize};
 
 use super::invitation;
@@ -188,7 +189,11 @@ pub(super) fn warn_of_lost_seat(change: &CouncilChange, history: &CouncilHistory
     let leaving = change.change().leaves().and_then(|id| history.seat(id));
     let Some(seat) = leaving.filter(|_| change.kept_name(history).is_none()) else { return };
     let federation = format!("the federation of {}", seat.member.name);
-    output.complain(&crate::shared::seats::lost_seat_warning(&federation, "FEDERATION"));
+    // A history shows only the federations of founders.
+    let first = history.genesis().registry().ok();
+    let holder = first.as_ref().and_then(|registry| registry.seat_holder(&seat.member.link.key().into()));
+    let id = holder.map_or("FEDERATION", FederationId::as_str);
+    output.complain(&crate::shared::seats::lost_seat_warning(&federation, id));
 }
 
 /// Warns of a step that an earlier release refuses, along with the whole history.

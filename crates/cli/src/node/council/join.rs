@@ -17,8 +17,10 @@ use jurat_trust::FederationId;
 use serde::Serialize;
 
 use super::{
-    addresses::ChosenListeners,
-    change_file, federation_name, invitation, leave, new,
+    addresses::{Addresses, ChosenListeners},
+    change_file,
+    correction::misnamed_writer,
+    federation_name, invitation, leave, new,
     node_files::{
         NEW_PASSPHRASE_HELP, genesis_json, move_listeners, new_seed, node_toml, require_data, reuse_seed,
         write_key,
@@ -305,6 +307,14 @@ fn update(
     }
     if !arguments.peer_address.is_empty() {
         output.complain(&format!("--peer-address counts only for a new directory: write it into {file}"));
+    }
+    let former = Addresses::of(node).and_then(|former| former.url).unwrap_or_default();
+    if let Some((Enrolment { writer, .. }, name)) = misnamed_writer(node, &former, places.http.as_str()) {
+        output.complain(&format!(
+            "warning: verdicts will call your writer {name}, as {} has it. For the new host's name, repeat this with a \
+             new file in --key",
+            writer.file
+        ));
     }
     if Enrolment::path(&node.config).exists() {
         setup::write_proxy(&NodeDir::as_written(&node.path)?, places.http.as_str())?;

@@ -6,6 +6,7 @@ use clap::Args;
 use jurat_api::internal::counts;
 use jurat_member::{ChangeRefusal, CouncilChange, CouncilHistory, MembershipChange, Seat};
 use jurat_pbft::{ChangeError, ReplicaId};
+use jurat_server::internal::RETRACTION;
 use serde::Serialize;
 
 use super::change_file;
@@ -68,11 +69,13 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     };
     output.result(&requested, || {
         format!(
-            "{}\nrequest: {}\n{} to sign it, each with: jurat council sign {} DIR",
+            "{}\nrequest: {}\n{} to sign it, each with: jurat council sign {} DIR\n\
+             for the operator of {}: once you have left, your node keeps serving what it has, but gets no later entries, so {RETRACTION}",
             change_file::describe(&change, &history),
             names::shown(&arguments.out),
             counts::counted(history.council().quorum(), "member has", "members have"),
-            crate::shared::advice::path(&arguments.out)
+            crate::shared::advice::path(&arguments.out),
+            arguments.member
         )
     });
     Ok(())

@@ -11,21 +11,16 @@ use jurat_server::{Config, unix_millis};
 use serde::Serialize;
 
 use super::{
-    addresses::ChosenListeners,
+    addresses::{Addresses, ChosenListeners},
+    correction::Correction,
     member_file,
     node_files::{NEW_PASSPHRASE_HELP, move_listeners, new_seed, node_toml, reuse_seed, write_key},
-    setup,
     typed_places::{self, Places},
 };
 use crate::{
     Failure, names,
     node::init::steps,
-    shared::{
-        advice, files,
-        keys::passphrase::PassphraseArguments,
-        node_dir::{NodeDir, Settings},
-        output::Output,
-    },
+    shared::{advice, files, keys::passphrase::PassphraseArguments, node_dir::NodeDir, output::Output},
 };
 
 const DAY: u64 = 24 * 60 * 60;
@@ -105,6 +100,8 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     let until = UnixSeconds::new(until).map_err(Failure::unreachable)?;
 
     let again = NodeDir::exists(&arguments.dir);
+    let former = NodeDir::as_written(&arguments.dir).ok();
+    let former_addresses = former.as_ref().and_then(Addresses::of);
     let seed = if again { own_seed(arguments, &name, output)? } else { new_seed()? };
     let founder = Founder::of_seed(name.clone(), peer, http, origin.clone(), until, &seed);
     let member = founder.member().map_err(|error| usage(&error))?;
@@ -133,8 +130,15 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     };
     // The record of the last run would still show the old listeners.
     let node = NodeDir::as_written(&arguments.dir)?;
-    let next = if is_set_up(&node, &prepared.origin) {
-        correct(&prepared, &node)?
+    let next = if has_accepted(&node, &prepared.origin) {
+        let correction = Correction {
+            node: &node,
+            founder: &founder,
+            member_file: &prepared.member,
+            former: former_addresses,
+            has_moved_listeners: former.is_none_or(|former| former.config != node.config),
+        };
+        steps::describe(&correction.apply()?)
     } else {
         next_steps(&prepared, &node.config)
     };
@@ -144,26 +148,11 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
 
 /// Returns true if the node was set up with `--key` and `--spare` as a member of this log.
 fn is_set_up(node: &NodeDir, origin: &str) -> bool {
-    node.later.needs_safeguards
-        && node.config.read_genesis().is_ok_and(|genesis| genesis.origin().as_str() == origin)
+    node.later.needs_safeguards && has_accepted(node, origin)
 }
 
-/// Gives new addresses to a member whose old ones the others may have already. Returns the steps that are left.
-fn correct(Prepared { dir, member, peer, http, .. }: &Prepared, node: &NodeDir) -> Result<String, Failure> {
-    let mut settings = Settings::read(dir)?;
-    settings.set("peer.announce", peer.as_str())?;
-    settings.write(dir)?;
-
-    let site = setup::write_proxy(node, http)?.filter(|(_, is_new)| *is_new);
-    let mut left = vec!["Start or restart the node. It tells the other members its address.".to_owned()];
-    left.extend(site.map(|(site, _)| {
-        format!("Remove the file of a former URL from /etc/nginx/conf.d. {}", steps::serve(&site, dir))
-    }));
-    left.push(format!(
-        "If the URL has changed, tell your readers. Send {} to the founders who have yet to accept the genesis.",
-        names::shown(member)
-    ));
-    Ok(steps::describe(&left))
+fn has_accepted(node: &NodeDir, origin: &str) -> bool {
+    node.config.read_genesis().is_ok_and(|genesis| genesis.origin().as_str() == origin)
 }
 
 /// Returns the seed of a directory that was prepared before.

@@ -24,7 +24,10 @@ use self::solo::Report;
 use super::{leave, presence};
 use crate::{
     Failure, names,
-    node::backup::losses,
+    node::{
+        backup::{losses, record_restore, timer},
+        init::steps,
+    },
     shared::{
         confirmation::confirm,
         files,
@@ -33,7 +36,7 @@ use crate::{
         node_data::denied_access,
         node_dir::NodeDir,
         output::Output,
-        remains::{self, describe_rejoin, kept_history, stopped, warner},
+        remains::{self, describe_rejoin, newest_history, stopped, warner},
     },
 };
 
@@ -100,6 +103,9 @@ struct Prepared {
     restored_size: Option<u64>,
     /// The folder with the unusable files; null if there were none.
     set_aside: Option<String>,
+    /// Only for a node that comes from a backup: the steps that are left to do, for people.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    remaining: Vec<String>,
 }
 
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
@@ -180,17 +186,37 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         solo::begin(restoration, &config)?;
     }
     let plan = solo.as_ref().map(|solo| &solo.plan);
-    let prepared =
+    let mut prepared =
         prepare(&config, &files, &history, lost, &mut remains, plan, output).map_err(Failure::unreachable)?;
     LastStop::resolve_fork(&config)
         .map_err(|error| Failure::Unreachable(format!("can't remove the file last-stop: {error}")))?;
-    restored.as_ref().map_or(Ok(()), |restored| losses::accept(restored, &arguments.dir))?;
+    if let Some(restored) = &restored {
+        prepared.remaining = finish_restore(restored, &arguments.dir, output)?;
+    }
     if let Some(tiles) = tiles {
         // The log has these entries again, and later erasures would not reach this copy.
         std::fs::remove_dir_all(&tiles).map_err(|error| files::unwritable(&tiles, &error))?;
     }
-    output.result(&prepared, || describe(&prepared));
+    print(&prepared, &describe(&prepared), output);
     Ok(())
+}
+
+/// Lets a node from a backup start, and returns the steps that its machine still needs.
+fn finish_restore(restored: &Restored, dir: &Path, output: Output) -> Result<Vec<String>, Failure> {
+    let node = NodeDir::as_written(dir)?;
+    if node.config.follow.is_none() {
+        record_restore(&node.config)?;
+    }
+    losses::accept(restored, dir)?;
+    timer::use_second_disk(&node, output);
+    Ok(steps::after_restore(&node))
+}
+
+fn print(prepared: &Prepared, text: &str, output: Output) {
+    output.result(prepared, || text.into());
+    if !prepared.remaining.is_empty() {
+        output.say(&steps::describe(&prepared.remaining));
+    }
 }
 
 /// Refuses to take the seat or the copy of a running node, unless the operator evicts it.
@@ -246,8 +272,8 @@ fn resume_follower(restored: &Restored, dir: &Path, config: &Config, output: Out
     if NodeDir::as_written(dir)?.later.guest {
         files::write_whole(&layout::GUEST_MAIL_GAP.path(config), b"")?;
     }
-    losses::accept(restored, dir)?;
-    output.result(&Prepared { name: config.name.to_string(), ..Prepared::default() }, || act.clone());
+    let remaining = finish_restore(restored, dir, output)?;
+    print(&Prepared { name: config.name.to_string(), remaining, ..Prepared::default() }, &act, output);
     Ok(())
 }
 
@@ -273,10 +299,7 @@ fn prepare(
         Some(salvage.continue_alone(files, &remains.checkpoints)?)
     } else {
         if disaster {
-            // An ordinary rejoin may have set the log aside before the disaster was known.
-            for log in Salvage::logs_aside(config).into_iter().chain([config.data.join("log")]) {
-                remains.add_own_checkpoint(&log, history, &warner(output));
-            }
+            remains.add_own_checkpoints(config, history, &warner(output));
         }
         let kept = match (is_sound, plan) {
             (true, _) => KeptData::LogAndJournal,
@@ -294,61 +317,8 @@ fn prepare(
         minimum_size: remains.checkpoints.iter().map(|known| known.size().value()).max().unwrap_or(0),
         restored_size,
         set_aside: salvage.finish()?.map(|aside| names::shown(&aside)),
+        remaining: Vec::new(),
     })
-}
-
-/// Returns the longest of the node's own history, the given one and its copy's. The node needs it to know whom to link with.
-fn newest_history(
-    given: Option<CouncilHistory>,
-    config: &Config,
-    published: Option<&Published>,
-    output: Output,
-) -> Result<CouncilHistory, Failure> {
-    let mut history = kept_history(config)?;
-    if let Some(given) = given {
-        history = keep_longer(history, given, config, output)?;
-    }
-    // A solo log that has grown or changed its key must not continue alone, and the given history may be too old to tell.
-    if history.council().size() == 1
-        && let Some(later) = published.and_then(Published::history)
-        && later.epoch() > history.epoch()
-    {
-        output.complain("the published copy shows that the members have changed since: using its history");
-        history = keep_longer(history, later, config, output)?;
-    }
-    Ok(history)
-}
-
-/// Returns the longer of two histories, and stores it as the node's. Fails if they contradict each other.
-fn keep_longer(
-    kept: CouncilHistory,
-    given: CouncilHistory,
-    config: &Config,
-    output: Output,
-) -> Result<CouncilHistory, Failure> {
-    if given.genesis() != kept.genesis() {
-        return Err(Failure::False(format!(
-            "the given history is of network {}, and this node belongs to {}",
-            given.genesis().network(),
-            kept.genesis().network()
-        )));
-    }
-
-    if given.continues(&kept) {
-        files::write_whole(&config.council, given.to_json().as_bytes())?;
-        Ok(given)
-    } else if kept.continues(&given) {
-        output.complain(&format!(
-            "warning: the given history ends with epoch {}: using this node's",
-            given.epoch()
-        ));
-        Ok(kept)
-    } else {
-        Err(Failure::False(format!(
-            "the given history contradicts {}: keep both",
-            names::shown(&config.council)
-        )))
-    }
 }
 
 /// Returns the members that a disaster has hit, with the stand-ins first, or none for an ordinary rejoin.

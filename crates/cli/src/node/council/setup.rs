@@ -7,7 +7,7 @@ use jurat_attest::Signer;
 use jurat_client::key_file;
 use jurat_crypto::{KeyName, SecretKey, Seed, VerifyingKey};
 use jurat_member::{Genesis, MemberName, RulesVersion};
-use jurat_server::internal::{Enrolment, LastBackup, PreparedKey, layout};
+use jurat_server::internal::{Enrolment, LastBackup, PreparedKey, layout, place_of_backups};
 use jurat_trust::{FederationId, SignedOperation};
 
 use super::{addresses::Addresses, former_data::has_logged};
@@ -15,7 +15,13 @@ use crate::{
     Failure, names,
     node::{
         backup::timer,
-        init::{enrolment::Author, keys, site::Site, steps, undo::Undo},
+        init::{
+            enrolment::Author,
+            keys,
+            site::Site,
+            steps::{self, Machine},
+            undo::Undo,
+        },
     },
     shared::{
         advice, files,
@@ -23,9 +29,6 @@ use crate::{
         output::Output,
     },
 };
-
-/// Maximum size of nginx's configuration, in bytes.
-const MAX_PROXY_BYTES: usize = 1 << 20;
 
 /// Arguments for a member that faces the public.
 #[derive(Debug, Default, Args)]
@@ -70,7 +73,7 @@ impl SetupArguments {
         let earlier = NodeDir::at(dir).and_then(|node| Enrolment::read(&node.config).ok().flatten());
         for file in [writer, spare] {
             keys::check_outside(file, dir)?;
-            if let Some(backups) = steps::place_of_backups(dir) {
+            if let Some(backups) = place_of_backups(dir) {
                 keys::check_outside(file, &backups)?;
             }
             if earlier.is_none() && file.exists() {
@@ -86,10 +89,7 @@ impl SetupArguments {
         let author = Author { network: genesis.network(), federation: &member.federation, node: &node };
         let is_founder = genesis.members().iter().any(|founder| *founder.link.key() == node.verifying_key());
 
-        let has_entries = |node: NodeDir| {
-            has_logged(&node.config) || node.status().is_some_and(|status| status.log_size > 0)
-        };
-        let is_in_use = is_founder && NodeDir::at(dir).is_some_and(has_entries);
+        let is_in_use = is_founder && NodeDir::at(dir).is_some_and(|node| has_entries(&node));
         if is_in_use && earlier.is_none() {
             output.complain(&format!(
                 "warning: the log has entries, so the registry may refuse these keys: check with 'jurat doctor {}'",
@@ -220,7 +220,7 @@ impl Setup {
     ) -> Result<Vec<String>, Failure> {
         let Self { enrolment, writer, spare, undo } = self;
         let node = NodeDir::in_force(dir)?;
-        let site = write_proxy(&node, url)?;
+        let has_proxy = write_proxy(&node, url)?;
         if !node.later.needs_safeguards {
             let mut settings = Settings::read(dir)?;
             settings.set("needs_safeguards", true)?;
@@ -239,7 +239,7 @@ impl Setup {
         files::sync_directory_of(&path)?;
         timer::use_second_disk(&node, output);
 
-        let dir = dir.canonicalize().map_err(|error| files::unwritable(dir, &error))?;
+        let machine = Machine::of(&node);
         let mut left = Vec::new();
         let plain = [&node.config.key, &writer, &spare]
             .into_iter()
@@ -251,17 +251,18 @@ impl Setup {
         if spare.exists() {
             left.push(steps::remove_spare(&spare));
         }
-        left.extend(steps::start(&dir, true, None));
-        left.push(site.map_or_else(
-            || format!("Put a reverse proxy in front of the node, if {url} is public. Only https://HOST gets a configuration for nginx."),
-            |(site, _)| steps::serve(&site, &dir),
-        ));
+        left.extend(machine.setup(true));
+        if !has_proxy {
+            left.push(format!(
+                "Put a reverse proxy in front of the node, if {url} is public. Only https://HOST gets a configuration for nginx."
+            ));
+        }
         let when = if seating.is_some() { "Once you have your seat, back" } else { "Back" };
         left.extend(seating);
         if LastBackup::of(&node.config).read().is_none() {
             left.push(format!(
                 "{when} the node up, and keep the backup on another disk:\n{}",
-                steps::backup_command(&dir)
+                machine.backup()
             ));
         }
         left.extend(last_steps(&enrolment, &advice::path(&writer), url));
@@ -269,17 +270,20 @@ impl Setup {
     }
 }
 
-/// Gives a node nginx's configuration, if its URL has the form that nginx can serve. Returns the site, with true if the
-/// file is new. One that has the right addresses stays, since the operator may have edited it.
-pub(super) fn write_proxy(node: &NodeDir, url: &str) -> Result<Option<(Site, bool)>, Failure> {
-    let Ok(site) = Site::parse(url) else { return Ok(None) };
+/// Gives a node nginx's configuration. Returns false if its URL lacks the form that nginx can serve. A file that has the
+/// right addresses stays, since the operator may have edited it.
+pub(super) fn write_proxy(node: &NodeDir, url: &str) -> Result<bool, Failure> {
+    let Ok(site) = Site::parse(url) else { return Ok(false) };
     let path = node.path.join(layout::PROXY);
-    let present = files::read_text(&path, MAX_PROXY_BYTES, "configuration").unwrap_or_default();
-    let is_new = !site.is_served_by(&String::from_utf8_lossy(&present), &node.config);
-    if is_new {
+    if !site.is_served_by(&Site::read_nginx(&path), &node.config) {
         files::write_whole(&path, site.nginx(&node.config).as_bytes())?;
     }
-    Ok(Some((site, is_new)))
+    Ok(true)
+}
+
+/// Returns true if the node's log has entries, so that it may have submitted its enrolment.
+pub(super) fn has_entries(node: &NodeDir) -> bool {
+    has_logged(&node.config) || node.status().is_some_and(|status| status.log_size > 0)
 }
 
 /// Returns the steps that follow the first backup of a member that was set up here.

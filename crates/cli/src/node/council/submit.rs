@@ -1,6 +1,9 @@
 //! `jurat council submit`
 
-use std::{path::PathBuf, time::Duration};
+use std::{
+    path::PathBuf,
+    time::{Duration, Instant},
+};
 
 use clap::Args;
 use data_encoding::BASE64;
@@ -87,6 +90,9 @@ pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
         invitation::advise_federations(&client, &change, output);
     }
     runtime.block_on(async {
+        if let Some(successor) = change.change().joins().filter(|_| history.council().size() == 1) {
+            await_successor(successor, timeout, output).await;
+        }
         name_laggards(&client, &history, output).await;
         advise(&client, &change, output).await;
         advise_federation(&client, &change, &history, output).await;
@@ -119,7 +125,7 @@ async fn review(
     change_file::warn_of_lost_seat(change, history, output);
     // A solo log waits for its newcomers, however long they take.
     if let Some(newcomer) = change.change().joins().filter(|_| history.council().size() > 1)
-        && !answers(newcomer).await
+        && is_waiting(newcomer).await != Some(true)
     {
         let Newcomer { name, http, .. } = newcomer;
         output.complain(&format!(
@@ -130,9 +136,27 @@ async fn review(
     confirm(&change_file::describe(change, history))
 }
 
-async fn answers(newcomer: &Newcomer) -> bool {
-    let Ok(client) = Client::new(newcomer.http.as_str(), PROBE_TIMEOUT) else { return false };
-    status::fetch(&client.alone()).await.is_ok_and(|status| status.role == "newcomer")
+/// Returns true if a newcomer still waits for its seat, or `None` if it doesn't respond.
+async fn is_waiting(newcomer: &Newcomer) -> Option<bool> {
+    let client = Client::new(newcomer.http.as_str(), PROBE_TIMEOUT).ok()?;
+    Some(status::fetch(&client.alone()).await.ok()?.role == "newcomer")
+}
+
+/// Waits until a solo log's successor has its seat. Only the old node can give it the last batches.
+async fn await_successor(successor: &Newcomer, limit: Duration, output: Output) {
+    let began = Instant::now();
+    let state = loop {
+        match is_waiting(successor).await {
+            Some(false) => return,
+            Some(true) if began.elapsed() < limit => tokio::time::sleep(POLL).await,
+            Some(true) => break "has not taken over yet",
+            None => break "doesn't respond",
+        }
+    };
+    output.complain(&format!(
+        "warning: the new node {state}: keep the old one running until 'jurat status {}' says solo",
+        successor.http
+    ));
 }
 
 /// Submits the change, and returns the first history that has it.
@@ -205,7 +229,7 @@ async fn advise(client: &Client, change: &CouncilChange, output: Output) {
     {
         output.say(&format!("{name} takes part once it runs and has caught up: 'jurat run DIR' starts it"));
         output.say(&format!(
-            "note: first give {name} the newest history: 'jurat council show URL --keep DIR/council.json'"
+            "note: first give {name} the newest history: 'jurat council show {client} --keep DIR/council.json', with its directory for DIR"
         ));
     }
     output.say("note: give readers the new history or policy, and make your own pages again");

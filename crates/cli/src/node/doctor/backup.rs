@@ -1,9 +1,9 @@
-//! The findings about backups.
+//! The findings about a backup.
 
 use std::path::Path;
 
 use jurat_api::internal::{Urgency, counts};
-use jurat_server::internal::{LastBackup, Restored, Withheld};
+use jurat_server::internal::Restored;
 use zeroize::Zeroizing;
 
 use super::Finding;
@@ -13,29 +13,13 @@ use crate::{
         backup::{self, Examined, KeyState},
         council::{Rehearsal, rehearse},
     },
-    shared::{node_dir::NodeDir, output::Output},
+    shared::output::Output,
 };
 
-/// Checks the backups of a solo log, unless the node has reported on them among the `earlier` findings.
-pub(super) fn of_node(node: &NodeDir, earlier: &[Finding]) -> Option<Finding> {
-    let config = &node.config;
-    let history = node.history()?;
-    let has_seat = history.seat_with_link(&node.owner_of_data()?)?.left.is_none();
-    let is_solo = config.follow.is_none() && has_seat && history.council().size() == 1;
-    if !is_solo || earlier.iter().any(|finding| finding.check == "backup") {
-        return None;
-    }
-
-    let record = LastBackup::of(config);
-    let lacks_key = record.check(None, node.later.needs_backup);
-    // A withheld entry may have been erased since, and then needs no backup. Only the running node can tell.
-    let lacks_entry = || {
-        let withheld = Withheld::read(&Withheld::path(config)).ok()?;
-        let problem = record.check(withheld.0.into_keys().next_back(), false)?;
-        Some(Urgency::Note.of("backup", problem.found, problem.advice))
-    };
-    lacks_key.or_else(lacks_entry).map(Finding::from)
-}
+const BACK_UP: &str =
+    "make a new backup while the node has its data, and check its copy with 'jurat log fsck'";
+const PERMANENT: &str = "no new backup brings back what the node has lost. A log without every decision needs a new origin \
+    to grow or to change its key: docs/recovery.md, \"A new origin\"";
 
 /// Checks that a backup can restore its node.
 pub(super) fn all(
@@ -111,11 +95,12 @@ fn of_restore(rehearsal: Result<Option<Rehearsal>, Failure>) -> Option<Finding> 
         Ok(Some(Rehearsal::Damaged(found))) => {
             Finding::wrong("restore", found, "check the node's copy with 'jurat log fsck'")
         }
-        Ok(Some(Rehearsal::Lossy(reason))) => Finding::wrong(
-            "restore",
-            format!("not every entry would return: {reason}"),
-            "make a new backup while the node has its data, and check its copy with 'jurat log fsck'",
-        ),
+        // An alarm that nobody can end would hide the next one.
+        Ok(Some(Rehearsal::LostEarlier(found))) => Urgency::Note.of("restore", found, PERMANENT).into(),
+        Ok(Some(Rehearsal::Incomplete(found))) => Finding::wrong("restore", found, BACK_UP),
+        Ok(Some(Rehearsal::Lossy(reason))) => {
+            Finding::wrong("restore", format!("not every entry would return: {reason}"), BACK_UP)
+        }
         Ok(Some(Rehearsal::Unknown(reason))) => unknown(&reason),
         Err(failure) => unknown(failure.message()),
     })

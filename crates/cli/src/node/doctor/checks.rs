@@ -22,13 +22,14 @@ use jurat_store::DataDirError;
 use super::{Finding, Verdict, reports};
 use crate::{
     Failure, names,
-    node::{backup::low_copy_disk, status},
+    node::{backup::low_copy_disk, init::steps::Machine, status},
     shared::{
         advice,
         client::Client,
         files,
         history::fetch_history,
         node_data::{IF_IT_HAS_RUN, hidden_damage},
+        node_dir::NodeDir,
     },
 };
 
@@ -38,7 +39,8 @@ pub(super) const PATIENCE: Duration = Duration::from_secs(5);
 const CONNECT: Duration = Duration::from_secs(2);
 
 /// Runs all checks, in such an order that the first fault is most likely the cause of the others.
-pub(super) fn all(config: &Config, passphrase: Option<&[u8]>) -> Result<Vec<Finding>, Failure> {
+pub(super) fn all(node: &NodeDir, passphrase: Option<&[u8]>) -> Result<Vec<Finding>, Failure> {
+    let config = &node.config;
     let running = ask_node(config)?;
     let status = running.as_ref().map(|running| &running.status);
     let mut findings = vec![configuration(config, passphrase, status.is_some())];
@@ -53,7 +55,7 @@ pub(super) fn all(config: &Config, passphrase: Option<&[u8]>) -> Result<Vec<Find
     findings.push(clock(config));
     findings.push(disk(config));
     findings.extend(low_copy_disk(config).map(Finding::from));
-    findings.push(process(config, status));
+    findings.push(process(node, status));
     match &running {
         Some(Running { status, problems, writers, .. }) => {
             // The node sees more of its clock and its disk than these checks do.
@@ -74,7 +76,7 @@ pub(super) fn all(config: &Config, passphrase: Option<&[u8]>) -> Result<Vec<Find
         }
     }
     let history = running.as_ref().and_then(|running| running.history.as_ref()).or(history.as_deref());
-    findings.extend(members(config, history, status));
+    findings.extend(members(config, history, running.as_ref()));
     findings.extend(mirrors(config));
     findings.push(evidence(config));
     findings.extend(damaged_peers(config));
@@ -85,6 +87,8 @@ pub(super) fn all(config: &Config, passphrase: Option<&[u8]>) -> Result<Vec<Find
 /// The answers of a running node.
 struct Running {
     status: Status,
+    /// True if the node is stuck in an ended epoch. Its status then lists the present members, unlike its history.
+    is_stuck: bool,
     problems: Vec<Trouble>,
     history: Option<CouncilHistory>,
     /// The terms for writers, in words.
@@ -98,7 +102,8 @@ fn ask_node(config: &Config) -> Result<Option<Running>, Failure> {
         let problems = status::problems(&client, &whole).await;
         let history = fetch_history(&client).await.ok();
         let writers = status::writers(&client, &whole).await;
-        Ok(Some(Running { status: whole.status, problems, history, writers }))
+        let is_stuck = whole.recovery.lacks_confirmation;
+        Ok(Some(Running { status: whole.status, is_stuck, problems, history, writers }))
     })
 }
 
@@ -235,7 +240,8 @@ fn disk(config: &Config) -> Finding {
     }
 }
 
-fn process(config: &Config, status: Option<&Status>) -> Finding {
+fn process(node: &NodeDir, status: Option<&Status>) -> Finding {
+    let config = &node.config;
     match status {
         Some(status) if status.name == config.name.as_str() => {
             Finding::ok("process", format!("has run for {} s, as {}", status.uptime, status.role))
@@ -248,7 +254,10 @@ fn process(config: &Config, status: Option<&Status>) -> Finding {
         None => Finding::warning(
             "process",
             format!("nobody answers at http://{}", config.http.listen),
-            "if its data is in order, start it with 'jurat run DIR'; if it runs, its log says why it does not answer",
+            format!(
+                "if its data is in order, start it with '{}'; if that fails or it runs, its log says why",
+                Machine::of(node).start_command()
+            ),
         ),
     }
 }
@@ -280,8 +289,13 @@ pub(super) fn reach(address: &str) -> io::Result<()> {
 }
 
 /// Checks that the other members are connected, and can be reached where the node would dial them.
-fn members(config: &Config, history: Option<&CouncilHistory>, status: Option<&Status>) -> Vec<Finding> {
+fn members(config: &Config, history: Option<&CouncilHistory>, running: Option<&Running>) -> Vec<Finding> {
+    let status = running.map(|running| &running.status);
     let finding = |(name, addresses): (String, Vec<String>)| {
+        if running.is_some_and(|it| it.is_stuck && it.status.members.iter().all(|member| member.name != name))
+        {
+            return None;
+        }
         let is_it = |member: &MemberStatus| member.connected && member.name == name;
         let is_connected = status.is_some_and(|status| status.members.iter().any(is_it));
         let connected = || Finding::ok("member", format!("{name} is connected"));
@@ -300,7 +314,7 @@ fn members(config: &Config, history: Option<&CouncilHistory>, status: Option<&St
 
         let failures = failures.join(", nor at ");
         Some(if is_connected {
-            let advice = "unless it is behind NAT, its address is wrong: ask its operator to correct it, as 'jurat doctor' says there";
+            let advice = "unless it is behind NAT, its address is wrong: ask its operator to correct it, as that node's doctor advises";
             Urgency::Note
                 .of(
                     "member",

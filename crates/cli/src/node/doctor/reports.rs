@@ -53,7 +53,9 @@ pub(super) fn mail(dir: &Path, earlier: &[Finding]) -> Vec<Finding> {
     };
 
     let mut warnings = owner::warnings(&health);
-    warnings.retain(|warning| earlier.iter().all(|finding| finding.found != *warning));
+    // The node has completed the commands in its own list.
+    let cause = |text: &str| text.split("jurat ").next().map(str::to_owned);
+    warnings.retain(|warning| earlier.iter().all(|finding| cause(&finding.found) != cause(warning)));
     let mut findings: Vec<_> =
         warnings.into_iter().map(|found| Finding::warning("mail", found, "see docs/messages.md")).collect();
     let notes: Vec<_> = unread(&health).into_iter().chain(held_for_guests(&health)).collect();

@@ -7,7 +7,10 @@ use std::{
 };
 
 use clap::Args;
-use jurat_server::{NodeFiles, internal::layout};
+use jurat_server::{
+    NodeFiles,
+    internal::{layout, place_of_backups},
+};
 use jurat_trust::FederationId;
 use serde::Serialize;
 
@@ -93,7 +96,7 @@ pub(super) fn make(arguments: &Arguments, output: Output) -> Result<(), Failure>
     if let Some(copy_dir) = &copy_dir {
         check_copy_dir(copy_dir, &own_dir, public)?;
     }
-    let backups = steps::place_of_backups(dir).map(|place| undo.make_empty_dir(&place)).transpose()?;
+    let backups = place_of_backups(dir).map(|place| undo.make_empty_dir(&place)).transpose()?;
     if backups.as_ref().zip(copy_dir.as_ref()).is_some_and(|(backups, copy)| backups.starts_with(copy)) {
         return Err(Failure::Usage(
             "the copy would contain the daily backups, which have the node's key: give it a folder of its own".into(),
@@ -153,7 +156,7 @@ pub(super) fn make(arguments: &Arguments, output: Output) -> Result<(), Failure>
     }
     undo.keep();
 
-    log.left_to_do = steps::left(&log, site, &own_dir, copy_dir.as_deref(), backups.as_deref());
+    log.left_to_do = steps::left(&log, &NodeDir::as_written(dir)?);
     let key = format!("{}{}", names::shown(key), if is_new { ", which is new" } else { "" });
     let text = describe(&made, &log, &terms, &key);
     made.public = Some(log);
@@ -196,10 +199,10 @@ fn configure_copy(dir: &Path, copy: &str, arguments: &PublicArguments) -> Result
 }
 
 fn copy_secret(from: &Path, dir: &Path) -> io::Result<()> {
-    // Only its owner can read a temporary file.
-    let mut file = tempfile::NamedTempFile::new_in(dir)?;
-    io::copy(&mut fs::File::open(from)?.take(MAX_KEYS_BYTES), &mut file)?;
-    file.persist(dir.join(BUCKET_KEYS))?.sync_all()
+    let mut keys = Vec::new();
+    fs::File::open(from)?.take(MAX_KEYS_BYTES).read_to_end(&mut keys)?;
+    let access = files::Access { mode: Some(0o600), replaces_link: true, ..files::Access::default() };
+    files::replace(&dir.join(BUCKET_KEYS), &keys, access)
 }
 
 fn describe(made: &Made, log: &PublicLog, terms: &str, key: &str) -> String {

@@ -4,15 +4,18 @@ use std::{
     fmt,
     net::{Ipv6Addr, UdpSocket},
     num::NonZeroU16,
+    path::Path,
 };
 
 use jurat_crypto::Digest;
 use jurat_server::Config;
 
-use crate::shared::node_dir::local_address;
+use crate::shared::{files, node_dir::local_address};
 
 /// The manual's configuration for nginx.
 const NGINX: &str = include_str!("nginx.conf");
+/// Maximum size of nginx's configuration, in bytes.
+const MAX_NGINX_BYTES: usize = 1 << 20;
 const HTTPS_PORT: u16 = 443;
 
 /// An address of the form `https://HOST[:PORT]`.
@@ -43,6 +46,23 @@ impl Site {
         Ok(Self { host: host.to_ascii_lowercase(), port })
     }
 
+    /// Reads a configuration of nginx. A missing one is empty.
+    pub(crate) fn read_nginx(path: &Path) -> String {
+        let text = files::read_text(path, MAX_NGINX_BYTES, "configuration").unwrap_or_default();
+        String::from_utf8_lossy(&text).into_owned()
+    }
+
+    /// Returns the address that a configuration of nginx serves.
+    pub(crate) fn of_nginx(nginx: &str) -> Option<Self> {
+        let values = |directive| {
+            nginx
+                .lines()
+                .filter_map(move |line| line.trim().strip_prefix(directive)?.split([' ', ';']).next())
+        };
+        let port = values("listen ").find_map(|address| address.rsplit(':').next())?;
+        Self::parse(&format!("https://{}:{port}", values("server_name ").next()?)).ok()
+    }
+
     /// Returns the address without its scheme.
     pub(super) fn authority(&self) -> String {
         if self.port == HTTPS_PORT { self.host.clone() } else { format!("{}:{}", self.host, self.port) }
@@ -62,11 +82,6 @@ impl Site {
             format!("{};", local_address(node)),
         ];
         directives.iter().all(|directive| nginx.contains(directive))
-    }
-
-    /// Returns the configuration's place in nginx. A successor's file takes the same one.
-    pub(super) fn place_in_nginx(&self) -> String {
-        format!("/etc/nginx/conf.d/jurat-{}.conf", self.authority().replace(':', "-"))
     }
 
     fn nginx_for_kernel(&self, name: &str, address: &str, has_ipv6: bool) -> String {
@@ -104,6 +119,7 @@ mod tests {
             let listeners =
                 text.lines().filter_map(|line| line.trim().strip_prefix("listen ")?.split(' ').next());
             assert_eq!(listeners.collect::<Vec<_>>(), expected);
+            assert_eq!(Site::of_nginx(&text).unwrap().to_string(), site.to_string());
         }
     }
 

@@ -1,51 +1,36 @@
-//! The steps that setting up a public node leaves to its operator. Each is a sentence, with its commands on further lines.
+//! The steps that setting up or restoring a public node leaves to its operator. Each is a sentence, with its commands on
+//! further lines. They follow from the machine's files, so a step that is done is left out.
 
 use std::path::{Path, PathBuf};
 
-use jurat_server::internal::layout;
+use jurat_client::key_file;
+use jurat_server::internal::{
+    Service, backup_command, is_same_disk,
+    layout::{self, Setting},
+    place_of_backups,
+};
 
 use super::{public::PublicLog, site::Site};
 use crate::{
     names,
-    shared::{advice::path as quoted, files::is_same_disk},
+    shared::{advice::path as quoted, node_data::foreign_places, node_dir::NodeDir},
 };
 
-/// The directory whose nodes the packaged service runs.
-const SERVICE_NODES: &str = "/var/lib/jurat";
-/// The only other directory in which that service may write.
-const SERVICE_COPIES: &str = "/mnt/jurat";
-
-/// Returns the folder on the second disk that the packaged timer prefers, if the service runs this node and has that disk.
-pub(crate) fn place_of_backups(dir: &Path) -> Option<PathBuf> {
-    let dir = std::path::absolute(dir).ok()?;
-    // The machine's files may be below another root, as in an image that is being prepared.
-    let root = dir.parent()?.to_str()?.strip_suffix(SERVICE_NODES)?;
-    let disk = PathBuf::from(format!("{root}{SERVICE_COPIES}"));
-    let name = format!("{}-backups", dir.file_name()?.to_str()?);
-    disk.is_dir().then(|| disk.join(name))
+/// Returns the steps for a new solo log.
+pub(super) fn left(log: &PublicLog, node: &NodeDir) -> Vec<String> {
+    let machine = Machine::of(node);
+    let mut steps = vec![remove_spare(&log.spare)];
+    steps.push(format!("Back up to another disk, since the copy has no key:\n{}", machine.backup()));
+    steps.extend(machine.setup(log.sealed));
+    steps.push(publish(&log.url, &log.network, log.federation.as_str()));
+    steps
 }
 
-/// Returns the steps for a solo log. All directories are real paths.
-pub(super) fn left(
-    log: &PublicLog,
-    site: &Site,
-    dir: &Path,
-    copy: Option<&Path>,
-    backups: Option<&Path>,
-) -> Vec<String> {
-    let mut steps = vec![remove_spare(&log.spare)];
-    let at_risk: Vec<_> =
-        copy.into_iter().chain(backups).filter(|place| is_same_disk(place, dir)).map(names::shown).collect();
-    if !at_risk.is_empty() {
-        steps.push(format!(
-            "Mount another disk for {}, which would be lost with the node's own. Move the files there, with the same path and owner.",
-            at_risk.join(" and ")
-        ));
-    }
-    steps.push(format!("Back up to another disk, since the copy has no key:\n{}", backup_command(dir)));
-    steps.extend(start(dir, log.sealed, copy));
-    steps.push(serve(site, dir));
-    steps.push(publish(&log.url, &log.network, log.federation.as_str()));
+/// Returns the steps that bring a node from a backup to where its founding ended.
+pub(crate) fn after_restore(node: &NodeDir) -> Vec<String> {
+    let machine = Machine::of(node);
+    let mut steps = machine.setup(key_file::is_sealed(&node.config.key));
+    steps.push(format!("Make a new backup on another disk:\n{}", machine.backup()));
     steps
 }
 
@@ -60,73 +45,183 @@ pub(crate) fn remove_spare(spare: &Path) -> String {
     format!("Take {} off this machine. It can retire the node's key if that is stolen.", names::shown(spare))
 }
 
-/// Returns the command that backs a node up to a free place: on the second disk, or else in the current directory.
-pub(crate) fn backup_command(dir: &Path) -> String {
-    let first = match place_of_backups(dir) {
-        Some(folder) if folder.is_dir() => folder.join("first"),
-        Some(folder) => folder.with_extension("first"),
-        None => format!("{}-backup", instance(dir)).into(),
-    };
-    let mut place = first.clone();
-    for number in 2..u16::MAX {
-        if !place.exists() {
-            break;
-        }
-        place = format!("{}-{number}", first.display()).into();
-    }
-    format!("jurat backup {} {}", quoted(dir), quoted(&place))
-}
-
-/// Returns the steps that start the node in a real path: as a service, if the package has one for it.
-pub(crate) fn start(dir: &Path, is_sealed: bool, copy: Option<&Path>) -> Vec<String> {
-    if dir.parent() != Path::new(SERVICE_NODES).canonicalize().ok().as_deref() {
-        return vec![format!("Start the node:\njurat run {}", quoted(dir))];
-    }
-
-    let instance = quoted(instance(dir).as_ref());
-    let mut steps = Vec::new();
-    if is_sealed {
-        steps.push(format!(
-            "Give the service the passphrase, and keep it elsewhere too:\nsystemd-ask-password -n | systemd-creds \
-             encrypt --name=jurat.passphrase - /etc/credstore.encrypted/jurat.{instance}"
-        ));
-    }
-    if let Some(copy) =
-        copy.filter(|copy| !copy.starts_with(SERVICE_COPIES) && !copy.starts_with(SERVICE_NODES))
-    {
-        steps.push(format!(
-            "Let the service write the copy, which is outside {SERVICE_COPIES}. It never sees /home, /root or /tmp:\n\
-             printf '[Service]\\nReadWritePaths=\"-%s\"\\n' {} | install -D -m 644 /dev/stdin \
-             /etc/systemd/system/jurat@{instance}.service.d/copy.conf",
-            quoted(copy)
-        ));
-    }
-    steps.push(format!(
-        "Start the node and its daily backup:\nsystemctl enable --now jurat@{instance} jurat-backup@{instance}.timer"
-    ));
-    steps
-}
-
-pub(crate) fn serve(site: &Site, dir: &Path) -> String {
-    format!(
-        "Get a certificate, and let nginx serve the log:\n\
-         certbot certonly --nginx -d {} --deploy-hook 'systemctl reload nginx'\n\
-         cp {} {}\n\
-         systemctl reload nginx",
-        site.host,
-        quoted(&dir.join(layout::PROXY)),
-        site.place_in_nginx()
-    )
-}
-
 pub(crate) fn publish(url: &str, network: &str, federation: &str) -> String {
     format!(
         "Publish this command for your readers:\njurat use {url} --network {network} --federation {federation}"
     )
 }
 
-/// Returns the name of a node's directory, which tells the nodes of one machine apart.
-fn instance(dir: &Path) -> String {
-    let real = dir.canonicalize();
-    real.as_deref().unwrap_or(dir).file_name().unwrap_or_default().to_string_lossy().into()
+/// The machine around a node.
+pub(crate) struct Machine<'a> {
+    node: &'a NodeDir,
+    /// The real path of the node's directory.
+    dir: PathBuf,
+    /// The packaged service, if the node is in its place.
+    service: Option<Service>,
+}
+
+impl<'a> Machine<'a> {
+    pub(crate) fn of(node: &'a NodeDir) -> Self {
+        let dir = node.path.canonicalize().unwrap_or_else(|_| node.path.clone());
+        Self { node, service: Service::of(&dir), dir }
+    }
+
+    /// Returns the steps that are left until the node runs behind nginx, with its daily backup.
+    pub(crate) fn setup(&self, is_sealed: bool) -> Vec<String> {
+        let mut steps = Vec::from_iter(self.second_disk());
+        steps.extend(
+            self.chown().map(|command| format!("Give these files to the service's user:\n{command}")),
+        );
+        if let Some(service) = &self.service {
+            steps.extend(self.variables(service));
+            steps.extend(is_sealed.then(|| self.credential(service)).flatten());
+            steps.extend(self.access_to_copy(service));
+        }
+        steps.extend(self.start());
+        steps.extend(self.nginx());
+        steps
+    }
+
+    /// Returns the command that backs the node up.
+    pub(crate) fn backup(&self) -> String {
+        backup_command(&self.dir, &quoted(&self.dir))
+    }
+
+    /// Returns the command that gives the service's user the node's files, if another user has some. A new machine
+    /// has other user ids.
+    pub(crate) fn chown(&self) -> Option<String> {
+        let further: Vec<_> = self.copy().into_iter().chain(place_of_backups(&self.dir)).collect();
+        let places = foreign_places(&self.service.as_ref()?.nodes(), &self.dir, &further);
+        let places: Vec<_> = places.iter().map(|place| quoted(place)).collect();
+        (!places.is_empty()).then(|| format!("chown -R jurat: {}", places.join(" ")))
+    }
+
+    /// Returns the command that starts the node, or restarts it.
+    pub(crate) fn start_command(&self) -> String {
+        match &self.service {
+            Some(service) => format!("systemctl restart jurat@{}", instance(service)),
+            None => format!("jurat run {}", quoted(&self.dir)),
+        }
+    }
+
+    /// Returns the place of one of the machine's files.
+    fn path(&self, file: &str) -> PathBuf {
+        self.service.as_ref().map_or_else(|| file.into(), |service| service.path(file))
+    }
+
+    /// Returns the real path of the published copy, if that is a directory.
+    fn copy(&self) -> Option<PathBuf> {
+        Setting::PublishTo.get(&self.node.config)?.canonicalize().ok()
+    }
+
+    fn second_disk(&self) -> Option<String> {
+        // The other members have a council's log.
+        let is_solo = self.node.history().is_some_and(|history| history.council().size() == 1);
+        let places = self.copy().filter(|_| is_solo).into_iter().chain(place_of_backups(&self.dir));
+        let at_risk: Vec<_> =
+            places.filter(|place| is_same_disk(place, &self.dir)).map(|place| names::shown(&place)).collect();
+        (!at_risk.is_empty()).then(|| {
+            format!(
+                "Mount another disk for {}, which would be lost with the node's own. Move the files there, with the same path and owner.",
+                at_risk.join(" and ")
+            )
+        })
+    }
+
+    fn variables(&self, service: &Service) -> Option<String> {
+        let saved = self.dir.join(layout::VARIABLES);
+        let file = service.path(&format!("/etc/jurat/{}.env", service.instance));
+        (saved.exists() && !file.exists()).then(|| {
+            format!("Give the service its variables:\ninstall -D -m 600 {} {}", quoted(&saved), quoted(&file))
+        })
+    }
+
+    fn credential(&self, service: &Service) -> Option<String> {
+        let file = place_of_credential(service);
+        let modified = |path: &Path| path.metadata().and_then(|file| file.modified()).ok();
+        let key = &self.node.config.key;
+        let sentence = match modified(&file) {
+            None => "Give the service the passphrase as a credential, and keep it elsewhere too",
+            time if time >= modified(key) && key_file::is_sealed(key) => return None,
+            Some(_) => "Unless the service's credential has this key's passphrase, replace it",
+        };
+        Some(format!("{sentence}:\n{}", credential_command(service)))
+    }
+
+    fn access_to_copy(&self, service: &Service) -> Option<String> {
+        let copy = self.copy()?;
+        let file =
+            service.path(&format!("/etc/systemd/system/jurat@{}.service.d/copy.conf", service.instance));
+        let writable =
+            [service.second_disk(), service.nodes()].map(|place| place.canonicalize().unwrap_or(place));
+        if writable.iter().any(|place| copy.starts_with(place)) || file.exists() {
+            return None;
+        }
+        Some(format!(
+            "Let the service write the copy, which is outside {}. It never sees /home, /root or /tmp:\n\
+             printf '[Service]\\nReadWritePaths=\"-%s\"\\n' {} | install -D -m 644 /dev/stdin {}",
+            names::shown(&service.second_disk()),
+            quoted(&copy),
+            quoted(&file)
+        ))
+    }
+
+    fn start(&self) -> Option<String> {
+        let is_running = self.node.is_running();
+        let Some(service) = &self.service else {
+            return (!is_running).then(|| format!("Start the node:\n{}", self.start_command()));
+        };
+        let timer =
+            format!("/etc/systemd/system/timers.target.wants/jurat-backup@{}.timer", service.instance);
+        if is_running && service.path(&timer).is_symlink() {
+            return None;
+        }
+        Some(format!(
+            "Start the node and its daily backup:\nsystemctl enable --now jurat@{0} jurat-backup@{0}.timer",
+            instance(service)
+        ))
+    }
+
+    /// Returns the step that lets nginx serve the node, if it has a configuration for that.
+    pub(crate) fn nginx(&self) -> Option<String> {
+        let own = self.dir.join(layout::PROXY);
+        let site = Site::of_nginx(&Site::read_nginx(&own))?;
+        let installed = self.place_in_nginx(&site);
+        if site.is_served_by(&Site::read_nginx(&installed), &self.node.config) {
+            return None;
+        }
+
+        let certificate = self.path(&format!("/etc/letsencrypt/live/{}/fullchain.pem", site.host));
+        let mut step = if certificate.exists() {
+            "Let nginx serve the log:".to_owned()
+        } else {
+            format!(
+                "Get a certificate, and let nginx serve the log:\n\
+                 certbot certonly --nginx -d {} --deploy-hook 'systemctl reload nginx'",
+                site.host
+            )
+        };
+        step += &format!("\ncp {} {}\nsystemctl reload nginx", quoted(&own), quoted(&installed));
+        Some(step)
+    }
+
+    /// Returns the place of a site's configuration in nginx. A successor's file takes the same one.
+    pub(crate) fn place_in_nginx(&self, site: &Site) -> PathBuf {
+        self.path(&format!("/etc/nginx/conf.d/jurat-{}.conf", site.authority().replace(':', "-")))
+    }
+}
+
+fn place_of_credential(service: &Service) -> PathBuf {
+    service.path(&format!("/etc/credstore.encrypted/jurat.{}", service.instance))
+}
+
+/// Returns the command that gives a service the passphrase of its key.
+pub(crate) fn credential_command(service: &Service) -> String {
+    let file = quoted(&place_of_credential(service));
+    format!("systemd-ask-password -n | systemd-creds encrypt --name=jurat.passphrase - {file}")
+}
+
+/// Returns the name in a service's units, as one word for a shell.
+fn instance(service: &Service) -> String {
+    quoted(service.instance.as_ref())
 }

@@ -26,6 +26,7 @@ use serde::Serialize;
 
 use super::{
     file::OperationFile,
+    first_keys::{FirstKeys, warn_of_first_keys},
     needs::{Need, needs},
     obstacle::{self, UNCHECKED, last_sequence},
     theft::{AddedKey, Theft},
@@ -228,6 +229,9 @@ impl AskArguments {
             (Some(path), client) => {
                 file.write_new(path, output)?;
                 show_written(path, file, client.as_ref(), output)?;
+                if let Some(registry) = client.map(OpenRegistry::Node) {
+                    warn_of_first_keys(context, &self.keys, file, &registry, output);
+                }
                 advise_on_other_files(file, output);
                 Ok(())
             }
@@ -318,7 +322,18 @@ pub(crate) fn ask_with_requests(
     let client = arguments.client(context)?;
     let network = arguments.history(context)?.genesis().network();
     let mut operation = Operation { federation: by.clone(), sequence: 0, act };
-    operation.sequence = arguments.sequence(client.as_ref(), &operation)?;
+    let registry = client.clone().filter(|_| arguments.sequence.is_none()).map(OpenRegistry::Node);
+    let mut earliest = 0;
+    if let Some(registry) = &registry
+        && let Some(first) = FirstKeys::find(context, &arguments.keys, network, &operation, registry)
+    {
+        if arguments.sign_only.is_none() {
+            first.wait(&operation, registry, output)?;
+        }
+        // With this number, the operation passes whether it is ordered before those keys or after them.
+        earliest = first.next_sequence();
+    }
+    operation.sequence = arguments.sequence(client.as_ref(), &operation)?.max(earliest);
     let signed = SignedOperation::new(operation).map_err(|error| Failure::Usage(error.to_string()))?;
     let mut file = OperationFile { network, signed };
     for request in requests {
@@ -554,6 +569,8 @@ pub(super) fn submit(
         crate::shared::confirmation::confirm(&file.summary())?;
     }
     output.complain_of(consequences(file, Some(&registry)));
+    let admins = if let Origin::Command { admins } = origin { admins } else { &[] };
+    warn_of_first_keys(context, admins, file, &registry, output);
     let body = file.signed.encode();
     let leaf = file.to_entry().map_err(|error| Failure::Usage(error.to_string()))?.leaf_hash();
     let path = "/api/v1/operations?wait=receipt";
@@ -604,7 +621,6 @@ pub(super) fn submit(
     if matches!(act, Act::Propose(draft) if !draft.affected().is_empty()) {
         output.complain_of(bars::warnings(ProposalId(file.id()), &file.operation().federation, &registry));
     }
-    let admins = if let Origin::Command { admins } = origin { admins } else { &[] };
     taken.added_keys =
         Theft::of(&file.signed, node, admins).and_then(|theft| theft.show_damage(context, client, output));
     if output.is_json() {

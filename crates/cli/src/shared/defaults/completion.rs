@@ -37,6 +37,7 @@ impl Defaults {
             needs: typed.needs(),
             nodes: first_url(typed, "node").filter(|_| consults_pins),
             naming,
+            node_dirs: dirs.into_iter().map(|dir| dir.path).collect(),
             names_anchor,
             overrides_pin: names_anchor && is_about_node,
             names_copy: typed.words.iter().any(is_log_flag),

@@ -1,6 +1,6 @@
 //! The facts about a command line that decide how the pins apply.
 
-use std::ffi::OsStr;
+use std::{ffi::OsStr, path::PathBuf};
 
 use jurat_client::internal::Servers;
 
@@ -29,6 +29,8 @@ pub(crate) struct Invocation {
     /// The URLs in `--node`, separated by commas, unless the command consults the pins itself or not at all.
     pub(crate) nodes: Option<String>,
     pub(crate) naming: Naming,
+    /// The nodes' directories that were typed as `--key` or `--node`.
+    pub(crate) node_dirs: Vec<PathBuf>,
     /// True if `--council` or `--policy` was typed.
     pub(crate) names_anchor: bool,
     /// True if the command checks its node against that anchor, in place of a pin.

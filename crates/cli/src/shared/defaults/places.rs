@@ -1,9 +1,8 @@
 //! The user's directories, and files in them that stay the user's when root writes them.
 
 use std::{
-    env,
-    fs::{self, File, Metadata},
-    io::{self, ErrorKind, Write as _},
+    env, fs,
+    io::{self, ErrorKind},
     path::{Path, PathBuf},
 };
 
@@ -66,52 +65,27 @@ pub(crate) enum Readers {
 
 /// Replaces a file, or the target of a link, whole or not at all. It keeps its owner; a new one gets its directory's.
 pub(crate) fn replace(path: &Path, content: &[u8], readers: Readers) -> Result<(), Failure> {
-    let target = path.canonicalize().unwrap_or_else(|_| path.into());
-    let write = || -> io::Result<()> {
-        let former = target.metadata().ok();
-        let mut draft = match readers {
-            Readers::Usual if former.is_none() => files::unsynced(&target, &[])?,
-            _ => tempfile::NamedTempFile::with_prefix_in(".jurat-", files::directory_of(&target))?,
-        };
-        draft.write_all(content)?;
-        if let Some(former) = &former
-            && readers == Readers::Usual
-        {
-            draft.as_file().set_permissions(former.permissions())?;
-        }
-        hand_over(draft.as_file(), &former.map_or_else(|| files::directory_of(&target).metadata(), Ok)?)?;
-        draft.as_file().sync_all()?;
-        draft.persist(&target).map(drop).map_err(Into::into)
-    };
-    write().map_err(|error| files::unwritable(path, &error))
+    let mode = (readers == Readers::Owner).then_some(0o600);
+    let access = files::Access { mode, owner: files::Owner::User, replaces_link: false };
+    files::replace(path, content, access).map_err(|error| files::unwritable(path, &error))
 }
 
-/// Gives a file that root has created to the owner of another.
-#[cfg(unix)]
-fn hand_over(file: &File, like: &Metadata) -> io::Result<()> {
-    use std::os::unix::fs::{MetadataExt as _, fchown};
-
-    let own = file.metadata()?;
-    if own.uid() == 0 && rustix::process::geteuid().is_root() && (like.uid(), like.gid()) != (0, own.gid()) {
-        fchown(file, Some(like.uid()), Some(like.gid()))?;
-    }
-    Ok(())
-}
-
-/// Works on open descriptors, since the user could put a link in the directory's place.
+/// Gives a directory that root has created to the owner of the one above it. It works on open descriptors, since the user
+/// could put a link in the directory's place.
 #[cfg(unix)]
 fn hand_over_directory(dir: &Path) -> io::Result<()> {
+    use std::os::unix::fs::{MetadataExt as _, fchown};
+
     use rustix::fs::{Mode, OFlags, openat};
 
     let Some(name) = dir.file_name().filter(|_| rustix::process::geteuid().is_root()) else { return Ok(()) };
-    let parent = File::open(files::directory_of(dir))?;
+    let parent = fs::File::open(files::directory_of(dir))?;
     let flags = OFlags::RDONLY | OFlags::DIRECTORY | OFlags::NOFOLLOW | OFlags::CLOEXEC;
-    hand_over(&openat(&parent, name, flags, Mode::empty())?.into(), &parent.metadata()?)
-}
-
-#[cfg(not(unix))]
-#[expect(clippy::unnecessary_wraps, reason = "files have no owners there")]
-fn hand_over(_: &File, _: &Metadata) -> io::Result<()> {
+    let created = fs::File::from(openat(&parent, name, flags, Mode::empty())?);
+    let (own, above) = (created.metadata()?, parent.metadata()?);
+    if own.uid() == 0 && (above.uid(), above.gid()) != (0, own.gid()) {
+        fchown(&created, Some(above.uid()), Some(above.gid()))?;
+    }
     Ok(())
 }
 

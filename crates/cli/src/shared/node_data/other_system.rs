@@ -1,6 +1,9 @@
 //! The counterpart of `system.rs` where files have no Unix owners and modes to find fault with.
 
-use std::{io, path::Path};
+use std::{
+    io,
+    path::{Path, PathBuf},
+};
 
 use jurat_server::Config;
 
@@ -18,4 +21,8 @@ pub(crate) const fn is_write_denied(_: &Path) -> bool {
 
 pub(crate) fn free_bytes(_: &Path) -> io::Result<u64> {
     Err(io::ErrorKind::Unsupported.into())
+}
+
+pub(crate) const fn foreign_places(_: &Path, _: &Path, _: &[PathBuf]) -> Vec<PathBuf> {
+    Vec::new()
 }

@@ -48,6 +48,30 @@ pub(crate) fn other_owner(config: &Config) -> Option<u32> {
     (owner != 0 && geteuid().is_root()).then_some(owner)
 }
 
+/// Returns those of a node's directory and its `further` folders that have files of another user than the owner of
+/// `nodes`. Root's files don't count: it hands them over, or keeps them from the service on purpose.
+pub(crate) fn foreign_places(nodes: &Path, dir: &Path, further: &[PathBuf]) -> Vec<PathBuf> {
+    let user = fs::metadata(nodes).map_or(0, |nodes| nodes.uid());
+    if user == 0 {
+        return Vec::new();
+    }
+    // A group or an access list may let the user write.
+    let is_closed = |file: &fs::Metadata| file.uid() != user && file.mode() & 0o022 == 0;
+    let has_foreign_files = |place: &Path| {
+        let inside = fs::read_dir(place).into_iter().flatten().flatten().map(|entry| entry.metadata());
+        inside.chain([fs::metadata(place)]).flatten().any(|file| is_closed(&file) && file.uid() != 0)
+    };
+    let is_unusable = |folder: &&PathBuf| {
+        !folder.starts_with(dir)
+            && (fs::metadata(folder).is_ok_and(|top| is_closed(&top)) || has_foreign_files(folder))
+    };
+    has_foreign_files(dir)
+        .then(|| dir.into())
+        .into_iter()
+        .chain(further.iter().filter(is_unusable).cloned())
+        .collect()
+}
+
 /// Returns the first file or directory at or below `path` that the owner of the data directory can't use.
 fn first_denied(path: &Path, data: &fs::Metadata, is_written: bool) -> Option<PathBuf> {
     let found = fs::symlink_metadata(path).ok()?;

@@ -10,7 +10,10 @@ use std::{
 use jurat_exchange::internal::{FileId, FileRecord, Shelf};
 
 use super::{Files, intact_chunks, remove};
-use crate::bulletins::secret_files::{read_start, replace};
+use crate::{
+    bulletins::secret_files::read_start,
+    directory::replacement::{Kind, replace},
+};
 
 /// Size of a record before it is sealed, in bytes: one for the length, the encoding, and zeros.
 const RECORD_BYTES: usize = 256;
@@ -64,7 +67,7 @@ impl Files {
         padded.resize(RECORD_BYTES, 0);
 
         let sealed = self.seal.seal(&padded, rand::random()).ok_or(io::ErrorKind::InvalidInput)?;
-        replace(&self.record_path(id), &sealed)?;
+        replace(&self.record_path(id), &sealed, Kind::Secret)?;
         self.undate(id);
         Ok(())
     }

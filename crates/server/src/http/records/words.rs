@@ -1,5 +1,5 @@
 //! The words of a search. They match in any order, and without regard to case or accents.
-//! A URL also matches the address under which a photo was logged.
+//! A URL, with or without its scheme, also matches the address under which a photo was logged.
 
 use jurat_http::Problem;
 use unicode_normalization::{UnicodeNormalization as _, char::is_combining_mark};
@@ -23,7 +23,7 @@ pub(super) struct Words {
 impl Words {
     pub(super) fn parse(query: &str) -> Result<Self, Problem> {
         let text = query.trim();
-        let is_address = text.starts_with("https://") || text.starts_with("http://");
+        let is_address = without_scheme(text).is_some() || begins_with_host(text);
         let query = fold(query);
         let mut words: Vec<_> = query.split(|letter: char| !letter.is_alphanumeric()).collect();
         words.retain(|word| !word.is_empty());
@@ -68,11 +68,26 @@ impl Words {
     /// Returns true if the search is a photo's logged address, or that of a folder which contains it.
     pub(super) fn match_address(&self, logged: &str) -> bool {
         let Some(sought) = self.address.as_deref() else { return false };
+        let logged = match without_scheme(sought) {
+            Some(_) => logged,
+            None => without_scheme(logged).unwrap_or(logged),
+        };
         // Sites add queries and fragments to the addresses that readers copy.
         let bare = sought.split(['?', '#']).next().unwrap_or(sought);
         let is_inside = |rest: &str| sought.ends_with('/') || rest.starts_with('/');
         logged == sought || logged == bare || logged.strip_prefix(sought).is_some_and(is_inside)
     }
+}
+
+/// Returns the rest of a URL after its scheme, or `None` if the text doesn't begin with one.
+fn without_scheme(text: &str) -> Option<&str> {
+    text.strip_prefix("https://").or_else(|| text.strip_prefix("http://"))
+}
+
+/// Returns true if a text looks like `HOST/PATH`, as browsers show an address. A host alone looks like a file's name.
+fn begins_with_host(text: &str) -> bool {
+    let has_host = text.split_once('/').is_some_and(|(host, _)| host.contains(['.', ':']));
+    has_host && !text.contains(char::is_whitespace)
 }
 
 /// Returns a text in lower case, and without accents.
@@ -149,6 +164,16 @@ mod tests {
         for query in ["https://paper.example/20", "https://other.example/2026/launch.jpg", "paper", ""] {
             assert!(!matches(query), "{query}");
         }
+
+        for query in
+            ["paper.example/2026/launch.jpg", "paper.example/2026/launch.jpg?w=600", "paper.example/"]
+        {
+            assert!(matches(query), "{query}");
+        }
+        for query in ["paper.example", "example/2026", "aper.example/2026", "http://paper.example/2026"] {
+            assert!(!matches(query), "{query}");
+        }
+        assert!(finds("paper.example/desk", "Ask the desk of paper.example"));
 
         let long = format!("https://paper.example/{}launch.jpg", "a/".repeat(MAX_WORDS));
         assert!(Words::parse(&long).unwrap().match_address(&long));

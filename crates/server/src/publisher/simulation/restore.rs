@@ -55,7 +55,12 @@ impl World {
 
         // The operator has the receipt of each withheld entry.
         let mut remains = Remains::default();
-        self.entries.iter().for_each(|entry| remains.add_entry(entry.clone()));
+        for batches in self.branches.values() {
+            let entries = (0..).zip(batches.iter().flat_map(|batch| &batch.entries));
+            let withheld = entries.filter(|(index, _)| self.ordered.contains(index));
+            withheld
+                .for_each(|(index, entry)| remains.add_entry(LeafIndex::new(index).unwrap(), entry.clone()));
+        }
         let restoration = Restoration::survey(&node, &|| Ok(own.cloned()), &mut remains, &|_| ())?;
         Ok((remains, restoration))
     }

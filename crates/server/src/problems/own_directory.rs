@@ -1,0 +1,49 @@
+//! The directory of a running node, as far as its list of problems needs it.
+
+use std::path::{Path, PathBuf};
+
+use jurat_api::internal::{NodeStatus, Trouble};
+use jurat_client::internal::check_private;
+
+use super::{Position, Safeguards, complete_commands, quoted};
+use crate::{Config, config::later::LaterSettings, directory::last_run::LastRun};
+
+/// A running node's directory, with the settings of its start.
+pub(crate) struct OwnDirectory {
+    path: PathBuf,
+    config: Config,
+    later: LaterSettings,
+    /// The word for the directory in the node's public advice.
+    word: String,
+}
+
+impl OwnDirectory {
+    /// Describes the directory of a node that is starting. An application may run one without a `record`.
+    pub(crate) fn new(config: &Config, later: &LaterSettings, record: Option<&LastRun>) -> Self {
+        // A path often has a user's name, which a node that hides its location must not publish.
+        let is_hidden = config.outgoing.proxy.is_some() || check_private("public.example").is_err();
+        let path = record.map(LastRun::dir);
+        let word = match path.and_then(Path::to_str) {
+            Some(path) if !is_hidden => quoted(path),
+            _ => "DIR".into(),
+        };
+        let path = path.map_or_else(|| config.council.with_file_name(""), PathBuf::from);
+        Self { path, config: config.clone(), later: later.clone(), word }
+    }
+
+    /// Returns the node's safeguards, with those required that its settings require at present.
+    pub(crate) fn safeguards(&self, position: Position) -> Safeguards<'_> {
+        let later = self.later.with_present_needs(&self.path);
+        Safeguards { dir: &self.path, config: &self.config, later, position }
+    }
+
+    /// Completes the commands in a status.
+    pub(crate) fn complete(&self, mut whole: NodeStatus) -> NodeStatus {
+        let of_problems =
+            whole.problems.iter_mut().flatten().flat_map(|Trouble { found, advice, .. }| [found, advice]);
+        for text in of_problems.chain(&mut whole.status.alarms) {
+            *text = complete_commands(text, &self.word);
+        }
+        whole
+    }
+}

@@ -1,0 +1,182 @@
+//! The safeguard of a recent backup on another disk.
+//!
+//! No other copy has a solo node's key or a withheld entry. A restore finds the published copy through the backup's
+//! settings, so a backup is also outdated once the copy has moved.
+
+use std::path::{Path, PathBuf};
+
+use jurat_api::{
+    internal::{
+        Trouble,
+        Urgency::{self, Note, Warning},
+    },
+    time::rfc3339_seconds,
+};
+use jurat_engine::unix_millis;
+use jurat_log::LeafIndex;
+use jurat_trust::MILLIS_PER_DAY;
+
+use super::{Position, Safeguards};
+use crate::{
+    directory::{
+        last_backup::{BackupRecord, LastBackup},
+        layout::SETTINGS,
+        service::{Service, is_same_disk, place_of_backups},
+    },
+    problems::quoted,
+};
+
+/// Age at which the last backup is overdue, in days. The packaged timer makes one each day.
+const MAX_BACKUP_DAYS: u64 = 2;
+
+impl Safeguards<'_> {
+    /// Checks that a backup has the node's key, and a solo log's entries up to the last withheld one.
+    pub(super) fn content_of_backups(&self, withheld: Option<LeafIndex>) -> Option<Trouble> {
+        let record = LastBackup::of(self.config).read();
+        if self.position == Position::Solo {
+            return self.of_solo_log(&record.unwrap_or_default(), withheld);
+        }
+        match record {
+            None => Some(self.asking(
+                self.urgency(),
+                "there is no record of a backup, so a lost disk would cost this member its key",
+            )),
+            Some(BackupRecord { is_restored: true, .. }) => Some(self.since_restore()),
+            // The others have the log, and the spare can replace the node. The operator may also copy backups away.
+            Some(BackupRecord { off_disk: None, .. }) => Some(Note.of(
+                "backup",
+                "all backups were made on the node's own disk",
+                "copy them to another disk or machine",
+            )),
+            Some(_) => None,
+        }
+    }
+
+    /// Returns the problem of a solo log's withheld entry that is in no backup at all.
+    #[must_use]
+    pub fn of_withheld(&self, entry: LeafIndex) -> Option<Trouble> {
+        let is_saved = entry.value() < LastBackup::of(self.config).size();
+        (self.position == Position::Solo && !is_saved).then(|| self.content_of_backups(Some(entry)))?
+    }
+
+    /// A copy that has moved, and a withheld entry that is in no backup at all, need a person in any solo log.
+    fn of_solo_log(&self, record: &BackupRecord, withheld: Option<LeafIndex>) -> Option<Trouble> {
+        if record.is_outdated {
+            let found = "the published copy may have moved since the last backup, so a restore would read the former \
+                         one and lose all later entries";
+            return Some(self.asking(Warning, found));
+        }
+
+        let (urgency, lack) = match (withheld, record.off_disk) {
+            (Some(entry), _) if entry.value() >= record.last => {
+                (Warning, format!("no backup has the withheld entry {entry}"))
+            }
+            _ if record.is_restored => return Some(self.since_restore()),
+            (_, None) => (self.urgency(), "no backup on another disk has this node's key".into()),
+            (Some(entry), Some(size)) if entry.value() >= size => {
+                (self.urgency(), format!("no backup on another disk has the withheld entry {entry}"))
+            }
+            _ => return None,
+        };
+        let mut problem = self.asking(urgency, &format!("{lack}, and the log can't be restored without it"));
+        problem.advice += &self.way_out();
+        Some(problem)
+    }
+
+    fn since_restore(&self) -> Trouble {
+        self.asking(self.urgency(), "this node has made no backup since it was restored")
+    }
+
+    /// Checks that the last backup is recent.
+    pub(super) fn age_of_backup(&self) -> Option<Trouble> {
+        let made = LastBackup::of(self.config).read().filter(|record| !record.is_restored)?.made?;
+        // A date in the future would hide every later failure.
+        if unix_millis().abs_diff(made) <= MAX_BACKUP_DAYS * MILLIS_PER_DAY {
+            return None;
+        }
+        let found =
+            format!("a backup is overdue: the last one was made at {}", rfc3339_seconds(made / 1_000));
+        let mut problem = self.asking(self.urgency(), &found);
+        problem.advice += &match Service::of(self.dir) {
+            Some(service) => format!(
+                "; the daily one needs jurat-backup@{0}.timer, and 'journalctl -u jurat-backup@{0}' shows its failures",
+                service.instance
+            ),
+            None => "; make one each day: docs/operating.md, \"Backup\"".into(),
+        };
+        Some(problem)
+    }
+
+    /// Checks that the last backup has the key as it is encrypted at present.
+    pub(super) fn key_in_backup(&self) -> Option<Trouble> {
+        let file = LastBackup::of(self.config);
+        file.read().filter(|record| !record.is_restored)?;
+
+        // A key from elsewhere, such as a credential, may be written anew at each start.
+        let key = &self.config.key;
+        let modified = key.metadata().and_then(|key| key.modified()).ok();
+        if key.parent() != file.0.parent() || modified <= file.modified() {
+            return None;
+        }
+        let found =
+            "the last backup is older than node.key, so it has the key with another passphrase or none";
+        let mut problem = self.asking(self.urgency(), found);
+        problem.advice += "; then delete the older backups";
+        Some(problem)
+    }
+
+    /// Checks that the recorded backup is still there, if one is required.
+    pub(super) fn vanished_backup(&self) -> Option<Trouble> {
+        let place = LastBackup::of(self.config).read()?.place?;
+        // Only its maker can enter a backup, so a refusal proves nothing.
+        let is_gone = matches!(place.join(SETTINGS).try_exists(), Ok(false));
+        (is_gone && self.urgency() == Warning).then(|| {
+            let advice = format!("mount its disk, or {}{}", self.new_backup(), self.way_out());
+            Warning.of("backup", format!("the backup {} has vanished", place.display()), advice)
+        })
+    }
+
+    /// Returns a problem that a new backup ends.
+    fn asking(&self, urgency: Urgency, found: &str) -> Trouble {
+        urgency.of("backup", found, self.new_backup())
+    }
+
+    fn new_backup(&self) -> String {
+        let command = backup_command(self.dir, "DIR");
+        match place_of_backups(self.dir).as_deref().and_then(Path::parent) {
+            Some(disk) if is_same_disk(disk, self.dir) => {
+                format!("run '{command}' once {} is another disk", disk.display())
+            }
+            Some(_) => format!("run '{command}'"),
+            None => format!("run '{command}' in a folder on another disk"),
+        }
+    }
+
+    /// Names the settings that require a backup, for an operator who has another routine.
+    fn way_out(&self) -> String {
+        let keys = match (self.later.needs_backup, self.later.needs_safeguards) {
+            (true, true) => "needs_backup and needs_safeguards",
+            (true, false) => "needs_backup",
+            (false, true) => "needs_safeguards",
+            (false, false) => return String::new(),
+        };
+        format!("; if you take backups off this machine yourself, remove {keys} from node.toml")
+    }
+}
+
+/// Returns the command that backs a node up to a free place: on the second disk, or else in the current directory.
+/// `word` is the node's directory, as the command is to name it.
+#[must_use]
+pub fn backup_command(dir: &Path, word: &str) -> String {
+    // The command may run in another directory than this process, where only the time makes a name free.
+    let dated = || format!("backup-{}", rfc3339_seconds(unix_millis() / 1_000).replace(':', "")).into();
+    let first: PathBuf = place_of_backups(dir).map_or_else(dated, |folder| folder.join("first"));
+    let mut place = first.clone();
+    for number in 2..u16::MAX {
+        if !place.exists() {
+            break;
+        }
+        place = format!("{}-{number}", first.display()).into();
+    }
+    format!("jurat backup {word} {}", quoted(&place.to_string_lossy()))
+}

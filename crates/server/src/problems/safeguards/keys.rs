@@ -1,0 +1,115 @@
+//! The safeguards that are in the registry: a writer, a spare admin key, and a solo log's limit on strangers.
+
+use jurat_api::{
+    internal::{
+        Trouble,
+        Urgency::{Note, Warning},
+    },
+    registry_json::FederationShown,
+};
+use jurat_crypto::VerifyingKey;
+use jurat_member::{CouncilHistory, Seat};
+use jurat_trust::{KeyBytes, KeyStanding, Registry, SequenceDomain, Status, internal::WriterMode};
+
+use super::{Position, SOLO_LOG, Safeguards};
+
+/// The federation that has a node's seat.
+struct OwnFederation<'a> {
+    registry: &'a Registry,
+    shown: FederationShown,
+    /// The node's name.
+    name: &'a str,
+    /// True if the node's link key is an admin key.
+    is_admin: bool,
+}
+
+impl Safeguards<'_> {
+    /// Returns what the registry lacks for the node with this link key.
+    #[must_use]
+    pub fn of_registry(
+        &self,
+        registry: &Registry,
+        history: &CouncilHistory,
+        link: &VerifyingKey,
+        writers: WriterMode,
+    ) -> Vec<Trouble> {
+        let federation = registry.seat_holder(&link.into()).and_then(|id| registry.federation(id));
+        let Some(federation) = federation.filter(|federation| federation.status != Status::Dissolved) else {
+            return Vec::new();
+        };
+        let shown = FederationShown::from(federation);
+        let is_admin = shown.admin_keys.contains(&KeyBytes::from(link).to_string());
+        let own = OwnFederation { registry, shown, name: self.config.name.as_str(), is_admin };
+
+        let mut lacking = Vec::from_iter(self.writer(&own));
+        if self.position == Position::Solo && writers == WriterMode::Open {
+            let advice = format!(
+                "before it faces the public, run 'jurat proposal create --writers known --description closed {}'",
+                own.signers()
+            );
+            lacking.push(Note.of(SOLO_LOG, "the log is open to all writers, without limit", advice));
+        }
+        lacking.extend(self.spare(&own, history));
+        lacking
+    }
+
+    fn writer(&self, own: &OwnFederation<'_>) -> Option<Trouble> {
+        let id = &own.shown.id;
+        let mut writers = own.registry.attestors(id).ok()?.peekable();
+        let found = match writers.peek() {
+            None => format!("no writer is enrolled in {id}"),
+            Some(_) => format!("no writer is enrolled in {id} any more: all its writers' keys are retired"),
+        };
+        if writers.any(|key| own.registry.standing_of(&key) == KeyStanding::InUse) {
+            return None;
+        }
+        Some(self.urgency().of(self.check("federation"), found, own.new_key("writer", "add-attestors")))
+    }
+
+    fn spare(&self, own: &OwnFederation<'_>, history: &CouncilHistory) -> Option<Trouble> {
+        let FederationShown { id, threshold, recoverable, admin_keys, .. } = &own.shown;
+        let is_admin =
+            |seat: &&Seat| admin_keys.contains(&KeyBytes::from(seat.member.link.key()).to_string());
+        let nodes = history.seats().filter(|seat| seat.left.is_some()).filter(is_admin).count() + 1;
+        if !own.is_admin || admin_keys.len().saturating_sub(nodes) >= usize::from(*threshold) {
+            return None;
+        }
+
+        // A solo log ends if its key is lost, whatever becomes of its federation.
+        let (urgency, fate) = match self.position {
+            Position::Solo => (Note, "stolen, the thief can take the federation"),
+            _ if *recoverable => (Note, "lost, only a vote of the council gives it new keys"),
+            _ => (Warning, "lost, the federation and its staff's keys are lost too"),
+        };
+        let commands = own.new_key("spare", &format!("add-keys --threshold {threshold}"));
+        Some(urgency.of(
+            self.check("federation"),
+            format!("{id} has no spare admin key: if node.key is {fate}"),
+            format!("{commands}, and keep that key on another machine"),
+        ))
+    }
+}
+
+impl OwnFederation<'_> {
+    /// Returns the arguments with which the admins sign. The node knows no file but its own.
+    fn signers(&self) -> String {
+        let FederationShown { id, threshold, .. } = &self.shown;
+        let others = " --key ADMIN_KEY".repeat(usize::from(*threshold).saturating_sub(self.is_admin.into()));
+        if self.is_admin { format!("--key DIR{others}") } else { format!("--as {id} --node DIR{others}") }
+    }
+
+    /// Returns the advice that makes a key, and adds it with a subcommand of `jurat federation`.
+    fn new_key(&self, role: &str, subcommand: &str) -> String {
+        // The operation's sequence number keeps the file apart from those of earlier advice.
+        let sequences = self.registry.last_sequences(&self.shown.id).into_iter().flatten();
+        let last =
+            sequences.filter(|(domain, _)| *domain == SequenceDomain::Keys).map(|(_, last)| last).max();
+        let file = format!("{role}-{}", last.unwrap_or(0).saturating_add(1));
+        format!(
+            "run 'jurat keygen --name {}/{role} -o {file}.key > {file}.pub' and 'jurat federation {subcommand} {file}.pub {} \
+             --key {file}.key'",
+            self.name,
+            self.signers()
+        )
+    }
+}
