@@ -26,7 +26,7 @@ import { signerOf } from "./signer.js";
  * @property {boolean} [mayLackObjections] Whether the log failed to prove that there are no others.
  * @property {boolean} [mayLackManifests] Whether a manifest that was left out as a stranger's may be a colleague's.
  * @property {Headline} [instead] Why nothing could be checked, if no receipt decides.
- * @property {boolean} [hasNoCopy] Whether only a digest was looked up, so that no content was compared.
+ * @property {string} [soughtDigest] The file's digest, if only that was looked up, so that no content was compared.
  * @property {Partial<Headline>} [amendment] These parts replace those of the headline.
  * @property {Map<number, string>} [withdrawalTimes] The proven times of withdrawals, by their indexes.
  * @property {HTMLElement} [note] What other evidence says about the file or folder, or why it was not used.

@@ -108,9 +108,17 @@ function furtherHeadline(claim, { alone, outcome }, hasNoCopy) {
 const byInterest = ({ verdict: one }, { verdict: other }) =>
   Number(other.pinned) - Number(one.pinned) || (other.index ?? 0) - (one.index ?? 0);
 
+/** Returns what all cards of a file need to know. A digest alone may be that of a photo. @param {Judged} judged */
+const contextOf = ({ found, picture, soughtDigest, withdrawalTimes }) => ({
+  reported: found?.reason,
+  photo: picture?.sha256 ?? soughtDigest,
+  hasNoCopy: soughtDigest !== undefined,
+  withdrawalTimes,
+});
+
 /** @param {Judged} judged @param {Child} [reservation] */
 function inFull(judged, reservation) {
-  const { path, picture, claims, headline, found, ruling, note, hasNoCopy, withdrawalTimes } = judged;
+  const { path, picture, claims, headline, found, ruling, note, withdrawalTimes } = judged;
   const decisive = decisiveObjection(judged) ?? ruling?.decisive;
   const objections = judged.objections.filter((claim) => claim !== decisive);
   const isObjected = judged.objections.length > 0;
@@ -126,14 +134,11 @@ function inFull(judged, reservation) {
     reservation,
     meaningNote(decisive && decisive !== ruling?.decisive ? undefined : headline.tone, isObjected),
   ];
-  const photo = picture?.sha256;
+  const context = contextOf(judged);
   const top = { ...headline, notes };
   const first = decisive
     ? explain(decisive, top, path, {
-        reported: found?.reason,
-        photo,
-        hasNoCopy,
-        withdrawalTimes,
+        ...context,
         story: account?.leading(decisive),
         tools: judged.offerTools?.(),
       })
@@ -151,7 +156,9 @@ function inFull(judged, reservation) {
 
   const { open, strangers } = furtherCards(judged, account);
   const further = [
-    ...objections.map((claim) => explain(claim, headlineFor(claim.verdict, "disputed"), path, { photo })),
+    ...objections.map((claim) =>
+      explain(claim, headlineFor(claim.verdict, "disputed"), path, { photo: context.photo }),
+    ),
     ...open,
   ];
   const count = further.length + strangers.length;
@@ -163,13 +170,14 @@ function inFull(judged, reservation) {
 }
 
 /** Anyone can log words about a known signer's file, so those of strangers are kept apart. @param {Judged} judged @param {AccountView} [account] */
-function furtherCards({ path, picture, claims, objections, found, ruling, hasNoCopy, withdrawalTimes }, account) {
+function furtherCards(judged, account) {
+  const { path, claims, objections, ruling } = judged;
   if (!ruling?.decisive) return { open: [], strangers: [] };
   const shown = new Set(objections.map(({ signed }) => signed.id));
   const others = claims.slice(1).filter((claim) => !shown.has(claim.signed?.id ?? "") && !account?.isInHistory(claim));
-  const context = { reported: found?.reason, photo: picture?.sha256, hasNoCopy, withdrawalTimes };
+  const context = contextOf(judged);
   /** @param {Claim} claim */
-  const cardOf = (claim) => explain(claim, furtherHeadline(claim, ruling, hasNoCopy), path, context);
+  const cardOf = (claim) => explain(claim, furtherHeadline(claim, ruling, context.hasNoCopy), path, context);
   /** @param {Claim} claim */
   const isFolded = ({ signed, verdict }) => ruling.decisive?.verdict.pinned && signed && !verdict.pinned;
 

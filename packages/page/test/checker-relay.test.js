@@ -1,7 +1,10 @@
-// The verdicts of both pages, behind a relay that refuses, empties, replays or postdates responses, singly and in pairs.
+// The verdicts of both pages, behind a relay that refuses, empties, replays or postdates responses, singly and in pairs,
+// and on packs that lack a member.
 // A verdict is the honest one, or it isn't a good one. A seed picks the lies, and JURAT_LIES=all tells every single one.
 
 import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { cpSync, readdirSync } from "node:fs";
 import { after, before, test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
 import { launch } from "./browser.js";
@@ -188,5 +191,32 @@ for (const [file, truth] of Object.entries(STORIES)) {
     }
     t.diagnostic(`${trials.length} trials`);
     assert.deepEqual(faults, []);
+  });
+}
+
+for (const file of ["corrected.txt", "withdrawn.txt", "small.png"]) {
+  test(`no missing member of a pack makes the verdict on ${file} better`, async () => {
+    council.submit(`pack ${file} sound.txt -o ${file}.zip --council council.json`);
+    execFileSync("python3", ["-m", "zipfile", "-e", `${file}.zip`, `${file}.whole`], { cwd: council.folder });
+    const whole = council.path(`${file}.whole`);
+    const members = readdirSync(whole, { recursive: true }).filter((name) => /receipts.\d|bag-info/.test(name));
+    assert.ok(members.length > 2, String(members));
+
+    const [outcome, words] = STORIES[file].split(": ");
+    const page = pages.reader;
+    const row = `[data-path$="/${file}"]`;
+    lies = [];
+    for (const [number, member] of shuffled(members, `${SEED} ${file}`, String).slice(0, SINGLES).entries()) {
+      const spoiled = council.path(`${file}.${number}`);
+      cpSync(whole, spoiled, { recursive: true, filter: (path) => !path.endsWith(member) });
+      await page.reload();
+      await page.getByLabel("Choose a folder").setInputFiles(spoiled);
+      // A page takes no pack for complete, so it says that the log wasn't asked.
+      await page.locator(`.unasked ${row}`).waitFor();
+      await page.locator("#ask").click();
+      await page.locator(".unasked").waitFor({ state: "detached" });
+      assert.equal(await page.locator(row).getAttribute("data-outcome"), outcome, member);
+      if (outcome === "trusted") assert.ok((await page.locator(row).innerText()).includes(words), member);
+    }
   });
 }

@@ -144,6 +144,7 @@ test("a photo is found by the address that it was logged under", async () => {
   for (const [address, indexes] of [
     [`${PHOTO_FOLDER}/pier-small.png`, [at.pier]],
     [`${PHOTO_FOLDER}/pier-small.png?width=120`, [at.pier]],
+    [`${PHOTO_FOLDER.replace("https://", "")}/pier-small.png`, [at.pier]],
     [PHOTO_FOLDER, [at.pier]],
     [`${PHOTO_FOLDER}/other.png`, []],
     ["https://images.elsewhere.example/pier.png", []],
@@ -321,6 +322,8 @@ test("a later checkpoint can't pass for an entry's date, or move a correction be
   assert.deepEqual([await marksOf(first), await marksOf(correction)], [["Not confirmed"], []]);
   assert.match(await page.locator(`#entry-${correction}`).innerText(), /After a theft, says this node/);
   assert.match(await visit(page, `entry/${first}`), /Can't check what else was said.*didn't prove that these dates/s);
+  assert.match(await page.locator(".timeline").first().innerText(), /Correction by .*After a theft, says this node/s);
+  assert.equal(await page.locator(".timeline .mark").count(), 0);
   await page.unrouteAll();
 });
 
@@ -331,6 +334,37 @@ test("a node that stalls its proofs keeps no mark from before a withdrawal", asy
   await page.locator("#latest").getByText("Checking\u2026").waitFor();
   assert.equal(await page.locator("#latest .mark").count(), 0);
   await page.unrouteAll({ behavior: "ignoreErrors" });
+});
+
+test("a manifest isn't offered for reading, and a list of findings says that it misses the manifest's files", async () => {
+  council.write("survey/districts.csv", "districts");
+  const [{ index: manifest }] = council.submit("attest --manifest survey --key desk.key");
+  const [{ index: finding }] = council.submit("attest survey/districts.csv --finding 'Counted twice' --key desk.key");
+  await page.reload();
+  assert.match(await visit(page, `entry/${manifest}`), /A list of files, signed by paper.*ask the signer for it/s);
+  assert.deepEqual(await page.locator(".marks .mark.plain").allInnerTexts(), ["Signed"]);
+  assert.doesNotMatch(await settled(page), /Read (the statement|what)/);
+  await expectAccessible(page);
+
+  assert.deepEqual(await listed("entries?type=against&federation=fed:paper&q=twice"), []);
+  assert.match(await settled(page), /misses files that the organisation attested privately or in a manifest/);
+  await expectAccessible(page);
+  await follow(() => page.getByRole("link", { name: "all findings" }).click());
+  assert.deepEqual(await listed(), [finding]);
+
+  council.submit("withdraw survey.jurat.json.jurat --reason 'A mistake' --key desk.key");
+  await page.reload();
+  assert.match(await settled(page), /Counted twice/);
+  assert.match(await visit(page, `entry/${manifest}`), /Withdrawn: a statement by paper/);
+  assert.deepEqual(await page.locator(".marks .mark").allInnerTexts(), ["Withdrawn"]);
+});
+
+test("a finding against one size of a photo doesn't call the other size renamed", async () => {
+  council.submit("attest pier-small.png --finding 'Another pier' --key desk.key");
+  await page.reload();
+  const text = await visit(page, `file/${await digest(council.read("pier.png"))}`);
+  assert.match(text, /Disputed by paper.*Another pier.*another size of the same photo/s);
+  assert.doesNotMatch(text, /another name/);
 });
 
 test("a node that publishes only its later entries contradicts nothing", async (t) => {

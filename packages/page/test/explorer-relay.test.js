@@ -178,6 +178,8 @@ before(async () => {
   views.address = `search/${encodeURIComponent("https://paper.example/pier.png")}`;
   asPaper(`proposal create --erase ${attest("private.txt", "stranger", "")} --description Private`);
   Object.assign(views, { against: "entries?type=against&federation=fed:paper", redacted: "entries?type=redacted" });
+  council.write("survey/districts.csv", "districts");
+  views.manifest = `entry/${council.submit("attest --manifest survey --key desk.key")[0].index}`;
   attest("notice.txt", "laptop", "--caption 'An honest notice'");
   attest("flood.txt", "desk", "--caption 'An honest flood'");
   views.early = `entry/${attest("early.txt", "phone", "--caption 'An honest early word'")}`;
@@ -205,6 +207,7 @@ before(async () => {
   asPaper("proposal create --suspend fed:wire --description Why");
   const [{ index }] = council.submit("withdraw poll.txt --reason 'An honest error' --key desk.key");
   views.withdrawal = `entry/${index}`;
+  views.stolen = `file/${await digest("notice.txt")}`;
   await page.goto("about:blank");
   responses.clear();
   postdate = postdating((await respond("/checkpoint?certified")).body);
@@ -222,6 +225,8 @@ for (const [name, truth] of Object.entries({
   early: /Signed by The honest paper.*An honest early word/s,
   withdrawal: /Withdrawn: a statement by The honest paper/,
   file: /Disputed by The honest paper.*An honest mistake/s,
+  stolen: /History of the file: Revoked key/,
+  manifest: /A list of files, signed by The honest paper.*This entry: Signed/s,
   key: /Standing: Reported stolen/,
   federation: /Standing/,
   proposal: /[0-9a-f]{64}\nfed:wire/,

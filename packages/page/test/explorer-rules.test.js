@@ -46,7 +46,8 @@ test("bad news is a verdict only if it needs no word about a key", async () => {
   council.submit("withdraw c.txt --reason Wrong --key desk.key");
 
   for (const [index, pattern, marks] of [
-    [bySigner, /Withdrawn/, ["Withdrawn", "Not confirmed"]],
+    // The last mark is the one in the file's history.
+    [bySigner, /Withdrawn/, ["Withdrawn", "Not confirmed", "Withdrawn"]],
     [byAdmin, /Withdrawn, says this node/, ["Not confirmed"]],
     [stolen, /Stolen, says this node/, ["Not confirmed"]],
   ]) {

@@ -5,7 +5,7 @@ import { after, afterEach, before, test } from "node:test";
 import { digest, fingerprint } from "jurat";
 import { hex } from "../../js/src/bytes.js";
 import { LOG, parseVkey, writeVkey } from "../../js/src/vkey.js";
-import { drop, launch, open, picture, save } from "./browser.js";
+import { drop, goTo, launch, open, picture, save } from "./browser.js";
 import { Council } from "./council.js";
 import { alterRecords, expectAccessible, fillLog, get, MARKUP, runNode, settled, visit } from "./explored.js";
 
@@ -67,6 +67,13 @@ test("the overview opens on statements, and folds the bookkeeping", async () => 
   assert.deepEqual(await kinds(), ["Correction", "Attestation", "Finding", "Attestation", "Withdrawal", "Attestation"]);
   await page.getByText("Bookkeeping").click();
   assert.ok((await kinds()).includes("Vote"));
+});
+
+test("the tab of entries opens on statements too", async () => {
+  await goTo(page, "Entries");
+  await page.locator("#explorer[aria-busy=false] .matches").waitFor();
+  const kinds = new Set(await page.locator("#latest .kind").allInnerTexts());
+  assert.deepEqual([...kinds], ["Correction", "Attestation", "Finding", "Withdrawal", "Withheld", "Erased"]);
 });
 
 test("paging reaches entry 0, and each entry is a sentence with the verifier's marks", async () => {
@@ -158,6 +165,23 @@ test("only the statement that a finding or a withdrawal hits has its mark, and n
   assert.doesNotMatch(text, /not confirmed/i);
 });
 
+test("a file's history marks the statements that no longer count", async () => {
+  for (const [name, marks] of [
+    ["notice.txt", ["Revoked key"]],
+    ["poll.csv", ["Withdrawn"]],
+    ["flood.jpg", []],
+  ]) {
+    await visit(page, `file/${await digest(name)}`);
+    assert.deepEqual(await panel("History of the file").locator(".mark").allInnerTexts(), marks, name);
+  }
+});
+
+test("a search for keys says which one was stolen", async () => {
+  await visit(page, "search/paper.example");
+  assert.match(await panel("Keys").innerText(), /desk”[^“]*In use.*laptop”[^“]*Reported stolen/s);
+  await expectAccessible(page);
+});
+
 test("a corrected file has one card, with the old caption struck out once", async () => {
   const text = await visit(page, `file/${await digest(council.read("harbour.png"))}`);
   assert.equal(await page.locator("#explorer .verdict").count(), 1);
@@ -199,6 +223,12 @@ test("the list finds the findings against a federation's files, and what is with
   await visit(page, "federation/fed:paper");
   await linkTo("Findings against its files").click();
   await page.getByText("1 entry matches.").waitFor();
+
+  const own = await visit(page, "entries?type=finding&federation=fed:paper");
+  assert.match(own, /only the findings that the organisation signed.*Nothing found/s);
+  await expectAccessible(page);
+  await linkTo("findings against its files").click();
+  await page.locator(`#latest > #entry-${at.finding}:only-child`).waitFor();
 });
 
 test("no view shows the manual's terms or an empty section before a click", async () => {

@@ -90,12 +90,31 @@ export function entryPage(filters, status, id = "") {
 }
 
 /** An organisation's findings may mean those that it made, or those that concern it. @param {Filters} filters */
+const hasTwoSides = ({ type, federation }) => Boolean(federation) && (type === "finding" || type === "against");
+
+/** @param {Filters} filters @param {string} type */
+const sideAddress = (filters, type) => listAddress({ ...filters, type, start: undefined });
+
+/** @param {Filters} filters */
 function sidesOfFindings(filters) {
-  const { type, federation } = filters;
-  if (!federation || (type !== "finding" && type !== "against")) return null;
   /** @param {string} text @param {string} side @returns {[string, string, boolean]} */
-  const option = (text, side) => [text, listAddress({ ...filters, type: side, start: undefined }), side === type];
+  const option = (text, side) => [text, sideAddress(filters, side), side === filters.type];
   return choice([option("Findings against its files", "against"), option("Findings by it", "finding")]);
+}
+
+/** Says which findings a list leaves out, so that an empty one doesn't read as "nothing is disputed". @param {Filters} filters */
+function scopeOfFindings(filters) {
+  if (filters.type === "finding") {
+    const against = link(sideAddress(filters, "against"), "findings against its files");
+    return hint(
+      words`This list has only the findings that the organisation signed. Its own files may be disputed: see the ${against}.`,
+    );
+  }
+  const all = link(sideAddress({ ...filters, federation: undefined }, "finding"), "all findings");
+  return hint(
+    "This list misses files that the organisation attested privately or in a manifest, because the log doesn't know those files. ",
+    words`It also misses those whose entries are withheld or erased. Findings against such files are among ${all}.`,
+  );
 }
 
 /** @param {Filters} filters */
@@ -121,7 +140,12 @@ export function entriesView({ query, status }) {
       ? heading("Entries", federationLabel(provenRecord(federation)), hint(about))
       : heading("", "Entries", hint(about)),
     filterForm(filters, status),
-    sidesOfFindings(filters),
-    panel(start === undefined ? "Newest first" : `From entry ${start} back`, reported("Listed by this node"), ...list),
+    hasTwoSides(filters) && sidesOfFindings(filters),
+    panel(
+      start === undefined ? "Newest first" : `From entry ${start} back`,
+      reported("Listed by this node"),
+      hasTwoSides(filters) && scopeOfFindings(filters),
+      ...list,
+    ),
   ];
 }

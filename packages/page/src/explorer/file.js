@@ -2,12 +2,14 @@
 
 import { parseHexHash } from "../../../js/src/bytes.js";
 import { button, code, details, element, hint, isolated, localTime, paragraph } from "../dom.js";
-import { headlineOf, hearsayIn } from "../headline.js";
+import { headlineOf, hearsayIn, signed } from "../headline.js";
 import { reservationNote } from "../notes.js";
 import { report } from "../report.js";
+import { signerOf } from "../signer.js";
 import { brief } from "../statement.js";
 import { optional } from "./cache.js";
 import { entryLink, link, signerLink } from "./links.js";
+import { isManifest, markOfEnd } from "./marks.js";
 import { voucherLink } from "./names.js";
 import { attempt, columns, dotted, heading, panel, verified, words } from "./parts.js";
 import { kept } from "./patch.js";
@@ -34,15 +36,15 @@ export function nameOfFile(sha256, ruling) {
   const trusted = all
     .filter(({ isTheirs }) => isTheirs)
     .sort((one, other) => Number(one.isFinding) - Number(other.isFinding));
-  const signed = (trusted.length > 0 ? trusted : all)
+  const signedName = (trusted.length > 0 ? trusted : all)
     .map(({ claim }) => claim.verdict.subject_name)
     .find((name) => name?.trim());
   const chosen = chosenFiles.get(sha256)?.name;
-  const name = chosen ?? signed ?? `${sha256.slice(0, 12)}\u2026`;
+  const name = chosen ?? signedName ?? `${sha256.slice(0, 12)}\u2026`;
   return {
     name,
     title: isolated(brief(name, TITLE_CHARACTERS)),
-    caveat: !chosen && signed && trusted.length === 0 && "The name comes from an unknown key",
+    caveat: !chosen && signedName && trusted.length === 0 && "The name comes from an unknown key",
   };
 }
 
@@ -63,15 +65,22 @@ function amendment({ ruling, misdated }) {
     const advice = "It gave no proof. Ask the signer before you rely on the file.";
     return { tone: "unchecked", title: `This node says that ${said}`, advice };
   }
-  const isGood = headlineOf({ path: "", ruling }).tone === "good";
-  return isGood ? { advice: "This holds for exactly this file, not for an edited or resized copy." } : {};
+  const { tone } = headlineOf({ path: "", ruling });
+  const manifest = decisive && isManifest(decisive) && signed(decisive.claim.verdict);
+  if (manifest && tone === "stated") {
+    return {
+      title: words`A list of files, signed by ${signerOf(manifest).name}`,
+      advice: "The list may vouch for its files or dispute them. It is not in the log, so ask the signer for it.",
+    };
+  }
+  return tone === "good" ? { advice: "This holds for exactly this file, not for an edited or resized copy." } : {};
 }
 
 /** @param {JudgedFile} file */
 export function fileReport(file) {
   const { sha256, ruling, withdrawalTimes, hasLooseDates } = file;
   const path = nameOfFile(sha256, ruling).name;
-  const result = { path, ruling, withdrawalTimes, hasNoCopy: true, amendment: amendment(file) };
+  const result = { path, ruling, withdrawalTimes, soughtDigest: sha256, amendment: amendment(file) };
   const dates = "This node didn't prove that these dates are the earliest. A statement may be much older.";
   return kept(file, () => report([result], [], hasLooseDates && reservationNote(paragraph(dates))));
 }
@@ -89,7 +98,8 @@ export function fileEntries(file, current) {
     const owner = standing?.proven && standing.federation && words` of ${voucherLink(standing.federation)}`;
     const signer = isTheirs ? words`${signerLink(String(attestor))}${owner}` : "an unknown key";
     const kind = isTheirs && isCorrection({ file, statement }) ? "Correction" : "Statement";
-    steps.set(index, [words`${isFinding ? "Finding" : kind} by ${signer}`, by(time)]);
+    const end = markOfEnd(statement, file);
+    steps.set(index, [words`${isFinding ? "Finding" : kind} by ${signer}${end && words` ${end}`}`, by(time)]);
     for (const at of [withdrawal, ...(claim.withdrawals ?? [])].flatMap((one) => one?.index ?? [])) {
       steps.set(at, [
         `${isTheirs ? "Withdrawal" : "An unknown key's withdrawal"} of entry ${index}`,

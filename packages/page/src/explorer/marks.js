@@ -1,6 +1,7 @@
 // The marks of an entry. A mark tells of the entry's own fate and signer, never of its effect on others, or of its truth.
 
 import { mayBeStolen } from "../../../js/src/identity.js";
+import { MANIFEST_TYPE } from "../../../js/src/manifest.js";
 import { isStale, stands } from "../../../js/src/outcome.js";
 import { digestsOfPhoto } from "../../../js/src/photo.js";
 import { headlineFor, hearsayIn, TONES } from "../headline.js";
@@ -22,7 +23,7 @@ function stamp(tone) {
   return mark(tone, stamp ? say(stamp) : "Signed");
 }
 
-/** Green beside a finding or a withdrawal would seem to vouch for the file that it speaks against. */
+/** Green would seem to vouch for a file, which a finding or a withdrawal doesn't, and a manifest need not. */
 const signedPlainly = () => mark("plain", "Signed");
 
 /** A key is unknown only if the ruling would have its statement otherwise. @param {Ruling} [ruling] */
@@ -40,6 +41,13 @@ function hearsayTag(statement, { misdated }) {
   return theft ? tag("Stolen, says this node", "grave") : misdated.includes(statement) && lateTag();
 }
 
+/** Returns the mark of a statement that was withdrawn, or that a thief may have signed. @param {Known} statement @param {JudgedFile} file */
+export const markOfEnd = (statement, file) =>
+  !stands(statement) && (hearsayTag(statement, file) || stamp(statement.withdrawn === "no" ? "revoked" : "withdrawn"));
+
+/** Whether a statement only names a manifest, whose files and words the log doesn't have. @param {Known} statement */
+export const isManifest = ({ claim }) => claim.verdict.predicate_type === MANIFEST_TYPE;
+
 /** A finding disputes its file whatever the node hides, so the file's outcome doesn't say that the finding stands. @param {Known} finding */
 function markOfFinding({ claim: { verdict, areKeysProven } }) {
   const { status, as_of: time = null } = verdict.withdrawal ?? {};
@@ -51,10 +59,7 @@ function markOfFinding({ claim: { verdict, areKeysProven } }) {
 function marksOfStatement({ index }, attestation, { file, statement }) {
   if (!file) return [stamp("unchecked")];
   const { ruling } = file;
-  if (!statement?.isTheirs) {
-    const end = statement && !stands(statement) && (statement.withdrawn === "no" ? "revoked" : "withdrawn");
-    return [end && (hearsayTag(statement, file) || stamp(end)), stampOfStranger(ruling)];
-  }
+  if (!statement?.isTheirs) return [statement && markOfEnd(statement, file), stampOfStranger(ruling)];
 
   const copy = statement.index !== index && mark("unchecked", "Copy");
   if (statement.isFinding && stands(statement)) return [markOfFinding(statement), copy];
@@ -62,6 +67,9 @@ function marksOfStatement({ index }, attestation, { file, statement }) {
   // A statement that stands shares the fate of its file.
   const alone = ruling.alone.get(statement.claim) ?? "unchecked";
   const { tone } = headlineFor(statement.claim.verdict, alone === "trusted" ? ruling.outcome : alone);
+  // "Read the statement" would send the visitor to words that aren't in the log.
+  if (tone === "stated" && isManifest(statement)) return [hearsayTag(statement, file) || signedPlainly(), copy];
+
   const isReplaced = ruling.account?.authors.some(({ replaced }) =>
     replaced.some((one) => one.index === statement.index),
   );

@@ -9,8 +9,9 @@ import { optional, Pending } from "./cache.js";
 import { attestors, entries, get, PAGE_ROWS, proposal, SLOW_MS, summary } from "./data.js";
 import { entryPage } from "./entries.js";
 import { DAY, findEntries, isEmpty, listAddress } from "./filters.js";
+import { keyState } from "./key.js";
 import { address, indexIn, keyLink, pager, signerLink } from "./links.js";
-import { attempt, heading, panel, reported, reportedPanel, table, tag, words } from "./parts.js";
+import { attempt, box, heading, panel, reported, reportedPanel, table, tag, words } from "./parts.js";
 import { proposalList, recentProposals } from "./proposals.js";
 import { federationTable } from "./registry.js";
 import { entryList } from "./rows.js";
@@ -95,20 +96,20 @@ function registryResults(term, status) {
     ({ id, action, description }) => hasPrefix(id) || hasWords(action, description),
   );
 
+  const enrolled = new Map(optional(registry.keys)?.map((one) => [one.key, one]));
   /** @type {Map<string, { name: string | null, text?: string }>} */
-  const signers = new Map(optional(registry.keys)?.map((one) => [one.key, one]));
-  const enrolled = new Set(signers.keys());
+  const signers = new Map(enrolled);
   for (const { attestation: one } of rows) if (one) signers.set(hex(one.attestor.key), one.attestor);
   const keys = [...signers]
     .filter(
       ([key, { name }]) =>
         hasWords(name) || hasPrefix(key) || hasPrefix(fingerprintOf(parseHexHash(key) ?? new Uint8Array())),
     )
-    .map(([key, { name, text }]) => [
-      keyLink(key),
-      text ? signerLink(text) : name && isolated(name),
-      !enrolled.has(key) && tag("Not known to be enrolled"),
-    ]);
+    .map(([key, { name, text }]) => {
+      const standing = enrolled.get(key);
+      const state = standing ? keyState(standing) : tag("Not known to be enrolled");
+      return [box("", text ? signerLink(text) : name && isolated(name), " ", keyLink(key)), state];
+    });
 
   /** @template T @param {string} title @param {T[]} found @param {(shown: T[]) => Child} show */
   const group = (title, found, show) =>
@@ -119,7 +120,7 @@ function registryResults(term, status) {
     ]);
   return [
     group("Organisations", federations, (shown) => federationTable("Organisations", shown)),
-    group("Keys", keys, (shown) => table("Keys", ["Fingerprint", "Calls itself", "State"], shown)),
+    group("Keys", keys, (shown) => table("Keys", ["Calls itself, and fingerprint", "State"], shown)),
     group("Proposals", proposals, proposalList),
   ];
 }

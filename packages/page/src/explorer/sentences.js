@@ -4,7 +4,7 @@ import { concat, fromUtf8, hex } from "../../../js/src/bytes.js";
 import { fieldsOf, parseJson, textOf } from "../../../js/src/json.js";
 import { MANIFEST_TYPE } from "../../../js/src/manifest.js";
 import { natureOf } from "../../../js/src/nature.js";
-import { digestsOfPhoto } from "../../../js/src/photo.js";
+import { countSizes, digestsOfPhoto } from "../../../js/src/photo.js";
 import { Reader } from "../../../js/src/reader.js";
 import { readFederation, readKey } from "../../../js/src/records.js";
 import { readStandIn } from "../../../js/src/redaction.js";
@@ -43,7 +43,8 @@ import { few, joined, words } from "./parts.js";
 function filesOf(attestation) {
   const { subjects } = attestation.statement;
   if (digestsOfPhoto(attestation).length === 0) return few(subjects, fileLink, 2);
-  return words`the photo ${fileLink(subjects[0])}${subjects.length > 1 && ` in ${subjects.length} sizes`}`;
+  const sizes = countSizes(subjects);
+  return words`the photo ${fileLink(subjects[0])}${sizes > 1 && ` in ${sizes} sizes`}`;
 }
 
 /** @param {Attestation} attestation @param {Hints} hints @returns {Description} */
@@ -77,7 +78,10 @@ function describeAttestation(attestation, { targets = [], ...hints } = {}) {
   }
   if (plain) return { kind: "Attestation", sentence: words`${signer} attested ${files}`, quote: textOf(said.caption) };
   if (predicateType === MANIFEST_TYPE)
-    return { kind: "Manifest", sentence: words`${signer} attested the files listed in ${files}` };
+    return {
+      kind: "Manifest",
+      sentence: words`${signer} attested a list of files, which the log knows only as ${files}`,
+    };
   const { attestor: _, ...fields } = said;
   const quote = Object.keys(fields).length > 0 ? JSON.stringify(fields) : predicateType;
   return { kind: "Statement", sentence: words`${signer} made a statement about ${files}`, quote };

@@ -4,6 +4,7 @@ import { wordsIn } from "../../../js/src/account.js";
 import { retractionIn } from "../../../js/src/correction.js";
 import { Desk } from "../../../js/src/desk.js";
 import { stands } from "../../../js/src/outcome.js";
+import { countSizes } from "../../../js/src/photo.js";
 import { retractionOf } from "../../../js/src/retraction.js";
 import { photosAmong } from "../../../js/src/sizes.js";
 import { WriterNodes } from "../../../js/src/writer-nodes.js";
@@ -59,5 +60,5 @@ export async function leftToRetract(sha256, key) {
 export async function hasOtherSizes(sha256, key) {
   const desk = new Desk(key.vkey, new WriterNodes(".", anchor()));
   const { statements } = await desk.pastOf(sha256);
-  return photosAmong(statements.filter(desk.counts).filter(stands)).some(({ photo }) => photo.files.length > 1);
+  return photosAmong(statements.filter(desk.counts).filter(stands)).some(({ photo }) => countSizes(photo.files) > 1);
 }

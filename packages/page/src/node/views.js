@@ -46,7 +46,8 @@ export function showView() {
   byId("browse").hidden = !tab;
 
   for (const link of document.querySelectorAll("nav a")) {
-    const isCurrent = link.id === "browse-link" ? tab : link.getAttribute("href") === `#${tab ?? view}`;
+    const target = link.getAttribute("href")?.split("?")[0];
+    const isCurrent = link.id === "browse-link" ? tab : target === `#${tab ?? view}`;
     link.setAttribute("aria-current", isCurrent ? "page" : "false");
   }
 }
