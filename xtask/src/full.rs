@@ -15,7 +15,7 @@ use crate::{
     },
     test_groups::Group,
     tools::{
-        CARGO_FUZZ, CXX, DEBOOTSTRAP, FIREFOX, IPROUTE, NODE_JS, SYSTEMD, TOR, WEBKIT, geckodriver,
+        CARGO_FUZZ, CHROMIUM, CXX, DEBOOTSTRAP, FIREFOX, IPROUTE, NODE_JS, SYSTEMD, TOR, WEBKIT, geckodriver,
         path_with_peers,
     },
 };
@@ -24,7 +24,7 @@ use crate::{
 type Part = fn() -> Result<Vec<Step>, String>;
 
 /// The parts in their order. Each installs what it needs.
-const PARTS: [(&str, Part); 20] = [
+const PARTS: [(&str, Part); 21] = [
     ("documentation", || Ok(documentation())),
     ("items", || Ok(compare_items())),
     ("upgrade", || upgrade(&[])),
@@ -40,6 +40,7 @@ const PARTS: [(&str, Part); 20] = [
     ("windows", || Ok(windows())),
     ("fuzz", fuzz),
     ("stories", || Ok(fresh_stories())),
+    ("lies", || Ok(all_lies())),
     ("histories", || Ok(vec![Step::new("histories", tests_of("histories"))])),
     ("sim", || sim(&[])),
     ("scenarios", named_scenarios),
@@ -137,6 +138,13 @@ fn fresh_stories() -> Vec<Step> {
     let seed = RandomState::new().hash_one(()) % 1_000_000_000;
     let line = stories().env("JURAT_STORY_SEED", seed.to_string()).env("JURAT_STORIES", "200");
     [install_packages(), vec![Step::new("stories", line)]].concat()
+}
+
+/// Tells the pages every single lie of their relay tests.
+fn all_lies() -> Vec<Step> {
+    let tests = "packages/page/test/checker-relay.test.js packages/page/test/explorer-relay.test.js";
+    let line = with_binary(&format!("node --test {tests}")).env("JURAT_LIES", "all");
+    [install(&[CHROMIUM]), install_packages(), vec![Step::new("lies to the pages", line)]].concat()
 }
 
 fn slow_interop() -> Result<Vec<Step>, String> {

@@ -61,7 +61,7 @@ pub(crate) const TASKS: &[Task] = &[
     Task {
         name: "full",
         arguments: "[PART]...",
-        about: "the long checks: documentation, items, upgrade, crates, properties, interop, lifecycle, copy, machines, release, platforms, browsers, windows, fuzz, stories, histories, sim, scenarios, replicated, chaos",
+        about: "the long checks: documentation, items, upgrade, crates, properties, interop, lifecycle, copy, machines, release, platforms, browsers, windows, fuzz, stories, lies, histories, sim, scenarios, replicated, chaos",
         run: Run::Steps(full),
     },
     Task {

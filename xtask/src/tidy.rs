@@ -6,6 +6,7 @@ mod figures;
 mod fuzzing;
 mod manifest;
 mod numbers;
+mod promises;
 mod publishing;
 mod repository;
 mod text;
@@ -42,6 +43,8 @@ const RULES: &[fn(&Repository) -> Vec<Finding>] = &[
     text::modules_say_what_they_are_for,
     text::nothing_that_does_not_belong,
     text::links_lead_somewhere,
+    promises::linked_tests_exist,
+    promises::promises_link_to_tests,
     crates::versions_in_one_place,
     crates::crates_require_exact_versions,
     crates::dependencies_point_up,

@@ -43,6 +43,8 @@ const NUMBERS: &[Stated] = &[
     stated("attest", "const FILES_AT_ONCE:", 1, &[("network.md", "round of {} files")]),
     stated("attest", "const PHOTOS_AT_ONCE:", 1, &[("network.md", "or {} photos")]),
     stated("cli/src/registry", "const DEFAULT_DAYS:", 1, &[("registry.md", "expires after {} days")]),
+    stated("cli/src/registry", "const ENROLMENT_TIMEOUT:", 1, &[("founding.md", "waits for {} seconds")]),
+    stated("server", "const MAX_BACKUP_DAYS:", 1, &[("operating.md", "at most {} days old")]),
     stated("council", "const MAX_REJOINS:", 1, &[("internals/membership.md", "at most {} epochs")]),
     stated(
         "engine/src/driver",
