@@ -162,3 +162,12 @@ fn no_change_or_step_is_read_if_it_is_cut_off() {
         assert!(EpochStep::decode(&[&bytes, tail].concat()).is_err());
     }
 }
+
+#[test]
+fn an_origin_and_a_url_must_fit_into_a_policy() {
+    assert_eq!(Member::of_seed(name(1), &Origin::new("a log").unwrap(), &seed(1)), Err(GenesisError::Origin));
+    let member = newcomer(&history(), 7).member(&Origin::new("a log").unwrap());
+    assert!(matches!(member, Err(NewcomerError::Name(..))));
+    assert!(genesis(4).policy(&["http://a.example".into()]).is_ok());
+    assert!(matches!(genesis(4).policy(&["http://a b".into()]), Err(GenesisError::Policy(_))));
+}

@@ -94,6 +94,7 @@ fn a_tree_head_covers_neither_another_origin_nor_extension_lines() {
         (NAME, "", tree_head(1, 1)),
         (NAME, "", other_algorithm),
         (NAME, "", vec![0; 7]),
+        (NAME, "", tree_head(1, 0)[..11].into()),
     ] {
         let refusal = check(TREE_HEAD, origin, &text(origin, extensions), &[signature]);
         assert!(matches!(refusal, Err(EndorsementError::NoLogSignature(_))), "{origin} {extensions}");

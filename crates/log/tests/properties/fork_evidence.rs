@@ -2,8 +2,8 @@
 
 use jurat_crypto::{Digest, KeyName, SignatureType, SigningKey, Vkey};
 use jurat_log::{
-    Checkpoint, ConsistencyProof, Cosignature, ForkEvidence, ForkEvidenceError, Note, Origin, Policy, Tree,
-    UnixSeconds,
+    Checkpoint, ConsistencyProof, Cosignature, ForkEvidence, ForkEvidenceError, Note, NoteText, Origin,
+    Policy, ProofError, Tree, UnixSeconds,
 };
 use proptest::{prelude::*, sample::Index};
 
@@ -133,5 +133,49 @@ proptest! {
         {
             prop_assert!(signers.both.iter().all(|key| evidence.verify(&policy()).unwrap().both.contains(key)));
         }
+    }
+}
+
+#[test]
+fn only_two_checkpoints_of_one_log_in_their_order_are_evidence() {
+    use ForkEvidenceError::{Form, Header, Origins};
+
+    let (five, other, six) = (
+        note(5, tree(5).root(), 1, &[]),
+        note(5, forked(5, 2).root(), 1, &[]),
+        note(6, tree(6).root(), 1, &[]),
+    );
+    let signed = |text: NoteText| {
+        Note::new(text.clone(), text.sign(KeyName::new(LOG).unwrap(), &SigningKey::from_seed(&[1; 32])))
+    };
+    let elsewhere = Checkpoint::new(Origin::new("other.example").unwrap(), size(5), forked(5, 2).root());
+    assert_eq!(ForkEvidence::same_size(five.clone(), signed(elsewhere.to_text())), Err(Origins));
+    let none = ConsistencyProof::default;
+    assert_eq!(ForkEvidence::different_sizes(five.clone(), other.clone(), none()), Err(Form));
+    assert_eq!(ForkEvidence::different_sizes(six, five.clone(), none()), Err(Form));
+
+    let parse = |text: &str| ForkEvidence::parse(text.as_bytes());
+    let header = "jurat/v1/fork-evidence";
+    let prose = signed(NoteText::new("no checkpoint\n").unwrap());
+    for pair in [[five.clone(), prose.clone()], [prose, five.clone()]] {
+        let notes = pair.each_ref().map(|note| format!("checkpoint {}\n{note}", note.to_string().len()));
+        let [first, second] = pair;
+        for refused in [
+            parse(&format!("{header}\n\n{}", notes.concat())),
+            ForkEvidence::same_size(first.clone(), second.clone()),
+            ForkEvidence::different_sizes(first, second, none()),
+        ] {
+            assert!(matches!(refused, Err(ForkEvidenceError::Checkpoint(_))), "{refused:?}");
+        }
+    }
+
+    let file = ForkEvidence::same_size(five, other).unwrap().to_string();
+    let hash = format!("{}=\n", "A".repeat(43));
+    let too_long = Err(ProofError::TooLong.into());
+    assert_eq!(parse(&file.replacen("\n\n", &format!("\n{hash}\n"), 1)), too_long);
+    assert_eq!(parse(&format!("{header}\n{}", hash.repeat(ConsistencyProof::MAX_HASHES + 1))), too_long);
+    assert_eq!(parse(header), Err(Header));
+    for end in [header.len() + 1, header.len() + 2, file.len() - 1] {
+        assert_eq!(parse(&file[..end]), Err(Form), "{end}");
     }
 }

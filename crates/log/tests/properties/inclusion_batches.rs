@@ -107,3 +107,10 @@ proptest! {
         prop_assert_eq!(verify_inclusions(size(count), &wrong, &batch(&items)), expected);
     }
 }
+
+#[test]
+fn a_proof_that_ends_where_it_meets_its_left_neighbour_is_refused() {
+    let (tree, mut items) = prove(2, 0..2);
+    items[1].proof = InclusionProof::new(Vec::new()).unwrap();
+    assert_eq!(verify_inclusions(size(2), &tree.root(), &batch(&items)).unwrap_err().position, 1);
+}

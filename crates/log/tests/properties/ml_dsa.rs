@@ -109,3 +109,36 @@ fn one_key_is_one_witness() {
     // A key can't belong to two logs either.
     assert!(Policy::parse(format!("log {vkey}\nlog {renamed}\nquorum none\n").as_bytes()).is_err());
 }
+
+#[test]
+fn a_cosignature_of_another_length_or_with_too_late_a_time_is_refused() {
+    let (_, lines) = cosigned();
+    let parsers: [fn(&[u8]) -> bool; 2] = [
+        |bytes| jurat_log::Cosignature::from_bytes(bytes).is_some(),
+        |bytes| MlDsaCosignature::from_bytes(bytes).is_some(),
+    ];
+    for (parses, line) in parsers.into_iter().zip(&lines) {
+        let bytes = line.bytes();
+        let late = [&[0x80], &bytes[1..]].concat();
+        assert_eq!(
+            [bytes, &bytes[..7], &bytes[..bytes.len() - 1], &late].map(parses),
+            [true, false, false, false]
+        );
+    }
+}
+
+#[test]
+fn a_policy_has_no_log_beyond_the_limit_and_none_without_an_origin() {
+    let parses = |lines: &[u8]| Policy::parse(&[lines, b"quorum none\n"].concat()).is_ok();
+    let log = |name: &str, seed: usize| {
+        let key = SigningKey::from_seed(Digest::of(&seed.to_be_bytes()).as_bytes()).verifying_key();
+        format!("log {}\n", Vkey::new(KeyName::new(name).unwrap(), SignatureType::Ed25519, key))
+    };
+    let last = format!("log {}\n", witness().ml_dsa_vkey().unwrap());
+    let after =
+        |count| parses(((0..count).map(|seed| log(LOG, seed)).collect::<String>() + &last).as_bytes());
+    assert_eq!([jurat_log::MAX_POLICY_ITEMS - 1, jurat_log::MAX_POLICY_ITEMS].map(after), [true, false]);
+
+    assert!(parses(&[b"origin a\n", log(LOG, 0).as_bytes()].concat()));
+    assert!(!parses(&[b"origin \xff\n", log(LOG, 0).as_bytes()].concat()));
+}

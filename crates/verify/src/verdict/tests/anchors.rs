@@ -160,3 +160,22 @@ fn a_failure_under_a_policy_gets_the_advice_that_fits() {
     let (_, foreign) = receipts("another log under a history");
     assert!(report_under(&history, &foreign).reason.unwrap().starts_with("it is of another log"));
 }
+
+#[test]
+fn a_failing_source_has_no_history_and_a_text_that_is_no_note_has_no_witnesses() {
+    struct Down;
+
+    impl crate::Source for Down {
+        fn get(&self, _path: &str, _limit: usize) -> Result<Option<Vec<u8>>, Failure> {
+            Err(Failure::Unreachable("down".into()))
+        }
+    }
+    assert_eq!(history_at(&Down), Err(Failure::Unreachable("down".into())));
+
+    let (witnessed, _) = receipts("one required witness too few");
+    let (anchor, note) = (anchor_of(&witnessed).unwrap(), note_in(&witnessed).unwrap());
+    let (mut endorsement, _) = anchor.endorse(&note).unwrap();
+    let rule = anchor.rule(Some(&endorsement.checkpoint)).unwrap().unwrap();
+    assert!(rule.check_witnesses(&note.to_string(), &mut endorsement).is_ok());
+    assert!(rule.check_witnesses("no note", &mut endorsement).is_err());
+}

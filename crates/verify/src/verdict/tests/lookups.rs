@@ -308,3 +308,98 @@ fn a_checkpoint_that_a_node_has_just_shown_is_checked_like_any_other() {
         assert_eq!(Lookup::open(source, Some(&anchor), Some(shown), &[]).unwrap().log.note, genuine);
     }
 }
+
+/// Opens the log at a node whose responses to some routes are changed.
+fn garbled(telling: &Telling, route: &str, change: impl Fn(&mut serde_json::Value)) -> Lookup {
+    let mut routes = telling.routes.clone();
+    for (_, body) in routes.0.iter_mut().filter(|(path, _)| path.contains(route)) {
+        let mut answer = serde_json::from_slice(body).unwrap();
+        change(&mut answer);
+        *body = answer.to_string().into();
+    }
+    asked(routes, &anchor_of(telling).unwrap()).unwrap()
+}
+
+#[test]
+fn a_malformed_record_proves_nothing() {
+    let telling = table::named("nodes", "an earlier record as the last").honest;
+    let signer = *attestation_of(&telling).attestor().key();
+    let route = standing_subject(&Topic::Key((&signer).into())).to_string();
+    let is_proven = |field: &str, value: &serde_json::Value| {
+        garbled(&telling, &route, |answer| answer["last"][field] = value.clone()).key(&signer).is_some()
+    };
+    assert!(garbled(&telling, &route, |_| ()).key(&signer).is_some());
+    for (field, value) in [
+        ("entry", json!(null)),
+        ("entry", json!("!")),
+        ("hashes", json!(["no hash"])),
+        ("hashes", json!(vec![Digest::of(b"").to_string(); 100])),
+        ("index", json!(u64::MAX)),
+        ("earlier", json!("no hash")),
+    ] {
+        assert!(!is_proven(field, &value), "{field}: {value}");
+    }
+}
+
+#[test]
+fn a_period_of_grace_without_a_beginning_ends_a_keys_term() {
+    let telling = table::named("nodes", "an earlier record as the last").honest;
+    let statement = crate::Statement::of_entry(0, attestation_of(&telling));
+    let shown = at_node(&telling).unwrap().keys().unwrap().key(statement.attestor().key()).unwrap();
+    let term = |grace_until: Option<&str>| {
+        let mut said = shown.clone();
+        (said.answer.revoked_at, said.answer.grace_until) = (None, grace_until.map(String::from));
+        let mut routes = telling.routes.clone();
+        let path = jurat_api::registry_json::KeyQuery::Key(statement.attestor().key().into()).path();
+        routes.0.insert(path.trim_start_matches('/').into(), serde_json::to_vec(&said).unwrap());
+        let lookup = Lookup::of_log(Arc::new(routes), Some(&anchor_of(&telling).unwrap())).unwrap();
+        lookup.keys().unwrap().in_term(&statement)
+    };
+    assert!(matches!(term(None), crate::lookup::InTerm::Yes));
+    assert!(matches!(term(Some("2030-01-01T00:00:00Z")), crate::lookup::InTerm::No));
+}
+
+#[test]
+fn a_malformed_receipt_or_proof_gives_no_date() {
+    let story = Story::of(&[Enrol(Ana), Vouch(Ana), ReportTheft(Ana, 0)]);
+    let (index, attestation, receipt) = &story.said[0];
+    let anchor = Anchor::from(story.log.history.clone());
+    let leaf = Entry::Attestation(attestation.clone()).leaf_hash();
+    let is_dated = |receipt: &str| {
+        let mut node = story.node(None);
+        node.0.insert(format!("api/v1/receipts/{leaf}"), json!({ "receipt": receipt }).to_string().into());
+        asked(node, &anchor).unwrap().first_covering(&leaf, &anchor).unwrap().is_some()
+    };
+    let other_epoch = receipt.replace("jurat.batch 0 ", "jurat.batch x ");
+    assert_eq!([receipt, "no receipt", &other_epoch].map(is_dated), [true, false, false]);
+
+    for (sound, broken) in
+        [("subject ", "object "), ("\u{2014} ", "- "), ("jurat.batch 0 ", "jurat.batch x ")]
+    {
+        let mut files = story.replayed();
+        files.0.retain(|path, _| !path.contains("receipts"));
+        for (_, body) in files.0.iter_mut().filter(|(path, _)| path.contains("/proof?size=")) {
+            *body = str::from_utf8(body).unwrap().replace(sound, broken).into();
+        }
+        let lookup = Lookup::replay(Arc::new(files), &anchor, &story.log.history).unwrap();
+        let provenance = lookup.provenance(*index as u64, attestation, Some(&anchor));
+        assert!(matches!(provenance, Provenance::Undecided(_)), "{broken}: {provenance:?}");
+    }
+}
+
+#[test]
+fn a_malformed_chain_of_records_proves_no_federations_end() {
+    let telling = table::named("nodes", "a statement just after the end of its federation").lie;
+    let signer = *attestation_of(&telling).attestor().key();
+    let is_proven = |field: &str| {
+        let lookup = garbled(&telling, "/proof", |answer| {
+            if answer["before"][0].is_object()
+                && let Some(value) = answer.pointer_mut(field)
+            {
+                *value = json!("no hash");
+            }
+        });
+        lookup.keys().unwrap().membership(&(&signer).into()).is_some()
+    };
+    assert_eq!(["/nothing", "/before/0/earlier", "/last/earlier"].map(is_proven), [true, false, false]);
+}
