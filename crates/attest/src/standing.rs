@@ -30,7 +30,7 @@ use jurat_verify::{
 use serde::Deserialize;
 
 use self::gaps::{Gaps, Hidden};
-pub(crate) use self::{patience::Patience, reader::Reader, recent::Recent};
+pub(crate) use self::{gaps::Answer, patience::Patience, reader::Reader, recent::Recent};
 use crate::{Anchor, Council, Failure, Warning};
 
 /// Maximum number of repeated statements that are looked up. Each takes several requests.

@@ -14,7 +14,7 @@ use jurat_verify::VerifyingKey;
 use crate::{
     Council, Digest, Failure, FederationId, Vkey, Warning,
     changes::{Entry, Replaced},
-    standing::{NodeLog, Reader, replacements::Effect},
+    standing::{Answer, NodeLog, Reader, replacements::Effect},
 };
 
 /// Maximum number of refused files that a batch looks up only to word a message.
@@ -115,10 +115,7 @@ impl Inquiry {
         if earlier.is_empty() {
             return Vec::new();
         }
-        let ask = |log: &NodeLog| {
-            earlier.iter().filter_map(|one| log.withdrawn_content(one, &self.signer).transpose()).collect()
-        };
-        self.ask_for_warning(ask).map_or_else(
+        self.ask_for_warning(|log| log.withdrawn_contents(earlier, &self.signer)).map_or_else(
             |failure| {
                 let files = earlier.iter().map(|(file, _)| file.clone()).collect();
                 vec![Warning::NotChecked { files, reason: failure.to_string() }]
@@ -129,21 +126,24 @@ impl Inquiry {
 
     fn ask_for_warning<T>(
         &self,
-        question: impl FnMut(&NodeLog) -> Result<T, Failure>,
+        question: impl FnMut(&NodeLog) -> Result<Answer<T>, Failure>,
     ) -> Result<Option<T>, Failure> {
         self.unanswered.get().cloned().map_or(Ok(()), Err)?;
         self.ask(question).map_err(|failure| self.unanswered.get_or_init(|| failure).clone())
     }
 
     /// Returns `None` if no attempt would get an answer: there is no council, or its log is empty or offers no look-ups.
-    fn ask<T>(&self, question: impl FnMut(&NodeLog) -> Result<T, Failure>) -> Result<Option<T>, Failure> {
+    fn ask<T>(
+        &self,
+        question: impl FnMut(&NodeLog) -> Result<Answer<T>, Failure>,
+    ) -> Result<Option<T>, Failure> {
         self.outage().map_or(Ok(()), |outage| Err(outage.clone()))?;
         let Some(Trust { council, .. }) = &self.trust else { return Ok(None) };
         if !council.check(None)?.had(0) {
             return Ok(None);
         }
         let reader = Reader::of(council);
-        match reader.read(question, |_| true) {
+        match reader.settle(question) {
             Err(_) if !reader.offers_lookups() => Ok(None),
             answer => answer.map(Some),
         }

@@ -379,3 +379,20 @@ test("a correction of a renamed download reaches the published file, from either
   await read("paper.pdf");
   await expectVerdict(reader, "good", /Corrected.*Table 2 is wrong.*Revised.*Final/s);
 });
+
+test("a photo's second name is no other size, in the explorer or for new addresses", async () => {
+  for (const name of ["quay.png", "quay-copy.png"]) council.write(name, png(draw(7, 480, 320)));
+  council.submit("attest --photo quay.png --key day.key");
+  council.submit("attest quay-copy.png --caption Dawn --key day.key");
+  await attestPhoto("day", "quay.png", "Dusk");
+  await editor.locator("#prefix").fill("https://post.example/");
+  await press(editor, "Attest 1 photo");
+  await expectReaders(1, /Dusk.*in place of.*Dawn/s);
+  assert.equal(await editor.getByText("keeps its signed addresses").count(), 0);
+
+  await editor.evaluate(() => location.assign("#entries"));
+  await editor.locator("#explorer[aria-busy=false] .matches").waitFor();
+  const row = await editor.locator("#latest .log > li", { hasText: "Dawn" }).last().innerText();
+  assert.match(row, /the photo quay/);
+  assert.doesNotMatch(row, /sizes/);
+});

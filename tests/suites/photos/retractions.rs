@@ -138,6 +138,45 @@ fn a_size_that_was_named_by_mistake_does_not_link_two_photos() {
 }
 
 #[test]
+fn a_second_name_is_no_other_size() {
+    let desk = Desk::newsroom();
+    desk.draw("a", 1);
+    fs::copy(desk.at("a.png"), desk.at("b.png")).unwrap();
+    desk.run("attest --photo a.png --key day.key").success();
+    desk.run("attest b.png --caption one --key day.key").success();
+    let receipt = jurat_log::Receipt::parse(&fs::read(desk.at("b.png.jurat")).unwrap()).unwrap();
+    let statement = jurat_log::Attestation::from_envelope(receipt.extra()).unwrap();
+    assert!(String::from_utf8_lossy(statement.payload()).contains("a.png"));
+
+    // No size can have been withdrawn apart, so a new caption needs no node.
+    let signed = desk.run("attest b.png --caption two --key day.key --print-dsse").success().json();
+    assert!(signed["payload"].is_string(), "{signed}");
+}
+
+#[test]
+fn a_retraction_ends_with_the_statement_that_links_the_sizes() {
+    let desk = Desk::newsroom();
+    desk.draw("a", 1);
+    let index = |line: &str| {
+        let logged = desk.run(&format!("attest {line} --key day.key --json")).success().json_lines();
+        logged[0]["index"].as_u64().unwrap()
+    };
+    // Each size has a statement with two names, so one follows the link in any order of the digests.
+    let renamed = ["a.png", "a-s.png"].map(|name| {
+        fs::copy(desk.at(name), desk.at(&format!("copy-{name}"))).unwrap();
+        index(&format!("--photo {name} -o alone/"));
+        index(&format!("copy-{name} --caption one"))
+    });
+    let link = index("--photo a.png --rendition a-s.png");
+
+    let attester = desk.attester_with("day.key");
+    let retraction = attester.prepare_retraction(desk.at("a.png"), "staged").unwrap();
+    let order: Vec<_> = retraction.targets.iter().map(|target| target.index).collect();
+    assert!(renamed.iter().all(|index| order.contains(index)), "{order:?}");
+    assert_eq!(order.last(), Some(&link), "{order:?}");
+}
+
+#[test]
 fn a_routine_run_names_the_sizes_that_it_leaves_out_only_for_a_new_caption() {
     let desk = Desk::with_key();
     desk.draw("a", 1);

@@ -106,6 +106,48 @@ fn a_withheld_entry_fails_no_run_over_photos_whose_receipts_show_sizes() {
     assert!(run.stdout.contains("contested.png") && desk.size() == size, "{run:?}");
 }
 
+impl Desk {
+    /// Restarts the node, which then serves no entry below 280.
+    fn prune(&mut self) {
+        self.node = None;
+        let node = Node::start(&[], &self.at("lab"), &self.at("pruned.log"), |command| {
+            command.args(["--http-minimum-index", "280"]);
+        });
+        self.node = Some(node);
+        let is_ready = || http(&self.ports).get("/readyz").is_ok_and(|it| it.status == 200);
+        until_true("the node to be ready", is_ready);
+    }
+}
+
+#[test]
+fn pruning_lets_no_changed_file_undo_its_retraction_in_silence() {
+    let mut desk = Desk::with_key();
+    desk.draw("photo", 1);
+    let photo = std::fs::read(desk.at("photo.png")).unwrap();
+    desk.write("wire/a.png", &photo);
+    desk.write("texts/story", "a story");
+    for (job, file) in [("-r --photo wire", "wire/a.png"), ("-r texts", "texts/story")] {
+        desk.run(&format!("attest {job}")).success();
+        desk.run(&format!("withdraw {file} --reason staged")).success();
+    }
+    for number in 0..300 {
+        desk.write(&format!("old/{number:03}"), number.to_string());
+    }
+    desk.run("attest -r old").success();
+    desk.prune();
+
+    let size = desk.size();
+    desk.write("wire/a.png", [&photo[..], b"red"].concat());
+    desk.refuses("attest -r --photo wire", 0, "which the node has pruned");
+    assert_eq!(desk.size(), size);
+
+    desk.write("texts/story", "another story");
+    for job in ["--manifest texts", "-r texts"] {
+        desk.refuses(&format!("attest {job}"), 0, "so this may vouch for a withdrawn file");
+    }
+    assert_eq!(desk.size(), size + 2);
+}
+
 #[test]
 fn a_pruned_entry_fails_no_run() {
     let mut desk = Desk::with_key();
@@ -114,12 +156,7 @@ fn a_pruned_entry_fails_no_run() {
     }
     desk.run("keygen --name stranger -o stranger.key").success();
     desk.run("attest -r old --key stranger.key -o theirs").success();
-    desk.node = None;
-    let node = Node::start(&[], &desk.at("lab"), &desk.at("pruned.log"), |command| {
-        command.args(["--http-minimum-index", "280"]);
-    });
-    desk.node = Some(node);
-    until_true("the node to be ready", || http(&desk.ports).get("/readyz").is_ok_and(|it| it.status == 200));
+    desk.prune();
 
     // A receipt at hand shows that the run only repeats the pruned entry. Other words would be a new one.
     let repeat = "attest old/001 old/002 --key stranger.key -o theirs/ --json";

@@ -440,6 +440,37 @@ fn a_routine_run_reads_the_log_of_a_node_without_look_ups() {
 }
 
 #[test]
+fn a_failed_request_about_a_colleagues_receipt_is_no_damage() {
+    let desk = Desk::newsroom();
+    desk.write("store/story", "a draft");
+    desk.run("attest -r store --key day.key").success();
+    desk.write("store/story", "the story");
+    let correction = desk.log("store/story --key night.key");
+    let job = |node: &str| {
+        desk.run_as("none.toml", &format!("attest -r store --refuse-changed --key day.key --node {node}"))
+    };
+
+    let without_history = desk.spoiler(|path, answer| {
+        if path.starts_with("/api/v1/council") {
+            answer.status = 404;
+        }
+    });
+    assert_eq!(job(&without_history.url).code, Some(3));
+
+    desk.lose_night_key();
+    let failing = desk.spoiler(|path, answer| {
+        if path.starts_with("/api/v1/receipts/") {
+            answer.status = 500;
+        }
+    });
+    assert_eq!(job(&failing.url).code, Some(3));
+    // A later receipt leaves the statement undecided without a failure, and the next node settles it.
+    let late = desk.without_receipt(correction, Some(desk.late_receipt(correction)));
+    assert_eq!(job(&late).code, Some(1));
+    job(&format!("{late},{}", desk.url)).success();
+}
+
+#[test]
 fn an_emptied_list_does_not_pass_for_pruning() {
     let desk = Desk::newsroom();
     desk.write("a", "a photo");

@@ -10,7 +10,7 @@ use jurat_log::Attestation;
 use jurat_verify::internal::{Need, PhotoStatement};
 
 use super::{
-    Described, format_of,
+    Described, format_of, has_other_sizes,
     inheritance::{Inherited, Lineage},
 };
 use crate::{
@@ -43,7 +43,7 @@ impl EarlierPhotos {
 
     /// Returns the subjects that a claim about a file takes over.
     ///
-    /// Unless `asks_always`, the log is asked only if a receipt at hand has renditions.
+    /// Unless `asks_always`, the log is asked only if a receipt at hand has other sizes.
     pub(crate) fn of(
         &self,
         signer: &Signer,
@@ -56,11 +56,11 @@ impl EarlierPhotos {
             .statements()
             .rev()
             .find(|known| photo_about(known, digest).is_some() && known.verify_signature().is_ok());
-        let has_renditions =
-            at_hand.and_then(|known| photo_about(known, digest)).is_some_and(|it| !it.renditions.is_empty());
+        let has_sizes =
+            at_hand.and_then(|known| photo_about(known, digest)).is_some_and(|it| has_other_sizes(&it));
         // An original can have any format, but a run over documents must not ask about each.
         let may_be_photo = || self.is_alone || checksums::typed(file).is_some() || format_of(file).is_some();
-        let needs_log = has_renditions || (asks_always && may_be_photo());
+        let needs_log = has_sizes || (asks_always && may_be_photo());
 
         if needs_log && let Some(lineage) = self.lineage(signer, claim, file, digest) {
             let inherited = lineage.inherit(claim);
@@ -68,7 +68,7 @@ impl EarlierPhotos {
                 return Ok(inherited);
             }
         }
-        if has_renditions {
+        if has_sizes {
             return Err(Failure::Unreachable(format!(
                 "{} is a photo in several sizes, and only the log can tell whether they still stand: try again with a \
                  node, or name them with --photo and --rendition",

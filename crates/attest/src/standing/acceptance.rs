@@ -3,10 +3,10 @@
 use jurat_log::{MAX_RECEIPT_BYTES, internal::withdrawal_subject};
 use jurat_verify::{
     Verifier,
-    internal::{AttestorKey, KeyRole},
+    internal::{AttestorKey, KeyRole, Undecided},
 };
 
-use super::{NodeLog, authorship::State};
+use super::{Answer, NodeLog, authorship::State};
 use crate::{Digest, Failure, Trust, Vkey, changes::Entry, files};
 
 impl NodeLog {
@@ -18,12 +18,14 @@ impl NodeLog {
         digest: &Digest,
         signer: &Vkey,
         trust: &Trust,
-    ) -> Result<bool, Failure> {
-        let Some(anchor) = &self.anchor else { return Ok(false) };
+    ) -> Result<Answer<bool>, Failure> {
+        let Some(anchor) = &self.anchor else {
+            return Err(Failure::unreachable("the node has failed to show the council's history"));
+        };
         let receipt = files::read_content(&entry.receipt, MAX_RECEIPT_BYTES, "receipt").unwrap_or_default();
         let verdict = Verifier::new(anchor.clone()).verify_digest("", digest, &receipt);
         if !verdict.reports().iter().any(|report| report.valid) {
-            return Ok(false);
+            return Ok(Answer { value: false, is_final: true });
         }
 
         let other = entry.attestation.attestor();
@@ -32,15 +34,16 @@ impl NodeLog {
         let authorship = self.authorship(digest, if is_trusted { other } else { signer });
         let id = withdrawal_subject(&entry.attestation);
         let logged = authorship.all.iter().find(|it| withdrawal_subject(&it.found.attestation) == id);
-        match (logged.map(|it| &it.state), authorship.gaps.outage) {
-            (Some(State::Withdrawn | State::Void), _) => Ok(false),
-            (_, Some(outage)) => Err(outage),
-            (Some(state), None) => Ok(matches!(state, State::Stands | State::Unproven)),
-            // The node may have pruned the entry. Otherwise it is a stranger's, erased, or lost in a restore.
-            (None, None) => {
-                Ok(is_trusted && authorship.list_gap.is_some() && authorship.gaps.hidden.is_empty())
+        let value = match (logged.map(|it| &it.state), &authorship.gaps.outage) {
+            (Some(State::Withdrawn | State::Void), _) => false,
+            (_, Some(outage)) | (Some(State::Undecided(Undecided::Failed(outage))), _) => {
+                return Err(outage.clone());
             }
-        }
+            (Some(state), None) => matches!(state, State::Stands | State::Unproven),
+            // The node may have pruned the entry. Otherwise it is a stranger's, erased, or lost in a restore.
+            (None, None) => is_trusted && authorship.list_gap.is_some() && authorship.gaps.hidden.is_empty(),
+        };
+        Ok(Answer { value, is_final: authorship.is_final() })
     }
 
     fn is_of_trusted_federation(&self, entry: &Entry, trust: &Trust) -> bool {

@@ -78,6 +78,11 @@ impl Authored {
 }
 
 impl Authorship {
+    /// Returns true if no other node would show more statements, or prove more about them.
+    pub(super) fn is_final(&self) -> bool {
+        self.gaps.reason.is_none() && !self.all.iter().any(Authored::may_be_settled)
+    }
+
     /// Returns the statements whose words count.
     pub(crate) fn standing(&self) -> impl DoubleEndedIterator<Item = &Found> {
         self.all.iter().filter(|it| it.stands()).map(|it| &it.found)

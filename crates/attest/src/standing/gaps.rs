@@ -67,6 +67,13 @@ impl Hidden {
     }
 }
 
+/// One node's answer to a question about some files.
+pub(crate) struct Answer<T> {
+    pub(crate) value: T,
+    /// False if the node has left something open that another node may show.
+    pub(crate) is_final: bool,
+}
+
 impl Gaps {
     /// Notes a gap. One that `may_pass` is an outage.
     pub(super) fn note(&mut self, failure: Failure, may_pass: bool) {

@@ -7,7 +7,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-/// Time that one call waits in all. Connected members cosign within about a second.
+/// Time that all clones wait together. Connected members cosign within about a second.
 const MAX_WAIT: Duration = Duration::from_secs(3);
 const PAUSE: Duration = Duration::from_millis(250);
 

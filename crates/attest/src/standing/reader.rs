@@ -11,7 +11,7 @@ use jurat_verify::{
     internal::{Candidate, Need, View},
 };
 
-use super::{NodeLog, Patience, Recent, digests_in, gaps};
+use super::{Answer, NodeLog, Patience, Recent, digests_in, gaps};
 use crate::{Anchor, Council, Digest, Failure, Vkey};
 
 /// One thread's access to a view.
@@ -87,6 +87,14 @@ impl Reader {
             answer
         };
         view.read(attempt, is_complete)
+    }
+
+    /// Like [`read`](Self::read), for a question whose answer says whether it is final.
+    pub(crate) fn settle<T>(
+        &self,
+        ask: impl FnMut(&NodeLog) -> Result<Answer<T>, Failure>,
+    ) -> Result<T, Failure> {
+        Ok(self.read(ask, |answer| answer.is_final)?.value)
     }
 
     /// Returns false if all nodes refuse look-ups for good, so that waiting for an outage to end would be in vain.

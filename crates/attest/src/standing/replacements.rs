@@ -7,7 +7,7 @@ use jurat_log::Attestation;
 use jurat_photo::{CLOSE_DISTANCE, Hash};
 use jurat_verify::internal::PhotoStatement;
 
-use super::{NodeLog, Reader};
+use super::{Answer, NodeLog, Reader, authorship::Authorship};
 use crate::{Digest, Failure, Vkey, Warning, changes::Replaced, names, photo};
 
 /// The effect of a file's earlier contents on a routine run.
@@ -20,7 +20,7 @@ pub(crate) enum Effect {
 impl Effect {
     /// Asks the log, which learns the digests. Fails if only a later run can tell.
     pub(super) fn of(reader: &Reader, replaced: &Replaced, signer: &Vkey) -> Result<Self, Failure> {
-        match reader.read(|log| log.effect_of(replaced, signer), |_| true) {
+        match reader.settle(|log| log.effect_of(replaced, signer)) {
             // The look-up of the present content reports such a log.
             Err(_) if !reader.offers_lookups() => Ok(Self::None),
             Err(outage) => Err(Failure::Unreachable(format!(
@@ -37,7 +37,7 @@ impl NodeLog {
         &self,
         Replaced { file, digest, earlier }: &Replaced,
         signer: &Vkey,
-    ) -> Result<Effect, Failure> {
+    ) -> Result<Answer<Effect>, Failure> {
         let present = OnceCell::new();
         let shows_picture = |statement: &Attestation| {
             let Some(logged) = PhotoStatement::parse(statement.payload()) else { return false };
@@ -46,14 +46,16 @@ impl NodeLog {
         };
 
         let mut effect = Effect::None;
+        let mut is_final = true;
         for (content, statement) in earlier {
             let authorship = self.authorship(content, signer);
+            is_final &= authorship.is_final();
             let file = file.clone();
             let skipped = if authorship.is_retracted() {
                 let reason = self.last_reason(&authorship);
                 let mut statements = authorship.withdrawn().map(|it| &it.attestation).chain([statement]);
                 if !statements.any(shows_picture) {
-                    if matches!(effect, Effect::None) {
+                    if !matches!(effect, Effect::Signed(Warning::WasWithdrawn { .. })) {
                         effect = Effect::Signed(Warning::WasWithdrawn { file, reason });
                     }
                     continue;
@@ -66,32 +68,52 @@ impl NodeLog {
             } else if authorship.standing().any(|it| shows_picture(&it.attestation)) {
                 // The author has vouched for this picture since any withdrawal of an older content.
                 break;
+            } else if authorship.gaps.is_pruned && shows_picture(statement) {
+                Warning::Pruned { file }
             } else {
+                if let (Effect::None, Some(warning)) = (&effect, not_checked(file, &authorship)) {
+                    effect = Effect::Signed(warning);
+                }
                 continue;
             };
 
             // Somebody may have attested the present content on purpose.
             let is_vouched_for = self.authorship(digest, signer).standing().next().is_some();
-            return Ok(if is_vouched_for { Effect::None } else { Effect::Skipped(skipped) });
+            effect = if is_vouched_for { Effect::None } else { Effect::Skipped(skipped) };
+            break;
         }
-        Ok(effect)
+        Ok(Answer { value: effect, is_final })
     }
 
-    /// Returns a warning if the author has withdrawn one of a file's earlier contents, or of a folder's manifests. Fails if
-    /// only a later run can tell.
-    pub(crate) fn withdrawn_content(
+    /// Returns a warning for each file or folder of which the author has withdrawn an earlier content or manifest, or may
+    /// have. Fails if only a later run can tell.
+    pub(crate) fn withdrawn_contents(
         &self,
-        (file, earlier): &(PathBuf, Vec<Digest>),
+        files: &[(PathBuf, Vec<Digest>)],
         signer: &Vkey,
-    ) -> Result<Option<Warning>, Failure> {
-        for content in earlier {
-            let authorship = self.authorship(content, signer);
-            if authorship.is_retracted() {
-                let reason = self.last_reason(&authorship);
-                return Ok(Some(Warning::WasWithdrawn { file: file.clone(), reason }));
+    ) -> Result<Answer<Vec<Warning>>, Failure> {
+        let mut answer = Answer { value: Vec::new(), is_final: true };
+        for (file, earlier) in files {
+            let mut warning = None;
+            for content in earlier {
+                let authorship = self.authorship(content, signer);
+                answer.is_final &= authorship.is_final();
+                if authorship.is_retracted() {
+                    let reason = self.last_reason(&authorship);
+                    warning = Some(Warning::WasWithdrawn { file: file.clone(), reason });
+                    break;
+                }
+                authorship.gaps.outage.clone().map_or(Ok(()), Err)?;
+                warning = warning.or_else(|| not_checked(file.clone(), &authorship));
             }
-            authorship.gaps.outage.map_or(Ok(()), Err)?;
+            answer.value.extend(warning);
         }
-        Ok(None)
+        Ok(answer)
     }
+}
+
+/// Returns a warning if a gap may hide that an earlier content was withdrawn.
+fn not_checked(file: PathBuf, earlier: &Authorship) -> Option<Warning> {
+    let gap = earlier.gaps.reason.as_ref().filter(|_| earlier.standing().next().is_none())?;
+    Some(Warning::NotChecked { files: vec![file], reason: gap.to_string() })
 }

@@ -8,7 +8,7 @@ use jurat_verify::internal::{PhotoStatement, statement::is_renamed};
 use super::{NodeLog, Plain, Reader, digests_in, past::Past, replacements::Effect, suspects::Suspects};
 use crate::{
     Claim, Council, Digest, Failure, Warning, batch::Prepared, council::CheckedLog, event::Reporter, names,
-    place::Place, revision::Reviser, threads::in_parallel,
+    photo::has_other_sizes, place::Place, revision::Reviser, threads::in_parallel,
 };
 
 /// Maximum number of threads that ask about files. They mostly wait for the node.
@@ -311,7 +311,7 @@ pub(crate) fn forewarnings(reader: &Reader, file: &Path, attestation: &Attestati
 
 /// Returns the name that a photo's statement gives to a digest, unless the writer's own file may have that digest.
 fn other_size(attestation: &Attestation, digest: &Digest, file: &Path) -> Option<String> {
-    let photo = PhotoStatement::parse(attestation.payload()).filter(|it| !it.renditions.is_empty())?;
+    let photo = PhotoStatement::parse(attestation.payload()).filter(has_other_sizes)?;
     let names: Option<Vec<_>> =
         photo.files().filter(|size| size.digest == *digest).map(|size| size.name.clone()).collect();
     names.filter(|names| names.iter().all(|name| is_renamed(name, file)))?.pop()

@@ -2,7 +2,7 @@
 
 import { hex, toBase64 } from "../../../js/src/bytes.js";
 import { fingerprintOf } from "../../../js/src/identity.js";
-import { disputedPictureIn, photoIn } from "../../../js/src/photo.js";
+import { countSizes, disputedPictureIn, photoIn } from "../../../js/src/photo.js";
 import { envelopeOf } from "../../../js/src/statement.js";
 import { button, code, definitions, details, element, hint, isolated, paragraph, receiptLink } from "../dom.js";
 import { notice } from "../explain.js";
@@ -120,7 +120,7 @@ function showEntry(entry, status) {
   // The report begins with the words of the statement that decides.
   const isLeading = checked?.judged && statement !== undefined && statement.claim === file?.ruling.decisive;
   const speaksAgainst = kind === "Finding" || kind === "Withdrawal";
-  const hasOthers = file && attestation && attestation.statement.subjects.length > 1;
+  const hasOthers = file && attestation && countSizes(attestation.statement.subjects) > 1;
 
   const summary = panel(
     "This entry",

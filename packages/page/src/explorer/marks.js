@@ -3,7 +3,7 @@
 import { mayBeStolen } from "../../../js/src/identity.js";
 import { MANIFEST_TYPE } from "../../../js/src/manifest.js";
 import { isStale, stands } from "../../../js/src/outcome.js";
-import { digestsOfPhoto } from "../../../js/src/photo.js";
+import { countSizes, digestsOfPhoto } from "../../../js/src/photo.js";
 import { headlineFor, hearsayIn, TONES } from "../headline.js";
 import { say } from "../language.js";
 import { mark, tag } from "./parts.js";
@@ -74,7 +74,7 @@ function marksOfStatement({ index }, attestation, { file, statement }) {
     replaced.some((one) => one.index === statement.index),
   );
   // A ruling covers one file, or all sizes of one photo. The statement's other files may be disputed.
-  const isCovered = attestation.statement.subjects.length === 1 || digestsOfPhoto(attestation).length > 0;
+  const isCovered = countSizes(attestation.statement.subjects) === 1 || digestsOfPhoto(attestation).length > 0;
   const reservations = [
     isReplaced && mark("stated", "Corrected later"),
     copy,
