@@ -30,6 +30,8 @@ pub(super) struct Confirmation {
     durations: BTreeMap<ReplicaId, u64>,
     /// Time of the last confirmation, or the last time at which none was needed.
     pub(super) progressed_at: u64,
+    /// The last executed sequence at the previous step.
+    executed: Sequence,
     pub(super) rehearsal: Rehearsal,
 }
 
@@ -49,6 +51,7 @@ impl Confirmation {
             requests: BTreeMap::new(),
             durations: BTreeMap::new(),
             progressed_at: now,
+            executed: Sequence(0),
             rehearsal: Rehearsal::default(),
         }
     }
@@ -157,10 +160,14 @@ impl<L: Ledger> Core<L> {
     pub(super) fn pursue_confirmation(&mut self) {
         let (now, timeout) = (self.now.elapsed, self.limits.overdue);
         self.prune_rehearsed();
+        let executed = self.replica.executed();
         let Some(state) = self.confirmation() else { return };
         state.expire_requests(now, timeout);
+        let is_still = std::mem::replace(&mut state.executed, executed) == executed;
         match self.next_to_confirm() {
             Some(first) => self.ask_for_reports(first),
+            // Old keys can give a rehearsed batch the name of an entry that no member has, and the operator must learn of that.
+            None if is_still && self.is_rehearsed() => {}
             None => self.confirmation.iter_mut().for_each(|state| state.progressed_at = now),
         }
         self.pursue_rehearsal();

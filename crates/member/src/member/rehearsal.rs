@@ -149,7 +149,7 @@ impl<L: Ledger> Core<L> {
         }
         let next = download.next();
         if next > last && download.trial.unproven.is_empty() {
-            let relies_on = download.has_later_erasure.then(|| self.present_council().epoch());
+            let relies_on = download.has_later_erasure.then(|| *self.present_council().digest());
             return self.keep_rehearsed(download.trial.batches, relies_on);
         }
 

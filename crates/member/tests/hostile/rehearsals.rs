@@ -18,6 +18,7 @@ use crate::hostile::{
     forged_past::{LAGGARD, Scene, TRAITOR, altered_entry, founded, sign_batch},
     ledger::MemoryLedger,
     net::{START, attestation},
+    old_keys::replacement,
     support,
     tombstones::Proven,
     twins::World,
@@ -265,11 +266,16 @@ fn a_rehearsal_passes_an_entry_that_a_later_epoch_has_erased() {
 }
 
 #[test]
-fn a_stand_in_goes_when_the_council_that_has_proven_it_turns_out_to_be_retired() {
-    for (restarts, is_postponed) in [(false, false), (true, false), (false, true), (true, true)] {
+fn a_stand_in_goes_when_the_council_that_has_proven_it_turns_out_to_be_retired_or_false() {
+    for [restarts, is_postponed, is_false] in (0..8).map(|bits| [1, 2, 4].map(|bit| bits & bit != 0)) {
         let mut scene = Scene::new();
         let mut outdated = founded();
         outdated.push(scene.history.steps()[0].clone()).unwrap();
+        if is_false {
+            // The retired council ends its epoch with another change than the true one.
+            let change = replacement(&outdated, TRAITOR, 6, [1, 2, 4]);
+            outdated.push(support::step(&outdated, change, 40, 40)).unwrap();
+        }
         let mut batches = if is_postponed { scene.postponed() } else { scene.batches.clone() };
         let true_entry = scene.batches[1].entries[0].clone();
         let tombstone = Tombstone::of(LeafIndex::new(2).unwrap(), &true_entry.0).unwrap();
@@ -297,10 +303,35 @@ fn a_stand_in_goes_when_the_council_that_has_proven_it_turns_out_to_be_retired()
         assert_eq!(
             scene.laggard().ledger().entry(&name).unwrap(),
             Some(true_entry),
-            "{restarts} {is_postponed}"
+            "{restarts} {is_postponed} {is_false}"
         );
         scene.assert_catches_up();
     }
+}
+
+#[test]
+fn a_node_reports_a_rehearsed_entry_that_a_retired_council_has_invented() {
+    let mut scene = Scene::new();
+    let mut outdated = founded();
+    outdated.push(scene.history.steps()[0].clone()).unwrap();
+    let mut batches = scene.batches.clone();
+    let mut tombstone = Tombstone::of(LeafIndex::new(2).unwrap(), &batches[1].entries[0].0).unwrap();
+    tombstone.name = Digest::of(b"invented");
+    let batch = Batch { time: batches[1].batch.time, requests: vec![RequestDigest(tombstone.name)] };
+    let (stand_in, proof) = proven_later(&outdated, Erasure { proposal: Digest::of(b"proposal"), tombstone });
+    batches[1] = sign_batch(founded().council(), batches[1].proof.sequence, batch, vec![stand_in]);
+
+    scene.set_room(1);
+    scene.give(&outdated);
+    scene.begin_rehearsal();
+    scene.send(TRAITOR, Frame::Batches(batches));
+    scene.send(TRAITOR, proof);
+    scene.give(&scene.history.clone());
+    scene.set_room(usize::MAX);
+    scene.world.connect(&[LAGGARD], &[4, 5]);
+    scene.world.run(20_000);
+    assert_eq!(scene.laggard().replica().executed(), Sequence(2));
+    assert!(scene.laggard().lacks_confirmation());
 }
 
 #[test]

@@ -5,8 +5,9 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
+use jurat_crypto::Digest;
 use jurat_log::internal::Redaction;
-use jurat_pbft::{Checkpoint, Epoch};
+use jurat_pbft::Checkpoint;
 use serde::{Deserialize, Serialize};
 
 use super::{RANGE, trial::Rehearsed};
@@ -17,8 +18,8 @@ use crate::{Core, Ledger, Record, record::Labelled};
 pub(crate) struct ProvenBatches {
     /// The end of the epoch, to which they lead.
     end: Checkpoint,
-    /// The council whose checkpoint has proven some of the stand-ins. The link doesn't prove those.
-    relies_on: Option<Epoch>,
+    /// The digest of the council whose checkpoint has proven some of the stand-ins. The link doesn't prove those.
+    relies_on: Option<Digest>,
     batches: VecDeque<Rehearsed>,
 }
 
@@ -26,7 +27,7 @@ pub(crate) struct ProvenBatches {
 #[derive(Serialize, Deserialize)]
 pub(crate) struct JournaledBatch {
     end: Checkpoint,
-    relies_on: Option<Epoch>,
+    relies_on: Option<Digest>,
     rehearsed: Rehearsed,
 }
 
@@ -45,7 +46,7 @@ impl<L: Ledger> Core<L> {
     }
 
     /// Journals all batches of a successful trial, before the first of them is executed.
-    pub(super) fn keep_rehearsed(&mut self, batches: Vec<Rehearsed>, relies_on: Option<Epoch>) {
+    pub(super) fn keep_rehearsed(&mut self, batches: Vec<Rehearsed>, relies_on: Option<Digest>) {
         self.rehearsed =
             self.known_end().map(|end| ProvenBatches { end, relies_on, batches: batches.into() });
         let records = self.rehearsal_records();
@@ -76,13 +77,13 @@ impl<L: Ledger> Core<L> {
     }
 
     /// Forgets the executed batches, and all of them if a given history has replaced their link. If the council that has
-    /// proven their stand-ins is retired, the members must supply those entries, or prove their erasure again.
+    /// proven their stand-ins is retired or false, the members must supply those entries, or prove their erasure again.
     pub(in crate::member) fn prune_rehearsed(&mut self) {
         let (executed, end) = (self.replica.executed(), self.known_end());
-        let present = self.present_council().epoch();
+        let present = *self.present_council().digest();
         self.rehearsed.take_if(|proven| {
             while proven.batches.pop_front_if(|first| first.proof.sequence <= executed).is_some() {}
-            if proven.relies_on.take_if(|epoch| *epoch < present).is_some() {
+            if proven.relies_on.take_if(|council| *council != present).is_some() {
                 for rehearsed in &mut proven.batches {
                     rehearsed.entries.retain(|(_, entry)| Redaction::decode(&entry.0).is_none());
                 }
