@@ -326,4 +326,16 @@ fn submitting_a_key_change_waits_until_the_successor_has_taken_over() {
     assert!(submitted.success().stderr.contains("has not taken over yet"), "{submitted:?}");
     let submitted = world.run(line);
     assert!(submitted.success().stderr.contains("doesn't respond: keep the old one"), "{submitted:?}");
+
+    // Until the proxy is switched, the successor's public address leads to the old node. Its directory has its own.
+    let submitted = run_while_serving(&world, line, address, &world.status());
+    assert!(submitted.success().stderr.contains("leads to another node: keep the old"), "{submitted:?}");
+    let config = world.path(&next).join("node.toml");
+    let moved = fs::read_to_string(&config)
+        .unwrap()
+        .replace(&address.to_string(), &format!("127.0.0.1:{}", world.port() + 3));
+    fs::write(config, moved).unwrap();
+    let line = format!("council submit {next}/paper.change --node NODE --timeout 1");
+    let submitted = run_while_serving(&world, &line, address, &world.status());
+    assert!(submitted.success().stderr.contains("doesn't respond: keep the old one"), "{submitted:?}");
 }

@@ -146,7 +146,8 @@ fn council(status: &Status, alarms: &[Alarm]) -> Option<Trouble> {
         "newcomer" => Warning.of(
             "council",
             format!("not a member yet; linked to {}", counts::counted(connected, "member", "members")),
-            "links begin once members have signed and submitted its .change file; the members must reach its address, or it needs theirs in [peer.addresses]",
+            "links begin once members have signed and submitted its .change file. If that is done, they must run, as must the \
+             old node after a solo log's key change; they must reach its address, or it needs theirs in [peer.addresses]",
         ),
         "former member" => Warning.of(
             "council",

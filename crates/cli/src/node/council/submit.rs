@@ -20,7 +20,7 @@ use crate::{
     shared::registry,
     shared::{
         advice::for_url, client::Client, confirmation::confirm, context::Context, history::fetch_history,
-        output::Output, registry::TypedProposal,
+        node_dir::NodeDir, output::Output, registry::TypedProposal,
     },
 };
 
@@ -84,14 +84,16 @@ pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
     })?;
 
     show::print(&history, output);
-    succession::continue_after(&change, &arguments.changes, &history, &client, output);
+    let directory = succession::continue_after(&change, &arguments.changes, &history, &client, output);
     if change.invited_at().is_some() {
         runtime.block_on(invitation::conclude(&client, &history, timeout, output));
         invitation::advise_federations(&client, &change, output);
     }
     runtime.block_on(async {
         if let Some(successor) = change.change().joins().filter(|_| history.council().size() == 1) {
-            await_successor(successor, timeout, output).await;
+            // The successor's public address leads to the old node until the proxy is switched.
+            let local = directory.and_then(|dir| NodeDir::in_force(dir).ok()).map(|node| node.url());
+            await_successor(local.as_deref().unwrap_or(successor.http.as_str()), timeout, output).await;
         }
         name_laggards(&client, &history, output).await;
         advise(&client, &change, output).await;
@@ -125,7 +127,7 @@ async fn review(
     change_file::warn_of_lost_seat(change, history, output);
     // A solo log waits for its newcomers, however long they take.
     if let Some(newcomer) = change.change().joins().filter(|_| history.council().size() > 1)
-        && is_waiting(newcomer).await != Some(true)
+        && role_at(newcomer.http.as_str()).await.as_deref() != Some("newcomer")
     {
         let Newcomer { name, http, .. } = newcomer;
         output.complain(&format!(
@@ -136,26 +138,27 @@ async fn review(
     confirm(&change_file::describe(change, history))
 }
 
-/// Returns true if a newcomer still waits for its seat, or `None` if it doesn't respond.
-async fn is_waiting(newcomer: &Newcomer) -> Option<bool> {
-    let client = Client::new(newcomer.http.as_str(), PROBE_TIMEOUT).ok()?;
-    Some(status::fetch(&client.alone()).await.ok()?.role == "newcomer")
+/// Returns the role of the node at a URL, or `None` if it doesn't respond.
+async fn role_at(url: &str) -> Option<String> {
+    let client = Client::new(url, PROBE_TIMEOUT).ok()?;
+    Some(status::fetch(&client.alone()).await.ok()?.role)
 }
 
 /// Waits until a solo log's successor has its seat. Only the old node can give it the last batches.
-async fn await_successor(successor: &Newcomer, limit: Duration, output: Output) {
+async fn await_successor(url: &str, limit: Duration, output: Output) {
     let began = Instant::now();
     let state = loop {
-        match is_waiting(successor).await {
-            Some(false) => return,
-            Some(true) if began.elapsed() < limit => tokio::time::sleep(POLL).await,
-            Some(true) => break "has not taken over yet",
+        match role_at(url).await.as_deref() {
+            Some("solo") => return,
+            Some("newcomer") if began.elapsed() < limit => tokio::time::sleep(POLL).await,
+            Some("newcomer") => break "has not taken over yet",
+            Some(_) => break "can't be asked, since its address leads to another node",
             None => break "doesn't respond",
         }
     };
     output.complain(&format!(
-        "warning: the new node {state}: keep the old one running until 'jurat status {}' says solo",
-        successor.http
+        "warning: the new node {state}: keep the old one running until 'jurat status DIR' says solo, with the new node's \
+         directory for DIR"
     ));
 }
 

@@ -133,16 +133,17 @@ impl Progress {
     }
 }
 
-/// Continues after a change of the council, if one of its files lies in the directory of a successor.
-pub(super) fn continue_after(
+/// Continues after a change of the council, if one of its files lies in the directory of a successor. Returns that
+/// directory.
+pub(super) fn continue_after<'a>(
     change: &CouncilChange,
-    paths: &[PathBuf],
+    paths: &'a [PathBuf],
     history: &CouncilHistory,
     client: &Client,
     output: Output,
-) {
-    let MembershipChange::Replace { leave, join } = change.change() else { return };
-    let Some(former) = history.seat(*leave) else { return };
+) -> Option<&'a Path> {
+    let MembershipChange::Replace { leave, join } = change.change() else { return None };
+    let former = history.seat(*leave)?;
     mail::tell_after_change(join, history, output);
     let successor_in = |dir| {
         let config = NodeDir::at(dir)?.config;
@@ -156,7 +157,7 @@ pub(super) fn continue_after(
                 join.name
             ));
         }
-        return;
+        return None;
     };
 
     let passphrase = PassphraseArguments::default();
@@ -183,4 +184,5 @@ pub(super) fn continue_after(
             "warning: repeat 'jurat council replace {dir}' to finish with its federation: {reason}"
         ));
     }
+    Some(dir)
 }

@@ -61,7 +61,7 @@ pub(super) fn mail(dir: &Path, earlier: &[Finding]) -> Vec<Finding> {
     let notes: Vec<_> = unread(&health).into_iter().chain(held_for_guests(&health)).collect();
     if findings.is_empty() {
         findings.push(if health.has_left && notes.is_empty() {
-            Finding::ok("mail", "all mail is read, so this node can be stopped")
+            Finding::ok("mail", "all mail is read: as far as mail goes, this node can be stopped")
         } else {
             Finding::ok("mail", owner::last_contact(&health))
         });
