@@ -23,6 +23,11 @@ test("repetitive inputs near the size limits are refused", async () => {
   assert.equal(excludedPart("a".repeat(255), [`${"*a".repeat(100)}b`]), null);
 });
 
+test("a manifest above 256 MiB is refused before its receipt is read", async () => {
+  const failed = async (size) => (await verify(file, "no receipt", policy, { manifest: new Uint8Array(size) })).failed;
+  assert.deepEqual([await failed(2 ** 28), await failed(2 ** 28 + 1)], ["receipt", "manifest"]);
+});
+
 test("a refused certificate is named as the cause", async (context) => {
   const [cert, key] = ["valid.pem", "server.key"].map((name) =>
     readFileSync(new URL(`../../../tests/vectors/tls/${name}`, import.meta.url)),

@@ -9,6 +9,7 @@ import { Failure, reportOf } from "../src/failure.js";
 import {
   attest,
   digest,
+  fetchFederation,
   judge,
   readAnchor,
   readKey,
@@ -181,4 +182,52 @@ test("required witnesses outlast an update, and are not replaced by others", asy
   const updated = updateAnchor(anchorOf(given), longer);
   assert.deepEqual([updated.epoch, (await verify(given.file, given.receipt, updated)).failed], [1, "quorum"]);
   assert.throws(() => requireWitnesses(updated, given.witnesses), /one history and one policy/);
+});
+
+test("an answer is read up to the size of the largest bundle", async () => {
+  const limit = 256 * (2 + 65535);
+  served = new Map([limit, limit + 1].map((size) => [`${size}`, Buffer.alloc(size)]));
+  assert.equal((await new Source(node).file(`${limit}`)).length, limit);
+  await assert.rejects(new Source(node).file(`${limit + 1}`), /answer has more than/);
+});
+
+describe("the list of a federation's keys", () => {
+  const route = "api/v1/federations/fed%3Apaper/attestors";
+  const federation = { id: "fed:paper", status: "active" };
+  const key = { key: "ab".repeat(32), standing: "in-use" };
+  const page = (changes) => JSON.stringify({ federation, attestors: [key], ...changes });
+
+  async function listed(routes, urls = node) {
+    served = new Map(routes);
+    return (await fetchFederation("fed:paper", urls)).keys.length;
+  }
+
+  test("is refused for another federation, an ended one, or a malformed standing", async () => {
+    assert.equal(await listed([[route, page()]]), 1);
+    for (const [changes, reason] of [
+      [{ federation: { ...federation, id: "fed:rival" } }, /not about this federation/],
+      [{ federation: { ...federation, status: "dissolved" } }, /has ended/],
+      [{ attestors: [{ ...key, standing: "fine" }] }, /not a key's standing/],
+      [{ attestors: [{ ...key, key: "ab" }] }, /not a key's standing/],
+    ]) {
+      await assert.rejects(listed([[route, page(changes)]]), reason);
+    }
+  });
+
+  test("has at most 1000 pages", async () => {
+    const pages = (total) => [
+      [route, page({ next: 1 })],
+      [`${route}?skip=${total - 1}`, page()],
+    ];
+    assert.equal(await listed(pages(1000)), 1000);
+    await assert.rejects(listed(pages(1001)), /more than 1000 pages/);
+  });
+
+  test("is taken from several nodes only if one shows a history", async () => {
+    const { given, routes } = named("nodes", "an earlier record as the last").honest;
+    const showing = (history) =>
+      listed([...routes, [route, page()], ["api/v1/council", history]], [`${node}/empty`, node]);
+    assert.equal(await showing(given.anchor), 1);
+    await assert.rejects(showing("{}"), /no node shows its council's history/);
+  });
 });

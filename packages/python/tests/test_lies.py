@@ -20,6 +20,9 @@ from jurat._source import Source
 from jurat._text import Unreadable
 
 TABLES = pathlib.Path(__file__).parents[2] / "receipts" / "lies"
+ATTESTORS = "api/v1/federations/fed%3Apaper/attestors"
+FEDERATION = {"id": "fed:paper", "status": "active"}
+KEY = {"key": "ab" * 32, "standing": "in-use"}
 
 
 @dataclasses.dataclass
@@ -74,6 +77,10 @@ def now_of(given):
     return datetime.datetime.fromtimestamp(int(given["now"]), datetime.timezone.utc)
 
 
+def page_of_keys(**changes):
+    return json.dumps({"federation": FEDERATION, "attestors": [KEY]} | changes).encode()
+
+
 class Responses(http.server.BaseHTTPRequestHandler):
     def do_GET(self):
         path = self.path[1:]
@@ -126,6 +133,10 @@ class Lies(unittest.TestCase):
         self.server.routes = telling.routes
         lookup = Lookup(Source(self.node), anchor_of(telling.given), target)
         return Search(lookup, hashlib.sha256(telling.given["file"]).hexdigest())
+
+    def count_keys(self, routes, urls=None):
+        self.server.routes = routes
+        return len(jurat.fetch_federation("fed:paper", urls or self.node).keys)
 
     def test_histories(self):
         def read(given):
@@ -243,6 +254,43 @@ class Lies(unittest.TestCase):
         updated = jurat.update_anchor(anchor_of(given), longer)
         self.assertEqual((updated.epoch, jurat.verify(given["file"], given["receipt"], updated).failed), (1, "quorum"))
         self.assertRaisesRegex(jurat.Failure, "one history", jurat.require_witnesses, updated, given["witnesses"])
+
+    def test_an_answer_is_read_up_to_the_size_of_the_largest_bundle(self):
+        limit = 256 * (2 + 65535)
+        self.server.routes = {"full": bytes(limit), "over": bytes(limit + 1)}
+        self.assertEqual(len(Source(self.node).file("full")), limit)
+        self.assertRaisesRegex(jurat.Failure, "answer has more than", Source(self.node).file, "over")
+
+    def test_a_list_of_keys_is_refused_for_another_federation_an_ended_one_or_a_malformed_standing(self):
+        self.assertEqual(self.count_keys({ATTESTORS: page_of_keys()}), 1)
+        for page, reason in (
+            (page_of_keys(federation=FEDERATION | {"id": "fed:rival"}), "not about this federation"),
+            (page_of_keys(federation=FEDERATION | {"status": "dissolved"}), "has ended"),
+            (page_of_keys(attestors=[KEY | {"standing": "fine"}]), "not a key's standing"),
+            (page_of_keys(attestors=[KEY | {"key": "ab"}]), "not a key's standing"),
+        ):
+            self.assertRaisesRegex(jurat.Failure, reason, self.count_keys, {ATTESTORS: page})
+
+    def test_a_list_of_keys_has_at_most_1000_pages(self):
+        def count(pages):
+            def answer(path):
+                return json.loads(page_of_keys() if path.endswith(f"?skip={pages - 1}") else page_of_keys(next=1))
+
+            with mock.patch.object(Source, "json", side_effect=answer):
+                return self.count_keys({})
+
+        self.assertEqual(count(1000), 1000)
+        self.assertRaisesRegex(jurat.Failure, "more than 1000 pages", count, 1001)
+
+    def test_a_list_of_keys_is_taken_from_several_nodes_only_if_one_shows_a_history(self):
+        honest, _ = lies("nodes")["an earlier record as the last"]
+
+        def showing(history):
+            routes = honest.routes | {ATTESTORS: page_of_keys(), "api/v1/council": history}
+            return self.count_keys(routes, [f"{self.node}/empty", self.node])
+
+        self.assertEqual(showing(honest.given["anchor"]), 1)
+        self.assertRaisesRegex(jurat.Failure, "no node shows its council's history", showing, b"{}")
 
     def test_the_tables_are_what_their_generator_writes(self):
         subprocess.run([sys.executable, TABLES / "make.py", "--check"], check=True)

@@ -107,6 +107,10 @@ class Hostile(unittest.TestCase):
         self.assertEqual(len(TOKEN.findall('"' + '\\"' * 500_000)), 1)
         self.assertFalse(is_excluded("a" * 255, ["*a" * 100 + "b"]))
 
+    def test_a_manifest_above_256_mib_is_refused_before_its_receipt_is_read(self):
+        verdicts = [jurat.verify(b"", b"no receipt", until(0), manifest=bytes(size)) for size in (2**28, 2**28 + 1)]
+        self.assertEqual([verdict.failed for verdict in verdicts], ["receipt", "manifest"])
+
     def test_no_verdict_or_error_quotes_a_secret(self):
         key = jurat.generate_key("desk")
         line = key.export()

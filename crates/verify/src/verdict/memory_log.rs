@@ -167,7 +167,6 @@ impl MemoryLog {
         self.map.extend(&mut self.nodes, &subjects).unwrap();
 
         let genesis = self.history.genesis();
-        let member = &genesis.members()[0];
         let stamp = BatchStamp { epoch: 0, sequence, time, registry: self.registry.digest() };
         let checkpoint = Checkpoint::stamped(
             genesis.origin().clone(),
@@ -176,17 +175,20 @@ impl MemoryLog {
             stamp,
             &self.map.root(),
         );
+        let note = self.sign(&checkpoint, UnixSeconds::new(time.0 / 1000).unwrap());
+        self.files.0.insert("checkpoint".into(), note.to_string().into());
+        self.notes.push((self.tree.size().value(), note.clone()));
+        note
+    }
+
+    /// Signs and cosigns any checkpoint.
+    pub(super) fn sign(&self, checkpoint: &Checkpoint, time: UnixSeconds) -> Note {
+        let member = &self.history.genesis().members()[0];
         let text = checkpoint.to_text();
         let mut note =
             Note::new(text.clone(), text.sign(member.log.name().clone(), &seed().signing_key(KeyUse::Log)));
-        let cosignature = Cosignature::sign(
-            &checkpoint,
-            &seed().signing_key(KeyUse::Cosign),
-            UnixSeconds::new(time.0 / 1000).unwrap(),
-        );
+        let cosignature = Cosignature::sign(checkpoint, &seed().signing_key(KeyUse::Cosign), time);
         note.add(cosignature.to_line(member.cosign.name().clone(), *member.cosign.key())).unwrap();
-        self.files.0.insert("checkpoint".into(), note.to_string().into());
-        self.notes.push((self.tree.size().value(), note.clone()));
         note
     }
 
@@ -304,6 +306,25 @@ impl MemoryLog {
 }
 
 impl Files {
+    /// Returns this source without the paths that have a prefix.
+    pub(super) fn without(&self, prefix: &str) -> Self {
+        let mut files = self.clone();
+        files.0.retain(|path, _| !path.starts_with(prefix));
+        files
+    }
+
+    /// Returns this source with another body at a path.
+    pub(super) fn with(&self, path: &str, body: &impl ToString) -> Self {
+        let mut files = self.clone();
+        files.0.insert(path.into(), body.to_string().into());
+        files
+    }
+
+    /// Returns this source, which now fails at a path with the reason "busy".
+    pub(super) fn busy_at(&self, path: &str) -> Self {
+        self.with(&format!("{path}{REFUSAL}"), &"busy")
+    }
+
     fn add_tiles<T>(&mut self, level: &str, items: &[T], encode: impl Fn(&T) -> Vec<u8>) {
         for (number, tile) in items.chunks(256).enumerate() {
             let width = if tile.len() < 256 { format!(".p/{}", tile.len()) } else { String::new() };

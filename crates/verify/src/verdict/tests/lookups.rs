@@ -3,7 +3,9 @@
 use std::sync::Arc;
 
 use jurat_council::internal::standing_subject;
-use jurat_log::{Entry, Note, Receipt, TILE_WIDTH};
+use jurat_log::{
+    Checkpoint, Entry, Note, NoteText, Receipt, SubjectEntries, TILE_WIDTH, UnixSeconds, leaf_hash,
+};
 use serde_json::json;
 
 use super::{
@@ -11,13 +13,15 @@ use super::{
         anchor_of, now_of, offline, reader,
         table::{self, Telling},
     },
+    thefts::{Recorder, receipt_path},
     *,
 };
 use crate::{
     Anchor,
     anchor::checkpoint,
-    lookup::{Answers, Cache, Claims, EntryList, Lookup, Node, Shortfall},
+    lookup::{Answers, Cache, Claims, EntryList, Keys, Lookup, Need, Node, Prover, Shortfall},
     theft::{Provenance, Undecided},
+    tiles::{OpenedLog, Tiles},
     view::View,
 };
 
@@ -371,7 +375,8 @@ fn a_malformed_receipt_or_proof_gives_no_date() {
         asked(node, &anchor).unwrap().first_covering(&leaf, &anchor).unwrap().is_some()
     };
     let other_epoch = receipt.replace("jurat.batch 0 ", "jurat.batch x ");
-    assert_eq!([receipt, "no receipt", &other_epoch].map(is_dated), [true, false, false]);
+    let no_note = receipt.replace("\u{2014} ", "- ");
+    assert_eq!([receipt, "no receipt", &other_epoch, &no_note].map(is_dated), [true, false, false, false]);
 
     for (sound, broken) in
         [("subject ", "object "), ("\u{2014} ", "- "), ("jurat.batch 0 ", "jurat.batch x ")]
@@ -402,4 +407,232 @@ fn a_malformed_chain_of_records_proves_no_federations_end() {
         lookup.keys().unwrap().membership(&(&signer).into()).is_some()
     };
     assert_eq!(["/nothing", "/before/0/earlier", "/last/earlier"].map(is_proven), [true, false, false]);
+}
+
+impl Story {
+    fn anchor(&self) -> Anchor {
+        self.log.history.clone().into()
+    }
+
+    /// Returns a checkpoint's note with a valid cosignature that has no date.
+    fn undated(&self, note: &str) -> String {
+        self.log.sign(&checkpoint(note).unwrap(), UnixSeconds::UNDATED).to_string()
+    }
+
+    /// Returns a story whose thief's statement begins the second tile. It is not the last of its batch, so its own
+    /// receipt doesn't prove it to be void.
+    fn with_theft_after_a_tile() -> (Self, Attestation) {
+        let mut story = Self::of(&[Enrol(Ana)]);
+        let junk =
+            |file: &[u8]| Entry::Attestation(Stranger.sign(&Digest::of(file), PLAIN_TYPE, "{}")).encode();
+        story.log.certify(vec![junk(b"earlier"); TILE_WIDTH - 1 - story.log.entries.len()]);
+        // In this log, two sequence numbers are adjacent only if the first batch has one entry.
+        story.log.certify(vec![junk(b"just before")]);
+        let forged = Ana.sign(&photo(), PLAIN_TYPE, "{}");
+        story.log.certify(vec![Entry::Attestation(forged.clone()).encode(), junk(b"later")]);
+        story.said.push((TILE_WIDTH, forged.clone(), String::new()));
+        assert!(story.take(ReportTheft(Ana, 0)));
+        (story, forged)
+    }
+}
+
+/// Returns true if a theft is undecided because of a failure with these words.
+fn has_failed(provenance: &Provenance, words: &str) -> bool {
+    matches!(provenance, Provenance::Undecided(Undecided::Failed(failure)) if failure.message().contains(words))
+}
+
+#[test]
+fn a_failed_request_or_an_undated_cosignature_gives_no_date() {
+    let story = Story::of(&[Vouch(Desk)]);
+    let ((_, attestation, receipt), anchor) = (&story.said[0], story.anchor());
+    let statement = Statement::of_entry(0, attestation.clone());
+    let is_dated = |lookup: Result<Lookup, _>| lookup.unwrap().logged_by(&statement, &anchor).is_some();
+
+    let (node, path) = (story.node(None), receipt_path(attestation));
+    let note = str::from_utf8(&node.0["checkpoint"]).unwrap();
+    let undated = json!({ "receipt": receipt.replace(note, &story.undated(note)) });
+    let nodes = [node.clone(), node.busy_at(&path), node.with(&path, &undated)];
+    assert_eq!(nodes.map(|node| is_dated(asked(node, &anchor))), [true, false, false]);
+
+    let copies = [node.clone(), node.with("checkpoint", &story.undated(note))];
+    let replay = |copy| Lookup::replay(Arc::new(copy), &anchor, &story.log.history);
+    assert_eq!(copies.map(|copy| is_dated(replay(copy))), [true, false]);
+}
+
+#[test]
+fn a_node_that_fails_during_the_search_for_dates_leaves_a_theft_undecided() {
+    let (story, forged) = Story::with_theft_after_a_tile();
+    let (mut node, anchor) = (story.node(None), story.anchor());
+    story.log.add_receipts(&mut node);
+    let provenance = |node| asked(node, &anchor).unwrap().provenance(256, &forged, Some(&anchor));
+    assert_eq!(provenance(node.clone()), Provenance::Void);
+
+    let earlier = format!("api/v1/receipts/{}", leaf_hash(&story.log.entries[255]));
+    for (node, words) in [
+        (node.busy_at(&receipt_path(&forged)), "busy"),
+        (node.busy_at(&earlier), "busy"),
+        (node.without("tile/0/000"), "tile/0/000"),
+    ] {
+        let found = provenance(node);
+        assert!(has_failed(&found, words), "{words}: {found:?}");
+    }
+}
+
+#[test]
+fn a_replay_takes_no_date_from_a_source_that_fails_or_lacks_its_tiles() {
+    let (story, forged) = Story::with_theft_after_a_tile();
+    let (mut node, anchor) = (story.log.serve(None), story.anchor());
+    let copy = node.without("api/");
+    story.log.add_receipts(&mut node);
+    let replay = |source| Lookup::replay(Arc::new(source), &anchor, &story.log.history).unwrap();
+    let provenance = |lookup: Lookup| lookup.provenance(256, &forged, Some(&anchor));
+
+    let earlier = format!("api/v1/receipts/{}", leaf_hash(&story.log.entries[255]));
+    assert_eq!(provenance(replay(node.clone())), Provenance::Void);
+    assert!(has_failed(&provenance(replay(node.busy_at(&earlier))), "busy"));
+
+    let with_spare = |spare| provenance(replay(copy.clone()).with_spares(vec![Arc::new(spare)]));
+    assert_eq!(with_spare(node.clone()), Provenance::Void);
+    for missing in ["tile/0/000", "tile/0/001"] {
+        assert!(has_failed(&with_spare(node.without(missing)), "gives no checkpoint"), "{missing}");
+    }
+}
+
+#[test]
+fn a_proof_without_a_checkpoint_gives_no_date() {
+    let story = Story::of(&[Enrol(Ana), Vouch(Ana), ReportTheft(Ana, 0)]);
+    let ((index, attestation, _), anchor) = (&story.said[0], story.anchor());
+    let honest = story.replayed().without("api/v1/receipts/");
+    let mut bare = honest.clone();
+    let route = |size| format!("api/v1/subjects/{}/proof?size={size}", standing_subject(&Topic::Start));
+    let proof = story.node(None).0[&route(story.log.entries.len())].clone();
+    bare.0.extend((1..=story.log.entries.len()).map(|size| (route(size), proof.clone())));
+
+    let found = [honest, bare].map(|source| {
+        let lookup = Lookup::replay(Arc::new(source), &anchor, &story.log.history).unwrap();
+        lookup.provenance(*index as u64, attestation, Some(&anchor))
+    });
+    assert_eq!(found, [Provenance::Void, Provenance::Undecided(Undecided::Unproven)]);
+}
+
+#[test]
+fn an_older_node_adds_no_earlier_record_that_it_cannot_prove() {
+    let mut story = Story::of(&[Enrol(Ana)]);
+    let (topic, mut earlier) = (Topic::Federation(paper()), Files::default());
+    let subject = standing_subject(&topic);
+    story.log.answer(&mut earlier, Vec::new(), &[topic]);
+    let route = |story: &Story| format!("api/v1/subjects/{subject}/proof?size={}", story.log.entries.len());
+    let active = route(&story);
+    assert!(story.administer(Act::Dissolve, &[Admin.key()]));
+    let (mut node, ended) = (story.node(None), route(&story));
+    node.0.extend(earlier.0);
+
+    // The node changes its responses after the log was opened.
+    let records_before = |later: Files| {
+        let (later, opened) = (Arc::new(later), asked(node.clone(), &story.anchor()).unwrap().log);
+        let log = OpenedLog { source: Tiles::new(later.clone()), ..opened };
+        Prover::new(Node::new(later), &log).ask(&subject).unwrap().before.len()
+    };
+    let changed = |route: &str, field: &str, value| {
+        let mut answer: serde_json::Value = serde_json::from_slice(&node.0[route]).unwrap();
+        *answer.pointer_mut(field).unwrap() = value;
+        node.with(route, &answer)
+    };
+    assert_eq!(records_before(node.clone()), 1);
+    for (fault, later) in [
+        (
+            "no predecessor",
+            changed(&ended, "/last/earlier", json!(SubjectEntries::chain(None, &[]).to_string())),
+        ),
+        ("no tile", node.without("tile/0/")),
+        ("no bundle", node.without("tile/entries/")),
+        ("no proof", node.without(&active)),
+        ("no record", changed(&active, "/last", json!(null))),
+        ("no index", changed(&active, "/last/index", json!(u64::MAX))),
+        ("an index beyond the log", changed(&active, "/last/index", json!(story.log.entries.len()))),
+    ] {
+        assert_eq!(records_before(later), 0, "{fault}");
+    }
+}
+
+#[test]
+fn a_key_is_not_proven_without_the_records_of_its_federation_and_of_the_start() {
+    let telling = table::named("nodes", "an earlier record as the last").honest;
+    let signer = *attestation_of(&telling).attestor().key();
+    let federation = at_node(&telling).unwrap().key(&signer).unwrap().answer.federation.unwrap().id;
+    let found = [Stranger.topic(), Topic::Federation(federation), Topic::Start].map(|topic| {
+        let route = standing_subject(&topic).to_string();
+        let lookup = garbled(&telling, &route, |answer| answer["last"]["entry"] = json!(null));
+        (lookup.keys().unwrap().has_records(), lookup.key(&signer).is_some())
+    });
+    assert_eq!(found, [(true, true), (true, false), (false, false)]);
+}
+
+#[test]
+fn no_standing_is_proven_under_a_checkpoint_without_a_valid_batch_stamp() {
+    let story = Story::of(&[Enrol(Ana)]);
+    // A history would refuse a malformed stamp before any record is read.
+    let (node, policy) = (story.node(None), Anchor::from(story.anchor().present_policy().unwrap()));
+    let note = Note::parse(&node.0["checkpoint"]).unwrap();
+    let is_proven = |[batch, registry]: [&str; 2]| {
+        let text = note.text().as_str().replace("jurat.batch", batch).replace("jurat.registry", registry);
+        let checkpoint = Checkpoint::parse(&NoteText::new(text).unwrap()).unwrap();
+        let signed = story.log.sign(&checkpoint, UnixSeconds::new(story.log.now() / 1000).unwrap());
+        let lookup = asked(node.with("checkpoint", &signed), &policy).unwrap();
+        assert!(lookup.keys().unwrap().has_records());
+        lookup.key(&Ana.key().verifying_key()).is_some()
+    };
+    let lines = [["jurat.batch", "jurat.registry"], ["one", "other"], ["jurat.batch x", "jurat.registry"]];
+    assert_eq!(lines.map(is_proven), [true, false, false]);
+}
+
+#[test]
+fn saved_records_prove_a_key_only_if_they_are_whole() {
+    let telling = table::named("nodes", "a statement just after the end of its federation").lie;
+    let (lookup, signer) = (at_node(&telling).unwrap(), *attestation_of(&telling).attestor().key());
+    // Like those of a pack, these keys have no node to ask, and nothing has sifted their records.
+    let saved = || Keys::new(lookup.log.checkpoint.clone(), None, None);
+    assert!(saved().key(&signer).is_none());
+
+    let found = [None, Some(u64::MAX)].map(|index| {
+        let (mut keys, prover) = (saved(), Prover::new(lookup.node.clone(), &lookup.log));
+        keys.prove_with(move |subject| {
+            let mut answer = prover.ask(subject)?;
+            for record in &mut answer.before {
+                record.index = index.unwrap_or(record.index);
+            }
+            Ok(answer)
+        });
+        (keys.key(&signer).is_some(), keys.membership(&(&signer).into()).is_some())
+    });
+    assert_eq!(found, [(true, true), (true, false)]);
+}
+
+#[test]
+fn only_a_tile_on_the_edge_fails_an_opening_and_it_is_requested_once() {
+    let story = Story::of(&[Vouch(Desk)]);
+    let open = |busy: &str| {
+        let requests = Arc::default();
+        let source = Arc::new(Recorder(story.node(None).busy_at(busy), Arc::clone(&requests)));
+        let opened =
+            Lookup::open(Arc::new(Cache::new(source)), Some(&story.anchor()), None, &[Need::Entry(0)]);
+        (opened.err(), requests.lock().unwrap().iter().filter(|path| *path == busy).count())
+    };
+    assert_eq!(open("tile/entries/000.p/1"), (None, 1));
+    assert_eq!(open("tile/0/000.p/1"), (Some(Failure::unreachable("tile/0/000.p/1: busy")), 1));
+}
+
+#[test]
+fn any_entry_may_be_redacted_unless_the_list_of_redactions_is_read() {
+    let story = Story::of(&[Vouch(Desk)]);
+    let (path, list) = ("api/v1/redactions", json!({ "log_size": 1, "redacted": [] }));
+    let honest = story.node(None).with(path, &list);
+    let nodes = [honest.clone(), honest.busy_at(path), honest.without(path), honest.with(path, &"[")];
+    let found = nodes.map(|node| {
+        let lookup = asked(node, &story.anchor()).unwrap();
+        // The list is read only after two bundles.
+        assert!(lookup.may_be_redacted(256) && lookup.may_be_redacted(512));
+        lookup.may_be_redacted(0)
+    });
+    assert_eq!(found, [false, true, true, true]);
 }

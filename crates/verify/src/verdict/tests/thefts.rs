@@ -17,7 +17,7 @@ fn answer(verdict: &Verdict) -> Answer {
     (verdict.outcome(), verdict.trusted().ok().map(Statement::index))
 }
 
-fn receipt_path(attestation: &Attestation) -> String {
+pub(super) fn receipt_path(attestation: &Attestation) -> String {
     format!("api/v1/receipts/{}", Entry::Attestation(attestation.clone()).leaf_hash())
 }
 
@@ -38,7 +38,7 @@ impl Source for Nodes {
 }
 
 /// A source that notes its requests.
-struct Recorder(Files, Arc<Mutex<Vec<String>>>);
+pub(super) struct Recorder(pub(super) Files, pub(super) Arc<Mutex<Vec<String>>>);
 
 impl Source for Recorder {
     fn get(&self, path: &str, limit: usize) -> Result<Option<Vec<u8>>, Failure> {
