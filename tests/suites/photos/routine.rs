@@ -126,10 +126,19 @@ fn pruning_lets_no_changed_file_undo_its_retraction_in_silence() {
     let photo = std::fs::read(desk.at("photo.png")).unwrap();
     desk.write("wire/a.png", &photo);
     desk.write("texts/story", "a story");
+    desk.write("texts/note", "a note");
     for (job, file) in [("-r --photo wire", "wire/a.png"), ("-r texts", "texts/story")] {
         desk.run(&format!("attest {job}")).success();
         desk.run(&format!("withdraw {file} --reason staged")).success();
     }
+    // This photo's sizes were relabelled and attested again before the pruning.
+    let sizes = "attest --routine --photo kept.png --rendition kept-s.png --json";
+    desk.draw("kept", 2);
+    desk.run(sizes).success();
+    for size in ["kept.png", "kept-s.png"] {
+        desk.write(size, [&std::fs::read(desk.at(size)).unwrap()[..], b"red"].concat());
+    }
+    desk.run(sizes).success();
     for number in 0..300 {
         desk.write(&format!("old/{number:03}"), number.to_string());
     }
@@ -137,15 +146,19 @@ fn pruning_lets_no_changed_file_undo_its_retraction_in_silence() {
     desk.prune();
 
     let size = desk.size();
+    assert_eq!(desk.run(sizes).success().json_lines().len(), 2);
     desk.write("wire/a.png", [&photo[..], b"red"].concat());
+    desk.refuses("attest -r --photo wire --refuse-changed", 1, "leave out --refuse-changed");
     desk.refuses("attest -r --photo wire", 0, "which the node has pruned");
     assert_eq!(desk.size(), size);
 
     desk.write("texts/story", "another story");
-    for job in ["--manifest texts", "-r texts"] {
-        desk.refuses(&format!("attest {job}"), 0, "so this may vouch for a withdrawn file");
+    desk.write("texts/note", "another note");
+    for (job, warnings) in [("-r texts --refuse-changed", 0), ("--manifest texts", 1), ("-r texts", 1)] {
+        let run = desk.run(&format!("attest {job}"));
+        assert_eq!(run.stderr.matches("may vouch for a withdrawn file").count(), warnings, "{run:?}");
     }
-    assert_eq!(desk.size(), size + 2);
+    assert_eq!(desk.size(), size + 3);
 }
 
 #[test]

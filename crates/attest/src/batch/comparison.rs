@@ -84,7 +84,7 @@ impl Before {
             match digest {
                 Ok(digest) => {
                     changes.note(file, past.compare(Content::File(*digest), inquiry));
-                    if self.is_routine {
+                    if self.is_routine && !place.vouches_for(digest) {
                         replaced.extend(past.replaced_by(digest));
                     }
                 }
@@ -108,9 +108,16 @@ impl Before {
         // A refused file never reaches the sieve, which tells of withdrawals.
         if self.refuses_changes && !changes.changed.is_empty() {
             for effect in replaced.iter().map(|replaced| inquiry.effect_of(replaced)) {
-                changes.stays_withdrawn |= matches!(effect, Effect::Skipped(_));
-                if let Effect::Signed(warning) | Effect::Skipped(warning) = effect {
-                    reporter.warn(warning);
+                match effect {
+                    Effect::None | Effect::Unchecked(_) => {}
+                    // A node with the whole log may let the file pass.
+                    Effect::Signed(warning) | Effect::Skipped(warning @ Warning::Pruned { .. }) => {
+                        reporter.warn(warning);
+                    }
+                    Effect::Skipped(warning) => {
+                        changes.stays_withdrawn = true;
+                        reporter.warn(warning);
+                    }
                 }
             }
         }

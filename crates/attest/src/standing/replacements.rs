@@ -13,6 +13,8 @@ use crate::{Digest, Failure, Vkey, Warning, changes::Replaced, names, photo};
 /// The effect of a file's earlier contents on a routine run.
 pub(crate) enum Effect {
     None,
+    /// The file is signed, although this gap may hide a withdrawal.
+    Unchecked(Failure),
     Signed(Warning),
     Skipped(Warning),
 }
@@ -55,7 +57,7 @@ impl NodeLog {
                 let reason = self.last_reason(&authorship);
                 let mut statements = authorship.withdrawn().map(|it| &it.attestation).chain([statement]);
                 if !statements.any(shows_picture) {
-                    if !matches!(effect, Effect::Signed(Warning::WasWithdrawn { .. })) {
+                    if !matches!(effect, Effect::Signed(_)) {
                         effect = Effect::Signed(Warning::WasWithdrawn { file, reason });
                     }
                     continue;
@@ -71,8 +73,8 @@ impl NodeLog {
             } else if authorship.gaps.is_pruned && shows_picture(statement) {
                 Warning::Pruned { file }
             } else {
-                if let (Effect::None, Some(warning)) = (&effect, not_checked(file, &authorship)) {
-                    effect = Effect::Signed(warning);
+                if let (Effect::None, Some(gap)) = (&effect, gap_in(&authorship)) {
+                    effect = Effect::Unchecked(gap);
                 }
                 continue;
             };
@@ -93,27 +95,34 @@ impl NodeLog {
         signer: &Vkey,
     ) -> Result<Answer<Vec<Warning>>, Failure> {
         let mut answer = Answer { value: Vec::new(), is_final: true };
-        for (file, earlier) in files {
-            let mut warning = None;
+        let mut unchecked = Vec::new();
+        'files: for (file, earlier) in files {
+            let mut gap = None;
             for content in earlier {
                 let authorship = self.authorship(content, signer);
                 answer.is_final &= authorship.is_final();
                 if authorship.is_retracted() {
                     let reason = self.last_reason(&authorship);
-                    warning = Some(Warning::WasWithdrawn { file: file.clone(), reason });
-                    break;
+                    answer.value.push(Warning::WasWithdrawn { file: file.clone(), reason });
+                    continue 'files;
                 }
                 authorship.gaps.outage.clone().map_or(Ok(()), Err)?;
-                warning = warning.or_else(|| not_checked(file.clone(), &authorship));
+                gap = gap.or_else(|| gap_in(&authorship));
             }
-            answer.value.extend(warning);
+            unchecked.extend(gap.map(|gap| (file.clone(), gap)));
         }
+        answer.value.extend(not_checked(unchecked));
         Ok(answer)
     }
 }
 
-/// Returns a warning if a gap may hide that an earlier content was withdrawn.
-fn not_checked(file: PathBuf, earlier: &Authorship) -> Option<Warning> {
-    let gap = earlier.gaps.reason.as_ref().filter(|_| earlier.standing().next().is_none())?;
-    Some(Warning::NotChecked { files: vec![file], reason: gap.to_string() })
+/// Returns the gap that may hide that an earlier content was withdrawn.
+fn gap_in(earlier: &Authorship) -> Option<Failure> {
+    earlier.gaps.reason.clone().filter(|_| earlier.standing().next().is_none())
+}
+
+/// Returns one warning for all files that are signed despite a gap.
+pub(super) fn not_checked(gaps: Vec<(PathBuf, Failure)>) -> Option<Warning> {
+    let reason = gaps.first()?.1.to_string();
+    Some(Warning::NotChecked { files: gaps.into_iter().map(|(file, _)| file).collect(), reason })
 }

@@ -5,7 +5,12 @@ use std::{collections::BTreeMap, path::Path};
 use jurat_log::Attestation;
 use jurat_verify::internal::{PhotoStatement, statement::is_renamed};
 
-use super::{NodeLog, Plain, Reader, digests_in, past::Past, replacements::Effect, suspects::Suspects};
+use super::{
+    NodeLog, Plain, Reader, digests_in,
+    past::Past,
+    replacements::{Effect, not_checked},
+    suspects::Suspects,
+};
 use crate::{
     Claim, Council, Digest, Failure, Warning, batch::Prepared, council::CheckedLog, event::Reporter, names,
     photo::has_other_sizes, place::Place, revision::Reviser, threads::in_parallel,
@@ -171,14 +176,17 @@ impl<'a> Sieve<'a> {
                 .collect()
         });
         let mut is_sent = vec![true; round.len()];
+        let mut unchecked = Vec::new();
         for (place, effect) in effects {
-            is_sent[place] &= matches!(effect, Ok(Effect::None | Effect::Signed(_)));
+            is_sent[place] &= matches!(effect, Ok(Effect::None | Effect::Unchecked(_) | Effect::Signed(_)));
             match effect {
                 Ok(Effect::None) => {}
+                Ok(Effect::Unchecked(gap)) => unchecked.push((round[place].file.clone(), gap)),
                 Ok(Effect::Signed(warning) | Effect::Skipped(warning)) => reporter.warn(warning),
                 Err(failure) => reporter.fail(failure),
             }
         }
+        reporter.warn_of(not_checked(unchecked));
         let mut is_sent = is_sent.into_iter();
         round.retain(|_| is_sent.next() == Some(true));
     }
