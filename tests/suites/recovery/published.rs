@@ -199,6 +199,7 @@ fn a_restore_names_each_flaw_of_the_copy_before_it_acts() {
             said.contains(flaw) && said.contains("lost: the decisions from entry 1 on"),
             "{flaw}: {said}"
         );
+        said
     };
     assert_noticed("has not signed", |batch, _| {
         let mut record = BASE64.decode(batch["record"].as_str().unwrap().as_bytes()).unwrap();
@@ -206,7 +207,8 @@ fn a_restore_names_each_flaw_of_the_copy_before_it_acts() {
         batch["record"] = BASE64.encode(&record).into();
     });
     assert_noticed("has not signed", |batch, first| batch["record"] = first["record"].clone());
-    assert_noticed("found: 3 entries", |batch, _| batch["record"] = "".into());
+    let said = assert_noticed("found: 3 entries", |batch, _| batch["record"] = "".into());
+    assert!(!said.contains("the dates of"), "{said}");
     assert_noticed("the dates of 1 entry", |batch, _| {
         batch["record"] = "".into();
         batch["checkpoint"].take();
