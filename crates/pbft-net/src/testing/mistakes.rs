@@ -257,8 +257,12 @@ fn a_hash_map_is_never_blamed_on_the_snapshot() {
     for seed in 0..20 {
         let failure = Simulation::new(seed, 1, Auction::<BREAKS_TIES_BY_HASH>::new).run(200, generate);
         assert_eq!(failure.unwrap_err().kind, NotDeterministic);
+    }
+    // The first few copies of two entries have one order by chance in some of these runs.
+    for seed in 0..500 {
         let failure = Simulation::new(seed, 1, Auction::<BEGINS_IN_HASH_ORDER>::new).run(200, generate);
-        assert_eq!(failure.unwrap_err().kind, NotDeterministic);
+        let Failure { kind, details, .. } = failure.unwrap_err();
+        assert!(kind == NotDeterministic && details.contains("in the initial state"), "{details}");
     }
 }
 

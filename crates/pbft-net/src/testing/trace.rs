@@ -56,24 +56,37 @@ pub(super) struct Tracer<'a> {
 impl Tracer<'_> {
     /// Returns a finding that holds only if `apply` is deterministic, or else the finding that it isn't.
     pub(super) fn rule_out_chance(&self, finding: Finding) -> Finding {
-        if !matches!(finding.kind, FailureKind::Snapshot | FailureKind::Upgrade | FailureKind::Cluster) {
-            return finding;
+        let checked = match finding.kind {
+            // A few initial states may agree by chance, and the first update would then get the blame.
+            FailureKind::NotDeterministic => self.compare_initial_states(),
+            FailureKind::Snapshot | FailureKind::Upgrade | FailureKind::Cluster => self
+                .compare_initial_states()
+                .and_then(|()| self.compare_copies())
+                .and_then(|()| self.compare_across_time()),
+            _ => Ok(()),
+        };
+        checked.err().unwrap_or(finding)
+    }
+
+    /// Fails if many new copies of a version don't all have one snapshot.
+    fn compare_initial_states(&self) -> Result<(), Finding> {
+        for version in self.versions {
+            let initial = || version.snapshot(&*self.new_copy(version)?).ok();
+            let expected = initial();
+            if (1..COPIES).any(|_| initial() != expected) {
+                let details = "another copy has another snapshot in the initial state";
+                return Err(FailureKind::NotDeterministic.because(details));
+            }
         }
-        self.compare_copies().and_then(|()| self.compare_across_time()).err().unwrap_or(finding)
+        Ok(())
     }
 
     /// Applies the history to many copies of each version, and fails if two copies of one version differ.
     fn compare_copies(&self) -> Result<(), Finding> {
         let begins_at = self.history.first().map_or(0, |first| first.context.unix_millis);
         for version in self.versions {
-            let initial = || version.snapshot(&*self.new_copy(version)?).ok();
-            let expected_initial = initial();
             let expected = self.trace(version, begins_at);
             for _ in 1..COPIES {
-                if initial() != expected_initial {
-                    let details = "another copy has another snapshot in the initial state";
-                    return Err(FailureKind::NotDeterministic.because(details));
-                }
                 self.compare(version, &expected, &self.trace(version, begins_at), "another copy")?;
             }
         }
