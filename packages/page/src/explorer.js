@@ -77,7 +77,10 @@ export class Explorer {
   /** Reads the status. It never waits for a view's requests, which hang when the node's disk does. */
   async refresh() {
     const response = await ask("status").catch(() => undefined);
-    const status = [response?.alarms, response?.problems].every(Array.isArray) ? response : undefined;
+    const isReadable = [response?.alarms, response?.problems].every(
+      (list) => Array.isArray(list) && list.every(Boolean),
+    );
+    const status = isReadable ? response : undefined;
     byId("lost").hidden = Boolean(status);
     this.place.classList.toggle("outdated", !status);
     if (status) this.status = { ...status, readAt: Date.now() };

@@ -122,14 +122,14 @@ for (const [name, engine] of Object.entries(ENGINES)) {
       council.submit("proposal create --bulletin-price 8 --description Spam --as fed:paper --key council");
       const expectView = (pattern) => browser.expect("#explorer[aria-busy=false]", pattern);
       await browser.open(`${council.url}/#overview`);
-      await expectView(/A solo log.*withdrawal of entry.*entries in the last.*Checkpoint\s*Verified in your browser/s);
+      await expectView(/One keeper alone.*withdrawal of entry.*entries in the last.*on the log\s*Proof checked/s);
       await browser.type("#search-term", "Saturday");
       await browser.click("#search button");
       await expectView(/Search.*On Saturday.*Withdrawn/s);
 
       for (const [link, pattern] of [
-        ["entry", /Staged.*Proven to have all statements.*Inclusion proof\s*Verified in your browser/s],
-        ["key", /Standing\s*Verified in your browser.*In use.*On Sunday/s],
+        ["entry", /Staged.*Proven to have all statements.*Proven to be in the log/s],
+        ["key", /Standing\s*Proof checked in your browser.*In use.*On Sunday/s],
         ["federation", /On the council.*Keys that sign files.*desk/s],
         ["proposal", /To require 8 bits.*Executed/s],
       ]) {
