@@ -232,6 +232,12 @@ function recentEntries(status) {
   ];
 }
 
+/** A node can report any origin, so the title takes only one that the page's keys are for. @param {string} reported */
+function pinnedOrigin(reported) {
+  const origins = council.anchor?.origins ?? [reported];
+  return origins.includes(reported) ? reported : origins[0];
+}
+
 /** @param {Context} context */
 export function overviewView({ status, query }) {
   const { origin, name, version, following } = status;
@@ -252,7 +258,7 @@ export function overviewView({ status, query }) {
   return [
     heading(
       "",
-      isolated(origin),
+      isolated(pinnedOrigin(origin)),
       hint(words`A public record of who signed which file, as reported live by ${reporter}`),
     ),
     figures(status),
