@@ -9,6 +9,7 @@ import { WHOLE } from "../src/photo/area.js";
 import { answer, expectVerdict, goTo, launch, open, picture } from "./browser.js";
 import { Council } from "./council.js";
 import { draw, paint, paste, png } from "./drawing.js";
+import { visit } from "./explored.js";
 
 const PHONE = { viewport: { width: 375, height: 667 } };
 
@@ -390,9 +391,6 @@ test("a photo's second name is no other size, in the explorer or for new address
   await expectReaders(1, /Dusk.*in place of.*Dawn/s);
   assert.equal(await editor.getByText("keeps its signed addresses").count(), 0);
 
-  await editor.evaluate(() => location.assign("#entries"));
-  await editor.locator("#explorer[aria-busy=false] .matches").waitFor();
-  const row = await editor.locator("#latest .log > li", { hasText: "Dawn" }).last().innerText();
-  assert.match(row, /the photo quay/);
-  assert.doesNotMatch(row, /sizes/);
+  const sentences = (await visit(editor, "entries?type=statements")).match(/the photo quay.*/g);
+  assert.ok(sentences.length >= 2 && sentences.every((text) => !text.includes("sizes")), String(sentences));
 });
