@@ -59,7 +59,7 @@ pub(crate) struct Inquiry {
     accepted: Mutex<HashMap<PathBuf, bool>>,
     /// The first failed request. None follows, since each would wait for its timeout.
     outage: OnceLock<Failure>,
-    /// The same for the questions about withdrawals, whose answers decide nothing.
+    /// The first failed question about withdrawals. Their answers decide nothing, so it is no outage.
     unanswered: OnceLock<Failure>,
     remarks: AtomicUsize,
 }

@@ -1,4 +1,4 @@
-//! Whether a node's key is gone, as far as one source proves it. A source asks this before it seals a tip to that key.
+//! The proof that a node's key is gone. A source asks for it before sealing a tip to that key.
 //!
 //! Only facts that never change back count: a theft, the end of a seat, a revocation and a dissolution. So a node that
 //! shows an old checkpoint can hide that a key is gone, but can't make a working key look gone.

@@ -26,9 +26,9 @@ const ATTEMPTS: usize = 3;
 struct Evidence {
     network: NetworkId,
     has_seat: bool,
-    /// What the council's history proves.
+    /// The end of the key, if the council's history proves it.
     by_history: Option<Gone>,
-    /// What the log proves, or the reason why the node has proven nothing.
+    /// The end of the key, if the log proves it, or the reason why the node has proven nothing.
     by_log: Result<Option<Gone>, Failure>,
 }
 
