@@ -6,6 +6,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
+pub use jurat_text::printable;
 use serde::{Serialize, Serializer};
 
 /// Returns a file's name for people, on one line. A name that could be taken for more than a name, such as
@@ -33,45 +34,6 @@ pub fn printable_lines(text: &str) -> Cow<'_, str> {
     }
     let escaped = |c: char| if is_command(c) { c.escape_default().to_string() } else { c.into() };
     Cow::Owned(text.chars().map(escaped).collect())
-}
-
-/// Escapes control characters in a text, and those that are invisible or change the direction of others.
-pub fn printable(text: &str) -> String {
-    if is_plain(text) {
-        return text.into();
-    }
-    let mut printable = String::with_capacity(text.len());
-    let mut before = None;
-    let mut characters = text.chars().peekable();
-    while let Some(c) = characters.next() {
-        // Persian, the Indic scripts and emoji are spelt with joiners. Elsewhere those only make names look alike.
-        let is_spelling = matches!(c, '\u{200c}' | '\u{200d}')
-            && before.is_some_and(takes_joiners)
-            && characters.peek().copied().is_some_and(takes_joiners);
-        let is_stray_selector =
-            c == '\u{fe0f}' && before.is_none_or(|before| before < '\u{2000}' || before == c);
-        if (is_hidden(c) && !is_spelling) || is_stray_selector {
-            printable.extend(c.escape_default());
-        } else {
-            printable.push(c);
-        }
-        before = Some(c);
-    }
-    printable
-}
-
-/// Returns true for controls, and for Unicode's default-ignorable characters except the selector of coloured emoji.
-fn is_hidden(c: char) -> bool {
-    c.is_control()
-        || matches!(u32::from(c),
-            0xad | 0x34f | 0x61c | 0x115f | 0x1160 | 0x17b4 | 0x17b5 | 0x180b..=0x180f | 0x200b..=0x200f
-            | 0x2028..=0x202e | 0x2060..=0x206f | 0x3164 | 0xfe00..=0xfe0e | 0xfeff | 0xffa0 | 0xfff0..=0xfffb
-            | 0x1_bca0..=0x1_bca3 | 0x1_d173..=0x1_d17a | 0xe_0000..=0xe_0fff)
-}
-
-/// Returns true for the visible characters of the scripts from Arabic to Sinhala, and for emoji.
-fn takes_joiners(c: char) -> bool {
-    matches!(u32::from(c), 0x600..=0xdff | 0x2600..=0x27bf | 0xfe0f | 0x1_f300..=0x1_faff) && !is_hidden(c)
 }
 
 /// Serialises a path. Octets that are not UTF-8 become U+FFFD, since without a name there would be no object.

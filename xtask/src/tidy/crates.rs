@@ -7,7 +7,7 @@ use super::{
 
 /// The layers of crates, from the bottom up. A crate depends only on crates in earlier rows.
 const LAYERS: &[&[&str]] = &[
-    &["codec", "lanes", "pages", "photo"],
+    &["codec", "lanes", "pages", "photo", "text"],
     &["crypto"],
     &["log", "trust", "bulletin", "gates", "pbft"],
     &["api", "council", "gossip", "link", "store"],
@@ -29,7 +29,7 @@ const LIGHT: &[&str] = &["client", "api", "link"];
 /// Crates that don't use sockets, clocks or disks.
 const SANS_IO: &[&str] = &[
     "codec", "crypto", "lanes", "pages", "log", "trust", "bulletin", "gates", "pbft", "gossip", "exchange",
-    "member", "api", "council", "photo",
+    "member", "api", "council", "photo", "text",
 ];
 
 /// Members of the workspace in addition to `crates/*`.

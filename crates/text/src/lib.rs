@@ -1,0 +1,9 @@
+//! Text that stays text, in a shell and in a terminal.
+//!
+#![cfg_attr(any(doc, doctest), doc = include_str!("../README.md"))]
+
+mod command;
+mod terminal;
+
+pub use command::Command;
+pub use terminal::printable;
