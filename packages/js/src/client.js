@@ -199,7 +199,7 @@ export async function withdraw(receipt, reason, key, node, anchor, options = {})
   const { attestor, statement } = attestation;
   if (statement.predicateType === WITHDRAWAL_TYPE) throw new Failure("type", "a withdrawal is final");
   const verdict = await verify({ sha256: statement.subjects[0].sha256 ?? "" }, receipt, await nodes.open());
-  if (!verdict.valid) throw new Failure(verdict.failed, verdict.reason);
+  if (verdict.failed) throw new Failure(verdict.failed, verdict.reason);
 
   const own = parseVkey(key.vkey);
   /** @param {Lookup} lookup */
@@ -340,7 +340,7 @@ class Writer {
         await nodes.checkLog(lookup.source);
         verdict = await check();
       }
-      if (!verdict.valid) throw new Failure(verdict.failed, `the node's receipt can't be accepted: ${verdict.reason}`);
+      if (verdict.failed) throw new Failure(verdict.failed, `the node's receipt can't be accepted: ${verdict.reason}`);
       await checkLeadsToPresent(lookup, receipt);
       return { receipt, verdict };
     });
@@ -434,5 +434,5 @@ async function statusOf(desk, sha256, { receipt, verdict }) {
   const [current] = captioned(statements.filter(desk.counts)).map(saidIn);
   const isCorrected = current && current.index > own.index && current.caption !== wordsIn(verdict).caption;
   if (verdict.plain && isCorrected) return "corrected";
-  return own.claim.verdict.valid && ruling.doubt !== "incomplete" ? "stands" : "unknown";
+  return !own.claim.verdict.failed && ruling.doubt !== "incomplete" ? "stands" : "unknown";
 }

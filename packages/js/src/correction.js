@@ -80,7 +80,7 @@ export const isKnownCaption = (caption, past) =>
   photosIn(past).some(({ claim }) => wordsIn(claim.verdict).caption === caption);
 
 /** A statement whose fate the log leaves open may have been withdrawn. @param {Known} one */
-export const isProvenToStand = (one) => stands(one) && one.claim.verdict.valid;
+export const isProvenToStand = (one) => stands(one) && !one.claim.verdict.failed;
 
 /**
  * Returns the subjects for a new caption: all sizes that still stand, or else the file alone.

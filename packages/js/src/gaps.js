@@ -75,8 +75,8 @@ export function stalenessOf({ anchor }, { checkpoint, proven: { as_of: time } })
 
 /** Whether a statement stands, by a proof or by a whole search of a log that gives none. @param {Known} one */
 export function isSeenToStand(one) {
-  const { valid, withdrawal } = one.claim.verdict;
-  return stands(one) && (valid || withdrawal?.reason === ONLY_A_COPY);
+  const { failed, withdrawal } = one.claim.verdict;
+  return stands(one) && (!failed || withdrawal?.reason === ONLY_A_COPY);
 }
 
 /** Whether a stand-in has several files, but not this original. @param {Uint8Array} item @param {string} original */

@@ -87,7 +87,7 @@ class Attested:
     """
 
     def __bool__(self) -> bool:
-        return self.verdict.valid
+        return not self.verdict.failed
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -476,7 +476,7 @@ def _status_of(logged: Attested, sha256: str, desk: Desk) -> Status:
     current = desk.current(past)
     if own.is_plain and current and current.index > own.index and current.said.caption != own.said.caption:
         return "corrected"
-    return "stands" if own.claim.verdict.valid and conclusion.judgement.doubt != "incomplete" else "unknown"
+    return "stands" if not own.claim.verdict.failed and conclusion.judgement.doubt != "incomplete" else "unknown"
 
 
 def _submit(envelope: bytes, sha256: str, nodes: WriterNodes, checker: Checker) -> Attested:

@@ -101,7 +101,7 @@ def inherit(subject: Subject, past: Past, desk: Desk) -> tuple[list[Subject], li
     """The subjects for a new caption: all sizes that still stand, or else the file alone."""
     photos = _photos_in(past)
     # A statement whose fate the log leaves open may have been withdrawn.
-    standing = [each for each in photos if each.stands and desk.counts(each) and each.claim.verdict.valid]
+    standing = [each for each in photos if each.stands and desk.counts(each) and not each.claim.verdict.failed]
     near = [each for each in standing if digest_of(subject) in each.digests]
     if not near:
         return [subject], _left_out([subject], photos)

@@ -86,7 +86,7 @@ def is_seen_to_stand(statement: Known) -> bool:
     """Whether a statement stands, by a proof or by a whole search of a log that gives none."""
     verdict = statement.claim.verdict
     is_unopposed = verdict.withdrawal is not None and verdict.withdrawal.reason == ONLY_A_COPY
-    return statement.stands and (verdict.valid or is_unopposed)
+    return statement.stands and (not verdict.failed or is_unopposed)
 
 
 def _is_faulty(listing: Listing, *, may_be_pruned: bool) -> bool:

@@ -90,7 +90,7 @@ class Reviser:
             notice = Notice("keeps-caption", _kept_caption(current, correction))
             # A copy of the correction would outlive the correction's withdrawal, so none is signed without need.
             for each in reversed(self._statements()):
-                if not self.desk.is_own(each) or (correction and not (each.stands and each.claim.verdict.valid)):
+                if not self.desk.is_own(each) or (correction and not (each.stands and not each.claim.verdict.failed)):
                     continue
                 words: dict[str, object] = {"caption": each.said.caption} if correction else draft.predicate
                 earlier = Draft(subjects_in(each.claim.attestation), words)
@@ -115,7 +115,7 @@ class Reviser:
     def _current(self) -> str | None:
         """The first file's current caption that is proven to stand, and is outdated for none of the others."""
         last_words = map(self.desk.last_word, self.pasts)
-        captions = (each.said.caption for each in last_words if each and each.claim.verdict.valid)
+        captions = (each.said.caption for each in last_words if each and not each.claim.verdict.failed)
         timely = (caption for caption in captions if not self.desk.is_outdated(caption, self.pasts))
         return next((caption for caption in timely if not self.desk.correction_against(caption, self.pasts)), None)
 
@@ -127,7 +127,7 @@ class Reviser:
         subjects = list(draft.subjects)
         digests = set(map(digest_of, subjects))
         for each in self._statements():
-            stands = each.stands and each.claim.verdict.valid and self.desk.counts(each)
+            stands = each.stands and not each.claim.verdict.failed and self.desk.counts(each)
             if not stands or not each.is_plain or each.said.caption == caption:
                 continue
             for sha256, name in each.claim.attestation.statement.subjects:
