@@ -28,7 +28,7 @@ cd /var/lib/jurat
 $as_jurat jurat demo
 test -s /usr/share/man/man1/jurat-council-found.1.gz
 
-$as_jurat jurat init press --name press --origin log.example/press --base-port 8100
+$as_jurat jurat init press --name press --origin log.example/press --writers open --base-port 8100
 $as_jurat jurat keygen --name log.example/ana -o ana.key
 $as_jurat jurat run press &
 node=$!

@@ -206,7 +206,7 @@ async function retirement(log) {
   for (const file of ["left-debunked", "left-cleared"]) await log.say(`${file}.finding`, "leaver", FINDING);
   for (const id of ["left-withdrawn", "left-cleared.finding"]) await log.retract(id, "leaver");
   keepSource("before-retirement", await answersOf(log.url, log.about(...stories)));
-  return log.administer("revoke-key leaver.pub");
+  return log.administer("retire-key leaver.pub");
 }
 
 /** Returns the index of the enrolment. @param {Newsroom} log */

@@ -72,7 +72,7 @@ async function relay(respond) {
   return `http://127.0.0.1:${server.address().port}`;
 }
 
-await run(`council new council --origin ${ORIGIN}`);
+await run(`council new council --origin ${ORIGIN} --writers open`);
 await run("keygen --name desk.example -o desk.key");
 const key = await readKey(read("desk.key"));
 

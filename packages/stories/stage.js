@@ -162,7 +162,7 @@ export class Stage extends Log {
         const keys = `${key}.pub ${successor}.pub --key ${key}.key --key ${successor}.key`;
         return this.submit(`federation rotate-key ${keys} --as ${federation} --grace 7`);
       },
-      retire: () => administer(`revoke-key ${key}.pub`),
+      retire: () => administer(`retire-key ${key}.pub`),
       report: () => administer(`revoke-key ${key}.pub ${date} ${event.withSuccessors ? "--with-successors" : ""}`),
       // The command revokes a federation's last admin key only in two steps.
       revoke: async () => {

@@ -29,7 +29,7 @@ impl Alone {
         let (parent, ports) = (tempfile::tempdir().unwrap(), Ports::reserve());
         let (dir, port) = (parent.path().join("log"), ports.base().to_string());
         let init = ["init", path(&dir), "--name", "ana", "--origin", "log.example/ana", "--solo", "--json"];
-        let made = jurat(init.iter().chain(&["--base-port", &port])).success().json();
+        let made = jurat(init.iter().chain(&["--writers", "open", "--base-port", &port])).success().json();
         Self { parent, made, _ports: ports }
     }
 

@@ -56,7 +56,9 @@ impl Scene {
         let mut scene =
             Self { running: BTreeMap::new(), ports: Ports::reserve(), dir: TempDir::new().unwrap() };
         let base = scene.ports.base();
-        scene.run(&format!("init lab --name lab --origin log.example/lab --base-port {base}")).success();
+        scene
+            .run(&format!("init lab --name lab --origin log.example/lab --writers open --base-port {base}"))
+            .success();
         scene.start("lab");
         scene.run("keygen --name ana -o ana.key").success();
         scene.attest("first", "lab");

@@ -4,7 +4,10 @@ use jurat_tests::{Council, Guide, Place};
 
 /// Starts a solo log, and returns a reader whose page names that log in place of `https://log.example`.
 pub(crate) fn following(page: &str) -> (Council, Guide) {
-    let log = Council::found_with(vec![Place::default()], &["--origin", "log.example/council"]);
+    let log = Council::found_with(
+        vec![Place::default()],
+        &["--origin", "log.example/council", "--writers", "open"],
+    );
     log.run(0);
     log.until_connected();
 

@@ -41,8 +41,11 @@ impl Desk {
     fn open() -> Self {
         let (dir, ports) = (tempfile::tempdir().unwrap(), Ports::reserve());
         let mut desk = Self { dir, node: None, url: format!("http://127.0.0.1:{}", ports.base()), ports };
-        desk.run(&format!("init lab --name lab --origin log.example/lab --base-port {}", desk.ports.base()))
-            .success();
+        desk.run(&format!(
+            "init lab --name lab --origin log.example/lab --writers open --base-port {}",
+            desk.ports.base()
+        ))
+        .success();
         let config = fs::read_to_string(desk.at("lab/node.toml")).unwrap();
         desk.write("lab/node.toml", config + "\n[publish]\nto = \"../public\"\ninterval = 1\n");
         desk.node = Some(desk.start("lab", &desk.ports));

@@ -17,9 +17,9 @@ export const skip = !JURAT_BIN && !JURAT_NO_SKIPPING && "JURAT_BIN names no prog
 const get = (url) => fetch(url, { headers: { connection: "close" } });
 
 export class Log {
-  constructor(...options) {
+  constructor(writers = "--writers open") {
     this.folder = mkdtempSync(join(tmpdir(), "jurat-"));
-    this.url = this.run(["init log --name lab --origin log.example/lab", ...options].join(" ")).http;
+    this.url = this.run(`init log --name lab --origin log.example/lab ${writers}`).http;
   }
 
   path = (name) => join(this.folder, name);

@@ -44,7 +44,7 @@ for (const { name, text, expected } of policies) {
 test("a witnessed log of one member proves times and absence", { skip }, async (context) => {
   const log = new Log();
   const partner = new Log();
-  partner.url = partner.run("init ben --name ben --origin log.example/ben").http;
+  partner.url = partner.run("init ben --name ben --origin log.example/ben --writers open").http;
   await partner.start("ben");
   context.after(() => partner.remove());
 

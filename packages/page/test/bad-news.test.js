@@ -40,7 +40,7 @@ async function search(pixels, field = "#document", url = `${site.url}/verify.htm
 }
 
 before(async () => {
-  const [{ http }] = council.run("init council --name paper --origin log.example/press");
+  const [{ http }] = council.run("init council --name paper --origin log.example/press --writers open");
   appendFileSync(council.path("council/node.toml"), '\n[publish]\nto = "../public"\ninterval = 1\n');
   await council.runNodes([{ http, dir: "council" }]);
   [site, images] = await Promise.all([startSite(council), startSite(council)]);

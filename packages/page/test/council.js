@@ -50,14 +50,14 @@ export class Council {
 
   start() {
     const [{ members }] = this.run(
-      "council new council --names paper,archive,university,lab --origin log.example/press",
+      "council new council --names paper,archive,university,lab --origin log.example/press --writers open",
     );
     return this.runNodes(members);
   }
 
   /** One node is much cheaper than four, and enough where a test doesn't depend on the members. */
   startSolo(origin = "log.example/press") {
-    const [{ http }] = this.run(`init council --name paper --origin ${origin}`);
+    const [{ http }] = this.run(`init council --name paper --origin ${origin} --writers open`);
     return this.runNodes([{ http, dir: "council" }]);
   }
 

@@ -189,7 +189,7 @@ test("a page holds a federation's keys and revocations as of its making", async 
   const admin = "--as fed:wire --key admin.key";
   council.submit(`federation add-attestors staff.pub former.pub ${admin} --key staff.key --key former.key`);
   for (const name of ["staff", "former", "desk"]) attest(`${name}.txt`, name);
-  council.submit(`federation revoke-key former.pub ${admin}`);
+  council.submit(`federation retire-key former.pub ${admin}`);
 
   const { page, surprises } = await open(browser, council.page(`--federation fed:wire --registry ${council.url}`));
   assert.match(await page.locator("#trusted").textContent(), /2 keys \(1 revoked\). This page has its keys as of/);

@@ -31,7 +31,7 @@ async function untilReady() {
 
 before(async () => {
   folder = mkdtempSync(join(tmpdir(), "jurat-node-"));
-  const made = JSON.parse(jurat("init", "log", "--name", "lab", "--origin", "log.example/lab", "--json"));
+  const made = JSON.parse(jurat(..."init log --name lab --origin log.example/lab --writers open --json".split(" ")));
   url = made.http;
   node = spawn(JURAT, ["run", "log", "--mirror-interval", "1"], { cwd: folder, stdio: "ignore" });
   await untilReady();

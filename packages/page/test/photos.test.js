@@ -83,7 +83,7 @@ async function searchFor(file) {
 }
 
 before(async () => {
-  const [{ http }] = council.run("init council --name paper --origin log.example/press");
+  const [{ http }] = council.run("init council --name paper --origin log.example/press --writers open");
   appendFileSync(council.path("council/node.toml"), '\n[publish]\nto = "../public"\ninterval = 1\n');
   await council.runNodes([{ http, dir: "council" }]);
   [site, images, elsewhere] = await Promise.all([serve(), serve(), serve()]);

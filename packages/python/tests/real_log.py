@@ -23,12 +23,12 @@ def project(found, expected):
 
 
 class Log:
-    def __init__(self, add_cleanup, options=""):
+    def __init__(self, add_cleanup, writers="--writers open"):
         directory = tempfile.TemporaryDirectory()
         add_cleanup(directory.cleanup)
         self.add_cleanup = add_cleanup
         self.folder = pathlib.Path(directory.name)
-        self.url = self.run(f"init log --name lab --origin log.example/lab {options}")["http"]
+        self.url = self.run(f"init log --name lab --origin log.example/lab {writers}")["http"]
 
     def write(self, name, content):
         path = self.folder / name

@@ -44,7 +44,7 @@ class Witnesses(unittest.TestCase):
     def test_a_witnessed_log_of_one_member_proves_times_and_absence(self):
         log = Log(self.addCleanup)
         partner = Log(self.addCleanup)
-        partner.url = partner.run("init ben --name ben --origin log.example/ben")["http"]
+        partner.url = partner.run("init ben --name ben --origin log.example/ben --writers open")["http"]
         partner.start("ben")
 
         own = (log.folder / "log/policy").read_text()

@@ -35,7 +35,10 @@ impl Scene {
         scene
             .run(
                 "desk",
-                &format!("init lab --name lab --origin log.example/lab --base-port {}", scene.port(FOUNDER)),
+                &format!(
+                    "init lab --name lab --origin log.example/lab --writers open --base-port {}",
+                    scene.port(FOUNDER)
+                ),
             )
             .success();
         scene.start("lab", FOUNDER);

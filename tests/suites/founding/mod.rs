@@ -117,7 +117,7 @@ fn prepared() -> [Organisation; 4] {
 
 /// The first of them makes the genesis and sends it to all.
 fn founded() -> [Organisation; 4] {
-    founded_with("")
+    founded_with("--writers limited")
 }
 
 fn founded_with(flags: &str) -> [Organisation; 4] {

@@ -228,7 +228,7 @@ fn two_editors_share_a_gate_with_three_members_until_one_is_revoked() {
     room.until("gate read ben desk --all", "agreed");
     room.council.resume(3);
 
-    room.run(&format!("federation revoke-key {ben} --as fed:node-1 --key DIR1 --node URL1")).success();
+    room.run(&format!("federation retire-key {ben} --as fed:node-1 --key DIR1 --node URL1")).success();
     for (gate, left) in [("desk", 4), ("pair", 1)] {
         room.until_ends("gate list ana --json", |ran| {
             ran.json_lines()

@@ -82,7 +82,7 @@ federation enrol fed:f{n} --key e{n}.key --node {node}
 federation add-attestors --as fed:f{n} e{n}.key --key a{n}.key --key e{n}.key --node {node}
 federation rotate-key --as fed:f{n} d{n}.key g{n}.key --key d{n}.key --key g{n}.key --node {node}
 federation retire-key --as fed:f{n} g{n}.key --grace 1 --key a{n}.key --node {node}
-federation revoke-key --as fed:f{n} g{n}.key --key a{n}.key --node {node}
+federation revoke-key --stolen-since 2020-01-01 --as fed:f{n} g{n}.key --key a{n}.key --node {node}
 revoke --key e{n}.key --node {node}
 trust establish fed:lab --as fed:f{n} --relationship trusted --key a{n}.key --node {node}
 trust record fed:lab went-well --as fed:f{n} --key a{n}.key --node {node}

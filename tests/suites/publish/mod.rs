@@ -180,7 +180,7 @@ fn a_log_is_not_published_beside_the_key_or_into_the_data() {
 #[test]
 fn what_is_wrong_with_a_store_is_told_and_nothing_is_lost() {
     let store = Bucket::start();
-    let mut node = Publisher::new(&store.url, &["--origin", "log.example/lab"]);
+    let mut node = Publisher::new(&store.url, &["--origin", "log.example/lab", "--writers", "open"]);
     node.start("a wrong secret");
     attest(node.http, 0..20);
     node.until_failed("SignatureDoesNotMatch");
@@ -304,7 +304,7 @@ fn any_store_gets_the_log_and_one_without_conditional_writes_a_warning() {
     {
         let store = Bucket::start();
         store.state().trick = trick;
-        let mut node = Publisher::new(&store.url, &["--origin", "log.example/lab"]);
+        let mut node = Publisher::new(&store.url, &["--origin", "log.example/lab", "--writers", "open"]);
         node.start(SECRET);
         attest(node.http, 0..1);
         until_published(|| node.status(), 1);
@@ -327,7 +327,7 @@ fn any_store_gets_the_log_and_one_without_conditional_writes_a_warning() {
 fn a_lagging_copy_raises_an_alarm_and_a_silent_store_does_not_prevent_a_stop() {
     let store = Bucket::start();
     store.state().trick = Trick::FullAt("checkpoint");
-    let mut node = Publisher::new(&store.url, &["--origin", "log.example/lab"]);
+    let mut node = Publisher::new(&store.url, &["--origin", "log.example/lab", "--writers", "open"]);
     node.start(SECRET);
     attest(node.http, 0..1);
     let has_alarm = || node.status()["alarms"].to_string().contains("the published copy has been behind");

@@ -116,7 +116,7 @@ fn teams_rules_and_keys_change() {
     let digits = &old()["key"].as_str().unwrap()[..10].to_owned();
     let node = office.council.url(0);
     let revoked = office.run(&format!(
-        "federation revoke-key {digits} --as fed:lab --key lab.key --key eva-2027.key --node {node}"
+        "federation retire-key {digits} --as fed:lab --key lab.key --key eva-2027.key --node {node}"
     ));
     let successor: jurat_crypto::Vkey =
         fs::read_to_string(office.keys.join("eva-2027.pub")).unwrap().parse().unwrap();
@@ -128,11 +128,11 @@ fn teams_rules_and_keys_change() {
     office.refuses(decide, "was rotated or revoked");
     office
         .ask("federation add-attestors ana.pub --as fed:lab --key lab.key --key eva-2027.key --key ana.key");
-    office.ask("federation revoke-key ana.pub --grace 1 --as fed:lab --key lab.key --key eva-2027.key");
+    office.ask("federation retire-key ana.pub --grace 1 --as fed:lab --key lab.key --key eva-2027.key");
     // A revocation that is signed without a node leaves no grace period either.
     let council = office.council.members()[0].dir.join("genesis.json");
     let offline = format!("--sign-only revoke.json --sequence 9 --council {}", council.display());
-    let signed = office.run(&format!("federation revoke-key ana.pub --as fed:lab {offline}"));
+    let signed = office.run(&format!("federation retire-key ana.pub --as fed:lab {offline}"));
     assert!(signed.success().stdout.contains("at once"), "{signed:?}");
     // A unique prefix of a key is enough.
     let desk = &office.ask("federation show fed:lab")["teams"];

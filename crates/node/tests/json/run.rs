@@ -45,7 +45,8 @@ impl Deref for Printed {
 pub(crate) fn all_commands() -> BTreeMap<&'static str, Vec<Printed>> {
     let dir = tempfile::tempdir().unwrap();
     let dir = dir.path();
-    let founded = jurat(dir, "council new council --members 1 --origin log.example/council --json");
+    let founded =
+        jurat(dir, "council new council --members 1 --origin log.example/council --writers open --json");
     let node = founded["members"][0]["http"].as_str().unwrap().to_owned();
     let running = Running::start(dir, "council");
     let status = status_of_running(dir, &node);
@@ -72,8 +73,10 @@ pub(crate) fn all_commands() -> BTreeMap<&'static str, Vec<Printed>> {
     let lies = support::lies().map(|lie| lie.encode());
     fs::write(dir.join("vote.evidence"), &lies[0]).unwrap();
     fs::write(dir.join("state.evidence"), &lies[1]).unwrap();
-    let open =
-        jurat(dir, "council new open --members 1 --origin log.example/other --algorithm equihash --json");
+    let open = jurat(
+        dir,
+        "council new open --members 1 --origin log.example/other --writers open --algorithm equihash --json",
+    );
     let open = open["members"][0]["http"].as_str().unwrap();
     let other = Running::start(dir, "open");
     status_of_running(dir, open);
