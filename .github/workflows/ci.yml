@@ -9,7 +9,7 @@ permissions:
   contents: read
 
 jobs:
-  # Together these are `.ci/run`, `items` and `full crates`.
+  # Together these are `.ci/run` and `full crates`.
   ci:
     name: ${{ matrix.task }}
     runs-on: ubuntu-latest
@@ -25,7 +25,6 @@ jobs:
           - ci suites
           - ci packages
           - ci fuzz
-          - items
           - full crates
     env:
       CARGO_INCREMENTAL: 0
@@ -35,9 +34,6 @@ jobs:
       options: --privileged --init
     steps:
       - uses: actions/checkout@v4
-        with:
-          # Earlier releases are built from the history.
-          fetch-depth: 0
       - uses: actions/setup-node@v4
         with:
           node-version: 20

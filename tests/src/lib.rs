@@ -48,3 +48,8 @@ pub use relay::Relay;
 pub use skipping::skip;
 pub use tiled_log::{ATTESTED, TILED_ORIGIN, TiledLog, tiled_policy};
 pub use wait::{PATIENCE, until, until_stored, until_true};
+
+/// Programs that follow the last release's READMEs still compile.
+#[cfg(doctest)]
+#[doc = include_str!("../compat/readmes.md")]
+struct LastRelease;

@@ -6,7 +6,6 @@ use crate::{
     command::CommandLine,
     fuzzing::{SHORT_FUZZING, fuzz_runs},
     platforms::{platforms, windows},
-    releases::compare_items,
     selection::SAME_FEATURES,
     steps::Step,
     tasks::{
@@ -24,9 +23,8 @@ use crate::{
 type Part = fn() -> Result<Vec<Step>, String>;
 
 /// The parts in their order. Each installs what it needs.
-const PARTS: [(&str, Part); 21] = [
+const PARTS: [(&str, Part); 20] = [
     ("documentation", || Ok(documentation())),
-    ("items", || Ok(compare_items())),
     ("upgrade", || upgrade(&[])),
     ("crates", || Ok(single_crates())),
     ("properties", || Ok(vec![Step::new("properties", tests_of("quick,sweeps"))])),

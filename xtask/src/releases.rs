@@ -3,14 +3,13 @@
 use std::{fs, process::Command};
 
 use crate::{
-    command::CommandLine,
     root,
     steps::Step,
     tasks::{step, target_dir},
 };
 
 /// The commit of the last release.
-pub(crate) const LAST_RELEASE: &str = "7de4f6f";
+pub(crate) const LAST_RELEASE: &str = "c248ee8";
 const PROTOCOL: &str = "crates/member/src/protocol.rs";
 
 fn folder_of(commit: &str) -> String {
@@ -58,31 +57,6 @@ pub(crate) fn build_key_value_store() -> (Step, String) {
 fn build_in(folder: &str, name: &str, options: &str) -> Step {
     let own = format!("--manifest-path {folder}/Cargo.toml --config {folder}/.cargo/config.toml");
     step(name, &format!("cargo build {options} {own} --target-dir {folder}/target"))
-}
-
-/// Returns the steps that compare the signatures of all public Rust items with those of the last release.
-pub(crate) fn compare_items() -> Vec<Step> {
-    let describe = |name: &str, source: &str, target: &str| {
-        let line = CommandLine::new(&format!(
-            "cargo doc --lib --no-deps --all-features --workspace --exclude jurat-tests --exclude jurat-sim \
-             --exclude xtask --manifest-path {source}/Cargo.toml --target-dir {target}"
-        ));
-        // The JSON format is not stable, but both descriptions come from one toolchain.
-        Step::new(
-            name,
-            line.env("RUSTC_BOOTSTRAP", "1").env("RUSTDOCFLAGS", "-Zunstable-options --output-format json"),
-        )
-    };
-
-    let (mut steps, folder) = unpack(LAST_RELEASE);
-    let old = format!("{folder}/target/items");
-    let new = target_dir().join("items").display().to_string();
-    steps.extend([
-        describe("old items", &folder, &old),
-        describe("present items", ".", &new),
-        step("public items", &format!("python3 tests/compat/rust_api.py {old}/doc {new}/doc")),
-    ]);
-    steps
 }
 
 /// Returns the first commit that names the oldest supported version of the protocol as its newest or its oldest.

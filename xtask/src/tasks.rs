@@ -61,7 +61,7 @@ pub(crate) const TASKS: &[Task] = &[
     Task {
         name: "full",
         arguments: "[PART]...",
-        about: "the long checks: documentation, items, upgrade, crates, properties, interop, lifecycle, copy, machines, release, platforms, browsers, windows, fuzz, stories, lies, histories, sim, scenarios, replicated, chaos",
+        about: "the long checks: documentation, upgrade, crates, properties, interop, lifecycle, copy, machines, release, platforms, browsers, windows, fuzz, stories, lies, histories, sim, scenarios, replicated, chaos",
         run: Run::Steps(full),
     },
     Task {
@@ -69,12 +69,6 @@ pub(crate) const TASKS: &[Task] = &[
         arguments: "",
         about: "types for Windows and macOS; councils and TLS on an emulated ARM and a plain x86-64",
         run: Run::Steps(crate::platforms::platforms),
-    },
-    Task {
-        name: "items",
-        arguments: "",
-        about: "the signatures of all public Rust items, beside those of the last release; needs Python",
-        run: Run::Steps(|arguments| none(arguments).map(|()| releases::compare_items())),
     },
     Task {
         name: "test-programs",

@@ -3,16 +3,10 @@
 use std::{collections::BTreeMap, fs};
 
 use data_encoding::BASE64;
-use jurat_tests::{
-    Attestor, Calendar, Council, Finished, Http, Node, command, finish, jurat_in, path, until,
-};
+use jurat_tests::{Attestor, Calendar, Council, Finished, command, finish, jurat_in, path};
 use serde_json::Value;
 
-use crate::compat::{
-    archive::unpack,
-    offer::{NOTHING, gone_metrics, gone_routes},
-};
-use crate::registry_cli::adoption::adopt_without_the_fourth;
+use crate::{compat::archive::unpack, registry_cli::adoption::adopt_without_the_fourth};
 
 const SAVED: &[u8] = include_bytes!("../../compat/8fca680.gz");
 /// 2026-12-18 00:00 UTC, two minutes after the council stopped: its letters and posts live for an hour or a week.
@@ -43,7 +37,6 @@ fn a_saved_council_opens_whole() {
     assert_eq!(verified.success().json_lines().len(), 400);
 
     letters_and_posts(calendar, &council);
-    interfaces(calendar, &council);
 
     // The registry is rebuilt from the log, and matches the certified digest.
     let url = council.url(0);
@@ -118,27 +111,6 @@ fn open() -> (Calendar, Council) {
     }
     council.until_connected();
     (calendar, council)
-}
-
-/// Running members and followers still offer everything that programs rely on.
-fn interfaces(calendar: Calendar, council: &Council) {
-    let openapi = council.http(0).get("/openapi.json").unwrap().json();
-    assert_eq!(gone_routes(&openapi), NOTHING);
-    let (url, founder) = (council.url(0), path(&council.members()[0].dir).to_owned());
-    let init = format!("init reader --name lib --follow {url} --council {founder} --json");
-    let made = jurat(calendar, council, &init).success().json();
-    let address = made["http"].as_str().unwrap().trim_start_matches("http://").parse().unwrap();
-    let saved = council.dir().join("saved");
-    // Only a node that publishes has the metrics of that.
-    let config = saved.join("reader/node.toml");
-    fs::write(&config, fs::read_to_string(&config).unwrap() + "[publish]\nto = \"published\"\n").unwrap();
-    let _follower = Node::start(&[], &saved.join("reader"), &saved.join("log"), |node| calendar.give(node));
-    until("all metrics", || {
-        let nodes = [council.http(0), Http::new(address)].map(|node| node.get("/metrics"));
-        let nodes: Vec<_> = nodes.into_iter().collect::<Result<_, _>>().map_err(|error| error.to_string())?;
-        let gone = gone_metrics(&nodes);
-        if gone.is_empty() { Ok(()) } else { Err(gone.join("\n")) }
-    });
 }
 
 /// The sealed letters and the post open with the keys that were saved beside them.

@@ -32,9 +32,6 @@ fn the_last_release_verifies_and_restores_a_copy_with_a_key_change() {
     run(&["log", "export", path(&export), "--log", path(&copy), "--council", path(&history)]).success();
 
     world.replace("HOME", "next-backup");
-    let settings = fs::read_to_string(home.join("node.toml")).unwrap();
-    let known = settings.replace("synchronous = true", "").replace("needs_backup = true", "");
-    fs::write(home.join("node.toml"), known).unwrap();
     let restored = run(&["council", "rejoin", path(&home), "--accept-risk"]);
     assert!(!restored.success().stderr.contains("lost: the decisions"), "{restored:?}");
     world.start();
