@@ -5,6 +5,7 @@ export class Failure extends Error {
   /** @param {string} check the check's name, as `jurat verify --json` has it */
   constructor(check, reason) {
     super(reason);
+    this.name = "Failure";
     this.check = check;
     /** The response with an error status that has caused it. @type {import("./index.js").Refusal | null} */
     this.refusal = null;
@@ -19,6 +20,9 @@ export class Unreachable extends Unreadable {}
 
 /** The evidence may be genuine, but it is about other content, or of another log. */
 export class Unrelated extends Failure {}
+
+/** The log gave no usable answer, which says nothing about a file. @param {string} reason */
+export const unusable = (reason) => new Unreadable("registry", reason);
 
 /** @param {unknown} error */
 export const refusalIn = (error) => (error instanceof Failure ? error.refusal : null);

@@ -508,6 +508,14 @@ export interface Statement {
   verdict: Valid;
 }
 
+/** The reason why a call refuses to write, or can't use an anchor or a node. */
+export class Failure extends Error {
+  /** The check that was not passed. After "registry", the log gave no usable response, so try again. */
+  readonly check: Check;
+  /** The response by which a node refused the request. */
+  readonly refusal: Refusal | null;
+}
+
 /** The reason why `trusted` refuses a file. */
 export class NotTrusted extends Error {
   readonly kind:

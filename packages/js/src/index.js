@@ -1,6 +1,7 @@
 export { describePolicy, readAnchor, requireWitnesses, updateAnchor } from "./anchor.js";
 export { attest, federationOf, withdraw, withdrawAll } from "./client.js";
 export { digest } from "./digest.js";
+export { Failure } from "./failure.js";
 export { fetchFederation } from "./federation.js";
 export { fingerprint } from "./identity.js";
 export { generateKey, readKey } from "./key.js";

@@ -1,5 +1,6 @@
 // The nodes and published copies that are asked. The next one answers if one is silent, behind or can't prove its answer.
 
+import { goesAround } from "#http";
 import { updateAnchor } from "./anchor.js";
 import { bestOf, FINAL } from "./answers.js";
 import { equal, hash } from "./bytes.js";
@@ -95,7 +96,7 @@ export class Nodes {
     this.comparesAll = comparesAll;
     this.responses = responses;
     this.own = urlsOf(urls);
-    this.spares = spares.flatMap(urlsOf).filter((url) => !this.own.includes(url));
+    this.spares = spares.flatMap(urlsOf).filter((url) => !this.own.includes(url) && !goesAround(this.own[0], url));
     this.trust = trust;
     this.signal = signal;
     this.now = now;

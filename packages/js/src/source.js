@@ -1,7 +1,8 @@
 // Requests to a node or a published copy, bounded in time, size and number. No error quotes the URL.
 
+import { send } from "#http";
 import { fromUtf8, toBase64, utf8 } from "./bytes.js";
-import { Unreachable, Unreadable } from "./failure.js";
+import { Unreachable, Unreadable, unusable } from "./failure.js";
 import { fieldsOf, parseJson, textOf } from "./json.js";
 
 /** A node waits up to 30 seconds for a receipt. */
@@ -11,12 +12,13 @@ const MAX_ANSWER_BYTES = 256 * (2 + 65535);
 const MAX_ATTEMPTS = 5;
 const MAX_PAUSE_SECONDS = 30;
 const MAX_DETAIL_CHARACTERS = 500;
-const BUSY = [429, 502, 503, 504];
+const BUSY = [408, 429, 502, 503, 504];
+/** The causes with which Node.js reports a connection that the server has closed. */
+const BROKEN = ["ECONNRESET", "EPIPE", "UND_ERR_SOCKET"];
 /** A bucket that can't be listed answers 403 for a missing file. A bundle with a withheld entry gets 451. */
 const MISSING = [403, 404, 451];
 
-/** The log gave no usable answer, which says nothing about a file. @param {string} reason */
-export const unusable = (reason) => new Unreadable("registry", reason);
+export { unusable };
 
 export const isBrowser = () => globalThis.location !== undefined;
 
@@ -56,7 +58,11 @@ export class Source {
    */
   async request(path, body) {
     for (let attempt = 1; ; attempt += 1) {
-      const answer = await this.within(TIMEOUT_MS, (signal) => exchange(this.url + path, body, signal));
+      const answer = await this.within(TIMEOUT_MS, (signal) => {
+        const ask = () => exchange(this.url + path, body, signal);
+        // A server may close an idle connection just as it is used again.
+        return ask().catch((error) => (BROKEN.includes(causeOf(error).code ?? "") ? ask() : Promise.reject(error)));
+      });
       const seconds = Math.max(attempt, retryAfterIn(answer.headers) ?? 0);
       if (!BUSY.includes(answer.status) || attempt === MAX_ATTEMPTS || seconds > MAX_PAUSE_SECONDS) return answer;
       await this.within(seconds * 1000, (signal) => new Promise((done) => signal.addEventListener("abort", done)));
@@ -80,7 +86,10 @@ export class Source {
     } catch (error) {
       if (this.signal?.aborted) throw this.signal.reason ?? new DOMException("the request was stopped", "AbortError");
       if (error instanceof Unreadable) throw error;
-      throw new Unreachable("registry", certificateFault(error) ?? "the log can't be reached; check its URL");
+      throw new Unreachable(
+        "registry",
+        certificateFault(error) ?? "the log can't be reached; check its URL, and any proxy",
+      );
     } finally {
       clearTimeout(timer);
       this.signal?.removeEventListener("abort", abort);
@@ -121,24 +130,16 @@ function retryAfterIn(headers) {
   return Number.isNaN(date) ? null : Math.max(0, Math.ceil((date - Date.now()) / 1000));
 }
 
-/**
- * Keeps a browser's cache from hiding a withdrawal. Tiles are large and proven, so the server may confirm a cached one.
- * @param {URL} url
- * @returns {RequestInit}
- */
-function caching({ pathname }) {
-  return isBrowser() ? { cache: pathname.includes("/tile/") ? "no-cache" : "no-store" } : {};
-}
-
 /** @param {string} address @param {string | undefined} body @param {AbortSignal} signal */
 async function exchange(address, body, signal) {
   const url = new URL(address, globalThis.location?.href);
-  const sent = new Headers(body ? { "content-type": "application/json" } : {});
+  /** @type {Record<string, string>} */
+  const sent = body ? { "content-type": "application/json" } : {};
   if (url.username || url.password) {
-    sent.set("authorization", `Basic ${toBase64(utf8(decodeURIComponent(`${url.username}:${url.password}`)))}`);
+    sent.authorization = `Basic ${toBase64(utf8(decodeURIComponent(`${url.username}:${url.password}`)))}`;
     Object.assign(url, { username: "", password: "" });
   }
-  const response = await fetch(url, { method: body ? "POST" : "GET", headers: sent, body, signal, ...caching(url) });
+  const response = await send(url, { method: body ? "POST" : "GET", headers: sent, body, signal });
 
   const reader = response.body?.getReader();
   const pieces = [];
@@ -155,10 +156,12 @@ async function exchange(address, body, signal) {
   return { status, headers, body: new Uint8Array(await new Blob(pieces).arrayBuffer()) };
 }
 
+/** @param {unknown} error */
+const causeOf = (error) => /** @type {{ cause?: { code?: string, message?: string } }} */ (error)?.cause ?? {};
+
 /** Says why Node.js has refused a certificate. Browsers don't tell. @param {unknown} error */
 function certificateFault(error) {
-  const { code = "", message = "" } =
-    /** @type {{ cause?: { code?: string, message?: string } }} */ (error)?.cause ?? {};
+  const { code = "", message = "" } = causeOf(error);
   // After a colon or a semicolon, the library names the host or its own flags.
   return /CERT|LEAF_SIGNATURE/.test(code) ? `the log's certificate is refused: ${message.split(/[:;]/)[0]}` : null;
 }

@@ -8,6 +8,7 @@ import { test } from "node:test";
 import { inspect } from "node:util";
 import { excludedPart } from "../src/exclusion.js";
 import { find, generateKey, readKey, verify, verifyProof } from "../src/index.js";
+import { Nodes } from "../src/nodes.js";
 
 const sources = JSON.parse(readFileSync(new URL("../../receipts/sources.json", import.meta.url)));
 const [file, receipt, policy] = ["files", "receipts", "policies"].map((kind) => sources[kind].example);
@@ -21,6 +22,14 @@ test("repetitive inputs near the size limits are refused", async () => {
     assert.equal((await verify(file, receipt, text)).failed, "policy");
   }
   assert.equal(excludedPart("a".repeat(255), [`${"*a".repeat(100)}b`]), null);
+});
+
+test("a writer never fails over to a member that it would reach around its proxy", (context) => {
+  const { all_proxy: before = "" } = process.env;
+  context.after(() => Object.assign(process.env, { all_proxy: before }));
+  process.env.all_proxy = "socks5://127.0.0.1:1";
+  const spares = ["http://127.0.0.1:2/", "https://member.example/"];
+  assert.deepEqual(new Nodes("https://log.example", null, { spares }).spares, spares.slice(1));
 });
 
 test("a manifest above 256 MiB is refused before its receipt is read", async () => {

@@ -7,7 +7,8 @@ from typing import Generic, TypeVar
 from ._anchor import Anchor
 from ._lookup import Lookup
 from ._poll import PATIENCE_SECONDS, Poll, extend, history_at
-from ._source import Refusal, Responses, Source, is_proxied, unusable
+from ._proxy import goes_around
+from ._source import Refusal, Responses, Source, unusable
 from ._text import Failure
 
 # Number of round trips that a chosen node gets on top of the usual patience, for the sake of slow lines.
@@ -59,7 +60,7 @@ class Nodes:
         own = _distinct(urls)
         if not own:
             raise ValueError("the list of nodes is empty")
-        spares = [url for url in _distinct(spares) if url not in own and (is_proxied(url) or not is_proxied(own[0]))]
+        spares = [url for url in _distinct(spares) if url not in own and not goes_around(own[0], url)]
 
         self._poll = Poll(anchor)
         if len(own + spares) > 1:

@@ -1,16 +1,19 @@
 """Requests to a node or a published copy, bounded in time, size and number. No error quotes the URL."""
 
-import http.client
+import contextlib
+import math
 import ssl
 import time
-import urllib.error
-import urllib.parse
-import urllib.request
 from collections.abc import Callable, Collection
 from dataclasses import dataclass
 
+import urllib3
+from urllib3.exceptions import HTTPError, InvalidHeader, ProtocolError
+
+from ._http import send
 from ._json import object_in, text_of
-from ._text import Unreadable, parse_decimal, to_base64
+from ._text import Unreadable
+from ._text import unusable as unusable
 
 # A node waits up to 30 seconds for a receipt.
 TIMEOUT_SECONDS = 45
@@ -23,18 +26,12 @@ MAX_KEPT_BYTES = 8 * 1024 * 1024
 MAX_ATTEMPTS = 5
 MAX_PAUSE_SECONDS = 30
 MAX_DETAIL_CHARACTERS = 500
-BUSY = (429, 502, 503, 504)
+BUSY = (408, 429, 502, 503, 504)
 # A bucket that can't be listed answers 403 for a missing file.
 # A bundle with a withheld entry gets 451.
 MISSING = (403, 404, 451)
 # The statuses that a repeated request would get again: found, missing and withheld.
 LASTING = (200, 404, 451)
-LOOPBACK = ("localhost", "127.0.0.1", "::1")
-
-
-def unusable(reason: str) -> Unreadable:
-    """The log gave no usable answer, which says nothing about a file."""
-    return Unreadable("registry", reason)
 
 
 class Refusal(Unreadable):
@@ -112,48 +109,34 @@ class Source:
     def _attempt(self, path: str, body: bytes | None) -> Answer:
         if not self.is_given_up:
             try:
-                return _exchange(f"{self._url}/{path}", body, self._patience or TIMEOUT_SECONDS)
-            except (OSError, ValueError, http.client.HTTPException) as error:
+                # A server may close an idle connection just as it is used again.
+                with contextlib.suppress(ProtocolError):
+                    return self._exchange(path, body)
+                return self._exchange(path, body)
+            except (HTTPError, OSError, ValueError) as error:
                 self.is_given_up = self._patience is not None
-                if isinstance(cause := getattr(error, "reason", None), ssl.SSLCertVerificationError):
+                if isinstance(cause := next(iter(error.args), None), ssl.SSLCertVerificationError):
                     # After a comma, the library names the host.
                     raise unusable(f"the log's certificate is refused: {cause.verify_message.split(',')[0]}") from None
-        raise unusable("the log can't be reached; check its URL")
+        raise unusable("the log can't be reached; check its URL, and any proxy")
+
+    def _exchange(self, path: str, body: bytes | None) -> Answer:
+        patience = self._patience or TIMEOUT_SECONDS
+        deadline = time.monotonic() + TIMEOUT_SECONDS
+        data = bytearray()
+        with contextlib.closing(send(f"{self._url}/{path}", body, patience)) as response:
+            begun = time.monotonic()
+            while piece := response.read1(1 << 16, decode_content=True):
+                data += piece
+                if len(data) > MAX_ANSWER_BYTES or time.monotonic() > deadline:
+                    raise unusable(f"the log's answer has more than {MAX_ANSWER_BYTES} bytes, or takes too long")
+                if time.monotonic() - begun > patience + len(data) / LEAST_SPEED:
+                    raise TimeoutError
+        return Answer(response.status, _retry_after(response), bytes(data))
 
 
-def is_proxied(address: str) -> bool:
+def _retry_after(response: urllib3.BaseHTTPResponse) -> int:
     try:
-        url = urllib.parse.urlsplit(address)
-    except ValueError:
-        return False
-    has_proxy = url.hostname not in LOOPBACK and url.scheme in urllib.request.getproxies()
-    return has_proxy and not urllib.request.proxy_bypass(url.netloc.rpartition("@")[2])
-
-
-def _exchange(address: str, body: bytes | None, patience: float) -> Answer:
-    url = urllib.parse.urlsplit(address)
-    if url.scheme not in ("http", "https"):
-        raise unusable("a log's URL begins with http:// or https://")
-    user, _, host = url.netloc.rpartition("@")
-    headers = {"content-type": "application/json"} if body else {}
-    request = urllib.request.Request(url._replace(netloc=host).geturl(), body, headers)
-    if user:
-        request.add_unredirected_header("authorization", f"Basic {to_base64(urllib.parse.unquote_to_bytes(user))}")
-
-    deadline = time.monotonic() + TIMEOUT_SECONDS
-    proxies = urllib.request.ProxyHandler({} if url.hostname in LOOPBACK else None)
-    try:
-        response = urllib.request.build_opener(proxies).open(request, timeout=patience)
-    except urllib.error.HTTPError as refusal:
-        response = refusal
-
-    data = bytearray()
-    begun = time.monotonic()
-    with response:
-        while piece := response.read1(1 << 16):
-            data += piece
-            if len(data) > MAX_ANSWER_BYTES or time.monotonic() > deadline:
-                raise unusable(f"the log's answer has more than {MAX_ANSWER_BYTES} bytes, or takes too long")
-            if time.monotonic() - begun > patience + len(data) / LEAST_SPEED:
-                raise TimeoutError
-    return Answer(response.status, parse_decimal(response.headers.get("retry-after", "")) or 0, bytes(data))
+        return math.ceil(urllib3.Retry().get_retry_after(response) or 0)
+    except (InvalidHeader, OverflowError, ValueError):
+        return 0

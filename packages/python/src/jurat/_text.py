@@ -15,6 +15,10 @@ class Failure(Exception):
         super().__init__(reason)
         self.check = check
 
+    def __reduce__(self) -> tuple[object, ...]:
+        # The default would call the constructor with the reason alone.
+        return type(self), (self.check, str(self)), vars(self)
+
 
 class Unrelated(Failure):
     """The evidence may be genuine, but it is about other content, or of another log."""
@@ -22,6 +26,11 @@ class Unrelated(Failure):
 
 class Unreadable(Failure):
     """The receipt or the policy can't be read as one, so that nothing is known about the file."""
+
+
+def unusable(reason: str) -> Unreadable:
+    """The log gave no usable answer, which says nothing about a file."""
+    return Unreadable("registry", reason)
 
 
 def from_utf8(data: bytes) -> str | None:

@@ -1,0 +1,86 @@
+// Requests from Node.js, by the command's rules. A server may move, but it may not use that to weaken or misdirect a request.
+
+// @ts-expect-error: the package is checked without the types of Node.js, which browsers lack
+import { env } from "node:process";
+import { unusable } from "../failure.js";
+import { isHidden, MACHINE, scopeOf } from "./hosts.js";
+import { proxyFor, variableFor } from "./proxy.js";
+
+/** Some firewalls refuse the default name of a library. */
+const USER_AGENT = "jurat-js";
+const MAX_REDIRECTS = 5;
+const REDIRECTS = [301, 302, 303, 307, 308];
+/** Only these repeat a request with its body. */
+const EXACT_REDIRECTS = [307, 308];
+
+/** The connections through each proxy. @type {Map<string, import("undici").ProxyAgent>} */
+const agents = new Map();
+
+/** Whether a client that is told to ask one URL would leave its proxy by asking another. @param {string} named @param {string} other */
+export function goesAround(named, other) {
+  /** @param {string} url */
+  const isProxied = (url) => URL.canParse(url) && variableFor(new URL(url)) !== undefined;
+  return isProxied(named) && !isProxied(other);
+}
+
+/** @type {typeof import("./browser.js").send} */
+export async function send(first, request) {
+  const headers = Object.assign({ "user-agent": USER_AGENT }, request.headers);
+  if (headers.authorization && !isEncrypted(first) && scopeOf(first) !== MACHINE && env.JURAT_INSECURE_HTTP !== "1") {
+    throw unusable("the log's password would travel unencrypted; use https://, or set JURAT_INSECURE_HTTP=1");
+  }
+
+  for (let url = first, redirects = 0; redirects <= MAX_REDIRECTS; redirects += 1) {
+    const response = await sendOnce(url, { ...request, headers, redirect: "manual" });
+    const to = targetOf(url, response);
+    if (!to) return response;
+    await response.body?.cancel();
+
+    const objection = objectionTo(url, to, request.body === undefined || EXACT_REDIRECTS.includes(response.status));
+    if (objection) throw unusable(`the log redirects to an address that ${objection}`);
+    if (!keepsPassword(url, to)) delete headers.authorization;
+    url = to;
+  }
+  throw unusable(`the log redirects more than ${MAX_REDIRECTS} times`);
+}
+
+/** @param {URL} url @param {RequestInit} request @returns {Promise<Response>} */
+async function sendOnce(url, request) {
+  const proxy = proxyFor(url);
+  if (!proxy) return fetch(url, request);
+
+  // Node's own `fetch` is this library without its proxies. Most programs never have to load it.
+  const undici = await import("undici");
+  const [username, password] = [proxy.username, proxy.password].map(decodeURIComponent);
+  const dispatcher =
+    agents.get(proxy.href) ??
+    new undici.ProxyAgent(Object.assign({ uri: proxy.href, proxyTunnel: false }, { username, password }));
+  agents.set(proxy.href, dispatcher);
+  // @ts-expect-error: the library declares its own copies of the types of `fetch`
+  return undici.fetch(url, { ...request, dispatcher });
+}
+
+/** @param {URL} from @param {Response} response */
+function targetOf(from, { status, headers }) {
+  const location = REDIRECTS.includes(status) ? headers.get("location") : null;
+  if (location === null || !URL.canParse(location, from)) return null;
+  const to = Object.assign(new URL(location, from), { username: "", password: "" });
+  return /^https?:$/.test(to.protocol) ? to : null;
+}
+
+/** @param {URL} url */
+const isEncrypted = (url) => url.protocol === "https:" || isHidden(url);
+
+/** @param {URL} from @param {URL} to @param {boolean} isRepeatable */
+function objectionTo(from, to, isRepeatable) {
+  if (isEncrypted(from) && !isEncrypted(to)) return "is not encrypted";
+  if (scopeOf(to) < scopeOf(from)) return "is internal";
+  if (!isRepeatable) return "gets a submission only if you name it, or by a redirect with status 307 or 308";
+  return goesAround(from.href, to.href) ? "would go around the proxy" : null;
+}
+
+/** Whether both URLs name one server, or the second is the first with TLS. @param {URL} from @param {URL} to */
+function keepsPassword(from, to) {
+  const [before, after] = [from, to].map(({ port, protocol }) => Number(port || (protocol === "https:" ? 443 : 80)));
+  return from.hostname === to.hostname && (before === after || (before === 80 && after === 443));
+}
