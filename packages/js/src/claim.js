@@ -5,6 +5,7 @@ import { parseCheckpoint } from "./checkpoint.js";
 import { digest } from "./digest.js";
 import { holds } from "./ed25519.js";
 import { Failure, reportOf, Unreadable, Unrelated } from "./failure.js";
+import { hashOfName } from "./file-name.js";
 import { soleOperator } from "./history.js";
 import { fingerprint, Pins, withStanding } from "./identity.js";
 import { fieldsOf, textOf, valueOrText } from "./json.js";
@@ -282,20 +283,22 @@ function withType(claim, { type }) {
   return { ...claim, unwanted: new Failure("type", `the attestation is of another type, ${signed}`) };
 }
 
-/** @param {string} path */
-export const baseName = (path) => path.slice(path.lastIndexOf("/") + 1).normalize();
-
 /**
  * Finds a file among subjects, under its present name if possible.
- * @param {{ sha256: string | null, name: string | null }[]} subjects
+ * @param {{ sha256: string | null, name: string | null, nameHash?: string | null }[]} subjects
  * @param {string} sha256
  * @param {string | null} name
  */
 function subjectFor(subjects, sha256, name) {
-  const names = subjects.filter((subject) => subject.sha256 === sha256).map((subject) => subject.name);
+  const names = subjects
+    .filter((subject) => subject.sha256 === sha256)
+    .map(({ name: signed, nameHash = null }) => ({
+      signed,
+      bound: signed === null ? nameHash : hashOfName(sha256, signed),
+    }));
   if (names.length === 0) {
     throw new Unrelated("subject", `the attestation is not about this file, whose SHA-256 digest is ${sha256}`);
   }
-  const same = names.find((signed) => signed !== null && name !== null && baseName(signed) === baseName(name));
-  return { name: same ?? names[0], renamed: same === undefined && name !== null && names[0] !== null };
+  const same = name === null ? names[0] : names.find(({ bound }) => bound === hashOfName(sha256, name));
+  return { name: (same ?? names[0]).signed, renamed: !same && names[0].bound !== null };
 }

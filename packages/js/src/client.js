@@ -8,7 +8,6 @@ import { checkFile, nameOf } from "./claim.js";
 import {
   inherit,
   isKnownCaption,
-  isRenamed,
   notChecked,
   notEnrolled,
   refuseUnseen,
@@ -20,6 +19,7 @@ import { digest } from "./digest.js";
 import { checkLeadsToPresent } from "./ended-epoch.js";
 import { Failure } from "./failure.js";
 import { filesIn } from "./family.js";
+import { isRenamed } from "./file-name.js";
 import { fieldsOf } from "./json.js";
 import { receiptIn } from "./lookup.js";
 import { MANIFEST_TYPE, parseManifest } from "./manifest.js";

@@ -1,8 +1,8 @@
 // What a file's past means for a new statement: the sizes that a caption inherits, and what its writer should know.
 
 import { provenFederation, wordsIn } from "./account.js";
-import { baseName } from "./claim.js";
 import { Failure } from "./failure.js";
+import { boundName, isRenamed } from "./file-name.js";
 import { quoted } from "./options.js";
 import { stands } from "./outcome.js";
 import { countSizes, MAX_RENDITIONS, subjectsIn } from "./photo.js";
@@ -119,19 +119,13 @@ export function inherit(subject, past, desk) {
  */
 export const unreached = (subjects, past, desk) => leftOut(subjects, photosIn(past).filter(desk.counts).filter(stands));
 
-/** @param {Subject} own @param {Subject[]} subjects */
-export function isRenamed({ name, digest }, subjects) {
-  const signed = subjects.filter((one) => one.digest.sha256 === digest.sha256);
-  return name && signed.every((one) => one.name && baseName(one.name) !== baseName(name));
-}
-
 /** Returns each subject once, as many as fit. @param {Subject[]} offered @param {string} kept The last place is held for this digest. */
 function merge(offered, kept) {
   /** @type {Map<string, Subject>} */
   const merged = new Map();
   let hasKept = false;
   for (const subject of offered) {
-    const id = JSON.stringify([subject.digest.sha256, subject.name]);
+    const id = JSON.stringify([subject.digest.sha256, boundName(subject)]);
     hasKept ||= subject.digest.sha256 === kept;
     if (!merged.has(id) && merged.size < MAX_RENDITIONS + Number(hasKept)) merged.set(id, subject);
   }

@@ -53,6 +53,17 @@ export function* punctuation(text) {
   }
 }
 
+/** Whether arrays and objects are nested more deeply. @param {string} text @param {number} levels */
+export function isDeeper(text, levels) {
+  let depth = 0;
+  for (const at of punctuation(text)) {
+    if ("[{".includes(text[at])) depth += 1;
+    if ("]}".includes(text[at])) depth -= 1;
+    if (depth > levels) return true;
+  }
+  return false;
+}
+
 /**
  * Splits a valid JSON array into the texts of its items, or an object into those of its names and values.
  * @param {string} text

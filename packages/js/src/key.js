@@ -4,7 +4,7 @@ import { chacha20poly1305 } from "@noble/ciphers/chacha.js";
 import { ed25519 } from "@noble/curves/ed25519.js";
 import { argon2idAsync } from "@noble/hashes/argon2.js";
 import { randomBytes } from "@noble/hashes/utils.js";
-import { concat, fromBase64, fromUtf8, toBase64, toBytes, u32, utf8 } from "./bytes.js";
+import { concat, fromBase64, toBase64, toBytes, u32, utf8 } from "./bytes.js";
 import { warnOfUnknown } from "./options.js";
 import { Reader } from "./reader.js";
 import { restoreText } from "./saved.js";
@@ -63,8 +63,8 @@ function keyOf(name, secret) {
 
 /** Returns the only line that is not a comment, or nothing. @param {Uint8Array} file */
 function keyLine(file) {
-  const text = file.length > MAX_FILE_BYTES ? null : fromUtf8(restoreText(file));
-  const lines = (text ?? "").split("\n").filter((line) => line !== "" && !line.startsWith("#"));
+  const text = file.length > MAX_FILE_BYTES ? "" : restoreText(file);
+  const lines = text.split("\n").filter((line) => line !== "" && !line.startsWith("#"));
   return lines.length === 1 ? lines[0] : "";
 }
 
@@ -72,7 +72,7 @@ function keyLine(file) {
 async function seal(name, line, passphrase) {
   if (!passphrase) throw new Error("the passphrase is empty");
   const header = concat([1], u32(MEMORY_KIB), u32(PASSES), randomBytes(16), randomBytes(12));
-  const cipher = await cipherOf(header, name, passphrase);
+  const cipher = await cipherOf(header, name, passphrase.normalize());
   return `JURAT+SEALED+${name}+${toBase64(concat(header, cipher.encrypt(utf8(line))))}\n`;
 }
 
@@ -81,12 +81,14 @@ async function unseal(line, passphrase) {
   if (!passphrase) throw new Error("the key needs its passphrase");
   const [, name, base64] = SEALED.exec(line) ?? [];
   const sealed = fromBase64(base64) ?? new Uint8Array();
-  try {
-    const cipher = await cipherOf(sealed.subarray(0, HEADER_BYTES), name, passphrase);
-    return keyLine(cipher.decrypt(sealed.subarray(HEADER_BYTES)));
-  } catch {
-    throw new Error("the passphrase is wrong, or the key file is damaged");
+  // Systems type an accent in different ways. Older keys were sealed with the passphrase as it was typed.
+  for (const spelling of new Set([passphrase.normalize(), passphrase])) {
+    const opened = await cipherOf(sealed.subarray(0, HEADER_BYTES), name, spelling)
+      .then((cipher) => cipher.decrypt(sealed.subarray(HEADER_BYTES)))
+      .catch(() => null);
+    if (opened) return keyLine(opened);
   }
+  throw new Error("the passphrase is wrong, or the key file is damaged");
 }
 
 /** @param {Uint8Array} header @param {string} name @param {string} passphrase */

@@ -387,7 +387,7 @@ const withoutProof = (search) => ({ ...search, ...headOf(search) });
 
 /** Returns the signed checkpoint at the end of a verified proof. @param {string} proof */
 function noteIn(proof) {
-  const text = fromUtf8(restoreText(utf8(proof))) ?? "";
+  const text = restoreText(utf8(proof));
   return text.slice(text.indexOf("\n\n") + 2);
 }
 

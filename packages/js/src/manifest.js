@@ -4,7 +4,7 @@ import { fromUtf8, toOctets, utf8 } from "./bytes.js";
 import { digest } from "./digest.js";
 import { excludedPart, isPattern } from "./exclusion.js";
 import { Failure } from "./failure.js";
-import { children, fieldsOf, itemsOf, parseJson, textOf, valueOrText } from "./json.js";
+import { children, fieldsOf, isDeeper, itemsOf, parseJson, textOf, valueOrText } from "./json.js";
 import { STATEMENT_TYPE } from "./statement.js";
 
 /** @import * as api from "./index.js" */
@@ -13,6 +13,7 @@ import { STATEMENT_TYPE } from "./statement.js";
 export const MANIFEST_TYPE = "urn:jurat:manifest:v1";
 export const MAX_MANIFEST_BYTES = 256 * 1024 * 1024;
 const MAX_SUBJECTS = 500_000;
+const MAX_NESTING = 256;
 const MAX_NAME_BYTES = 4096;
 const MAX_PATTERNS = 256;
 const MAX_SHOWN_PREDICATE_BYTES = 65536;
@@ -32,6 +33,7 @@ export function unedited(bytes) {
 /** @param {Uint8Array} bytes */
 export function parseManifest(bytes) {
   const text = fromUtf8(bytes);
+  demand(!isDeeper(text ?? "", MAX_NESTING), `it is nested deeper than ${MAX_NESTING} levels`);
   demand(text && parseJson(text), "it is not JSON in UTF-8");
   const [type, subject, written, predicate] = fields(text.trim(), ["_type", "subject", "predicateType", "predicate"]);
   const predicateType = string(written);

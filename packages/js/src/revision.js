@@ -3,9 +3,10 @@
 // A routine run never makes an outdated caption current, nor replaces a colleague's correction. A correction covers the
 // names that were signed before.
 
-import { isProvenToStand, isRenamed } from "./correction.js";
+import { isProvenToStand } from "./correction.js";
 import { captionIn } from "./desk.js";
 import { Family, filesIn } from "./family.js";
+import { isRenamed } from "./file-name.js";
 import { fieldsOf, textOf } from "./json.js";
 import { quoted } from "./options.js";
 import { mayStand } from "./outcome.js";

@@ -1,35 +1,43 @@
 // Text files as people have them: saved on Windows, sent by mail, opened in an editor.
 
-import { fromOctets, toOctets, utf8 } from "./bytes.js";
+import { utf8 } from "./bytes.js";
+import { Failure, Unreadable } from "./failure.js";
+
+/** A file is not text in a known encoding. */
+export class Undecodable extends Error {}
 
 /**
  * Parses a text file as it is and, if that fails, as it was before an editor, mail or Windows changed it. A file that
  * parses as it is always means what its bytes say.
+ * @template T
+ * @param {Uint8Array} bytes
+ * @param {(bytes: Uint8Array) => T} parse
  */
 export function parseSaved(bytes, parse) {
   try {
     return parse(bytes);
   } catch (error) {
     try {
-      return parse(restoreText(bytes));
-    } catch {
+      return parse(utf8(restoreText(bytes)));
+    } catch (cause) {
+      if (cause instanceof Undecodable && error instanceof Failure) throw new Unreadable(error.check, cause.message);
       throw error;
     }
   }
 }
 
 /**
- * A text file as a plain editor would have saved it: in UTF-8 without a byte-order mark, with LF at the end of each
- * line, no blanks before it, and no empty lines at the start and end.
+ * Returns a text file as a plain editor would have saved it: with LF at the end of each line, no blanks before it, and
+ * no empty lines at the start and end.
+ * @param {Uint8Array} bytes
  */
 export function restoreText(bytes) {
-  const text = toOctets(decodeUtf16(bytes) ?? bytes).replace(/^(\xef\xbb\xbf)+/, "");
+  const text = decodeText(bytes);
   const lines = text.split(text.includes("\n") ? "\n" : "\r").map(withoutTrailingBlanks);
-  const isFilled = (line) => line !== "";
-  const first = lines.findIndex(isFilled);
-  if (first < 0) return new Uint8Array();
-  const last = lines.length - 1 - [...lines].reverse().findIndex(isFilled);
-  return fromOctets(`${lines.slice(first, last + 1).join("\n")}\n`);
+  const first = lines.findIndex(Boolean);
+  if (first < 0) return "";
+  const last = lines.length - 1 - [...lines].reverse().findIndex(Boolean);
+  return `${lines.slice(first, last + 1).join("\n")}\n`;
 }
 
 /** A regular expression would start over at each blank, which takes quadratic time. @param {string} line */
@@ -39,16 +47,23 @@ function withoutTrailingBlanks(line) {
   return line.slice(0, end);
 }
 
-/** The bytes in UTF-8, if they are UTF-16. Without a mark, an ASCII character at the start gives it away. */
-export function decodeUtf16(bytes) {
-  const [first, second] = bytes;
-  const isMarked = (first === 0xff && second === 0xfe) || (first === 0xfe && second === 0xff);
-  const isLittle = isMarked ? first === 0xff : first > 0 && second === 0;
-  if (!isMarked && !isLittle && !(first === 0 && second > 0)) return null;
+/** Only a byte-order mark makes a file UTF-16. @param {Uint8Array} bytes */
+export function encodingOf([first, second]) {
+  if (first === 0xff && second === 0xfe) return "utf-16le";
+  return first === 0xfe && second === 0xff ? "utf-16be" : "utf-8";
+}
+
+/** Returns a file's text without its byte-order marks. Throws `Undecodable`. @param {Uint8Array} bytes */
+export function decodeText(bytes) {
+  const encoding = encodingOf(bytes);
+  // UTF-32 begins with the same mark as UTF-16, and then has zeros.
+  const isUtf32 = encoding !== "utf-8" && bytes[2] === 0 && bytes[3] === 0;
+  if (isUtf32 || (encoding === "utf-8" && bytes.subarray(0, 2).includes(0))) {
+    throw new Undecodable("the file looks like UTF-16 without a byte-order mark, or UTF-32; save it as UTF-8");
+  }
   try {
-    const decoder = new TextDecoder(isLittle ? "utf-16le" : "utf-16be", { fatal: true, ignoreBOM: true });
-    return utf8(decoder.decode(bytes.subarray(isMarked ? 2 : 0)));
+    return new TextDecoder(encoding, { fatal: true }).decode(bytes).replace(/^\ufeff+/, "");
   } catch {
-    return null;
+    throw new Undecodable(`the file is not valid ${encoding.toUpperCase()}; save it as UTF-8`);
   }
 }

@@ -2,7 +2,8 @@
 
 import { concat, fromBase64, fromUtf8, hash, hex, toBase64, utf8 } from "./bytes.js";
 import { Failure } from "./failure.js";
-import { children, parseJson, punctuation } from "./json.js";
+import { nameHashIn } from "./file-name.js";
+import { children, isDeeper, parseJson } from "./json.js";
 import { Reader } from "./reader.js";
 import { LOG, parseVkey, writeVkey } from "./vkey.js";
 
@@ -17,7 +18,7 @@ const refused = (reason) => new Failure("attestation", reason);
 
 /**
  * @typedef {object} Statement
- * @property {{ sha256: string | null, name: string | null }[]} subjects
+ * @property {{ sha256: string | null, name: string | null, nameHash: string | null }[]} subjects
  * @property {string} predicateType
  * @property {string} [predicate] as it was signed
  * @property {boolean} isNamed
@@ -83,7 +84,7 @@ function entry({ attestor, payloadType, payload, signature }) {
 
 function parseStatement(payload, attestor) {
   const text = fromUtf8(payload);
-  if (text === null || isTooDeep(text)) throw refused("the statement is not UTF-8, or is nested too deeply");
+  if (text === null || isDeeper(text, MAX_NESTING)) throw refused("the statement is not UTF-8, or is nested too deeply");
   const statement = members(text, "the statement");
   refuseLookAlikes(statement, ["_type", "subject", "predicateType", "predicate", "attestor"]);
   if (string(statement, "_type") !== STATEMENT_TYPE) throw refused(`_type is not ${STATEMENT_TYPE}`);
@@ -117,17 +118,8 @@ function parseSubject(text) {
   }
   const sha256 = digests.has("sha256") ? string(digests, "sha256") : null;
   if (sha256 !== null && !/^[0-9a-f]{64}$/.test(sha256)) throw refused("a sha256 is not 64 lower-case hex digits");
-  return { sha256, name: subject.has("name") ? string(subject, "name") : null };
-}
-
-function isTooDeep(text) {
-  let depth = 0;
-  for (const at of punctuation(text)) {
-    if ("[{".includes(text[at])) depth += 1;
-    if ("]}".includes(text[at])) depth -= 1;
-    if (depth > MAX_NESTING) return true;
-  }
-  return false;
+  const name = subject.has("name") ? string(subject, "name") : null;
+  return { sha256, name, nameHash: nameHashIn(parseJson(subject.get("annotations"))) };
 }
 
 /** The members of an object, each as its own JSON text; no name may occur twice. */

@@ -30,6 +30,7 @@ test("a manifest is accepted at each limit, and refused above it", () => {
   for (const [limit, changes, reason] of [
     [4096, (length) => folder("a".repeat(length), []), /a name is not a path/],
     [256, (count) => folder("a", Array(count).fill("b")), /at most 256 patterns/],
+    [256, (depth) => ({ predicate: JSON.parse(`${'{"a":'.repeat(depth - 1)}"[{"${"}".repeat(depth - 1)}`) }), /deeper/],
     [255, (length) => folder("a", ["b".repeat(length)]), /a pattern is not allowed/],
   ]) {
     parsed(changes(limit));

@@ -8,7 +8,7 @@ import { Failure, Unreadable } from "../../js/src/failure.js";
 import { inquire } from "../../js/src/inquiry.js";
 import { Lookup } from "../../js/src/lookup.js";
 import { readReceipt } from "../../js/src/receipt.js";
-import { decodeUtf16 } from "../../js/src/saved.js";
+import { decodeText } from "../../js/src/saved.js";
 import { Source } from "../../js/src/source.js";
 import { messageOf } from "./dom.js";
 import { ReaderError } from "./language.js";
@@ -92,7 +92,7 @@ export function extendHistory(history) {
   try {
     council.anchor = updateAnchor(known, history);
     if (council.anchor === known) return;
-    localStorage.setItem(storageName(), new TextDecoder().decode(decodeUtf16(history) ?? history));
+    localStorage.setItem(storageName(), decodeText(history));
   } catch (error) {
     // A browser that stores nothing throws a `DOMException`; the history then lasts for this visit.
     if (error instanceof Failure && error.check === "history") council.conflict = error.message;

@@ -96,8 +96,7 @@ test("a document that was changed and chosen again is checked again", async () =
 
 test("a policy saved in UTF-16 is recognised when it is dropped", async () => {
   const { page, surprises } = await open(browser, place());
-  // No byte-order mark: with one, `Blob.text` decodes UTF-16 in Chromium, but not in Firefox.
-  const saved = new Uint8Array(Buffer.from(policies.council.replaceAll("\n", "\r\n"), "utf16le"));
+  const saved = new Uint8Array(Buffer.from(`\ufeff${policies.council}`.replaceAll("\n", "\r\n"), "utf16le"));
   await drop(page, [["council.policy", saved], RECEIPT, REPORT]);
   await page.getByText("is unchanged since").waitFor();
   assert.deepEqual(surprises, []);

@@ -21,6 +21,10 @@ def folder(name, exclude):
     return manifest([SUBJECT | {"name": name, "annotations": {"exclude": exclude}}])
 
 
+def nested(depth):
+    return manifest([SUBJECT])[:-1] + b',"predicate":' + b'{"a":' * (depth - 1) + b'"[{"' + b"}" * depth
+
+
 class Vectors(unittest.TestCase):
     def test_manifests(self):
         for case in CASES["manifests"]:
@@ -37,6 +41,7 @@ class Limits(unittest.TestCase):
         for limit, make, reason in (
             (4096, lambda length: folder("a" * length, []), "a name is not a path"),
             (256, lambda count: folder("a", ["b"] * count), "at most 256 patterns"),
+            (256, nested, "nested deeper than 256"),
             (255, lambda length: folder("a", ["b" * length]), "a pattern is not allowed"),
         ):
             parse_manifest(make(limit))

@@ -1,7 +1,7 @@
 // The attestor's key in the browser. It is stored and saved only under a passphrase.
 
 import { fingerprint, generateKey, readKey } from "jurat";
-import { decodeUtf16 } from "../../../js/src/saved.js";
+import { decodeText } from "../../../js/src/saved.js";
 import { byId, code, definitions, field, hint, isolated, paragraph, problem, saveLink } from "../dom.js";
 import { onChoice, onDrop } from "../files.js";
 
@@ -110,7 +110,7 @@ async function load(files) {
   const [{ file }] = await files;
   if (state.key || state.sealed) throw new Error("You have a key already. To attest files, drop them on step 2.");
   const bytes = new Uint8Array(await file.slice(0, MAX_FILE_BYTES + 1).arrayBuffer());
-  return parse(new TextDecoder().decode(decodeUtf16(bytes) ?? bytes));
+  return parse(decodeText(bytes));
 }
 
 /** @returns {Promise<State>} */

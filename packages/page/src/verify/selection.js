@@ -4,7 +4,7 @@ import { natureOf } from "../../../js/src/nature.js";
 import { photoIn } from "../../../js/src/photo.js";
 import { readReceipt } from "../../../js/src/receipt.js";
 import { readStandIn } from "../../../js/src/redaction.js";
-import { decodeUtf16 } from "../../../js/src/saved.js";
+import { encodingOf } from "../../../js/src/saved.js";
 import { parseAttestation } from "../../../js/src/statement.js";
 import { pictureOf } from "../picture.js";
 
@@ -52,7 +52,7 @@ export async function classify(picked, expected) {
   const bytes = await beginning(picked.file, SNIFFED_BYTES).catch(() => null);
   if (!bytes) return { ...picked, kind: "document", sha256: null };
 
-  const kind = kindOf(picked.path, new TextDecoder().decode(decodeUtf16(bytes) ?? bytes).trimStart(), expected);
+  const kind = kindOf(picked.path, new TextDecoder(encodingOf(bytes)).decode(bytes).trimStart(), expected);
   if (kind !== "receipt") return { ...picked, kind, picture: pictureOf(picked, bytes) };
   return { ...picked, kind, receipt: describeReceipt(await beginning(picked.file, RECEIPT_BYTES)) };
 }

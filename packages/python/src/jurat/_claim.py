@@ -9,6 +9,7 @@ from ._anchor import Anchor, requiring, rule_for, sole_operator
 from ._checkpoint import Checkpoint, parse_checkpoint
 from ._content import Path, digest
 from ._ed25519 import holds
+from ._file_name import hash_of_name
 from ._identity import Pins, fingerprint_of
 from ._json import value_or_text
 from ._lookup import Entry, Search
@@ -17,7 +18,6 @@ from ._manifest import (
     MAX_MANIFEST_BYTES,
     Manifest,
     compare_folder,
-    normal,
     own_subjects,
     parse_manifest,
     unedited,
@@ -150,7 +150,8 @@ class Checker:
                 return _with_differences(claim, compare_folder(manifest, subjects, target))
 
             own = own_subjects(subjects, name) if name else []
-            signed, renamed = _subject_for(((each.sha256, each.name) for each in own or subjects), target(), name)
+            listed = (((each.sha256, each.name), None) for each in own or subjects)
+            signed, renamed = _subject_for(listed, target(), name)
             return replace(claim, verdict=replace(verdict, renamed=renamed, manifest=replace(manifest, name=signed)))
         except Failure as failure:
             return replace(failed(failure), is_private=may_be_private)
@@ -183,7 +184,8 @@ class Checker:
         if not holds(attestation.signature, attestation.signed_message(), attestor.key):
             raise Failure("attestor-signature", f"the signature does not verify under the key of {attestor.text}")
 
-        subject_name, renamed = _subject_for(statement.subjects, sha256(), name)
+        subjects = zip(statement.subjects, statement.name_hashes, strict=True)
+        subject_name, renamed = _subject_for(subjects, sha256(), name)
         if not receipt.includes(attestation.leaf_hash(), checkpoint):
             raise Failure("inclusion", "the entry is not in the checkpoint's tree")
         endorsement = endorse(receipt.note)
@@ -242,17 +244,20 @@ def _refused(failure: Failure) -> Verdict:
 
 
 def _subject_for(
-    subjects: Iterable[tuple[str | None, str | None]], sha256: str, name: str | None
+    subjects: Iterable[tuple[tuple[str | None, str | None], str | None]], sha256: str, name: str | None
 ) -> tuple[str | None, bool]:
-    """Returns the signed name of a file, its present one if possible, and whether it was renamed."""
-    names = [signed for listed, signed in subjects if listed == sha256]
+    """Returns the signed name of a file, its present one if possible, and whether it was renamed.
+
+    Each subject comes with the hash of a name in its annotations.
+    """
+    names = [
+        (signed, name_hash if signed is None else hash_of_name(sha256, signed))
+        for (listed, signed), name_hash in subjects
+        if listed == sha256
+    ]
     if not names:
         raise Unrelated("subject", f"the attestation is not about this file, whose SHA-256 digest is {sha256}")
-    for signed in names:
-        if name is None or (signed is not None and base_name(signed) == base_name(name)):
+    for signed, bound in names:
+        if name is None or bound == hash_of_name(sha256, name):
             return signed, False
-    return names[0], names[0] is not None
-
-
-def base_name(path: str) -> str:
-    return normal(path.rpartition("/")[2])
+    return names[0][0], names[0][1] is not None

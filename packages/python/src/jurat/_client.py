@@ -17,10 +17,8 @@ from ._claim import Checker, Genuine, failed
 from ._content import Content, digest, name_of, read
 from ._correction import (
     Notice,
-    digest_of,
     inherit,
     is_known_caption,
-    is_renamed,
     not_checked,
     not_enrolled,
     pasts_of,
@@ -30,6 +28,7 @@ from ._correction import (
 )
 from ._desk import Desk, Past
 from ._family import Family
+from ._file_name import digest_of, is_renamed
 from ._identity import Federation, Pins
 from ._inquiry import Inquiry
 from ._key import Key

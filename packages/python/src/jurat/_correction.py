@@ -5,8 +5,8 @@ from dataclasses import dataclass
 from typing import Literal
 
 from ._account import Size
-from ._claim import base_name
 from ._desk import Desk, Past
+from ._file_name import bound_name, digest_of, is_renamed
 from ._json import fields_of, text_of
 from ._known import Known
 from ._photo import MAX_RENDITIONS, Subject, subjects_in
@@ -138,20 +138,10 @@ def _photos_in(past: Past) -> list[Known]:
     return photos_among(each for each in (*past.statements, *far) if each.is_plain)
 
 
-def digest_of(subject: Subject) -> str:
-    return text_of(fields_of(subject["digest"]).get("sha256"))
-
-
 def _picture_of(photo: Known) -> tuple[str, str]:
     """The original's digest and hash."""
     original = subjects_in(photo.claim.attestation)[0]
     return digest_of(original), text_of(fields_of(original["annotations"])["pdq"])
-
-
-def is_renamed(own: Subject, subjects: Sequence[Subject]) -> bool:
-    name = text_of(own.get("name"))
-    signed = (text_of(each.get("name")) for each in subjects if digest_of(each) == digest_of(own))
-    return bool(name) and all(other and base_name(other) != base_name(name) for other in signed)
 
 
 def _merge(offered: Sequence[Subject], kept: str) -> list[Subject]:
@@ -161,7 +151,7 @@ def _merge(offered: Sequence[Subject], kept: str) -> list[Subject]:
     for subject in offered:
         has_kept |= digest_of(subject) == kept
         if len(merged) < MAX_RENDITIONS + has_kept:
-            merged.setdefault((digest_of(subject), subject.get("name")), subject)
+            merged.setdefault((digest_of(subject), bound_name(subject)), subject)
     return list(merged.values())
 
 

@@ -1,5 +1,6 @@
 """JSON from outside. No error quotes the text, which may be a secret in the wrong place."""
 
+import itertools
 import json
 import math
 import re
@@ -9,6 +10,7 @@ from ._text import is_whole
 
 # A string or a bracket. A string that never ends matches too; otherwise the search would take quadratic time.
 TOKEN = re.compile(r'"[^"\\]*(?:\\.[^"\\]*)*"?|[\[\]{}]', re.DOTALL)
+STEPS = {"[": 1, "{": 1, "]": -1, "}": -1}
 SEPARATOR = re.compile(r"\s*[{,:]\s*")
 Predicate = dict[str, Any] | str | None
 
@@ -31,6 +33,12 @@ def parse_pairs(text: str) -> object:
         return PAIRS.decode(text)
     except RecursionError:
         raise ValueError("nested too deeply") from None
+
+
+def is_deeper(text: str, levels: int) -> bool:
+    """Whether arrays and objects are nested more deeply. The text need not be JSON."""
+    steps = (STEPS.get(token[0], 0) for token in TOKEN.finditer(text))
+    return any(depth > levels for depth in itertools.accumulate(steps))
 
 
 def member_text(text: str, wanted: str) -> str | None:

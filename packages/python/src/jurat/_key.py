@@ -1,8 +1,10 @@
 """An attestor's key, and its file as `jurat keygen` writes it. No error quotes the file."""
 
+import contextlib
 import re
 import secrets
 import struct
+import unicodedata
 
 from cryptography.exceptions import InvalidTag
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
@@ -11,7 +13,7 @@ from cryptography.hazmat.primitives.kdf.argon2 import Argon2id
 
 from ._content import Content, read
 from ._saved import restore_text
-from ._text import from_base64, from_utf8, to_base64
+from ._text import from_base64, to_base64
 from ._vkey import LOG, is_key_name, write_vkey
 
 MAX_FILE_BYTES = 4096
@@ -49,7 +51,7 @@ class Key:
             raise ValueError("the passphrase is empty")
 
         header = HEADER.pack(1, MEMORY_KIB, PASSES, secrets.token_bytes(16), secrets.token_bytes(12))
-        cipher, nonce = _cipher(header, passphrase)
+        cipher, nonce = _cipher(header, unicodedata.normalize("NFC", passphrase))
         sealed = header + cipher.encrypt(nonce, line, header + self.name.encode())
         return f"JURAT+SEALED+{self.name}+{to_base64(sealed)}\n".encode()
 
@@ -78,8 +80,8 @@ def read_key(file: Content, *, passphrase: str | None = None) -> Key:
 
 def _key_line(file: bytes) -> str:
     """The only line that is not a comment, or nothing."""
-    text = from_utf8(restore_text(file)) if len(file) <= MAX_FILE_BYTES else None
-    lines = [line for line in (text or "").split("\n") if line and not line.startswith("#")]
+    text = restore_text(file) if len(file) <= MAX_FILE_BYTES else ""
+    lines = [line for line in text.split("\n") if line and not line.startswith("#")]
     return lines[0] if len(lines) == 1 else ""
 
 
@@ -87,11 +89,12 @@ def _unseal(name: str, sealed: bytes, passphrase: str | None) -> bytes:
     if not passphrase:
         raise ValueError("the key needs its passphrase")
     header = sealed[: HEADER.size]
-    try:
-        cipher, nonce = _cipher(header, passphrase)
-        return cipher.decrypt(nonce, sealed[HEADER.size :], header + name.encode())
-    except (InvalidTag, ValueError, struct.error):
-        raise ValueError("the passphrase is wrong, or the key file is damaged") from None
+    # Systems type an accent in different ways. Older keys were sealed with the passphrase as it was typed.
+    for spelling in dict.fromkeys((unicodedata.normalize("NFC", passphrase), passphrase)):
+        with contextlib.suppress(InvalidTag, ValueError, struct.error):
+            cipher, nonce = _cipher(header, spelling)
+            return cipher.decrypt(nonce, sealed[HEADER.size :], header + name.encode())
+    raise ValueError("the passphrase is wrong, or the key file is damaged")
 
 
 def _cipher(header: bytes, passphrase: str) -> tuple[ChaCha20Poly1305, bytes]:

@@ -172,7 +172,7 @@ class Search:
 
     def _read_proof(self, data: bytes, anchor: Anchor) -> Proven:
         proof = read_proof(data)
-        self._note = (from_utf8(restore_text(data)) or "").partition("\n\n")[2]
+        self._note = restore_text(data).partition("\n\n")[2]
         self.checkpoint = proof.checkpoint
         self.chain = proof.entries.chain if proof.entries else chain_of(())
         return check_proof(self.sha256, proof, anchor)

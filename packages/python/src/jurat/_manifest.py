@@ -1,5 +1,6 @@
 """Manifests: in-toto Statements of any size that are kept beside their receipts, and describe files or a folder."""
 
+import codecs
 import fnmatch
 import os
 import re
@@ -8,14 +9,14 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 
 from ._content import Path, digest
-from ._json import Object, Predicate, items_of, member_text, parse_pairs, text_of, value_or_text
-from ._saved import UTF8_MARK
+from ._json import Object, Predicate, is_deeper, items_of, member_text, parse_pairs, text_of, value_or_text
 from ._statement import STATEMENT_TYPE
 from ._text import Failure, has_control, parse_hex_hash
 
 MANIFEST_TYPE = "urn:jurat:manifest:v1"
 MAX_MANIFEST_BYTES = 256 * 1024 * 1024
 MAX_SUBJECTS = 500_000
+MAX_NESTING = 256
 MAX_NAME_BYTES = 4096
 MAX_PATTERNS = 256
 MAX_PATTERN_BYTES = 255
@@ -61,13 +62,14 @@ def _demand(condition: object, problem: str) -> None:
 
 def unedited(data: bytes) -> bytes:
     """Removes what editors add: a byte-order mark, and white space at the end."""
-    return data.removeprefix(UTF8_MARK).rstrip(b" \t\n\f\r")
+    return data.removeprefix(codecs.BOM_UTF8).rstrip(b" \t\n\f\r")
 
 
 def parse_manifest(data: bytes) -> tuple[Manifest, list[Subject], str | None]:
     """Also returns the whole predicate, as it was signed."""
     try:
         text = unedited(data).decode()
+        _demand(not is_deeper(text, MAX_NESTING), f"it is nested deeper than {MAX_NESTING} levels")
         statement = parse_pairs(text)
     except ValueError:
         raise _invalid("it is not JSON in UTF-8") from None

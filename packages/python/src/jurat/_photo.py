@@ -7,6 +7,7 @@ from dataclasses import KW_ONLY, dataclass
 from types import EllipsisType
 
 from ._content import Content, digest, name_of
+from ._file_name import Subject as Subject
 from ._json import fields_of, items_of, text_of, without_nulls
 from ._nature import nature_of
 from ._statement import Attestation
@@ -14,8 +15,6 @@ from ._text import parse_hex_hash
 
 MAX_RENDITIONS = 16
 MAX_SIDE_PIXELS = 2**32 - 1
-
-Subject = dict[str, object]
 
 
 @dataclass(frozen=True)

@@ -8,9 +8,10 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import NamedTuple
 
-from ._correction import Notice, digest_of, is_renamed
+from ._correction import Notice
 from ._desk import Desk, Past
 from ._family import Family
+from ._file_name import digest_of, is_renamed
 from ._json import fields_of, text_of
 from ._known import Known
 from ._photo import MAX_RENDITIONS, Subject, subject_of, subjects_in

@@ -1,29 +1,27 @@
 """Text files as people have them: saved on Windows, sent by mail, opened in an editor."""
 
+import codecs
 from collections.abc import Callable
 from typing import TypeVar
 
-from ._text import Failure
+from ._text import Failure, Unreadable
 
 Parsed = TypeVar("Parsed")
-UTF8_MARK = b"\xef\xbb\xbf"
 
 
-def restore_text(data: bytes) -> bytes:
-    """A text file as a plain editor would have saved it.
+class Undecodable(ValueError):
+    """A file is not text in a known encoding."""
 
-    That is in UTF-8 without a byte-order mark, with LF at the end of each line, no blanks before it, and no empty lines at
-    the start and end.
+
+def restore_text(data: bytes) -> str:
+    """A text file as a plain editor would have saved it. Raises `Undecodable`.
+
+    That is with LF at the end of each line, no blanks before it, and no empty lines at the start and end.
     """
-    decoded = _decode_utf16(data)
-    text = data if decoded is None else decoded
-    start = 0
-    while text.startswith(UTF8_MARK, start):
-        start += len(UTF8_MARK)
-    text = text[start:]
-    lines = [line.rstrip(b" \t\r") for line in text.split(b"\n" if b"\n" in text else b"\r")]
-    restored = b"\n".join(lines).strip(b"\n")
-    return restored + b"\n" if restored else restored
+    text = _decode(data)
+    lines = [line.rstrip(" \t\r") for line in text.split("\n" if "\n" in text else "\r")]
+    restored = "\n".join(lines).strip("\n")
+    return restored and f"{restored}\n"
 
 
 def parse_saved(data: bytes, parse: Callable[[bytes], Parsed]) -> Parsed:
@@ -32,20 +30,19 @@ def parse_saved(data: bytes, parse: Callable[[bytes], Parsed]) -> Parsed:
         return parse(data)
     except Failure as failure:
         try:
-            return parse(restore_text(data))
+            return parse(restore_text(data).encode())
+        except Undecodable as cause:
+            raise Unreadable(failure.check, str(cause)) from None
         except Failure:
             raise failure from None
 
 
-def _decode_utf16(data: bytes) -> bytes | None:
-    """The bytes in UTF-8, if they are UTF-16. Without a mark, an ASCII character at the start gives it away."""
-    marks = {b"\xff\xfe": "utf-16-le", b"\xfe\xff": "utf-16-be"}
-    encoding = marks.get(data[:2])
-    if encoding is None and len(data) > 1 and (data[0] == 0) != (data[1] == 0):
-        encoding = "utf-16-be" if data[0] == 0 else "utf-16-le"
-    if encoding is None:
-        return None
+def _decode(data: bytes) -> str:
+    """Only a byte-order mark makes a file UTF-16."""
+    encoding = "UTF-16" if data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)) else "UTF-8"
+    if data.startswith(codecs.BOM_UTF32_LE) or 0 in data[:2]:
+        raise Undecodable("the file looks like UTF-16 without a byte-order mark, or UTF-32; save it as UTF-8")
     try:
-        return (data[2:] if data[:2] in marks else data).decode(encoding).encode()
+        return data.decode(encoding).lstrip("\ufeff")
     except UnicodeError:
-        return None
+        raise Undecodable(f"the file is not valid {encoding}; save it as UTF-8") from None

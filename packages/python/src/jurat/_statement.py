@@ -4,7 +4,8 @@ import json
 import re
 from dataclasses import dataclass
 
-from ._json import TOKEN, Object, member_text, parse_pairs
+from ._file_name import name_hash_in
+from ._json import Object, is_deeper, member_text, parse_pairs
 from ._reader import Reader
 from ._text import Failure, from_base64, from_utf8, has_control, is_whole, sha256, to_base64
 from ._vkey import LOG, Vkey, parse_vkey, write_vkey
@@ -30,6 +31,8 @@ class Statement:
     predicate_type: str
     is_named: bool
     predicate: str | None
+    name_hashes: list[str | None]
+    """That in each subject's annotations."""
 
 
 @dataclass(frozen=True)
@@ -121,7 +124,8 @@ def _parse_statement(payload: bytes, attestor: Vkey) -> Statement:
         raise _refused("the statement names another attestor")
     predicate = member_text(payload.decode(), "predicate")
     is_named = "attestor" in statement or _names(statement.get("predicate"), attestor, predicate or "")
-    return Statement([_parse_subject(subject) for subject in subjects], predicate_type, is_named, predicate)
+    parsed = [_parse_subject(subject) for subject in subjects]
+    return Statement(parsed, predicate_type, is_named, predicate, list(map(_name_hash_of, subjects)))
 
 
 def _names(predicate: Object | None, attestor: Vkey, written: str) -> bool:
@@ -143,14 +147,15 @@ def _parse_subject(subject: object) -> tuple[str | None, str | None]:
     return digest, _string(members, "name") if "name" in members else None
 
 
+def _name_hash_of(subject: Object) -> str | None:
+    annotations = dict(subject).get("annotations")
+    return name_hash_in(dict(annotations)) if isinstance(annotations, Object) else None
+
+
 def _parse_json(payload: bytes) -> object:
     text = from_utf8(payload)
-    depth = 0
-    for bracket in TOKEN.findall(text or ""):
-        depth += {"[": 1, "{": 1, "]": -1, "}": -1}.get(bracket, 0)
-        if depth > MAX_NESTING:
-            raise _refused("the statement is nested too deeply")
-
+    if is_deeper(text or "", MAX_NESTING):
+        raise _refused("the statement is nested too deeply")
     try:
         return parse_pairs(text or "")
     except ValueError:

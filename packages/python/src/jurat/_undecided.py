@@ -7,8 +7,8 @@ change what it signs.
 
 from collections.abc import Sequence
 
-from ._correction import digest_of
 from ._desk import Desk, Past, is_vouched
+from ._file_name import digest_of
 from ._known import Known
 from ._outcome import WAYS_OUT
 from ._revision import Draft, without_withdrawn_corrections

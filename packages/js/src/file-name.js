@@ -1,0 +1,51 @@
+// How a subject binds its file's name: in plain text, or by a hash that keeps it out of the log (docs/formats.md).
+
+import { hexToBytes } from "@noble/hashes/utils.js";
+import { hash, hex, utf8 } from "./bytes.js";
+import { fieldsOf } from "./json.js";
+
+/** @import { Subject } from "./photo.js" */
+
+/** @param {string} path */
+export const baseName = (path) => path.slice(path.lastIndexOf("/") + 1).normalize();
+
+/** @param {string} sha256 @param {string} name */
+export const hashOfName = (sha256, name) =>
+  hex(hash(utf8("jurat/v1/file-name\n"), hexToBytes(sha256), utf8(baseName(name))));
+
+/** @param {unknown} annotations */
+export function nameHashIn(annotations) {
+  const { nameHash } = fieldsOf(annotations);
+  return typeof nameHash === "string" ? nameHash : null;
+}
+
+/** Returns the hash of the name that a subject binds in either form. @param {Subject} subject */
+export const boundName = ({ name, digest, annotations }) =>
+  typeof name === "string" ? hashOfName(digest.sha256, name) : nameHashIn(annotations);
+
+/** @param {Subject} subject @returns {Subject} */
+export function withoutName({ name: _name, annotations, ...subject }) {
+  const { nameHash: _hash, ...others } = fieldsOf(annotations);
+  return Object.keys(others).length > 0 ? { ...subject, annotations: others } : subject;
+}
+
+/** @param {Subject} subject @returns {Subject} */
+export function withHashedName(subject) {
+  const nameHash = boundName(subject);
+  const nameless = withoutName(subject);
+  return nameHash === null ? nameless : { ...nameless, annotations: { ...nameless.annotations, nameHash } };
+}
+
+/** Whether some subjects bind a file only to other names than its own. @param {Subject} own @param {Subject[]} subjects */
+export function isRenamed(own, subjects) {
+  const name = boundName(own);
+  const signed = subjects.filter(({ digest }) => digest.sha256 === own.digest.sha256).map(boundName);
+  return name !== null && signed.every((other) => other !== null && other !== name);
+}
+
+/** Whether a signed subject is a wanted one. In place of a hash, it may have that name, or none. @param {Subject} signed @param {Subject} wanted */
+export function covers(signed, wanted) {
+  const name = nameHashIn(wanted.annotations);
+  const [one, other] = name === null ? [signed, wanted] : [signed, wanted].map(withoutName);
+  return JSON.stringify(one) === JSON.stringify(other) && (name === null || (boundName(signed) ?? name) === name);
+}
