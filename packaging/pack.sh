@@ -26,7 +26,7 @@ fish usr/share/fish/vendor_completions.d/jurat.fish
 zsh usr/share/zsh/vendor-completions/_jurat
 SHELLS
 install -D -m 644 -t "$tree/usr/lib/systemd/system" "$here"/jurat*@.service "$here/jurat-backup@.timer"
-cp -r "$here/monitoring" "$here/../docs" "$here/../README.md" "$tree/usr/share/doc/jurat"
+cp -r "$here/monitoring" "$here/../docs" "$here/../README.md" "$here/../CHANGELOG.md" "$tree/usr/share/doc/jurat"
 # The manual links to this file by its path in the source.
 proxy=crates/cli/src/node/init/nginx.conf
 install -D -m 644 "$here/../$proxy" "$tree/usr/share/doc/jurat/$proxy"

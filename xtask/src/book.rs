@@ -23,9 +23,10 @@ type Files = BTreeMap<String, Vec<u8>>;
 const INDEX: &str = "docs/README.md";
 
 /// The pages that have another name in the book, with that name. Any other file of `docs` keeps its path there.
-const RENAMED: [(&str, &str); 4] = [
+const RENAMED: [(&str, &str); 5] = [
     (INDEX, "index.md"),
     ("README.md", "overview.md"),
+    ("CHANGELOG.md", "changelog.md"),
     ("CONTRIBUTING.md", "contributing.md"),
     ("SECURITY.md", "security.md"),
 ];
