@@ -4,6 +4,11 @@ use std::{fmt, path::Path};
 
 use crate::printable;
 
+/// The start of a command's line.
+pub(crate) const INDENT: &str = "    ";
+/// The placeholder for a node's directory, which [`Message::with_dir`](crate::Message::with_dir) fills in.
+pub(crate) const NODE_DIR: &str = "DIR";
+
 /// A command that works as pasted, whatever its arguments contain.
 ///
 /// Only literals go in unquoted. Each other value comes with a placeholder, such as `FILE`, which is shown if the
@@ -75,7 +80,7 @@ impl Command {
     /// Returns the command indented on a line of its own, to end a message with.
     #[must_use]
     pub fn line(&self) -> String {
-        format!("\n    {self}")
+        format!("\n{INDENT}{self}")
     }
 }
 
@@ -93,12 +98,14 @@ impl fmt::Display for Command {
 }
 
 /// Returns a text as one word for a shell, unless a terminal would show it as something else.
-fn quoted(text: &str) -> Option<String> {
-    shlex::try_quote(text).ok().filter(|_| printable(text) == text).map(Into::into)
+pub(crate) fn quoted(text: &str) -> Option<String> {
+    let word = shlex::try_quote(text).ok().filter(|_| printable(text) == text)?;
+    // Quotes keep a value apart from the placeholder.
+    Some(word.strip_prefix(NODE_DIR).map_or_else(|| word.to_string(), |rest| format!("'{NODE_DIR}'{rest}")))
 }
 
 /// Like [`quoted`], for a path, which no command may take for an option or for standard input.
-fn quoted_path(path: &Path) -> Option<String> {
+pub(crate) fn quoted_path(path: &Path) -> Option<String> {
     let path = path.to_str()?;
     if path.starts_with('-') { quoted(&format!("./{path}")) } else { quoted(path) }
 }

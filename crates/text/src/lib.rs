@@ -3,7 +3,9 @@
 #![cfg_attr(any(doc, doctest), doc = include_str!("../README.md"))]
 
 mod command;
+mod message;
 mod terminal;
 
 pub use command::Command;
-pub use terminal::printable;
+pub use message::Message;
+pub use terminal::{printable, replace_hidden};
