@@ -7,18 +7,18 @@ use std::{
     io::{ErrorKind, Read},
     path::{Path, PathBuf},
     sync::Arc,
-    time::{Duration, UNIX_EPOCH},
+    time::Duration,
 };
 
 use flate2::read::GzDecoder;
 use http_body_util::{BodyExt, Full};
 use hyper::{
-    HeaderMap, Request, Response, StatusCode, Uri,
+    Request, Response, StatusCode, Uri,
     body::{Bytes, Incoming},
     header,
 };
-use jurat_gossip::{GetFailure, retry_after};
-use jurat_log::{TileCoord, TileKind, UnixMillis, internal::redacted_path};
+use jurat_gossip::GetFailure;
+use jurat_log::{TileCoord, TileKind, internal::redacted_path};
 use tokio::{
     sync::Semaphore,
     time::{Instant, timeout, timeout_at},
@@ -29,7 +29,7 @@ use crate::{
     internal::{Line, Next, Servers, base_url, is_url, without_passwords},
     outgoing::{
         Outgoing,
-        failover::{Kind, asked_delay},
+        failover::{Kind, asked_delay, retry_after},
         impostor::is_foreign_content,
         progress::Progress,
         root_cause,
@@ -258,7 +258,7 @@ impl Getter {
             StatusCode::FORBIDDEN if answer.headers().contains_key("x-amz-request-id") => Ok(None),
             StatusCode::FORBIDDEN if self.is_forbidden_missing => Ok(None),
             status => {
-                let retry_after = asked_for(answer.headers());
+                let retry_after = retry_after(answer.headers()).as_secs();
                 let failure = GetFailure { error: format!("{url}: the answer is {status}"), retry_after };
                 Err(DownloadError { failure, refusal: Some(self.refusal(url, answer).await) })
             }
@@ -377,10 +377,4 @@ fn too_long(what: &str, limit: usize) -> GetFailure {
 
 fn failure(error: &dyn std::fmt::Display) -> GetFailure {
     GetFailure { error: error.to_string(), retry_after: 0 }
-}
-
-fn asked_for(headers: &HeaderMap) -> u64 {
-    let value = headers.get(header::RETRY_AFTER).and_then(|value| value.to_str().ok());
-    let now = UNIX_EPOCH.elapsed().unwrap_or_default().as_millis().try_into().unwrap_or(u64::MAX);
-    value.map_or(0, |value| retry_after(value, UnixMillis(now)))
 }

@@ -56,7 +56,7 @@ pub enum PeerSync {
         error: String,
         /// True if the peer answered at all.
         answered: bool,
-        /// The result of [`retry_after`](crate::retry_after()) for the header of a refusal; 0 without one.
+        /// The seconds that a refusal's `Retry-After` asks for; 0 without one.
         retry_after: u64,
     },
     /// The peer signed a log that contradicts ours. It is turned off until the operator turns it on again.

@@ -87,7 +87,7 @@ pub enum FollowOutput {
 pub struct GetFailure {
     /// A description for the operator.
     pub error: String,
-    /// The result of [`retry_after`](crate::retry_after()) for the answer's header; 0 without one.
+    /// The seconds that the response's `Retry-After` asks for; 0 without one.
     pub retry_after: u64,
 }
 

@@ -23,7 +23,6 @@ mod peer_store;
 mod quota;
 mod reading;
 mod reconcile;
-mod retry_after;
 #[cfg(feature = "simulator")]
 mod simulator;
 mod spread;
@@ -62,7 +61,6 @@ pub use reconcile::{
     Answer, Difference, Initiator, MAX_RECONCILED, MAX_SYMBOLS_SENT, MAX_WANTED, Progress, ReconcileError,
     ReconcileMessage, ReconcileSalt, Responder, SYMBOL_BYTES, ShortId, SketchBytes, SymbolBytes,
 };
-pub use retry_after::{MAX_RETRY_AFTER_SECONDS, retry_after};
 #[cfg(feature = "simulator")]
 pub use simulator::{NotDelivered, Outcome, Simulation, SimulationSetup, Situation, Spread, Traffic, Ways};
 pub use spread::{
@@ -70,7 +68,7 @@ pub use spread::{
     MAX_MISSING_OF_ONE, MAX_SEEN, MAX_SHUFFLED, MAX_SPREAD_BYTES, MAX_UNCHECKED, MAX_UNCHECKED_OF_ONE,
     SILENT_MILLIS, SUMMARY_PARTS, SpreadCounts, SpreadId, SpreadMessage, SpreadOutput, Spreader, ViewSize,
 };
-pub use sync_times::SyncTimes;
+pub use sync_times::{MAX_RETRY_AFTER_SECONDS, SyncTimes};
 
 /// Items for the other crates of this workspace. They may change in any version.
 #[doc(hidden)]

@@ -1,6 +1,8 @@
 //! The pauses between two rounds with a source.
 
-use crate::retry_after::MAX_RETRY_AFTER_SECONDS;
+/// Maximum time for which a peer is left alone because of its `Retry-After`, in seconds: no peer can send a
+/// node away for good.
+pub const MAX_RETRY_AFTER_SECONDS: u64 = 3_600;
 
 /// Rests between two runs of syncing, in seconds.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

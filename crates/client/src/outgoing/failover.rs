@@ -4,6 +4,7 @@ mod turns;
 
 use std::{
     fmt,
+    num::IntErrorKind,
     sync::{
         Arc,
         atomic::{AtomicUsize, Ordering},
@@ -86,8 +87,10 @@ impl Next {
 /// Returns the delay that an answer asks for (RFC 9110, section 10.2.3). A date in the past asks for zero.
 pub(crate) fn asked_delay(headers: &HeaderMap) -> Option<Duration> {
     let value = headers.get(header::RETRY_AFTER)?.to_str().ok()?;
-    if let Ok(seconds) = value.parse() {
-        return Some(Duration::from_secs(seconds));
+    match value.parse::<u64>() {
+        Ok(seconds) => return Some(Duration::from_secs(seconds)),
+        Err(error) if *error.kind() == IntErrorKind::PosOverflow => return Some(MAX_RETRY_AFTER),
+        Err(_) => {}
     }
     Some(httpdate::parse_http_date(value).ok()?.duration_since(SystemTime::now()).unwrap_or_default())
 }

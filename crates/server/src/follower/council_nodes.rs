@@ -12,11 +12,9 @@ use std::{
 use axum::http::StatusCode;
 use http_body_util::{BodyExt, Full, Limited};
 use hyper::{Request, body::Bytes, header};
-use jurat_client::internal::{Line, without_passwords};
-use jurat_engine::unix_millis;
-use jurat_gossip::{Backoff, retry_after};
+use jurat_client::internal::{Line, retry_after, without_passwords};
+use jurat_gossip::Backoff;
 use jurat_http::Problem;
-use jurat_log::UnixMillis;
 use tokio::{
     sync::Semaphore,
     time::{Instant, timeout},
@@ -213,7 +211,7 @@ impl CouncilNodes {
         let status = answer.status();
         let asked_for = answer.headers().get(header::RETRY_AFTER).and_then(|value| value.to_str().ok());
         let writer_waits = asked_for.and_then(|value| value.parse().ok()).unwrap_or(1);
-        let retry_after = asked_for.map_or(0, |value| retry_after(value, UnixMillis(unix_millis())));
+        let retry_after = retry_after(answer.headers()).as_secs();
         let body = match Limited::new(answer.into_body(), limit).collect().await {
             Ok(body) => body.to_bytes(),
             Err(error) => return failed(&error),
