@@ -8,7 +8,9 @@ use std::{
 };
 
 use jurat_crypto::{KeyFileError, PassphraseCost, SECRET_MARKS, SecretKey};
-use jurat_log::read_saved_text;
+use jurat_log::{EncodingError, check_utf16, read_saved_text};
+use jurat_text::Command;
+use unicode_normalization::UnicodeNormalization;
 use zeroize::Zeroizing;
 
 /// Maximum size of a key file in bytes. It is a single line, so a longer file is not a key.
@@ -34,7 +36,7 @@ pub enum KeyFileIoError {
         error: io::Error,
     },
     /// Users other than the owner can read the file.
-    #[error("key file {path} can be read by others (mode {mode:o}): run 'chmod 600 {path}'", path = path.display())]
+    #[error("key file {path} can be read by others (mode {mode:o}), so run:{chmod}", path = path.display(), chmod = chmod(path))]
     Open {
         /// The file.
         path: PathBuf,
@@ -49,6 +51,18 @@ pub enum KeyFileIoError {
         /// The reason.
         error: KeyFileError,
     },
+    /// The content is not text.
+    #[error("key file {path}: {error}", path = path.display())]
+    Encoding {
+        /// The file.
+        path: PathBuf,
+        /// The reason.
+        error: EncodingError,
+    },
+}
+
+fn chmod(path: &Path) -> String {
+    Command::new("chmod 600").path(path, "FILE").line()
 }
 
 impl From<KeyFileError> for KeyFileIoError {
@@ -59,13 +73,48 @@ impl From<KeyFileError> for KeyFileIoError {
 
 /// Reads a key file and, if it is sealed, unseals it with the passphrase.
 pub fn read(path: &Path, passphrase: Option<&[u8]>) -> Result<SecretKey, KeyFileIoError> {
-    match read_private(path, MAX_BYTES + 1, |text| SecretKey::parse(text, passphrase)) {
+    match read_private(path, MAX_BYTES + 1, |text| open(text, passphrase)) {
         // Advice to hide the file would mislead someone who has named the wrong one.
         Err(KeyFileIoError::Open { path, .. }) if is_other_file(&path) => {
             Err(KeyFileIoError::Content { path, error: KeyFileError::Syntax })
         }
         read => read,
     }
+}
+
+/// Parses the text of a key file and, if it is sealed, unseals it with the passphrase.
+pub fn open(text: &str, passphrase: Option<&[u8]>) -> Result<SecretKey, KeyFileError> {
+    let normal = passphrase.map(normalised);
+    let normal = normal.as_deref().map(Vec::as_slice);
+    match SecretKey::parse(text, normal) {
+        // The keys of version 0.1 are sealed with the passphrase as it was typed.
+        Err(KeyFileError::WrongPassphrase) if normal != passphrase => SecretKey::parse(text, passphrase),
+        parsed => parsed,
+    }
+}
+
+/// Returns the text of a key file, sealed if a passphrase is given. `path` names it in errors.
+pub fn encode(
+    path: &Path,
+    secret: &SecretKey,
+    passphrase: Option<&[u8]>,
+) -> Result<Zeroizing<String>, KeyFileIoError> {
+    let Some(passphrase) = passphrase else { return Ok(secret.to_text()) };
+    let (mut salt, mut nonce) = ([0; 16], [0; 12]);
+    fill(&mut salt)
+        .and_then(|()| fill(&mut nonce))
+        .map_err(|error| KeyFileIoError::Write { path: path.into(), error })?;
+    let sealed = secret.seal(&normalised(passphrase), PassphraseCost::default(), salt, nonce);
+    sealed.map(Zeroizing::new).map_err(|error| KeyFileIoError::Content { path: path.into(), error })
+}
+
+/// Returns a passphrase in NFC, since keyboards and systems spell an accented letter in different ways.
+fn normalised(passphrase: &[u8]) -> Zeroizing<Vec<u8>> {
+    let Ok(text) = str::from_utf8(passphrase) else { return Zeroizing::new(passphrase.into()) };
+    // A string that grows would leave copies behind. NFC at most triples the length.
+    let mut normal = String::with_capacity(3 * text.len());
+    normal.extend(text.nfc());
+    Zeroizing::new(normal.into_bytes())
 }
 
 /// Returns true if a file can be read, and has none of Jurat's secrets.
@@ -93,6 +142,7 @@ fn read_private<T>(
     refuse_open_permissions(path, &file)?;
     let mut content = Zeroizing::new(Vec::new());
     file.take(max).read_to_end(&mut content).map_err(read_error)?;
+    check_utf16(&content).map_err(|error| KeyFileIoError::Encoding { path: path.into(), error })?;
     let parse = |text: &[u8]| parse(str::from_utf8(text).map_err(|_| KeyFileError::Syntax)?);
     read_saved_text(&content, parse).map_err(|error| KeyFileIoError::Content { path: path.into(), error })
 }
@@ -136,16 +186,7 @@ fn refuse_open_permissions(_: &Path, _: &File) -> Result<(), KeyFileIoError> {
 /// the only copy of a key.
 pub fn write(path: &Path, secret: &SecretKey, passphrase: Option<&[u8]>) -> Result<(), KeyFileIoError> {
     let write_error = |error| KeyFileIoError::Write { path: path.into(), error };
-    let text = match passphrase {
-        None => secret.to_text(),
-        Some(passphrase) => {
-            let (mut salt, mut nonce) = ([0; 16], [0; 12]);
-            fill(&mut salt).map_err(write_error)?;
-            fill(&mut nonce).map_err(write_error)?;
-            let sealed = secret.seal(passphrase, PassphraseCost::default(), salt, nonce);
-            Zeroizing::new(sealed.map_err(|error| KeyFileIoError::Content { path: path.into(), error })?)
-        }
-    };
+    let text = encode(path, secret, passphrase)?;
     let mut options = OpenOptions::new();
     options.write(true).create_new(true);
     #[cfg(unix)]
@@ -170,7 +211,23 @@ pub fn fill(bytes: &mut [u8]) -> io::Result<()> {
 
 #[cfg(all(test, unix))]
 mod tests {
-    use super::is_private;
+    use jurat_crypto::{KeyName, Seed};
+
+    use super::*;
+
+    #[test]
+    fn a_passphrase_opens_its_key_however_an_accent_is_spelt() {
+        let (composed, decomposed) = ("caf\u{e9}".as_bytes(), "cafe\u{301}".as_bytes());
+        let secret = SecretKey::Seed { name: KeyName::new("n").unwrap(), seed: Seed::from_bytes([1; 32]) };
+
+        let new = encode("key".as_ref(), &secret, Some(decomposed)).unwrap();
+        assert!(SecretKey::parse(&new, Some(composed)).is_ok() && open(&new, Some(decomposed)).is_ok());
+
+        let old =
+            secret.seal(decomposed, PassphraseCost { memory_kib: 8, passes: 1 }, [0; 16], [0; 12]).unwrap();
+        assert!(open(&old, Some(decomposed)).is_ok());
+        assert_eq!(open(&old, Some("the\u{301}".as_bytes())).err(), Some(KeyFileError::WrongPassphrase));
+    }
 
     #[test]
     fn a_group_reads_a_key_only_where_a_platform_says_so() {

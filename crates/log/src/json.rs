@@ -217,7 +217,7 @@ impl<'de> Visitor<'de> for MembersVisitor {
 
 /// Refuses text in which arrays and objects are nested deeper than `most` levels. The result is the same
 /// everywhere, because it depends on no parser's limits.
-pub(crate) fn check_nesting(what: &str, text: &str, most: usize) -> Result<(), JsonError> {
+pub fn check_nesting(what: &str, text: &str, most: usize) -> Result<(), JsonError> {
     // Counting is many times faster than the scan, and nearly all texts have few brackets.
     // A part's count must fit into a byte.
     let brackets = |part: &[u8]| part.iter().map(|byte| u8::from(matches!(byte, b'{' | b'['))).sum::<u8>();

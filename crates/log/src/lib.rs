@@ -81,6 +81,7 @@ pub mod internal {
     };
     pub use crate::{
         foreign_log::{all_log_urls, all_origins},
+        json::check_nesting,
         log_key::LogKey,
         plain::{is_inside, plain_cosignatures, plain_text},
         redaction::{
@@ -134,7 +135,7 @@ pub use proof::{ProofError, ProveError};
 pub use quorum::{council_faults, council_quorum};
 pub use receipt::{MAX_RECEIPT_BYTES, Receipt, ReceiptError};
 pub use right_edge::{ResumeError, RightEdge};
-pub use saved_text::{read_saved_text, restore_text};
+pub use saved_text::{EncodingError, check_utf16, decode_text, read_saved_text, restore_text};
 pub use search_term::SearchTerm;
 pub use size::{LeafIndex, SizeError, TreeSize};
 pub use statement::{

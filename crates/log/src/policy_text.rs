@@ -20,8 +20,8 @@ use core::str::{self, FromStr};
 use jurat_crypto::VkeyError;
 
 use crate::{
-    NoteKey, Origin, Policy, PolicyDraft, PolicyError, PolicyWord, Threshold, log_key::LogKey, policy::NONE,
-    quorum::Member, text::parse_decimal,
+    EncodingError, NoteKey, Origin, Policy, PolicyDraft, PolicyError, PolicyWord, Threshold, check_utf16,
+    log_key::LogKey, policy::NONE, quorum::Member, text::parse_decimal,
 };
 
 /// Maximum size of a policy file, in bytes: several times the size of 256 logs, witnesses and groups with
@@ -55,6 +55,9 @@ pub enum PolicyTextError {
     /// No line defines the quorum.
     #[error("the policy has no quorum line; to need no cosignature it says `quorum none`")]
     NoQuorum,
+    /// The policy is in UTF-16 that can't be decoded.
+    #[error("the policy: {0}")]
+    Encoding(#[from] EncodingError),
 }
 
 /// An error in a line of a policy file.
@@ -97,6 +100,7 @@ impl Policy {
         if text.len() > MAX_POLICY_BYTES {
             return Err(PolicyTextError::TooLarge(text.len()));
         }
+        check_utf16(text)?;
         let lines = match text.split_last() {
             None => return Err(PolicyTextError::NoQuorum),
             Some((b'\n', lines)) => lines,

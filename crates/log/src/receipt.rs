@@ -21,7 +21,7 @@ use core::{fmt, str};
 use data_encoding::BASE64;
 
 use crate::{
-    Attestation, InclusionProof, LeafIndex, Note, ProofError, SizeError,
+    Attestation, EncodingError, InclusionProof, LeafIndex, Note, ProofError, SizeError, check_utf16,
     text::{decode_base64, parse_hash, push_base64},
 };
 
@@ -72,6 +72,9 @@ pub enum ReceiptError {
     /// The receipt ends before the empty line and the checkpoint.
     #[error("the receipt has no checkpoint")]
     NoCheckpoint,
+    /// The receipt is in UTF-16 that can't be decoded.
+    #[error("the receipt: {0}")]
+    Encoding(#[from] EncodingError),
 }
 
 impl Receipt {
@@ -121,6 +124,9 @@ impl Receipt {
     pub fn parse(bytes: &[u8]) -> Result<Self, ReceiptError> {
         if bytes.len() > MAX_RECEIPT_BYTES {
             return Err(ReceiptError::TooLarge(bytes.len()));
+        }
+        if !bytes.starts_with(HEADER.as_bytes()) {
+            check_utf16(bytes)?;
         }
         let text = str::from_utf8(bytes).map_err(|_| ReceiptError::NotUtf8)?;
         let (header, rest) = text.split_once('\n').ok_or(ReceiptError::Header)?;

@@ -3,10 +3,56 @@
 //! Signed or hashed texts have exactly one spelling, and their parsers are strict. Programs that open a
 //! user's file read it through this module, so that a changed line end doesn't make the file invalid.
 
-use alloc::{borrow::Cow, string::String, vec::Vec};
+use alloc::{borrow::Cow, vec::Vec};
 
-const UTF8_MARK: &[u8] = b"\xef\xbb\xbf";
-const UTF16_MARKS: [&[u8]; 2] = [b"\xff\xfe", b"\xfe\xff"];
+use encoding_rs::{Encoding, UTF_8};
+
+const MARK: char = '\u{feff}';
+
+/// The reason why bytes are not text.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+pub enum EncodingError {
+    /// This line, counted from 1, is not UTF-8.
+    #[error("line {0} is not UTF-8; save it in that encoding")]
+    Utf8(usize),
+    /// The text has the byte-order mark of UTF-16, but is something else.
+    #[error("it is malformed UTF-16; save it as UTF-8")]
+    Utf16,
+    /// The text has no byte-order mark, and begins with a character of two bytes.
+    #[error("it looks like UTF-16 without a byte-order mark; save it as UTF-8")]
+    Unmarked,
+}
+
+/// Decodes UTF-8, or UTF-16 with a byte-order mark. The mark is removed.
+pub fn decode_text(bytes: &[u8]) -> Result<Cow<'_, str>, EncodingError> {
+    let (encoding, mark) = Encoding::for_bom(bytes).unwrap_or((UTF_8, 0));
+    if mark == 0 && matches!(bytes, [0, _, ..] | [_, 0, ..]) {
+        return Err(EncodingError::Unmarked);
+    }
+    let bytes = &bytes[mark..];
+    match encoding.decode_without_bom_handling_and_without_replacement(bytes) {
+        // A tool that adds a mark may find one there already.
+        Some(Cow::Borrowed(text)) => Ok(text.trim_start_matches(MARK).into()),
+        // UTF-32 begins with the same mark, and reads as UTF-16 with zeros.
+        Some(Cow::Owned(mut text)) if !text.contains('\0') => {
+            text.drain(..text.len() - text.trim_start_matches(MARK).len());
+            Ok(text.into())
+        }
+        None if encoding == UTF_8 => {
+            let valid = &bytes[..Encoding::utf8_valid_up_to(bytes)];
+            Err(EncodingError::Utf8(valid.split(|byte| *byte == b'\n').count()))
+        }
+        _ => Err(EncodingError::Utf16),
+    }
+}
+
+/// Refuses UTF-16 that [`decode_text`] can't read, for formats that may have bytes other than UTF-8.
+pub fn check_utf16(bytes: &[u8]) -> Result<(), EncodingError> {
+    match decode_text(bytes) {
+        Ok(_) | Err(EncodingError::Utf8(_)) => Ok(()),
+        Err(error) => Err(error),
+    }
+}
 
 /// Parses a text file as it is. If that fails, parses it with the changes of editors, mail programs and
 /// Windows undone (see [`restore_text`]) and a final line end added, which some editors omit.
@@ -25,16 +71,16 @@ pub fn read_saved_text<T, E>(bytes: &[u8], read: impl Fn(&[u8]) -> Result<T, E>)
 /// Normalises a text file: UTF-8 without a byte-order mark, LF at the end of each line, no blanks before it,
 /// and no empty lines at the start and end.
 ///
-/// Accepts UTF-16 with or without a byte-order mark, and CR LF, CR CR LF or CR alone as line ends. Bytes that
-/// are neither UTF-8 nor UTF-16 are kept. No line end is added to the last line, because the file may be cut
-/// off there.
+/// Accepts CR LF, CR CR LF or CR alone as line ends. Bytes that [`decode_text`] refuses are kept, for their parser to
+/// judge. No line end is added to the last line, because the file may be cut off there.
 #[must_use]
 pub fn restore_text(bytes: &[u8]) -> Cow<'_, [u8]> {
-    let decoded = decode_utf16(bytes);
-    let mut text = decoded.as_deref().map_or(bytes, str::as_bytes);
-    while let Some(rest) = text.strip_prefix(UTF8_MARK) {
-        text = rest;
-    }
+    let decoded = decode_text(bytes);
+    let text = match &decoded {
+        Ok(text) => text.as_bytes(),
+        Err(EncodingError::Utf8(_)) => bytes.strip_prefix("\u{feff}".as_bytes()).unwrap_or(bytes),
+        Err(_) => return Cow::Borrowed(bytes),
+    };
     let line_end = if text.contains(&b'\n') { b'\n' } else { b'\r' };
     let lines: Vec<&[u8]> = text.split(|octet| *octet == line_end).map(trim_end).collect();
     let is_filled = |line: &&[u8]| !line.is_empty();
@@ -54,22 +100,9 @@ fn trim_end(line: &[u8]) -> &[u8] {
     &line[..length.map_or(0, |last| last + 1)]
 }
 
-/// Decodes UTF-16. Without a byte-order mark, it is recognised by an ASCII character at the start.
-fn decode_utf16(bytes: &[u8]) -> Option<String> {
-    let units: fn([u8; 2]) -> u16 = match bytes {
-        [0xff, 0xfe, ..] | [1..=0xff, 0, ..] => u16::from_le_bytes,
-        [0xfe, 0xff, ..] | [0, 1..=0xff, ..] => u16::from_be_bytes,
-        _ => return None,
-    };
-    let bytes = UTF16_MARKS.iter().find_map(|mark| bytes.strip_prefix(*mark)).unwrap_or(bytes);
-    let (pairs, rest) = bytes.as_chunks();
-    let text = char::decode_utf16(pairs.iter().map(|pair| units(*pair))).collect::<Result<_, _>>();
-    text.ok().filter(|_| rest.is_empty())
-}
-
 #[cfg(test)]
 mod tests {
-    use alloc::borrow::ToOwned;
+    use alloc::{borrow::ToOwned, string::String};
 
     use proptest::prelude::*;
 
@@ -122,12 +155,26 @@ mod tests {
     }
 
     #[test]
-    fn utf16_without_a_mark_is_known_by_its_first_character() {
-        for to_bytes in [u16::to_le_bytes, u16::to_be_bytes] {
-            assert_eq!(&*restore_text(&utf16("log — x\r\n", to_bytes)), "log — x\n".as_bytes());
+    fn what_is_not_text_is_refused_with_its_cause() {
+        for (bytes, cause) in [
+            (utf16("log — x\r\n", u16::to_le_bytes), EncodingError::Unmarked),
+            (utf16("log — x\r\n", u16::to_be_bytes), EncodingError::Unmarked),
+            (b"\xff\xfea\0b".to_vec(), EncodingError::Utf16),
+            (b"\xff\xfe\0\xd8".to_vec(), EncodingError::Utf16),
+            (b"\xff\xfe\0\0a\0\0\0".to_vec(), EncodingError::Utf16),
+            (b"a\ncaf\xe9".to_vec(), EncodingError::Utf8(2)),
+        ] {
+            assert_eq!(decode_text(&bytes), Err(cause));
+            assert_eq!(restore_text(&bytes), bytes);
         }
-        // An odd number of bytes is not UTF-16.
-        assert_eq!(&*restore_text(b"a\0b"), b"a\0b");
+        let unmarked = utf16("quorum none\n", u16::to_le_bytes);
+        let cause = EncodingError::Unmarked;
+        assert_eq!(read_saved_text(&unmarked, crate::Policy::parse).err(), Some(cause.into()));
+        assert_eq!(read_saved_text(&unmarked, crate::Receipt::parse).err(), Some(cause.into()));
+    }
+
+    #[test]
+    fn blank_lines_are_no_text() {
         assert_eq!(&*restore_text(b""), b"");
         assert_eq!(&*restore_text(b"\r\n \r\n"), b"");
     }

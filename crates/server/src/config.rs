@@ -11,7 +11,7 @@ use std::{
 
 use jurat_client::{key_file, outgoing::OutgoingConfig, url::check_peer};
 use jurat_crypto::{NetworkId, SecretKey, Seed};
-use jurat_log::{Origin, Policy, read_saved_text, restore_text};
+use jurat_log::{Origin, Policy, decode_text, read_saved_text, restore_text};
 use jurat_member::{CouncilHistory, Genesis, Member, MemberName, PeerAddress};
 use serde::{Deserialize, Serialize};
 
@@ -327,8 +327,9 @@ pub(crate) fn read_bounded(path: &Path) -> std::io::Result<Vec<u8>> {
 fn read(path: &Path) -> Result<String, ConfigError> {
     let read = read_bounded(path).and_then(|bytes| {
         // Undo changes that editors make. Configurations and genesis files are not signed byte by byte.
-        String::from_utf8(restore_text(&bytes).into_owned())
-            .map_err(|error| std::io::Error::new(std::io::ErrorKind::InvalidData, error.utf8_error()))
+        decode_text(&restore_text(&bytes))
+            .map(String::from)
+            .map_err(|error| std::io::Error::new(std::io::ErrorKind::InvalidData, error))
     });
     read.map_err(|error| ConfigError::Read { path: path.into(), error })
 }

@@ -1,8 +1,12 @@
 //! Digests in place of files: typed ones, and lists such as `SHA256SUMS`.
 
-use std::path::{Component, Path, PathBuf};
+use std::{
+    borrow::Cow,
+    path::{Component, Path, PathBuf},
+};
 
 use jurat_crypto::Digest;
+use jurat_log::{EncodingError, decode_text};
 
 use crate::{Failure, evidence::parent, files, names};
 
@@ -90,15 +94,16 @@ fn inside(name: &Path) -> &Path {
 /// Returns the entries with their line numbers. Blanks around a name, or bytes that aren't UTF-8, may be an editor's doing.
 /// They belong to the name if such a file `exists`.
 fn parse_beside(bytes: &[u8], exists: impl Fn(&Path) -> bool) -> Result<Vec<(usize, Entry)>, String> {
-    let is_utf16 = matches!(bytes, [0 | 0xfe | 0xff, ..] | [_, 0, ..]);
-    let text = match files::decode(bytes) {
-        Ok(text) => text.into_bytes(),
-        Err(reason) if is_utf16 => return Err(reason),
-        Err(_) => bytes.to_vec(),
-    };
-    if is_utf16 && has_digest(bytes) {
+    let decoded = decode_text(bytes);
+    if !matches!(decoded, Ok(Cow::Borrowed(_)) | Err(EncodingError::Utf8(_))) && has_digest(bytes) {
         return Err("it mixes UTF-16 with other lines; save it in one encoding".into());
     }
+    let text = match &decoded {
+        Ok(text) => text.as_bytes(),
+        // File names need not be UTF-8.
+        Err(EncodingError::Utf8(_)) => bytes,
+        Err(error) => return Err(error.to_string()),
+    };
 
     // `sha256sum --zero` ends each line with NUL, and escapes nothing.
     if let Some(lines) = text.strip_suffix(b"\0") {

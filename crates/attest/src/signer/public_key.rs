@@ -253,7 +253,7 @@ mod tests {
         for content in [
             PEM.as_bytes().to_vec(),
             PEM.replace('\n', "\r\n").into(),
-            PEM.encode_utf16().flat_map(u16::to_le_bytes).collect(),
+            format!("\u{feff}{PEM}").encode_utf16().flat_map(u16::to_le_bytes).collect(),
             PEM.replace('\n', " ").into(),
             HEX.into(),
             HEX.to_uppercase().into(),

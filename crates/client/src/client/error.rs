@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use jurat_text::printable;
 use serde::Deserialize;
 
 use crate::outgoing::TlsError;
@@ -64,9 +65,10 @@ impl std::error::Error for Problem {}
 
 impl fmt::Display for Problem {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match &self.field {
-            Some(field) => write!(f, "{} ({field}): {}", self.title, self.detail),
-            None => write!(f, "{}: {}", self.title, self.detail),
-        }
+        // A line of the node's own could pass for a command that this program advises.
+        f.write_str(&printable(&match &self.field {
+            Some(field) => format!("{} ({field}): {}", self.title, self.detail),
+            None => format!("{}: {}", self.title, self.detail),
+        }))
     }
 }

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use jurat_log::{Note, Receipt, read_saved_text, restore_text};
+use jurat_log::{Note, Receipt, check_utf16, decode_text, read_saved_text, restore_text};
 use zeroize::Zeroizing;
 
 use super::{read_bounded, read_content};
@@ -10,35 +10,17 @@ use crate::{Failure, names};
 
 /// Reads a file of at most `limit` bytes in UTF-8 or UTF-16, and keeps its lines and blanks as they are.
 pub fn read_unicode(path: &Path, limit: usize, what: &str) -> Result<String, Failure> {
-    decode(&Zeroizing::new(read_content(path, limit, what)?))
+    decode_text(&Zeroizing::new(read_content(path, limit, what)?))
+        .map(String::from)
         .map_err(|reason| Failure::Usage(format!("{}: {reason}", names::shown(path))))
-}
-
-/// Decodes UTF-8 or UTF-16, and removes a byte-order mark.
-pub fn decode(bytes: &[u8]) -> Result<String, String> {
-    let utf16 = |unit: fn([u8; 2]) -> u16| {
-        let (pairs, rest) = bytes.as_chunks();
-        let text: Result<String, _> = char::decode_utf16(pairs.iter().copied().map(unit)).collect();
-        text.ok()
-            .filter(|text| rest.is_empty() && !text.contains('\0'))
-            .ok_or("it is neither UTF-8 nor UTF-16")
-    };
-    let mut text = match bytes {
-        [0xff, 0xfe, ..] | [_, 0, ..] => utf16(u16::from_le_bytes)?,
-        [0xfe, 0xff, ..] | [0, ..] => utf16(u16::from_be_bytes)?,
-        _ => str::from_utf8(bytes).map(String::from).map_err(|error| {
-            let line = bytes[..error.valid_up_to()].split(|byte| *byte == b'\n').count();
-            format!("line {line} is not UTF-8; save it in that encoding")
-        })?,
-    };
-    text.drain(..text.len() - text.trim_start_matches('\u{feff}').len());
-    Ok(text)
 }
 
 /// Reads a text file of at most `limit` bytes whose exact bytes no signature covers: configurations, policies,
 /// JSON. It may come from Windows, from a mail or from an editor (see [`restore_text`]).
 pub fn read_text(path: &Path, limit: usize, what: &str) -> Result<Vec<u8>, Failure> {
-    read_bounded(path, limit, what).map(|bytes| restore_text(&bytes).into_owned())
+    let bytes = read_bounded(path, limit, what)?;
+    check_utf16(&bytes).map_err(|reason| Failure::Usage(format!("{}: {reason}", names::shown(path))))?;
+    Ok(restore_text(&bytes).into_owned())
 }
 
 /// Restores a file that ends with a signed note to its signed bytes. They stay as they are if `reads` accepts

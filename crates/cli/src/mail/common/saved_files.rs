@@ -8,7 +8,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use crate::{Failure, mail::common::text::is_dangerous};
+use crate::Failure;
 
 /// Maximum number of files with one name in one directory.
 const MAX_COPIES: u32 = 10_000;
@@ -67,8 +67,7 @@ const SPECIAL: &[char] = &['$', '`', '"', '\'', ';', '&', '|', '<', '>', '*', '?
 /// interprets.
 fn safe_name(name: &str) -> String {
     let last = name.rsplit(['/', '\\']).next().unwrap_or_default();
-    let is_safe = |c: char| !is_dangerous(c) && !SPECIAL.contains(&c);
-    let mut name: String = last.chars().map(|c| if is_safe(c) { c } else { '_' }).collect();
+    let mut name = jurat_text::replace_hidden(last, |_, name| name.push('_')).replace(SPECIAL, "_");
     while name.len() > MAX_NAME_BYTES {
         // Cut from the front, so that the extension stays.
         name.remove(0);

@@ -2,6 +2,9 @@
 
 use std::path::Path;
 
+use jurat_log::decode_text;
+use jurat_text::printable;
+
 /// Number of digits of an id that people are shown.
 pub(crate) const SHORT_ID: usize = 8;
 
@@ -31,61 +34,31 @@ pub(crate) fn shown_content(
 
 /// Returns true if content is not shown to people, and has to be saved: it has a name, or is not text.
 pub(crate) fn is_file(content: &[u8], name: Option<&str>) -> bool {
-    name.is_some() || decode(content).is_none()
+    name.is_some() || decode_text(content).is_err()
 }
 
 /// Returns a text on one line.
 pub(crate) fn shown_text(content: &[u8]) -> String {
-    match decode(content) {
-        Some(text) => text.chars().flat_map(|character| shown(character, is_dangerous(character))).collect(),
-        None => format!("({} bytes that are not text)", content.len()),
+    match decode_text(content) {
+        Ok(text) => printable(&text),
+        Err(_) => format!("({} bytes that are not text)", content.len()),
     }
 }
 
 /// Returns a text with its paragraphs. All lines but the first are indented, so that none looks like the next
 /// message.
 pub(crate) fn shown_paragraphs(content: &[u8]) -> String {
-    let Some(text) = decode(content) else { return shown_text(content) };
+    let Ok(text) = decode_text(content) else { return shown_text(content) };
     let text = text.replace("\r\n", "\n").replace('\t', "    ");
     let text = text.strip_suffix('\n').unwrap_or(&text);
     if !text.contains('\n') {
         return shown_text(text.as_bytes());
     }
     let lines = text.split('\n').map(|line| {
-        let line: String = line.chars().flat_map(|c| shown(c, is_dangerous(c))).collect();
+        let line = printable(line);
         if line.is_empty() { line } else { format!("    {line}") }
     });
     format!("\n{}", lines.collect::<Vec<_>>().join("\n"))
-}
-
-/// Decodes text in UTF-8, or in UTF-16 with a byte order mark.
-fn decode(content: &[u8]) -> Option<String> {
-    let units = |from_bytes: fn([u8; 2]) -> u16| {
-        let (pairs, rest) = content[2..].as_chunks::<2>();
-        let units = pairs.iter().map(|pair| from_bytes(*pair)).collect::<Vec<_>>();
-        rest.is_empty().then(|| String::from_utf16(&units).ok()).flatten()
-    };
-    match content {
-        [0xff, 0xfe, ..] => units(u16::from_le_bytes),
-        [0xfe, 0xff, ..] => units(u16::from_be_bytes),
-        _ => {
-            let text = str::from_utf8(content).ok()?;
-            Some(text.strip_prefix('\u{feff}').unwrap_or(text).to_owned())
-        }
-    }
-}
-
-/// Returns true for characters that command a terminal, hide text or reverse it. Joiners and marks for writing
-/// Persian, Thai and emoji are not among them.
-pub(crate) fn is_dangerous(character: char) -> bool {
-    character.is_control()
-        || matches!(character,
-            '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{206f}' | '\u{feff}' | '\u{fff9}'..='\u{fffb}')
-}
-
-fn shown(character: char, is_escaped: bool) -> impl Iterator<Item = char> {
-    let escaped = is_escaped.then(|| character.escape_unicode());
-    escaped.into_iter().flatten().chain((!is_escaped).then_some(character))
 }
 
 #[cfg(test)]
@@ -93,6 +66,10 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
+
+    fn is_dangerous(c: char) -> bool {
+        c.is_control() || matches!(c, '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{206f}' | '\u{feff}')
+    }
 
     #[test]
     fn text_in_every_script_stays_as_it_was_written() {
@@ -113,7 +90,7 @@ mod tests {
         let text = "Dear editor,\r\n\r\n2026-01-01T00:00:00Z  node-1  forged\n\tindented\n";
         let shown = "\n    Dear editor,\n\n    2026-01-01T00:00:00Z  node-1  forged\n        indented";
         assert_eq!(shown_paragraphs(text.as_bytes()), shown);
-        assert_eq!(shown_text(b"one\ntwo"), "one\\u{a}two");
+        assert_eq!(shown_text(b"one\ntwo"), "one\\ntwo");
     }
 
     #[test]

@@ -36,18 +36,10 @@ impl KeyText {
         secret: &SecretKey,
         passphrase: Option<&[u8]>,
     ) -> Result<Self, Failure> {
-        let Some(passphrase) = passphrase else {
-            return Ok(Self { path: path.into(), text: secret.to_text() });
-        };
-        let mut salt = [0; 16];
-        let mut nonce = [0; 12];
-        key_file::fill(&mut salt).and_then(|()| key_file::fill(&mut nonce)).map_err(Failure::unreachable)?;
-
-        let text =
-            secret.seal(passphrase, PassphraseCost::default(), salt, nonce).map_err(Failure::unreachable)?;
-        let sealed = Self { path: path.into(), text: Zeroizing::new(text) };
-        sealed.open(Some(passphrase))?;
-        Ok(sealed)
+        let text = key_file::encode(path, secret, passphrase).map_err(Failure::unreachable)?;
+        let encoded = Self { path: path.into(), text };
+        encoded.open(passphrase)?;
+        Ok(encoded)
     }
 
     pub(crate) fn as_bytes(&self) -> &[u8] {
@@ -59,7 +51,7 @@ impl KeyText {
     }
 
     pub(crate) fn open(&self, passphrase: Option<&[u8]>) -> Result<SecretKey, Failure> {
-        SecretKey::parse(&self.text, passphrase).map_err(|error| self.refused(&error))
+        key_file::open(&self.text, passphrase).map_err(|error| self.refused(&error))
     }
 
     /// Returns a node's seed. Without its passphrase, a sealed one is only checked for its length.

@@ -10,6 +10,8 @@ use std::{
 use clap::Args;
 use console::{Key, Term};
 use jurat_client::key_file;
+use jurat_log::decode_text;
+use jurat_text::printable;
 use zeroize::Zeroizing;
 
 use crate::{
@@ -71,15 +73,14 @@ impl PassphraseArguments {
         let Some(source) = source else { return Ok(None) };
         let given = first_line(&source);
 
-        // Earlier releases sealed keys with the undecoded line, including its byte-order mark.
-        if let Some(line) =
-            str::from_utf8(&source).ok().and_then(|text| text.lines().next()).map(str::as_bytes)
-            && !given.as_ref().is_ok_and(|given| given.as_slice() == line)
-            && key.is_file()
-            && key_file::is_sealed(key)
-            && key_file::read(key, Some(line)).is_ok()
-        {
-            return Ok(Some(Zeroizing::new(line.into())));
+        for line in earlier_readings(&source) {
+            if !given.as_ref().is_ok_and(|given| *given == line)
+                && key.is_file()
+                && key_file::is_sealed(key)
+                && key_file::read(key, Some(&line)).is_ok()
+            {
+                return Ok(Some(line));
+            }
         }
         given.map(Some)
     }
@@ -90,7 +91,7 @@ pub(crate) fn ask_for(key: &Path) -> Result<Option<Zeroizing<Vec<u8>>>, Failure>
     if !can_ask() || !key_file::is_sealed(key) {
         return Ok(None);
     }
-    ask(&format!("Passphrase for {}: ", key.display())).map(Some)
+    ask(&printable(&format!("Passphrase for {}: ", key.display()))).map(Some)
 }
 
 /// Returns the file of the service's credential, if it has one.
@@ -112,12 +113,26 @@ pub(crate) fn for_new_node(given: &PassphraseArguments) -> Result<Option<Zeroizi
 
 /// Returns the first line of a text in UTF-8, so that it equals the passphrase as typed on a terminal.
 fn first_line(bytes: &[u8]) -> Result<Zeroizing<Vec<u8>>, Failure> {
-    let text = files::decode(bytes)
+    let text = decode_text(bytes)
+        .map(String::from)
         .map_err(|reason| Failure::Unreachable(format!("can't use the passphrase: {reason}")))?;
     match Zeroizing::new(text).split(['\n', '\r']).next() {
         Some(line) if !line.is_empty() => Ok(Zeroizing::new(line.into())),
         _ => Err(Failure::Usage("the passphrase is empty".into())),
     }
+}
+
+/// Returns the passphrases that earlier releases took from a file, and may have sealed a key with: the undecoded line,
+/// including a byte-order mark, or the line as UTF-16 that lacks its mark.
+fn earlier_readings(bytes: &[u8]) -> impl Iterator<Item = Zeroizing<Vec<u8>>> {
+    let undecoded = str::from_utf8(bytes).ok().and_then(|text| text.lines().next());
+    let mark = match bytes {
+        [_, 0, ..] => Some(b"\xff\xfe"),
+        [0, ..] => Some(b"\xfe\xff"),
+        _ => None,
+    };
+    let as_utf16 = mark.and_then(|mark| first_line(&Zeroizing::new([mark.as_slice(), bytes].concat())).ok());
+    undecoded.map(|line| Zeroizing::new(line.into())).into_iter().chain(as_utf16)
 }
 
 /// Returns true if there is a person at a terminal. `xargs` takes standard input away, and `2>&1 |` standard error.
