@@ -12,6 +12,7 @@ mod tests;
 use std::{collections::HashSet, fmt, marker::PhantomData, path::Path};
 
 use jurat_crypto::Digest;
+use jurat_log::internal::check_nesting;
 use serde::{Deserialize, Deserializer, Serialize, de};
 use serde_json::value::{RawValue, to_raw_value};
 
@@ -29,6 +30,8 @@ pub const PREDICATE_TYPE: &str = "urn:jurat:manifest:v1";
 pub const MAX_BYTES: usize = 256 << 20;
 /// Maximum number of files and links in a manifest.
 pub const MAX_SUBJECTS: usize = 500_000;
+/// Maximum depth of arrays and objects in a manifest, which itself counts as 1.
+pub const MAX_NESTING: usize = 256;
 /// The limit of every search and proof by digest.
 pub const NOT_DISCOVERED: &str = "this covers only files attested by their own digest, not files inside manifests (folders, private attestations)";
 
@@ -109,6 +112,7 @@ impl<'a> Manifest<'a> {
     /// Parses a manifest. The error is the reason for refusing it.
     pub fn parse(bytes: &'a [u8]) -> Result<Self, String> {
         let text = str::from_utf8(bytes).map_err(|_| "it is not UTF-8")?;
+        check_depth(text)?;
         let statement: StatementJson<'_, AtMost<&RawValue, MAX_SUBJECTS>> = object(text, "the statement")?;
         let StatementJson { kind, subject, predicate_type, predicate } = statement;
         if kind != STATEMENT_TYPE {
@@ -161,11 +165,12 @@ impl<'a> Manifest<'a> {
             predicate: self.predicate,
         };
 
-        let bytes = serde_json::to_vec(&statement).map_err(|error| error.to_string())?;
-        if bytes.len() > MAX_BYTES {
+        let text = serde_json::to_string(&statement).map_err(|error| error.to_string())?;
+        check_depth(&text)?;
+        if text.len() > MAX_BYTES {
             return Err(format!("the manifest would have more than {MAX_BYTES} bytes"));
         }
-        Ok(bytes)
+        Ok(text.into_bytes())
     }
 
     fn check(&self) -> Result<(), String> {
@@ -232,6 +237,11 @@ pub fn read(path: &Path) -> Result<Vec<u8>, Failure> {
 /// Returns a manifest without the byte-order mark and the line end that an editor may have added.
 pub fn trimmed(bytes: &[u8]) -> &[u8] {
     bytes.strip_prefix("\u{feff}".as_bytes()).unwrap_or(bytes).trim_ascii_end()
+}
+
+/// Refuses a manifest that is too deep for the parsers of other languages.
+fn check_depth(text: &str) -> Result<(), String> {
+    check_nesting("the manifest", text, MAX_NESTING).map_err(|error| error.to_string())
 }
 
 /// Parses a JSON object. By itself, serde would also take an array of the fields' values.

@@ -33,6 +33,29 @@ fn a_million_subjects_are_refused_by_their_number() {
     assert!(Manifest::parse(text.as_bytes()).unwrap_err().contains("more than 500000"));
 }
 
+#[test]
+fn a_manifest_nests_256_levels_deep() {
+    let of_depth = |depth: usize| {
+        let predicate = format!("{}\"[{{\"{}", r#"{"a":"#.repeat(depth - 1), "}".repeat(depth - 1));
+        let predicate = RawValue::from_string(predicate).unwrap();
+        let subjects = vec![Item { name: None, content: Content::File(Digest::of(b"")) }];
+        Manifest {
+            subjects,
+            predicate_type: "urn:test".into(),
+            predicate: Some(&predicate),
+            ..Manifest::default()
+        }
+        .to_bytes()
+    };
+    let deepest = String::from_utf8(of_depth(256).unwrap()).unwrap();
+    assert!(Manifest::parse(deepest.as_bytes()).is_ok());
+
+    let deeper = deepest.replace("\"[{\"", "[]");
+    for refusal in [of_depth(257).unwrap_err(), Manifest::parse(deeper.as_bytes()).unwrap_err()] {
+        assert!(refusal.contains("nested deeper than 256 levels"), "{refusal}");
+    }
+}
+
 proptest! {
     #[test]
     fn a_written_manifest_reads_back_and_stays_in_its_folder(
