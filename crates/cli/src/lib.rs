@@ -236,6 +236,7 @@ fn without_empty_variables(command: clap::Command) -> clap::Command {
 fn explain(error: &clap::Error) -> ExitCode {
     let text = error.render().to_string();
     let shown = jurat_client::internal::without_passwords(&secrets::without_secrets(&text));
+    let shown = names::printable_lines(&shown);
     if error.use_stderr() {
         let _ = if *shown == *text { error.print() } else { io::stderr().write_all(shown.as_bytes()) };
         return ExitCode::from(2);

@@ -7,6 +7,7 @@ use std::sync::{
 
 use jurat_pbft::{Contradiction, Evidence, Phase};
 use jurat_store::{DataDir, EvidenceDir, Kept};
+use jurat_text::Command;
 use tracing::{error, warn};
 
 /// Counters of stored and dropped evidence.
@@ -58,8 +59,8 @@ impl EvidenceKeeper {
             Ok(Kept::New(path)) => {
                 self.stats.kept.fetch_add(1, Relaxed);
                 self.stats.files.fetch_add(1, Relaxed);
-                let file = path.display();
-                warn!(%member, ?path, "a member contradicted itself: 'jurat evidence show {file}' shows what it signed twice");
+                let show = Command::new("jurat evidence show").path(&path, "FILE").line();
+                warn!(%member, ?path, "a member contradicted itself, and this shows what it signed twice:{show}");
             }
             Ok(Kept::Before(path)) => warn!(%member, ?path, "a member contradicted itself, as is known"),
             Ok(Kept::NoRoom) => {

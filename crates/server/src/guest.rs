@@ -54,7 +54,8 @@ impl Guest {
         outgoing: Outgoing,
         stop: watch::Receiver<bool>,
     ) -> Result<impl Future<Output = Result<(), String>> + use<>, RunError> {
-        let no_council = "a guest has to know the council: add its log again with 'jurat mirror add DIR URL --council URL'";
+        let no_council =
+            "a guest has to know the council: add its log again with 'jurat mirror add --council'";
         let history = following.rules.histories().ok_or_else(|| RunError::Stopped(no_council.into()))?;
         let board = (history.borrow().genesis().rules(), config.bulletins.limits(), &config.mail);
         let guest = Arc::new(Self {

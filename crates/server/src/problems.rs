@@ -1,7 +1,8 @@
 //! The one list of a node's problems. `/status`, `jurat status`, `jurat doctor`, the node's log and the metric
 //! `jurat_problems` all show it, so that none of them looks fine while another doesn't.
 //!
-//! A command in its advice says `DIR` for the node's directory, until [`commands`] fills that in.
+//! Advice ends with its commands, each on a line of its own. They say `DIR` for the node's directory, until [`commands`]
+//! fills that in.
 
 mod commands;
 mod hung_disk;
@@ -15,11 +16,12 @@ use std::{collections::BTreeMap, time::Duration};
 
 use jurat_api::internal::{Trouble, Urgency};
 use jurat_engine::{SourceShown, internal::DiskSpace};
+use jurat_text::Command;
 use tokio::{sync::watch, time::sleep};
 use tracing::{info, warn};
 
 pub use self::{
-    commands::{complete_commands, quoted},
+    commands::{complete_commands, complete_problem, completed, quoted},
     of_registry::{Upkeep, free_federation, problems_of_registry, registration_of},
     of_status::problems_of_older_node,
     safeguards::{Position, RETRACTION, Safeguards, backup_command},
@@ -27,7 +29,7 @@ pub use self::{
 pub(crate) use self::{
     hung_disk::DiskWatch,
     of_member::MemberProblems,
-    of_registry::is_adopting,
+    of_registry::{is_adopting, registration},
     of_status::{Alarm, AlarmKind, problems_of_status},
     own_directory::OwnDirectory,
 };
@@ -74,7 +76,8 @@ pub(crate) fn of_mirrors(mirrors: &Mirrors, own: &str) -> Vec<Trouble> {
         let all_errors: Vec<_> = errors.collect::<Option<_>>().unwrap_or_default();
         if let Some(error) = log.error.as_ref().or(all_errors.first().copied()) {
             let found = format!("the copy of {} doesn't grow: {error}", log.origin);
-            problems.push(Urgency::Warning.of("mirror", found, "'jurat peer list DIR' shows its sources"));
+            let advice = format!("check its sources:{}", Command::new("jurat peer list DIR").line());
+            problems.push(Urgency::Warning.of("mirror", found, advice));
         }
     }
     problems

@@ -6,6 +6,7 @@ use std::path::PathBuf;
 
 use jurat_api::internal::{Trouble, Urgency::Warning};
 use jurat_member::{CouncilHistory, Seat};
+use jurat_text::Command;
 use jurat_trust::{FederationId, KeyBytes};
 
 use crate::{Config, directory::layout};
@@ -67,7 +68,8 @@ impl Succession {
                 former.member.name
             ),
             format!(
-                "run 'jurat federation retire-key {key} --key DIR', with further admin keys if it needs them"
+                "retire it, with further admin keys if the federation needs them:{}",
+                Command::new("jurat federation retire-key").operand(key, "KEY").flag("--key DIR").line()
             ),
         )
     }
@@ -90,8 +92,8 @@ impl Succession {
                     former.member.name
                 ),
                 format!(
-                    "if that key isn't yours, run '{}'. If it is, add another key and retire this one",
-                    Self::report_of_theft(federation, former).replace(" --node URL", " --node DIR")
+                    "if that key is yours, add another key and retire this one. If it isn't, run:{}",
+                    Self::revocation(federation, former).flag("--node DIR").line()
                 ),
             )
         })
@@ -100,10 +102,15 @@ impl Succession {
     /// Returns the command that ends a node's stolen key.
     #[must_use]
     pub fn report_of_theft(federation: &FederationId, seat: &Seat) -> String {
-        format!(
-            "jurat federation revoke-key {} --with-successors --stolen-since DATE --as {federation} --key spare.key --node URL",
-            KeyBytes::from(seat.member.link.key())
-        )
+        Self::revocation(federation, seat).flag("--node URL").to_string()
+    }
+
+    fn revocation(federation: &FederationId, seat: &Seat) -> Command {
+        Command::new("jurat federation revoke-key")
+            .operand(KeyBytes::from(seat.member.link.key()), "KEY")
+            .flag("--with-successors --stolen-since DATE")
+            .option("--as", federation, "FEDERATION")
+            .flag("--key spare.key")
     }
 }
 

@@ -17,6 +17,7 @@ use jurat_log::{
 };
 use jurat_member::MemberName;
 use jurat_store::{DiskError, Kept, LogError, LogReader, StdFs, WitnessDir, WitnessDirError};
+use jurat_text::Command;
 use tracing::error;
 
 /// The witness that is part of every node. It uses the node's cosigning key, and stores its last cosigned
@@ -360,8 +361,10 @@ impl NodeWitness {
         self.0.forks.fetch_add(1, Ordering::Relaxed);
         match self.0.dir.keep_fork(origin, evidence.to_string().as_bytes()) {
             Ok(path) => {
-                let file = path.as_ref().map_or_else(|| "FILE".into(), |path| path.to_string_lossy());
-                error!(%origin, ?path, "a log has forked: 'jurat evidence show {file}' shows who signed both histories");
+                let show = Command::new("jurat evidence show")
+                    .path(path.as_deref().unwrap_or("FILE".as_ref()), "FILE")
+                    .line();
+                error!(%origin, ?path, "a log has forked, and this shows who signed both histories:{show}");
             }
             Err(error) => error!(%origin, %error, "a log has forked, and the evidence can't be kept"),
         }

@@ -1,7 +1,6 @@
 //! Safe output of names and texts from others: none of them can end a line, colour it or reverse its direction.
 
 use std::{
-    borrow::Cow,
     fmt::Write as _,
     path::{Path, PathBuf},
 };
@@ -26,14 +25,9 @@ pub fn shown(path: &Path) -> String {
     format!("\"{}\"", text.replace('"', "\\\""))
 }
 
-/// Escapes all control characters but line ends in a text of several lines, whoever wrote its parts.
-pub fn printable_lines(text: &str) -> Cow<'_, str> {
-    let is_command = |c: char| c.is_control() && c != '\n';
-    if text.split('\n').all(is_plain) || !text.contains(is_command) {
-        return Cow::Borrowed(text);
-    }
-    let escaped = |c: char| if is_command(c) { c.escape_default().to_string() } else { c.into() };
-    Cow::Owned(text.chars().map(escaped).collect())
+/// Makes each line of a text [`printable`], whoever wrote its parts.
+pub fn printable_lines(text: &str) -> String {
+    text.split('\n').map(printable).collect::<Vec<_>>().join("\n")
 }
 
 /// Serialises a path. Octets that are not UTF-8 become U+FFFD, since without a name there would be no object.
@@ -49,15 +43,6 @@ pub fn serialize_all<S: Serializer>(paths: &[PathBuf], serializer: S) -> Result<
 /// Like [`serialize`], for a path that may be missing.
 pub fn serialize_optional<S: Serializer>(path: &Option<PathBuf>, serializer: S) -> Result<S::Ok, S::Error> {
     path.as_deref().map(Path::to_string_lossy).serialize(serializer)
-}
-
-/// Returns true if a text has only printable ASCII. Unoptimised, this loop is many times as fast as an iterator.
-const fn is_plain(text: &str) -> bool {
-    let mut rest = text.as_bytes();
-    while let [b' '..=b'~', after @ ..] = rest {
-        rest = after;
-    }
-    rest.is_empty()
 }
 
 #[cfg(test)]

@@ -389,7 +389,7 @@ fn what_a_node_can_start_without_is_named() {
     let log = dir.join("mirrors").join("0".repeat(64));
     fs::create_dir_all(&log).unwrap();
     write(&log, "sources", b"http://127.0.0.1:9\n");
-    named(&["policy is missing", "'jurat mirror add "]);
+    named(&["policy is missing", "\n    jurat mirror add "]);
     write(&log, "policy", b"what");
     named(&["policy", "add the log again with its policy"]);
     // The operator must restore or discard a damaged file.
@@ -513,14 +513,14 @@ fn assert_refused(council: &Council, damage: &dyn Fn(&Path), told: &[&str]) {
     fs::remove_dir_all(copy).unwrap();
 }
 
-/// Exit code 3, and one line for people.
+/// Exit code 3, and one line for people, with its commands below it.
 #[track_caller]
 fn assert_says(refused: &Finished, told: &[&str]) {
     assert_eq!((refused.code, refused.stdout.as_str()), (Some(3), ""), "{refused:?}");
-    let lines: Vec<&str> = refused.stderr.lines().collect();
+    let lines: Vec<&str> = refused.stderr.lines().filter(|line| !line.starts_with("    ")).collect();
     assert!(matches!(lines[..], [line] if line.starts_with("jurat: ")), "{lines:?}");
     for told in told {
-        assert!(lines[0].contains(told), "{told} in {}", lines[0]);
+        assert!(refused.stderr.contains(told), "{told} in {}", refused.stderr);
     }
 }
 

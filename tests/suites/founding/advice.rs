@@ -6,9 +6,9 @@ use jurat_tests::{until, until_true};
 
 use super::{Organisation, founded_with};
 
-/// Returns the commands between quotes in a text.
+/// Returns the arguments of the commands in a text.
 pub(super) fn commands_in(text: &str) -> Vec<&str> {
-    text.split("'jurat ").skip(1).map(|rest| rest.split('\'').next().unwrap()).collect()
+    text.lines().filter_map(|line| line.strip_prefix("    jurat ")).collect()
 }
 
 /// Runs all commands that `doctor` prints for a check, and waits until it no longer advises them.
@@ -97,7 +97,7 @@ fn follow_all_advice(terms: &str, later_terms: &str) {
     for one in [archive, lab] {
         one.until_status("jurat proposal show", true);
         let remote = one.run(&format!("status {}", one.url())).stdout;
-        assert!(remote.contains(&format!("--node {}'", one.url())), "{remote}");
+        assert!(remote.contains(&format!("--node {}\n", one.url())), "{remote}");
         one.run(commands_in(&remote).iter().find(|command| command.starts_with("proposal show")).unwrap())
             .success();
         let pending = one.run("pending --node node").stdout;

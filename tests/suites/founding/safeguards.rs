@@ -139,9 +139,9 @@ fn a_node_that_hides_its_location_publishes_no_path() {
     require_safeguards(&press);
     let node = press.start();
 
-    assert!(until_reported(&press, "no backup").contains("'jurat backup DIR "));
-    assert!(press.run("status node").stdout.contains("'jurat backup node "));
-    let command = format!("'jurat backup {} ", press.node().canonicalize().unwrap().display());
+    assert!(until_reported(&press, "no backup").contains("\n    jurat backup DIR "));
+    assert!(press.run("status node").stdout.contains("\n    jurat backup node "));
+    let command = format!("\n    jurat backup {} ", press.node().canonicalize().unwrap().display());
     until_true("the command in the log", || node.log().contains(&command));
 }
 

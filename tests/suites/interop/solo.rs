@@ -198,7 +198,8 @@ fn doctor_notes_what_a_plain_log_lacks_and_its_advice_works() {
     for advice in guide
         .shell("jurat doctor lab")
         .stdout
-        .split('\'')
+        .lines()
+        .filter_map(|line| line.strip_prefix("    ").filter(|line| line.starts_with("jurat ")))
         .filter(|text| text.contains("--key ") || text.starts_with("jurat keygen"))
     {
         guide.shell(advice).success();

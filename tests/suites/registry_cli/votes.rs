@@ -16,7 +16,7 @@ fn any_three_of_four_decide_with_one_command_each_and_two_never() {
     let approve = |id: &str, by: &str| office.read(&format!("proposal approve {id} {by}"));
 
     let id = propose(2, "--writers known");
-    assert!(office.read("status").contains(&format!("'jurat proposal show {} --node http", &id[..12])));
+    assert!(office.read("status").contains(&format!("\n    jurat proposal show {} --node http", &id[..12])));
     assert!(office.run("doctor ../council/node-1").stdout.contains("fed:node-2 proposes log.writers"));
     assert!(office.run("doctor --strict ../council/node-1").stderr.contains("fed:node-2 proposes"));
     assert_eq!(office.ask("pending --as fed:node-1")["decide"][0]["proposal"], id);

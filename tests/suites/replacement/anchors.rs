@@ -34,7 +34,7 @@ fn the_newest_history_is_kept_and_a_conflict_becomes_evidence() {
 
     let conflict = keep("conflicting");
     assert_eq!((conflict.code, fs::read(dir.path().join("kept.json")).unwrap()), (Some(1), kept));
-    let advised = conflict.stderr.split_once("'jurat ").unwrap().1.split_once('\'').unwrap().0;
+    let advised = conflict.stderr.split_once("\n    jurat ").unwrap().1.trim_end();
     let verdict = run(&format!("{advised} --json")).success().json();
     assert!(verdict["epoch"] == 0 && verdict["both"].as_array().unwrap().len() >= 2, "{verdict}");
     assert_eq!(run("evidence verify short -c kept.json").code, Some(1));

@@ -221,6 +221,7 @@ impl Write for LogWriter {
 
 /// Starts the log of the node or mirror in a directory.
 pub(crate) fn start_logging(config: &LogConfig, dir: &Path) -> Result<(), Failure> {
+    let fields = crate::shared::output::log::LogFields(dir.into());
     let word = advice::path(dir);
     let dir: Arc<str> = match config.format {
         LogFormat::Text => word.into(),
@@ -231,7 +232,7 @@ pub(crate) fn start_logging(config: &LogConfig, dir: &Path) -> Result<(), Failur
     let layer =
         fmt::layer().log_internal_errors(false).with_writer(writer).with_ansi(io::stderr().is_terminal());
     let layer = match config.format {
-        LogFormat::Text => layer.with_target(false).boxed(),
+        LogFormat::Text => layer.with_target(false).fmt_fields(fields).boxed(),
         LogFormat::Json => layer.json().boxed(),
     };
     tracing_subscriber::registry().with(layer.with_filter(log_filter(&config.level)?)).init();

@@ -8,8 +8,10 @@ use std::{
 use clap::Args;
 use jurat_api::internal::{NodeStatus, Trouble, Urgency, counts};
 use jurat_server::{
-    FollowingStatus, MemberStatus, ProtocolStatus, PublishingStatus, Status, internal::problems_of_older_node,
+    FollowingStatus, MemberStatus, ProtocolStatus, PublishingStatus, Status,
+    internal::{complete_problem, problems_of_older_node},
 };
+use jurat_text::Message;
 
 use crate::{
     Failure,
@@ -47,11 +49,15 @@ pub(crate) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
     crate::runtime()?.block_on(async {
         loop {
             let status = fetch_whole(&client).await?;
-            let problems: String = problems(&client, &status).await.iter().map(describe_problem).collect();
-            let problems = match arguments.place.as_deref().filter(|place| place.is_dir()) {
-                Some(dir) => advice::for_directory(&problems, dir),
-                None => advice::for_url(&problems, &client.to_string()),
+            let dir = arguments.place.as_deref().filter(|place| place.is_dir());
+            let with_commands = |mut problem: Trouble| {
+                complete_problem(&mut problem, dir);
+                if dir.is_none() {
+                    problem.advice = advice::for_url(&problem.advice, &client.to_string());
+                }
+                describe_problem(&problem)
             };
+            let problems: String = problems(&client, &status).await.into_iter().map(with_commands).collect();
             let writers = writers(&client, &status).await;
             let writers = writers.map_or_else(String::new, |writers| format!("\n  writers    {writers}"));
             output.result(&status, || describe(&status) + &writers + &problems);
@@ -109,7 +115,7 @@ fn describe_problem(Trouble { level, found, advice, .. }: &Trouble) -> String {
         Urgency::Warning => "warning",
         Urgency::Wrong => "ALARM",
     };
-    format!("\n{mark}: {}; {}", printable(found), printable(advice))
+    format!("\n{mark}: {}; {}", printable(found), Message::parse(advice).printable())
 }
 
 fn describe(NodeStatus { status, recovery, .. }: &NodeStatus) -> String {

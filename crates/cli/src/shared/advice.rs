@@ -2,8 +2,9 @@
 
 use std::path::Path;
 
-use jurat_server::internal::complete_commands;
+use jurat_server::internal::completed;
 pub(crate) use jurat_server::internal::quoted;
+use jurat_text::Message;
 use jurat_verify::internal::Advice;
 
 use crate::names;
@@ -37,23 +38,12 @@ pub(crate) fn with_flags(message: &str) -> String {
 
 /// Completes the commands in a message about the node in a directory.
 pub(crate) fn for_directory(message: &str, dir: &Path) -> String {
-    complete_commands(message, &path(dir))
+    completed(message, Some(dir)).to_string()
 }
 
 /// Puts a node's URL into those commands in its advice that don't need its directory.
 pub(crate) fn for_url(advice: &str, url: &str) -> String {
-    let mut parts = advice.split(" --node ");
-    let mut text = parts.next().unwrap_or_default().to_owned();
-    for part in parts {
-        text += " --node ";
-        if part.starts_with("DIR") || part.starts_with('/') {
-            text += &quoted(url);
-            text += part.trim_start_matches(|c| !matches!(c, ' ' | '\''));
-        } else {
-            text += part;
-        }
-    }
-    text
+    Message::parse(advice).with_option("--node", url).to_string()
 }
 
 /// Writes a path as one word for a shell.

@@ -97,7 +97,7 @@ impl Defaults {
         match typed.path.as_str() {
             _ if typed.only_describes() => {}
             "verify" => {
-                let reason = names::printable(&without_values(failure.message()));
+                let reason = jurat_text::Message::parse(&without_values(failure.message())).printable();
                 let advice = "nothing was verified: mend your settings, or do without them with JURAT_CONFIG=/dev/null";
                 return Err(clap::Error::raw(ErrorKind::Io, format!("{reason}\n{advice}\n")));
             }

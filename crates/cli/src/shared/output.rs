@@ -3,6 +3,7 @@
 //! All output goes through here, so that none is lost silently: once a write to standard output has failed, the
 //! command ends with exit code 3. Keys are never printed.
 
+pub(crate) mod log;
 #[cfg(unix)]
 mod sync;
 
@@ -11,8 +12,10 @@ use std::{
     sync::{Mutex, OnceLock, PoisonError},
 };
 
+use console::{Alignment, measure_text_width, pad_str};
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use jurat_client::internal::without_passwords;
+use jurat_text::Message;
 use serde::Serialize;
 
 use crate::{
@@ -50,6 +53,11 @@ impl Output {
             Ok(line) => self.print(&line),
             Err(error) => broken(&error),
         }
+    }
+
+    /// Like [`result`](Self::result), for a key, a policy or a receipt. Unless a terminal shows it, it stays as it is.
+    pub(crate) fn document(self, object: &impl Serialize, text: impl FnOnce() -> String) {
+        if self.json || io::stdout().is_terminal() { self.result(object, text) } else { self.print(&text()) }
     }
 
     /// Prints a line for people; programs don't see it.
@@ -103,12 +111,12 @@ impl Output {
         }
     }
 
-    /// Prints one line on standard error, whatever the names in it contain.
+    /// Prints a message on standard error. Whatever the names in it contain, only its commands get lines of their own.
     #[expect(clippy::unused_self, reason = "as with `print_bytes`")]
     pub(crate) fn complain(self, message: &str) {
-        let line =
-            printable(&without_passwords(&without_values(&crate::shared::advice::with_flags(message))));
-        let _ = writeln!(io::stderr().lock(), "jurat: {}", without_secrets(&line));
+        let message = without_passwords(&without_values(&crate::shared::advice::with_flags(message)));
+        let text = Message::parse(&message).printable();
+        let _ = writeln!(io::stderr().lock(), "jurat: {}", without_secrets(&text));
     }
 
     /// Like [`complain`](Self::complain), for any number of lines.
@@ -159,12 +167,25 @@ pub(crate) fn table<const N: usize>(
     rows: impl IntoIterator<Item = [String; N]>,
 ) -> String {
     let header = header.map(str::to_owned);
-    let rows: Vec<[String; N]> = std::iter::once(header).chain(rows).collect();
-    let width = |column: usize| rows.iter().map(|row| row[column].chars().count()).max().unwrap_or(0);
+    let rows: Vec<[String; N]> =
+        std::iter::once(header).chain(rows.into_iter().map(|row| row.map(|cell| printable(&cell)))).collect();
+    let width = |column: usize| rows.iter().map(|row| measure_text_width(&row[column])).max().unwrap_or(0);
     let widths: [usize; N] = std::array::from_fn(width);
     let line = |row: &[String; N]| {
-        let cells = row.iter().zip(widths).map(|(cell, width)| format!("{cell:<width$}  "));
+        let cells = row
+            .iter()
+            .zip(widths)
+            .map(|(cell, width)| format!("{}  ", pad_str(cell, width, Alignment::Left, None)));
         cells.collect::<String>().trim_end().to_owned()
     };
     rows.iter().map(line).collect::<Vec<_>>().join("\n")
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn columns_line_up_as_a_terminal_shows_them() {
+        let rows = ["新聞", "e\u{301}", "a\nb"].map(|name| [name.to_owned(), "x".to_owned()]);
+        assert_eq!(super::table(["ID", "X"], rows), "ID    X\n新聞  x\ne\u{301}     x\na\\nb  x");
+    }
 }

@@ -12,11 +12,12 @@ use jurat_server::{
         RestoreError, layout::BACKUP_LOG,
     },
 };
+use jurat_text::Command;
 
 use crate::{
     Failure, names,
     shared::{
-        advice, files,
+        files,
         history::read_history,
         log_source::{LogArguments, Tiles, read_checkpoint, source},
         node_dir::NodeDir,
@@ -89,9 +90,10 @@ pub(crate) fn stopped(error: impl Into<RestoreError>) -> Failure {
         RestoreError::Forked { .. } | RestoreError::Source(ReadFailure::Invalid(_)) => {
             Failure::False(error.to_string())
         }
-        RestoreError::CopyMissing { new_copy, .. } => {
-            Failure::Unreachable(format!("{error} with: touch {}", advice::path(new_copy)))
-        }
+        RestoreError::CopyMissing { new_copy, .. } => Failure::Unreachable(format!(
+            "{error} with:{}",
+            Command::new("touch").path(new_copy, "FILE").line()
+        )),
         RestoreError::Spool { folder, error } => files::unwritable(folder, error),
         _ => Failure::unreachable(error),
     }

@@ -14,6 +14,7 @@ use jurat_crypto::VerifyingKey;
 use jurat_log::SearchTerm;
 use jurat_member::{CouncilHistory, Seat};
 use jurat_store::{LogError, LogReader};
+use jurat_text::Command;
 use jurat_trust::{
     KeyReport, OrderedTime, Revoker,
     internal::{Standing, Topic},
@@ -89,11 +90,11 @@ pub(super) fn alarms(
     let seats = seats.filter(|seat| stolen.contains(seat.member.link.key().as_bytes()));
     let mut alarms: Vec<_> = seats.map(|seat| alarm_about_seat(seat, own)).collect();
     if stolen.contains(own.as_bytes()) && history.seat_with_link(own).is_none() {
-        alarms.push(
-            "this guest's key is reported stolen, so it gets no mail or posts. Replace the node: run 'jurat init NEW_DIR \
-             --name NAME --guest --council URL --follow URL', and see docs/guests.md, \"A new laptop\""
-                .into(),
-        );
+        alarms.push(format!(
+            "this guest's key is reported stolen, so it gets no mail or posts. Replace the node (docs/guests.md, \"A new \
+             laptop\"):{}",
+            Command::new("jurat init NEW_DIR --name NAME --guest --council URL --follow URL").line()
+        ));
     }
     alarms
 }
@@ -101,13 +102,17 @@ pub(super) fn alarms(
 fn alarm_about_seat(seat: &Seat, own: &VerifyingKey) -> String {
     let name = &seat.member.name;
     let (whose, who_acts) = if seat.member.link.key() == own {
-        ("this node's key".into(), "Replace the node: run")
+        ("this node's key".into(), "Replace the node")
     } else {
-        (format!("the key of {name}"), "Its operator replaces the node with")
+        (format!("the key of {name}"), "Its operator replaces the node")
     };
+    let command = Command::new("jurat council replace NEW_DIR")
+        .option("--member", name, "NAME")
+        .option("--name", name, "NAME")
+        .flag("--council URL --from BACKUP --key spare.key");
     format!(
-        "{whose} is reported stolen: it gets no mail or posts, but still holds its seat. {who_acts} 'jurat council replace \
-         NEW_DIR --member {name} --name {name} --council URL --from BACKUP --key spare.key', and see docs/seizure.md"
+        "{whose} is reported stolen: it gets no mail or posts, but still holds its seat. {who_acts} (docs/seizure.md):{}",
+        command.line()
     )
 }
 

@@ -9,6 +9,7 @@ use jurat_api::internal::{
 use jurat_engine::{Outcome, Timeouts, unix_millis};
 use jurat_log::{Entry, OpaqueOperation};
 use jurat_member::EntryBytes;
+use jurat_text::Command;
 use jurat_trust::{Act, KeyBytes, KeyRole, KeyStanding, OrderedTime, Registry, SignedOperation};
 use tokio::task::spawn_blocking;
 
@@ -20,7 +21,7 @@ use crate::{
         enrolment::{Enrolment, PreparedKey},
     },
     http::Shared,
-    problems::{free_federation, registration_of},
+    problems::{free_federation, registration},
 };
 
 /// The name of the problems' check.
@@ -71,7 +72,7 @@ pub(super) fn progress(shared: &Shared, config: &Config) -> Progress {
         Ok(Some(enrolment)) if !shared.member.detail().is_former_member() => enrolment,
         Ok(_) => return progress,
         Err(error) => {
-            let advice = format!("{DISMISSAL}; 'jurat doctor DIR' then shows which keys are missing");
+            let advice = format!("{DISMISSAL}; 'jurat doctor' then shows which keys are missing");
             progress.refusals.push(Warning.of(
                 CHECK,
                 format!("enrolment.json can't be read: {error}"),
@@ -136,24 +137,26 @@ impl Member<'_> {
         let Some(key) =
             key.filter(|key| matches!(self.registry.key_report(key).standing, KeyStanding::Unknown))
         else {
-            return format!("the registry takes a key only once: {DISMISSAL}, and follow 'jurat doctor DIR'");
+            return format!("the registry takes a key only once: {DISMISSAL}, and follow 'jurat doctor'");
         };
 
         let federation = self.registry.seat_holder(&self.link).and_then(|id| self.registry.federation(id));
+        let signed = |command: Command| {
+            command.operand(key, "KEY").flag("--key DIR").path_option("--key", file, "FILE")
+        };
         let command = match (act, federation) {
-            (Act::AddAttestors { .. }, _) => {
-                format!("jurat federation add-attestors {key} --key DIR --key {file}")
-            }
-            (_, Some(federation)) => format!(
-                "jurat federation add-keys {key} --threshold {} --key DIR --key {file}",
-                federation.threshold
-            ),
+            (Act::AddAttestors { .. }, _) => signed(Command::new("jurat federation add-attestors")),
+            (_, Some(federation)) => signed(Command::new("jurat federation add-keys").option(
+                "--threshold",
+                federation.threshold,
+                "N",
+            )),
             (_, None) => {
                 let id = free_federation(self.name, |id| self.registry.federation(id).is_some());
-                registration_of(&id, self.name, &key.to_string(), file)
+                registration(&id, self.name, &key.to_string(), file)
             }
         };
-        format!("fetch {file}, and run '{command}'; to do without that key, {DISMISSAL}")
+        format!("either {DISMISSAL} to do without that key, or fetch {file} and run:{}", command.line())
     }
 }
 

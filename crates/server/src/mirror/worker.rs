@@ -16,6 +16,7 @@ use jurat_gossip::{
 use jurat_log::{TileCoord, UnixMillis};
 use jurat_member::{CouncilHistory, HistoryError};
 use jurat_store::{DiskError, MirrorDir, MirrorDirError, MirrorWriter, MirroredLog};
+use jurat_text::Command;
 use tokio::runtime::Handle;
 use tracing::{error, info, warn};
 
@@ -274,8 +275,10 @@ impl Worker<'_> {
             FollowOutput::Fork { source, evidence } => {
                 let path = writer.keep_fork(evidence.to_string().as_bytes())?;
                 let source = named(source);
-                let file = path.as_ref().map_or_else(|| "FILE".into(), |path| path.to_string_lossy());
-                error!(%log, source, ?path, "a mirrored log has forked: 'jurat evidence show {file}' shows who signed both histories");
+                let show = Command::new("jurat evidence show")
+                    .path(path.as_deref().unwrap_or("FILE".as_ref()), "FILE")
+                    .line();
+                error!(%log, source, ?path, "a mirrored log has forked, and this shows who signed both histories:{show}");
             }
             FollowOutput::SourceFailed { source, failure, error } => {
                 warn!(%log, source = named(source), failure = failure.word(), error, "a source of a mirrored log failed");

@@ -1,49 +1,61 @@
-//! The commands in advice. A message says `DIR` for the node's directory, or names only the command, because most crates
-//! don't know that directory. Whoever shows the message to an operator completes it.
+//! The commands in a message about a node. Most crates don't know the node's directory, so they only name a command, or
+//! give it the placeholder `DIR`. Whoever shows the message to an operator completes it, and leaves its prose alone.
 
-/// The start of each command.
-const PROGRAM: &str = "jurat ";
+use std::path::Path;
 
-/// The commands that take the node's directory first, each with the further arguments that it can't do without.
-const COMMANDS: &[(&str, &str)] = &[
-    ("council cancel", ""),
-    ("council rejoin", ""),
-    ("dm inbox", ""),
-    ("doctor", ""),
-    ("gate forget", " GATE"),
-    ("gate list", ""),
-    ("gate read", ""),
-    ("log fsck", ""),
-    ("mirror add", " URL --policy FILE"),
-    ("mirror remove", " ORIGIN"),
-    ("peer add", " URL"),
+use jurat_api::internal::Trouble;
+use jurat_text::{Command, Message};
+
+/// The commands that messages name and that need the node's directory: the command's name, the words behind it in the
+/// message, and all its arguments.
+const NAMED: &[(&str, &str, &str)] = &[
+    ("jurat council cancel", "", "DIR"),
+    ("jurat council rejoin", "", "DIR"),
+    ("jurat council show", " DIR", "DIR"),
+    ("jurat dm inbox", " --all", "DIR --all"),
+    ("jurat dm inbox", "", "DIR"),
+    ("jurat doctor", "", "DIR"),
+    ("jurat gate forget", "", "DIR GATE"),
+    ("jurat gate list", "", "DIR"),
+    ("jurat gate read", " --all", "DIR --all"),
+    ("jurat log fsck", " DIR --repair --from URL", "DIR --repair --from URL"),
+    ("jurat log fsck", " DIR --repair", "DIR --repair"),
+    ("jurat log fsck", " --repair", "DIR --repair"),
+    ("jurat mirror add", "", "DIR URL --policy FILE"),
+    ("jurat mirror remove", "", "DIR ORIGIN"),
+    ("jurat peer add", "", "DIR URL"),
 ];
 
-/// Gives a node's directory to all commands in a message about that node. `dir` is one word for a shell.
-#[must_use]
-pub fn complete_commands(message: &str, dir: &str) -> String {
-    let mut parts = message.split(PROGRAM);
-    let mut text = parts.next().unwrap_or_default().to_owned();
-    for part in parts {
-        // Only a command is changed, since the text around it can have anybody's words, such as a gate's name.
-        let (command, rest) = part.split_at(part.find(['\'', '`', '\n']).unwrap_or(part.len()));
-        let (name, flags) = command.split_at(command.find(" --").unwrap_or(command.len()));
-        let command = match COMMANDS.iter().find(|(known, _)| *known == name) {
-            Some((_, further)) => &format!("{name} DIR{}", if flags.is_empty() { further } else { flags }),
-            None => command,
-        };
-        text = text + PROGRAM + &fill_in(command, dir) + rest;
+/// Adds the whole command for each one that a message names, and gives all commands the node's directory, if it may be
+/// shown.
+pub fn completed(text: &str, dir: Option<&Path>) -> Message {
+    let mut message = Message::parse(text);
+    for (name, further, arguments) in NAMED {
+        let is_named =
+            ['\'', '`'].iter().any(|quote| text.contains(&format!("{quote}{name}{further}{quote}")));
+        if is_named && !message.has_command(name) {
+            message.push(&Command::new(name).placeholder(arguments));
+        }
     }
-    text
+    match dir {
+        Some(dir) => message.with_dir(dir),
+        None => message,
+    }
 }
 
-/// Replaces the word `DIR`, also at the start of a path.
-fn fill_in(command: &str, dir: &str) -> String {
-    let words = command.split(' ').map(|word| match word.strip_prefix("DIR") {
-        Some(rest) if rest.is_empty() || rest.starts_with('/') => format!("{dir}{rest}"),
-        _ => word.into(),
-    });
-    words.collect::<Vec<_>>().join(" ")
+/// Completes the commands of a problem. All of them end up below its advice.
+pub fn complete_problem(Trouble { found, advice, .. }: &mut Trouble, dir: Option<&Path>) {
+    let (prose, commands) = completed(found, dir).split();
+    let own = completed(advice, dir).to_string();
+    let added = commands.split_terminator('\n').filter(|line| !own.contains(line));
+    *advice = added.fold(own.clone(), |advice, line| advice + "\n" + line);
+    *found = prose;
+}
+
+/// Gives a node's directory to all commands in a line of its log.
+#[must_use]
+pub fn complete_commands(message: &str, dir: &str) -> String {
+    Message::parse(message).with_dir(dir.as_ref()).to_string()
 }
 
 /// Writes a text as one word for a shell.
@@ -55,35 +67,43 @@ pub fn quoted(word: &str) -> String {
 
 #[cfg(test)]
 mod tests {
+    use jurat_api::internal::Urgency;
+
     use super::*;
 
     #[test]
-    fn each_command_gets_the_directory_once() {
-        for (message, completed) in [
-            ("run 'jurat council rejoin': docs", "run 'jurat council rejoin /n': docs"),
-            ("`jurat log fsck --repair`", "`jurat log fsck /n --repair`"),
-            ("`jurat log fsck DIR --repair`", "`jurat log fsck /n --repair`"),
-            ("('jurat peer add')", "('jurat peer add /n URL')"),
-            (
-                "'jurat council show URL --keep DIR/council.json'",
-                "'jurat council show URL --keep /n/council.json'",
-            ),
-            ("'jurat run --help'", "'jurat run --help'"),
+    fn a_named_command_is_added_once() {
+        for (message, command) in [
+            ("run 'jurat council rejoin': docs", "jurat council rejoin '/n 1'"),
+            ("`jurat log fsck DIR --repair`", "jurat log fsck '/n 1' --repair"),
+            ("('jurat peer add')", "jurat peer add '/n 1' URL"),
         ] {
-            assert_eq!(complete_commands(message, "/n"), completed);
-            assert_eq!(complete_commands(completed, "/other"), completed);
+            let public = completed(message, None).to_string();
+            let whole = completed(&public, Some("/n 1".as_ref())).to_string();
+            assert_eq!(whole, format!("{message}\n    {command}"));
+            assert_eq!(completed(&whole, Some("/other".as_ref())).to_string(), whole);
         }
     }
 
     #[test]
     fn other_words_stay() {
-        for message in [
-            "the gate 'BOARD OF DIRECTORS' lacks a change",
-            "see `jurat doctor /n`, or get them with --save DIR",
-            "'jurat federation register fed:a --name DIRK'",
-            "'jurat backup '/a DIR b' first'",
-        ] {
-            assert_eq!(complete_commands(message, "/other"), message);
+        for message in
+            ["the gate 'jurat DIR' lacks a change", "get them with --save DIR", "'jurat run --help'"]
+        {
+            assert_eq!(completed(message, Some("/n".as_ref())).to_string(), message);
+        }
+    }
+
+    #[test]
+    fn the_commands_of_a_problem_follow_its_advice() {
+        let mut problem = Urgency::Wrong.of("alarm", "run 'jurat council rejoin'", "see 'jurat doctor'");
+        for _ in 0..2 {
+            complete_problem(&mut problem, Some("/n".as_ref()));
+            assert_eq!(problem.found, "run 'jurat council rejoin'");
+            assert_eq!(
+                problem.advice,
+                "see 'jurat doctor'\n    jurat doctor /n\n    jurat council rejoin /n"
+            );
         }
     }
 }

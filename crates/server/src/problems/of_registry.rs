@@ -10,6 +10,7 @@ use jurat_api::{
 };
 use jurat_engine::unix_millis;
 use jurat_member::{CouncilHistory, Seat};
+use jurat_text::Command;
 use jurat_trust::{
     FederationId, KeyBytes, KeyStanding, MILLIS_PER_DAY, Proposals, Registry, RulesVersion, Status,
     internal::RECLAIM_VOTES,
@@ -60,13 +61,14 @@ pub(crate) fn is_adopting(registry: &Registry, link: &KeyBytes) -> bool {
 #[must_use]
 pub fn problems_of_registry(upkeep: &Upkeep) -> Vec<Trouble> {
     let latest = RulesVersion::LATEST;
-    let adopt = |rules| {
+    let adopt = |rules: RulesVersion| {
         if upkeep.is_adopting {
             return "the council is voting on newer rules: ask the members who have yet to vote".into();
         }
-        format!(
-            "upgrade all members, then run 'jurat proposal create --adopt-rules {rules} --description upgrade --key DIR'"
-        )
+        let command = Command::new("jurat proposal create")
+            .option("--adopt-rules", rules, "VERSION")
+            .flag("--description upgrade --key DIR");
+        format!("upgrade all members, then run:{}", command.line())
     };
 
     let mut problems: Vec<_> = upkeep.waiting_votes.iter().map(waiting).collect();
@@ -91,12 +93,15 @@ pub fn problems_of_registry(upkeep: &Upkeep) -> Vec<Trouble> {
 
 fn waiting(WaitingVote { proposal, proposer, action, expires_at }: &WaitingVote) -> Trouble {
     let id = proposal.get(..SHORT_ID).unwrap_or(proposal);
+    let line = |start, node| Command::new(start).operand(id, "PROPOSAL").flag(node).line();
     Warning.of(
         "registry",
         format!("{proposer} proposes {action}, and this member can vote until {expires_at}"),
         format!(
-            "read 'jurat proposal show {id} --node DIR', then run 'jurat proposal approve {id} --key DIR' or 'jurat proposal \
-             reject {id} --key DIR'"
+            "read it, then approve or reject it:{}{}{}",
+            line("jurat proposal show", "--node DIR"),
+            line("jurat proposal approve", "--key DIR"),
+            line("jurat proposal reject", "--key DIR"),
         ),
     )
 }
@@ -195,9 +200,9 @@ fn no_federation(registry: &Registry, own: &Seat) -> Trouble {
         "federation",
         "this member has no federation, so it can vote, but neither propose nor vouch for its staff",
         format!(
-            "register one with a spare admin key: run 'jurat keygen --name {name}/spare -o spare.key > spare.pub' and '{}'. If you have \
-             one already: docs/registry.md, \"Who votes\"",
-            registration_of(&id, name, "spare.pub", "spare.key")
+            "if you have one already, see docs/registry.md, \"Who votes\". Otherwise register one with a spare admin key:{}{}",
+            keygen(name, "spare", "spare").line(),
+            registration(&id, name, "spare.pub", "spare.key").line()
         ),
     )
 }
@@ -214,9 +219,26 @@ pub fn free_federation(name: &str, is_taken: impl Fn(&FederationId) -> bool) -> 
 }
 
 /// Returns the command that registers a federation for the member in `DIR`, with a spare's public key and its file.
+pub(crate) fn registration(id: &str, name: &str, spare: &str, file: &str) -> Command {
+    Command::new("jurat federation register")
+        .operand(id, "FEDERATION")
+        .option("--name", name, "NAME")
+        .flag("--recoverable --admin DIR")
+        .option("--admin", spare, "SPARE.pub")
+        .flag("--key DIR")
+        .path_option("--key", file, "SPARE.key")
+}
+
+/// Returns the line of that command.
 #[must_use]
 pub fn registration_of(id: &str, name: &str, spare: &str, file: &str) -> String {
-    format!(
-        "jurat federation register {id} --name {name} --recoverable --admin DIR --admin {spare} --key DIR --key {file}"
-    )
+    registration(id, name, spare, file).line()
+}
+
+/// Returns the command that makes a member's key for a role, in the files `STEM.key` and `STEM.pub`.
+pub(super) fn keygen(member: &str, role: &str, stem: &str) -> Command {
+    Command::new("jurat keygen")
+        .option("--name", format!("{member}/{role}"), "NAME")
+        .path_option("-o", format!("{stem}.key"), "FILE")
+        .path_option(">", format!("{stem}.pub"), "FILE")
 }

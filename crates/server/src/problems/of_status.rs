@@ -9,6 +9,7 @@ use jurat_api::{
     time::parse_rfc3339,
 };
 use jurat_engine::{FollowingStatus, OTHER_NETWORK_ADVICE, SourceShown, Status, unix_millis};
+use jurat_text::Command;
 use jurat_trust::MILLIS_PER_DAY;
 
 use super::error_of;
@@ -61,10 +62,14 @@ impl Alarm {
                 Warning.of("alarm", text, "ask a federation's admin to vouch for this node: docs/guests.md")
             }
             AlarmKind::Rejoining | AlarmKind::Other => {
-                Wrong.of("alarm", text, "'jurat doctor DIR' and the node's log have the details")
+                Wrong.of("alarm", text, with_doctor("the node's log has the details, and so does this"))
             }
         }
     }
+}
+
+fn with_doctor(advice: &str) -> String {
+    format!("{advice}:{}", Command::new("jurat doctor DIR").line())
 }
 
 /// Returns the problems of a node that is too old to list them.
@@ -152,7 +157,7 @@ fn council(status: &Status, alarms: &[Alarm]) -> Option<Trouble> {
         "former member" => Warning.of(
             "council",
             "this node was removed from the council",
-            "it only serves what it has. Its mail stays here: run 'jurat doctor DIR' before you stop it",
+            with_doctor("it only serves what it has. Its mail stays here, so check that before you stop it"),
         ),
         _ if !status.has_quorum => {
             let missing = status.waiting_for.join(", ");
@@ -172,7 +177,7 @@ fn sources(following: &FollowingStatus, copied: u64) -> Vec<Trouble> {
             Wrong.of(
                 "source",
                 format!("{name} shows another history of the log, and is not asked any more"),
-                "'jurat doctor DIR' names the file that proves it; send that to all who rely on the log",
+                with_doctor("send the file that proves it to all who rely on the log. This names it"),
             )
         } else if all_fail {
             Wrong.of(
@@ -199,8 +204,10 @@ fn epochs(recovery: &RecoveryStatus, epoch: u64) -> Vec<Trouble> {
         problems.push(Warning.of("epoch", found, advice));
     }
     if recovery.needs_history {
-        let advice = "stop the node, get the newest history from a member that you trust with 'jurat council show URL \
-                      --keep DIR/council.json', and start it again";
+        let advice = format!(
+            "stop the node, get the newest history from a member that you trust, and start it again:{}",
+            Command::new("jurat council show URL --keep DIR/council.json").line()
+        );
         problems.push(Warning.of("epoch", "the council has changed since this node's history", advice));
     }
     if recovery.lacks_confirmation {

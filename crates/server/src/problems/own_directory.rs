@@ -1,11 +1,11 @@
 //! The directory of a running node, as far as its list of problems needs it.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
-use jurat_api::internal::{NodeStatus, Trouble};
+use jurat_api::internal::NodeStatus;
 use jurat_client::internal::check_private;
 
-use super::{Position, Safeguards, complete_commands, quoted};
+use super::{Position, Safeguards, complete_problem, completed};
 use crate::{Config, config::later::LaterSettings, directory::last_run::LastRun};
 
 /// A running node's directory, with the settings of its start.
@@ -13,8 +13,8 @@ pub(crate) struct OwnDirectory {
     path: PathBuf,
     config: Config,
     later: LaterSettings,
-    /// The word for the directory in the node's public advice.
-    word: String,
+    /// True if the node's public advice may name the directory.
+    is_public: bool,
 }
 
 impl OwnDirectory {
@@ -23,12 +23,9 @@ impl OwnDirectory {
         // A path often has a user's name, which a node that hides its location must not publish.
         let is_hidden = config.outgoing.proxy.is_some() || check_private("public.example").is_err();
         let path = record.map(LastRun::dir);
-        let word = match path.and_then(Path::to_str) {
-            Some(path) if !is_hidden => quoted(path),
-            _ => "DIR".into(),
-        };
+        let is_public = path.is_some() && !is_hidden;
         let path = path.map_or_else(|| config.council.with_file_name(""), PathBuf::from);
-        Self { path, config: config.clone(), later: later.clone(), word }
+        Self { path, config: config.clone(), later: later.clone(), is_public }
     }
 
     /// Returns the node's safeguards, with those required that its settings require at present.
@@ -39,10 +36,12 @@ impl OwnDirectory {
 
     /// Completes the commands in a status.
     pub(crate) fn complete(&self, mut whole: NodeStatus) -> NodeStatus {
-        let of_problems =
-            whole.problems.iter_mut().flatten().flat_map(|Trouble { found, advice, .. }| [found, advice]);
-        for text in of_problems.chain(&mut whole.status.alarms) {
-            *text = complete_commands(text, &self.word);
+        let dir = self.is_public.then_some(self.path.as_path());
+        for problem in whole.problems.iter_mut().flatten() {
+            complete_problem(problem, dir);
+        }
+        for alarm in &mut whole.status.alarms {
+            *alarm = completed(alarm, dir).to_string();
         }
         whole
     }

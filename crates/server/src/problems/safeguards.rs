@@ -22,6 +22,7 @@ use jurat_client::key_file;
 use jurat_engine::internal::DiskSpace;
 use jurat_log::LeafIndex;
 use jurat_member::{CouncilHistory, Seat};
+use jurat_text::Command;
 
 pub use self::backups::backup_command;
 use super::problem_of_copy_disk;
@@ -145,7 +146,10 @@ impl Safeguards<'_> {
         Some(urgency.of(
             self.check("key"),
             "the node's key is not encrypted, so a stolen disk or backup can act as this node",
-            "run 'jurat passphrase DIR', and give the service that passphrase: docs/operating.md, \"Key encryption\"",
+            format!(
+                "encrypt it, and give the service that passphrase (docs/operating.md, \"Key encryption\"):{}",
+                Command::new("jurat passphrase DIR").line()
+            ),
         ))
     }
 

@@ -174,20 +174,16 @@ fn words(predicate: &str, statement: &Statement) -> String {
     text
 }
 
-/// Returns someone's words whole and as written. Each of their lines is indented, so that none passes for the summary's own,
-/// and only characters that control a printer or force letters into reverse are escaped.
+/// Returns someone's words whole. Each of their lines is indented, so that none passes for the summary's own.
 fn quoted(label: &str, words: &str) -> String {
-    let mut text = format!("  {label:<LABEL_WIDTH$}");
-    for character in words.replace("\r\n", "\n").chars() {
-        match character {
-            '\n' | '\u{2028}' | '\u{2029}' => text += &format!("\n  {:LABEL_WIDTH$}", ""),
-            '\t' => text.push(character),
-            '\u{202d}' | '\u{202e}' => text.extend(character.escape_default()),
-            _ if character.is_control() => text.extend(character.escape_default()),
-            _ => text.push(character),
-        }
-    }
-    text + "\n"
+    let line = |line: &str| {
+        // A mark at its start sets the direction in which an editor prints the line.
+        let rest = line.strip_prefix(['\u{200e}', '\u{200f}']).unwrap_or(line);
+        let cells: Vec<_> = rest.split('\t').map(jurat_text::printable).collect();
+        line[..line.len() - rest.len()].to_owned() + &cells.join("\t")
+    };
+    let lines: Vec<_> = words.replace("\r\n", "\n").split(['\n', '\u{2028}', '\u{2029}']).map(line).collect();
+    format!("  {label:<LABEL_WIDTH$}{}\n", lines.join(&format!("\n  {:LABEL_WIDTH$}", "")))
 }
 
 #[cfg(test)]

@@ -75,7 +75,7 @@ pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
     if let Some(out) = &arguments.out {
         write_receipt(out, &receipt, output)?;
     }
-    output.result(&shown, || match &arguments.out {
+    output.document(&shown, || match &arguments.out {
         Some(out) => format!("{}: entry {} of {}", names::shown(out), shown.index, shown.log_size),
         None => receipt.trim_end().to_owned(),
     });

@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use jurat_member::CouncilHistory;
+use jurat_text::Command;
 use jurat_trust::FederationId;
 use jurat_verify::Anchor;
 use serde::Deserialize;
@@ -77,9 +78,10 @@ impl Pin {
         let unreadable = |file: &Path| {
             let fault =
                 if file.exists() { "holds no public key" } else { "is neither a public key nor a file" };
+            let forget = Command::new("jurat use").path_option("--forget", file, "FILE").line();
             let [file, config] = [file, config].map(names::shown);
             Failure::Usage(format!(
-                "{file} {fault}, but trusted_keys in {config} lists it: restore it, or run 'jurat use --forget {file}'"
+                "{file} {fault}, but trusted_keys in {config} lists it: restore it, or run:{forget}"
             ))
         };
         self.trusted_keys.iter().map(|key| PublicKey::read(key).map_err(|_| unreadable(key))).collect()

@@ -5,6 +5,7 @@ use std::path::Path;
 
 use jurat_crypto::Digest;
 use jurat_member::CouncilHistory;
+use jurat_text::Command;
 use jurat_verify::internal::first_conflict;
 
 use super::read_history;
@@ -83,7 +84,10 @@ fn check_agreement(file: &Path, known: &CouncilHistory, offered: &CouncilHistory
     files::write_whole(&evidence, json.as_bytes())?;
     Err(Failure::False(format!(
         "the source's history conflicts with {shown} at the end of epoch {epoch}: rely on neither until you have asked \
-         the members. 'jurat evidence verify {} --council {shown}' names the signers",
-        names::shown(&evidence)
+         the members. This names the signers:{}",
+        Command::new("jurat evidence verify")
+            .path(&evidence, "EVIDENCE")
+            .path_option("--council", file, "FILE")
+            .line()
     )))
 }

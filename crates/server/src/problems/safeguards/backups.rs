@@ -14,16 +14,14 @@ use jurat_api::{
 };
 use jurat_engine::unix_millis;
 use jurat_log::LeafIndex;
+use jurat_text::Command;
 use jurat_trust::MILLIS_PER_DAY;
 
 use super::{Position, Safeguards};
-use crate::{
-    directory::{
-        last_backup::{BackupRecord, LastBackup},
-        layout::SETTINGS,
-        service::{Service, is_same_disk, place_of_backups},
-    },
-    problems::quoted,
+use crate::directory::{
+    last_backup::{BackupRecord, LastBackup},
+    layout::SETTINGS,
+    service::{Service, is_same_disk, place_of_backups},
 };
 
 /// Age at which the last backup is overdue, in days. The packaged timer makes one each day.
@@ -40,6 +38,7 @@ impl Safeguards<'_> {
             None => Some(self.asking(
                 self.urgency(),
                 "there is no record of a backup, so a lost disk would cost this member its key",
+                "",
             )),
             Some(BackupRecord { is_restored: true, .. }) => Some(self.since_restore()),
             // The others have the log, and the spare can replace the node. The operator may also copy backups away.
@@ -64,7 +63,7 @@ impl Safeguards<'_> {
         if record.is_outdated {
             let found = "the published copy may have moved since the last backup, so a restore would read the former \
                          one and lose all later entries";
-            return Some(self.asking(Warning, found));
+            return Some(self.asking(Warning, found, ""));
         }
 
         let (urgency, lack) = match (withheld, record.off_disk) {
@@ -78,13 +77,15 @@ impl Safeguards<'_> {
             }
             _ => return None,
         };
-        let mut problem = self.asking(urgency, &format!("{lack}, and the log can't be restored without it"));
-        problem.advice += &self.way_out();
-        Some(problem)
+        Some(self.asking(
+            urgency,
+            &format!("{lack}, and the log can't be restored without it"),
+            &self.way_out(),
+        ))
     }
 
     fn since_restore(&self) -> Trouble {
-        self.asking(self.urgency(), "this node has made no backup since it was restored")
+        self.asking(self.urgency(), "this node has made no backup since it was restored", "")
     }
 
     /// Checks that the last backup is recent.
@@ -96,14 +97,17 @@ impl Safeguards<'_> {
         }
         let found =
             format!("a backup is overdue: the last one was made at {}", rfc3339_seconds(made / 1_000));
-        let mut problem = self.asking(self.urgency(), &found);
-        problem.advice += &match Service::of(self.dir) {
-            Some(service) => format!(
-                "; the daily one needs jurat-backup@{0}.timer, and 'journalctl -u jurat-backup@{0}' shows its failures",
-                service.instance
-            ),
-            None => "; make one each day: docs/operating.md, \"Backup\"".into(),
+        let Some(Service { instance, .. }) = Service::of(self.dir) else {
+            return Some(self.asking(
+                self.urgency(),
+                &found,
+                "; make one each day (docs/operating.md, \"Backup\")",
+            ));
         };
+        let unit = format!("jurat-backup@{instance}");
+        let remark = format!("; the daily one needs {unit}.timer, and the journal shows its failures");
+        let mut problem = self.asking(self.urgency(), &found, &remark);
+        problem.advice += &Command::new("journalctl").option("-u", unit, "UNIT").line();
         Some(problem)
     }
 
@@ -120,9 +124,7 @@ impl Safeguards<'_> {
         }
         let found =
             "the last backup is older than node.key, so it has the key with another passphrase or none";
-        let mut problem = self.asking(self.urgency(), found);
-        problem.advice += "; then delete the older backups";
-        Some(problem)
+        Some(self.asking(self.urgency(), found, "; then delete the older backups"))
     }
 
     /// Checks that the recorded backup is still there, if one is required.
@@ -131,25 +133,25 @@ impl Safeguards<'_> {
         // Only its maker can enter a backup, so a refusal proves nothing.
         let is_gone = matches!(place.join(SETTINGS).try_exists(), Ok(false));
         (is_gone && self.urgency() == Warning).then(|| {
-            let advice = format!("mount its disk, or {}{}", self.new_backup(), self.way_out());
+            let advice = format!("mount its disk, or {}", self.new_backup(&self.way_out()));
             Warning.of("backup", format!("the backup {} has vanished", place.display()), advice)
         })
     }
 
     /// Returns a problem that a new backup ends.
-    fn asking(&self, urgency: Urgency, found: &str) -> Trouble {
-        urgency.of("backup", found, self.new_backup())
+    fn asking(&self, urgency: Urgency, found: &str, remark: &str) -> Trouble {
+        urgency.of("backup", found, self.new_backup(remark))
     }
 
-    fn new_backup(&self) -> String {
-        let command = backup_command(self.dir, "DIR");
-        match place_of_backups(self.dir).as_deref().and_then(Path::parent) {
-            Some(disk) if is_same_disk(disk, self.dir) => {
-                format!("run '{command}' once {} is another disk", disk.display())
-            }
-            Some(_) => format!("run '{command}'"),
-            None => format!("run '{command}' in a folder on another disk"),
-        }
+    /// Returns the advice to make a backup, with a further remark before the command.
+    fn new_backup(&self, remark: &str) -> String {
+        let place = match place_of_backups(self.dir).as_deref().and_then(Path::parent) {
+            Some(disk) if is_same_disk(disk, self.dir) => format!(" once {} is another disk", disk.display()),
+            Some(_) => String::new(),
+            None => " in a folder on another disk".into(),
+        };
+        let command = Command::new("jurat backup DIR").path(place_of_next_backup(self.dir), "BACKUP");
+        format!("make a backup{place}{remark}:{}", command.line())
     }
 
     /// Names the settings that require a backup, for an operator who has another routine.
@@ -164,10 +166,14 @@ impl Safeguards<'_> {
     }
 }
 
-/// Returns the command that backs a node up to a free place: on the second disk, or else in the current directory.
-/// `word` is the node's directory, as the command is to name it.
+/// Returns the command that backs a node up. `word` is the node's directory, as the command is to name it.
 #[must_use]
 pub fn backup_command(dir: &Path, word: &str) -> String {
+    format!("jurat backup {word} {}", crate::problems::quoted(&place_of_next_backup(dir).to_string_lossy()))
+}
+
+/// Returns a free place for a node's backup: on the second disk, or else in the current directory.
+fn place_of_next_backup(dir: &Path) -> PathBuf {
     // The command may run in another directory than this process, where only the time makes a name free.
     let dated = || format!("backup-{}", rfc3339_seconds(unix_millis() / 1_000).replace(':', "")).into();
     let first: PathBuf = place_of_backups(dir).map_or_else(dated, |folder| folder.join("first"));
@@ -178,5 +184,5 @@ pub fn backup_command(dir: &Path, word: &str) -> String {
         }
         place = format!("{}-{number}", first.display()).into();
     }
-    format!("jurat backup {word} {}", quoted(&place.to_string_lossy()))
+    place
 }

@@ -9,9 +9,11 @@ use jurat_api::{
 };
 use jurat_crypto::VerifyingKey;
 use jurat_member::{CouncilHistory, Seat};
+use jurat_text::Command;
 use jurat_trust::{KeyBytes, KeyStanding, Registry, SequenceDomain, Status, internal::WriterMode};
 
 use super::{Position, SOLO_LOG, Safeguards};
+use crate::problems::of_registry::keygen;
 
 /// The federation that has a node's seat.
 struct OwnFederation<'a> {
@@ -43,10 +45,9 @@ impl Safeguards<'_> {
 
         let mut lacking = Vec::from_iter(self.writer(&own));
         if self.position == Position::Solo && writers == WriterMode::Open {
-            let advice = format!(
-                "before it faces the public, run 'jurat proposal create --writers known --description closed {}'",
-                own.signers()
-            );
+            let command =
+                own.signed(Command::new("jurat proposal create --writers known --description closed"));
+            let advice = format!("before it faces the public, run:{}", command.line());
             lacking.push(Note.of(SOLO_LOG, "the log is open to all writers, without limit", advice));
         }
         lacking.extend(self.spare(&own, history));
@@ -63,7 +64,8 @@ impl Safeguards<'_> {
         if writers.any(|key| own.registry.standing_of(&key) == KeyStanding::InUse) {
             return None;
         }
-        Some(self.urgency().of(self.check("federation"), found, own.new_key("writer", "add-attestors")))
+        let commands = own.new_key("writer", Command::new("jurat federation add-attestors"));
+        Some(self.urgency().of(self.check("federation"), found, format!("enrol one:{commands}")))
     }
 
     fn spare(&self, own: &OwnFederation<'_>, history: &CouncilHistory) -> Option<Trouble> {
@@ -81,35 +83,38 @@ impl Safeguards<'_> {
             _ if *recoverable => (Note, "lost, only a vote of the council gives it new keys"),
             _ => (Warning, "lost, the federation and its staff's keys are lost too"),
         };
-        let commands = own.new_key("spare", &format!("add-keys --threshold {threshold}"));
+        let addition = Command::new("jurat federation add-keys").option("--threshold", threshold, "N");
+        let commands = own.new_key("spare", addition);
         Some(urgency.of(
             self.check("federation"),
             format!("{id} has no spare admin key: if node.key is {fate}"),
-            format!("{commands}, and keep that key on another machine"),
+            format!("add one, and keep that key on another machine:{commands}"),
         ))
     }
 }
 
 impl OwnFederation<'_> {
-    /// Returns the arguments with which the admins sign. The node knows no file but its own.
-    fn signers(&self) -> String {
+    /// Adds the arguments with which the admins sign. The node knows no file but its own.
+    fn signed(&self, command: Command) -> Command {
         let FederationShown { id, threshold, .. } = &self.shown;
-        let others = " --key ADMIN_KEY".repeat(usize::from(*threshold).saturating_sub(self.is_admin.into()));
-        if self.is_admin { format!("--key DIR{others}") } else { format!("--as {id} --node DIR{others}") }
+        let command = if self.is_admin {
+            command.flag("--key DIR")
+        } else {
+            command.option("--as", id, "FEDERATION").flag("--node DIR")
+        };
+        let others = usize::from(*threshold).saturating_sub(self.is_admin.into());
+        (0..others).fold(command, |command, _| command.flag("--key ADMIN_KEY"))
     }
 
-    /// Returns the advice that makes a key, and adds it with a subcommand of `jurat federation`.
-    fn new_key(&self, role: &str, subcommand: &str) -> String {
+    /// Returns the lines of the commands that make a key, and add it.
+    fn new_key(&self, role: &str, addition: Command) -> String {
         // The operation's sequence number keeps the file apart from those of earlier advice.
         let sequences = self.registry.last_sequences(&self.shown.id).into_iter().flatten();
         let last =
             sequences.filter(|(domain, _)| *domain == SequenceDomain::Keys).map(|(_, last)| last).max();
         let file = format!("{role}-{}", last.unwrap_or(0).saturating_add(1));
-        format!(
-            "run 'jurat keygen --name {}/{role} -o {file}.key > {file}.pub' and 'jurat federation {subcommand} {file}.pub {} \
-             --key {file}.key'",
-            self.name,
-            self.signers()
-        )
+        let addition = self.signed(addition.path(format!("{file}.pub"), "FILE"));
+        let addition = addition.path_option("--key", format!("{file}.key"), "FILE");
+        keygen(self.name, role, &file).line() + &addition.line()
     }
 }
