@@ -252,7 +252,7 @@ def main():
     cases += signed.judged_cases(arguments.jurat, arguments.signed, random.Random(arguments.seed), alter_payload)
     lines = ",\n".join(json.dumps(case) for case in cases)
     arguments.output.write_text(f"[\n{lines}\n]\n", encoding="utf-8")
-    print(f"{len(cases)} cases, of which {sum(case['verdict']['valid'] for case in cases)} hold")
+    print(f"{len(cases)} cases, of which {sum(not case['verdict']['failed'] for case in cases)} hold")
 
 
 if __name__ == "__main__":

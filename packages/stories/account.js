@@ -103,21 +103,29 @@ export class Knowledge {
   /** @param {Statement[]} statements */
   list = (statements) => newestFirst(distinct(statements).map(this.said));
 
-  /** @param {Statement[]} statements They include no finding. @param {Link[]} links */
-  authors(statements, links) {
+  /**
+   * @param {Statement[]} statements They include no finding.
+   * @param {Statement[]} corrections The captions of colleagues whom the reader doesn't trust.
+   * @param {Link[]} links
+   */
+  authors(statements, corrections, links) {
     return distinct(this.inOrder(statements).map(this.authorOf)).map((author) => {
       const own = this.inOrder(statements).filter((one) => this.authorOf(one) === author);
       const [current, ...earlier] = this.captions(own.filter(this.stands));
       const first = own.find((one) => this.stands(one) || this.withdrawalsOf(one).length > 0);
-      const voided = own.findLast(
+      const ofColleagues = corrections.filter((one) => current && this.authorOf(one) === this.model.holderOf(current));
+      const [last] = this.captions([...own, ...ofColleagues].filter(this.stands));
+      const all = this.inOrder([...own, ...ofColleagues]);
+      const voided = all.findLast(
         (one) => one.says === "caption" && this.withdrawalsOf(one).length === 0 && this.mayBeStolen(one),
       );
-      const mayCorrect = voided && own.indexOf(voided) > own.indexOf(current) && voided.words !== current?.words;
+      const mayCorrect = voided && all.indexOf(voided) > all.indexOf(current) && voided.words !== current?.words;
       const ownLinks = links.filter(({ link }) => this.authorOf(link) === author);
       return {
         federation: this.federationOf(own[0]),
         first: first ? this.placeOf(first) : null,
         current: current ? this.said(current) : null,
+        replacedBy: last && !hasSameWords(last, current) ? this.said(last) : null,
         replaced: this.list(earlier.filter(({ words }) => words !== current.words)),
         doubtful: mayCorrect ? this.said(voided) : null,
         withdrawals: this.reasons(own),

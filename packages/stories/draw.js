@@ -251,7 +251,7 @@ function question(model, dice) {
 }
 
 /** @param {ReturnType<Model["answer"]>["account"]} account @param {Question} question @param {Model} model */
-function traitsOfAccount({ authors, findings, doubtful }, { about }, model) {
+function traitsOfAccount({ authors, findings, doubtful }, { about, attestors }, model) {
   /** @param {{ at: number }} said */
   const statementOf = ({ at }) => model.statements.find((one) => one.at === at);
   /** @param {{ file: string }} finding */
@@ -259,6 +259,8 @@ function traitsOfAccount({ authors, findings, doubtful }, { about }, model) {
   const traits = {
     "two authors have words": authors.filter(({ current }) => current).length > 1,
     "a colleague corrects": authors.some(({ current, replaced }) => replaced.some(({ key }) => key !== current.key)),
+    "an unpinned colleague corrects": authors.some(({ replacedBy }) => replacedBy),
+    "an unpinned colleague disputes": attestors.length > 0 && findings.some(({ key }) => !attestors.includes(key)),
     "a size is corrected": about !== "photo" && authors.some(({ replaced }) => replaced.length > 0),
     "two reasons": authors.some(({ withdrawals }) => withdrawals.length > 1),
     "words beside a withdrawal": authors.some(({ current, withdrawals }) => current && withdrawals.length > 0),

@@ -47,6 +47,10 @@ const isSly = ({ route, how }) =>
 /** Returns each author's current words. @param {Answer} answer */
 const wordsIn = ({ account }) => account?.authors.flatMap(({ current }) => current?.caption ?? []).sort();
 
+/** Whether a colleague's correction marks a caption, or at least may. @param {Answer} answer @param {boolean} mayBeDoubtful */
+const isReplaced = ({ account }, mayBeDoubtful) =>
+  account?.authors.some((author) => author.replaced_by || (mayBeDoubtful && author.doubtful_correction));
+
 /** @param {Answer} answer */
 const gistOf = (answer) => ({
   outcome: answer.outcome,
@@ -57,6 +61,7 @@ const gistOf = (answer) => ({
 /** @param {Answer} answer @param {Answer} honest */
 function isBetter(answer, honest) {
   if (answer.outcome !== "trusted" && !answer.isYes) return false;
+  if (isReplaced(honest, false) && !isReplaced(answer, true)) return true;
   const [one, other] = [answer, honest].map(gistOf);
   // Which author comes first may depend on a date, but each one's words must not.
   const { caption } = answer.returned ?? {};

@@ -182,6 +182,25 @@ export class Model {
     return attestors.includes(statement.key) || isVouched;
   }
 
+  /** Returns the federation in which a statement's key was enrolled when it was logged. @param {Statement} statement */
+  holderOf(statement) {
+    return this.isInTerm(statement) ? this.key(statement.key).federation : undefined;
+  }
+
+  /**
+   * Returns a test for the statements of other attestors in the federations for which trusted keys have spoken.
+   * @param {Statement[]} trusted
+   * @returns {(statement: Statement) => boolean}
+   */
+  colleaguesOf(trusted) {
+    /** @param {Statement} one */
+    const isVoid = (one) => this.withdrawalsOf(one).length === 0 && this.mayBeStolen(one) && !this.isUndecided(one);
+    const federations = trusted
+      .filter((one) => !isFinding(one) && !isVoid(one))
+      .flatMap((one) => this.holderOf(one) ?? []);
+    return (one) => this.key(one.key).role === "attestor" && federations.includes(this.holderOf(one));
+  }
+
   /** The withdrawals by the signer, and by the admins of its federation. @param {Statement} statement */
   withdrawalsOf({ key: signer, withdrawals }) {
     const isAdmin = (/** @type {Key} */ key) => key.role === "admin" && key.federation === this.key(signer).federation;
@@ -252,20 +271,32 @@ export class Model {
     const linked = readable.filter(isFinding).filter(isLinked);
     const gaps = entries.filter((one) => one.isErased && !held.includes(one)).filter(isLinked);
 
-    const theirs = [...new Set([...seen, ...linked.filter(namesOneOf(firmSizesIn(links)))])]
-      .filter((one) => this.isByTrustedKey(one, pins))
-      .filter((one) => !question.wantsReview || one.says === "review" || isFinding(one));
-    const kept = theirs.filter((one) => isOffline || this.withdrawalsOf(one).length === 0);
-    const standing = kept.filter((one) => isOffline || !this.mayBeStolen(one));
-    const doubtful = [...theirs.filter(isFinding), ...linked.filter((one) => this.isByTrustedKey(one, pins))].filter(
+    /** @param {Statement} one */
+    const isTrusted = (one) => this.isByTrustedKey(one, pins);
+    const about = [...new Set([...seen, ...linked.filter(namesOneOf(firmSizesIn(links)))])].filter(
+      (one) => !question.wantsReview || one.says === "review" || isFinding(one),
+    );
+    const isByColleague = this.colleaguesOf(hasPins && !isOffline ? about.filter(isTrusted) : []);
+    /** @param {Statement} one */
+    const isTheirs = (one) => isTrusted(one) || (isFinding(one) && isByColleague(one));
+    const theirs = about.filter(isTheirs);
+    const corrections = about.filter((one) => one.says === "caption" && !isTrusted(one) && isByColleague(one));
+
+    // Beside a plain statement, a remark or a review decides nothing.
+    const deciding = theirs.filter((one) => !theirs.some(isPlain) || isPlain(one) || isFinding(one));
+    const kept = deciding.filter((one) => knowledge.withdrawalsOf(one).length === 0);
+    const standing = deciding.filter(knowledge.stands);
+    const allStanding = theirs.filter(knowledge.stands);
+    const doubtful = [...theirs.filter(isFinding), ...linked.filter(isTheirs)].filter(
       (one) => !standing.includes(one) && !this.isCleared(one),
     );
 
     const account = {
       // The log can't list the later manifests that name a file.
-      isAsked: isSearched && standing.every(isEntry),
+      isAsked: isSearched && allStanding.every(isEntry),
       authors: knowledge.authors(
         theirs.filter((one) => !isFinding(one)),
+        corrections,
         links,
       ),
       findings: knowledge.list(standing.filter(isFinding)),
@@ -301,7 +332,7 @@ export class Model {
     const doubts = {
       "no-evidence": seen.length === 0,
       incomplete:
-        (hasPins && isSecret && !standing.some(isPrivate)) ||
+        (hasPins && isSecret && !allStanding.some(isPrivate)) ||
         undecided.some(wouldMatter) ||
         undecided.some(wouldSwapAuthor),
       "voided-finding": hasPins && doubtful.length > 0,

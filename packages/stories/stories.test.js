@@ -61,6 +61,8 @@ const WANTED = [
   ...["correct", "retract", "skip"].map((task) => `${task} beside an untrusted colleague`),
   "two authors have words",
   "a colleague corrects",
+  "an unpinned colleague corrects",
+  "an unpinned colleague disputes",
   "a size is corrected",
   "two reasons",
   "words beside a withdrawal",
@@ -96,6 +98,7 @@ function retold(account, stage, mayBeLate) {
       federation,
       first: first_logged && eventOf(first_logged, stage, mayBeLate),
       current: current && said(current),
+      replacedBy: rest.replaced_by && said(rest.replaced_by),
       replaced: replaced.map(said),
       doubtful: rest.doubtful_correction && said(rest.doubtful_correction),
       withdrawals: withdrawals.map(({ reason, index, by, statements }) => ({

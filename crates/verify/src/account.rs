@@ -47,8 +47,11 @@ pub struct Author {
     /// The statement with the earliest proven date, unless a thief may have signed them all. That date holds for the
     /// file, and not for later words.
     pub first_logged: Option<Statement>,
-    /// The last standing statement with a [caption](Statement::caption).
+    /// The last standing statement of a trusted key with a [caption](Statement::caption).
     pub current: Option<Statement>,
+    /// The correction of [`current`](Self::current) by a colleague in the federation, whom the reader doesn't trust. It
+    /// vouches for nothing, but the current caption is out of date.
+    pub replaced_by: Option<Statement>,
     /// The earlier standing statements with another caption, newest first.
     pub replaced: Vec<Statement>,
     /// The last caption that a thief may have signed, if it is newer than [`current`](Self::current) and differs. The file
@@ -167,6 +170,17 @@ impl Author {
         let words = current.and_then(Statement::caption);
         let is_correction =
             |it: &&Statement| current.is_none_or(|current| current.index < it.index) && it.caption() != words;
+
+        let keys = answers.and_then(Answers::keys);
+        let mut corrections: Vec<_> =
+            facts.colleagues.iter().filter(|(it, _)| AuthorId::of(it.attestor().key(), keys) == id).collect();
+        // A federation corrects only what its key said while it was enrolled.
+        corrections.retain(|_| {
+            current.is_some_and(|current| keys.and_then(|keys| keys.holder_of(current)).is_some())
+        });
+        let standing = corrections.iter().filter(|(_, fate)| *fate == Fate::Stands).map(|(it, _)| it);
+        let suspects = said.iter().chain(corrections.iter().copied());
+        let suspects = suspects.filter(|(it, fate)| fate.is_suspect() && it.caption().is_some());
         Self {
             is_trusted: facts.has_pins,
             first_logged: first_logged.cloned(),
@@ -174,11 +188,11 @@ impl Author {
                 .and_then(|first| anchor.sole_operator_at(first.index))
                 .map(Into::into),
             current: current.cloned(),
+            replaced_by: captioned(standing).pop().filter(|it| replaces(it, current)).cloned(),
             replaced: captions.into_iter().rev().filter(|old| old.caption() != words).cloned().collect(),
-            doubtful_correction: said
-                .iter()
-                .rfind(|(it, fate)| fate.is_suspect() && it.caption().is_some())
+            doubtful_correction: suspects
                 .map(|(it, _)| it)
+                .max_by_key(|it| it.index)
                 .filter(is_correction)
                 .cloned(),
             withdrawals: answers

@@ -21,7 +21,9 @@ use crate::{
 
 /// The answer about a file: the first of these that applies.
 ///
-/// A statement is *theirs* if a trusted key signed it. It *stands* unless it was withdrawn, or a thief may have signed it.
+/// A statement is *theirs* if a trusted key signed it, or if it is a finding by a colleague of such a key. It *stands* unless
+/// it was withdrawn, or a thief may have signed it. If they have made a plain statement, one of another kind counts only
+/// for a reader who asks for its type.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize)]
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
@@ -111,8 +113,12 @@ pub(crate) struct Facts {
     pub(crate) doubts: Vec<(Doubt, String)>,
     /// False if the reader trusts nobody. The receipts' signers then count as theirs, for withdrawals and thefts alone.
     pub(crate) has_pins: bool,
+    /// True if the reader asks for a type, so that each statement of that type vouches.
+    pub(crate) wants_type: bool,
     /// Their statements, oldest first.
     pub(crate) theirs: Vec<(Statement, Fate)>,
+    /// The captions and findings of their colleagues whom the reader doesn't trust, oldest first. The findings are theirs too.
+    pub(crate) colleagues: Vec<(Statement, Fate)>,
     /// Their plain statements, if the reader asks for another type. These decide no outcome.
     pub(crate) unwanted_plain: Vec<(Statement, Option<Withdrawal>)>,
     pub(crate) links: Links,
@@ -144,9 +150,26 @@ impl Facts {
         self.theirs.iter().filter(move |(_, fate)| *fate == wanted).map(|(statement, _)| statement)
     }
 
-    /// Returns the statements that a thief may have signed.
+    /// Returns the statements on which the outcome depends. A download's provenance neither spoils its plain statement, nor
+    /// hides what became of that.
+    fn deciding(&self) -> impl Iterator<Item = &(Statement, Fate)> {
+        let skips_others = !self.wants_type && self.theirs.iter().any(|(statement, _)| statement.is_plain());
+        self.theirs.iter().filter(move |(statement, _)| !skips_others || statement.nature != Nature::Other)
+    }
+
+    /// Returns the deciding statements that have a fate.
+    fn deciding_with(&self, wanted: Fate) -> impl Iterator<Item = &Statement> {
+        self.deciding().filter(move |(_, fate)| *fate == wanted).map(|(statement, _)| statement)
+    }
+
+    /// Returns the deciding statements that a thief may have signed.
     fn suspects(&self) -> impl Iterator<Item = &Statement> {
-        self.theirs.iter().filter(|(_, fate)| fate.is_suspect()).map(|(statement, _)| statement)
+        self.deciding().filter(|(_, fate)| fate.is_suspect()).map(|(statement, _)| statement)
+    }
+
+    /// Returns the first standing statement that has to be read, since it decides and is not plain.
+    fn first_remark(&self) -> Option<&Statement> {
+        self.deciding_with(Fate::Stands).find(|statement| !statement.is_plain())
     }
 
     pub(crate) fn finding(&self, fate: Fate) -> Option<&Statement> {
@@ -162,7 +185,7 @@ impl Facts {
 
     /// Returns the standing statement whose author vouches for the file: the oldest of the best rank.
     fn leader(&self) -> Option<&Statement> {
-        self.with(Fate::Stands).min_by_key(|statement| rank(statement))
+        self.deciding_with(Fate::Stands).min_by_key(|statement| rank(statement))
     }
 
     /// Returns an author's current caption among the standing statements of one rank.
@@ -177,21 +200,20 @@ impl Facts {
             reason: reason.into(),
             statement: statement.cloned(),
         };
-        // A statement that has to be read is never hidden behind a plain one.
-        let standing =
-            self.with(Fate::Stands).find(|statement| !statement.is_plain()).or(self.voucher(account));
+        let standing = self.first_remark().or(self.voucher(account));
 
         if let Some(fault) = &self.fault {
             return decision(Outcome::Invalid, fault, None);
         }
         if let Some(finding) = self.finding(Fate::Stands).filter(|_| self.has_pins) {
-            return decision(
-                Outcome::Disputed,
-                "a key that you trust logged a finding about it",
-                Some(finding),
-            );
+            let reason = if self.colleagues.iter().any(|(it, _)| it.index == finding.index) {
+                "a colleague of a key that you trust logged a finding about it"
+            } else {
+                "a key that you trust logged a finding about it"
+            };
+            return decision(Outcome::Disputed, reason, Some(finding));
         }
-        if let (None, Some((first, _))) = (standing, self.theirs.first()) {
+        if let (None, Some((first, _))) = (standing, self.deciding().next()) {
             return match self.suspects().next() {
                 None => decision(Outcome::Withdrawn, "the statement was taken back", Some(first)),
                 stolen => decision(Outcome::Stolen, "a thief may have had the key that signed it", stolen),
@@ -232,7 +254,7 @@ impl Facts {
             (Doubt::Incomplete, reason)
         });
         let erased =
-            self.erased.filter(|erased| self.with(Fate::Stands).all(|statement| statement.index < *erased));
+            self.erased.filter(|erased| self.deciding_with(Fate::Stands).all(|it| it.index < *erased));
         let erased = erased.map(|index| {
             (Doubt::Erased, format!("entry {index}, the last word of a key that you trust, was erased"))
         });
@@ -244,12 +266,12 @@ impl Facts {
     /// Returns the last undecided statement that would change what a reader is told, if it counted.
     fn weighty_undecided(&self, account: &Account) -> Option<&Statement> {
         let undecided: Vec<_> =
-            self.with(Fate::Undecided).filter(|it| it.nature != Nature::Finding).collect();
+            self.deciding_with(Fate::Undecided).filter(|it| it.nature != Nature::Finding).collect();
         if undecided.is_empty() {
             return None;
         }
         let voucher = self.voucher(account);
-        let first_remark = self.with(Fate::Stands).find(|statement| !statement.is_plain());
+        let first_remark = self.first_remark();
         let swap = self.swap_of_author(account, &undecided);
 
         undecided.into_iter().rfind(|statement| {

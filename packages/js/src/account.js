@@ -1,5 +1,6 @@
 // What became of a file: each author's words, dates, withdrawals and sizes, and the findings. It sends no request.
 
+import { holderOf } from "./colleagues.js";
 import { fingerprint } from "./identity.js";
 import { fieldsOf, parseJson, textOf } from "./json.js";
 import { isDoubtful, mayStand, stands } from "./outcome.js";
@@ -122,7 +123,7 @@ function swapsOfAuthor(undecided, standing) {
 /**
  * Returns the last undecided statement that would change what a reader is told, if it stood. A node can make any
  * statement of a stolen key undecided, so none may be passed over for that reason alone.
- * @param {Known[]} judged The oldest first.
+ * @param {Known[]} judged The deciding statements, the oldest first.
  */
 export function pivotalAmong(judged) {
   const standing = judged.filter(stands);
@@ -151,27 +152,34 @@ export function pivotalAmong(judged) {
 export function accountOf(statements, links, isAsked) {
   const judged = statements.filter(({ isJudged }) => isJudged);
   const vouching = judged.filter(({ isFinding }) => !isFinding);
+  const ofColleagues = statements.filter(({ isByColleague, isFinding }) => isByColleague && !isFinding);
   // The log knows a manifest only by its digest, and so can't list a later one that names the file.
   const isInManifest = judged.some((one) => stands(one) && one.claim.verdict.manifest);
   return {
     corrections_asked: isAsked && !isInManifest,
-    authors: groups(vouching, ({ author }) => author).map((own) => authorIn(own, links)),
+    authors: groups(vouching, ({ author }) => author).map((own) => authorIn(own, ofColleagues, links)),
     findings: newestFirst(judged.filter((one) => one.isFinding && stands(one))).map(saidIn),
     doubtful_findings: newestFirst(statements.filter(isDoubtful)).map(saidIn),
   };
 }
 
-/** @param {Known[]} own The oldest first. @param {Link[]} links @returns {api.Author} */
-function authorIn(own, links) {
+/** @param {Known[]} own The oldest first. @param {Known[]} ofColleagues @param {Link[]} links @returns {api.Author} */
+function authorIn(own, ofColleagues, links) {
   const [{ author, claim, isTheirs }] = own;
-  const [current = null, ...earlier] = captioned(own).map(saidIn);
+  const captions = captioned(own);
+  const [current = null, ...earlier] = captions.map(saidIn);
+  // A federation corrects only what its key said while it was enrolled.
+  const holder = captions[0] && holderOf(captions[0]);
+  const corrections = ofColleagues.filter((one) => one.author === holder);
+  const [correction] = captioned(corrections);
   return {
     federation: provenFederation(claim.verdict),
     trusted: isTheirs,
     first_logged: firstLogged(own),
     current,
+    replaced_by: correction && wouldReplace(correction, captions[0]) ? saidIn(correction) : null,
     replaced: earlier.filter(({ caption }) => caption !== current?.caption),
-    doubtful_correction: doubtfulCorrection(own, current),
+    doubtful_correction: doubtfulCorrection([...own, ...corrections], current),
     withdrawals: retractionsOf(own),
     sizes: sizesOf(links.filter((link) => link.author === author)),
   };

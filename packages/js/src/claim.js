@@ -47,6 +47,7 @@ import { isIncluded } from "./tree.js";
 
 /** One receipt doesn't decide a file's outcome. These values stand in until the rules do. @type {api.Judgement} */
 const UNJUDGED = {
+  valid: false,
   outcome: "unchecked",
   outcome_reason: "",
   doubt: null,
@@ -158,6 +159,7 @@ export const nameOf = (file, { name = textOf(fieldsOf(file).name) || null }) => 
 export const refused = (error) => ({
   ...UNJUDGED,
   ...reportOf(error),
+  receipt_valid: false,
   attestor: null,
   fingerprint: null,
   pinned: false,
@@ -208,7 +210,7 @@ async function checkReceipt(file, receipt, anchor, options) {
   /** @type {api.Valid} */
   const verdict = {
     ...UNJUDGED,
-    valid: true,
+    receipt_valid: true,
     checked: true,
     failed: null,
     attestor: attestor.text,

@@ -36,7 +36,7 @@ export interface Cosignature {
 export type Outcome =
   // The file has changed, or its evidence is forged or from another history.
   | "invalid"
-  // A standing statement by a pinned key is a finding.
+  // A standing statement by a pinned key, or by a colleague in its federation, is a finding.
   | "disputed"
   // Pinned keys made statements, and none stands. Without pins, this is judged for the receipt's signer.
   | "stolen"
@@ -56,6 +56,8 @@ export type Question = "findings" | "withdrawals" | "keys";
 
 /** What all statements about a file add up to. */
 export interface Judgement {
+  /** Whether you can rely on the file: it is `trusted`, by a plain statement or one of the `type` that you asked for. */
+  valid: boolean;
   outcome: Outcome;
   /** Why, for people. */
   outcome_reason: string;
@@ -94,8 +96,10 @@ export interface Author {
   trusted: boolean;
   /** This date is proven for the file, and not for the current words. `null` if a thief may have signed everything. */
   first_logged: Logged | null;
-  /** The last standing plain statement that has a caption. */
+  /** The last standing plain statement of a pinned key that has a caption. */
   current: Said | null;
+  /** The correction of `current` by a colleague in the federation, whom you haven't pinned. It vouches for nothing. */
+  replaced_by: Said | null;
   /** The earlier standing statements with another caption. */
   replaced: Said[];
   /** A newer, different caption that a thief may have signed. Unless the log proves that, the file is `unchecked`. */
@@ -171,7 +175,7 @@ export interface Ruling extends Judgement {
   verdicts: Verdict[];
 }
 
-/** `outcome` and its companions are about the file; the other fields are about one receipt. */
+/** `valid`, `outcome` and their companions are about the file; the other fields are about one receipt. */
 interface Result extends Judgement {
   /** Name, key id and public key of the attestor: a vkey. */
   attestor: string | null;
@@ -221,9 +225,9 @@ interface Result extends Judgement {
   cosigners: string[];
 }
 
-/** The receipt holds for the file under the policy. */
+/** The receipt holds for the file under the policy. The file may be disputed, or an impostor's: see `valid`. */
 export interface Valid extends Result {
-  valid: true;
+  receipt_valid: true;
   checked: true;
   failed: null;
   attestor: string;
@@ -242,7 +246,7 @@ export interface Valid extends Result {
 
 /** The receipt does not hold, or could not be checked. */
 export interface Invalid extends Result {
-  valid: false;
+  receipt_valid: false;
   /** `false` means "can't check": an input is unreadable, the history too old, or the node's answer incomplete. */
   checked: boolean;
   /** The first check that was not passed. */
@@ -618,7 +622,8 @@ export function trusted(
 
 /**
  * Checks a file against its receipt: who said what about it, in which log, and whether the organisations that the anchor
- * asks for stand behind it. Works offline unless `node` is given. Rejects only for an unreadable file or a malformed pin.
+ * asks for stand behind it. The result is `valid` only for a trusted file. Works offline unless `node` is given. Rejects
+ * only for an unreadable file, a malformed pin or an unknown option.
  */
 export function verify(file: Content, receipt: Text, anchor: Text | Anchor, options?: VerifyOptions): Promise<Verdict>;
 

@@ -1,14 +1,16 @@
 // Gathers all statements about a file, from its receipts and from the log, and has the rules decide.
 
-import { accountOf, authorOf, lastWord, pivotalAmong } from "./account.js";
+import { accountOf, authorOf, lastWord, pivotalAmong, voucherAmong, wordsIn } from "./account.js";
 import { toBytes } from "./bytes.js";
 import { checkLogged, withManifest, withPins } from "./claim.js";
+import { Colleagues } from "./colleagues.js";
 import { isOutage, refusalIn, reportOf } from "./failure.js";
 import { fingerprintOf, Pins } from "./identity.js";
-import { Listing, MAX_LISTED_ENTRIES, onlyIndexIn, provenStanding } from "./lookup.js";
+import { fieldsOf, parseJson } from "./json.js";
+import { entryAt, Listing, MAX_LISTED_ENTRIES, onlyIndexIn, provenStanding } from "./lookup.js";
 import { MANIFEST_TYPE } from "./manifest.js";
 import { natureOf } from "./nature.js";
-import { decide, isStale, QUESTIONS, stands } from "./outcome.js";
+import { decide, decidingAmong, isStale, QUESTIONS, stands } from "./outcome.js";
 import { applyPacked, gapsInPack } from "./packed.js";
 import { digestsOfPhoto } from "./photo.js";
 import { UNPROVEN } from "./proof.js";
@@ -55,7 +57,8 @@ export async function inquire(evidence, lookup, options, scope) {
 }
 
 /** @param {Ruling} ruling @returns {api.Judgement} */
-export const judgementOf = ({ outcome, reason, doubt, isAsked, asOf, notAsked, strangers, account }) => ({
+export const judgementOf = ({ valid, outcome, reason, doubt, isAsked, asOf, notAsked, strangers, account }) => ({
+  valid,
   outcome,
   outcome_reason: reason,
   doubt,
@@ -71,6 +74,9 @@ const isGenuine = (claim) => claim.signed !== undefined;
 
 /** @param {Known} statement */
 const isKeyUnproven = ({ claim }) => !claim.areKeysProven;
+
+/** Whether a statement would be bad news, if a colleague had signed it. @param {api.Verdict} verdict */
+const mayObject = (verdict) => verdict.finding || wordsIn(verdict).caption !== null;
 
 class Inquiry {
   /** @param {Evidence} evidence @param {Options} options @param {Scope} [scope] */
@@ -92,6 +98,12 @@ class Inquiry {
     this.far = new Map();
     /** Entries that the rules count without their receipts. @type {Map<string, number>} */
     this.unfetched = new Map();
+    /**
+     * Those of them that a colleague may have signed. Strangers can log too much to keep the entries themselves.
+     * @type {{ search: Search, index: number, key: Uint8Array, listing?: Genuine | "part" }[]}
+     */
+    this.deferred = [];
+    this.colleagues = new Colleagues([]);
     /** @type {{ index: number, fingerprint: string | null }[]} */
     this.erased = [];
     /** @type {api.Doubt[]} */
@@ -177,7 +189,36 @@ class Inquiry {
     this.findOriginals();
     await this.readParts(lookup, this.originals);
     await this.readParts(lookup, new Set(this.otherSizes().filter((size) => !this.originals.has(size))));
+    if (!lookup.isForWriter) await this.readColleagues(lookup);
     await this.consultFrom(lookup, consulted);
+  }
+
+  /** Adds the findings and captions of the trusted signers' colleagues. @param {Lookup} lookup */
+  async readColleagues(lookup) {
+    const { head, deferred } = this;
+    const known = this.known();
+    this.colleagues = new Colleagues(known);
+    if (!head || this.colleagues.federations.size === 0) return;
+
+    const fetched = known.filter(({ isTheirs, claim }) => !isTheirs && mayObject(claim.verdict));
+    const keys = [
+      ...fetched.map(({ claim }) => claim.signed.attestation.attestor.key),
+      ...deferred.map(({ key }) => key),
+    ];
+    try {
+      for (const key of keys) if (!(await this.colleagues.identify(head, key))) this.doubts.push("key-unproven");
+      for (const { search, index, listing } of deferred.filter((one) => this.isByColleague(one.key, one.index))) {
+        await this.add(lookup, search, await entryAt(search, index), listing);
+      }
+    } catch (error) {
+      reportOf(error);
+      this.doubts.push("incomplete");
+    }
+  }
+
+  /** @param {Uint8Array} key @param {number} index */
+  isByColleague(key, index) {
+    return this.colleagues.has(fingerprintOf(key), index);
   }
 
   /** Asks what has become of the claims from a place on. @param {Lookup} lookup @param {number} from */
@@ -305,7 +346,7 @@ class Inquiry {
     if (this.isFar(attestation)) return this.addFar(lookup, search, entry);
 
     const { predicateType, predicate } = attestation.statement;
-    const { finding } = natureOf(predicateType, predicate);
+    const { plain, finding } = natureOf(predicateType, predicate);
     const endorsed = predicateType === MANIFEST_TYPE && !finding && listing !== "part" ? listing : undefined;
     // Attesting a manifest as an ordinary file doesn't endorse its contents, nor does a file vouch for its folder.
     if (listing && !endorsed && !finding) return;
@@ -313,14 +354,20 @@ class Inquiry {
     const id = withdrawalSubject(attestation);
     const index = Number(entry.index);
     this.note(id, index);
-    await this.identify(search, attestation.attestor.key);
-    const isNeeded = this.firsts.get(id) === index && this.matters(attestation, index);
+    const { key } = attestation.attestor;
+    await this.identify(search, key);
+    const isFirst = this.firsts.get(id) === index;
+    const isNeeded = isFirst && (this.matters(attestation, index) || this.isByColleague(key, index));
     if (isNeeded || this.claims.length < (this.options.limit ?? 0)) {
       const options = listing === "part" ? { ...this.options, name: null } : this.options;
       const claim = await checkLogged(lookup, search, entry, options);
       const known = this.evidence.claims.find(({ signed }) => signed?.id === id && signed.index === index);
       if (!known || isEarlier(claim, known)) this.claims.push(endorsed ? withManifest(claim, endorsed) : claim);
-    } else this.unfetched.set(id, index);
+      return;
+    }
+    this.unfetched.set(id, index);
+    const hasCaption = plain && fieldsOf(parseJson(predicate ?? "{}")).caption;
+    if (isFirst && (finding || hasCaption || endorsed)) this.deferred.push({ search, index, key, listing });
   }
 
   /** @param {Pack} pack */
@@ -371,7 +418,9 @@ class Inquiry {
     const index = this.firsts.get(signed.id) ?? signed.index;
     const type = verdict.manifest?.predicate_type ?? verdict.predicate_type;
     const isWanted = verdict.finding || (this.options.type ?? type) === type;
-    const isJudged = isWanted && this.matters(signed.attestation, index);
+    const matters = this.matters(signed.attestation, index);
+    const isByColleague = !matters && this.colleagues.has(verdict.fingerprint, index) && mayObject(verdict);
+    const isJudged = isWanted && (matters || (isByColleague && verdict.finding));
     const pin = this.options.arePinsProven ? this.pins.keys.get(verdict.fingerprint ?? "") : undefined;
     const byWhom = claim.isWithdrawnBySuspect ? "by-suspect" : "yes";
     const { status } = claim.dating ?? this.batches.date(verdict.attestor_key, verdict.no_later_than, index);
@@ -381,6 +430,7 @@ class Inquiry {
       author: pin?.standing?.federation?.id ?? authorOf(verdict),
       isJudged,
       isTheirs: isJudged && !this.pins.isEmpty,
+      isByColleague,
       isFinding: verdict.finding,
       isPlain: verdict.plain,
       isStolen: status !== "clean",
@@ -394,7 +444,7 @@ class Inquiry {
    * this list and not from what the rules keep, so that no failed look-up can drop a statement unnoticed.
    */
   consulted() {
-    const judged = this.known().filter(({ isJudged }) => isJudged);
+    const judged = this.known().filter(({ isJudged, isByColleague }) => isJudged || isByColleague);
     const ofOtherTypes = this.nearStatements().filter(({ isJudged }) => !isJudged);
     return [...judged, ...photosAmong(ofOtherTypes), ...this.farStatements()];
   }
@@ -444,8 +494,11 @@ class Inquiry {
       .filter(({ index, fingerprint: signer }) => this.pins.trusts(signer ?? "", index))
       .map(({ index }) => index)
       .filter((index) => !atHand.some(({ signed }) => signed?.index === index));
-    const pivotal = pivotalAmong(judged);
-    const decision = decide({ statements, isRefuted: Boolean(refuting), erased, doubts: this.doubts, pivotal });
+    const wantsType = this.options.type !== undefined;
+    const deciding = decidingAmong(known, wantsType);
+    const facts = { statements, isRefuted: Boolean(refuting), erased, doubts: this.doubts, wantsType };
+    const decision = decide({ ...facts, pivotal: pivotalAmong(deciding) });
+    const voucher = decision.outcome === "trusted" ? voucherAmong(deciding.filter(stands)) : undefined;
     const chosen = known.find((one) => one === decision.decisive);
     const leading = chosen?.isJudged ? lastWord(chosen, judged) : chosen;
     const decisive = refuting ?? (decision.doubt === "no-evidence" ? flawed[0] : leading?.claim);
@@ -459,6 +512,9 @@ class Inquiry {
     ];
     return {
       ...decision,
+      /** The statement that vouches best for a trusted file. */
+      voucher,
+      valid: voucher !== undefined && (voucher.isPlain || wantsType),
       decisive,
       /** The decisive claim, then theirs, then all others. */
       claims,

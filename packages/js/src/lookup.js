@@ -361,6 +361,15 @@ export class Listing {
   }
 }
 
+/** Reads an entry of a search's list again, and proves it. @param {Search} search @param {number} place @returns {Promise<Entry>} */
+export async function entryAt({ sha256, tiles }, place) {
+  const index = BigInt(place);
+  const bytes = await tiles.entry(index);
+  const found = attestationAbout(sha256, bytes);
+  if (!found) throw unusable(`the node no longer serves entry ${index}`);
+  return { ...found, index, hashes: await tiles.prove(index, bytes) };
+}
+
 /** Yields the indexes of a digest's entries in a range, up to the end of the first bundle. @param {Search} search @param {bigint} from @param {bigint} to */
 async function* inBundle(search, from, to) {
   for (let index = from; index < to && index / WIDTH === from / WIDTH; index += 1n) {

@@ -1,4 +1,4 @@
-// Warnings. JavaScript ignores a misspelt option, which could publish a file or skip a check without a word.
+// The options of each call. JavaScript would ignore a misspelt one, and so publish a file or skip a check.
 
 const READING = ["progress", "signal"];
 const NETWORK = [...READING, "network"];
@@ -30,5 +30,6 @@ export const warn = (message) => console.warn(`jurat: ${message}`);
 /** @param {keyof typeof KNOWN} call @param {object} options */
 export function warnOfUnknown(call, options) {
   const unknown = Object.keys(options).filter((name) => !KNOWN[call].includes(name));
-  if (unknown.length > 0) warn(`${call}() ignores ${unknown.join(", ")}; its options are ${KNOWN[call].join(", ")}`);
+  if (unknown.length === 0) return;
+  throw new TypeError(`${call}() has no option ${quoted(unknown.join(", "))}; it takes ${KNOWN[call].join(", ")}`);
 }

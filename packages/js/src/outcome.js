@@ -5,7 +5,8 @@
 /**
  * @typedef {object} Statement What the rules need to know about a genuine statement.
  * @property {number} index
- * @property {boolean} isTheirs Whether a trusted key signed it.
+ * @property {boolean} isTheirs Whether a trusted key signed it, or it is a colleague's finding.
+ * @property {boolean} [isByColleague] Whether it is a finding or a caption by a colleague whom the reader doesn't trust.
  * @property {boolean} isJudged Whether its withdrawal or theft counts: it is theirs, or without pins a receipt's signer's.
  * @property {boolean} isFinding
  * @property {boolean} [isLoose] Whether it is a trusted key's finding that no standing statement links to the file.
@@ -24,6 +25,7 @@
  * @property {boolean} [isRefuted] Whether the file has changed, or a receipt is forged or from another history.
  * @property {number[]} [erased] Indexes of their erased statements.
  * @property {Doubt[]} [doubts] Gaps in the evidence, and in the log's answer.
+ * @property {boolean} [wantsType] Whether the reader asks for a type, so that each statement of that type vouches.
  * @property {T} [pivotal] An undecided statement that would change what the file says.
  */
 
@@ -56,6 +58,8 @@ const REASONS = {
   "unknown-signer": "the evidence holds, but it is not a statement that you trust",
 };
 
+const DISPUTED_BY_COLLEAGUE = "a colleague of a trusted key has logged a finding about the file";
+
 /** The ways to settle an undecided caption. */
 export const WAYS_OUT =
   "ask another node, preferably a member, or have the signer's federation date the theft, withdraw the entry as an " +
@@ -77,6 +81,22 @@ export const stands = ({ withdrawn, isStolen }) => withdrawn === "no" && !isStol
 /** Whether a statement stands, or would if its date were proven. @param {Statement} one */
 export const mayStand = (one) => stands(one) || (one.withdrawn === "no" && Boolean(one.isUndecided));
 
+/** Whether a statement is set aside only because it is proven to follow a theft. @param {Statement} one */
+export const isVoid = (one) => one.withdrawn === "no" && !mayStand(one);
+
+/**
+ * Returns the statements on which the outcome depends. A download's provenance neither spoils its plain statement, nor
+ * hides what became of that.
+ * @template {Statement} T
+ * @param {T[]} statements
+ * @param {boolean} [wantsType]
+ */
+export function decidingAmong(statements, wantsType) {
+  const judged = statements.filter(({ isJudged }) => isJudged);
+  const skipsOthers = !wantsType && judged.some(({ isPlain }) => isPlain);
+  return judged.filter(({ isPlain, isFinding }) => !skipsOthers || isPlain || isFinding);
+}
+
 /** Whether a finding neither disputes the file nor is cleared. @param {Statement} one */
 export function isDoubtful(one) {
   if (!one.isFinding || one.withdrawn === "yes") return false;
@@ -89,17 +109,18 @@ export function isDoubtful(one) {
  * @param {Facts<T>} facts
  * @returns {{ outcome: Outcome, reason: string, doubt: Doubt | null, decisive?: T }}
  */
-export function decide({ statements, isRefuted, erased = [], doubts = [], pivotal }) {
+export function decide({ statements, isRefuted, erased = [], doubts = [], wantsType, pivotal }) {
   /** @param {keyof typeof REASONS} outcome @param {T} [decisive] */
   const settled = (outcome, decisive) => ({ outcome, reason: REASONS[outcome], doubt: null, decisive });
   if (isRefuted) return settled("invalid");
 
-  const theirs = statements.filter(({ isTheirs }) => isTheirs);
+  const judged = decidingAmong(statements, wantsType);
+  const theirs = judged.filter(({ isTheirs }) => isTheirs);
   const standing = theirs.filter(stands);
   const finding = standing.find(({ isFinding }) => isFinding);
+  if (finding?.isByColleague) return { ...settled("disputed", finding), reason: DISPUTED_BY_COLLEAGUE };
   if (finding) return settled("disputed", finding);
 
-  const judged = statements.filter(({ isJudged }) => isJudged);
   if (judged.length > 0 && !judged.some(stands)) {
     const stolen = judged.find(({ withdrawn }) => withdrawn === "no");
     return stolen ? settled("stolen", stolen) : settled("withdrawn", judged[0]);
@@ -112,7 +133,6 @@ export function decide({ statements, isRefuted, erased = [], doubts = [], pivota
   if (erased.some((gap) => standing.every(({ index }) => index < gap))) open.add("erased");
   if (statements.length === 0) open.add("no-evidence");
 
-  // A statement that has to be read is never hidden behind a plain one.
   const decisive = standing.find(({ isPlain }) => !isPlain) ?? judged.find(stands) ?? statements[0];
   const doubt = /** @type {Doubt[]} */ (Object.keys(DOUBTS)).find((known) => open.has(known));
   if (doubt === "voided-finding" && loose) {

@@ -1,11 +1,9 @@
 // One yes or no for programs, as `jurat verify --strict` gives it.
 
-import { voucherAmong } from "./account.js";
 import { checkFolder, nameOf } from "./claim.js";
 import { judgementOf } from "./inquiry.js";
 import { fieldsOf, textOf } from "./json.js";
 import { quoted, warnOfUnknown } from "./options.js";
-import { stands } from "./outcome.js";
 import { checkedDigest, rule, ruleOnFile } from "./verify.js";
 
 /** @import * as api from "./index.js" */
@@ -30,17 +28,17 @@ export async function trusted(file, evidence, anchor, options = {}) {
   const ruling = await ruleOn(file, listOf(evidence, options), anchor, options);
   const judgement = judgementOf(ruling);
   const { outcome, outcome_reason } = judgement;
-  if (outcome !== "trusted") {
+  if (!ruling.voucher) {
     throw new NotTrusted("outcome", `${outcome}: ${outcome_reason}`, { ...judgement, refusal: ruling.list?.refusal });
   }
 
-  const standing = ruling.statements.filter((one) => one.isTheirs && stands(one));
-  const { verdict } = voucherAmong(standing).claim;
+  const { verdict } = ruling.voucher.claim;
   const statement = statementIn(/** @type {api.Valid} */ ({ ...verdict, ...judgement }));
   if (verdict.renamed) {
-    throw new NotTrusted("renamed", `the file was signed under another name: ${quoted(statement.name)}`, judgement);
+    const name = statement.name === null ? "" : `: ${quoted(statement.name)}`;
+    throw new NotTrusted("renamed", `the file was signed under another name${name}`, judgement);
   }
-  if (!verdict.plain && options.type === undefined) {
+  if (!judgement.valid) {
     const problem = "the statement says more than a caption, and you did not ask for its type";
     throw new NotTrusted("not-plain", `${problem}, ${quoted(statement.predicate_type)}`, judgement);
   }

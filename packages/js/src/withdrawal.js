@@ -91,7 +91,7 @@ export function withWithdrawal(claim, withdrawal) {
     : `can't tell whether the statement was withdrawn: ${withdrawal.reason}`;
   return {
     ...claim,
-    verdict: { ...verdict, valid: false, checked, failed: checked ? "withdrawn" : "withdrawal", reason },
+    verdict: { ...verdict, receipt_valid: false, checked, failed: checked ? "withdrawn" : "withdrawal", reason },
   };
 }
 

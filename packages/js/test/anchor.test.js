@@ -16,8 +16,8 @@ const check = (epoch, anchor, options) => verify(`epoch ${epoch}\n`, receipts[`e
 
 test("an old anchor can't check a late receipt until it is updated", async () => {
   const old = readAnchor(until(0), { network: history.network });
-  const { valid, checked, failed } = await check(3, old);
-  assert.deepEqual([valid, checked, failed], [false, false, "epoch"]);
+  const { receipt_valid, checked, failed } = await check(3, old);
+  assert.deepEqual([receipt_valid, checked, failed], [false, false, "epoch"]);
 
   const updated = updateAnchor(old, until(3));
   for (const epoch of [0, 1, 2, 3]) assert.equal((await check(epoch, updated)).epoch, epoch);
@@ -31,8 +31,8 @@ test("a conflicting history and another network are refused", async () => {
 
 test("an empty list of pins accepts nobody", async () => {
   assert.equal((await check(0, until(0), { attestors: [] })).failed, "attestor");
-  const { valid, pinned } = await check(0, until(0), { attestors: [], strangers: "accept" });
-  assert.deepEqual([valid, pinned], [true, false]);
+  const { receipt_valid, pinned } = await check(0, until(0), { attestors: [], strangers: "accept" });
+  assert.deepEqual([receipt_valid, pinned], [true, false]);
 });
 
 const renewed = JSON.parse(readFileSync(new URL("../../receipts/new-keys.json", import.meta.url)));
@@ -41,8 +41,12 @@ for (const [kind, { history, file, receipt }] of Object.entries(renewed)) {
   const withEpochs = (epochs) => JSON.stringify({ ...history, epochs });
 
   test(`the first anchor follows ${kind}, and no altered step`, async () => {
-    const { valid, epoch } = await verify(file, receipt, updateAnchor(withEpochs([]), withEpochs(history.epochs)));
-    assert.deepEqual([valid, epoch], [true, history.epochs.length]);
+    const { receipt_valid, epoch } = await verify(
+      file,
+      receipt,
+      updateAnchor(withEpochs([]), withEpochs(history.epochs)),
+    );
+    assert.deepEqual([receipt_valid, epoch], [true, history.epochs.length]);
 
     const [first] = history.epochs;
     const step = Buffer.from(first.step, "base64");
@@ -58,7 +62,7 @@ test("a receipt from before a solo log grew names its one operator", async () =>
   const { history, file, receipt, early } = renewed["a solo log's growth"];
   const anchor = readAnchor(JSON.stringify(history));
   const before = await verify(early.file, early.receipt, anchor);
-  assert.deepEqual([before.valid, before.sole_operator, before.council_since], [true, "lab", undefined]);
+  assert.deepEqual([before.receipt_valid, before.sole_operator, before.council_since], [true, "lab", undefined]);
   assert.equal((await verify(file, receipt, anchor)).sole_operator, undefined);
 
   const isDated = (text) => {

@@ -62,7 +62,7 @@ describe("with a node", { skip }, () => {
     log.write("app-2.0.tar.jurat", receipt);
 
     const verdict = await online(new File(["release"], "app-2.0.tar"), receipt);
-    assertHas(verdict, { valid: true, renamed: true, pinned: false, predicate: { note: "سلام" } });
+    assertHas(verdict, { receipt_valid: true, renamed: true, pinned: false, predicate: { note: "سلام" } });
     assertHas(verdict, programSays(`app-2.0.tar --node ${log.url}`));
   });
 
@@ -80,7 +80,7 @@ describe("with a node", { skip }, () => {
     const relabelled = policy.replace(/(?<=^(witness|group council \S+) )/gm, "\ufeff");
     log.write("marked.policy", relabelled);
     const { cosigners } = log.run("verify marked --policy marked.policy");
-    assertHas(await verify("marked", receipt, relabelled), { valid: true, cosigners });
+    assertHas(await verify("marked", receipt, relabelled), { receipt_valid: true, cosigners });
     assert.match(describePolicy(relabelled).witnesses[0], /^\ufeff/);
   });
 
@@ -145,7 +145,7 @@ describe("with a node", { skip }, () => {
     const damaging = await log.proxy(t, /receipts/, (body) => String(body).replace(/index \d+/, "index 0"));
     const mended = {
       complete: true,
-      attestations: { 0: { verdict: { valid: true } }, 1: { verdict: { valid: true } } },
+      attestations: { 0: { verdict: { receipt_valid: true } }, 1: { verdict: { receipt_valid: true } } },
     };
     assertHas(await find("photo", damaging, log.anchor), mended);
   });
@@ -166,13 +166,13 @@ describe("with a node", { skip }, () => {
     log.write("desk.key", await desk.export());
     log.run(`attest -r many --key desk.key --node ${log.url}`);
     await signed("late");
-    assertHas(await online("early", early), { valid: true });
+    assertHas(await online("early", early), { receipt_valid: true });
 
     const published = await log.proxy(t, /api/, () => 404);
     for (const file of ["early", "late"]) {
       const [{ receipt, verdict }] = (await find(file, published, log.anchor)).attestations;
       assertHas(verdict, { checked: false, failed: "withdrawal" });
-      assertHas(await verify(file, receipt, log.anchor), { valid: true });
+      assertHas(await verify(file, receipt, log.anchor), { receipt_valid: true });
     }
     assertHas(await find("never attested", published, log.anchor), { checked: true, absent: null, complete: false });
   });
@@ -180,7 +180,11 @@ describe("with a node", { skip }, () => {
   test("a node can't hide a withdrawal", async (t) => {
     const receipt = await signed("mistake");
     await withdraw(receipt, "wrong caption", desk, log.url, log.anchor);
-    const withdrawn = { valid: false, failed: "withdrawn", withdrawal: { reason: "wrong caption", by: desk.vkey } };
+    const withdrawn = {
+      receipt_valid: false,
+      failed: "withdrawn",
+      withdrawal: { reason: "wrong caption", by: desk.vkey },
+    };
     assertHas(await online("mistake", receipt), withdrawn);
     assertHas((await find("mistake", log.url, log.anchor)).attestations[0].verdict, withdrawn);
 
@@ -192,7 +196,7 @@ describe("with a node", { skip }, () => {
       [/tile\/0/, (tile) => tile.reverse()],
     ]) {
       const verdict = await online("mistake", receipt, await log.proxy(t, ...lie));
-      assertHas(verdict, { valid: false, checked: false, withdrawal: { status: "unknown" } });
+      assertHas(verdict, { receipt_valid: false, checked: false, withdrawal: { status: "unknown" } });
     }
   });
 
@@ -202,7 +206,7 @@ describe("with a node", { skip }, () => {
     const sha256 = withdrawalSubject(parseAttestation(readReceipt(Buffer.from(receipt)).extra));
     await signed({ sha256 }, namesake, { type: WITHDRAWAL_TYPE });
     assertHas(await online("true story", receipt), {
-      valid: true,
+      receipt_valid: true,
       withdrawal: { status: "not-withdrawn", ignored: 1 },
     });
   });
@@ -223,7 +227,7 @@ describe("with a node", { skip }, () => {
       signed_after_theft: true,
       federation: { id: "fed:paper", admitted: false },
     };
-    assertHas(await verify("story", receipt, log.anchor, pins), { valid: true, pinned: true, attestor_key });
+    assertHas(await verify("story", receipt, log.anchor, pins), { receipt_valid: true, pinned: true, attestor_key });
     assertHas(await verify("story", await signed("story"), log.anchor, pins), { failed: "attestor" });
 
     await withdraw(receipt, "stolen key", admin, log.url, log.anchor);
@@ -235,7 +239,7 @@ describe("with a node", { skip }, () => {
 
     for (const denied of ["federation", "revoked_by", "stolen_since"]) {
       const node = await log.proxy(t, /registry/, (body) => String(body).replace(`"${denied}"`, '"other"'));
-      assertHas(await verify("story", receipt, log.anchor, { ...pins, node }), { valid: false, attestor_key });
+      assertHas(await verify("story", receipt, log.anchor, { ...pins, node }), { receipt_valid: false, attestor_key });
     }
   });
 
@@ -252,7 +256,7 @@ describe("with a node", { skip }, () => {
     assertHas(await check([...files, { path: "latest", link: "a" }]), programSays("album"));
     const manifest = { private: true, missing: ["a"], added: ["new"], changed: ["latest"], excluded: ["Thumbs.db"] };
     const altered = [...files.slice(1), { path: "latest", file: "a" }, { path: "new", file: "" }];
-    assertHas(await check(altered), { valid: false, failed: "folder", manifest });
+    assertHas(await check(altered), { receipt_valid: false, failed: "folder", manifest });
   });
 
   test("attest waits for a busy node, and refuses false receipts and secrets", async (t) => {

@@ -36,7 +36,10 @@ const anchorOf = ({ anchor, witnesses }) => (witnesses ? requireWitnesses(anchor
 
 const VERIFIERS = {
   histories: ({ known, history }) => ({ epoch: (known ? updateAnchor(known, history) : readAnchor(history)).epoch }),
-  receipts: (given) => verify(given.file, given.receipt, anchorOf(given)),
+  async receipts(given) {
+    const verdict = await verify(given.file, given.receipt, anchorOf(given));
+    return { ...verdict, valid: verdict.receipt_valid };
+  },
   proofs: (given) => verifyProof(given.file, given.proof, anchorOf(given), { now: 1000 * given.now }),
 
   async nodes(given, federations = given.federation && [String(given.federation)]) {

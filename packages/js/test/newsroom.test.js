@@ -244,11 +244,12 @@ describe("a newsroom", { skip }, () => {
     for (const options of [{ caption: 1 }, { finding: "" }, { caption: "one", predicate: { caption: "two" } }]) {
       await assert.rejects(sign("wish", options), TypeError);
     }
-    const { receipt } = await sign("wish", { captions: "x" });
-    await verify("wish", receipt, log.anchor, { nod: log.url });
-    await ask("wish", receipt, { online: true });
-    await desk.export({ password: "x" });
+    await assert.rejects(sign("wish", { captions: "x" }), /no option captions;/);
+    const { receipt } = await sign("wish");
+    await assert.rejects(verify("wish", receipt, log.anchor, { nod: log.url }), /no option nod;/);
+    await assert.rejects(ask("wish", receipt, { online: true }), /no option online;/);
+    await assert.rejects(desk.export({ password: "x" }), /no option password;/);
     await sign("wish", { finding: "fake", private: true });
-    assert.match(warnings(), /ignores captions;.*ignores nod;.*ignores online;.*ignores password;.*no reader/s);
+    assert.match(warnings(), /no reader/);
   });
 });

@@ -39,6 +39,15 @@ test("a thief can't clear a finding", () => {
   }
 });
 
+test("a statement of another kind changes nothing beside a plain one", () => {
+  for (const facts of CASES.filter(({ statements }) => statements.some(({ isPlain }) => isPlain))) {
+    for (const kind of KINDS.filter(({ isPlain }) => isPlain).map((kind) => ({ ...kind, isPlain: false }))) {
+      const statements = [theirs(kind, 0), ...facts.statements, theirs(kind, 9)];
+      assert.deepEqual(decide({ ...facts, statements }), decide(facts));
+    }
+  }
+});
+
 test("each open question leaves its own doubt", () => {
   const plain = theirs({ isFinding: false, isPlain: true, isStolen: false, withdrawn: "no" }, 2);
   const loose = { ...plain, index: 3, isTheirs: false, isJudged: false, isFinding: true, isLoose: true };

@@ -60,7 +60,7 @@ describe("photos", { skip }, () => {
     await sign("d small");
     await sign("d", { ...withSize("d small"), caption: "Monday" });
     const { receipt } = await sign("d", { caption: "Tuesday" });
-    assert.ok((await verify("d small", receipt, log.anchor)).valid);
+    assert.ok((await verify("d small", receipt, log.anchor)).receipt_valid);
 
     assert.equal((await withdrawAll("d", "staged", desk, log.url, log.anchor)).length, 3);
     await sign("d", { caption: "Wednesday" });

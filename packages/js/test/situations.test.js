@@ -12,7 +12,9 @@ after(() => server.close());
 /** Returns a call of each function that can answer a situation. */
 function callsFor({ files, check, anchor: history, attestors, federations, source, now }, url = server.url) {
   const anchor = history === recorded.files["council.json"] ? council : history;
-  const options = { attestors, federations, now, name: check, node: source && `${url}/${source}` };
+  const node = source && `${url}/${source}`;
+  const demands = { attestors, federations, now, name: check };
+  const options = { ...demands, node };
   const evidence = Object.keys(files)
     .filter((path) => path.endsWith(".jurat"))
     .map((path) => ({
@@ -29,7 +31,7 @@ function callsFor({ files, check, anchor: history, attestors, federations, sourc
   return [
     () => judge(files[check], evidence, anchor, options),
     evidence.length === 1 && (() => verify(files[check], receipt, anchor, { ...options, manifest })),
-    evidence.length === 0 && source && (() => find(files[check], options.node, anchor, { ...options, limit: 2 })),
+    evidence.length === 0 && source && (() => find(files[check], node, anchor, { ...demands, limit: 2 })),
   ].filter(Boolean);
 }
 
@@ -38,8 +40,9 @@ const named = (words) => situations.find(({ name }) => name.includes(words));
 for (const situation of situations.filter(({ paths }) => !paths)) {
   test(situation.name, async () => {
     for (const call of callsFor(situation)) {
-      const { outcome, doubt, log_asked, not_asked } = await call();
+      const { valid, outcome, doubt, log_asked, not_asked } = await call();
       assert.deepEqual([outcome, doubt], [situation.outcome, situation.doubt], String(call));
+      assert.equal(valid, outcome === "trusted" && !situation.name.includes("not plain"));
       assert.equal(log_asked, Boolean(situation.source));
       if (situation.not_asked) assert.deepEqual(not_asked, situation.not_asked);
     }

@@ -15,6 +15,6 @@ test("a stranger pays a fair price, and no other", { skip }, async (context) => 
 
   await submit("free");
   for (const price of [64, 1.5, "1"]) await assert.rejects(submit("paid", await asking(price)), /402/);
-  assert.ok((await submit("paid")).verdict.valid);
+  assert.ok((await submit("paid")).verdict.receipt_valid);
   await assert.rejects(submit("one too many"), /429/);
 });

@@ -5,7 +5,7 @@ import { saveReceipt } from "jurat/node";
 
 export async function describe(file: File, receipt: string, policy: Uint8Array): Promise<string> {
   const verdict: Verdict = await verify(file, receipt, policy, { progress: (bytes) => bytes / file.size });
-  if (!verdict.valid) return `${verdict.failed satisfies string}: ${verdict.reason}`;
+  if (!verdict.receipt_valid) return `${verdict.failed satisfies string}: ${verdict.reason}`;
   // @ts-expect-error: only a receipt that does not hold has a reason
   verdict.reason;
   const { witnesses } = describePolicy(policy);

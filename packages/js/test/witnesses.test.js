@@ -33,8 +33,8 @@ for (const { name, text, expected } of policies) {
       const without = await verify(file, receipts[file], anchor);
       const cosigned = await verify(file, receipts[file] + line, anchor);
       assert.equal(without.failed, expected === "adds nothing" ? plain.failed : "quorum");
-      assert.equal(cosigned.valid, expected !== "is never met");
-      if (cosigned.valid) assert.equal(cosigned.no_later_than, plain.no_later_than);
+      assert.equal(cosigned.receipt_valid, expected !== "is never met");
+      if (cosigned.receipt_valid) assert.equal(cosigned.no_later_than, plain.no_later_than);
       assert.deepEqual(plain.dated_by, { operator: null, witnesses: [] });
       if (expected === "needs the witness") assert.deepEqual(cosigned.dated_by.witnesses, [date]);
     }

@@ -90,7 +90,7 @@ export function explain({ verdict, receipt, sha256 = "" }, headline, path, conte
 const refusal = (verdict, path) => [
   paragraph(named(path)),
   ...differences(verdict.manifest),
-  !verdict.valid && technical(paragraph(`${verdict.failed}: `, isolated(verdict.reason))),
+  !verdict.receipt_valid && technical(paragraph(`${verdict.failed}: `, isolated(verdict.reason))),
 ];
 
 /** @param {Manifest} [manifest] */

@@ -71,7 +71,7 @@ export const unchecked = (title, advice) => headline("unchecked", title, advice)
 
 /** Returns the verdict if its signatures hold, as those of a withdrawn statement do. @param {Verdict} verdict */
 export const signed = (verdict) =>
-  verdict.valid || verdict.failed === "withdrawn" || verdict.failed === "withdrawal"
+  verdict.receipt_valid || verdict.failed === "withdrawn" || verdict.failed === "withdrawal"
     ? /** @type {Valid} */ (verdict)
     : null;
 

@@ -56,7 +56,7 @@ class Client(unittest.TestCase):
         self.assert_has(verdict, **json.loads(json.dumps(said), object_hook=steady))
 
     def test_the_program_has_the_same_verdict(self):
-        self.assert_has(self.online(), valid=True, subject_name="photo", withdrawal={"status": "not-withdrawn"})
+        self.assert_has(self.online(), receipt_valid=True, subject_name="photo", withdrawal={"status": "not-withdrawn"})
         self.assert_program_agrees(self.online(), "photo")
 
     def test_a_withheld_entry_is_not_absent_and_its_neighbour_is_found(self):
@@ -115,14 +115,14 @@ class Client(unittest.TestCase):
 
     def test_a_node_cannot_hide_a_withdrawal(self):
         self.run_online("withdraw photo.jurat --reason mistaken --key desk.key")
-        self.assert_has(self.online(), valid=False, failed="withdrawn", withdrawal={"reason": "mistaken"})
+        self.assert_has(self.online(), receipt_valid=False, failed="withdrawn", withdrawal={"reason": "mistaken"})
         self.assertFalse(self.find(self.photo))
         for lie in (
             ("subject=", lambda _: b"{}"),
             ("entries", lambda bundle: bundle.replace(b"withdrawal:v1", b"withdrawal:v2")),
             ("tile/0", lambda tile: tile[::-1]),
         ):
-            self.assert_has(self.online(self.log.proxy(*lie)), valid=False, checked=False, failed="withdrawal")
+            self.assert_has(self.online(self.log.proxy(*lie)), receipt_valid=False, checked=False, failed="withdrawal")
 
     def test_strangers_can_neither_withdraw_nor_bury_a_withdrawal(self):
         with self.assertRaisesRegex(jurat.Failure, "only the signer"):
@@ -130,10 +130,10 @@ class Client(unittest.TestCase):
         subject = withdrawal_subject(parse_attestation(read_receipt(self.receipt.read_bytes()).extra))
         first, *flood = (sign(subject, None, NAMESAKE, WITHDRAWAL_TYPE, {"n": n}) for n in range(PAGE_ENTRIES + 1))
         self.log.ask("/api/v1/attestations?wait=receipt", first)
-        self.assert_has(self.online(), valid=True, withdrawal={"status": "not-withdrawn", "ignored": 1})
+        self.assert_has(self.online(), receipt_valid=True, withdrawal={"status": "not-withdrawn", "ignored": 1})
 
         self.log.ask("/api/v1/attestations?wait=receipt", b"\n".join(flood), "application/x-ndjson")
-        self.assert_has(self.online(), valid=True, withdrawal={"ignored": PAGE_ENTRIES + 1})
+        self.assert_has(self.online(), receipt_valid=True, withdrawal={"ignored": PAGE_ENTRIES + 1})
         with mock.patch("jurat._lookup.MAX_LISTED_ENTRIES", 10):
             self.assert_has(self.online(), checked=False, failed="withdrawal", outcome="unchecked", doubt="incomplete")
             jurat.withdraw(self.receipt, "mistaken", DESK, self.log.url, self.log.anchor)
@@ -171,7 +171,9 @@ class Client(unittest.TestCase):
         for denied in (b'"federation"', b'"revoked_by"', b'"stolen_since"'):
             node = self.log.proxy("registry", lambda body, denied=denied: body.replace(denied, b'"other"'))
             verdict = jurat.verify(self.photo, self.receipt, self.log.anchor, federations=pins, node=node)
-            self.assert_has(verdict, valid=False, attestor_key={"revoked_by": "itself", "signed_after_theft": True})
+            self.assert_has(
+                verdict, receipt_valid=False, attestor_key={"revoked_by": "itself", "signed_after_theft": True}
+            )
 
     def test_a_folder_is_compared_with_its_manifest_as_in_the_program(self):
         album = self.log.folder / "album"
@@ -218,4 +220,4 @@ class Client(unittest.TestCase):
         self.log.start("copy")
         for file in (b"the same size", b"a larger size"):
             self.attest(file)
-            self.assert_has(self.online(), valid=False, checked=True, failed="history")
+            self.assert_has(self.online(), receipt_valid=False, checked=True, failed="history")

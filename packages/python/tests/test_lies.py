@@ -149,7 +149,7 @@ class Lies(unittest.TestCase):
     def test_receipts(self):
         def verify(given):
             verdict = jurat.verify(given["file"], given["receipt"], anchor_of(given))
-            return vars(verdict) | {"cosigners": verdict.cosigners}
+            return vars(verdict) | {"valid": verdict.receipt_valid, "cosigners": verdict.cosigners}
 
         self.check("receipts", verify)
 

@@ -68,7 +68,7 @@ class Anchors(unittest.TestCase):
             epochs = sample["history"]["epochs"]
             anchor = jurat.update_anchor(with_epochs(sample, []), with_epochs(sample, epochs))
             verdict = jurat.verify(sample["file"].encode(), sample["receipt"].encode(), anchor)
-            self.assertEqual((verdict.valid, verdict.epoch), (True, len(epochs)))
+            self.assertEqual((verdict.receipt_valid, verdict.epoch), (True, len(epochs)))
 
             step = base64.b64decode(epochs[0]["step"])
             for at in range(0, len(step), 29):
@@ -82,8 +82,8 @@ class Anchors(unittest.TestCase):
         before, after = (
             jurat.verify(one["file"].encode(), one["receipt"].encode(), anchor) for one in (sample["early"], sample)
         )
-        self.assertEqual((before.valid, before.sole_operator, before.council_since), (True, "lab", None))
-        self.assertEqual((after.valid, after.sole_operator), (True, None))
+        self.assertEqual((before.receipt_valid, before.sole_operator, before.council_since), (True, "lab", None))
+        self.assertEqual((after.receipt_valid, after.sole_operator), (True, None))
 
         notes = (read_receipt(one["receipt"].encode()).note for one in (sample["early"], sample))
         times = [rule_for(jurat.read_anchor(anchor), parse_checkpoint(note.text))(note).as_of for note in notes]

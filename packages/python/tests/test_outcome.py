@@ -34,9 +34,11 @@ class Rules(unittest.TestCase):
             self.assertEqual(decided(PLAIN, replace(finding, withdrawn="yes")), "trusted")
         self.assertEqual(decided(PLAIN, loose), "trusted")
 
-    def test_a_plain_statement_hides_none_that_has_to_be_read(self):
+    def test_a_statement_of_another_kind_changes_nothing_beside_a_plain_one(self):
         other = replace(PLAIN, id="other", index=4, is_plain=False)
-        self.assertEqual(decide([PLAIN, other], False, (), ()).decisive, other)
+        for plain in (PLAIN, replace(PLAIN, withdrawn="yes"), replace(PLAIN, is_stolen=True)):
+            for erased in ([], [3]):
+                self.assertEqual(decide([plain, other], False, erased, ()), decide([plain], False, erased, ()))
 
     def test_each_open_question_leaves_its_own_doubt(self):
         self.assertEqual([decided(PLAIN, erased=erased) for erased in ([1], [1, 3])], ["trusted", "erased"])

@@ -49,7 +49,7 @@ class Photos(unittest.TestCase):
         self.attest(b"d small")
         self.attest(b"d", b"d small", caption="Monday")
         corrected = self.attest(b"d", caption="Tuesday")
-        self.assertTrue(jurat.verify(b"d small", corrected.receipt, self.log.anchor).valid)
+        self.assertTrue(jurat.verify(b"d small", corrected.receipt, self.log.anchor).receipt_valid)
 
         self.assertEqual(len(jurat.withdraw_all(b"d", "staged", DESK, self.log.url, self.log.anchor)), 3)
         with self.assertWarnsRegex(UserWarning, "vouches for it again"):

@@ -106,8 +106,9 @@ class Situations(unittest.TestCase):
                     self.assertEqual((answer.outcome, answer.doubt), (situation["outcome"], situation.get("doubt")))
                     if "not_asked" in situation:
                         self.assertEqual(list(answer.not_asked), situation["not_asked"])
-                    if isinstance(answer, jurat.Ruling):
-                        self.assertEqual(bool(answer), situation["outcome"] == "trusted")
+                    if not isinstance(answer, jurat.Found):
+                        is_valid = situation["outcome"] == "trusted" and "not plain" not in situation["name"]
+                        self.assertEqual((bool(answer), answer.valid), (is_valid, is_valid))
 
     def test_a_finding_keeps_its_place_in_a_list_that_is_cut_short(self):
         ruling, found = (call() for call in self.calls_for(named("110 statements")))

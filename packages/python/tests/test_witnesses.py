@@ -33,8 +33,8 @@ class Witnesses(unittest.TestCase):
                     without = jurat.verify(file.encode(), receipt, anchor)
                     cosigned = jurat.verify(file.encode(), receipt + line.encode(), anchor)
                     self.assertEqual(without.failed, None if sample["expected"] == "adds nothing" else "quorum")
-                    self.assertEqual(cosigned.valid, sample["expected"] != "is never met")
-                    if cosigned.valid:
+                    self.assertEqual(cosigned.receipt_valid, sample["expected"] != "is never met")
+                    if cosigned.receipt_valid:
                         self.assertEqual(cosigned.no_later_than, plain.no_later_than)
                     self.assertEqual(plain.dated_by, jurat.DatedBy())
                     if sample["expected"] == "needs the witness":

@@ -28,8 +28,10 @@ struct AuthorShown {
     trusted: bool,
     /// The author's earliest date for the file, which doesn't hold for later words; null if a thief may have signed all.
     first_logged: Option<FirstLogged>,
-    /// The last standing statement with a caption, or null.
+    /// The last standing statement of a trusted key with a caption, or null.
     current: Option<WordsShown>,
+    /// The correction of `current` by a colleague in the federation whom you don't trust, or null.
+    replaced_by: Option<WordsShown>,
     /// The earlier standing statements with another caption, newest first.
     replaced: Vec<WordsShown>,
     /// A newer, different caption that a thief may have signed, or null.
@@ -121,6 +123,7 @@ impl From<&Author> for AuthorShown {
             trusted: author.is_trusted,
             first_logged: author.first_logged.as_ref().map(date),
             current: author.current.as_ref().map(Into::into),
+            replaced_by: author.replaced_by.as_ref().map(Into::into),
             replaced: all(&author.replaced),
             doubtful_correction: author.doubtful_correction.as_ref().map(Into::into),
             withdrawals: all(&author.withdrawals),

@@ -9,10 +9,13 @@ use crate::{Statement, statement::shortened};
 const MAX_QUOTED: usize = 2;
 
 impl Author {
-    /// Describes for people what came before a statement that they are shown: the withdrawals, the first date and the
-    /// replaced words. Each line has a label, and its control characters are escaped.
+    /// Describes for people what surrounds a statement that they are shown: a colleague's correction, the first date, the
+    /// withdrawals and the replaced words. Each line has a label, and its control characters are escaped.
     pub fn history(&self, shown: Option<&Statement>) -> Vec<(&'static str, String)> {
         let mut lines = Vec::new();
+        if let Some(correction) = &self.replaced_by {
+            lines.push(("REPLACED by", correction.quotation() + ", a colleague whom you haven't pinned"));
+        }
         if let Some(first) = &self.first_logged
             && shown.map(Statement::index) != Some(first.index)
         {

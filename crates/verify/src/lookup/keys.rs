@@ -99,6 +99,12 @@ impl Keys {
         self.noting_gap(self.records.as_ref().and_then(|records| records.membership(key)))
     }
 
+    /// Returns the federation in which a statement's key was enrolled when it was logged, with its role there.
+    pub(crate) fn holder_of(&self, statement: &Statement) -> Option<(FederationId, KeyRole)> {
+        let Membership { holder, term } = self.membership(&statement.attestor().key().into())?;
+        holder.filter(|_| term.covers(statement.index))
+    }
+
     /// Returns the registry's record of a key, proven if possible. A published log answers no such query.
     pub(crate) fn key(&self, key: &VerifyingKey) -> Option<AsOf<KeyShown>> {
         self.noting_gap(self.proven_key(&key.into())).or_else(|| {

@@ -1,5 +1,6 @@
 //! Collection of the facts about a file: the statements in its receipts and in the log, and the fate of each.
 
+mod colleagues;
 mod entries;
 mod subjects;
 
@@ -11,7 +12,7 @@ use std::{
 use jurat_api::internal::PhotoStatement;
 use jurat_crypto::{Digest, VerifyingKey};
 use jurat_log::internal::{Redaction, withdrawal_subject};
-use jurat_trust::{KeyBytes, Revoker};
+use jurat_trust::{FederationId, KeyBytes, Revoker};
 
 use super::{Asked, Case, Way, lines::FORKED};
 use crate::{
@@ -35,8 +36,10 @@ struct Inquiry<'a> {
     case: &'a Case,
     answers: Option<&'a dyn Answers>,
     keys: Option<&'a Keys>,
+    /// The federations whose attestors are colleagues of the trusted signers.
+    federations: &'a BTreeSet<FederationId>,
     facts: Facts,
-    /// The statements that may be theirs, by the subject of their withdrawal, with the answer about it if there is one.
+    /// The statements that may be theirs or a colleague's, by the subject of their withdrawal, with the answer about it if there is one.
     candidates: BTreeMap<Digest, (Statement, Option<Withdrawal>)>,
     strangers: BTreeSet<Digest>,
     /// Number of further statements by strangers about copies of the file.
@@ -70,11 +73,31 @@ enum About<'a> {
 
 /// Collects the facts of a case. `answered` has its assessments, with the log's answers about them.
 pub(super) fn gather(case: &Case, answered: &[Assessment], asked: Option<Asked<'_>>) -> Facts {
+    let facts = inquire(case, answered, asked, &BTreeSet::new());
+    // Only now is it known who the colleagues are. Strangers can log too much to keep their statements until then.
+    let federations = colleagues::federations_in(&facts, &case.verifier, asked.and_then(Asked::keys));
+    if federations.is_empty() {
+        return facts;
+    }
+    let mut wider = inquire(case, answered, asked, &federations);
+    // A gap in the first pass may have hidden a further federation.
+    wider.doubts.extend(facts.doubts);
+    wider
+}
+
+fn inquire(
+    case: &Case,
+    answered: &[Assessment],
+    asked: Option<Asked<'_>>,
+    federations: &BTreeSet<FederationId>,
+) -> Facts {
+    let wants_type = case.verifier.predicate_type.is_some();
     let mut inquiry = Inquiry {
         case,
         answers: asked.and_then(|asked| asked.answers.ok()),
         keys: asked.and_then(Asked::keys),
-        facts: Facts { has_pins: case.verifier.has_pins(), ..Facts::default() },
+        federations,
+        facts: Facts { has_pins: case.verifier.has_pins(), wants_type, ..Facts::default() },
         candidates: BTreeMap::new(),
         strangers: BTreeSet::new(),
         strangers_unread: 0,
@@ -177,6 +200,10 @@ impl Inquiry<'_> {
     }
 
     fn is_candidate(&self, statement: &Statement) -> bool {
+        self.may_be_theirs(statement) || self.may_be_objection(statement)
+    }
+
+    fn may_be_theirs(&self, statement: &Statement) -> bool {
         let key = statement.attestor().key().into();
         if self.facts.has_pins {
             self.case.verifier.names(&key, self.keys) == Some(true)
@@ -291,9 +318,14 @@ impl Inquiry<'_> {
             let is_trusted = verifier.trusts(&statement.attestor().key().into(), index, self.keys);
             let is_other_type = verifier.predicate_type.as_ref().is_some_and(|wanted| wanted != kind);
             let is_other_type = is_other_type && statement.nature != Nature::Finding;
-            self.facts.strangers += usize::from(!is_trusted || is_other_type);
+            let is_objection = !is_trusted && self.is_objection(&statement);
+            let is_theirs = is_trusted || (is_objection && statement.nature == Nature::Finding);
+            self.facts.strangers += usize::from(!is_theirs || is_other_type);
 
-            if self.facts.has_pins && !is_trusted {
+            if is_objection && !is_theirs {
+                let fate = self.fate(&mut statement, withdrawal);
+                self.facts.colleagues.push((statement, fate));
+            } else if self.facts.has_pins && !is_theirs {
                 self.facts.near_miss = Some(format!(
                     "entry {index} was logged before the federation enrolled its key, after the key was retired, or \
                      after the federation was dissolved, suspended or quarantined"
@@ -307,6 +339,7 @@ impl Inquiry<'_> {
                 }
             } else {
                 let fate = self.fate(&mut statement, withdrawal);
+                self.facts.colleagues.extend(is_objection.then(|| (statement.clone(), fate)));
                 match self.loose.get(&id) {
                     None => self.facts.theirs.push((statement, fate)),
                     Some(_) if fate == Fate::Withdrawn => {}
@@ -317,6 +350,7 @@ impl Inquiry<'_> {
         self.facts.unsettled = self.unsettled.take();
         self.facts.loose_findings.sort_by_key(|(finding, _)| finding.index);
         self.facts.theirs.sort_by_key(|(statement, _)| statement.index);
+        self.facts.colleagues.sort_by_key(|(statement, _)| statement.index);
 
         // Anyone can leave a private manifest beside a file, and only its own signer vouches without a search.
         let private_stands = self.facts.with(Fate::Stands).any(Statement::is_private);

@@ -2,6 +2,7 @@
 
 mod accounts;
 mod anchors;
+mod colleagues;
 mod costs;
 mod lies;
 mod lookups;
@@ -167,9 +168,20 @@ impl Story {
     }
 
     fn verdict(&self, source: impl Source, is_replay: bool, age: Duration) -> Verdict {
-        let mut verifier = Verifier::new(self.log.history.clone().into())
-            .trust(&Desk.key().verifying_key())
-            .trust_federation(paper());
+        self.verdict_of(self.reader_of_desk().trust_federation(paper()), source, is_replay, age)
+    }
+
+    fn reader_of_desk(&self) -> Verifier {
+        Verifier::new(self.log.history.clone().into()).trust(&Desk.key().verifying_key())
+    }
+
+    fn verdict_of(
+        &self,
+        mut verifier: Verifier,
+        source: impl Source,
+        is_replay: bool,
+        age: Duration,
+    ) -> Verdict {
         let log = if is_replay { verifier.replay(source) } else { verifier.ask(source) };
         let verdict = verifier.verify_digest("photo", &photo(), self.said[0].2.as_bytes());
         verifier.confirm(verdict, &log, UNIX_EPOCH + Duration::from_millis(self.log.now()) + age)

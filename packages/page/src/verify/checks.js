@@ -90,7 +90,7 @@ async function withdrawalsIn(receipts) {
     const { bytes, digests } = receipt;
     const subject = { sha256: digests[0] ?? "" };
     const { verdict } = await underAnchor(bytes, (trusted) => checkFile(subject, { receipt: bytes }, trusted, {}));
-    if (verdict.valid) withdrawals.push(...digests.map((sha256) => ({ sha256, verdict })));
+    if (verdict.receipt_valid) withdrawals.push(...digests.map((sha256) => ({ sha256, verdict })));
   }
   return withdrawals;
 }

@@ -87,7 +87,9 @@ class Author:
     first_logged: Logged | None
     """This date is proven for the file, and not for the current words. `None` if a thief may have signed everything."""
     current: Said | None
-    """The last standing plain statement that has a caption."""
+    """The last standing plain statement of a pinned key that has a caption."""
+    replaced_by: Said | None = None
+    """The correction of `current` by a colleague in the federation, whom you haven't pinned. It vouches for nothing."""
     replaced: tuple[Said, ...]
     """The earlier standing statements with another caption."""
     withdrawals: tuple[Retraction, ...]

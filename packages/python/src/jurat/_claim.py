@@ -193,7 +193,7 @@ class Checker:
         plain, finding = nature_of(statement.predicate_type, statement.predicate)
 
         verdict = Verdict(
-            valid=True,
+            receipt_valid=True,
             attestor=attestor.text,
             fingerprint=signer,
             pinned=self.pins.trusts(signer, receipt.index),
@@ -240,7 +240,9 @@ def _with_differences(claim: Claim, manifest: Manifest) -> Claim:
 
 
 def _refused(failure: Failure) -> Verdict:
-    return Verdict(valid=False, checked=not isinstance(failure, Unreadable), failed=failure.check, reason=str(failure))
+    return Verdict(
+        receipt_valid=False, checked=not isinstance(failure, Unreadable), failed=failure.check, reason=str(failure)
+    )
 
 
 def _subject_for(

@@ -3,16 +3,18 @@
 import datetime
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
-from typing import Literal
+from typing import Literal, NamedTuple
 
 from ._claim import Checker, Claim, Genuine
+from ._colleagues import Colleagues
 from ._identity import Pins, fingerprint_of
+from ._json import fields_of, value_or_text
 from ._known import Known
-from ._last_word import account_of, last_word, pivotal_among
+from ._last_word import account_of, last_word, pivotal_among, voucher_among
 from ._lookup import MAX_LISTED_ENTRIES, Entry, Listing, Lookup, Search
 from ._manifest import MANIFEST_TYPE
 from ._nature import nature_of
-from ._outcome import QUESTIONS, Doubt, Facts, Question, decide
+from ._outcome import QUESTIONS, Doubt, Facts, Question, decide, deciding_among
 from ._photo import digests_of_photo
 from ._receipt import read_receipt
 from ._redaction import Redacted, signer_in
@@ -27,9 +29,21 @@ from ._withdrawal import Context, check_history, consult
 About = Literal["file", "part"] | Genuine
 
 
+class _Deferred(NamedTuple):
+    """An entry that a colleague may have signed. Strangers can log too much to keep the entries themselves."""
+
+    search: Search
+    place: int
+    key: bytes
+    file_name: str | None
+    about: About
+
+
 @dataclass(frozen=True)
 class Conclusion:
     judgement: Judgement
+    voucher: Known | None
+    """The statement that vouches best for a trusted file."""
     decisive: Claim | None
     claims: list[Claim]
     """The decisive claim, then theirs, then all others."""
@@ -67,9 +81,14 @@ class Inquiry:
         # Their photo statements that don't name the file, by id. A stranger's is not fetched.
         self._far: dict[str, Known | None] = {}
 
+        self._deferred: list[_Deferred] = []
+        self._colleagues = Colleagues()
+
         self._erased: list[Redacted] = []
         self._doubts: set[Doubt] = set()
         self._times: list[str | None] = []
+        # The first search, whose checkpoint all later ones share.
+        self._head: Search | None = None
         self._is_asked = False
         # Whether the log was searched for statements about the file, or about the files of the folder.
         self._is_searched = False
@@ -104,9 +123,29 @@ class Inquiry:
         self._originals = {link.statement.digests[0] for link in self._links()} - {sha256}
         self._read_parts(lookup, self._originals)
         self._read_parts(lookup, {size.sha256 for size in sizes_of(self._links())} - self._originals - {sha256})
+        if not lookup.is_for_writer:
+            self._read_colleagues()
         self._logged[consulted:] = [
             self._consult(lookup, claim, is_at_hand=False) for claim in self._logged[consulted:]
         ]
+
+    def _read_colleagues(self) -> None:
+        """Adds the findings and captions of the trusted signers' colleagues."""
+        known = self._known()
+        self._colleagues = Colleagues(known)
+        fetched = (each.claim for each in known if not each.is_theirs and each.may_object)
+        keys = [claim.attestation.attestor.key for claim in fetched] + [each.key for each in self._deferred]
+        if not self._head or not self._colleagues.federations:
+            return
+        try:
+            for key in keys:
+                if not self._colleagues.identify(self._head, key):
+                    self._doubts.add("key-unproven")
+            for search, index, key, name, about in list(self._deferred):
+                if self._colleagues.has(fingerprint_of(key), index):
+                    self._add(search, search.entry_at(index), name, about)
+        except Failure:
+            self._doubts.add("incomplete")
 
     def _genuine(self) -> list[Genuine]:
         return [claim for claim in self.at_hand + self._logged if isinstance(claim, Genuine)]
@@ -177,6 +216,7 @@ class Inquiry:
         """Reads the list about a digest to its end. Statements that were proven before a failure still count."""
         try:
             search = self._context.snapshot.search(lookup, sha256)
+            self._head = self._head or search
             self._times.append(search.proven.as_of)
             for claim in () if about == "part" else self._held:
                 self._identify(search, claim.attestation.attestor.key)
@@ -205,7 +245,7 @@ class Inquiry:
             return
 
         statement = entry.attestation.statement
-        is_finding = nature_of(statement.predicate_type, statement.predicate).finding
+        is_plain, is_finding = nature_of(statement.predicate_type, statement.predicate)
         is_endorsement = statement.predicate_type == MANIFEST_TYPE and not is_finding
         endorsed = about if isinstance(about, Genuine) and is_endorsement else None
         # Attesting a manifest as an ordinary file doesn't endorse its contents, nor does a file vouch for its folder.
@@ -214,20 +254,26 @@ class Inquiry:
 
         id = withdrawal_subject(entry.attestation)
         self._firsts[id] = min(entry.index, self._firsts.get(id, entry.index))
-        self._identify(search, entry.attestation.attestor.key)
-        is_needed = self._firsts[id] == entry.index and self._matters(entry.attestation, entry.index)
-        if is_needed or len(self._logged) < self._limit:
+        key = entry.attestation.attestor.key
+        self._identify(search, key)
+        is_first = self._firsts[id] == entry.index
+        counts = self._matters(entry.attestation, entry.index) or self._colleagues.has(fingerprint_of(key), entry.index)
+        if (is_first and counts) or len(self._logged) < self._limit:
             claim = Checker(search.lookup.anchor, self._pins, self._type).logged(search, entry, name)
             known = next((held for held in self._held if (held.id, held.index) == (id, entry.index)), None)
             if not known or _is_earlier(claim, known):
                 self._logged.append(_with_manifest(claim, endorsed) if endorsed else claim)
+        elif is_first and (is_finding or endorsed or (is_plain and _has_caption(entry.attestation))):
+            self._deferred.append(_Deferred(search, entry.index, key, name, about))
 
     def _describe(self, claim: Genuine, index: int) -> Known:
         verdict = claim.verdict
         is_wanted = verdict.finding or self._type in (None, claim.type)
-        is_judged = is_wanted and self._matters(claim.attestation, index)
+        matters = self._matters(claim.attestation, index)
+        is_colleague = not matters and self._colleagues.has(verdict.fingerprint, index)
+        is_judged = is_wanted and (matters or (is_colleague and verdict.finding))
         dating = claim.dating or self._context.batches.date(verdict.attestor_key, verdict.no_later_than, index)
-        return Known(
+        known = Known(
             claim=claim,
             id=claim.id,
             index=index,
@@ -239,6 +285,7 @@ class Inquiry:
             is_undecided=dating.status == "undecided",
             withdrawn=claim.withdrawn,
         )
+        return replace(known, is_by_colleague=True) if is_colleague and known.may_object else known
 
     def _consulted(self) -> list[Known]:
         """Every statement that a rule may use or set aside because of what the log said about it.
@@ -246,7 +293,7 @@ class Inquiry:
         The doubts come from this list and not from what the rules keep, so that no failed look-up can drop a statement
         unnoticed.
         """
-        judged = [each for each in self._known() if each.is_judged]
+        judged = [each for each in self._known() if each.is_judged or each.is_by_colleague]
         of_other_types = (each for each in self._near_statements() if not each.is_judged)
         return judged + photos_among(of_other_types) + self._far_statements()
 
@@ -307,13 +354,18 @@ class Inquiry:
 
         erased = {gap.index for gap in self._erased if self._pins.trusts(gap.fingerprint, gap.index)}
         erased -= {claim.index for claim in self._held}
-        decision = decide(statements, refuting is not None, erased, self._doubts, pivotal_among(judged))
+        wants_type = self._type is not None
+        deciding = deciding_among(known, wants_type)
+        pivotal = pivotal_among(deciding)
+        decision = decide(statements, refuting is not None, erased, self._doubts, pivotal, wants_type=wants_type)
+        voucher = voucher_among([each for each in deciding if each.stands]) if decision.outcome == "trusted" else None
         chosen = decision.decisive
         leading = last_word(chosen, judged if chosen.is_judged else ()).claim if isinstance(chosen, Known) else None
         decisive = refuting or (flawed[0] if flawed and decision.doubt else leading)
 
         theirs = [each.claim for each in known if each.is_theirs or each.is_loose]
         judgement = Judgement(
+            valid=voucher is not None and (voucher.is_plain or wants_type),
             outcome=decision.outcome,
             outcome_reason=decision.reason,
             doubt=decision.doubt,
@@ -329,7 +381,14 @@ class Inquiry:
         lacks_keys = may_have_records and not all(claim.are_keys_proven for claim in consulted)
         has_gaps = lacks_keys or not self._doubts.isdisjoint(("incomplete", "key-unproven", "stale"))
         undecided = sum(each.is_withdrawal_open or bool(each.dating and each.dating.is_open) for each in consulted)
-        return Conclusion(judgement, decisive, list(ordered), known, self._far_statements(), has_gaps, undecided)
+        return Conclusion(
+            judgement, voucher, decisive, list(ordered), known, self._far_statements(), has_gaps, undecided
+        )
+
+
+def _has_caption(attestation: Attestation) -> bool:
+    predicate = value_or_text(attestation.statement.predicate)
+    return isinstance(predicate, str) or "caption" in fields_of(predicate)
 
 
 def _earliest(claims: list[Genuine]) -> dict[str, Genuine]:

@@ -31,6 +31,11 @@ class Known(Facts):
         return bool(manifest and manifest.folder)
 
     @property
+    def may_object(self) -> bool:
+        """Whether it would be bad news, if a colleague had signed it."""
+        return self.is_finding or self.said.caption is not None
+
+    @property
     def digests(self) -> list[str]:
         return [sha256 for sha256, _ in self.claim.attestation.statement.subjects if sha256]
 

@@ -4,6 +4,7 @@ from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from typing import TypeVar
 
 from ._account import Account, Author, Logged, Retraction, Said
+from ._colleagues import holder_of
 from ._identity import fingerprint
 from ._known import Known, newest_first
 from ._sizes import Link, sizes_of
@@ -99,11 +100,12 @@ def account_of(statements: Sequence[Known], links: Sequence[Link], is_asked: boo
     """`statements` has the oldest first."""
     judged = [each for each in statements if each.is_judged]
     vouching = [each for each in judged if not each.is_finding]
+    of_colleagues = [each for each in statements if each.is_by_colleague and not each.is_finding]
     # The log knows a manifest only by its digest, and so can't list a later one that names the file.
     is_in_manifest = any(each.stands and each.claim.verdict.manifest for each in judged)
     return Account(
         corrections_asked=is_asked and not is_in_manifest,
-        authors=tuple(_author_in(own, links) for own in _groups(vouching, lambda each: each.author)),
+        authors=tuple(_author_in(own, of_colleagues, links) for own in _groups(vouching, lambda each: each.author)),
         findings=_words_of(each for each in judged if each.is_finding and each.stands),
         doubtful_findings=_words_of(each for each in statements if each.is_doubtful),
     )
@@ -129,18 +131,24 @@ def captioned(own: Iterable[Known]) -> list[Known]:
     return of_file or standing
 
 
-def _author_in(own: list[Known], links: Sequence[Link]) -> Author:
-    captions = _words_of(captioned(own))
+def _author_in(own: list[Known], of_colleagues: list[Known], links: Sequence[Link]) -> Author:
+    standing = captioned(own)
+    captions = _words_of(standing)
     current = captions[0] if captions else None
+    # A federation corrects only what its key said while it was enrolled.
+    holder = holder_of(standing[0]) if standing else None
+    corrections = [each for each in of_colleagues if each.author == holder]
+    correction = next(iter(captioned(corrections)), None)
     return Author(
         federation=own[0].federation,
         trusted=own[0].is_theirs,
         first_logged=_first_logged(own),
         current=current,
+        replaced_by=correction.said if correction and would_replace(correction, standing[0]) else None,
         replaced=tuple(each for each in captions if each.caption != captions[0].caption),
         withdrawals=_retractions_of(own),
         sizes=sizes_of(link for link in links if link.statement.author == own[0].author),
-        doubtful_correction=_doubtful_correction(own, current),
+        doubtful_correction=_doubtful_correction(own + corrections, current),
     )
 
 

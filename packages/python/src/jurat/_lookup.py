@@ -211,6 +211,14 @@ class Search:
     def proven_standing(self, key: bytes) -> Standing | None:
         return self.records.standing(key, self.proven.as_of) if self.records else None
 
+    def entry_at(self, index: int) -> Entry:
+        """Reads an entry of the list again, and proves it."""
+        data = self.tiles.entry(index)
+        found = _attestation_about(self.sha256, data)
+        if not found:
+            raise unusable(f"the node no longer serves entry {index}")
+        return Entry(index, *found, self.tiles.prove(index, data))
+
     @property
     def only_index(self) -> int | None:
         """The index of the digest's entry, if the proof says that it has exactly one."""

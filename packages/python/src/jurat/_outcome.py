@@ -2,7 +2,7 @@
 
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass
-from typing import Literal
+from typing import Literal, TypeVar
 
 Outcome = Literal["invalid", "disputed", "stolen", "withdrawn", "unchecked", "trusted", "unknown-signer"]
 Doubt = Literal["no-evidence", "incomplete", "voided-finding", "erased", "stale", "key-unproven"]
@@ -49,6 +49,9 @@ class Facts:
     is_judged: bool = False
     """Whether its withdrawal or theft counts: it is theirs, or without pins a receipt's signer's."""
     is_theirs: bool = False
+    """Whether a trusted key signed it, or it is a colleague's finding."""
+    is_by_colleague: bool = False
+    """Whether it is a finding or a caption by a colleague whom the reader doesn't trust."""
     is_finding: bool = False
     linked_by: Literal["withdrawn", "undecided"] | None = None
     """Set for a trusted key's finding that no standing statement links to the file: the best one that does."""
@@ -70,6 +73,11 @@ class Facts:
     def may_stand(self) -> bool:
         """Whether it stands, or would if its date were proven."""
         return self.stands or (self.withdrawn == "no" and self.is_undecided)
+
+    @property
+    def is_void(self) -> bool:
+        """Whether it is set aside only because it is proven to follow a theft."""
+        return self.withdrawn == "no" and not self.may_stand
 
     @property
     def is_loose(self) -> bool:
@@ -101,7 +109,23 @@ class Decision:
         if self.doubt == "incomplete" and self.pivotal:
             problem = "may be a thief's or its signer's own, and would change what the file says"
             return f"entry {self.pivotal.index} {problem}; {WAYS_OUT}"
+        if self.outcome == "disputed" and self.decisive and self.decisive.is_by_colleague:
+            return "a colleague of a trusted key has logged a finding about the file"
         return DOUBTS[self.doubt] if self.doubt else REASONS[self.outcome]
+
+
+T = TypeVar("T", bound=Facts)
+
+
+def deciding_among(statements: Sequence[T], wants_type: bool) -> list[T]:
+    """The statements on which the outcome depends.
+
+    A download's provenance neither spoils its plain statement, nor hides what became of that. If the reader asks for a
+    type, each statement of that type vouches.
+    """
+    judged = [each for each in statements if each.is_judged]
+    skips_others = not wants_type and any(each.is_plain for each in judged)
+    return [each for each in judged if not skips_others or each.is_plain or each.is_finding]
 
 
 def decide(
@@ -110,6 +134,8 @@ def decide(
     erased: Collection[int],
     doubts: Collection[Doubt],
     pivotal: Facts | None = None,
+    *,
+    wants_type: bool = False,
 ) -> Decision:
     """Applies the first rule that fits.
 
@@ -119,12 +145,12 @@ def decide(
     if is_refuted:
         return Decision("invalid")
 
-    theirs = [each for each in statements if each.is_theirs]
+    judged = deciding_among(statements, wants_type)
+    theirs = [each for each in judged if each.is_theirs]
     standing = [each for each in theirs if each.stands]
     if finding := next((each for each in standing if each.is_finding), None):
         return Decision("disputed", finding)
 
-    judged = [each for each in statements if each.is_judged]
     if judged and not any(each.stands for each in judged):
         stolen = next((each for each in judged if each.withdrawn == "no"), None)
         return Decision("stolen", stolen) if stolen else Decision("withdrawn", judged[0])
@@ -140,7 +166,6 @@ def decide(
     if not statements:
         raised.add("no-evidence")
 
-    # A statement that has to be read is never hidden behind a plain one.
     leading = [each for each in standing if not each.is_plain] or [each for each in judged if each.stands] or statements
     decisive = leading[0] if leading else None
     if doubt := next((known for known in DOUBTS if known in raised), None):

@@ -10,7 +10,6 @@ from ._anchor import Anchor
 from ._content import Content
 from ._identity import Federation, Pins
 from ._json import Predicate, fields_of, text_of
-from ._last_word import voucher_among
 from ._nodes import Urls
 from ._outcome import Doubt, Outcome
 from ._text import quoted
@@ -91,17 +90,16 @@ def trusted(
     question = Question(file, name, Pins(attestors, federations), type)
     conclusion = question.inquire(_list_of(evidence, manifest), anchor, network, node).conclude(now)
     judgement = conclusion.judgement
-    if judgement.outcome != "trusted":
+    if not conclusion.voucher:
         message = f"{judgement.outcome}: {judgement.outcome_reason}"
         raise NotTrusted(message, "outcome", judgement.outcome, judgement.doubt, judgement.account)
 
-    standing = [each for each in conclusion.statements if each.is_theirs and each.stands]
-    best = judged(voucher_among(standing).claim.verdict, judgement)
+    best = judged(conclusion.voucher.claim.verdict, judgement)
     statement = _statement_in(best)
     if best.renamed:
-        problem = f"the file was signed under another name: {quoted(statement.name)}"
-        raise NotTrusted(problem, "renamed", account=judgement.account)
-    if not best.plain and type is None:
+        signed = "" if statement.name is None else f": {quoted(statement.name)}"
+        raise NotTrusted(f"the file was signed under another name{signed}", "renamed", account=judgement.account)
+    if not judgement.valid:
         problem = "the statement says more than a caption, and you did not ask for its type"
         raise NotTrusted(f"{problem}, {quoted(statement.predicate_type)}", "not-plain", account=judgement.account)
     return statement

@@ -41,6 +41,8 @@ class Cosignature:
 class Judgement:
     """What all statements about a file add up to."""
 
+    valid: bool = False
+    """Whether you can rely on the file: it is `trusted`, by a plain statement or one of the type that you asked for."""
     outcome: Outcome = "unchecked"
     """The one answer about the file. `trusted` says who signed, not what they said."""
     outcome_reason: str = ""
@@ -63,11 +65,11 @@ class Judgement:
 class Verdict(Judgement):
     """What `jurat verify --json` prints, and more about a receipt that holds.
 
-    It is true if this receipt is valid, even if the file is disputed. `outcome` is the answer about the file.
+    It is true only if the file is `valid`. The fields from `receipt_valid` on are about one receipt.
     """
 
-    valid: bool
-    """Whether the receipt holds for the file under the policy."""
+    receipt_valid: bool
+    """Whether the receipt holds for the file under the policy. The file may be disputed, or an impostor's."""
     checked: bool = True
     """`False` means "can't check": an input is unreadable, the history too old, or the node's answer incomplete."""
     failed: str | None = None

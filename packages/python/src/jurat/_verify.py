@@ -30,7 +30,7 @@ class Evidence:
 
 @dataclass(frozen=True, kw_only=True)
 class Ruling(Judgement):
-    """The outcome for a file, with the statements behind it. It is true only if the outcome is `trusted`."""
+    """The outcome for a file, with the statements behind it. It is true only if the file is `valid`."""
 
     decisive: Verdict | None
     """The verdict on the receipt that decides, such as that of a finding."""
@@ -38,7 +38,7 @@ class Ruling(Judgement):
     """The decisive verdict, then those of pinned keys, then the others. Strangers in the log are only counted."""
 
     def __bool__(self) -> bool:
-        return self.outcome == "trusted"
+        return self.valid
 
 
 def verify(
@@ -55,7 +55,7 @@ def verify(
     node: Urls | None = None,
     now: datetime.datetime | None = None,
 ) -> Verdict:
-    """Checks a file against its receipt, under a policy or a council's history.
+    """Checks a file against its receipt, under a policy or a council's history. It is true only for a trusted file.
 
     Each of these is a path, or the content as bytes. Raises only `OSError` where a path can't be read, and
     `ValueError` for a malformed pin.

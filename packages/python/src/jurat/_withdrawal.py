@@ -73,7 +73,9 @@ def consult(lookup: Lookup, claim: Genuine, first: int, context: Context, *, is_
             return failed(failure, claim)
         reason = f"can't tell whether the statement was withdrawn: {failure}"
         verdict = replace(known.verdict, withdrawal=Withdrawal(status="unknown", reason=str(failure)))
-        return replace(known, verdict=replace(verdict, valid=False, checked=False, failed="withdrawal", reason=reason))
+        return replace(
+            known, verdict=replace(verdict, receipt_valid=False, checked=False, failed="withdrawal", reason=reason)
+        )
 
 
 def _was_enrolled(search: Search, standing: Standing | None, index: int, pins: Pins) -> bool:
@@ -204,5 +206,5 @@ def _withdrawn(claim: Genuine, entry: Entry, known: Withdrawal) -> Genuine:
     withdrawal = replace(known, status="withdrawn", **vars(_reason_in(entry)))
 
     reason = f"the statement was withdrawn by {withdrawal.federation or 'its signer'} in entry {entry.index}"
-    verdict = replace(claim.verdict, valid=False, failed="withdrawn", reason=reason, withdrawal=withdrawal)
+    verdict = replace(claim.verdict, receipt_valid=False, failed="withdrawn", reason=reason, withdrawal=withdrawal)
     return replace(claim, verdict=verdict, withdrawn="yes")

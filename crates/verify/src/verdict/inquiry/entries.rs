@@ -100,7 +100,8 @@ impl Inquiry<'_> {
             copies.has_corrections || assessments.iter().any(|given| given.report.manifest.is_some());
         let mut selected: BTreeSet<u64> = copies.others.iter().chain(at_hand).copied().collect();
         for group in &copies.groups {
-            if !self.is_candidate(&group.first) {
+            let may_correct = may_be_corrected && self.may_be_objection(&group.first);
+            if !self.may_be_theirs(&group.first) && !may_correct {
                 self.strangers_unread += group.count_without(&selected);
             } else if !self.is_uniform(group) || (may_be_corrected && group.first.caption().is_some()) {
                 selected.extend(&group.indexes);
@@ -126,7 +127,7 @@ impl Inquiry<'_> {
         let mut selected: BTreeSet<u64> = copies.others.iter().copied().collect();
         for group in &copies.groups {
             let links_sizes = group.original == Some(*part) && self.facts.links.has_original(part);
-            if !links_sizes || !self.is_candidate(&group.first) {
+            if !links_sizes || !self.may_be_theirs(&group.first) {
                 continue;
             }
             if self.is_uniform(group) {
@@ -163,10 +164,11 @@ impl Inquiry<'_> {
     fn prefetch_for(&self, statements: &[Statement], about: About<'_>, answers: &dyn Answers) {
         let counting =
             statements.iter().filter(|it| matches!(about, About::File) || it.nature == Nature::Finding);
-        let keys = counting.clone().map(|statement| KeyBytes::from(statement.attestor().key()));
-        answers.prefetch(
-            keys.filter(|key| self.case.verifier.names(key, None).is_none()).map(Need::Key).collect(),
-        );
+        let key_of = |statement: &Statement| KeyBytes::from(statement.attestor().key());
+        let is_open = |it: &&Statement| {
+            self.case.verifier.names(&key_of(it), None).is_none() || self.needs_colleagues(it)
+        };
+        answers.prefetch(counting.clone().filter(is_open).map(key_of).map(Need::Key).collect());
         answers.prefetch(
             counting.filter(|statement| self.is_candidate(statement)).flat_map(needs_of_fate).collect(),
         );

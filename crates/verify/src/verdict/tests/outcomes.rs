@@ -52,7 +52,11 @@ fn the_first_rule_that_applies_gives_the_outcome() {
         (&[vouches], "trusted", None, Some(1)),
         (&[vouches, Said(Desk, Stands, CLIFF)], "trusted", None, Some(2)),
         (&[vouches, Said(Ana, Stands, CLIFF)], "trusted", None, Some(1)),
-        (&[vouches, Said(Ana, Stands, REMARK)], "trusted", None, Some(2)),
+        (&[vouches, Said(Ana, Stands, REMARK)], "trusted", None, Some(1)),
+        (&[Said(Ana, Undecided, REMARK), vouches], "trusted", None, Some(2)),
+        (&[Said(Ana, Stands, REMARK)], "trusted", None, Some(1)),
+        (&[Said(Ana, Stands, REMARK), Said(Desk, Withdrawn, HARBOUR)], "withdrawn", None, Some(2)),
+        (&[Said(Desk, Void, HARBOUR), Said(Ana, Stands, REMARK)], "stolen", None, Some(1)),
         (&[vouches, Said(Ana, Stands, REMARK), Said(Ana, Stands, FINDING)], "disputed", None, Some(3)),
         (&[vouches, Said(Ana, Withdrawn, FINDING)], "trusted", None, Some(1)),
         (&[vouches, Said(Ana, DoubtfullyWithdrawn, FINDING)], "unchecked", voided, Some(1)),
@@ -81,13 +85,13 @@ fn the_first_rule_that_applies_gives_the_outcome() {
 }
 
 #[test]
-fn the_voucher_has_the_files_name_if_any_does_and_then_is_plain_if_any_is() {
+fn the_voucher_is_plain_if_any_statement_is_and_then_has_the_files_name_if_any_does() {
     let voucher = |first, renamed: &[u64]| {
         let facts = facts(&[Said(Desk, Stands, first), Said(Ana, Stands, CLIFF)], renamed);
         facts.voucher(&account(&facts)).unwrap().index
     };
     assert_eq!([&[][..], &[1], &[1, 2]].map(|renamed| voucher(HARBOUR, renamed)), [1, 2, 1]);
-    assert_eq!([&[][..], &[2]].map(|renamed| voucher(REMARK, renamed)), [2, 1]);
+    assert_eq!([&[][..], &[2]].map(|renamed| voucher(REMARK, renamed)), [2, 2]);
 }
 
 #[test]
@@ -96,6 +100,13 @@ fn an_erasure_leaves_a_doubt_unless_a_later_statement_stands() {
     facts.theirs[1].0.index = 3;
     let doubts = [2, 3, 4].map(|erased| decided(&Facts { erased: Some(erased), ..facts.clone() }).1);
     assert_eq!(doubts, [None, None, Some(Doubt::Erased)]);
+}
+
+#[test]
+fn a_later_statement_of_another_kind_hides_no_erasure() {
+    let mut facts = facts(&[Said(Desk, Stands, HARBOUR), Said(Desk, Stands, REMARK)], &[]);
+    facts.theirs[1].0.index = 3;
+    assert_eq!(decided(&Facts { erased: Some(2), ..facts }).1, Some(Doubt::Erased));
 }
 
 #[test]
@@ -108,7 +119,7 @@ fn a_finding_about_a_loosely_tied_size_leaves_a_doubt() {
     }
 }
 
-/// Returns what a reader is told: the first remark, the voucher's words, and each author's current words.
+/// Returns what a reader is told: the remark that decides, the voucher's words, and each author's current words.
 fn told(facts: &Facts) -> (Option<u64>, Option<String>, [Option<String>; 2]) {
     static AUTHORS: LazyLock<[VerifyingKey; 2]> =
         LazyLock::new(|| [Desk, Ana].map(|who| who.key().verifying_key()));
@@ -117,7 +128,7 @@ fn told(facts: &Facts) -> (Option<u64>, Option<String>, [Option<String>; 2]) {
         let own = facts.theirs.iter().find(|(it, _)| it.attestor().key() == key)?;
         account.author_of(&own.0)?.current.as_ref()?.caption()
     };
-    let remark = facts.with(Stands).find(|it| !it.is_plain()).map(Statement::index);
+    let remark = facts.decide(&account).statement.filter(|it| !it.is_plain()).map(|it| it.index);
     (remark, facts.voucher(&account).and_then(Statement::caption), AUTHORS.each_ref().map(current))
 }
 
@@ -150,7 +161,15 @@ fn an_undecided_statement_leaves_a_doubt_exactly_if_it_could_change_what_is_told
                 let is_doubted = facts.decide(&account(&facts)).outcome != Outcome::Trusted;
                 // A reader refuses a voucher with another name anyway.
                 let is_refused = facts.voucher(&account(&facts)).is_some_and(|it| it.is_renamed);
-                assert!(is_refused || is_doubted == (told(&facts) != if_clean), "{:?}", facts.theirs);
+                // A plain statement of a stolen key is bad news that no remark hides.
+                let is_stolen =
+                    facts.theirs[place].0.is_plain() && !facts.with(Stands).any(Statement::is_plain);
+                assert_eq!(is_stolen, facts.decide(&account(&facts)).outcome == Outcome::Stolen);
+                assert!(
+                    is_stolen || is_refused || is_doubted == (told(&facts) != if_clean),
+                    "{:?}",
+                    facts.theirs
+                );
             }
         }
     }

@@ -192,7 +192,7 @@ fn an_undecided_statement_leaves_a_doubt_only_if_it_would_change_the_answer() {
         (r#"{"caption":"same"}"#, Outcome::Trusted),
         ("{}", Outcome::Trusted),
         (r#"{"caption":"other"}"#, Outcome::Unchecked),
-        (r#"{"review":"a fake"}"#, Outcome::Unchecked),
+        (r#"{"review":"a fake"}"#, Outcome::Trusted),
     ] {
         let mut story = Story::of(&[Enrol(Ana), Enrol(Desk)]);
         story.show(Desk, &[photo()], r#"{"caption":"same"}"#);
