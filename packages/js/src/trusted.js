@@ -29,7 +29,9 @@ export async function trusted(file, evidence, anchor, options = {}) {
   const judgement = judgementOf(ruling);
   const { outcome, outcome_reason } = judgement;
   if (!ruling.voucher) {
-    throw new NotTrusted("outcome", `${outcome}: ${outcome_reason}`, { ...judgement, refusal: ruling.list?.refusal });
+    const { reason, refusal } = ruling.list ?? {};
+    const cause = reason ? `: ${reason}` : "";
+    throw new NotTrusted("outcome", `${outcome}: ${outcome_reason}${cause}`, { ...judgement, refusal });
   }
 
   const { verdict } = ruling.voucher.claim;

@@ -12,7 +12,7 @@ from ._identity import Federation, Pins
 from ._json import Predicate, fields_of, text_of
 from ._nodes import Urls
 from ._outcome import Doubt, Outcome
-from ._text import quoted
+from ._text import Failure, quoted
 from ._verdict import Verdict, judged
 from ._verify import Evidence, Question
 
@@ -88,10 +88,12 @@ def trusted(
     `evidence` is one receipt, or a list, which may be empty if there is a `node`. See `verify` for the options.
     """
     question = Question(file, name, Pins(attestors, federations), type)
-    conclusion = question.inquire(_list_of(evidence, manifest), anchor, network, node).conclude(now)
+    inquiry = question.inquire(_list_of(evidence, manifest), anchor, network, node)
+    conclusion = inquiry.conclude(now)
     judgement = conclusion.judgement
     if not conclusion.voucher:
-        message = f"{judgement.outcome}: {judgement.outcome_reason}"
+        cause = f": {inquiry.answer}" if isinstance(inquiry.answer, Failure) else ""
+        message = f"{judgement.outcome}: {judgement.outcome_reason}{cause}"
         raise NotTrusted(message, "outcome", judgement.outcome, judgement.doubt, judgement.account)
 
     best = judged(conclusion.voucher.claim.verdict, judgement)
