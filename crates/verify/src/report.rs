@@ -23,7 +23,7 @@ use crate::{
     manifest::ManifestReport,
     names,
     secrets::without_values,
-    statement::{is_renamed, predicate_json, signed_name},
+    statement::{NameCheck, predicate_json, signed_name},
     withdrawal::{Status, Withdrawal},
 };
 
@@ -58,7 +58,7 @@ pub struct Report {
     pub fingerprint: Option<String>,
     /// True if `--attestor` or `--federation` names the key.
     pub pinned: bool,
-    /// The name under which the file was attested, or null.
+    /// The name under which the file was attested, or null if the signer has not published it.
     pub subject_name: Option<String>,
     /// True if the file has another name; folders and Unicode normal forms don't count.
     pub renamed: bool,
@@ -131,6 +131,9 @@ pub struct Report {
     /// Further lines for people, with their labels.
     #[serde(skip)]
     pub notes: Vec<(&'static str, String)>,
+    /// True if the statement binds the name that the file has.
+    #[serde(skip)]
+    pub has_signed_name: bool,
     /// True if the file has no evidence at all.
     #[serde(skip)]
     pub is_absent: bool,
@@ -196,11 +199,12 @@ fn optional_path<S: serde::Serializer>(path: &Option<PathBuf>, serializer: S) ->
 }
 
 impl Report {
-    pub fn good(file: &Path, Holds { verified, rule, .. }: &Holds) -> Self {
+    pub fn good(file: &Path, Holds { verified, rule, attestation, .. }: &Holds) -> Self {
         let Rule { policy, council, .. } = &**rule;
         let checkpoint = &verified.endorsement.checkpoint;
-        let signed_name =
-            verified.subject.sha256().and_then(|sha256| signed_name(&verified.statement, &sha256, file));
+        let digest = verified.subject.sha256();
+        let signed_name = digest.and_then(|digest| signed_name(&verified.statement, &digest, file));
+        let name_check = digest.map(|digest| NameCheck::of(attestation, &digest, file));
         Self {
             valid: true,
             attestor: Some(verified.attestor.to_string()),
@@ -209,7 +213,8 @@ impl Report {
             predicate: verified.statement.predicate().and_then(predicate_json),
             fingerprint: Some(fingerprint(verified.attestor.key())),
             subject_name: signed_name.map(Into::into),
-            renamed: signed_name.is_some_and(|name| is_renamed(name, file)),
+            renamed: name_check == Some(NameCheck::Renamed),
+            has_signed_name: name_check == Some(NameCheck::Same),
             no_later_than: no_later_than(&verified.endorsement, policy),
             dated_by: dated_by(&verified.endorsement, policy),
             index: Some(verified.index.value()),
@@ -300,6 +305,7 @@ impl Report {
             conclusion: Conclusion::default(),
             caveat: None,
             notes: Vec::new(),
+            has_signed_name: false,
             is_absent: false,
             may_need_history: false,
         }

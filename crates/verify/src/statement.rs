@@ -1,6 +1,7 @@
 //! The parts of a statement that readers are shown: its predicate and the signed name of a file.
 
 mod logged;
+mod signed_file;
 
 use std::{collections::BTreeMap, path::Path};
 
@@ -12,8 +13,11 @@ use serde_json::{
 };
 use unicode_normalization::UnicodeNormalization as _;
 
-pub use self::logged::Statement;
 pub(crate) use self::logged::{system_time, unix_millis};
+pub use self::{
+    logged::Statement,
+    signed_file::{NameCheck, SignedFile, SignedName},
+};
 use crate::names::printable;
 
 /// The predicate type of a statement that only vouches for a file.
@@ -118,6 +122,11 @@ pub fn signed_name<'a>(statement: &'a jurat_log::Statement, sha256: &Digest, fil
 /// Returns true if a file's name differs from the signed one. Folders and Unicode normal forms don't count.
 pub fn is_renamed(signed: &str, file: &Path) -> bool {
     file.file_name().is_some_and(|name| comparable_name(&name.to_string_lossy()) != comparable_name(signed))
+}
+
+/// Returns the end of the words "another name", which has that name unless the statement hides it.
+pub fn other_name(signed: Option<&str>) -> String {
+    signed.filter(|name| !name.is_empty()).map(|name| format!(": {name}")).unwrap_or_default()
 }
 
 /// Returns the part of a name that [`is_renamed`] compares.

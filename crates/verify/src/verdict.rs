@@ -101,8 +101,9 @@ pub enum NotTrusted {
     /// The outcome is not [`Outcome::Trusted`], for this reason.
     #[error("{0}: {1}")]
     Outcome(Outcome, String),
-    /// The file was signed under this other name. It may be an old release in the place of a new one.
-    #[error("it was signed under another name: {0}")]
+    /// The file was signed under this other name, which is empty unless it is public. It may be an old release in the place
+    /// of a new one.
+    #[error("it was signed under another name{}", crate::statement::other_name(Some(.0)))]
     Renamed(String),
     /// The statement has this type and isn't plain, so it may say that the file is false. See [`Verifier::require_type`].
     #[error("the statement says more than a caption, and you did not ask for its type, {0}")]

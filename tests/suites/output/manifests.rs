@@ -80,7 +80,7 @@ fn a_private_attestation_cannot_be_guessed_and_keeps_its_date() {
     assert_eq!(solo.attest("--private desk/memo -o guess").success().json()["index"], 1);
 
     assert_eq!(solo.attest("-r desk").success().json()["file"], "desk/other");
-    assert_eq!(solo.run("find desk/memo --node {node}").code, Some(1));
+    assert_eq!(solo.run("find desk/memo --public --node {node}").code, Some(1));
     let entry = solo.run("log entry 0 --log {node} --json").success().json();
     let payload = BASE64.decode(entry["envelope"]["payload"].as_str().unwrap().as_bytes()).unwrap();
     assert!(!String::from_utf8(payload).unwrap().contains("\"name\""));

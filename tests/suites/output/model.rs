@@ -211,7 +211,7 @@ impl Game<'_> {
 
     /// Returns true if a pack was written, which must then verify.
     fn pack(&mut self, path: &str) -> bool {
-        let run = self.solo.run(&format!("pack {path} --node {{node}} {}", self.store("--receipts")));
+        let run = self.solo.run(&format!("pack {path} --public --node {{node}} {}", self.store("--receipts")));
         let is_written = self.solo.path().join("evidence.zip").exists();
         assert_eq!(run.code == Some(0), is_written, "{run:?}");
         if is_written {

@@ -108,7 +108,7 @@ fn folders_and_private_files_travel_with_their_manifests() {
     solo.write("dir/sub/b", "b");
     solo.attest("--private dir report.txt").success();
     solo.write("dir.jurat.json", format!("\u{feff}{}\r\n", solo.read("dir.jurat.json")));
-    let bag = pack(&solo, "dir report.txt", "all.zip");
+    let bag = pack(&solo, "dir report.txt --public", "all.zip");
     solo.write("dir/a", "changed");
     assert_says(&solo.run("pack dir --node {node} -o changed.zip"), 1, "1 changed");
     assert!(!solo.path().join("changed.zip").exists());
@@ -184,7 +184,7 @@ fn a_statement_about_a_manifest_is_shown() {
 fn a_pack_has_the_manifests_that_its_files_need_and_no_others() {
     let solo = Solo::start();
     let packed = |files: &str| {
-        let bag = pack(&solo, files, "some.zip");
+        let bag = pack(&solo, &format!("{files} --public"), "some.zip");
         solo.verify("some.zip --pack").success();
         solo.remove("some.zip");
         bag.keys().filter_map(|name| name.strip_prefix("data/files/")).collect::<Vec<_>>().join(" ")
@@ -200,13 +200,13 @@ fn a_pack_has_the_manifests_that_its_files_need_and_no_others() {
     assert_eq!(packed("dir/a exhibit"), "a dir.jurat.json exhibit memo.jurat.json");
     assert_says(&solo.run("pack stored --node {node}"), 1, "--receipts");
     assert_eq!(packed("stored --receipts store"), "stored.jurat.json stored/a");
-    assert_says(&solo.run("pack case/a --node {node}"), 1, "name it too");
+    assert_says(&solo.run("pack case/a --public --node {node}"), 1, "name it too");
     assert_eq!(packed("case/a case.jurat.json"), "a case.jurat.json");
 
     // The first manifest would tell of the file that is left out.
     let later = solo.attest("--private case --exclude case/b").success().json();
     assert_eq!(packed("case case.jurat.json"), format!("{} case/a", later["file"].as_str().unwrap()));
-    assert_says(&solo.run("pack case --node {node} -o case.zip"), 0, "proves earlier dates, but is left out");
+    assert_says(&solo.run("pack case --public --node {node} -o case.zip"), 0, "proves earlier dates, but is left out");
 }
 
 #[test]

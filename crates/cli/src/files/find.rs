@@ -17,7 +17,7 @@ use jurat_log::SubjectProof;
 use jurat_trust::FederationId;
 use jurat_verify::{
     Anchor, Extent, Found, Query,
-    internal::{FetchedProof, ProofAt, View, fetch_proof},
+    internal::{Evidence, FetchedProof, ProofAt, View, evidence::privacy::Private, fetch_proof},
 };
 
 pub(crate) use self::similar::advice as advice_on_copy;
@@ -75,6 +75,9 @@ pub(crate) struct Arguments {
     /// Only attestations ordered before this time
     #[arg(long, value_name = "TIME", value_parser = time)]
     until: Option<SystemTime>,
+    /// Look up a file that was attested privately: the node learns its digest
+    #[arg(long)]
+    public: bool,
     /// Maximum number of results
     #[arg(short = 'n', long, value_name = "N", default_value_t = 100, value_parser = clap::builder::RangedU64ValueParser::<usize>::new().range(1..))]
     limit: usize,
@@ -128,6 +131,21 @@ impl Arguments {
         context.target(self.log.as_deref().or(self.node.as_deref().map(OsStr::new)), typed, self.demand())
     }
 
+    /// Fails if a node would learn the digest of a private file.
+    fn check_public(&self, digest: &Digest) -> Result<(), Failure> {
+        let file = Path::new(&self.what);
+        if self.public || self.node.is_none() || !file.exists() {
+            return Ok(());
+        }
+        let mut evidence = Evidence::default();
+        let private = Private::of_named(&mut evidence, &[file]);
+        let Some(manifest) = private.manifest_of_secret(&mut evidence, file, digest) else { return Ok(()) };
+        let [file, manifest] = [file, manifest].map(names::shown);
+        Err(Failure::Usage(format!(
+            "{file} was attested privately in {manifest}, and a search tells the node its digest: add --public if you trust the node"
+        )))
+    }
+
     const fn demand(&self) -> Demand {
         if self.log.is_some() { Demand::Policy } else { Demand::Witnesses }
     }
@@ -177,6 +195,9 @@ pub(crate) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
     }
 
     let what = read_term(&arguments.what)?;
+    if let Term::File(digest) = &what {
+        arguments.check_public(digest)?;
+    }
     let query = arguments.query(context, &what)?;
     let report = |found| print(&found, output);
     let Extent { count, is_cut, has_gap, is_proven, lacks_only_date, .. } = match node {
@@ -240,6 +261,7 @@ fn prove(
     output: Output,
 ) -> Result<(), Failure> {
     let digest = files::digest_or_hex(&arguments.what)?;
+    arguments.check_public(&digest)?;
     let is_earlier = |there: &[u8]| SubjectProof::parse(there).is_ok_and(|proof| *proof.subject() == digest);
     files::check_place(out, "a proof about this file", is_earlier)?;
 

@@ -28,9 +28,8 @@ use crate::{
     writes a BagIt bag with the file, its attestations and withdrawals, proof that there are no others,\n\
     the records of their keys, the council's history, the verify page and a printable summary.\n\
     'jurat verify --pack evidence.zip' checks it offline.\n\n\
-    The files' manifests are packed too, even private ones. A file that has changed, or that nobody\n\
-    attested, is refused. The node learns the digest of every file, so pack private ones with a node\n\
-    that you trust.")]
+    The files' manifests are packed too. A file that has changed, or that nobody attested, is refused.\n\
+    The node learns the digest of every file, so a file that was attested privately needs --public.")]
 pub(crate) struct Arguments {
     /// The files or folders
     #[arg(value_name = "FILE", required = true)]
@@ -44,6 +43,9 @@ pub(crate) struct Arguments {
     /// The directory of receipts and manifests from 'jurat attest -o'
     #[arg(long, value_name = "DIR")]
     receipts: Option<PathBuf>,
+    /// Also pack files that were attested privately: the node learns their digests
+    #[arg(long)]
+    public: bool,
     /// Check the node's responses against this policy [default: the node's own history]
     #[arg(short = 'p', long, value_name = "FILE")]
     policy: Option<PathBuf>,
@@ -91,6 +93,7 @@ pub(crate) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
 
     let packer = Packer::new(anchor).recognise_keys(files::holds_key);
     let packer = arguments.receipts.iter().fold(packer, Packer::receipts);
+    let packer = if arguments.public { packer.public() } else { packer };
     let draft = collect(context, &packer, arguments, output)?;
     let spoiled = draft.folder_spoiled_by(out);
 
@@ -158,6 +161,7 @@ fn collect(
         PackError::NotValid { .. } => Failure::False(format!(
             "{error}; attest it, leave it out, or give --receipts if it was attested with -o, and --node if in another log"
         )),
+        PackError::Private { .. } => Failure::Usage(format!("{error}: add --public if you trust the node")),
         PackError::NoManifest(_) => Failure::False(format!("{error}; 'jurat verify' says why")),
         PackError::SecretKey(_) => Failure::False(format!("{error}: attest its folder again with --exclude")),
         _ => Failure::False(error.to_string()),

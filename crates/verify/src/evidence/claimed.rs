@@ -6,12 +6,11 @@ use jurat_crypto::Digest;
 use jurat_log::{Attestation, MAX_RECEIPT_BYTES, Receipt, Subject, validate_attestation};
 
 use super::sidecar::entry_id;
-use crate::files;
+use crate::{files, statement::SignedFile};
 
 /// The files and the entry that a receipt claims to be about.
 pub struct Claimed {
     pub digests: Vec<Digest>,
-    pub names: Vec<String>,
     pub position: Position,
     attestation: Attestation,
 }
@@ -33,13 +32,17 @@ impl Claimed {
         let statement = validate_attestation(&attestation).ok()?;
         Some(Self {
             digests: statement.subjects().iter().filter_map(Subject::sha256).collect(),
-            names: statement.subjects().iter().filter_map(Subject::name).map(String::from).collect(),
             position: Position {
                 origin: receipt.checkpoint().lines().next()?.into(),
                 index: receipt.index().value(),
             },
             attestation,
         })
+    }
+
+    /// Returns true if the statement binds this file's name.
+    pub(super) fn has_name_of(&self, file: &Path) -> bool {
+        SignedFile::all_in(&self.attestation).iter().any(|subject| subject.has_name_of(file))
     }
 
     /// Returns true if `jurat attest` could have put these digits into the receipt's name.

@@ -13,7 +13,7 @@ use std::{
 use jurat_crypto::Digest;
 
 use super::{
-    Evidence, parent,
+    Claimed, Evidence, parent,
     sidecar::{Kind, Sidecar, with_own_name},
 };
 use crate::{
@@ -55,6 +55,13 @@ impl Private {
         private
     }
 
+    /// Like [`around`](Self::around), for files that the user named. A link leads to the manifests around its target too.
+    pub fn of_named(evidence: &mut Evidence, files: &[&Path]) -> Self {
+        let targets =
+            files.iter().filter(|file| file.is_symlink()).filter_map(|link| link.canonicalize().ok());
+        Self::around(evidence, files, &targets.map(|target| parent(&target).into()).collect())
+    }
+
     /// Returns the private manifest that is named after a file, or after a folder above it. The file's name stays
     /// private when its content changes.
     pub fn manifest_of_path(&self, file: &Path) -> Option<&Path> {
@@ -64,6 +71,13 @@ impl Private {
     /// Returns a private manifest that lists this content, under any name.
     pub fn manifest_of_content(&self, digest: &Digest) -> Option<&Path> {
         self.digests.get(digest).map(Arc::as_ref)
+    }
+
+    /// Returns the manifest of a private file, unless one of the file's receipts has published its digest already.
+    pub fn manifest_of_secret(&self, evidence: &mut Evidence, file: &Path, digest: &Digest) -> Option<&Path> {
+        let manifest = self.manifest_of_path(file).or(self.manifest_of_content(digest))?;
+        let is_public = evidence.receipts_of(file).iter().any(|it| Claimed::names_digest(it, digest));
+        (!is_public).then_some(manifest)
     }
 }
 

@@ -12,7 +12,7 @@ use jurat_log::{Attestation, Entry};
 
 use super::claimed::Claimed;
 use crate::{
-    files::{self, RECEIPT_SUFFIX, affixed, receipt_path},
+    files::{RECEIPT_SUFFIX, affixed, receipt_path},
     manifest,
 };
 
@@ -93,8 +93,7 @@ impl Sidecar {
             });
         }
 
-        let is_signed =
-            |owner: &PathBuf| files::name_of(owner).is_some_and(|name| claimed.names.contains(&name));
+        let is_signed = |owner: &PathBuf| claimed.has_name_of(owner);
         let Some(place) = owners.iter().position(is_signed) else { return first_existing(owners) };
         let signed = &owners[place];
 

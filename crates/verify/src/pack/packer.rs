@@ -43,7 +43,8 @@ const MAX_KEY_BYTES: usize = 4096;
 
 /// Makes packs, as `jurat pack` does.
 ///
-/// The node learns the digest of every file, and the files' manifests are packed whole, even private ones.
+/// The node learns the digest of every file, so a file that was attested privately needs [`public`](Self::public). The files'
+/// manifests are packed whole.
 ///
 /// ```no_run
 /// use jurat_verify::{Anchor, Location, PackEvent, Packer};
@@ -64,6 +65,7 @@ pub struct Packer {
     anchor: Anchor,
     pub(super) store: Option<PathBuf>,
     pub(super) holds_key: fn(&Path) -> bool,
+    pub(super) is_public: bool,
 }
 
 /// Progress while a pack is collected.
@@ -103,6 +105,19 @@ pub enum PackError {
     /// A folder's manifest lists this file, which holds a secret key.
     #[error("{} holds a secret key, which is never packed", names::shown(.0))]
     SecretKey(PathBuf),
+    /// A file was attested privately, and the packer is not [`public`](Packer::public). The node has not learnt its digest.
+    #[error(
+        "{} was attested privately in {}, and packing it tells the node its digest",
+        names::shown(file),
+        names::shown(manifest)
+    )]
+    #[non_exhaustive]
+    Private {
+        /// The first such file.
+        file: PathBuf,
+        /// Its private manifest.
+        manifest: PathBuf,
+    },
     /// A file can't be read, or the node has failed or lied.
     #[error(transparent)]
     Failed(#[from] Failure),
@@ -126,13 +141,19 @@ impl Packer {
                 && files::read_start(path, MAX_KEY_BYTES, "file")
                     .is_ok_and(|start| jurat_crypto::is_secret(&start))
         };
-        Self { anchor, store: None, holds_key }
+        Self { anchor, store: None, holds_key, is_public: false }
     }
 
     /// Takes the receipts and manifests from a directory that `jurat attest -o` wrote.
     #[must_use]
     pub fn receipts(self, dir: impl Into<PathBuf>) -> Self {
         Self { store: Some(dir.into()), ..self }
+    }
+
+    /// Also packs files that were attested privately. The node learns their digests, and the pack has their manifests.
+    #[must_use]
+    pub fn public(self) -> Self {
+        Self { is_public: true, ..self }
     }
 
     /// Replaces the test for files that hold a secret key, which are never packed. By default, a text that only has the
@@ -203,7 +224,7 @@ fn ask(
         notice(&warning);
     }
     if selection.sources.keys().any(|name| name.ends_with(MANIFEST_SUFFIX)) {
-        notice("manifests are packed whole, even private ones, and the node learns each file's digest");
+        notice("manifests are packed whole, and the node learns each file's digest");
     }
 
     for files in Vec::from_iter(&selection.sources).chunks(FILES_AT_ONCE) {
@@ -235,7 +256,7 @@ fn refuse_invalid(verdicts: &[Verdict], selection: &Selection) -> Result<(), Pac
         let reports = verdict.reports();
         // The log may know a later version under the file's name, whose receipt is not at hand.
         let is_named =
-            |report: &Report| !report.renamed && (report.subject_name.is_some() || report.manifest.is_some());
+            |report: &Report| report.has_signed_name || (!report.renamed && report.manifest.is_some());
         match verdict.path().strip_prefix(ROOT).ok().and_then(|name| selection.changed.get(name)) {
             Some(changed) if !reports.iter().any(is_named) => failed.push(changed.clone()),
             _ => failed.extend(reports.into_iter().filter(|report| !report.valid)),

@@ -15,6 +15,7 @@ use crate::{
     assessment::Assessment,
     evidence::{
         Claimed, Evidence, parent,
+        privacy::Private,
         sidecar::{Kind, Sidecar, is_hidden, is_named_like, with_own_name},
     },
     files::{self, located, unreadable},
@@ -124,6 +125,9 @@ impl Selection {
             }
         }
 
+        if !packer.is_public {
+            selection.refuse_private(&mut Evidence::new(packer.store.as_deref()))?;
+        }
         if let Some(name) = selection.sources.keys().find(|name| !paths::suits_windows(name)) {
             let name = names::shown(name.as_ref());
             selection.notices.insert(format!(
@@ -135,6 +139,18 @@ impl Selection {
         }
         paths::check_all(selection.sources.keys().map(String::as_str)).map_err(Failure::Usage)?;
         Ok(selection)
+    }
+
+    fn refuse_private(&self, evidence: &mut Evidence) -> Result<(), PackError> {
+        let files: Vec<_> = self.sources.values().filter(|file| !file.is_evidence).collect();
+        let paths: Vec<_> = files.iter().map(|file| file.path.as_path()).collect();
+        let private = Private::of_named(evidence, &paths);
+        for Chosen { path, digest, .. } in files {
+            if let Some(manifest) = private.manifest_of_secret(evidence, path, digest) {
+                return Err(PackError::Private { file: path.clone(), manifest: manifest.into() });
+            }
+        }
+        Ok(())
     }
 
     /// Finds the single files and the attested folders at a path, with their names in the pack.

@@ -100,8 +100,9 @@ fn genuine(report: &Report, statement: &Statement) -> String {
 
     text.extend(report.manifest.as_deref().map(manifest));
     match statement.name().map(|name| names::shown(Path::new(name))) {
-        Some(name) if report.renamed => {
-            text += &line("WARNING", &format!("it was attested under another name: {name}"));
+        name if report.renamed => {
+            let name = crate::statement::other_name(name.as_deref());
+            text += &line("WARNING", &format!("it was attested under another name{name}"));
         }
         Some(name) => text += &line("signed name", &name),
         None => {}

@@ -9,7 +9,7 @@ use std::{
 };
 
 use jurat_crypto::Digest;
-use jurat_log::{Subject, internal::Redaction};
+use jurat_log::internal::Redaction;
 
 use super::{Pack, contents::receipt_name};
 use crate::{
@@ -21,7 +21,7 @@ use crate::{
     matching::states::States,
     names,
     report::Report,
-    statement::{is_renamed, signed_name},
+    statement::{NameCheck, SignedFile, SignedName, is_renamed, signed_name},
     withdrawal::Status,
 };
 
@@ -185,20 +185,20 @@ impl<'a> Sorter<'a> {
                 .values()
                 .flatten()
                 .all(|name| self.covered.contains(name) && self.pack.contents.manifests.contains_key(*name));
+            let by_hash: HashMap<_, _> =
+                copies.iter().map(|(name, files)| (SignedName::hash(name, digest), files)).collect();
             for (receipt, judged) in self.receipts(digest) {
                 let assessment =
                     self.identified(self.pack.verifier.assess(self.root, &receipt, judged, None));
-                let statement = assessment.holds.as_ref().map(|holds| &holds.verified.statement);
                 if is_applied && assessment.holds.as_ref().is_some_and(|holds| holds.is_endorsement()) {
                     continue;
                 }
 
                 let subjects =
-                    statement.iter().flat_map(|it| it.subjects()).filter(|it| it.sha256() == Some(*digest));
-                let names: BTreeSet<_> =
-                    subjects.filter_map(Subject::name).map(|name| paths::normal(last_part(name))).collect();
+                    assessment.holds.iter().flat_map(|it| SignedFile::copies_in(&it.attestation, digest));
+                let names: BTreeSet<_> = subjects.filter_map(|it| Some(it.name?.hashed(digest))).collect();
                 let files: Vec<_> =
-                    names.iter().filter_map(|name| copies.get(name.as_str())).flatten().collect();
+                    names.iter().filter_map(|name| by_hash.get(name).copied()).flatten().collect();
                 for file in &files {
                     self.by_file.entry(file).or_default().push(moved(&assessment, &self.root.join(file)));
                 }
@@ -209,12 +209,14 @@ impl<'a> Sorter<'a> {
 
     /// Shows each statement that names no file once, and gives each file without a statement the first of a copy.
     fn match_by_content(&mut self) {
-        let unplaced = self.by_content.values().flatten().filter(|(_, is_placed)| !is_placed);
-        let vacated: HashMap<_, _> = unplaced
-            .filter_map(|(one, _)| {
-                Some(((one.report.subject_name.as_deref()?, &one.report.fingerprint), &one.source))
-            })
-            .collect();
+        let mut vacated: HashMap<&Option<String>, Vec<(SignedFile, &Path)>> = HashMap::new();
+        for (digest, statements) in &self.by_content {
+            for (one, _) in statements.iter().filter(|(_, is_placed)| !is_placed) {
+                let subjects = one.holds.iter().flat_map(|it| SignedFile::copies_in(&it.attestation, digest));
+                let of_signer = vacated.entry(&one.report.fingerprint).or_default();
+                of_signer.extend(subjects.map(|subject| (subject, one.source.as_path())));
+            }
+        }
 
         for (digest, statements) in &self.by_content {
             let mut ranked: Vec<_> = statements.iter().map(|(one, _)| one).collect();
@@ -235,9 +237,11 @@ impl<'a> Sorter<'a> {
                 );
 
                 // The signer attested other content under this name, and no file of that name has it.
-                let rival =
-                    own.iter().find_map(|one| vacated.get(&(last_part(name), &one.report.fingerprint)));
-                if let Some(receipt) = rival {
+                let signers: BTreeSet<_> = own.iter().map(|one| &one.report.fingerprint).collect();
+                let mut rivals = signers.iter().filter_map(|signer| vacated.get(*signer)).flatten();
+                if own.iter().all(|one| one.report.renamed)
+                    && let Some((_, receipt)) = rivals.find(|(subject, _)| subject.has_name_of(&file))
+                {
                     let report =
                         Report::bad(&file, "subject", "other content was attested under its name".into());
                     self.changed.entry(name).or_default().push(Assessment::failed(report, receipt));
@@ -347,14 +351,13 @@ fn moved(assessment: &Assessment, file: &Path) -> Assessment {
     if let Some(manifest) = &mut report.manifest {
         manifest.is_renamed = manifest.name.as_ref().is_some_and(|name| is_renamed(name, file));
         report.renamed = manifest.is_renamed;
-    } else if let Some(holds) = assessment.holds.as_ref().filter(|_| report.subject_name.is_some()) {
-        let name = holds
-            .verified
-            .subject
-            .sha256()
-            .and_then(|digest| signed_name(&holds.verified.statement, &digest, file));
-        report.renamed = name.is_some_and(|name| is_renamed(name, file));
-        report.subject_name = name.map(Into::into);
+    } else if let Some(holds) = &assessment.holds
+        && let Some(digest) = holds.verified.subject.sha256()
+    {
+        let check = NameCheck::of(&holds.attestation, &digest, file);
+        report.renamed = check == NameCheck::Renamed;
+        report.has_signed_name = check == NameCheck::Same;
+        report.subject_name = signed_name(&holds.verified.statement, &digest, file).map(Into::into);
     }
     moved
 }

@@ -21,6 +21,7 @@ use crate::{
     manifest::{exclusions::Exclusions, folder::Folder},
     names,
     online::Workers,
+    statement::SignedFile,
 };
 
 /// Maximum size of a file that is fetched, in bytes.
@@ -79,7 +80,7 @@ impl Originals {
         let (allowed, barred): (Vec<_>, Vec<_>) = addressed.partition(|(_, url)| is_allowed(url));
 
         // Files on this machine come first, since fetching one tells its server. A barred address only gives the reason.
-        let local = files.iter().filter_map(|file| Some((*file, self.find(file)?)));
+        let local = files.iter().filter_map(|file| Some((*file, self.find(file, signed)?)));
         let remote = allowed.into_iter().take(MAX_REQUESTS).chain(barred.into_iter().take(1));
         let remote = remote.map(|(file, url)| (file, (url.clone(), self.fetch(url))));
 
@@ -123,17 +124,18 @@ impl Originals {
     }
 
     /// Looks for a signed file in the directories, by its name and content.
-    fn find(&self, file: &PhotoFile) -> Option<(String, Result<Vec<u8>, NotFetched>)> {
+    fn find(&self, file: &PhotoFile, signed: &SignedPhoto) -> Option<(String, Result<Vec<u8>, NotFetched>)> {
         let list = || {
             let folders = self.dirs.iter().filter_map(|dir| Folder::list(dir, &Exclusions::default()).ok());
             folders.flat_map(|folder| folder.entries).map(|entry| entry.path).collect()
         };
-        let name = Path::new(file.name.as_ref()?).file_name()?;
-        let mut named = self
-            .local
-            .get_or_init(list)
-            .iter()
-            .filter(|path| path.file_name() == Some(name) && path.is_file());
+        let statements = [&signed.latest, &signed.statement].into_iter();
+        let subjects: Vec<_> =
+            statements.flat_map(|it| SignedFile::copies_in(it.attestation(), &file.digest)).collect();
+        let name = file.name.as_ref().and_then(|name| Path::new(name).file_name());
+        let has_name =
+            |path: &Path| path.file_name() == name || subjects.iter().any(|it| it.has_name_of(path));
+        let mut named = self.local.get_or_init(list).iter().filter(|path| has_name(path) && path.is_file());
         named.find_map(|path| {
             let content = read_picture(path).ok().filter(|content| Digest::of(content) == file.digest)?;
             Some((names::shown(path), Ok(content)))

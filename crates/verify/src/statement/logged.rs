@@ -12,7 +12,7 @@ use jurat_crypto::{Digest, Vkey};
 use jurat_log::{Attestation, Subject, UnixMillis, validate_attestation};
 use serde_json::value::RawValue;
 
-use super::{Nature, PLAIN_TYPE, claim, compact, is_renamed, shortened, signed_name};
+use super::{NameCheck, Nature, PLAIN_TYPE, claim, compact, shortened, signed_name};
 use crate::{
     DatedBy,
     assessment::Assessment,
@@ -54,7 +54,7 @@ impl Statement {
         self.attestation.attestor()
     }
 
-    /// The name under which the file was signed. A [`Watch`](crate::Watch) gives that of the first file.
+    /// The name under which the file was signed, if the signer has published it. A [`Watch`](crate::Watch) gives that of the first file.
     pub fn name(&self) -> Option<&str> {
         self.name.as_deref()
     }
@@ -146,7 +146,7 @@ impl Statement {
         let has_name = !file.to_string_lossy().eq_ignore_ascii_case(&format!("sha256:{digest}"));
         Some(Self {
             name: name.map(Into::into),
-            is_renamed: has_name && name.is_some_and(|name| is_renamed(name, file)),
+            is_renamed: has_name && NameCheck::of(&attestation, digest, file) == NameCheck::Renamed,
             ..Self::of_entry(index, attestation)
         })
     }

@@ -12,13 +12,13 @@ use std::{
 
 use jurat_api::internal::PhotoStatement;
 use jurat_crypto::Digest;
-use jurat_log::{Entry, internal::withdrawal_subject, validate_attestation};
+use jurat_log::{Entry, internal::withdrawal_subject};
 use jurat_trust::KeyBytes;
 
 use crate::{
     Anchor, Statement,
     lookup::{Answers, Need},
-    statement::{Nature, comparable_name},
+    statement::{Nature, SignedFile, SignedName},
 };
 
 /// Number of entries about a content from which grouping them pays.
@@ -65,7 +65,9 @@ pub(super) struct Group {
     pub(super) original: Option<Digest>,
     /// The indexes, in ascending order.
     pub(super) indexes: Vec<u64>,
-    by_name: HashMap<String, Vec<u64>>,
+    content: Digest,
+    /// The indexes by the hash of their name.
+    by_name: HashMap<SignedName, Vec<u64>>,
     fates: OnceLock<Fates>,
 }
 
@@ -138,8 +140,9 @@ impl Copies {
             );
             let has_room = groups.len() < MAX_GROUPS || groups.contains_key(&claim);
             match ordinary_name(&statement, content, original.is_some()) {
-                Some(name) if has_room && name.len() <= MAX_NAME_BYTES => {
-                    let group = groups.entry(claim).or_insert_with(|| Group::new(statement, original));
+                Some(name) if has_room => {
+                    let group =
+                        groups.entry(claim).or_insert_with(|| Group::new(statement, *content, original));
                     group.indexes.push(index);
                     group.by_name.entry(name).or_default().push(index);
                 }
@@ -157,22 +160,33 @@ impl Copies {
     }
 }
 
-/// Returns the one name that a statement gives a content, unless it is a finding, or concerns more than one file or photo.
-fn ordinary_name(statement: &Statement, content: &Digest, is_photo: bool) -> Option<String> {
+/// Returns the hash of the one name that a statement gives a content, unless it is a finding, or concerns more than one file or photo.
+fn ordinary_name(statement: &Statement, content: &Digest, is_photo: bool) -> Option<SignedName> {
     if statement.nature == Nature::Finding || statement.attestation.payload().len() > MAX_STATEMENT_BYTES {
         return None;
     }
-    let parsed = validate_attestation(&statement.attestation).ok()?;
-    let own: Vec<_> = parsed.subjects().iter().filter(|subject| subject.sha256() == Some(*content)).collect();
+    let all = SignedFile::all_in(&statement.attestation);
+    let own: Vec<_> = all.iter().filter(|subject| subject.digest == Some(*content)).collect();
     match own[..] {
-        [only] if is_photo || parsed.subjects().len() == 1 => only.name().map(comparable_name),
+        [SignedFile { name: Some(name @ (SignedName::Plain(text) | SignedName::Hashed(text))), .. }]
+            if (is_photo || all.len() == 1) && text.len() <= MAX_NAME_BYTES =>
+        {
+            Some(name.hashed(content))
+        }
         _ => None,
     }
 }
 
 impl Group {
-    fn new(first: Statement, original: Option<Digest>) -> Self {
-        Self { first, original, indexes: Vec::new(), by_name: HashMap::new(), fates: OnceLock::new() }
+    fn new(first: Statement, content: Digest, original: Option<Digest>) -> Self {
+        Self {
+            first,
+            original,
+            indexes: Vec::new(),
+            content,
+            by_name: HashMap::new(),
+            fates: OnceLock::new(),
+        }
     }
 
     /// Returns the number of statements that are not among some entries.
@@ -191,7 +205,7 @@ impl Group {
         let fates = self.fates.get_or_init(|| self.look_up(answers, anchor));
         // A receipt at hand has its own date, which may be later than the node's.
         let earliest = fates.by_date.iter().find(|index| !at_hand.contains(index));
-        let name = comparable_name(&file.file_name().unwrap_or_default().to_string_lossy());
+        let name = SignedName::hash(&file.file_name().unwrap_or_default().to_string_lossy(), &self.content);
         let named = self.by_name.get(&name).into_iter().flatten();
         fates.always_read.iter().chain(earliest).chain(named).copied().collect()
     }

@@ -123,8 +123,8 @@ impl Verdict {
             .cloned()
             .or_else(|| self.statements_at_hand().into_iter().next());
         if let Some(renamed) = shown.filter(|statement| statement.is_renamed) {
-            let name = shortened(renamed.name().unwrap_or_default());
-            warnings.push(format!("the file was attested under another name: {name}"));
+            let name = crate::statement::other_name(renamed.name().map(shortened).as_deref());
+            warnings.push(format!("the file was attested under another name{name}"));
         }
         if let Some(finding) = self.finding().filter(|_| self.outcome() != Outcome::Disputed) {
             warnings.push(format!("its signer logged a finding: {finding:#}"));

@@ -161,8 +161,9 @@ fn signer(report: &Report, verified: &Verified) -> String {
 
 fn statement(report: &Report, verified: &Verified) -> String {
     let mut text = match report.subject_name.as_deref().map(|name| names::shown(Path::new(name))) {
-        Some(name) if report.renamed => {
-            line("WARNING", &format!("the file was attested under another name: {name}"))
+        name if report.renamed => {
+            let name = crate::statement::other_name(name.as_deref());
+            line("WARNING", &format!("the file was attested under another name{name}"))
         }
         Some(name) => line("signed name", &name),
         None => String::new(),
