@@ -24,6 +24,7 @@ const ROWS: &[(&str, &str, Group)] = &[
     ("histories", "every_planted_bug", Group::Histories),
     ("histories", "the_same_seed", Group::Histories),
     ("histories", "drawn_councils", Group::Histories),
+    ("histories", "long_gaps", Group::Histories),
     ("disk", "faults::a_fault_while_recovering", Group::Sweeps),
     ("disk", "faults::a_full_disk_breaks", Group::Sweeps),
     ("disk", "faults::a_step_that_fails", Group::Sweeps),

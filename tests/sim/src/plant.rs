@@ -274,6 +274,8 @@ pub(super) struct Tampered {
     pub(super) network: NetworkId,
     pub(super) ledger: StoredLedger,
     pub(super) plant: Option<Plant>,
+    /// Number of batches that the log takes for now, if its node is slow.
+    pub(super) room: Option<u64>,
 }
 
 impl Ledger for Tampered {
@@ -330,11 +332,12 @@ impl Ledger for Tampered {
             };
             entries = entries.into_iter().map(unmarked).collect();
         }
+        self.room = self.room.map(|batches| batches.saturating_sub(1));
         self.ledger.append(sequence, time, record, entries)
     }
 
     fn has_room(&self) -> bool {
-        self.ledger.has_room()
+        self.room != Some(0) && self.ledger.has_room()
     }
 
     fn record(&self, sequence: u64) -> Result<Option<Vec<u8>>, LedgerError> {

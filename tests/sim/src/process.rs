@@ -186,7 +186,7 @@ impl Process {
         let OnDisk { ledger, state, journal, records } = on_disk;
         let reader = ledger.reader().clone();
         let keys = Keys { seed: setting.seeds[usize::from(self.member.0)].clone() };
-        let ledger = Tampered { network: setting.genesis.network(), ledger, plant };
+        let ledger = Tampered { network: setting.genesis.network(), ledger, plant, room: None };
         let clocks = Now { elapsed: 0, wall: self.wall(now) };
         // A traitor keeps its key whatever it forgets, and the roll call would hide some planted bugs.
         let calls_roll = setting.is_honest(self.member) && setting.plan.plant.is_none();

@@ -14,7 +14,7 @@ use std::{
 
 use jurat_sim::{
     Outcome, Plan, Plant, Scenario, Seen,
-    downloads::{self, Gap},
+    gaps::{self, Gap, Laggard},
     load, play, shrink,
 };
 
@@ -90,8 +90,8 @@ fn a_newcomer_takes_only_the_tombstones_that_the_council_decided() {
 #[expect(clippy::print_stdout, reason = "the manual has these figures")]
 fn assert_at_most_twice_the_download(batches: u64, entries: u64, is_private: bool) {
     for members in [4, 7] {
-        let gap = Gap { members, batches, entries, is_private, ends_epoch: false };
-        let [plain, across] = [gap, Gap { ends_epoch: true, ..gap }].map(downloads::measure);
+        let gap = Gap { members, batches, entries, is_private, ..Gap::default() };
+        let [plain, across] = [gap, Gap { replacements: 1, ..gap }].map(gaps::cross);
         println!("{gap:?}: {plain} bytes, and {across} across an ended epoch");
         assert!(plain < across && across <= 2 * plain, "{gap:?}: {plain} and {across} bytes");
     }
@@ -108,6 +108,59 @@ fn small_batches_of_an_ended_epoch_take_at_most_twice_the_download() {
 fn larger_batches_of_an_ended_epoch_take_at_most_twice_the_download() {
     let entries = std::env::var("JURAT_BATCH_ENTRIES").map_or(16, |entries| entries.parse().unwrap());
     assert_at_most_twice_the_download(34, entries, false);
+}
+
+/// A gap beyond every window and lead, across a replacement, for a node that downloads faster than it executes.
+fn long_gap() -> Gap {
+    Gap { batches: 600, replacements: 1, execution_time: Some(10), ..Gap::default() }
+}
+
+#[test]
+fn a_long_gap_ends_for_a_member_that_the_council_needs() {
+    let _ = gaps::cross(Gap { is_needed: true, ..long_gap() });
+}
+
+#[test]
+fn long_gaps_end_for_a_newcomer_and_a_member_that_rejoins() {
+    let _ = gaps::cross(Gap { replacements: 2, laggard: Laggard::Wiped, ..long_gap() });
+}
+
+#[test]
+fn long_gaps_end_for_a_member_that_is_killed_on_its_way() {
+    for (replacements, laggard) in [(0, Laggard::Informed), (1, Laggard::Informed), (1, Laggard::Uninformed)]
+    {
+        let _ = gaps::cross(Gap {
+            replacements,
+            laggard,
+            is_needed: true,
+            kill_interval: Some(290),
+            ..long_gap()
+        });
+    }
+}
+
+#[test]
+fn long_gaps_end_in_a_council_of_seven() {
+    let _ = gaps::cross(Gap { members: 7, batches: 400, laggard: Laggard::Uninformed, ..long_gap() });
+}
+
+#[test]
+fn long_gaps_end_with_more_entries_than_a_rehearsal_keeps() {
+    let gap = Gap { batches: 100, entries: 16, pool_bytes: Some(512 << 10), ..long_gap() };
+    let _ = gaps::cross(Gap { laggard: Laggard::Uninformed, is_needed: true, ..gap });
+}
+
+#[test]
+fn long_gaps_end_after_more_epochs_than_a_node_keeps_links_for() {
+    let gap = Gap { batches: 10, replacements: jurat_pbft::MAX_LINKS_AHEAD + 2, ..Gap::default() };
+    let _ = gaps::cross(Gap { is_needed: true, ..gap });
+    let _ = gaps::cross(Gap { laggard: Laggard::Uninformed, ..gap });
+}
+
+/// A node that catches up gets two checkpoints a second, and so has over a thousand gaps between them after ten minutes.
+#[test]
+fn long_gaps_end_with_all_dates_after_ten_minutes_of_catching_up() {
+    let _ = gaps::cross(Gap { batches: 2_400, execution_time: Some(250), ..Gap::default() });
 }
 
 /// Each line of the file is a scenario and a seed that once failed, and why.
