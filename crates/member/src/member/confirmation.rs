@@ -13,7 +13,7 @@ use crate::{Frame, Ledger};
 
 /// Maximum number of decisions requested from a member at once.
 const RANGE: u64 = 32;
-/// Maximum number of sequences by which the confirmed batches are ahead of the executed ones.
+/// Maximum number of sequences by which the confirmed batches are ahead of the executed ones. Later reports wait.
 const MAX_LEAD: u64 = 256;
 /// Maximum time for a response, as a number of timeouts.
 const MAX_PATIENCE: u64 = 16;
@@ -109,14 +109,19 @@ impl<L: Ledger> Core<L> {
         is_response
     }
 
-    /// Records that a node has served a batch, and confirms all batches on which enough members agree.
+    /// Records that a node has served a batch.
     pub(super) fn note_report(&mut self, from: ReplicaId, proof: &CommitProof) {
         let confirmed = self.replica.confirmed();
         let is_wanted = proof.sequence > confirmed && proof.sequence <= confirmed.plus(2 * RANGE);
         let is_member = self.is_present_member(from);
         let Some(state) = self.confirmation().filter(|_| is_wanted && is_member) else { return };
         state.reports.entry(proof.sequence).or_default().entry(from).or_insert(proof.batch);
+        self.confirm_agreed();
+    }
 
+    /// Confirms all batches within the lead on which enough members agree. The next one then lacks supporters.
+    fn confirm_agreed(&mut self) {
+        let confirmed = self.replica.confirmed();
         while let Some(batch) = self.agreed_batch() {
             self.replica.confirm(batch);
         }
@@ -164,6 +169,8 @@ impl<L: Ledger> Core<L> {
         let Some(state) = self.confirmation() else { return };
         state.expire_requests(now, timeout);
         let is_still = std::mem::replace(&mut state.executed, executed) == executed;
+        // Execution moves the lead over stored reports, which nobody is asked for again.
+        self.confirm_agreed();
         match self.next_to_confirm() {
             Some(first) => self.ask_for_reports(first),
             // Old keys can give a rehearsed batch the name of an entry that no member has, and the operator must learn of that.
