@@ -30,6 +30,8 @@ const ANSWER_COST: u64 = 1_000;
 const SEARCHED: usize = 256;
 /// Maximum number of gaps that are remembered.
 const MAX_GAPS: usize = 1_024;
+/// Number of promising gaps at which the search waits, so that the next one can't displace any of them.
+const MAX_PROMISING_GAPS: usize = MAX_GAPS - 2 * SEARCHED;
 /// Time between an answer and the next request, in milliseconds. It leaves the driver time for ordering.
 const PAUSE: u64 = 50;
 /// Number of timeouts after which an unanswered request is repeated. Other neighbours are asked after one.
@@ -118,12 +120,18 @@ impl<L: Ledger> Core<L> {
     /// Returns true while a connected neighbour may have checkpoints that this node lacks.
     #[doc(hidden)]
     pub fn is_copying_dates(&self) -> bool {
-        let faulty = self.history.council().max_faulty();
-        let is_hopeful = |exhausted: &&BTreeSet<_>| exhausted.len() <= faulty || self.has_just_copied_dates();
-        let mut open = self.dates.gaps.values().filter(is_hopeful);
         let [old, _] = self.dates.unsearched;
-        (old.after > 0 && !old.is_empty())
-            || open.any(|exhausted| self.date_sources().any(|source| !exhausted.contains(&source)))
+        (old.after > 0 && !old.is_empty()) || self.promising_gaps().next().is_some()
+    }
+
+    /// Returns the gaps for which a connected neighbour may still have checkpoints.
+    fn promising_gaps(&self) -> impl Iterator<Item = &Sizes> {
+        let faulty = self.history.council().max_faulty();
+        let is_promising = move |exhausted: &BTreeSet<ReplicaId>| {
+            (exhausted.len() <= faulty || self.has_just_copied_dates())
+                && self.date_sources().any(|source| !exhausted.contains(&source))
+        };
+        self.dates.gaps.iter().filter(move |(_, exhausted)| is_promising(exhausted)).map(|(gap, _)| gap)
     }
 
     /// Returns the size of the log up to which this node has all checkpoints that the first neighbour to answer has.
@@ -159,7 +167,10 @@ impl<L: Ledger> Core<L> {
             return;
         }
         self.dates.unsearched[1].through = self.cosigning.certified().value();
-        self.dates.unsearched = self.dates.unsearched.map(|sizes| self.search(sizes, &BTreeSet::new()));
+        // A node that catches up gains two gaps a second, and fills none.
+        if self.promising_gaps().count() < MAX_PROMISING_GAPS {
+            self.dates.unsearched = self.dates.unsearched.map(|sizes| self.search(sizes, &BTreeSet::new()));
+        }
         self.dates.next_request.get_or_insert(self.now.elapsed);
     }
 
