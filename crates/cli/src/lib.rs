@@ -204,7 +204,9 @@ fn read_arguments() -> Result<(Arguments, clap::ArgMatches, Context), clap::Erro
     }
     let defaults = Defaults::read_for(&typed)?;
 
+    network::check_passwords(&typed, &defaults)?;
     network::use_typed_proxy(&typed)?;
+    network::use_remembered_proxies(&typed, &defaults);
     let invocation = defaults.complete(&mut typed);
     let words = typed.words;
     let is_first_use = typed.path == "attest" && defaults.council.is_none();

@@ -138,6 +138,11 @@ impl Client {
     /// Like [`new`](Self::new), but connects through a SOCKS5 proxy, which also resolves the node's name.
     pub fn through(proxy: Option<SocketAddr>, node: &str, timeout: Duration) -> Result<Self, ClientError> {
         let nodes = Servers::parse(node).map_err(ClientError::Address)?;
+        nodes
+            .named()
+            .iter()
+            .try_for_each(|url| crate::outgoing::password::check_password(url))
+            .map_err(ClientError::Address)?;
         let config = OutgoingConfig { proxy, ..OutgoingConfig::default() };
         let outgoing = Outgoing::with_timeouts(&config, CONNECT_TIMEOUT.min(timeout), timeout)?;
         Ok(Self { outgoing, nodes, timeout })

@@ -26,7 +26,9 @@ pub mod internal {
         confined::{NotFetched, origin_of},
         failover::{Next, Role, Servers, retry_after},
         known_nodes::{KnownNodes, LONG_WAIT, Notice},
-        password::without_passwords,
+        password::{
+            allow_insecure_http, check_password, is_insecure_http_allowed, is_insecure_url, without_passwords,
+        },
         proxy::Proxy,
         redirect::SendError,
         reticulum::{Line, base_url, check_private_url, http_url, is_private_url, is_url},

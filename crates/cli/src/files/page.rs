@@ -24,7 +24,7 @@ use serde::Serialize;
 use self::sources::{lookup_url, origin};
 use crate::{
     Failure,
-    files::verify::public_key,
+    files::{r#use::written_out, verify::public_key},
     names,
     shared::{
         context::Context,
@@ -40,11 +40,11 @@ use crate::{
 };
 
 /// Write verify.html: a page that checks receipts in any browser, offline
-#[derive(Debug, Args)]
+#[derive(Debug, Clone, Args)]
 #[command(after_help = "Example: jurat page --policy council.policy -o verify.html\n\
     writes a page that trusts this council. Put it on your site, or send it by mail: it is one file and\n\
-    sends no request on its own. Without --policy or --council, it trusts your default log from\n\
-    'jurat use'; if you have none, readers supply their own policy.\n\n\
+    sends no request on its own. It takes the log, the signers and the nodes that you have pinned with\n\
+    'jurat use', unless flags name others; if you have no log, readers supply their own policy.\n\n\
     Example: jurat page --council council.json -o verify.html\n\
     does the same for a council whose members have changed, with receipts of every epoch.\n\n\
     Example: jurat page --council council.json --attestor 'The Paper, photo desk=desk.pub'\n\
@@ -62,7 +62,7 @@ pub(crate) struct Arguments {
     /// Require this network id, as hex or quoted words
     #[arg(long, value_name = "ID", value_parser = TypedNetwork::new)]
     network: Option<TypedNetwork>,
-    /// Pin this vkey or public key file; readers see the label
+    /// Pin this vkey or public key file; readers see the label [default: the signers that you trust in this log]
     #[arg(long, value_name = "[LABEL=]VKEY")]
     attestor: Vec<OsString>,
     /// Trust this federation's attestors: current ones offline, and later ones online
@@ -73,7 +73,8 @@ pub(crate) struct Arguments {
     #[arg(long, value_name = "URL|DIR")]
     registry: Option<OsString>,
     /// Let readers look up receipts and withdrawals at this node or published copy, on request or from a link; repeat
-    /// it for failover from a node that is down, stale or gives no proof
+    /// it for failover from a node that is down, stale or gives no proof [default: the nodes that you have pinned with
+    /// this log]
     #[arg(long, value_name = "URL", value_parser = lookup_url)]
     lookup: Vec<String>,
     /// Let the page load linked files and signed photos from this origin as well as from its own, such as your image server
@@ -103,6 +104,27 @@ struct Written<'a> {
     content_security_policy: &'a str,
 }
 
+impl Arguments {
+    /// Adds the signers and the nodes that are pinned with a log, unless the flags name others.
+    fn with_pin(&self, context: &Context, log: Option<&Anchor>) -> Result<Self, Failure> {
+        let settings = context.settings();
+        let mut arguments = self.clone();
+        let pinned = log.map(|log| settings.pin_of(log, false)).transpose()?.flatten();
+        let Some((_, pin)) = pinned else { return Ok(arguments) };
+
+        if self.attestor.is_empty() && self.federation.is_empty() {
+            arguments.attestor =
+                pin.read_keys(&settings.file)?.into_iter().map(|key| written_out(key).into()).collect();
+            arguments.federation.clone_from(&pin.trusted_federations);
+        }
+        if self.lookup.is_empty() {
+            // A URL with a password is not for readers.
+            arguments.lookup = pin.nodes().iter().filter_map(|url| lookup_url(url).ok()).collect();
+        }
+        Ok(arguments)
+    }
+}
+
 pub(crate) fn run(context: &Context, arguments: &Arguments, output: Output) -> Result<(), Failure> {
     if let Some(log) = &arguments.registry {
         context.check_source(log, None)?;
@@ -113,6 +135,7 @@ pub(crate) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
         arguments.council.as_deref(),
         arguments.network,
     )?;
+    let arguments = &arguments.with_pin(context, trust.as_ref())?;
     let tables = texts::read(&arguments.texts, arguments.language.as_deref(), output)?;
     let answering = sources::check(&arguments.lookup, trust.as_ref(), output)?;
     let registry = registry_source(context, arguments, answering, trust.as_ref());
@@ -146,8 +169,9 @@ pub(crate) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
         settings.federations.push(pin_federation(id, lookup.as_ref(), output)?);
     }
     if settings.attestors.is_empty() && settings.federations.is_empty() {
-        output.say("the page shows every signer as unknown, even those of your own settings: name the ones that its readers \
-             should trust with --attestor or --federation");
+        output.say(
+            "the page shows every signer as unknown: name the ones to trust with --attestor or --federation",
+        );
     }
     sources::advise(context, &arguments.lookup, trust.as_ref(), output);
 

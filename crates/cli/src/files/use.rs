@@ -12,7 +12,10 @@ use std::{
 
 use clap::Args;
 use data_encoding::HEXLOWER;
-use jurat_client::registry_json::{FederationShown, Query, Summary};
+use jurat_client::{
+    internal::{Servers, is_insecure_url, is_url},
+    registry_json::{FederationShown, Query, Summary},
+};
 use jurat_crypto::{SignatureType, Vkey};
 use jurat_trust::FederationId;
 use jurat_verify::Anchor;
@@ -28,6 +31,7 @@ use crate::{
         files,
         history::{TypedNetwork, anchor},
         keys::{passphrase::PassphraseArguments, public_key::PublicKey},
+        network::allows_insecure_http,
         operation_arguments::federation_id,
         output::Output,
         registry::ask_node,
@@ -42,6 +46,8 @@ const OWN_SIGNERS: &str =
     "each log has its own signers, so name those of this one with --key, --attestor or --federation";
 const NODES_WORD: &str =
     "the network is pinned on the node's word: compare its id or its words with a member's";
+const ASKS: &str =
+    "'jurat verify' asks this node, which so learns the public files that you check; --offline sends nothing";
 
 /// Set or show your defaults: pinned logs, signing key and trusted signers
 #[derive(Debug, Args)]
@@ -51,7 +57,7 @@ const NODES_WORD: &str =
     pins a second log, which becomes the default for writing. You can verify receipts from both logs,\n\
     and each has its own signers. 'jurat use log.example/council' makes a pinned log the default again.\n\n\
     The settings are in ~/.config/jurat/config.toml, or in the file that JURAT_CONFIG names.\n\
-    --proxy is not remembered: set ALL_PROXY for that.")]
+    --proxy and --insecure-http are remembered for the default log.")]
 pub(crate) struct Arguments {
     /// Node URLs or directories, in order of preference, members first; or council.json, to stay offline; or a pinned
     /// log's origin
@@ -66,12 +72,18 @@ pub(crate) struct Arguments {
     /// Also trust this vkey or public key file in the default log; repeatable
     #[arg(long, value_name = "VKEY")]
     attestor: Vec<OsString>,
-    /// Also trust the attestors of this federation, whom 'jurat verify --online' looks up; repeatable
+    /// Also trust the attestors of this federation, whom 'jurat verify' looks up; repeatable
     #[arg(long, value_name = "ID", value_parser = federation_id)]
     federation: Vec<FederationId>,
     /// Require this policy's outside witnesses in the default log, on top of its history
     #[arg(short = 'p', long, value_name = "FILE")]
     policy: Option<PathBuf>,
+    /// Let 'jurat attest' publish the names of files
+    #[arg(long, conflicts_with = "no_names")]
+    names: bool,
+    /// Undo --names
+    #[arg(long)]
+    no_names: bool,
     /// Stop trusting a key or federation in all logs, or unpin a log; takes a name, id or file; repeatable
     #[arg(long, value_name = "SIGNER|LOG")]
     forget: Vec<OsString>,
@@ -82,14 +94,13 @@ pub(crate) struct Arguments {
 pub(crate) fn run(context: &Context, arguments: &Arguments, output: Output) -> Result<(), Failure> {
     let (path, _) = config_path()
         .ok_or_else(|| Failure::Usage("there is no home directory: name a file with JURAT_CONFIG".into()))?;
-    let Arguments { sources, key, attestor, federation, policy, forget, .. } = arguments;
-    if !(sources.is_empty()
-        && key.is_none()
-        && attestor.is_empty()
-        && federation.is_empty()
-        && policy.is_none()
-        && forget.is_empty())
-    {
+    let Arguments { sources, key, attestor, federation, policy, forget, names, no_names, .. } = arguments;
+    let invocation = context.invocation();
+    let has_values = sources.len() + attestor.len() + federation.len() + forget.len() > 0
+        || key.is_some()
+        || policy.is_some()
+        || invocation.proxy.is_some();
+    if has_values || *names || *no_names || invocation.is_insecure {
         remember(context, arguments, &path, output)?;
     }
     settings::print(&path, &Defaults::with_environment(Defaults::read_if_present(&path)?), output)
@@ -106,6 +117,7 @@ fn remember(context: &Context, arguments: &Arguments, path: &Path, output: Outpu
     let own = arguments.key.as_deref().map(|key| own_key(key, &arguments.passphrase)).transpose()?;
     let trusted = arguments.attestor.iter().map(|key| public_key("--attestor", key).map(written_out));
     let trusted: Vec<String> = trusted.collect::<Result<_, _>>()?;
+    check_first_pin(context, arguments)?;
     let Sources { sources, mut notes } = Sources::read(context, &arguments.sources, arguments.network, path)?;
 
     places::create_directory(files::directory_of(path)).map_err(|error| files::unwritable(path, &error))?;
@@ -120,7 +132,19 @@ fn remember(context: &Context, arguments: &Arguments, path: &Path, output: Outpu
     for typed in &arguments.forget {
         notes.push(forget::run(typed, path, &mut text)?);
     }
+    if let Some(proxy) = &context.invocation().proxy {
+        text.set("proxy", proxy)?;
+    }
+    if context.invocation().is_insecure {
+        text.switch("insecure_http", true);
+    }
+    if arguments.names || arguments.no_names {
+        text.switch("names", arguments.names);
+    }
     let changed = text.parse(path)?;
+    if changed.node.is_some() && known.pins.iter().all(|pin| pin.node != changed.node) {
+        notes.push(ASKS.into());
+    }
     for id in &arguments.federation {
         notes.push(look_up(context, id, changed.node.as_deref())?);
         text.add(List::Federations, &id.to_string())?;
@@ -139,6 +163,24 @@ fn remember(context: &Context, arguments: &Arguments, path: &Path, output: Outpu
     text.write(path)?;
     output.complain_of(notes);
     Ok(())
+}
+
+/// Refuses to pin a first network on the word of plain HTTP, which anybody on the way can forge. A further log needs
+/// `--network` in any case.
+fn check_first_pin(context: &Context, arguments: &Arguments) -> Result<(), Failure> {
+    let Arguments { sources, network, .. } = arguments;
+    let texts = || sources.iter().map(|source| source.to_str().unwrap_or_default());
+    let is_checked = network.is_some() || context.settings().council.is_some() || !texts().all(is_url);
+    let is_insecure =
+        |text: &str| Servers::parse(text).is_ok_and(|it| it.named().iter().any(|url| is_insecure_url(url)));
+    if is_checked || allows_insecure_http(context.invocation()) || !texts().any(is_insecure) {
+        return Ok(());
+    }
+    Err(Failure::Usage(
+        "over http://, anybody on the way can choose the network that you pin: use https://, or add --network ID, or else \
+         --insecure-http"
+            .into(),
+    ))
 }
 
 /// Copies a policy beside the settings, so that the demand doesn't depend on a file that others may replace. Returns the
@@ -254,7 +296,7 @@ fn own_key(file: &Path, passphrase: &PassphraseArguments) -> Result<(String, Vke
 }
 
 /// Returns a key as text, so that the trust in it doesn't depend on a file that others may replace.
-fn written_out(public: PublicKey) -> String {
+pub(super) fn written_out(public: PublicKey) -> String {
     match public.name {
         Some(name) => Vkey::new(name, SignatureType::Ed25519, public.key).to_string(),
         None => HEXLOWER.encode(public.key.as_bytes()),

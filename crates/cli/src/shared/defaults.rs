@@ -52,11 +52,15 @@ pub(crate) struct Defaults {
     /// The federations of the pinned council whose attestors it trusts.
     pub(crate) trusted_federations: Vec<FederationId>,
     pub(crate) policy: Option<PathBuf>,
+    proxy: Option<String>,
+    insecure_http: bool,
     /// `JURAT_POLICY`, which goes before every pin.
     #[serde(skip)]
     pub(crate) policy_of_environment: Option<PathBuf>,
     /// The key that signs attestations.
     pub(crate) attestor_key: Option<PathBuf>,
+    /// True if `jurat attest` publishes the names of files.
+    pub(crate) names: bool,
     pub(crate) federation: Option<String>,
     team: Option<String>,
     /// The keys that sign the federation's operations.
@@ -88,7 +92,7 @@ impl Defaults {
     }
 
     /// Like [`read`](Self::read), but most commands go on after a warning: a node must start, whatever its user's file
-    /// contains. `jurat verify` stops, since without the file it would accept any signer.
+    /// contains. `jurat verify` stops, since without the file it would neither ask the log nor use its proxy.
     pub(crate) fn read_for(typed: &Typed<'_>) -> Result<Self, clap::Error> {
         let failure = match Self::read() {
             Ok(defaults) => return Ok(defaults),
@@ -150,6 +154,9 @@ impl Defaults {
         }
 
         defaults.pins.insert(0, defaults.default_pin());
+        for pin in &defaults.pins {
+            pin.proxy().map_err(|error| Failure::Usage(format!("{}: {error}", names::shown(path))))?;
+        }
         if defaults.pins.len() > 1 && !defaults.pins.iter().all(Pin::names_log) {
             return Err(Failure::Usage(format!(
                 "{}: each [[log]], and the default log above them, needs a council or a policy",
@@ -178,6 +185,8 @@ impl Defaults {
             council: self.council.clone(),
             policy: self.policy.clone(),
             node: self.node_of_environment.clone().or_else(|| self.node.clone()),
+            proxy: self.proxy.clone(),
+            insecure_http: self.insecure_http,
             federation: self.federation.clone(),
             team: self.team.clone(),
             trusted_keys: self.trusted_keys.clone(),

@@ -46,8 +46,7 @@ impl Needs {
 
         Some(match path.split_once(' ').unwrap_or((path, "")) {
             ("attest" | "withdraw" | "revoke", "") => confirming(writes),
-            ("verify", "") => Self { works_offline: true, ..reads },
-            ("find" | "pack" | "page", "") => reads,
+            ("find" | "pack" | "page" | "verify", "") => reads,
             ("status", "") => Self { only_warns: true, ..one_node },
             ("completions" | "demo" | "doctor" | "hashcash" | "keygen" | "manual" | "run" | "vkey", _) => {
                 local

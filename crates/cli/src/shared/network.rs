@@ -1,4 +1,4 @@
-//! The flags that all commands share for reaching other machines: `--proxy`, and `--node` more than once.
+//! The flags that all commands share for reaching other machines: `--proxy`, `--insecure-http`, and `--node` more than once.
 
 use std::{
     collections::BTreeSet,
@@ -10,7 +10,9 @@ use std::{
 };
 
 use clap::{Arg, ArgAction, ArgMatches, Command, error::ErrorKind};
-use jurat_client::internal::{KnownNodes, Proxy};
+use jurat_client::internal::{
+    KnownNodes, Proxy, Servers, allow_insecure_http, check_password, is_insecure_http_allowed,
+};
 use jurat_verify::internal::Signers;
 
 use crate::shared::{
@@ -21,7 +23,7 @@ use crate::shared::{
     signers,
 };
 
-/// Adds `--proxy` to a command, or to those below it. `path` has its words.
+/// Adds `--proxy` and `--insecure-http` to a command, or to those below it. `path` has its words.
 pub(crate) fn with_proxy_flag(command: Command, path: &str) -> Command {
     let access = Needs::of(path).access;
     if access == Access::Local {
@@ -37,11 +39,55 @@ pub(crate) fn with_proxy_flag(command: Command, path: &str) -> Command {
     let help =
         "Send all requests through this proxy: HOST:PORT for SOCKS5, such as Tor's 127.0.0.1:9050, or a URL";
     let flag = Arg::new("proxy").long("proxy").value_name("ADDRESS").help(help).help_heading(None);
-    command.arg(if access == Access::LikeNode {
+    let insecure = Arg::new("insecure_http").long("insecure-http").action(ArgAction::SetTrue);
+    let insecure = insecure.help("Allow a password, or a first pin without --network, over http://");
+    let flag = if access == Access::LikeNode {
         flag.env("JURAT_OUTGOING_PROXY").hide_env_values(true)
     } else {
         flag
-    })
+    };
+    command.arg(flag).arg(insecure.help_heading(None).hide_short_help(true))
+}
+
+/// Puts the pins' proxies into effect. A node has settings of its own.
+pub(crate) fn use_remembered_proxies(typed: &Typed<'_>, defaults: &Defaults) {
+    if !matches!(typed.needs().access, Access::Local | Access::LikeNode) {
+        defaults.pins.iter().for_each(Pin::use_proxy);
+    }
+}
+
+/// Returns true if the user has typed `--insecure-http`, or set its variable.
+pub(crate) fn allows_insecure_http(invocation: &Invocation) -> bool {
+    invocation.is_insecure || is_insecure_http_allowed()
+}
+
+/// Refuses a typed URL whose password would go over plain HTTP, unless the user has allowed that here or in its pin.
+///
+/// Passwords that are stored already, in a pin or in a node's directory, then pass.
+pub(crate) fn check_passwords(typed: &Typed<'_>, defaults: &Defaults) -> Result<(), clap::Error> {
+    let proxies = typed.values("proxy");
+    let words = typed.words.iter().filter_map(|word| word.to_str());
+    let values =
+        words.map(|word| word.strip_prefix("--").and_then(|it| it.split_once('=')).map_or(word, |it| it.1));
+    let variable =
+        defaults.node_of_environment.as_deref().filter(|_| typed.takes("node") && !typed.has("node"));
+    let lists = values.filter(|value| proxies.iter().all(|proxy| proxy != value)).chain(variable);
+
+    let is_pinned = |url: &String| {
+        defaults
+            .pins
+            .iter()
+            .any(|pin| pin.nodes().contains(url) || (pin.insecure_http && pin.has_url_in(url.as_ref())))
+    };
+    let urls =
+        lists.filter_map(|list| Servers::parse(list).ok()).flat_map(|servers| servers.named().to_vec());
+    if typed.takes("insecure-http") && !typed.has("insecure-http") {
+        let refusal =
+            |reason| clap::Error::raw(ErrorKind::InvalidValue, format!("{reason}, or add --insecure-http\n"));
+        urls.filter(|url| !is_pinned(url)).try_for_each(|url| check_password(&url)).map_err(refusal)?;
+    }
+    allow_insecure_http();
+    Ok(())
 }
 
 /// Puts the typed proxy into effect. It is parsed here because clap would quote a wrong value with its password.

@@ -281,7 +281,7 @@ struct Known<'a> {
 }
 
 impl Pin {
-    fn has_url_in(&self, source: &OsStr) -> bool {
+    pub(crate) fn has_url_in(&self, source: &OsStr) -> bool {
         let [own, named] = [self.node.as_deref(), source.to_str()].map(|nodes| Servers::parse(nodes?).ok());
         own.zip(named).is_some_and(|(own, named)| own.shares_server_with(&named))
     }

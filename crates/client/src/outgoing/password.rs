@@ -1,11 +1,52 @@
 //! Passwords in URLs. They travel in a header, and are left out of messages.
 
+use std::{
+    env,
+    sync::atomic::{AtomicBool, Ordering},
+};
+
 use data_encoding::BASE64;
 use hyper::{
     Request,
     header::{AUTHORIZATION, HeaderValue},
 };
 use percent_encoding::percent_decode_str;
+
+use super::reticulum::is_private_url;
+
+/// True if the process has checked its passwords by rules of its own.
+static ARE_CHECKED: AtomicBool = AtomicBool::new(false);
+
+/// Lets all clients of this process send passwords over plain HTTP.
+pub fn allow_insecure_http() {
+    ARE_CHECKED.store(true, Ordering::Relaxed);
+}
+
+/// Returns true if the user has set `JURAT_INSECURE_HTTP=1`.
+pub fn is_insecure_http_allowed() -> bool {
+    env::var_os("JURAT_INSECURE_HTTP").is_some_and(|value| value == "1")
+}
+
+/// Returns true for plain HTTP that leaves this machine, and that neither Tor nor Reticulum encrypts.
+pub fn is_insecure_url(url: &str) -> bool {
+    url.get(.."http://".len()).is_some_and(|scheme| scheme.eq_ignore_ascii_case("http://"))
+        && !is_private_url(url)
+}
+
+/// Refuses a URL whose password anybody on the way could read, unless that is allowed.
+pub fn check_password(url: &str) -> Result<(), String> {
+    let public = without_passwords(url);
+    if public == url
+        || !is_insecure_url(url)
+        || ARE_CHECKED.load(Ordering::Relaxed)
+        || is_insecure_http_allowed()
+    {
+        return Ok(());
+    }
+    Err(format!(
+        "the password for {public} would travel unencrypted: use https://, or set JURAT_INSECURE_HTTP=1"
+    ))
+}
 
 /// Moves the user and password of a request's URL into its header (RFC 7617).
 pub(super) fn move_to_header<B>(request: &mut Request<B>) {

@@ -1,13 +1,13 @@
 //! The choice of a proxy for each URL.
 //!
-//! A proxy that was named for the process or in the settings carries everything. Otherwise the usual variables apply, except
-//! to loopback. A variable that can't be understood fails the request, since its owner may depend on not being seen.
+//! A proxy that was named for the process or in the settings carries everything. Otherwise a server's own proxy applies,
+//! or else the usual variables, except to loopback. A variable that can't be understood fails the request, since its owner may depend on not being seen.
 
 use std::{
     env, fmt,
     net::{IpAddr, SocketAddr},
     str::FromStr,
-    sync::OnceLock,
+    sync::{Mutex, OnceLock, PoisonError},
 };
 
 use hyper::{Uri, header::HeaderValue};
@@ -15,10 +15,15 @@ use hyper_util::client::proxy::matcher::Matcher;
 use jurat_link::internal::{check_private, check_reachable};
 use percent_encoding::percent_decode_str;
 
-use super::{password::basic_login, reticulum::is_destination};
+use super::{
+    password::basic_login,
+    reticulum::{http_url, is_destination},
+};
 
 /// The proxy of the whole process. It is global so that no part of a command can forget it.
 static OF_PROCESS: OnceLock<Proxy> = OnceLock::new();
+/// The proxies of single servers, each with the server's host and port.
+static OF_SERVERS: Mutex<Vec<((String, u16), Proxy)>> = Mutex::new(Vec::new());
 
 /// A SOCKS5 or HTTP proxy. Both kinds resolve the names of servers.
 #[derive(Clone)]
@@ -33,6 +38,18 @@ impl Proxy {
     /// Sends the requests of all clients that are created later through this proxy. Only the first call counts.
     pub fn use_for_process(self) {
         OF_PROCESS.get_or_init(|| self);
+    }
+
+    /// Sends all later requests to the server of a URL through this proxy, unless the process has one for everything.
+    pub fn use_for_server(&self, url: &str) {
+        let route = http_url(url).parse().ok().map(|url| (server_of(&url), self.clone()));
+        OF_SERVERS.lock().unwrap_or_else(PoisonError::into_inner).extend(route);
+    }
+
+    fn of_server(url: &Uri) -> Option<Self> {
+        let server = server_of(url);
+        let routes = OF_SERVERS.lock().unwrap_or_else(PoisonError::into_inner);
+        routes.iter().find(|(known, _)| *known == server).map(|(_, proxy)| proxy.clone())
     }
 
     /// Returns the proxy of the process in the form of `outgoing.proxy`, if it has that form.
@@ -148,7 +165,10 @@ impl Routes {
 
     pub(super) fn to(&self, url: &Uri) -> Route {
         let host = url.host().unwrap_or_default();
+        let own = self.covered.as_ref().and_then(|_| Proxy::of_server(url));
+        let is_named = self.covered.is_none() || own.is_some();
         let proxy = match &self.covered {
+            _ if own.is_some() => own,
             Some(covered) if is_loopback(host) || covered.intercept(url).is_none() => None,
             _ if url.scheme_str() == Some("https") => self.https.clone()?,
             _ => self.http.clone()?,
@@ -165,7 +185,7 @@ impl Routes {
         }
 
         // An office's proxy would ask its name server for an onion name.
-        let may_be_tor = proxy.as_ref().is_some_and(|proxy| proxy.is_socks() || self.covered.is_none());
+        let may_be_tor = proxy.as_ref().is_some_and(|proxy| proxy.is_socks() || is_named);
         check_reachable(host, may_be_tor).map_err(|error| error.to_string())?;
         Ok(proxy)
     }
@@ -174,6 +194,15 @@ impl Routes {
     pub(super) fn goes_around(&self, named: &Uri, other: &Uri) -> bool {
         !matches!(self.to(named), Ok(None)) && matches!(self.to(other), Ok(None))
     }
+}
+
+/// Returns the host and port of a URL.
+fn server_of(url: &Uri) -> (String, u16) {
+    let usual_port = if url.scheme_str() == Some("https") { 443 } else { 80 };
+    (
+        url.host().unwrap_or_default().trim_end_matches('.').to_ascii_lowercase(),
+        url.port_u16().unwrap_or(usual_port),
+    )
 }
 
 /// Returns the IP address that the host of a URL spells out.

@@ -37,6 +37,8 @@ struct Settings {
     /// The file with the key that attests.
     #[serde(serialize_with = "names::serialize_optional")]
     key: Option<PathBuf>,
+    /// True if `jurat attest` publishes the names of files.
+    names: bool,
     #[serde(flatten)]
     default_log: LogSettings,
     /// The logs that are pinned beside the default one.
@@ -60,6 +62,10 @@ struct LogSettings {
     policy: Option<PathBuf>,
     /// The URLs of the nodes, without passwords.
     nodes: Vec<String>,
+    /// The host and port of the proxy through which they are reached.
+    proxy: Option<String>,
+    /// True if their passwords may go over plain HTTP.
+    insecure_http: bool,
     /// The federation that you act for.
     federation: Option<String>,
     /// The keys that you trust, as vkeys or in hex.
@@ -82,6 +88,7 @@ pub(super) fn print(path: &Path, defaults: &Defaults, output: Output) -> Result<
     let settings = Settings {
         config: path.into(),
         key: defaults.attestor_key.clone(),
+        names: defaults.names,
         default_log: LogSettings::read(&defaults.default_pin(), path)?,
         other_logs: other_logs.collect::<Result<_, _>>()?,
     };
@@ -110,6 +117,8 @@ impl LogSettings {
             epoch: history.as_ref().map(|history| history.epoch().0),
             policy: pin.policy.clone(),
             nodes: nodes.iter().flat_map(|nodes| nodes.split(',')).map(Into::into).collect(),
+            proxy: pin.proxy().ok().flatten().map(|proxy| proxy.to_string()),
+            insecure_http: pin.insecure_http,
             federation: pin.federation.clone(),
             is_witnessed: pin.witnessed().is_some(),
             words: genesis.map(|genesis| spoken(genesis.network())).unwrap_or_default(),
@@ -119,7 +128,7 @@ impl LogSettings {
         })
     }
 
-    fn rows(&self, [no_log, no_signer]: [&'static str; 2]) -> [Row; 7] {
+    fn rows(&self, [no_log, no_signer]: [&'static str; 2]) -> [Row; 9] {
         let [council, policy] = [&self.council, &self.policy].map(|path| path.as_deref().map(names::shown));
         let network = self.network.iter().cloned().chain(self.words.chunks(8).map(|line| line.join(" ")));
         let history = council.zip(self.epoch).map(|(file, epoch)| format!("{file}, up to epoch {epoch}"));
@@ -135,6 +144,8 @@ impl LogSettings {
             ("history", Vec::from_iter(history), ""),
             ("policy", Vec::from_iter(policy), ""),
             ("nodes", self.nodes.clone(), ""),
+            ("proxy", Vec::from_iter(self.proxy.clone()), ""),
+            ("plain HTTP", Vec::from_iter(self.insecure_http.then(|| "may carry a password".into())), ""),
             ("you act as", Vec::from_iter(self.federation.clone()), ""),
             ("you trust", self.signers.clone(), no_signer),
         ]
@@ -150,6 +161,8 @@ fn describe(settings: &Settings) -> String {
     let key = Vec::from_iter(settings.key.as_deref().map(names::shown));
     let mut text = format!("settings in {}", names::shown(&settings.config));
     text += &describe_rows([("your key", key, "none: 'jurat use --key FILE' sets one")]);
+    text +=
+        &describe_rows([("file names", Vec::from_iter(settings.names.then(|| "are published".into())), "")]);
     text += &describe_rows(
         settings
             .default_log

@@ -23,6 +23,12 @@ impl Defaults {
             Naming::Absent
         };
         self.add_identity(typed, &dirs);
+        if self.names
+            && typed.path == "attest"
+            && !typed.has_any(&["no-names", "private", "dsse", "manifest"])
+        {
+            typed.add_switch("names");
+        }
         typed.words = join_nodes(typed.command, take(&mut typed.words));
 
         // A node must not be able to tell the writers of messages apart by their settings. `verify` asks only the logs that
@@ -41,6 +47,8 @@ impl Defaults {
             names_anchor,
             overrides_pin: names_anchor && is_about_node,
             names_copy: typed.words.iter().any(is_log_flag),
+            proxy: typed.values("proxy").pop().and_then(|proxy| proxy.into_string().ok()),
+            is_insecure: typed.has("insecure-http"),
         }
     }
 
@@ -109,6 +117,7 @@ fn node_dirs(typed: &mut Typed<'_>) -> Vec<NodeDir> {
 /// Returns true if the command needs a node, and nothing that was typed names a source.
 fn wants_node(typed: &Typed<'_>) -> bool {
     let has_other_source = match typed.path.as_str() {
+        "verify" => typed.has_any(&["offline", "leaf", "absent"]),
         _ if typed.needs().works_offline => !typed.has("online"),
         // It parses as it is if it has a URL or a directory.
         "status" => crate::command().try_get_matches_from(&typed.words).is_ok(),
@@ -156,7 +165,8 @@ mod tests {
             ("jurat status node-1", ""),
             ("jurat log export copy -c X", " --node NODE"),
             ("jurat status --node=X", ""),
-            ("jurat verify a.pdf", ""),
+            ("jurat verify a.pdf", " --node NODE"),
+            ("jurat verify a.pdf --offline", ""),
             ("jurat registry show --at 5", ""),
             ("jurat attest a.pdf -k X", " --node NODE"),
             ("jurat attest -rk X reports", " --node NODE"),

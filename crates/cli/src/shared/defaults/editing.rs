@@ -90,6 +90,15 @@ impl ConfigText {
         Ok(())
     }
 
+    /// Turns a switch at the top of the file on, or removes it.
+    pub(crate) fn switch(&mut self, key: &str, is_on: bool) {
+        if is_on {
+            toml_values::set(self.document.as_table_mut(), key, true.into());
+        } else {
+            self.document.remove(key);
+        }
+    }
+
     /// Adds an item to a list of the default log that lacks it, on a line of its own.
     pub(crate) fn add(&mut self, list: List, item: &str) -> Result<(), Failure> {
         self.add_empty(list);
@@ -177,8 +186,10 @@ impl ConfigText {
             ));
         }
         let pins = self.parse(path)?.pins;
-        let has_password =
-            pins.iter().filter_map(|pin| pin.node.as_deref()).any(|url| without_passwords(url) != url);
+        let has_password = pins.iter().any(|pin| {
+            pin.node.as_deref().is_some_and(|url| without_passwords(url) != url)
+                || pin.proxy.as_deref().is_some_and(|proxy| proxy.contains('@'))
+        });
         let readers = if has_password || !path.exists() { Readers::Owner } else { Readers::Usual };
         places::replace(path, text.as_bytes(), readers)
     }

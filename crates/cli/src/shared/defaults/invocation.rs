@@ -24,6 +24,7 @@ pub(crate) enum Naming {
 
 /// A command as it was typed and completed.
 #[derive(Debug, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "each is a fact about the flags")]
 pub(crate) struct Invocation {
     pub(crate) needs: Needs,
     /// The URLs in `--node`, separated by commas, unless the command consults the pins itself or not at all.
@@ -37,6 +38,10 @@ pub(crate) struct Invocation {
     pub(crate) overrides_pin: bool,
     /// True if the source was typed as `--log`, and not by its alias `--node`.
     pub(crate) names_copy: bool,
+    /// The typed `--proxy`.
+    pub(crate) proxy: Option<String>,
+    /// True if `--insecure-http` was typed.
+    pub(crate) is_insecure: bool,
 }
 
 impl Invocation {

@@ -2,6 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
+use jurat_client::internal::{Proxy, Servers};
 use jurat_member::CouncilHistory;
 use jurat_text::Command;
 use jurat_trust::FederationId;
@@ -11,12 +12,21 @@ use serde::Deserialize;
 use super::beside;
 use crate::{
     Failure, names,
-    shared::{history::read_history, keys::public_key::PublicKey, signers},
+    shared::{client::nodes_in, history::read_history, keys::public_key::PublicKey, signers},
 };
 
 /// The keys of the file that belong to one log.
-pub(super) const KEYS: [&str; 7] =
-    ["council", "policy", "node", "federation", "team", "trusted_keys", "trusted_federations"];
+pub(super) const KEYS: [&str; 9] = [
+    "council",
+    "policy",
+    "node",
+    "proxy",
+    "insecure_http",
+    "federation",
+    "team",
+    "trusted_keys",
+    "trusted_federations",
+];
 
 /// A pinned log: the default one at the top of the file, or a `[[log]]` below it.
 #[derive(Debug, Clone, Default, Deserialize)]
@@ -25,6 +35,10 @@ pub(crate) struct Pin {
     pub(crate) council: Option<PathBuf>,
     pub(crate) policy: Option<PathBuf>,
     pub(crate) node: Option<String>,
+    /// The proxy for all requests to this log's nodes.
+    pub(crate) proxy: Option<String>,
+    /// True if a password for its nodes may go over plain HTTP.
+    pub(crate) insecure_http: bool,
     pub(crate) federation: Option<String>,
     pub(crate) team: Option<String>,
     pub(crate) trusted_keys: Vec<PathBuf>,
@@ -43,6 +57,26 @@ impl Pin {
     /// Returns false if the user has named signers or nodes, but no log yet.
     pub(crate) const fn names_log(&self) -> bool {
         self.council.is_some() || self.policy.is_some()
+    }
+
+    pub(crate) fn proxy(&self) -> Result<Option<Proxy>, String> {
+        self.proxy.as_deref().map(str::parse).transpose()
+    }
+
+    /// Returns the remembered URLs, with their passwords.
+    pub(crate) fn nodes(&self) -> Vec<String> {
+        let servers = self.node.as_deref().and_then(|nodes| Servers::parse(nodes).ok());
+        servers.map(|servers| servers.named().to_vec()).unwrap_or_default()
+    }
+
+    /// Sends the requests to this log's nodes, and to the other members that a command may fail over to, through its proxy.
+    pub(crate) fn use_proxy(&self) {
+        let Ok(Some(proxy)) = self.proxy() else { return };
+        let members = self.history().ok().flatten().and_then(|it| Anchor::from(it).present_policy().ok());
+        let members = members.iter().flat_map(nodes_in).map(String::from);
+        for url in self.nodes().into_iter().chain(members) {
+            proxy.use_for_server(&url);
+        }
     }
 
     pub(crate) fn history(&self) -> Result<Option<CouncilHistory>, Failure> {

@@ -41,7 +41,7 @@ impl<'a> Typed<'a> {
         self.arg(flag).is_some()
     }
 
-    pub(super) fn has(&self, flag: &str) -> bool {
+    pub(crate) fn has(&self, flag: &str) -> bool {
         !self.values(flag).is_empty()
     }
 
@@ -73,6 +73,13 @@ impl<'a> Typed<'a> {
         if let Some(value) = value.filter(|_| self.takes(flag) && !self.has(flag)) {
             let end = self.end();
             drop(self.words.splice(end..end, [format!("--{flag}").into(), value.as_ref().into()]));
+        }
+    }
+
+    /// Adds a flag without a value, if the command takes it.
+    pub(super) fn add_switch(&mut self, flag: &str) {
+        if self.takes(flag) && !self.has(flag) {
+            self.words.insert(self.end(), format!("--{flag}").into());
         }
     }
 
