@@ -35,11 +35,13 @@ struct Coverage {
 
 /// Returns the advice for a file that nobody is known to have signed, if it is a picture that can be searched.
 pub(crate) fn advice(file: &Path) -> Option<String> {
-    let name = names::shown(file);
-    let is_searchable = format_of(file).is_some_and(Format::is_supported);
-    is_searchable.then(|| {
-        format!("if {name} is a copy of a signed photo, 'jurat find --similar {name}' may find that")
-    })
+    let search = jurat_text::Command::new("jurat find --similar").path(file, "FILE");
+    let advice = format!(
+        "if {} is a copy of a signed photo, a search may find that:{}",
+        names::shown(file),
+        search.line()
+    );
+    format_of(file).is_some_and(Format::is_supported).then_some(advice)
 }
 
 pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> Result<(), Failure> {
