@@ -42,7 +42,7 @@ $as_jurat jurat run press &
 node=$!
 attest after
 for file in before meanwhile after; do
-    jurat verify $file --policy press/policy
+    jurat verify $file --any-signer --policy press/policy
 done
 kill $node
 wait $node

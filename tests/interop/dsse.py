@@ -92,9 +92,8 @@ def check_theirs(directory, node, policy):
         pathlib.Path(directory, "other.dsse").write_text(json.dumps(envelope.to_dict()), encoding="utf-8")
         arguments = ["--dsse", "other.dsse", "--key", vkey, "--node", node, "--json"]
         logged = json.loads(jurat(directory, "attest", *arguments))
-        verdict = json.loads(
-            jurat(directory, "verify", "other", "--receipt", logged["receipt"], "--policy", policy, "--json")
-        )
+        trust = ["--policy", policy, "--attestor", vkey, "--type", "https://example.com/seen"]
+        verdict = json.loads(jurat(directory, "verify", "other", "--receipt", logged["receipt"], *trust, "--json"))
         assert verdict["valid"] and verdict["attestor"] == vkey, verdict
 
 

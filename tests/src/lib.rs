@@ -43,7 +43,9 @@ pub use node_files::{assert_files_are_listed, unlisted_files};
 pub use openmetrics::{Sample, parse_openmetrics};
 pub use ports::Ports;
 pub use preload::preload;
-pub use process::{Finished, Node, Process, binary, command, finish, jurat, jurat_in, other_jurat};
+pub use process::{
+    Finished, Node, Process, binary, command, finish, jurat, jurat_in, or_any_signer, or_offline, other_jurat,
+};
 pub use relay::Relay;
 pub use skipping::skip;
 pub use tiled_log::{ATTESTED, TILED_ORIGIN, TiledLog, tiled_policy};

@@ -116,6 +116,21 @@ pub fn jurat<A: AsRef<OsStr>>(arguments: impl IntoIterator<Item = A>) -> Finishe
     jurat_in(&std::env::temp_dir(), arguments)
 }
 
+/// Adds `--any-signer` to the arguments of `jurat verify`, unless they name signers or ask about none.
+#[must_use]
+pub fn or_any_signer(arguments: &str) -> String {
+    let flags = ["--attestor", "--federation", "--absent", "--leaf"];
+    let is_needed = !arguments.split(' ').any(|word| flags.contains(&word));
+    format!("{arguments}{}", if is_needed { " --any-signer" } else { "" })
+}
+
+/// Adds `--offline` to a line of `jurat verify` that names no source, so that a pinned node can't make up for a pack or a receipt.
+#[must_use]
+pub fn or_offline(line: &str) -> String {
+    let has_source = line.split(' ').any(|word| ["--online", "--node", "--registry"].contains(&word));
+    format!("{line}{}", if line.starts_with("verify ") && !has_source { " --offline" } else { "" })
+}
+
 /// Runs another build of `jurat` with these arguments.
 #[track_caller]
 pub fn other_jurat<A: AsRef<OsStr>>(build: &Path, arguments: impl IntoIterator<Item = A>) -> Finished {

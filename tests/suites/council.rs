@@ -108,7 +108,7 @@ fn files_attested_through_any_node_verify_with_the_policy_alone() {
     }
     drop(council);
     fs::write(elsewhere.path().join("policy"), policy).unwrap();
-    let mut verify = vec!["verify", "--policy", "policy", "--json"];
+    let mut verify = vec!["verify", "--any-signer", "--policy", "policy", "--json"];
     verify.extend(["one.txt", "two.txt", "three.txt", "four.txt", "five.txt"]);
     let verdicts = jurat_in(elsewhere.path(), verify).success().json_lines();
     assert_eq!(verdicts.len(), 5);

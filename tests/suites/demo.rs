@@ -112,7 +112,8 @@ fn the_demonstration_shows_what_the_readme_says() {
         "a sealed message from node-2 arrived at node-3",
         "a mirror copied all ",
         " entries, the same on all four nodes",
-        "jurat verify jurat-demo-README.md --policy jurat-demo.policy",
+        "jurat verify jurat-demo-README.md --attestor ",
+        " --policy jurat-demo.policy",
     ] {
         assert!(rest.contains(told), "{told} in {rest}");
         rest = rest.split_once(told).unwrap().1;
@@ -128,8 +129,14 @@ fn the_demonstration_shows_what_the_readme_says() {
         ]
     );
     // The council is gone, but its receipts still verify.
+    let mut pasted = std::process::Command::new("sh");
+    pasted
+        .args(["-c", shown.stdout.lines().last().unwrap()])
+        .current_dir(stage.here())
+        .env("JURAT_CONFIG", "/dev/null");
+    jurat_tests::finish(pasted).success();
     for file in ["jurat-demo-README.md", "jurat-demo.policy"] {
-        jurat_in(&stage.here(), ["verify", file, "--policy", "jurat-demo.policy"]).success();
+        jurat_in(&stage.here(), ["verify", "--any-signer", file, "--policy", "jurat-demo.policy"]).success();
     }
 }
 
@@ -141,7 +148,7 @@ fn files_that_are_named_are_attested() {
     }
     stage.run(&["one", "two"]).success();
     stage.assert_nothing_is_left();
-    let verify = ["verify", "one", "two", "--policy", "jurat-demo.policy"];
+    let verify = ["verify", "--any-signer", "one", "two", "--policy", "jurat-demo.policy"];
     jurat_in(&stage.here(), verify).success();
     // A missing file ends the demonstration half-way.
     fs::remove_file(stage.here().join("two")).unwrap();
@@ -159,7 +166,8 @@ fn a_second_demonstration_works_and_takes_nothing_from_the_first() {
     stage.run(&["one"]).success();
     let first = fs::read(stage.here().join("jurat-demo.policy")).unwrap();
     stage.run(&["one"]).success();
-    let verify = |policy: &str| jurat_in(&stage.here(), ["verify", "one", "--policy", policy]);
+    let verify =
+        |policy: &str| jurat_in(&stage.here(), ["verify", "--any-signer", "one", "--policy", policy]);
     verify("jurat-demo.policy").success();
     let is_first = |name: &&String| fs::read(stage.here().join(name)).unwrap() == first;
     verify(names(&stage.here()).iter().find(is_first).unwrap()).success();
@@ -197,7 +205,7 @@ fn a_council_that_is_kept_works_until_it_is_stopped() {
         assert_eq!(members.len(), 4);
         assert_eq!(stage.nodes().len(), 4);
         let policy = council["policy"].as_str().unwrap();
-        jurat(["verify", path(&stage.here().join("first")), "--policy", policy]).success();
+        jurat(["verify", "--any-signer", path(&stage.here().join("first")), "--policy", policy]).success();
         let (key, file) = (stage.here().join("key"), stage.here().join("file"));
         fs::write(&file, "attested").unwrap();
         jurat(["keygen", "--name", "ana", "-o", path(&key)]).success();
@@ -207,7 +215,7 @@ fn a_council_that_is_kept_works_until_it_is_stopped() {
             }
             let node = member["http"].as_str().unwrap();
             jurat(["attest", path(&file), "--key", path(&key), "--node", node]).success();
-            jurat(["verify", path(&file), "--policy", policy]).success();
+            jurat(["verify", "--any-signer", path(&file), "--policy", policy]).success();
         }
         demo.signal(signal);
         assert_eq!(demo.wait().code(), Some(0));

@@ -35,7 +35,7 @@ impl User {
         user
     }
 
-    fn path(&self, file: &str) -> PathBuf {
+    pub(crate) fn path(&self, file: &str) -> PathBuf {
         self.0.path().join(file)
     }
 
@@ -47,7 +47,7 @@ impl User {
         fs::write(self.path(file), text).unwrap();
     }
 
-    fn command(&self, line: &str) -> Command {
+    pub(crate) fn command(&self, line: &str) -> Command {
         let mut command = command();
         command
             .env_remove("JURAT_CONFIG")
@@ -69,7 +69,9 @@ impl User {
     #[track_caller]
     fn is_refused(&self, line: &str, code: i32, words: &str) {
         let refused = self.run(line);
-        assert!(refused.code == Some(code) && refused.stderr.contains(words), "{line}: {refused:?}");
+        let is_said =
+            refused.stderr.contains(words) || (line.starts_with("verify") && refused.stdout.contains(words));
+        assert!(refused.code == Some(code) && is_said, "{line}: {refused:?}");
     }
 }
 
@@ -135,7 +137,7 @@ fn the_readme_reaches_a_trusted_verdict_in_five_commands() {
         verdict.clone_from(&user.run(&typed(line, "target/debug/jurat ")).success().stdout);
     }
 
-    assert!(verdict.contains("outcome      trusted"), "{verdict}");
+    assert!(verdict.contains(": trusted ("), "{verdict}");
     if let Some(shown) = on_terminal(&user.command(&typed(second[3], "target/debug/jurat "))) {
         let promised = blocks("Try it", "text").concat();
         assert_eq!(shown.success().stdout.lines().count(), promised.len(), "{shown:?}");
@@ -149,7 +151,8 @@ fn the_readme_reaches_a_trusted_verdict_in_five_commands() {
     user.is_refused(&start, 3, "another --base-port");
     demo.signal(Signal::INT);
     assert!(demo.wait().success());
-    user.run("verify README.md --strict").success();
+    user.is_refused("verify README.md", 3, "--offline");
+    user.run("verify README.md --offline").success();
     user.write("README.md", "changed");
     let changed = user.run("verify README.md");
     assert!(changed.code == Some(1) && changed.stdout.contains("the file has changed"), "{changed:?}");
@@ -164,7 +167,7 @@ fn the_readme_reaches_a_trusted_verdict_in_five_commands() {
     for line in &second {
         verdict.clone_from(&user.run(&typed(line, "target/debug/jurat ")).success().stdout);
     }
-    assert!(verdict.contains("outcome      trusted") && verdict.contains("log.paper.example"), "{verdict}");
+    assert!(verdict.contains(": trusted (") && verdict.contains("log.paper.example"), "{verdict}");
 }
 
 #[test]
@@ -177,7 +180,7 @@ fn the_quick_start_of_the_help_works_as_typed_on_a_fresh_machine() {
 
     let page = format!("# Quick start\n```sh\n{}\n```\n```sh\n{after}\n```\n", before.trim_end());
     let printed = Guide::new(&page.replace("\n  ", "\n")).follow("Quick start");
-    assert!(printed.contains("outcome      trusted"), "{printed}");
+    assert!(printed.contains(": trusted ("), "{printed}");
 }
 
 #[test]
@@ -187,7 +190,7 @@ fn the_readme_shows_a_tested_program() {
 }
 
 #[test]
-fn only_remembered_signers_are_trusted_and_verify_stays_offline() {
+fn only_remembered_signers_are_trusted() {
     let (user, council) = (User::new(), solo());
     let relay = Relay::before(council.members()[0].http);
     user.is_refused("verify note", 2, "'jurat use URL'");
@@ -200,18 +203,15 @@ fn only_remembered_signers_are_trusted_and_verify_stays_offline() {
     user.write("desk.pub", &user.run("keygen --name desk").success().stdout);
     user.run("attest note").success();
     user.run("attest photo --key desk.key").success();
-    let asked = (relay.asked(), relay.rounds());
     assert_eq!(user.json("verify note")["outcome"], "trusted");
     user.is_refused("verify photo", 1, "'jurat use --attestor'");
-    user.is_refused("verify photo", 1, "signed by someone else, though its receipt is genuine");
+    user.is_refused("verify photo", 1, "UNKNOWN SIGNER");
     assert_eq!(user.run("verify note --attestor desk.pub").code, Some(1));
-    user.is_refused(&format!("verify photo -p {}", path(council.policy_path())), 1, "signed by someone else");
+    user.is_refused(&format!("verify photo -p {}", path(council.policy_path())), 1, "UNKNOWN SIGNER");
 
     user.run("use --attestor desk.pub").success();
     fs::remove_file(user.path("desk.pub")).unwrap();
     user.run("verify note photo --strict").success();
-    assert_eq!((relay.asked(), relay.rounds()), asked);
-    user.run("verify note --online --strict").success();
 
     for line in
         ["find note", "pack note", "page", "log tail", "registry show", "withdraw note --reason wrong"]
@@ -233,10 +233,10 @@ fn remembered_signers_hold_for_every_copy_of_the_history_and_are_never_dropped_s
 
     for flag in ["--council", "--policy"] {
         for file in ["copy", "policy"] {
-            assert_eq!(user.json(&format!("verify note --online {flag} {file}"))["outcome"], "disputed");
+            user.is_refused(&format!("verify note {flag} {file}"), 1, "DISPUTED");
         }
     }
-    assert_eq!(user.json(&format!("verify note --council {}", council.url(0)))["outcome"], "trusted");
+    user.is_refused(&format!("verify note --council {}", council.url(0)), 1, "DISPUTED");
     user.run("init other --name node-1 --origin log.example/other").success();
     user.is_refused("verify note --council other/genesis.json", 1, "were not used");
 }
@@ -252,8 +252,7 @@ fn a_caption_is_corrected_by_a_withdrawal_and_a_new_one() {
 
     user.run("withdraw note --reason wrong").success();
     user.run("attest note --caption Sunday").success();
-    user.is_refused("verify note --online", 1, "--strict judges the file");
-    user.run("verify note --online --strict").success();
+    assert!(user.run("verify note").success().stdout.contains("Sunday"));
 }
 
 #[test]
@@ -339,7 +338,7 @@ fn each_pinned_log_is_asked_about_its_own_files_and_has_its_own_signers() {
 
     // No list is left, and still nobody passes.
     user.run(&format!("use --forget {ours}")).success();
-    user.is_refused(&format!("verify note --council {}", first.url(0)), 1, "signed by someone else");
+    user.is_refused(&format!("verify note --council {}", first.url(0)), 1, "UNKNOWN SIGNER");
 }
 
 #[test]
@@ -402,7 +401,7 @@ fn either_flag_takes_a_history_or_a_policy() {
 
     for line in [
         "attest note --key own.key --node URL",
-        "verify note",
+        "verify note --attestor own.key",
         "find note --node URL",
         "pack note --node URL -o NEW.zip",
         "log tail --node URL",
@@ -443,7 +442,7 @@ fn a_directory_implies_its_url_and_federation() {
         (&settings["nodes"], &settings["federation"]),
         (&json!([council.url(0)]), &json!("fed:node-1"))
     );
-    assert_eq!(user.run("verify note --json").json()["outcome"], "unchecked");
+    assert_eq!(user.run("verify note --offline --json").json()["outcome"], "unchecked");
     assert_eq!(user.json(&format!("verify note --registry {}", council.url(0)))["outcome"], "trusted");
 
     user.write("forged", "lies");
@@ -452,7 +451,7 @@ fn a_directory_implies_its_url_and_federation() {
     {
         user.run(line).success();
     }
-    let codes = ["forged", "--pack evidence.zip", "forged --online"]
+    let codes = ["forged --offline", "--pack evidence.zip", "forged"]
         .map(|what| user.run(&format!("verify {what}")).code);
     assert_eq!(codes, [Some(3), Some(1), Some(1)]);
     for line in ["use --key own.key", "attest note -k eve.key", "verify note"] {
@@ -494,7 +493,7 @@ fn a_colleague_is_enrolled_as_printed_and_is_vouched_for_from_then_on() {
     user.run("attest later").success();
 
     for (file, is_earlier) in [("note", true), ("later", false)] {
-        for line in ["find", "verify --online"] {
+        for line in ["find", "verify --details"] {
             let told = user.run(&format!("{line} {file}")).success().stdout.clone();
             assert_eq!(told.contains("the key later joined fed:node-1"), is_earlier, "{told}");
         }

@@ -39,7 +39,7 @@ fn the_guide_leads_from_one_node_to_a_council_without_its_founder() {
     guide.follow("Without the founder");
     guide.follow("Early receipts");
 
-    let found = guide.shell("rm first.txt.jurat; jurat verify first.txt --online");
+    let found = guide.shell("rm first.txt.jurat; jurat verify --details first.txt --online");
     assert!(found.stdout.contains("lab alone for its date; the council for the entry"), "{found:?}");
 }
 

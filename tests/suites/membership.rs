@@ -430,7 +430,9 @@ fn operators_change_the_council_with_commands() {
     let history = at("council.json");
     fs::write(&history, council.http(3).get("/api/v1/council").unwrap().body).unwrap();
     let network = shown["network"].as_str().unwrap();
-    let verify = |name: &str, with: &[&str]| jurat(["verify", path(&at(name))].iter().chain(with)).code;
+    let verify = |name: &str, with: &[&str]| {
+        jurat(["verify", "--any-signer", path(&at(name))].iter().chain(with)).code
+    };
     let with_history = ["--council", path(&history), "--network", network];
     for name in ["first", "second", "third"] {
         assert_eq!(verify(name, &with_history), Some(0), "{name}");

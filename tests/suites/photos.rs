@@ -92,6 +92,7 @@ impl Desk {
 
     fn run_as(&self, settings: &str, line: &str) -> Finished {
         let mut command = command();
+        let line = jurat_tests::or_offline(line);
         command.args(line.split(' ')).current_dir(self.dir.path()).env("JURAT_CONFIG", self.at(settings));
         finish(command)
     }

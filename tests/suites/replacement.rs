@@ -137,7 +137,7 @@ impl Scene {
         let (network, history) =
             (self.council.network().0.to_string(), self.council.dir().join("council.json"));
         fs::write(&history, self.council.http(0).get("/api/v1/council").unwrap().body).unwrap();
-        let mut verify = vec!["verify", "--council", path(&history), "--network", &network];
+        let mut verify = vec!["verify", "--any-signer", "--council", path(&history), "--network", &network];
         verify.extend(self.attested.iter().map(|file| path(file)));
         jurat(verify).success();
     }

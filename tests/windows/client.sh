@@ -16,10 +16,10 @@ expect() {
     [ "$code" = "$1" ] && [ "$(grep --count -- "$2" said)" = 1 ]
 }
 
-expect 0 '"valid":true' verify sample --policy jurat-demo.policy --json
+expect 0 '"valid":true' verify sample --any-signer --policy jurat-demo.policy --json
 cp sample.jurat changed.jurat
 echo other >changed
-expect 1 '"valid":false' verify changed --policy jurat-demo.policy --json
+expect 1 '"valid":false' verify changed --any-signer --policy jurat-demo.policy --json
 expect 2 'not on Windows' demo
 jurat page --policy jurat-demo.policy
 jurat keygen --name paper.example/desk -o desk.key >desk.pub
@@ -30,7 +30,7 @@ for name in a.txt b.txt folder/c.txt folder/below/d.txt; do echo "$name" >"$name
 
 jurat use "$NODE" --key desk.key
 jurat attest *.txt
-jurat verify *.txt --strict --online
+jurat verify *.txt --strict
 jurat attest --manifest folder
 jurat verify folder --strict
 
@@ -42,4 +42,4 @@ expect 0 '"caption":"Tuesday"' find --similar crop.jpg --files-from . --json
 
 jurat pack a.txt launch.jpg -o pack.zip
 jurat withdraw b.txt --reason draft
-expect 1 '"outcome":"withdrawn"' verify b.txt --online --json
+expect 1 '"outcome":"withdrawn"' verify b.txt --json

@@ -23,8 +23,6 @@ pub enum Advice {
     ReadFiles,
     /// A node's index may leave out entries.
     OtherSource,
-    /// The log was not asked, and only it can tell.
-    AskLog,
 }
 
 impl fmt::Display for Advice {
@@ -39,7 +37,6 @@ impl fmt::Display for Advice {
             Self::IsProof => "this is a proof about a subject, not a receipt",
             Self::ReadFiles => "search the log's files instead of a node's index",
             Self::OtherSource => "try another node, or the log's files",
-            Self::AskLog => "confirm the verdict with the log",
         })
     }
 }

@@ -1,12 +1,20 @@
 //! A log that a reader has asked.
 
+mod given;
 mod opinion;
 
 use std::{fmt, sync::Arc, time::SystemTime};
 
+pub(crate) use self::given::GivenLog;
+use self::given::Method;
 use crate::{
-    Anchor, Failure, Source, Verifier, Warning, advice::Advice, anchor::history_at, lookup::Lookup,
-    source::SharedSource, statement::unix_millis, view::View,
+    Anchor, Failure, Source, Verifier, Warning,
+    advice::Advice,
+    anchor::history_at,
+    lookup::{Answers, Keys, Lookup},
+    source::SharedSource,
+    statement::unix_millis,
+    view::View,
 };
 
 /// A log at its latest checkpoint, from [`Verifier::replay`] or [`Verifier::ask`]. One serves many files, for up to an
@@ -43,6 +51,15 @@ impl Log {
     pub fn staleness(&self, now: SystemTime) -> Option<Warning> {
         self.lookup.as_ref().ok()?.staleness(unix_millis(now)).map(Warning::Stale)
     }
+
+    /// Returns true if one of the log's nodes proves that it has records of keys. The question names no file.
+    fn proves_keys(&self) -> bool {
+        let has_records = |lookup: &Lookup| lookup.keys().is_some_and(Keys::has_records);
+        let at_any_node = |(view, _): &(View, usize)| {
+            view.nodes().any(|node| view.open(node).is_ok_and(|it| has_records(&it)))
+        };
+        self.lookup.as_ref().is_ok_and(has_records) || self.view.as_ref().is_some_and(at_any_node)
+    }
 }
 
 /// A shared source serves several logs, queries and watches.
@@ -73,9 +90,27 @@ impl fmt::Debug for Log {
 impl Verifier {
     /// Reads a whole log, so that its source can hide nothing. Time and memory grow with the log.
     ///
-    /// The verifier learns the council's later epochs from it, so call this before you verify files.
+    /// The verifier learns the council's later epochs from it, so call this before you verify files. It also keeps the
+    /// source, and consults it [before it trusts](Self::with_log). To rely on this `Log` alone, go [offline](Self::offline).
     pub fn replay(&mut self, source: impl Source) -> Log {
-        self.open(Arc::new(source), true, |view, anchor| {
+        self.open_and_keep(source, Method::Replay)
+    }
+
+    /// Like [`ask`](Self::ask), but replays a log whose source can't prove the standing of keys: a published copy, or a log
+    /// under rules 1 to 4.
+    pub fn ask_or_replay(&mut self, source: impl Source) -> Log {
+        self.open_and_keep(source, Method::AskOrReplay)
+    }
+
+    fn open_and_keep(&mut self, source: impl Source, method: Method) -> Log {
+        let given = GivenLog::new(Arc::new(source), method);
+        let log = given.open(self);
+        self.log = Some(given);
+        log
+    }
+
+    fn replay_shared(&mut self, source: SharedSource) -> Log {
+        self.open(source, true, |view, anchor| {
             let replayed = view.open_files(|source| {
                 let advice = |message| format!("{message}; {}", Advice::UseHistory);
                 let history = match anchor.history() {
@@ -97,7 +132,7 @@ impl Verifier {
     /// can't prove that a key was *not* reported stolen, so a file without bad news is unchecked, with
     /// [`Doubt::KeyUnproven`](crate::Doubt::KeyUnproven).
     pub fn ask(&mut self, source: impl Source) -> Log {
-        self.ask_shared(Arc::new(source))
+        self.open_and_keep(source, Method::Ask)
     }
 
     /// Opens an asked log at its source's latest checkpoint. Returns `None` if the source can't prove that this extends the

@@ -35,7 +35,7 @@ use crate::{
 
 impl Verifier {
     /// Checks a file, or a folder that has a manifest, with the evidence that `jurat attest` left beside it or
-    /// beside a folder above it. It works offline.
+    /// beside a folder above it, and with the verifier's [log](Self::with_log) if it has one.
     ///
     /// If there is evidence under the file's name and none of it matches, the file has changed and is
     /// [`Invalid`](crate::Outcome::Invalid). So is a folder that matches only an older manifest. A file without
@@ -78,7 +78,9 @@ impl Verifier {
         let mut evidence = Evidence::new(store);
         evidence.stored()?;
         let target = Target::of(path, Path::new(""), &mut evidence);
-        Matcher::new(self, &mut evidence, &|_| {}).verdict(&target)
+        self.with_open_log(|verifier, confirm| {
+            Matcher::new(verifier, &mut evidence, &|_| {}).verdict(&target).map(confirm)
+        })
     }
 }
 
@@ -141,6 +143,11 @@ impl<'a> Matcher<'a> {
         if let Some(problem) = &target.problem {
             return Err(Failure::Unreachable(problem.clone()));
         }
+        if let Some(Listed::Unreadable(reason)) = target.listed {
+            return Err(Failure::Unreachable(format!(
+                "it was not compared with its line in the list: {reason}"
+            )));
+        }
         if let (Some(listed), Some(Listed::Compared)) = (target.digest, target.listed) {
             let present = self.hashes.file(file)?;
             if present != listed {
@@ -174,11 +181,6 @@ impl<'a> Matcher<'a> {
         }
         if let Some(digest) = &digest {
             self.note_private_signers(digest, &mut assessments);
-        }
-        if let Some(Listed::Unread(reason)) = target.listed {
-            for Assessment { report, .. } in &mut assessments {
-                report.notes.push(("NOT READ", format!("only the digest in the list was checked; {reason}")));
-            }
         }
         Ok((digest, assessments))
     }

@@ -81,8 +81,10 @@ impl Pack {
 
     /// Judges each attested folder and each file, as a node would have at the pack's date. A file inside such a folder
     /// has a verdict only if it has statements of its own.
+    ///
+    /// If the verifier has a [log](Verifier::with_log), that brings the verdicts up to date.
     pub fn verdicts(&self) -> Vec<Verdict> {
-        verdicts::of(self)
+        self.verifier.with_open_log(|_, confirm| verdicts::of(self).into_iter().map(confirm).collect())
     }
 }
 

@@ -36,11 +36,13 @@ pub struct PinnedLog<'a> {
 }
 
 impl<'a> PinnedLog<'a> {
-    /// Relies on the evidence at hand.
-    pub fn new(verifier: Verifier) -> Self {
+    /// Asks the verifier's [log](Verifier::with_log), or else relies on the evidence at hand.
+    pub fn new(mut verifier: Verifier) -> Self {
+        let open = verifier.log.take().map(|given| -> Open<'a> { Box::new(move |it| Ok(given.open(it))) });
+        verifier.is_discreet = true;
         Self {
             verifier,
-            open: None,
+            open,
             opened: OnceCell::new(),
             refreshed: RefCell::new(None),
             next_refresh: Cell::new(None),
@@ -56,6 +58,13 @@ impl<'a> PinnedLog<'a> {
         Self { open: Some(Box::new(open)), ..self }
     }
 
+    /// Also asks about files without any evidence at hand, as `jurat verify --online` does. A node learns their digests.
+    #[must_use]
+    pub fn about_any_file(mut self) -> Self {
+        self.verifier.is_discreet = false;
+        self
+    }
+
     /// Opens the log if it is to be asked, and returns it with a verifier that knows its council's later epochs.
     pub fn open(&self) -> Result<(&Verifier, Option<&Log>), Failure> {
         let Some(open) = &self.open else { return Ok((&self.verifier, None)) };
@@ -63,7 +72,7 @@ impl<'a> PinnedLog<'a> {
             let mut verifier = self.verifier.clone();
             let log = open(&mut verifier)?;
             self.next_refresh.set(Some(Instant::now() + MAX_VIEW_AGE));
-            Ok((verifier, log))
+            Ok((verifier.offline(), log))
         });
         let (verifier, log) = opened.as_ref().map_err(Failure::clone)?;
         Ok((verifier, Some(log)))
@@ -91,7 +100,8 @@ impl<'a> PinnedLog<'a> {
         log.lookup.as_ref().ok()?.keys()
     }
 
-    pub(crate) const fn is_asked(&self) -> bool {
+    /// False if verdicts rest on the evidence at hand.
+    pub const fn is_asked(&self) -> bool {
         self.open.is_some()
     }
 

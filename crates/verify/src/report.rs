@@ -34,10 +34,11 @@ pub struct Report {
     /// The file.
     #[serde(serialize_with = "names::serialize")]
     pub file: PathBuf,
-    /// True if every check passed.
+    /// True if this receipt passed every check. That doesn't make the file trusted: read `valid`.
+    #[serde(rename = "receipt_valid")]
     pub valid: bool,
     /// False if there is no verdict, because the file, its receipt or the policy can't be read, the history is too
-    /// old, or the log gives no answer; `valid` then says nothing about the file.
+    /// old, or the log gives no answer; `receipt_valid` then says nothing about the file.
     pub checked: bool,
     /// The first check that failed: `receipt`, `attestation`, `attestor-signature`, `subject`, `inclusion`,
     /// `log-signature`, `quorum` or `policy`, which [formats](formats.md#receipts) describes. Also `epoch`, with
@@ -92,19 +93,19 @@ pub struct Report {
     /// If the file has no receipt, this is about the deciding statement.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub sole_operator: Option<String>,
-    /// Only with `sole_operator`, and with `--registry` or `--node`: the [time](formats.md#times) since which the council
+    /// Only with `sole_operator`, if the log was asked: the [time](formats.md#times) since which the council
     /// vouches that the entry is in its log.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub council_since: Option<String>,
-    /// Only with `--registry`, `--node` or `--pack`: the standing of the attestor's key. Fields without a value
+    /// Only from the log or a pack: the standing of the attestor's key. Fields without a value
     /// are left out.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub attestor_key: Option<AttestorKey>,
-    /// Only with `--registry`, `--node` or `--pack`: whether the statement was withdrawn. If a node proves no keys, the status
+    /// Only from the log or a pack: whether the statement was withdrawn. If a node proves no keys, the status
     /// is only the node's word if `ignored` is above 0 or `federation` is set.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub withdrawal: Option<Withdrawal>,
-    /// Only with `--registry` or `--node`: the index of the proven decision by which the council
+    /// Only if the log was asked: the index of the proven decision by which the council
     /// [erased](withholding.md) the entry. A source can conceal an erasure.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub erased_by: Option<u64>,
@@ -145,6 +146,9 @@ pub struct Report {
 /// The part of a report that is about the file as a whole.
 #[derive(Debug, Clone, Default, Serialize)]
 pub struct Conclusion {
+    /// True if the command accepts the file, the same in all of its lines. In the first line for a pack, true if it accepts
+    /// the pack and all of its files.
+    pub valid: bool,
     /// The [outcome](verifying.md#outcomes) for the file, the same in all of its lines. Null only in the first line for
     /// a complete pack.
     pub outcome: Option<Outcome>,
@@ -152,7 +156,7 @@ pub struct Conclusion {
     pub outcome_reason: Option<String>,
     /// The kind of doubt if the outcome is `unchecked`, or else null.
     pub doubt: Option<Doubt>,
-    /// True if the verdict was to be confirmed by `--registry` or `--node`.
+    /// False if the check was offline.
     pub log_asked: bool,
     /// The [time](formats.md#times) up to which the log is known, from that source or from the pack, or null.
     pub as_of: Option<String>,

@@ -17,6 +17,7 @@ use crate::{
     },
     files,
     left_out::LeftOut,
+    manifest::{self, Manifest},
     omissions::{Omissions, Root, clutter},
 };
 
@@ -26,8 +27,6 @@ pub struct Request<'a> {
     pub paths: &'a [PathBuf],
     /// A list whose digests stand for files.
     pub checksums: Option<&'a Path>,
-    /// Compares the files below the list's directory with their digests in it.
-    pub reads_listed: bool,
     pub exclude: &'a [String],
     /// The directory with the evidence, if it doesn't lie beside the files.
     pub store: Option<&'a Path>,
@@ -35,8 +34,8 @@ pub struct Request<'a> {
     pub receipt: Option<&'a Path>,
     /// The only manifest to use.
     pub manifest: Option<&'a Path>,
-    /// Leaves out the files without evidence in recycle bins and among thumbnails.
-    pub skips_clutter: bool,
+    /// Also checks a folder's hidden files, links, thumbnails and recycle bins.
+    pub skips_nothing: bool,
 }
 
 /// A file or folder to check.
@@ -59,19 +58,21 @@ pub struct Target {
 pub enum Listed {
     /// It must have the digest in the list.
     Compared,
-    /// Only its digest in the list is judged, for this reason.
-    Unread(&'static str),
+    /// There is no such file, so only its digest in the list is judged.
+    Missing,
+    /// It is there, but may not be read, for this reason.
+    Unreadable(&'static str),
 }
 
 impl Listed {
     /// `dir` is the real path of the list's directory. A stranger's list must not read the reader's other files.
     fn of(file: &Path, dir: Option<&Path>) -> Self {
         match file.canonicalize() {
-            Err(error) if error.kind() == ErrorKind::NotFound => Self::Unread("there is no such file"),
+            Err(error) if error.kind() == ErrorKind::NotFound => Self::Missing,
             Ok(real) if dir.is_some_and(|dir| !real.starts_with(dir)) => {
-                Self::Unread("it is outside the list's directory")
+                Self::Unreadable("it is outside the list's directory")
             }
-            Ok(real) if !real.is_file() => Self::Unread("it is not a regular file"),
+            Ok(real) if !real.is_file() => Self::Unreadable("it is not a regular file"),
             // A file that can't be reached gets its error when it is read.
             _ => Self::Compared,
         }
@@ -92,7 +93,7 @@ pub struct Targets {
     places: HashMap<(PathBuf, Option<Digest>), usize>,
     /// The named folder that is being walked.
     root: Root,
-    skips_clutter: bool,
+    skips_nothing: bool,
 }
 
 impl Target {
@@ -123,14 +124,14 @@ impl Targets {
         let mut targets = Self {
             omissions,
             evidence: Evidence::new(request.store),
-            skips_clutter: request.skips_clutter,
+            skips_nothing: request.skips_nothing,
             ..Self::default()
         };
         for path in request.paths {
             targets.name(path, request);
         }
         if let Some(list) = request.checksums {
-            targets.listed(list, request.reads_listed)?;
+            targets.listed(list)?;
         }
 
         let stored = targets.evidence.stored()?;
@@ -167,7 +168,7 @@ impl Targets {
         }
     }
 
-    fn listed(&mut self, list: &Path, reads_files: bool) -> Result<(), Failure> {
+    fn listed(&mut self, list: &Path) -> Result<(), Failure> {
         let dir = checksums::base_of(list).join(".");
         let real_dir = dir.canonicalize().ok();
         let root = Root::of(&dir);
@@ -176,16 +177,12 @@ impl Targets {
                 self.left_out.add(&line.name, "excluded");
             } else {
                 let mut target = Target::of(&line.file, &line.below, &mut self.evidence);
-                let listed = if reads_files {
-                    match (Listed::of(&target.file, real_dir.as_deref()), line.copy) {
-                        (Listed::Unread(_), Some(copy)) => {
-                            target.file = copy;
-                            Listed::Compared
-                        }
-                        (listed, _) => listed,
+                let listed = match (Listed::of(&target.file, real_dir.as_deref()), line.copy) {
+                    (Listed::Missing | Listed::Unreadable(_), Some(copy)) => {
+                        target.file = copy;
+                        Listed::Compared
                     }
-                } else {
-                    Listed::Unread("the file may differ")
+                    (listed, _) => listed,
                 };
                 self.add(Target { digest: Some(line.digest), listed: Some(listed), ..target });
             }
@@ -284,24 +281,46 @@ impl Targets {
             let path = dir.join(&name);
             let name = below.join(name);
             match kind? {
-                _ if is_hidden(&path) && Sidecar::of(&path).is_some() => {}
+                _ if is_hidden(&path) && self.is_evidence(&path) => {}
                 _ if self.omissions.cover(&self.root, &name) => self.left_out.add(&path, "excluded"),
-                _ if is_hidden(&path) => self.left_out.add(&path, "hidden"),
+                _ if is_hidden(&path) && !self.skips_nothing => self.left_out.add(&path, "hidden"),
                 kind if kind.is_dir() && self.evidence.is_store(&path) => {
                     self.left_out.add(&path, "the receipts");
                 }
                 kind if (kind.is_dir() || kind.is_file()) && self.skips(&path) => self.clutter(&path, &name),
                 kind if kind.is_dir() => self.folder(&path, &name),
                 kind if kind.is_file() => self.file(&path, below),
-                kind => self.left_out.add(&path, if kind.is_symlink() { "a link" } else { "not a file" }),
+                kind => self.irregular(path, if kind.is_symlink() { "a link" } else { "not a file" }),
             }
         }
         Ok(())
     }
 
+    /// Returns true for a receipt or a manifest. If nothing may be skipped, its name is not enough.
+    fn is_evidence(&self, path: &Path) -> bool {
+        let parses = |kind: Kind| match kind {
+            Kind::Receipt => Claimed::by(path).is_some(),
+            Kind::Manifest => {
+                manifest::read(path).is_ok_and(|it| Manifest::parse(manifest::trimmed(&it)).is_ok())
+            }
+        };
+        Sidecar::of(path)
+            .is_some_and(|sidecar| !self.skips_nothing || (path.is_file() && parses(sidecar.kind)))
+    }
+
+    /// Leaves out a link or a special file. If nothing may be skipped, it is unchecked instead.
+    fn irregular(&mut self, file: PathBuf, what: &str) {
+        if self.skips_nothing {
+            let problem = Some(format!("it is {what}, which no receipt covers: exclude it"));
+            self.add(Target { file, problem, is_open: true, ..Target::default() });
+        } else {
+            self.left_out.add(&file, what);
+        }
+    }
+
     /// Returns true for a recycle bin or the like, unless the manifest of a folder above it decides about its files.
     fn skips(&mut self, path: &Path) -> bool {
-        self.skips_clutter
+        !self.skips_nothing
             && path.file_name().and_then(clutter).is_some()
             && self.evidence.enclosing(path).is_empty()
     }

@@ -114,6 +114,8 @@ impl Verifier {
     /// Judges a file again, with what a log says: withdrawals, findings, thefts, and statements whose receipts are not at
     /// hand. This replaces the answers of any log before. `now` tells whether the log is stale.
     ///
+    /// A node learns the digest even of a file without evidence at hand, though never that of a private one.
+    ///
     /// The log must be at least as new as a file's pack. If its answer has gaps, the pack's bad news stands.
     #[expect(clippy::needless_pass_by_value, reason = "the new verdict replaces it")]
     pub fn confirm(&self, verdict: Verdict, log: &Log, now: SystemTime) -> Verdict {
@@ -254,7 +256,12 @@ impl Case {
             }
             let answered: Vec<_> =
                 self.assessments.iter().map(|given| lines::answer(given, &self.verifier, asked)).collect();
-            (inquiry::gather(&self, &answered, asked), answered)
+            // The lines say whom the reader has named, so any further signers are added only after them.
+            let for_file = self.verifier.for_evidence(&self.assessments);
+            let named = std::mem::replace(&mut self.verifier, for_file);
+            let facts = inquiry::gather(&self, &answered, asked);
+            self.verifier = named;
+            (facts, answered)
         });
 
         let mut unproven = None;
@@ -312,20 +319,27 @@ impl Case {
 }
 
 impl Verdict {
-    /// Returns the statement that vouches for the file, as `jurat verify --strict` demands: the outcome is trusted, the
-    /// file has its signed name, and the statement is plain or of the [required type](Verifier::require_type).
+    /// Returns the statement that vouches for the file, as `jurat verify --strict` demands: the file is
+    /// [trusted](Self::trusted_under_any_name), and has its signed name.
+    pub fn trusted(&self) -> Result<&Statement, NotTrusted> {
+        let statement = self.trusted_under_any_name()?;
+        if statement.is_renamed {
+            return Err(NotTrusted::Renamed(shortened(statement.name().unwrap_or_default())));
+        }
+        Ok(statement)
+    }
+
+    /// Returns the statement that vouches for the file's content, as `jurat verify` demands: the outcome is trusted, and
+    /// the statement is plain or of the [required type](Verifier::require_type).
     ///
     /// If its author has corrected the caption, this is the correction, with its own date. The [account](Self::account) has
     /// the first date.
-    pub fn trusted(&self) -> Result<&Statement, NotTrusted> {
+    pub fn trusted_under_any_name(&self) -> Result<&Statement, NotTrusted> {
         let Some(statement) =
             self.facts.voucher(&self.account).filter(|_| self.outcome() == Outcome::Trusted)
         else {
             return Err(NotTrusted::Outcome(self.outcome(), names::printable(self.reason())));
         };
-        if statement.is_renamed {
-            return Err(NotTrusted::Renamed(shortened(statement.name().unwrap_or_default())));
-        }
         if !statement.is_plain() && self.case.verifier.predicate_type.is_none() {
             return Err(NotTrusted::NotPlain(shortened(statement.predicate_type())));
         }
@@ -409,6 +423,7 @@ impl Verdict {
                 line.report.council_since = Some(early.council_since.clone());
             }
             line.report.conclusion = Conclusion {
+                valid: self.trusted_under_any_name().is_ok(),
                 outcome: Some(self.outcome()),
                 outcome_reason: Some(self.reason().into()),
                 doubt: self.doubt(),

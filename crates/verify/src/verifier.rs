@@ -15,6 +15,7 @@ use crate::{
     anchor::{FailedCheck, checkpoint},
     assessment::{Assessment, Holds, Judged},
     files,
+    log::GivenLog,
     lookup::Keys,
     report::Report,
     statement::Nature,
@@ -22,14 +23,20 @@ use crate::{
 
 /// Judges files for a reader who relies on a council, and trusts some keys and federations.
 ///
-/// It works offline, on the evidence at hand. [`confirm`](Self::confirm) adds what a [`Log`](crate::Log) says today.
+/// [With a log](Self::with_log), it asks about withdrawals, findings and thefts before it trusts a file. Without one, it
+/// has only the evidence at hand.
 #[derive(Debug, Clone)]
+#[expect(clippy::struct_excessive_bools, reason = "each is a choice of the reader")]
 pub struct Verifier {
     pub(crate) anchor: Anchor,
     attestors: Arc<Vec<KeyBytes>>,
     pub(crate) federations: Vec<FederationId>,
     pub(crate) predicate_type: Option<String>,
     requires_signer: bool,
+    trusts_any_signer: bool,
+    pub(crate) log: Option<GivenLog>,
+    /// True if a node learns only of files that have a public receipt, or that a trusted signer's manifest lists.
+    pub(crate) is_discreet: bool,
     /// True if a verdict must hold the statements about all equal files, and not only those that decide it.
     pub(crate) reads_every_copy: bool,
 }
@@ -43,6 +50,9 @@ impl Verifier {
             federations: Vec::new(),
             predicate_type: None,
             requires_signer: false,
+            trusts_any_signer: false,
+            log: None,
+            is_discreet: false,
             reads_every_copy: false,
         }
     }
@@ -63,8 +73,15 @@ impl Verifier {
         self
     }
 
-    /// Refuses the receipts of all signers who are not trusted, even if nobody is. Call it if the signers come from a list
-    /// that may be empty, since a verifier without any finds everybody's receipts [valid](crate::Tally::of_receipts).
+    /// Also trusts whoever signed a file's receipts, for a reader who wants only a date. **Anybody can get a receipt for any
+    /// file.** Those signers' withdrawals, findings and thefts still count.
+    #[must_use]
+    pub fn trust_any_signer(self) -> Self {
+        Self { trusts_any_signer: true, ..self }
+    }
+
+    /// Treats all signers who are not trusted as strangers, even if nobody is. Without this, a verifier that trusts nobody
+    /// reports the withdrawals and thefts of whoever signed a receipt.
     #[must_use]
     pub fn require_signer(self) -> Self {
         Self { requires_signer: true, ..self }
@@ -85,9 +102,18 @@ impl Verifier {
     /// compared with the signed one.
     pub fn verify_digest(&self, name: &str, digest: &Digest, receipt: &[u8]) -> Verdict {
         let file = Path::new(name);
-        let judged =
-            self.judge_bytes(file, &files::restore_signed(receipt.into(), files::is_receipt), digest);
-        self.conclude(file, Some(*digest), vec![self.assess(file, file, judged, None)])
+        let receipt = files::restore_signed(receipt.into(), files::is_receipt);
+        self.with_open_log(|verifier, confirm| {
+            let judged = verifier.judge_bytes(file, &receipt, digest);
+            confirm(verifier.conclude(file, Some(*digest), vec![verifier.assess(file, file, judged, None)]))
+        })
+    }
+
+    /// Returns the verifier for one file, with the signers of its receipts if any signer will do.
+    pub(crate) fn for_evidence(&self, assessments: &[Assessment]) -> Self {
+        let genuine =
+            assessments.iter().filter(|_| self.trusts_any_signer).filter_map(|it| it.holds.as_ref());
+        genuine.fold(self.clone(), |verifier, holds| verifier.trust(holds.verified.attestor.key()))
     }
 
     pub(crate) fn judge_receipt(&self, file: &Path, receipt: &Path, sha256: &Digest) -> Judged {
@@ -175,7 +201,7 @@ impl Verifier {
         keys: Option<&Keys>,
     ) -> Option<(&'static str, String)> {
         let by = &holds.verified.attestor;
-        if self.has_pins() && self.names(&by.key().into(), keys) == Some(false) {
+        if self.has_pins() && !self.trusts_any_signer && self.names(&by.key().into(), keys) == Some(false) {
             let reason = format!(
                 "the file was attested by a key that calls itself {by}, not by an attestor that you asked for"
             );
@@ -198,7 +224,7 @@ impl Verifier {
 
     #[doc(hidden)]
     pub fn trusts_anybody(&self) -> bool {
-        !self.attestors.is_empty() || !self.federations.is_empty()
+        self.trusts_any_signer || !self.attestors.is_empty() || !self.federations.is_empty()
     }
 
     /// Returns whether the reader named a key, or a federation whose attestor it ever was; `None` if that is not proven.

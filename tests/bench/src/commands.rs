@@ -121,7 +121,7 @@ fn times(report: &mut Report) -> Fallible<()> {
     let checks = 10_000.0 * limits::cores() as f64 / limits::signature_checks_per_second();
     report.figure("CPU time, one signature check for each file", checks, "s");
     for (what, line) in [
-        ("verify -r", "verify -r small"),
+        ("verify -r", "verify -r small --offline"),
         ("verify -r --online", "verify -r small --online --strict"),
         ("pack", "pack small -o BUILD.zip"),
     ] {
@@ -149,14 +149,14 @@ fn times(report: &mut Report) -> Fallible<()> {
     }
     desk.prepare("attest -r large")?;
     desk.compare(report, "wall time, large files", "s", |_, program| {
-        Ok(desk.run(program, "verify -r large")?.wall)
+        Ok(desk.run(program, "verify -r large --offline")?.wall)
     })?;
     desk.compare(report, "hashing 2 GB, to OpenSSL", "", |_, program| {
         let openssl = desk.run(Path::new("openssl"), &format!("dgst -sha256 {}", names.join(" ")))?;
         // One file at a time keeps both on one core.
         let mut cpu = 0.0;
         for name in &names {
-            cpu += desk.run(program, &format!("verify {name}"))?.cpu;
+            cpu += desk.run(program, &format!("verify {name} --offline"))?.cpu;
         }
         Ok(cpu / openssl.cpu)
     })

@@ -130,7 +130,7 @@ impl Scene {
 
     #[track_caller]
     fn assert_outcomes(&self, user: &str, arguments: &str, expected: &[&str]) {
-        let finished = self.run(user, &format!("verify {arguments} --json"));
+        let finished = self.run(user, &jurat_tests::or_offline(&format!("verify {arguments} --json")));
         let outcomes: Vec<_> = finished
             .json_lines()
             .iter()

@@ -41,7 +41,7 @@ const COMMANDS: [(&str, Use); 23] = [
     ("find kept", Use::ReadsWitnessed),
     ("find kept --prove -o OUT", Use::ReadsWitnessed),
     ("pack kept -o OUT.zip", Use::ReadsWitnessed),
-    ("verify kept --online", Use::Requires),
+    ("verify kept --any-signer", Use::Requires),
     ("log export OUT", Use::Requires),
     ("status", Use::OnlyWarns),
     ("dm address", Use::Ignores),

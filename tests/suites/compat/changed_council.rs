@@ -54,7 +54,7 @@ fn a_changed_council_its_follower_and_its_mirror_open_whole() {
     assert_eq!(council.status(3).unwrap()["root"], before["root"]);
     assert_eq!(run("mirror list mirror")[0]["root"], before["root"]);
     assert_eq!(run(&format!("registry replay --log {url} --council council.json"))[0]["matches"], true);
-    let verdicts = run("verify -r files --council council.json");
+    let verdicts = run("verify --any-signer -r files --council council.json");
     assert_eq!(verdicts.iter().filter(|verdict| verdict["valid"] == true).count(), 400);
 
     let contents = |line| {

@@ -84,9 +84,9 @@ fn a_grown_log_opens_whole_with_its_photos_and_readers() {
     assert_eq!(council.status(2).unwrap()["root"], root_in(&saved.join("status.json")));
     assert_eq!(finish(user("registry replay --log published")).success().json()["matches"], true);
 
-    assert_eq!(outcomes(user("verify -r files")), ["trusted"; 36]);
+    assert_eq!(outcomes(user("verify -r files --offline")), ["trusted"; 36]);
     assert_eq!(
-        outcomes(user("verify --pack evidence.zip")),
+        outcomes(user("verify --pack evidence.zip --offline")),
         ["trusted", "disputed", "trusted", "stolen", "withdrawn"]
     );
     finish(user("verify copies/unsigned.jpg --absent --proof absent.proof")).success();

@@ -33,13 +33,13 @@ fn a_limited_council_and_its_guest_open_whole() {
     assert_eq!([0, 1, 2, 3].map(|member| council.metric(member, "jurat_erased_entries")), [1; 4]);
     assert_eq!([0, 1, 2, 3].map(|member| council.metric(member, "jurat_withheld_entries")), [0, 1, 0, 0]);
 
-    let verdicts = run("verify -r files --council council.json");
+    let verdicts = run("verify --any-signer -r files --council council.json");
     assert_eq!(verdicts.iter().filter(|verdict| verdict["valid"] == true).count(), 301);
     for evidence in ["photos", "special/memo.txt", "special/erased.txt", "--pack evidence.zip"] {
-        run(&format!("verify {evidence} --council council.json"));
+        run(&format!("verify --any-signer {evidence} --council council.json"));
     }
     for (file, news) in [("withdrawn", "withdrawn"), ("revoked", "revoked"), ("erased", "erased")] {
-        let line = format!("verify special/{file}.txt --council council.json --node {url}");
+        let line = format!("verify --details special/{file}.txt --council council.json --node {url}");
         let told = jurat(calendar, &council, &line).stdout.replace(&format!("{file}.txt"), "");
         assert!(told.to_lowercase().contains(news), "{told}");
     }

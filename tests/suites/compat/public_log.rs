@@ -80,7 +80,7 @@ fn a_public_log_opens_whole_with_its_photos_and_readers() {
     assert_eq!(public.log.status(0).unwrap()["root"], root_in(&public.saved.join("status.json")));
     public.assert_readers_get_the_saved_verdicts();
 
-    let mut packed = outcomes(public.command("verify --pack evidence.zip"));
+    let mut packed = outcomes(public.command("verify --pack evidence.zip --offline"));
     packed.sort();
     // The corrected photo has three receipts.
     assert_eq!(packed, ["disputed", "trusted", "trusted", "trusted", "trusted", "withdrawn"]);

@@ -30,15 +30,16 @@ fn a_council_with_records_opens_whole_with_its_backup_and_settings() {
     assert_eq!([0, 1, 2, 3].map(|member| council.metric(member, "jurat_erased_entries")), [1; 4]);
     assert_eq!([0, 1, 2, 3].map(|member| council.metric(member, "jurat_withheld_entries")), [0, 1, 0, 0]);
 
-    let verdicts = run("verify -r files --council council.json");
+    let verdicts = run("verify --any-signer -r files --council council.json");
     assert_eq!(verdicts.iter().filter(|verdict| verdict["valid"] == true).count(), 90);
     for evidence in ["photos", "special/erased.txt"] {
-        run(&format!("verify {evidence} --council council.json"));
+        run(&format!("verify --any-signer {evidence} --council council.json"));
     }
     // After the pack's own line come the withdrawn caption, the corrected one, and the report.
-    let packed = jurat(calendar, &council, "verify --pack evidence.zip --council council.json --json");
-    let valid: Vec<_> = packed.json_lines().iter().map(|line| line["valid"] == true).collect();
-    assert_eq!((valid, packed.code), (vec![true, false, true, true], Some(1)));
+    let packed =
+        jurat(calendar, &council, "verify --any-signer --pack evidence.zip --council council.json --json");
+    let valid: Vec<_> = packed.json_lines().iter().map(|line| line["receipt_valid"] == true).collect();
+    assert_eq!((valid, packed.code), (vec![true, false, true, true], Some(0)));
     outcomes_by_the_saved_settings(calendar, &council);
 
     let waiting = fs::read_to_string(saved.join("vote-waiting.txt")).unwrap();

@@ -88,7 +88,7 @@ fn a_synchronous_log_opens_whole_with_its_guest_and_its_mail() {
     assert_eq!(solo.log.status(0).unwrap()["root"], root_in(&solo.saved.join("status.json")));
     solo.assert_readers_get_the_saved_verdicts();
 
-    let packed = outcomes(solo.command("verify --pack evidence.zip"));
+    let packed = outcomes(solo.command("verify --pack evidence.zip --offline"));
     assert!(packed.contains(&"trusted".into()) && packed.contains(&"withdrawn".into()), "{packed:?}");
 
     let listed = fs::read_to_string(solo.saved.join("governance.txt")).unwrap();

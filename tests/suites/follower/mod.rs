@@ -265,7 +265,7 @@ fn a_follower_serves_a_log_takes_submissions_and_outlives_the_council() {
     let attest =
         ["attest", path(&file), "--key", path(&key), "--node", follower.made["http"].as_str().unwrap()];
     jurat(attest).success();
-    jurat(["verify", path(&file), "--policy", path(council.policy_path())]).success();
+    jurat(["verify", "--any-signer", path(&file), "--policy", path(council.policy_path())]).success();
 
     // Without the council, reading still works, and submissions are refused with the reason.
     follower.until_size(grown + 1);

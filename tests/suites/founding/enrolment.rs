@@ -263,7 +263,11 @@ fn a_corrected_url_leaves_the_policy_and_the_writers_name() {
     };
     let signer = |key: &str| {
         press.shell(&format!("date +%N > news; jurat attest news --key {key} --node node")).success();
-        press.run("verify news --federation fed:press --council node --node node").success().stdout.clone()
+        press
+            .run("verify --details news --federation fed:press --council node --node node")
+            .success()
+            .stdout
+            .clone()
     };
     prepare("typo.invalid");
     all[1..].iter().for_each(|one| _ = one.prepare("").success());

@@ -142,5 +142,5 @@ fn found_by_the_manual() {
         court.send(&all, &court.home.join(file));
     }
     lab.run("jurat council policy /var/lib/jurat/lab > council.policy").success();
-    lab.run("jurat verify ruling.txt --policy council.policy").success();
+    lab.run("jurat verify --any-signer ruling.txt --policy council.policy").success();
 }

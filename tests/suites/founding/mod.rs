@@ -155,14 +155,16 @@ fn strangers_found_a_council_that_attests_and_verifies() {
     // Another organisation verifies it with its own policy, or with the network's id.
     archive.receive(&ruling);
     archive.receive(&ruling.with_extension("txt.jurat"));
-    archive.run("verify ruling.txt --policy node/policy").success();
+    archive.run("verify --any-signer ruling.txt --policy node/policy").success();
     let network = accepted[0]["network"].as_str().unwrap();
     // The other three are a quorum, so the lab's node may still be starting.
     until("the lab's node to answer", || {
         let status = lab.run(&format!("status --node {}", lab.url()));
         if status.code == Some(0) { Ok(()) } else { Err(status.stderr) }
     });
-    archive.run(&format!("verify ruling.txt --council {} --network {network}", lab.url())).success();
+    archive
+        .run(&format!("verify --any-signer ruling.txt --council {} --network {network}", lab.url()))
+        .success();
     let shown = archive.run(&format!("council show {} --json", lab.url())).success().json();
     assert_eq!(shown["words"], accepted[0]["words"]);
 }

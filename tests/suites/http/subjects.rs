@@ -101,19 +101,20 @@ fn a_proof_holds_offline_until_anything_is_changed() {
             let arguments = ["verify", file, "--proof", &proof, "--policy", path(policy)];
             jurat_in(dir, arguments.iter().chain(more))
         };
-        let told = verify(&[]).success().stdout.clone();
+        let claim = if absent { "--absent" } else { "--any-signer" };
+        let told = verify(&[claim]).success().stdout.clone();
         let finding = if absent {
             "no attestation in this log names its SHA-256 digest before size 2"
         } else {
             "first attested by entry 0"
         };
         assert!(told.contains(finding) && told.contains(", as of 20"), "{told}");
-        let verdict = verify(&["--json"]).success().json();
+        let verdict = verify(&[claim, "--json"]).success().json();
         assert_eq!(verdict["entries"], u64::from(!absent), "{verdict}");
         assert_eq!(verify(&["--absent"]).code, Some(i32::from(!absent)));
         // The proof also verifies for the file's digest, but not for another file.
         let hex = Digest::of(file.as_bytes()).to_string();
-        jurat_in(dir, ["verify", &hex, "--proof", &proof, "--policy", path(policy)]).success();
+        jurat_in(dir, ["verify", &hex, claim, "--proof", &proof, "--policy", path(policy)]).success();
         let other = if absent { "attested" } else { "never" };
         let other = jurat_in(dir, ["verify", other, "--proof", &proof, "--policy", path(policy), "--json"]);
         assert_eq!((other.code, &other.json()["failed"]), (Some(1), &json!("subject")));

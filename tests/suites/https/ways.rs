@@ -114,7 +114,7 @@ fn commands_get_past_busy_dead_and_moved_nodes() {
     council.kill(3);
     run(&council, &format!("attest file -k key -p POLICY --node {dead}")).success();
 
-    for line in ["find file", "log entry 0", "verify file", "pack file"] {
+    for line in ["find file", "log entry 0", "verify file --any-signer", "pack file"] {
         let finished = run(&council, &format!("{line} -p POLICY --node {dead}"));
         assert!(finished.success().stderr.contains("answers in place"), "{finished:?}");
     }

@@ -71,7 +71,7 @@ fn the_release_guide_works() {
     assert_eq!(guide.shell(&renamed).code, Some(1));
 
     let said = guide.follow("Add provenance and a bill of materials");
-    assert_eq!(said.matches(": valid").count(), 4, "{said}");
+    assert_eq!(said.matches(": trusted signer").count(), 4, "{said}");
 
     guide.follow("Withdraw (yank) a bad download");
     let by_provenance = format!("{verify} --receipts provenance --type https://slsa.dev/provenance/v1");
@@ -98,7 +98,7 @@ fn an_attested_bag_and_a_pack_are_valid_bags() {
         &council,
         "mkdir bag; echo a > 'bag/caf\u{e9} 100%.txt'; python3 -m bagit bag; jurat keygen --name ana -o ana.key
          jurat attest --manifest bag --key ana.key; python3 -m bagit --validate bag
-         jurat pack bag; jurat verify bag evidence.zip --pack --policy council.policy
+         jurat pack bag; jurat verify --any-signer bag evidence.zip --pack --policy council.policy
          python3 -m zipfile -e evidence.zip .; python3 -m bagit --validate evidence",
     );
 }
@@ -114,6 +114,6 @@ fn receipts_need_no_hard_links() {
            echo $content > photo
            strace -f -o trace -e inject=renameat2:error=EINVAL -e inject=linkat:error=EPERM jurat attest photo --key ana.key
          done
-         for content in one two; do echo $content > photo; jurat verify photo --policy council.policy; done",
+         for content in one two; do echo $content > photo; jurat verify --any-signer photo --policy council.policy; done",
     );
 }

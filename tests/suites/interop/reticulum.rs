@@ -105,7 +105,8 @@ fn an_attestor_a_follower_a_source_and_a_mirror_work_over_reticulum() {
 
     jurat(["keygen", "--name", "ana", "-o", path(&dir.join("ana.key"))]).success();
     run(&format!("attest report --key ana.key --node {node}"));
-    jurat(["verify", path(&dir.join("report")), "--policy", path(council.policy_path())]).success();
+    jurat(["verify", "--any-signer", path(&dir.join("report")), "--policy", path(council.policy_path())])
+        .success();
 
     let port = ports.base() + 2;
     run(&format!("init reader --name reader --follow {node} --council {node} --base-port {port}"));

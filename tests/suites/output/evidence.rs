@@ -114,7 +114,7 @@ fn links_that_leave_a_folder_are_named() {
     symlink("config", solo.path().join("model/settings")).unwrap();
     assert_says(&solo.attest("--manifest model"), 0, "NOT COVERED by the manifest: model/weights;");
     assert_eq!(solo.verify("model").success().json()["manifest"]["uncovered_links"], json!(["weights"]));
-    assert_says(&solo.run("verify model --policy council/policy"), 0, "NOT COVERED");
+    assert_says(&solo.run("verify model --details --policy council/policy"), 0, "NOT COVERED");
     assert_eq!(solo.verify("model/weights").code, Some(3));
 }
 
@@ -143,21 +143,23 @@ fn a_list_never_vouches_for_a_file_that_differs() {
     let verify = |flags: &str| {
         solo.run(&format!("verify --checksums dist/SUMS -c council/genesis.json --attestor ana.key {flags}"))
     };
-    let count_unread = |run: &jurat_tests::Finished| run.success().stdout.matches("NOT READ").count();
+    let count_unread =
+        |run: &jurat_tests::Finished| run.success().stdout.matches("by its digest only").count();
     assert_eq!(
-        ["", "--strict", "--strict --node {node}"].map(|flags| count_unread(&verify(flags))),
-        [4, 2, 2]
+        ["", "--node {node}"].map(|flags| count_unread(&verify(&format!("--exclude outer {flags}")))),
+        [1, 1]
     );
+    assert_says(&verify(""), 3, "it is outside the list's directory");
 
     for altered in ["dist/app", "dist/real"] {
         solo.write(altered, "altered");
     }
     // A receipt for the present content doesn't make the list true.
     solo.attest("dist/app").success();
-    for flags in ["--strict --json", "--strict --json --node {node}"] {
+    for flags in ["--json", "--json --node {node}"] {
         let refused = verify(flags);
         let outcomes: Vec<_> = refused.json_lines().iter().map(|line| line["outcome"].clone()).collect();
-        assert_eq!(outcomes, ["invalid", "trusted", "invalid", "trusted"], "{refused:?}");
+        assert_eq!(outcomes, ["invalid", "trusted", "invalid", "unchecked"], "{refused:?}");
         assert_says(&refused, 1, "differs from its line in the list");
     }
 }

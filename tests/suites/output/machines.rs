@@ -180,11 +180,14 @@ impl<'a> World<'a> {
             );
         }
 
-        let verified =
-            self.run(Hardship::None, &self.words("verify --json -p {top}/council/policy", &self.public));
+        let verified = self.run(
+            Hardship::None,
+            &self.words("verify --any-signer --json -p {top}/council/policy", &self.public),
+        );
         let mut passes = BTreeMap::new();
         for line in verified.json_lines() {
-            *passes.entry(line["file"].as_str().unwrap().to_owned()).or_insert(true) &= line["valid"] == true;
+            *passes.entry(line["file"].as_str().unwrap().to_owned()).or_insert(true) &=
+                line["receipt_valid"] == true;
         }
         for file in &self.public {
             let (digest, name) = (self.digest(file), file.to_string_lossy());

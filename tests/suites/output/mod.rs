@@ -63,8 +63,17 @@ impl Solo {
         self.dir.path()
     }
 
-    /// A command in the log's directory; `{node}` stands for the node's URL.
+    /// Like [`as_typed`](Self::as_typed), but `verify` takes any signer unless it names one.
     fn command(&self, arguments: &str) -> Command {
+        if arguments.starts_with("verify ") {
+            self.as_typed(&jurat_tests::or_any_signer(arguments))
+        } else {
+            self.as_typed(arguments)
+        }
+    }
+
+    /// A command in the log's directory; `{node}` stands for the node's URL.
+    fn as_typed(&self, arguments: &str) -> Command {
         let mut command = command();
         let words = arguments.split_whitespace().map(|word| word.replace("{node}", &self.url));
         command.current_dir(self.path()).args(words);

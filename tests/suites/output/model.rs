@@ -247,7 +247,8 @@ impl Game<'_> {
 
         for (path, content) in files {
             let lines: Vec<_> = all.iter().filter(|line| line["file"] == path).collect();
-            let (valid, failed): (Vec<&Value>, Vec<_>) = lines.iter().partition(|line| line["valid"] == true);
+            let (valid, failed): (Vec<&Value>, Vec<_>) =
+                lines.iter().partition(|line| line["receipt_valid"] == true);
             let expected = self.model.file(&path, &content);
             let may_wait = self.model.is_unfinished(&[(path.clone(), content)].into());
             let passes = failed.iter().all(|line| may_wait && line["checked"] == false);

@@ -70,9 +70,9 @@ fn no_statement_can_be_taken_out_of_a_pack() {
         solo.verify("after.zip --pack").json_lines().iter().map(|line| line["failed"].clone()).collect();
     assert_eq!(failed, json!([null, "withdrawn", null]));
     assert!(String::from_utf8_lossy(&after["data/SUMMARY.txt"]).contains("mistaken"));
-    let offline = solo.run("verify after.zip --pack --policy council/policy");
+    let offline = solo.run("verify after.zip --pack --details --policy council/policy");
     assert!(offline.stdout.contains("not revoked as of"), "{offline:?}");
-    assert!(offline.stderr.contains("a statement was withdrawn"), "{offline:?}");
+    assert!(offline.code == Some(1) && offline.stdout.contains("report.txt: WITHDRAWN"), "{offline:?}");
 
     assert_eq!(verdict_after(&solo, &after, |_| {})["pack"]["statements"], 3);
     for name in after.keys().filter(|name| name.contains("/receipts/") || name.contains("/proofs/")) {
@@ -354,7 +354,7 @@ fn a_pack_is_judged_as_its_node_would_judge() {
     assert_eq!(line("forged", "--attestor laptop.pub")["not_asked"], json!(["keys"]));
     assert_eq!(line("debunked", "--attestor desk.pub --attestor laptop.pub")["doubt"], "voided-finding");
     assert_eq!(line("foreign", "--federation fed:node-1")["valid"], false);
-    let old = solo.run("verify forged.zip --pack --policy council/policy");
+    let old = solo.run("verify forged.zip --pack --details --policy council/policy");
     assert_says(&old, 1, "it can't show thefts");
     assert_says(&old, 1, "another key withdraws it in entry");
 }

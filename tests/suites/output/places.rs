@@ -111,7 +111,7 @@ fn a_receipt_beside_an_envelope_or_operation_does_not_call_it_false() {
     solo.run("operation submit lab.json --node {node}").success();
     for (file, of) in [("report.dsse", "report.txt"), ("lab.json", "")] {
         let said = solo.run(&format!("verify {file} {P}"));
-        assert_eq!(said.code, Some(3), "{said:?}");
+        assert_eq!(said.code, Some(1), "{said:?}");
         // The suggested command works.
         let (_, told) =
             said.stdout.trim().rsplit_once(if of.is_empty() { "it with" } else { "that with" }).unwrap();
@@ -181,7 +181,7 @@ fn names_that_are_no_text_work_wherever_a_file_is_named() {
     fs::copy(solo.path().join("report.txt"), solo.path().join(odd)).unwrap();
     run("find", "--node {node}").success();
     run("find", "--prove -o proof --node {node}").success();
-    run("verify", "--proof proof --policy council/policy").success();
+    run("verify", "--any-signer --proof proof --policy council/policy").success();
     clear();
     fs::copy(solo.path().join("ana.key"), solo.path().join(odd)).unwrap();
     run("vkey", "").success();

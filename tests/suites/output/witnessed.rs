@@ -63,7 +63,7 @@ fn assert_dates_name_their_backers(solo: &Solo, run: &dyn Fn(&str) -> Finished) 
     assert_eq!([&dated_by["operator"], &dated_by["witnesses"][0]["name"]], ["node-1", WITNESS]);
 
     assert_says(&run("verify report.txt --online"), 0, ", on the word of node-1 alone, witnessed at 2");
-    assert_says(&run("verify report.txt --online"), 0, &format!("by {WITNESS}): a key that you trust"));
+    assert_says(&run("verify report.txt --online --details"), 0, &format!("by {WITNESS})"));
 
     let both = format!("{ALONE}\n  witnessed    at 2");
     assert_says(&run("verify ana.pub --proof absent.proof --absent"), 0, &both);
@@ -133,7 +133,7 @@ fn a_witnessed_log_of_one_member_proves_times_and_absence() {
 
     // The settings stand for both flags.
     let remembering = |line: &str| {
-        let mut command = solo.command(line);
+        let mut command = solo.as_typed(&jurat_tests::or_offline(line));
         command.env("JURAT_CONFIG", solo.path().join("reader/config.toml"));
         finish(command)
     };

@@ -11,7 +11,7 @@ fn recycle_bins_are_not_attested_and_hide_nothing_from_a_strict_reader() {
     desk.refuses("attest -r archive", 0, "#recycle (a recycle bin)");
     assert_eq!(desk.size(), 1);
     desk.refuses("verify -r archive", 0, "@eaDir (thumbnails");
-    desk.refuses("verify -r archive --strict", 3, "4 files");
+    desk.refuses("verify -r archive --strict", 3, "4 of 5 files");
     desk.refuses("pack archive -o kept.zip", 0, "#recycle (a recycle bin, without receipts)");
     let has_bin = |pack: &str| {
         desk.run(&format!("verify --pack {pack} --json")).success().stdout.contains("#recycle/old")

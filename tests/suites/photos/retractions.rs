@@ -8,7 +8,7 @@ impl Desk {
     #[track_caller]
     pub(super) fn shows(&self, line: &str, answer: &str, code: i32, texts: &[&str]) -> Option<String> {
         let mut jurat = command();
-        jurat.args(line.split(' ')).current_dir(self.dir.path());
+        jurat.args(jurat_tests::or_offline(line).split(' ')).current_dir(self.dir.path());
         jurat.env("JURAT_CONFIG", self.at("settings/config.toml"));
         let run = typing_on_terminal(&jurat, &format!("{answer}\n{answer}"))?;
         assert!(run.code == Some(code) && texts.iter().all(|text| run.stdout.contains(text)), "{run:?}");

@@ -204,7 +204,7 @@ fn erased_entries_are_on_no_disk_and_newcomers_catch_up() {
 
 fn assert_erasure_shown(scene: &Scene, file: &str, decision: u64) {
     let (node, council) = (scene.0.url(0), format!("--council {}/genesis.json", scene.dir(0)));
-    let verify = |flags| scene.run(&format!("verify {file} {council} {flags} {node}"));
+    let verify = |flags| scene.run(&format!("verify {file} --any-signer {council} {flags} {node}"));
     assert!(
         verify("--node").success().stdout.contains(&format!("erased this entry by decision {decision};"))
     );
@@ -258,7 +258,11 @@ fn packs_and_verdicts_account_for_missing_entries() {
     let decision = scene.size() - 2;
 
     let assert_says = |arguments: &str, code, words: &str| {
-        let said = scene.run(&format!("verify {arguments} -c {}/genesis.json", scene.dir(0)));
+        let said = scene.run(&format!(
+            "verify {} --details -c {}/genesis.json",
+            jurat_tests::or_any_signer(arguments),
+            scene.dir(0)
+        ));
         assert!(said.code == Some(code) && said.stdout.contains(words), "{said:?}");
     };
     let assert_packed = |file: &str, zip: &str, code, words: &str| {

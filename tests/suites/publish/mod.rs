@@ -105,7 +105,16 @@ fn assert_read(dir: &Path, log: &str, file: &str, index: u64, trust: &[&str]) {
     jurat(["log", "prove", &index.to_string(), "--log", log, "-o", path(&receipt)]).success();
     let found = dir.join("found");
     fs::write(&found, file).unwrap();
-    let verify = ["verify", path(&found), "--receipt", path(&receipt), "--json"];
+    let verify = [
+        "verify",
+        "--any-signer",
+        "--type",
+        "https://example.com/seen",
+        path(&found),
+        "--receipt",
+        path(&receipt),
+        "--json",
+    ];
     let verdict = jurat(verify.iter().chain(trust)).success().json();
     assert_eq!((&verdict["valid"], &verdict["index"]), (&true.into(), &index.into()));
 }

@@ -34,7 +34,7 @@ fn attest(council: &Council, member: usize, name: &str) {
     }
     fs::write(council.dir().join(name), name).unwrap();
     run(council, &format!("attest {name} --key ana.key --node {}", council.url(member))).success();
-    run(council, &format!("verify {name} --policy council/policy")).success();
+    run(council, &format!("verify --any-signer {name} --policy council/policy")).success();
 }
 
 fn start(council: &Council, member: usize) {

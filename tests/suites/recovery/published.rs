@@ -319,7 +319,7 @@ fn a_restored_log_changes_its_key_and_its_successor_is_restored_too() {
     let node = format!("--node http://127.0.0.1:{} --council heir", ports.base());
     fs::write(solo.dir().join("third"), "third").unwrap();
     run(&solo, &format!("attest third --key ana.key {node}")).success();
-    run(&solo, &format!("verify first third {node}")).success();
+    run(&solo, &format!("verify --any-signer first third {node}")).success();
 }
 
 #[test]
@@ -356,7 +356,7 @@ fn attesting_again_after_a_lossy_restore_keeps_the_dead_receipt_as_evidence() {
         ("morning", ""),
         ("evening", "--caption new"),
     ] {
-        let verify = format!("verify {file} --policy council/policy --node {}", solo.url(0));
+        let verify = format!("verify --any-signer {file} --policy council/policy --node {}", solo.url(0));
         let again = format!("attest {file} --key ana.key --node {} {flags}", solo.url(0));
         let dead = fs::read(at(&format!("{file}.jurat"))).unwrap();
         let evidence = format!(".{file}.jurat.{}.fork", &Digest::of(&dead).to_string()[..8]);

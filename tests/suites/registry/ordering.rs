@@ -237,7 +237,12 @@ fn an_attestation_by_a_revoked_key_is_refused() {
     fs::write(council.dir().join("before.txt.jurat"), receipt).unwrap();
     let key_of = |registry: &str| {
         let with = ["--policy", path(council.policy_path()), "--registry", registry, "--json"];
-        jurat(["verify", path(&file)].iter().chain(&with)).success().json()["attestor_key"].clone()
+        jurat(
+            ["verify", "--any-signer", "--type", "https://example.com/seen", path(&file)].iter().chain(&with),
+        )
+        .success()
+        .json()["attestor_key"]
+            .clone()
     };
     assert_eq!(key_of(&council.url(1))["standing"], "in-use");
     let revoke = |sequence, grace_until| {
@@ -277,6 +282,10 @@ fn an_attestation_by_a_revoked_key_is_refused() {
     assert!(key["revoked_at"].as_str() < key["grace_until"].as_str(), "{key}");
     let words = jurat([
         "verify",
+        "--details",
+        "--any-signer",
+        "--type",
+        "https://example.com/seen",
         path(&file),
         "--policy",
         path(council.policy_path()),

@@ -31,7 +31,7 @@ fn a_revocation_is_prepared_offline_and_needs_no_key_later() {
     assert!(refused.code == Some(1) && refused.stderr.contains("revoked"), "{refused:?}");
     office.refuses("revoke --key ana.key --stolen-since 2020-01-01", "revoked");
     assert_eq!(
-        office.json(&format!("verify council.json --council council.json --registry {node}"))["valid"],
+        office.json(&format!("verify --any-signer council.json --council council.json --registry {node}"))["valid"],
         true
     );
 }

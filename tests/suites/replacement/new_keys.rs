@@ -90,10 +90,10 @@ fn members_keep_their_names_and_policies_and_pages_follow() {
     let early = run("verify first -p DIR/policy");
     assert!(early.code == Some(1) && early.stderr.contains("--council"), "{early:?}");
     assert_eq!(run("verify last -c anchor.json").code, Some(3));
-    assert!(run("verify last -c anchor.json --node NODE").success().stderr.contains("--keep"));
+    assert!(run("verify --any-signer last -c anchor.json --node NODE").success().stderr.contains("--keep"));
     run("council show DIR/site --keep anchor.json").success();
-    run("verify first last -c anchor.json").success();
-    run("verify first last -c DIR/council.json").success();
+    run("verify --any-signer first last -c anchor.json").success();
+    run("verify --any-signer first last -c DIR/council.json").success();
 
     // A pinned history follows by itself, and accepts the founders' receipt for a repeated statement too.
     for file in ["first", "last"] {

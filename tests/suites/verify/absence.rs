@@ -32,7 +32,9 @@ fn absence_is_not_claimed_of_a_file_that_was_attested_by_another_digest() {
         paper.verify([file, "--proof", &proof, "--json"].iter().chain(more))
     };
     for (file, code) in [("attested", 1), ("never", 0)] {
-        let verdict = verify(file, &[]).success().json();
+        let unasked = verify(file, &[]);
+        let verdict = unasked.json();
+        assert_eq!(json!([unasked.code, verdict["valid"], verdict["proof_valid"]]), json!([1, false, true]));
         assert_eq!((&verdict["entries"], &verdict["absent"]), (&json!(0), &json!(null)));
         assert_eq!(verdict["stale"], true, "the paper's checkpoint is old");
         let alone = verify(file, &["--absent"]);

@@ -1,4 +1,4 @@
-//! On a terminal, each file gets one short answer. The exit codes are those of a pipe.
+//! Each file gets one short answer, on a terminal and in a pipe.
 
 use std::fs;
 
@@ -51,7 +51,7 @@ fn a_terminal_gets_the_outcome_the_signer_the_words_and_the_date() {
         ),
         ("false/file --attestor desk.pub", "DISPUTED", r#"FINDING "staged""#, 4),
         ("mixed/file --attestor desk.pub", "DISPUTED", r#""part":"left""#, 4),
-        ("remark/file --attestor desk.pub", "trusted signer, but", "FAILED", 5),
+        ("remark/file --attestor desk.pub", "REFUSED (no statement vouches", "FAILED", 6),
         ("renamed --attestor desk.pub", "trusted (", "under another name: file", 5),
         ("renamed --attestor desk.pub --strict", "REFUSED", "under another name: file", 6),
         ("stranger/file", "UNKNOWN SIGNER", "a key that calls itself eve", 5),
@@ -64,17 +64,17 @@ fn a_terminal_gets_the_outcome_the_signer_the_words_and_the_date() {
         let Some(shown) = on_terminal(&verify(line)) else { return };
         let first = format!("{}: {outcome}", line.split(' ').next().unwrap());
         assert!(shown.stdout.starts_with(&first) && shown.stdout.contains(told), "{line}: {shown:?}");
+        let piped = finish(verify(line));
+        assert_eq!((piped.stdout.trim(), piped.code), (shown.stdout.as_str(), shown.code));
         assert_eq!(
-            (shown.stdout.lines().count(), shown.code),
-            (length, finish(verify(line)).code),
+            (shown.stdout.lines().count(), shown.code == Some(0)),
+            (length, outcome == "trusted ("),
             "{shown:?}"
         );
     }
 
-    let piped = finish(verify("blank/file")).success().stdout.clone();
-    assert!(piped.starts_with("blank/file: valid\n") && !piped.contains("says"), "{piped}");
     for flag in ["--details", "--json"] {
-        let line = format!("blank/file {flag}");
+        let line = format!("blank/file --attestor desk.pub {flag}");
         assert_eq!(on_terminal(&verify(&line)).unwrap().stdout, finish(verify(&line)).stdout.trim());
     }
 }
@@ -117,7 +117,10 @@ fn a_folder_gets_its_exceptions_and_a_total() {
         assert!(shown.stdout.contains(words), "{shown:?}");
     }
     let piped = finish(verify());
-    assert_eq!((shown.code, piped.stdout.matches(": valid").count()), (piped.code, 31));
+    assert!(
+        shown.code == piped.code && piped.stdout.lines().all(|line| shown.stdout.contains(line)),
+        "{piped:?}"
+    );
 }
 
 #[test]
@@ -141,12 +144,12 @@ fn a_yanked_download_is_called_withdrawn_although_its_provenance_stands() {
         let Some(shown) = on_terminal(&verify(line)) else { return };
         let first = format!("{}: WITHDRAWN (", line.split(' ').next().unwrap());
         assert!(shown.stdout.starts_with(&first) && shown.code == Some(1), "{line}: {shown:?}");
-        assert!(shown.stdout.contains("\"corrupt\"") && shown.stdout.contains("urn:provenance"), "{shown:?}");
+        assert!(shown.stdout.contains("\"corrupt\""), "{shown:?}");
         assert!(!shown.stdout.contains("--type"), "{shown:?}");
     }
     assert!(!on_terminal(&verify("app --strict --details")).unwrap().stdout.contains("--type"));
     let piped = finish(verify("app --strict"));
-    assert!(piped.code == Some(1) && piped.stdout.contains("outcome      trusted"), "{piped:?}");
+    assert!(piped.code == Some(1) && piped.stdout.starts_with("app: WITHDRAWN"), "{piped:?}");
 
     // A reader who asks for the provenance still gets it, and so does one for whom another plain statement stands.
     let provenance = on_terminal(&verify("app --strict --receipt provenance --type urn:provenance")).unwrap();

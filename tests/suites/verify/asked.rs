@@ -16,10 +16,10 @@ fn an_attestor_and_a_kind_of_claim_can_be_asked_for() {
         predicate: Some(r#"{"result":"FAILED"}"#),
     };
     paper.attest("a", "a.jurat", &failed);
-    let verdict = paper.verify(["a", "--json"]).success().json();
+    let verdict = paper.verify(["a", "--json", "--type", failed.kind]).success().json();
     let claimed = (&verdict["predicate_type"], &verdict["predicate"]["result"]);
     assert_eq!(claimed, (&json!("https://example.com/test-result"), &json!("FAILED")));
-    assert!(paper.verify(["a"]).success().stdout.contains(r#"says         {"result":"FAILED"}"#));
+    assert!(paper.verify(["a"]).stdout.contains(r#"says         {"result":"FAILED"}"#));
 
     let ana = failed.by.vkey().to_string();
     // A stranger can give their key any name.
@@ -27,8 +27,8 @@ fn an_attestor_and_a_kind_of_claim_can_be_asked_for() {
     let stranger = jurat_crypto::Vkey::new(failed.by.vkey().name().clone(), stranger.kind(), *stranger.key());
     let stranger = stranger.to_string();
     for (asked, code, failed) in [
-        (&["--attestor", &ana][..], 0, None),
-        (&["--attestor", &stranger, "--attestor", &ana], 0, None),
+        (&["--attestor", &ana][..], 1, None),
+        (&["--attestor", &stranger, "--attestor", &ana, "--type", failed.kind], 0, None),
         (&["--attestor", &ana, "--type", "https://example.com/test-result"], 0, None),
         (&["--attestor", &stranger], 1, Some("attestor")),
         (&["--type", "https://example.com/seen"], 1, Some("type")),
@@ -36,10 +36,10 @@ fn an_attestor_and_a_kind_of_claim_can_be_asked_for() {
         let finished = paper.verify(["a", "--json"].iter().chain(asked));
         let verdict = finished.json();
         assert_eq!((finished.code, verdict["failed"].as_str()), (Some(code), failed), "{asked:?}");
-        assert_eq!(verdict["valid"], failed.is_none());
+        assert_eq!(json!([verdict["valid"], verdict["receipt_valid"]]), json!([code == 0, failed.is_none()]));
     }
     fs::write(paper.path("ana.pub"), format!("{ana}\r\n")).unwrap();
-    paper.verify(["a", "--attestor", "ana.pub"]).success();
+    paper.verify(["a", "--attestor", "ana.pub", "--type", failed.kind]).success();
     // Whatever was typed there may be secret.
     let typed = paper.verify(["a", "--attestor", "PRIVATE+KEY+ana+1+secret"]);
     assert_eq!(typed.code, Some(2));
@@ -50,11 +50,11 @@ fn an_attestor_and_a_kind_of_claim_can_be_asked_for() {
 fn a_policy_that_asks_for_other_signatures_proves_no_time() {
     let paper = Paper::new("log.example/paper", 1);
     paper.attest("a", "a.jurat", &Claim::by("ana"));
-    let agreed = paper.verify(["a"]).success().stdout.clone();
+    let agreed = paper.verify(["a", "--details"]).success().stdout.clone();
     assert!(agreed.contains("no later than 2026-01-01T00:00:01Z, by the members' clocks"), "{agreed}");
     fs::write(paper.path("pq"), paper.ml_dsa_policy()).unwrap();
     let say = |more: &[&str]| {
-        let arguments = ["verify", "a", "--policy", "pq"].iter().chain(more);
+        let arguments = ["verify", "a", "--policy", "pq", "--any-signer", "--details"].iter().chain(more);
         jurat_in(paper.path(".").as_path(), arguments)
     };
     let verdict = say(&["--json"]).success().json();

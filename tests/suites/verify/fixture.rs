@@ -17,6 +17,9 @@ use tempfile::TempDir;
 /// The time of the cosignatures, in seconds since 1970.
 pub(super) const TIME: u64 = 1_800_000_000;
 
+/// The predicate type of the statements.
+pub(super) const KIND: &str = "https://example.com/seen";
+
 /// A file with its receipt and policy. The library judges them, without a process.
 pub(crate) struct Fixture {
     pub(crate) dir: TempDir,
@@ -144,9 +147,9 @@ impl Fixture {
     /// Returns what decides the command's exit code, and its line of JSON.
     fn verify(&self, receipt: &str, policy: &str) -> (Result<(), Failure>, Value) {
         fs::write(self.dir().join("file.jurat"), receipt).unwrap();
-        let verifier = Verifier::new(Anchor::parse(policy).unwrap());
+        let verifier = Verifier::new(Anchor::parse(policy).unwrap()).trust_any_signer().require_type(KIND);
         let verdict = verifier.verify_path(self.dir().join("file")).unwrap();
-        let mut tally = Tally::of_receipts();
+        let mut tally = Tally::default();
         tally.count(&verdict);
         let [report] = verdict.reports().try_into().unwrap();
         (tally.result(), serde_json::to_value(report).unwrap())

@@ -7,10 +7,11 @@ use jurat_client::time::{parse_rfc3339, rfc3339};
 use jurat_crypto::{Digest, KeyName, KeyUse, Seed};
 use jurat_log::NoteText;
 use jurat_tests::{Attestor, jurat_in};
+use jurat_verify::PLAIN_TYPE;
 use serde_json::{Value, json};
 
 use crate::verify::{
-    fixture::{Fixture, Receipt, TIME, flip_line},
+    fixture::{Fixture, KIND, Receipt, TIME, flip_line},
     newsroom::{Newsroom, outcome},
     paper::{Claim, Paper},
 };
@@ -24,7 +25,7 @@ fn the_signer_and_the_statement_are_shown_as_signed() {
     let vkey = claim.by.vkey();
     for (file, renamed) in [("folder/file", false), ("file-2.0", true)] {
         paper.attest(file, format!("{file}.jurat"), &claim);
-        let finished = paper.verify([file, "--json"]);
+        let finished = paper.verify([file, "--json", "--type", PLAIN_TYPE]);
         assert!(finished.stdout.contains("123456789012345678901235"));
         let verdict = finished.success().json();
         assert_eq!(
@@ -36,7 +37,7 @@ fn the_signer_and_the_statement_are_shown_as_signed() {
             Digest::of(vkey.key().as_bytes()).to_string()[..32]
         );
 
-        let text = paper.verify([file]).stdout;
+        let text = paper.verify([file, "--details"]).stdout;
         assert_eq!(text.contains("attested under another name: file\n"), renamed);
         assert!(text.contains(&format!("a key that calls itself {name};")), "{text}");
         assert!(
@@ -113,12 +114,12 @@ fn later_epochs_are_left_open_and_forks_are_refused() {
     fork.checkpoint[1] = "1".into();
     fork.checkpoint[2] = BASE64.encode(jurat_log::Entry::Attestation(unlogged).leaf_hash().as_bytes());
     sign(&mut fork, &seeds, 1);
-    assert_eq!(judge(&fork, ""), "0 valid");
+    assert_eq!(judge(&fork, &format!(" --type {KIND}")), "0 valid");
     assert_eq!(judge(&fork, " --node {node}"), "1 history");
     assert_eq!(judge(&fork, " --registry {node}"), "1 history");
 }
 
-fn settings_of(page: &str) -> Value {
+pub(super) fn settings_of(page: &str) -> Value {
     let (_, rest) = page.split_once("<meta name=\"jurat-page\" content=\"").unwrap();
     serde_json::from_slice(&BASE64.decode(rest.split('"').next().unwrap().as_bytes()).unwrap()).unwrap()
 }
@@ -129,7 +130,8 @@ fn a_federation_is_pinned_by_its_keys_and_thefts_are_shown() {
     room.enrol("desk");
     room.attest("forgery", "namesake");
     for (flags, expected) in [
-        ("photo --federation fed:node-1 --registry {node}", "0 valid"),
+        // The photo was logged before its key was enrolled.
+        ("photo --federation fed:node-1 --registry {node}", "1 valid"),
         ("photo --federation fed:node-2 --registry {node}", "1 attestor"),
         ("forgery --federation fed:node-1 --registry {node}", "1 attestor"),
         ("forgery --federation fed:node-1 --registry missing", "3 registry"),
@@ -142,18 +144,14 @@ fn a_federation_is_pinned_by_its_keys_and_thefts_are_shown() {
     let dated = room.verify("photo --json").json();
     let theft = rfc3339(parse_rfc3339(dated["batch_time"].as_str().unwrap()).unwrap() + 1);
     room.submit(&format!("revoke --key desk.key --stolen-since {theft}"));
-    assert!(
-        room.verify("photo --node {node}")
-            .stdout
-            .starts_with("photo: valid, but its key was reported STOLEN")
-    );
-    for shown in [
-        room.verify("photo --registry {node}"),
-        room.verify("photo --node {node}"),
-        room.run("find photo --node {node}"),
+    assert!(room.verify("photo --node {node}").stdout.starts_with("photo: STOLEN KEY"));
+    for (shown, code) in [
+        (room.verify("photo --registry {node} --details"), 1),
+        (room.verify("photo --node {node} --details"), 1),
+        (room.run("find photo --node {node}"), 0),
     ] {
         for words in ["fed:node-1 (on the council)", "STOLEN KEY", &format!("stolen since {theft}")] {
-            assert!(shown.success().stdout.contains(words), "{shown:?}");
+            assert!(shown.code == Some(code) && shown.stdout.contains(words), "{shown:?}");
         }
     }
 
@@ -162,7 +160,8 @@ fn a_federation_is_pinned_by_its_keys_and_thefts_are_shown() {
     for (date, is_suspect) in [(0, true), (1, false)] {
         sign(&mut receipt, &[0, 1, 2].map(|member| room.council.seed(member)), date);
         fs::write(room.path("photo.jurat"), receipt.to_text()).unwrap();
-        let verdict = room.verify("photo --registry {node} --json").success().json();
+        let verdict = room.verify("photo --registry {node} --json").json();
+        assert_eq!(json!([verdict["receipt_valid"], verdict["valid"]]), json!([true, !is_suspect]));
         assert_eq!(verdict["batch_time"], dated["batch_time"]);
         assert_eq!(verdict["attestor_key"]["signed_after_theft"] == true, is_suspect, "{verdict}");
     }

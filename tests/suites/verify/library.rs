@@ -44,11 +44,15 @@ fn a_tree_has_a_verdict_for_each_file_and_a_tally_sums_them_up() {
     paper.attest("dir/a/file", "dir/a/file.jurat", &claim("desk", "{}"));
     assert_eq!(verify(Tally::strict()), (vec![Outcome::Trusted], Ok(())));
     paper.attest("dir/b/file", "dir/b/file.jurat", &claim("desk", r#"{"finding":"staged"}"#));
-    assert_eq!(verify(Tally::of_receipts()), (vec![Outcome::Trusted, Outcome::Disputed], Ok(())));
-    assert!(matches!(verify(Tally::strict()).1, Err(Failure::False(_))));
+    for tally in [Tally::strict(), Tally::default()] {
+        let (outcomes, result) = verify(tally);
+        assert!(
+            outcomes == [Outcome::Trusted, Outcome::Disputed] && matches!(result, Err(Failure::False(_)))
+        );
+    }
 
     fs::remove_file(paper.path("dir/b/file")).unwrap();
-    for tally in [Tally::strict(), Tally::of_receipts()] {
+    for tally in [Tally::strict(), Tally::default()] {
         let (outcomes, result) = verify(tally);
         assert!(
             outcomes == [Outcome::Trusted, Outcome::Unchecked]
@@ -56,7 +60,7 @@ fn a_tree_has_a_verdict_for_each_file_and_a_tally_sums_them_up() {
         );
     }
     fs::write(paper.path("dir/a/file"), "changed").unwrap();
-    assert!(matches!(verify(Tally::of_receipts()).1, Err(Failure::False(_))));
+    assert!(matches!(verify(Tally::default()).1, Err(Failure::False(_))));
 }
 
 #[test]

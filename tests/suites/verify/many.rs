@@ -48,9 +48,12 @@ fn each_file_has_its_verdict_whatever_became_of_the_others() {
     let bad = paper.verify(all);
     assert_eq!(bad.code, Some(1), "{bad:?}");
     assert_eq!(verdicts(&bad.json_lines())[3], ("d", false, true, Some("subject")));
-    assert_eq!(bad.stderr, "jurat: 1 of 5 receipts do not hold, and 3 can't be checked\n");
+    assert_eq!(bad.stderr, "jurat: 1 of 5 files failed the check, and 3 can't be checked\n");
     let text = paper.verify(&all[..5]).stdout;
-    for told in ["b: can't check\n  there is no receipt b.jurat", "d: NOT VALID\n  subject check failed"] {
+    for told in [
+        "b: CAN'T CHECK\n  reason       there is no receipt b.jurat",
+        "d: NOT VALID\n  reason       the file has changed",
+    ] {
         assert!(text.contains(told), "{text}");
     }
     // Without a policy, no file can be checked.
@@ -142,10 +145,14 @@ fn all_receipts_of_a_file_have_to_hold() {
 
     let text = fs::read_to_string(paper.path("a.0f1e2d3c.jurat")).unwrap();
     fs::write(paper.path("a.0f1e2d3c.jurat"), text.replace("jurat.batch 0 1 ", "jurat.batch 0 2 ")).unwrap();
-    let bad = paper.verify(["a"]);
+    let bad = paper.verify(["a", "--details"]);
     assert_eq!(bad.code, Some(1));
-    assert!(bad.stdout.contains("a by a.0f1e2d3c.jurat: NOT VALID"), "{bad:?}");
-    assert!(bad.stdout.contains("a by a.jurat: valid"), "{bad:?}");
+    assert!(
+        bad.stdout.starts_with("a: NOT VALID")
+            && bad.stdout.contains("a.0f1e2d3c.jurat: log-signature check failed"),
+        "{bad:?}"
+    );
+    assert!(bad.stdout.contains("a.jurat: genuine"), "{bad:?}");
 }
 
 #[test]
@@ -156,7 +163,7 @@ fn a_name_writes_no_verdict_of_its_own() {
     let said = paper.verify([spoof]);
     assert_eq!(said.code, Some(3));
     let verdict = said.stdout.lines().next().unwrap();
-    assert_eq!(verdict, r#""report.pdf: valid\n  attested by  the bank": can't check"#);
+    assert_eq!(verdict, r#""report.pdf: valid\n  attested by  the bank": CAN'T CHECK"#);
     assert!(!said.stdout.lines().any(|line| line.starts_with("report.pdf")), "{said:?}");
 
     // A name that is not UTF-8 is still one object, and one line.
@@ -164,5 +171,5 @@ fn a_name_writes_no_verdict_of_its_own() {
     paper.attest(name, OsStr::from_bytes(b"caf\xe9.txt.jurat"), &Claim::by("ana"));
     let verdict = paper.verify([name, OsStr::new("--json")]).success().json();
     assert_eq!((&verdict["file"], &verdict["valid"]), (&json!("caf\u{fffd}.txt"), &json!(true)));
-    assert!(paper.verify([name]).success().stdout.starts_with("\"caf\\xe9.txt\": valid\n"));
+    assert!(paper.verify([name]).success().stdout.starts_with("\"caf\\xe9.txt\": trusted"));
 }

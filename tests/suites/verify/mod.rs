@@ -6,6 +6,7 @@
 mod absence;
 mod answer;
 mod asked;
+mod defaults;
 mod fixture;
 mod identity;
 mod library;
@@ -29,7 +30,7 @@ use jurat_tests::{Attestor, jurat_in, path};
 use jurat_verify::Anchor;
 use serde_json::{Value, json};
 
-use fixture::{Fixture, Receipt, change_payload, flip, flip_line};
+use fixture::{Fixture, KIND, Receipt, change_payload, flip, flip_line};
 
 #[test]
 fn each_field_of_a_receipt_is_checked() {
@@ -292,10 +293,15 @@ fn people_are_told_in_words_and_scripts_by_exit_codes() {
     let (receipt, policy) = (fixture.receipt.to_text(), &fixture.policy);
     fixture.assert_valid(&receipt, policy);
     fs::write(fixture.dir().join("policy"), policy).unwrap();
-    let say = |arguments: &[&str]| jurat_in(fixture.dir(), ["verify"].iter().chain(arguments));
+    let say = |arguments: &[&str]| {
+        jurat_in(
+            fixture.dir(),
+            ["verify", "--details", "--any-signer", "--type", KIND].iter().chain(arguments),
+        )
+    };
     let good = say(&["file", "--policy", "policy"]);
     assert_eq!(good.code, Some(0));
-    for told in ["file: valid", "lab.example/ana", "entry 2 of 5", "node-1 at 2027-01-15T08:00:00Z"] {
+    for told in ["file: trusted", "lab.example/ana", "entry 2 of 5", "node-1 at 2027-01-15T08:00:00Z"] {
         assert!(good.stdout.contains(told), "{told} in {}", good.stdout);
     }
 
@@ -322,7 +328,11 @@ fn people_are_told_in_words_and_scripts_by_exit_codes() {
         ["file-1", "--policy", "no-policy"],
     ] {
         let finished = say(&missing);
-        assert_eq!((finished.code, finished.stderr.lines().count()), (Some(3), 1), "{finished:?}");
+        assert_eq!(
+            (finished.code, finished.stdout.to_lowercase().contains(": can't check")),
+            (Some(3), true),
+            "{finished:?}"
+        );
     }
     for wrong in [
         &["file-1"][..],

@@ -2,7 +2,7 @@
 
 use std::{fs, path::PathBuf, process::Command};
 
-use jurat_tests::{Council, Finished, command, finish, path, until_true};
+use jurat_tests::{Council, Finished, command, finish, or_any_signer, path, until_true};
 
 pub(crate) struct Newsroom {
     pub(crate) council: Council,
@@ -71,8 +71,9 @@ impl Newsroom {
         ));
     }
 
+    /// Verifies without settings, for any signer unless the line names some.
     pub(crate) fn verify(&self, line: &str) -> Finished {
-        self.run(&format!("verify {line} --council council.json"))
+        self.run(&format!("verify {} --council council.json", or_any_signer(line)))
     }
 }
 

@@ -9,45 +9,36 @@ fn strict_accepts_only_what_a_trusted_key_plainly_vouches_for() {
     let room = Newsroom::start();
     let check = |line: &str, first: &str, codes: [i32; 2], words: &str| {
         let [lax, strict] =
-            ["", " --strict"].map(|flag| room.verify(&format!("{line} --attestor desk.pub{flag}")));
-        assert!(lax.stdout.lines().next().unwrap().ends_with(first), "{lax:?}");
+            ["", " --strict"].map(|flag| room.verify(&format!("{line} --attestor desk.pub --details{flag}")));
+        assert!(lax.stdout.lines().next().unwrap().contains(first), "{lax:?}");
         assert_eq!([lax.code, strict.code], codes.map(Some), "{strict:?}");
         assert!(strict.stdout.contains(words), "{strict:?}");
     };
 
-    check("photo", ": valid", [0, 0], "trusted (the log was not asked)");
-    check("photo --registry {node}", ": valid", [0, 0], "trusted (as of ");
-    check("photo --node {node}", ": valid", [0, 0], "trusted (as of ");
-    assert_eq!(room.verify("photo --strict").code, Some(1));
+    check("photo", ": trusted", [0, 0], "trusted (the log was not asked)");
+    check("photo --registry {node}", ": trusted", [0, 0], "trusted (as of ");
+    check("photo --node {node}", ": trusted", [0, 0], "trusted (as of ");
+    assert_eq!(room.run("verify photo --council council.json").code, Some(1));
 
     fs::copy(room.path("photo"), room.path("copy")).unwrap();
-    check("copy --receipt photo.jurat", ": valid", [0, 1], "signed under another name: photo");
+    check("copy --receipt photo.jurat", ": trusted", [0, 1], "signed under another name");
 
     fs::write(room.path("app"), "app").unwrap();
     room.submit("attest app --key desk.key --type urn:scan");
-    check("app", ": valid", [0, 1], "--type accepts it");
-    check("app --type urn:scan", ": valid", [0, 0], "trusted");
+    check("app", ": REFUSED", [1, 1], "--type accepts it");
+    check("app --type urn:scan", ": trusted", [0, 0], "trusted");
 
     room.submit(r#"attest photo --key desk.key --predicate {"note":"cropped"} -o note"#);
-    check("photo --registry {node}", ": valid", [0, 0], "cropped");
+    check("photo --registry {node}", ": trusted", [0, 0], "(entry 2)");
 
     room.submit(r#"attest photo --key desk.key --predicate {"finding":"fabricated"} -o finding"#);
     for source in ["--node", "--registry"] {
-        check(
-            &format!("photo {source} {{node}}"),
-            "valid, but DISPUTED by a key that you trust",
-            [0, 1],
-            "fabricated",
-        );
+        check(&format!("photo {source} {{node}}"), ": DISPUTED", [1, 1], "fabricated");
     }
-    assert!(
-        room.verify("photo --node {node}")
-            .stdout
-            .starts_with("photo: valid, but its signer also logged a FINDING")
-    );
+    assert!(room.run("verify photo --council {node}").stdout.contains("its signer logged a finding"));
 
     room.submit("revoke --key desk.key");
-    check("app --registry {node}", "valid, but its key may have been STOLEN", [0, 1], "stolen (as of ");
+    check("app --registry {node}", ": STOLEN KEY", [1, 1], "stolen (as of ");
 }
 
 #[test]
@@ -72,7 +63,7 @@ fn a_late_date_from_a_thief_does_not_outweigh_the_federation() {
             "federation revoke-key blog-laptop.pub --with-successors --stolen-since {claimed}-01-01 --as fed:blog --key blog-owner.key"
         ));
         for source in ["--node", "--registry"] {
-            let verdict = room.verify(&format!("forgery --federation fed:blog {source} {{node}}"));
+            let verdict = room.verify(&format!("forgery --federation fed:blog {source} {{node}} --details"));
             assert!(verdict.stdout.contains(&format!("stolen since {shown}-01-01")), "{verdict:?}");
         }
     }
@@ -90,7 +81,8 @@ fn a_verdict_by_a_manifest_covers_its_files_and_keeps_its_secrets() {
     assert!(room.verify("album --registry nowhere --json").stdout.contains(r#""manifest":"#));
 
     // The log has the photo, so the verdict shows whether the node was asked about it.
-    let is_asked = || room.verify("photo --attestor desk.pub --node {node}").stdout.contains("see also");
+    let is_asked =
+        || room.verify("photo --attestor desk.pub --node {node} --details").stdout.contains("see also");
     fs::remove_file(room.path("photo.jurat")).unwrap();
     assert!(is_asked());
     room.submit("attest photo --private --key desk.key");

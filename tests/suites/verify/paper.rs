@@ -14,6 +14,7 @@ use jurat_log::{
     UnixSeconds, leaf_hash,
 };
 use jurat_tests::{Attestor, Finished, jurat_in};
+use jurat_verify::PLAIN_TYPE;
 use tempfile::TempDir;
 
 /// 2026-01-01, in seconds since 1970.
@@ -122,11 +123,14 @@ impl Paper {
         note
     }
 
-    /// `jurat verify --policy policy` in the directory.
+    /// `jurat verify --policy policy` in the directory, for any signer unless the arguments name one.
     pub(crate) fn verify<A: AsRef<OsStr>>(&self, arguments: impl IntoIterator<Item = A>) -> Finished {
         let arguments: Vec<A> = arguments.into_iter().collect();
-        let first = ["verify", "--policy", "policy"].map(OsStr::new);
-        jurat_in(self.dir.path(), first.into_iter().chain(arguments.iter().map(AsRef::as_ref)))
+        let names_signer =
+            arguments.iter().any(|it| it.as_ref() == "--attestor" || it.as_ref() == "--absent");
+        let first =
+            ["verify", "--policy", "policy"].into_iter().chain((!names_signer).then_some("--any-signer"));
+        jurat_in(self.dir.path(), first.map(OsStr::new).chain(arguments.iter().map(AsRef::as_ref)))
     }
 }
 
@@ -139,6 +143,6 @@ pub(crate) struct Claim {
 
 impl Claim {
     pub(crate) fn by(name: &str) -> Self {
-        Self { by: Attestor::named(name), kind: "https://example.com/seen", predicate: None }
+        Self { by: Attestor::named(name), kind: PLAIN_TYPE, predicate: None }
     }
 }

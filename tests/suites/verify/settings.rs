@@ -45,14 +45,15 @@ impl Reader {
 
 #[track_caller]
 fn assert_refused(finished: &Finished, code: i32, words: &str) {
-    assert!(finished.code == Some(code) && finished.stderr.contains(words), "{finished:?}");
+    let is_said = finished.stderr.contains(words) || finished.stdout.contains(words);
+    assert!(finished.code == Some(code) && is_said, "{finished:?}");
 }
 
 #[test]
 fn settings_that_cannot_be_read_stop_verify() {
     let reader = Reader::new();
     let verify = "verify forged --policy policy";
-    assert_refused(&reader.run(verify), 1, "signed by someone else");
+    assert_refused(&reader.run(verify), 1, "UNKNOWN SIGNER");
 
     let mut named = reader.command(verify);
     named.env("JURAT_CONFIG", "unmounted/config.toml");
@@ -66,7 +67,7 @@ fn settings_that_cannot_be_read_stop_verify() {
     }
 
     fs::remove_dir_all(reader.0.path("home/.config")).unwrap();
-    reader.run(verify).success();
+    assert_refused(&reader.run(verify), 1, "UNKNOWN SIGNER");
     symlink("unmounted", reader.0.path("home/.config")).unwrap();
     assert_refused(&reader.run(verify), 2, "config.toml");
 }
@@ -94,7 +95,7 @@ fn an_emptied_list_and_another_log_trust_nobody() {
     );
     reader.run("use --forget home/desk.pub").success();
     for line in ["verify good", "verify forged", "verify forged --policy policy"] {
-        assert_refused(&reader.run(line), 1, "signed by someone else");
+        assert_refused(&reader.run(line), 1, "UNKNOWN SIGNER");
     }
 }
 
@@ -117,7 +118,7 @@ fn a_relative_path_takes_no_settings_from_the_working_directory() {
 fn federations_count_under_their_own_policy_and_are_never_dropped_silently() {
     let reader = Reader::new();
     for (number, code, words) in
-        [(1, 3, "can't be checked"), (20, 1, "federations in your settings were not used")]
+        [(1, 3, "CAN'T CHECK"), (20, 1, "federations in your settings were not used")]
     {
         let (genesis, _) = found("log.example/paper", number);
         fs::write(reader.0.path("home/genesis.json"), serde_json::to_string(&genesis).unwrap()).unwrap();

@@ -13,7 +13,10 @@ use jurat_log::{Attestation, Receipt, STATEMENT_PAYLOAD_TYPE};
 use jurat_tests::{Attestor, Http};
 use serde_json::json;
 
-use crate::verify::newsroom::{Newsroom, outcome};
+use crate::verify::{
+    fixture::KIND,
+    newsroom::{Newsroom, outcome},
+};
 
 const SOURCES: [&str; 2] = ["--node {node}", "--registry {node}"];
 
@@ -95,8 +98,7 @@ fn only_the_signer_and_their_admins_withdraw() {
         }
     }
     let withdrawn = room.verify("photo --node {node}");
-    assert!(withdrawn.stdout.starts_with("photo: WITHDRAWN\n"), "{withdrawn:?}");
-    assert!(withdrawn.stderr.contains("withdrawn, though its receipt is genuine"), "{withdrawn:?}");
+    assert!(withdrawn.stdout.starts_with("photo: WITHDRAWN ("), "{withdrawn:?}");
     assert_eq!(outcome(&room.verify("photo --json")), "0 valid");
     assert_eq!(outcome(&room.verify("photo --receipt withdrawal --json")), "1 subject");
     assert_eq!(room.run("withdraw withdrawal --reason x --key desk.key --node {node}").code, Some(1));
@@ -120,7 +122,7 @@ fn what_a_node_could_have_invented_is_marked() {
     assert!(honest.stdout.contains("an admin of fed:node-1 (the node's word)"), "{honest:?}");
     assert!(honest.stdout.contains("(on the council) (the node's word)"), "{honest:?}");
     assert!(!honest.stdout.contains("[fed:forged") && !honest.stderr.contains("not proven"), "{honest:?}");
-    assert!(!room.verify("photo --registry {node}").stdout.contains("the node's word"));
+    assert!(!room.verify("photo --registry {node} --details").stdout.contains("the node's word"));
 
     let hex = |file: &str| HEXLOWER.encode(room.read(file).parse::<Vkey>().unwrap().key().as_bytes());
     let disowning = lying(&hex("desk.pub"), hex("namesake.pub"));
@@ -130,8 +132,13 @@ fn what_a_node_could_have_invented_is_marked() {
     let by_federation =
         format!("photo --receipt second --federation fed:node-1 --node {without_proofs} --json");
     assert_eq!(outcome(&room.verify(&by_federation)), "3 registry");
-    let verdict = room.verify(&format!("photo --node {without_proofs}")).stdout;
-    assert!(verdict.starts_with("photo: valid, but") && !verdict.contains("not withdrawn"), "{verdict}");
+    let verdict = room.verify(&format!("photo --node {without_proofs} --details")).stdout;
+    assert!(
+        verdict.starts_with("photo: CAN'T CHECK")
+            && verdict.contains("genuine, but")
+            && !verdict.contains("not withdrawn"),
+        "{verdict}"
+    );
     assert!(room.run(&format!("find photo --node {disowning}")).stdout.contains("[NOT PROVEN"));
 
     let first = Receipt::parse(room.read("photo.jurat").as_bytes()).unwrap().index();
@@ -191,7 +198,7 @@ fn a_copy_under_another_name_is_found_and_withdrawn() {
     {
         room.log(&withdrawal(&original, &ana, predicate_type), receipt);
         for source in SOURCES {
-            assert_eq!(outcome(&room.verify(&format!("release {source} --json"))), expected);
+            assert_eq!(outcome(&room.verify(&format!("release {source} --json --type {KIND}"))), expected);
         }
     }
     for (source, limit) in [("--node", 2), ("--node", 3), ("--log", 2), ("--log", 3)] {

@@ -81,7 +81,8 @@ fn strict_witnesses_cosign_receipts() {
         }
         let strict = witnessed_by(&council, &witness, 0);
         let front = strict_front(witness.http(0), signatures);
-        let verify = |policy| jurat(["verify", path(&file), "--policy", path(policy), "--json"]);
+        let verify =
+            |policy| jurat(["verify", "--any-signer", path(&file), "--policy", path(policy), "--json"]);
         fs::write(&receipt, &original).unwrap();
         assert_eq!(verify(&strict).code, Some(1));
 
@@ -195,7 +196,7 @@ fn a_withheld_checkpoint_misleads_no_command() {
 
     assert!(submit("misdirected", witness.policy_path()).stderr.contains("nothing was sent"));
     submit("two", council.policy_path()).success();
-    run(&format!("verify two --node {node} -p {}", path(council.policy_path()))).success();
+    run(&format!("verify --any-signer two --node {node} -p {}", path(council.policy_path()))).success();
     assert_eq!(run(&format!("log tail --node {node}")).code, Some(3));
     run(&format!("witness ask two.jurat --log {node} --witness {} -p {}", witness.url(0), path(&strict)))
         .success();

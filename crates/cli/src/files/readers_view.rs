@@ -29,9 +29,7 @@ pub(super) fn after_caption(attester: &Attester, files: &[Digest], output: Outpu
     if authors.any(|author| !author.replaced.is_empty() || !author.withdrawals.is_empty()) {
         print(&verdicts, true, output);
         if files.len() > MAX_FILES {
-            output.say(&format!(
-                "these are the first {MAX_FILES} files; 'jurat verify --online' checks the others"
-            ));
+            output.say(&format!("these are the first {MAX_FILES} files; 'jurat verify' checks the others"));
         }
     }
 }

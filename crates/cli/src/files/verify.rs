@@ -34,8 +34,10 @@ use crate::{
     },
 };
 
-/// Flags that make sense only with receipts, and not with a proof.
-const RECEIPT_FLAGS: [&str; 14] = [
+/// Flags that are about a file's signers, and so make no sense with a proof that it has none.
+const RECEIPT_FLAGS: [&str; 16] = [
+    "any_signer",
+    "online",
     "strict",
     "pack",
     "manifest",
@@ -52,47 +54,44 @@ const RECEIPT_FLAGS: [&str; 14] = [
     "registry",
 ];
 
-/// Verify who signed files and when; with --online, also their current status
+/// Check that a signer you trust vouches for files
 #[derive(Debug, Default, Args)]
 #[command(override_usage = "jurat verify [OPTIONS] [FILE]...")]
-#[command(after_help = "Example, after 'jurat use URL': jurat verify report.pdf --online\n\
-    reads the receipt in report.pdf.jurat, and queries the log for the file's status. It accepts only\n\
-    the signers that you trust. Exit code 1 if the receipt is invalid, 3 if it can't be checked.\n\n\
-    Example: jurat verify report.pdf --policy council.policy\n\
-    checks the receipt without settings and without a network.\n\n\
-    Example: jurat verify -r reports --policy council.policy --attestor lab.example/ana+89cbea76+AWIS...\n\
-    checks that this key attested every file in reports.\n\n\
+#[command(after_help = "Example, after 'jurat use URL --attestor desk.pub': jurat verify report.pdf\n\
+    reads the receipt in report.pdf.jurat, and asks the log for withdrawals, findings and thefts.\n\
+    The exit code is 0 if the file is trusted, 3 if it can't be checked, and otherwise 1.\n\n\
+    Example: jurat verify -r reports --council council.json --attestor desk.pub\n\
+    checks every file in reports without settings. It knows no node, and so works offline.\n\n\
     Example: jurat verify report.pdf --absent --proof report.proof --policy council.policy\n\
     checks a proof from 'jurat find --prove'; exit code 1 if the file was attested.\n\n\
     Example: jurat verify --leaf 3a5f... --receipt letter.jurat --policy council.policy\n\
     checks that the log has the commitment of a message; 'jurat log prove INDEX -o letter.jurat' makes\n\
     the receipt.\n\n\
-    Example: jurat verify report.pdf --strict --attestor desk.pub --council council.json \\\n    \
-    --node http://127.0.0.1:8100\n\
-    exits with 0 only if this key vouches for the file today: no withdrawal, finding or theft.\n\n\
     A council.json is verified from its genesis: compare the network's id with the one that you know, or\n\
     give --network.")]
-#[command(group = clap::ArgGroup::new("asked").multiple(true))]
 #[expect(clippy::struct_excessive_bools, reason = "each is a flag")]
 pub(crate) struct Arguments {
     /// The attested files, their receipts, directories, packs, or digests as sha256:HEX
     #[arg(value_name = "FILE", required_unless_present_any = ["leaf", "checksums"])]
     files: Vec<PathBuf>,
-    /// Check every file in the directories, except receipts, links, hidden files and, without --strict, unattested
-    /// thumbnails and files in recycle bins; implied for a directory without a manifest
+    /// Check the files in the directories, except links, hidden files, and unattested thumbnails and files in recycle
+    /// bins; implied for a directory without a manifest
     #[arg(short, long, conflicts_with_all = ["receipt", "leaf", "proof"])]
     recursive: bool,
     /// Check the files inside a ZIP that 'jurat pack' wrote, or inside its unpacked folder
-    #[arg(long, group = "asked", conflicts_with_all = ["receipt", "receipts", "leaf", "proof"])]
+    #[arg(long, conflicts_with_all = ["receipt", "receipts", "leaf", "proof"])]
     pack: bool,
-    /// Accept only attestations by this vkey or public key file; if repeated, by any of them
-    #[arg(long, value_name = "VKEY", conflicts_with_all = ["leaf", "proof"])]
+    /// Trust this vkey or public key file, in place of the signers in your settings; repeatable
+    #[arg(long, value_name = "VKEY", conflicts_with = "leaf")]
     attestor: Vec<OsString>,
-    /// Accept only attestations by the attestors of this federation, or by another pinned key
-    #[arg(long, value_name = "ID", requires = "asked", conflicts_with_all = ["leaf", "proof"], value_parser = federation_id)]
+    /// Trust the attestors of this federation, whom only the log or a pack can name; repeatable
+    #[arg(long, value_name = "ID", conflicts_with = "leaf", value_parser = federation_id)]
     federation: Vec<FederationId>,
-    /// Accept only this predicate type, a URI
-    #[arg(long = "type", value_name = "URI", conflicts_with_all = ["leaf", "proof"])]
+    /// Also trust whoever signed the receipt, if you want only a date; anybody can get a receipt
+    #[arg(long, conflicts_with = "leaf")]
+    any_signer: bool,
+    /// Demand a statement of this predicate type, a URI, in place of a plain one
+    #[arg(long = "type", value_name = "URI", conflicts_with = "leaf")]
     predicate_type: Option<String>,
     /// The receipt, if it is not in FILE.jurat
     #[arg(long, value_name = "FILE")]
@@ -103,7 +102,7 @@ pub(crate) struct Arguments {
     /// The manifest that lists the file or folder, if it is not in FILE.jurat.json
     #[arg(long, value_name = "FILE", conflicts_with_all = ["leaf", "proof"])]
     manifest: Option<PathBuf>,
-    /// Check the digests in a list such as SHA256SUMS; --strict also compares the files below its directory with them
+    /// Check the files in a list such as SHA256SUMS; one that isn't there is judged by its digest
     #[arg(long, value_name = "FILE", conflicts_with_all = ["receipt", "manifest", "leaf", "proof"])]
     checksums: Option<PathBuf>,
     /// Skip a name such as '*.tmp', or a path relative to the given or current directory; a manifest has its own signed
@@ -114,8 +113,8 @@ pub(crate) struct Arguments {
     /// commitment that 'jurat dm send --ordered' prints
     #[arg(long, value_name = "HASH", requires = "receipt", conflicts_with_all = ["files", "proof", "registry"], value_parser = files::parse_digest)]
     leaf: Option<Digest>,
-    /// Verify this inclusion or absence proof from 'jurat find --prove', instead of a receipt
-    #[arg(long, value_name = "FILE", conflicts_with = "receipt")]
+    /// Also check this inclusion proof from 'jurat find --prove', or with --absent a proof of absence
+    #[arg(long, value_name = "FILE")]
     proof: Option<PathBuf>,
     /// The proof must show that nobody attested the file
     #[arg(long, requires = "proof", conflicts_with_all = RECEIPT_FLAGS)]
@@ -133,21 +132,22 @@ pub(crate) struct Arguments {
     /// Require this network id, as hex or quoted words
     #[arg(long, value_name = "ID", value_parser = TypedNetwork::new)]
     network: Option<TypedNetwork>,
-    /// Like --online, but reveal no digest: read the whole log at this URL or in this directory
-    #[arg(long, value_name = "URL|DIR", group = "asked", conflicts_with = "proof")]
+    /// Tell no node about a file: read the whole log at this URL or in this directory
+    #[arg(long, value_name = "URL|DIR")]
     registry: Option<OsString>,
     /// Like --online, with this node; a log under registry rules 1 to 4 needs --registry
-    #[arg(long, value_name = "URL", group = "asked", conflicts_with_all = ["leaf", "proof", "registry"])]
+    #[arg(long, value_name = "URL", conflicts_with_all = ["leaf", "registry"])]
     node: Option<String>,
-    /// For scripts: succeed only if each file is trusted, has the name it was signed under, and has a statement that
-    /// is plain (at most a caption) or matches --type
-    #[arg(long, conflicts_with_all = ["leaf", "proof"])]
+    /// Also demand that each file has its signed name, and skip nothing in a directory unless it is excluded
+    #[arg(long, conflicts_with = "leaf")]
     strict: bool,
-    /// Query your default nodes for corrections, withdrawals, findings and thefts; one of them
-    /// learns the file's digest
-    #[arg(long, group = "asked")]
+    /// Also ask about files without a receipt; the node learns their digests
+    #[arg(long)]
     online: bool,
-    /// Report every check of each receipt (the default when piped)
+    /// Send nothing, and so miss withdrawals, findings and thefts
+    #[arg(long, conflicts_with_all = ["online", "node", "registry", "log"])]
+    offline: bool,
+    /// Report every check of each receipt
     #[arg(long)]
     details: bool,
 }

@@ -19,7 +19,7 @@ const QUICK_START: &str = "
   jurat use mylog --key you.key                # remember the log and your key
   echo hello > note.txt
   jurat attest note.txt                        # sign and log the file; writes its receipt
-  jurat verify note.txt --online               # check the receipt, and ask for withdrawals
+  jurat verify note.txt                        # check the receipt, and ask for withdrawals
 ";
 
 /// The commands that `-h` lists. `--help` lists all.

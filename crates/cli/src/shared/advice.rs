@@ -28,7 +28,6 @@ const WORDINGS: &[(Advice, &str)] = &[
     (Advice::IsProof, "this is a proof from 'jurat find --prove', not a receipt: give it with --proof"),
     (Advice::ReadFiles, "use --log instead of --node"),
     (Advice::OtherSource, "try another node, or --log"),
-    (Advice::AskLog, "add --online"),
 ];
 
 /// Rewords the advice in a message of the library.

@@ -54,9 +54,9 @@ pub(crate) fn all_commands() -> BTreeMap<&'static str, Vec<Printed>> {
     fs::write(dir.join("report.txt"), "the content").unwrap();
     fs::write(dir.join("other.txt"), "other content").unwrap();
     let attested = jurat(dir, &format!("attest report.txt --key ana.key --node {node} --json"));
-    let verify = "--policy council/policy --receipt report.txt.jurat --json";
+    let verify = "--policy council/policy --any-signer --receipt report.txt.jurat --json";
     let proven = jurat(dir, &format!("find report.txt --prove -o report.proof --node {node} --json"));
-    let proof = "--proof report.proof --policy council/policy --json";
+    let proof = "--proof report.proof --any-signer --policy council/policy --json";
     let other_log = key["vkey"].as_str().unwrap();
     let witness = jurat(dir, &format!("witness trust council/node-1 {other_log} --json"));
     let log = format!("--log {node} --policy council/policy --json");

@@ -31,10 +31,8 @@ const MAX_DELAY: Duration = Duration::from_secs(1);
 pub struct Selection {
     /// Files, their receipts, directories, or digests as `sha256:HEX`.
     pub paths: Vec<PathBuf>,
-    /// A list such as `SHA256SUMS`, whose digests stand for files.
+    /// A list such as `SHA256SUMS`. Each listed file must have its digest; one that isn't there is judged by the digest alone.
     pub checksums: Option<PathBuf>,
-    /// Reads each listed regular file below that list's directory, and fails one that differs, as `jurat verify --strict` does.
-    pub reads_listed: bool,
     /// Names such as `*.tmp`, or paths, to leave out.
     pub exclude: Vec<String>,
     /// The directory with the evidence, as `jurat attest -o` wrote it.
@@ -43,9 +41,8 @@ pub struct Selection {
     pub receipt: Option<PathBuf>,
     /// The only manifest to use.
     pub manifest: Option<PathBuf>,
-    /// Leaves out files without evidence in recycle bins and among thumbnails, as `jurat verify` does without `--strict`.
-    /// Anyone who can add a file can give its folder such a name.
-    pub skips_clutter: bool,
+    /// Also checks a folder's hidden files, links, thumbnails and recycle bins, as `jurat verify --strict` does.
+    pub skips_nothing: bool,
 }
 
 /// The files and folders that a [`Selection`] means, ready to be verified. This is `jurat verify`.
@@ -91,12 +88,11 @@ impl Survey {
         let targets = Targets::of(&Request {
             paths: &selection.paths,
             checksums: selection.checksums.as_deref(),
-            reads_listed: selection.reads_listed,
             exclude: &selection.exclude,
             store: selection.receipts.as_deref(),
             receipt: selection.receipt.as_deref(),
             manifest: selection.manifest.as_deref(),
-            skips_clutter: selection.skips_clutter,
+            skips_nothing: selection.skips_nothing,
         })?;
         Ok(Self { targets, receipt: selection.receipt.clone() })
     }
@@ -158,12 +154,6 @@ impl Survey {
     /// goes unnoticed.
     pub const fn may_lack_files(&self) -> bool {
         self.targets.may_lack_files
-    }
-
-    /// The number of lines in the list of checksums whose files are not read, so that only their digests are judged.
-    pub fn unread_listed(&self) -> usize {
-        let is_unread = |target: &&Target| matches!(target.listed, Some(crate::targets::Listed::Unread(_)));
-        self.targets.list.iter().filter(is_unread).count()
     }
 
     /// The exclusions that have matched nothing.

@@ -114,6 +114,7 @@ impl PhotoSource {
             Searched::Predecessor => verifier.clone().trust(key),
             Searched::Admitted => with_admitted(verifier, lookup, &photo).trust(key),
         };
+        judge = judge.offline();
         // Each copy's statement may have another address.
         judge.reads_every_copy = true;
         let digest = photo.original.digest;

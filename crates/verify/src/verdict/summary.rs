@@ -85,21 +85,8 @@ impl Verdict {
         Some(withdrawal.describe())
     }
 
-    /// Returns the last plain statement by a trusted key, if all of them were withdrawn while one of another type stands.
-    /// The outcome doesn't show that: a yanked download is still trusted for its provenance.
-    #[doc(hidden)]
-    pub fn yanked(&self) -> Option<&Statement> {
-        let mut plain = self.facts.theirs.iter().filter(|(statement, _)| statement.is_plain());
-        let is_hidden =
-            self.facts.has_pins && matches!(self.outcome(), Outcome::Trusted | Outcome::Unchecked);
-        if !is_hidden || plain.clone().any(|(_, fate)| *fate != Fate::Withdrawn) {
-            return None;
-        }
-        plain.next_back().map(|(statement, _)| statement)
-    }
-
-    /// Like [`yanked`](Self::yanked), for a reader who asks for a type that no statement of a trusted key has. It also says
-    /// for people who withdrew the statement, and why.
+    /// Returns the last plain statement by a trusted key if all of them were withdrawn, and the reader asks for a type that no
+    /// statement of a trusted key has. It also says for people who withdrew the statement, and why.
     #[doc(hidden)]
     pub fn yanked_without_type(&self) -> Option<(&Statement, String)> {
         let is_withdrawn = |withdrawal: &Withdrawal| withdrawal.status == Status::Withdrawn;
@@ -112,6 +99,14 @@ impl Verdict {
         }
         let (statement, withdrawal) = plain.iter().max_by_key(|(statement, _)| statement.index)?;
         Some((statement, withdrawal.as_ref()?.describe()))
+    }
+
+    /// The standing statements of trusted keys that say more than the plain one on which the outcome rests, such as a
+    /// download's provenance. [`Verifier::require_type`](crate::Verifier::require_type) judges the file by one of them.
+    pub fn further_statements(&self) -> impl Iterator<Item = &Statement> {
+        let rests_on_plain =
+            self.outcome() == Outcome::Trusted && self.statement().is_some_and(Statement::is_plain);
+        self.facts.with(Fate::Stands).filter(move |it| rests_on_plain && !it.is_plain())
     }
 
     /// The facts that a reader should know beside the outcome, for people.
@@ -132,7 +127,8 @@ impl Verdict {
         // The deciding statement doesn't have the last word if that is another author's, or vouches less well.
         if let Some(decisive) = self.statement().filter(|_| self.outcome() == Outcome::Trusted)
             && let Some(last) =
-                self.facts.with(Fate::Stands).last().filter(|last| last.index > decisive.index)
+                self.facts.with(Fate::Stands).filter(|it| it.is_plain() == decisive.is_plain()).last()
+            && last.index > decisive.index
             && let Some(words) = last.words().filter(|words| decisive.words().as_ref() != Some(words))
         {
             warnings.push(format!("a later statement stands too: entry {} says {words}", last.index));
@@ -182,7 +178,7 @@ impl Verdict {
         &self.facts.theirs
     }
 
-    /// Makes the receipts that don't fit their file unchecked, if `explain` knows what they are for. It gets the file and
+    /// Replaces the reason of each receipt that doesn't fit its file, if `explain` knows what it is for. It gets the file and
     /// the receipt.
     #[doc(hidden)]
     pub fn explain_mismatches(&mut self, explain: impl Fn(&Path, &Path) -> Option<String>) -> Option<String> {
@@ -191,7 +187,7 @@ impl Verdict {
             if matches!(line.report.failed, Some("subject" | "attestation"))
                 && let Some(reason) = explain(&line.report.file, &line.source)
             {
-                line.report.fail("receipt", reason.clone(), false);
+                line.report.reason = Some(reason.clone());
                 explanation = Some(reason);
             }
         }

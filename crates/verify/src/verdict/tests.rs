@@ -183,7 +183,7 @@ impl Story {
         age: Duration,
     ) -> Verdict {
         let log = if is_replay { verifier.replay(source) } else { verifier.ask(source) };
-        let verdict = verifier.verify_digest("photo", &photo(), self.said[0].2.as_bytes());
+        let verdict = verifier.clone().offline().verify_digest("photo", &photo(), self.said[0].2.as_bytes());
         verifier.confirm(verdict, &log, UNIX_EPOCH + Duration::from_millis(self.log.now()) + age)
     }
 

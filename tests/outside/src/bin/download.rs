@@ -1,20 +1,16 @@
 //! Verifies a download: `download FILE VKEY LOG`
 
-use std::{env, error::Error, fs, time::SystemTime};
+use std::{env, error::Error, fs};
 
 use jurat_verify::{Anchor, Location, Verifier, Vkey};
 
 pub fn main() -> Result<(), Box<dyn Error>> {
     let [_, file, key, log] = &env::args().collect::<Vec<_>>()[..] else { Err("give FILE VKEY LOG")? };
     let anchor = Anchor::parse(fs::read("council.json")?)?;
-    let mut verifier = Verifier::new(anchor).trust(key.parse::<Vkey>()?.key());
-    let log = verifier.ask(Location::new(log)?);
+    let verifier = Verifier::new(anchor).trust(key.parse::<Vkey>()?.key()).with_log(Location::new(log)?);
 
-    let verdict = verifier.verify_path(file)?; // offline: receipts and manifests
-    let verdict = verifier.confirm(verdict, &log, SystemTime::now()); // withdrawals, findings, thefts
+    let verdict = verifier.verify_path(file)?;
     println!("{verdict}");
-
-    let statement = verdict.trusted()?;
-    println!("{statement}");
+    println!("{}", verdict.trusted()?); // fails unless the file is trusted today
     Ok(())
 }

@@ -99,8 +99,7 @@ fn a_stale_line_is_named_and_not_logged() {
 
     let verify =
         "verify --checksums dist/SUMS --strict -c council/genesis.json --attestor ana.key --exclude b";
-    assert_says(&solo.run(verify), 0, "it is outside the list's directory");
-    assert_says(&solo.run(&format!("{verify} --json")), 0, "only their digests were checked: 2");
+    assert_says(&solo.run(verify), 3, "it is outside the list's directory");
     solo.write("dist/gone", "altered");
     assert_says(&solo.run(verify), 1, "differs from its line");
     solo.run(&format!("{verify} --exclude far")).success();
@@ -144,8 +143,7 @@ fn a_line_is_stale_only_if_its_file_is_known() {
         );
         solo.run(&line).json_lines().iter().map(|line| line["read"].as_bool().unwrap()).collect::<Vec<_>>()
     };
-    assert_eq!(read(""), [false; 3]);
-    for flags in ["--strict --attestor ana.key", "--strict --attestor ana.key --node {node}"] {
+    for flags in ["", "--attestor ana.key --node {node}"] {
         assert_eq!(read(flags), [true, true, false]);
     }
     solo.write("dist/SUMS", line("app") + &line("install.sh"));

@@ -1,4 +1,4 @@
-//! The short answer about a file, for a person at a terminal.
+//! The short answer about a file, for people.
 
 use std::{
     collections::BTreeSet,
@@ -6,7 +6,7 @@ use std::{
 };
 
 use jurat_client::time::rfc3339_seconds;
-use jurat_verify::{Author, NotTrusted, Outcome, PLAIN_TYPE, Question, Statement, Tally, Verdict};
+use jurat_verify::{Author, NotTrusted, Outcome, PLAIN_TYPE, Question, Statement, Verdict};
 
 use super::lines::{backers, line};
 use crate::{names, shared::advice::with_flags, statement::shortened};
@@ -16,7 +16,10 @@ const MAX_SHOWN: usize = 10;
 
 /// The facts beside a verdict that the command knows.
 pub(super) struct Context<'a> {
-    pub(super) is_strict: bool,
+    /// The reason why the command doesn't accept the file.
+    pub(super) refusal: Option<NotTrusted>,
+    /// True if whoever signed a receipt counts as trusted.
+    pub(super) is_any_signer: bool,
     /// The purpose of a receipt that doesn't fit its file.
     pub(super) explanation: Option<&'a str>,
     /// Advice for a signer who is not trusted.
@@ -29,44 +32,56 @@ impl Context<'_> {
     }
 }
 
+/// Returns the first line about a file, which agrees with the exit code, and any line with its reason.
+pub(super) fn headline(verdict: &Verdict, context: &Context<'_>) -> String {
+    let reason = context.explanation.map_or_else(|| reason(verdict), Into::into);
+    let (outcome, reason) = match (verdict.outcome(), &context.refusal) {
+        _ if verdict.yanked_without_type().is_some() => {
+            ("WITHDRAWN (and no statement is of the type that you asked for)".into(), None)
+        }
+        (_, None) => (trusted(verdict, context), None),
+        (_, Some(refusal @ NotTrusted::NotPlain(_))) => {
+            ("REFUSED (no statement vouches for it)".into(), Some(format!("{refusal}; --type accepts it")))
+        }
+        (Outcome::Trusted, Some(refusal)) => ("REFUSED by --strict".into(), Some(refusal.to_string())),
+        (Outcome::Invalid, _) if verdict.is_of_unknown_log() => {
+            ("UNKNOWN LOG (it is not one that you rely on)".into(), Some(reason))
+        }
+        (Outcome::Invalid, _) => ("NOT VALID".into(), Some(reason)),
+        (Outcome::Disputed, _) => (format!("DISPUTED ({reason})"), None),
+        (Outcome::Withdrawn, _) => (format!("WITHDRAWN ({reason})"), None),
+        (Outcome::Stolen, _) => (format!("STOLEN KEY ({reason})"), None),
+        (Outcome::UnknownSigner, _) => (format!("UNKNOWN SIGNER ({reason})"), None),
+        _ => ("CAN'T CHECK".into(), Some(reason)),
+    };
+
+    let mut text = format!("{}: {outcome}", names::shown(verdict.path()));
+    if !matches!(verdict.outcome(), Outcome::Invalid | Outcome::Unchecked) {
+        text.extend(is_unread(verdict).then_some(", by its digest only: there is no such file"));
+        text.extend((!verdict.log_asked()).then_some(", checked offline"));
+    }
+    text + "\n" + &reason.map(|reason| line("reason", &reason)).unwrap_or_default()
+}
+
+/// Returns true for a line in a list of checksums whose file is not there.
+fn is_unread(verdict: &Verdict) -> bool {
+    verdict.reports().iter().any(|report| report.read == Some(false))
+}
+
 /// Describes a verdict: the outcome, the signer, their current words with the date, and what came before.
 pub(super) fn describe(verdict: &Verdict, context: &Context<'_>) -> String {
-    let file = names::shown(verdict.path());
-    let reason = reason(verdict);
-    if let Some(explanation) = context.explanation.filter(|_| verdict.outcome() == Outcome::Invalid) {
-        return format!("{file}: CAN'T CHECK\n{}", line("reason", explanation).trim_end());
-    }
-
+    let mut text = headline(verdict, context);
     if let Some((statement, withdrawal)) = verdict.yanked_without_type() {
-        let text = format!("{file}: WITHDRAWN (and no statement is of the type that you asked for)\n")
-            + &line("signed by", &signer(statement, true))
-            + &line("status", &withdrawal);
+        text += &(line("signed by", &signer(statement, true)) + &line("status", &withdrawal));
         return text.trim_end().into();
     }
-    let yanked = verdict.yanked().filter(|_| is_refused(verdict, context.is_strict));
-    let mut text = match verdict.outcome() {
-        outcome if yanked.is_some() => {
-            let mut text = format!("{file}: WITHDRAWN (only a statement of another kind still stands)\n");
-            text.extend((outcome == Outcome::Unchecked).then(|| line("WARNING", &reason)));
-            text
-        }
-        Outcome::Invalid if verdict.is_of_unknown_log() => {
-            format!("{file}: UNKNOWN LOG (it is not one that you rely on)\n{}", line("reason", &reason))
-        }
-        Outcome::Invalid => format!("{file}: NOT VALID\n{}", line("reason", &reason)),
-        Outcome::Trusted => trusted(verdict, &file, context.is_strict),
-        Outcome::Disputed => format!("{file}: DISPUTED ({reason})\n"),
-        Outcome::Withdrawn => format!("{file}: WITHDRAWN ({reason})\n"),
-        Outcome::Stolen => format!("{file}: STOLEN KEY ({reason})\n"),
-        Outcome::UnknownSigner => format!("{file}: UNKNOWN SIGNER ({reason})\n"),
-        _ => format!("{file}: CAN'T CHECK\n{}", line("reason", &reason)),
-    };
 
     if verdict.outcome() == Outcome::Invalid {
         let paths = verdict.differences().into_iter().map(|(kind, path)| line(kind, &names::shown(path)));
         text += &limited(paths.collect());
     } else {
-        text += &account(verdict, yanked);
+        text += &account(verdict, context);
+        text += &further_statements(verdict);
     }
     text += &warnings(verdict);
 
@@ -78,11 +93,10 @@ pub(super) fn describe(verdict: &Verdict, context: &Context<'_>) -> String {
     text.trim_end().into()
 }
 
-/// Returns true if a file makes the command fail.
-fn is_refused(verdict: &Verdict, is_strict: bool) -> bool {
-    let mut tally = if is_strict { Tally::strict() } else { Tally::of_receipts() };
-    tally.count(verdict);
-    tally.result().is_err()
+/// Names the statements that stand beside the plain one, such as a download's provenance.
+pub(super) fn further_statements(verdict: &Verdict) -> String {
+    let name = |it: &Statement| format!("{} (entry {})", shortened(it.predicate_type()), it.index());
+    limited(verdict.further_statements().map(|it| line("also states", &name(it))).collect())
 }
 
 /// Returns the reason for the outcome, with any finding that it quotes in words.
@@ -95,7 +109,7 @@ pub(super) fn reason(verdict: &Verdict) -> String {
 }
 
 /// Returns the indexes of the statements that the file's authors have withdrawn.
-pub(super) fn withdrawn_entries(verdict: &Verdict) -> BTreeSet<u64> {
+fn withdrawn_entries(verdict: &Verdict) -> BTreeSet<u64> {
     let authors = verdict.account().into_iter().flat_map(|account| &account.authors);
     let withdrawals = authors.flat_map(|author| &author.withdrawals);
     withdrawals.flat_map(|withdrawal| &withdrawal.statements).map(Statement::index).collect()
@@ -118,36 +132,24 @@ fn warnings(verdict: &Verdict) -> String {
 const COMPARE: &str =
     "anyone can give a key any name; if you know the key from its owner, give it with --attestor";
 
-/// Returns the first line for a file that a trusted key signed, which may still not be what the reader wants.
-fn trusted(verdict: &Verdict, file: &str, is_strict: bool) -> String {
-    let is_remark = verdict.statement().is_some_and(|statement| !statement.is_plain());
-    match verdict.trusted() {
-        Err(reason @ NotTrusted::NotPlain(_)) if is_strict => {
-            format!(
-                "{file}: REFUSED by --strict\n{}",
-                line("reason", &format!("{reason}; --type accepts it"))
-            )
+/// Returns the outcome of a file that the command accepts.
+fn trusted(verdict: &Verdict, context: &Context<'_>) -> String {
+    match withdrawn_entries(verdict).len() {
+        _ if verdict.statement().is_some_and(|it| !it.is_plain()) => {
+            "trusted signer, but READ WHAT THEY SAY".into()
         }
-        Err(reason) if is_strict => {
-            format!("{file}: REFUSED by --strict\n{}", line("reason", &reason.to_string()))
-        }
-        _ if is_remark => format!("{file}: trusted signer, but READ WHAT THEY SAY\n"),
-        _ => match withdrawn_entries(verdict).len() {
-            0 => format!("{file}: trusted ({})\n", verdict.reason()),
-            1 => format!("{file}: trusted, but a statement was WITHDRAWN (another still stands)\n"),
-            count => {
-                format!("{file}: trusted, but {count} statements were WITHDRAWN (another still stands)\n")
-            }
-        },
+        0 if context.is_any_signer => "trusted (you accept ANY SIGNER)".into(),
+        0 => format!("trusted ({})", verdict.reason()),
+        1 => "trusted, but a statement was WITHDRAWN (another still stands)".into(),
+        count => format!("trusted, but {count} statements were WITHDRAWN (another still stands)"),
     }
 }
 
-/// Describes the statement that was `yanked`, the one that decides, or else one at hand. The rest of the file's account
-/// follows, author by author.
-fn account(verdict: &Verdict, yanked: Option<&Statement>) -> String {
+/// Describes the statement that decides, or else one at hand. The rest of the file's account follows, author by author.
+fn account(verdict: &Verdict, context: &Context<'_>) -> String {
     let Some(account) = verdict.account() else { return String::new() };
     let at_hand = verdict.statements_at_hand();
-    let Some(first) = yanked.or(verdict.statement()).or(at_hand.first()) else { return String::new() };
+    let Some(first) = verdict.statement().or(at_hand.first()) else { return String::new() };
     let author = account.author_of(first);
     let leading = match author.and_then(|author| author.current.as_ref()) {
         Some(current) if first.is_plain() => current,
@@ -155,9 +157,9 @@ fn account(verdict: &Verdict, yanked: Option<&Statement>) -> String {
     };
 
     let is_known = verdict.statement().is_some();
-    let mut text = line("signed by", &signer(leading, is_known));
-    let is_retracted = (yanked.is_some() || verdict.outcome() == Outcome::Withdrawn)
-        && author.is_some_and(|it| !it.withdrawals.is_empty());
+    let mut text = line("signed by", &signer(leading, is_known && !context.is_any_signer));
+    let is_retracted =
+        verdict.outcome() == Outcome::Withdrawn && author.is_some_and(|it| !it.withdrawals.is_empty());
     // Withdrawn words appear only below their reason.
     let shown = if is_retracted { None } else { Some(leading) };
     if !is_retracted {
@@ -166,13 +168,6 @@ fn account(verdict: &Verdict, yanked: Option<&Statement>) -> String {
     }
     text.extend(verdict.vouchers().map(|words| line("backed by", &words)));
     text.extend(author.map(|author| rest_of(author, shown)));
-    if let (Some(_), Some(standing)) = (yanked, verdict.statement()) {
-        let kind = shortened(standing.predicate_type());
-        text += &line(
-            "still stands",
-            &format!("{kind}, entry {} by {}", standing.index(), signer(standing, true)),
-        );
-    }
 
     if !is_known {
         if at_hand.len() > 1 {
@@ -249,7 +244,7 @@ pub(super) fn not_checked(verdict: &Verdict) -> Option<String> {
         _ => "other news",
     });
     let open = open.collect::<Vec<_>>().join(", ");
-    let flag = if verdict.log_asked() { "--registry reads the whole log" } else { "--online asks the log" };
+    let flag = if verdict.log_asked() { "--registry reads the whole log" } else { "only the log can tell" };
     let mut text =
         if open.is_empty() { String::new() } else { line("not checked", &format!("{open} ({flag})")) };
     if is_searched && !has_corrections && verdict.statement().is_some_and(|it| it.caption().is_some()) {

@@ -1,14 +1,14 @@
 //! Output of the verdicts on a pack: one on its completeness, then those on its files.
 
-use std::path::Path;
+use std::{path::Path, time::SystemTime};
 
-use jurat_verify::{Outcome, Verifier, internal::Report};
+use jurat_verify::{Log, Outcome, Verifier, internal::Report};
 
 use super::{lines::line, printing::Printer};
 use crate::{Failure, names};
 
-/// Checks a pack against the reader's anchor.
-pub(super) fn judge(path: &Path, verifier: &Verifier, printer: &mut Printer<'_>) {
+/// Checks a pack against the reader's anchor, and its files against the `log` if that is asked.
+pub(super) fn judge(path: &Path, verifier: &Verifier, log: Option<&Log>, printer: &mut Printer<'_>) {
     let pack = match verifier.open_pack(path) {
         Ok(pack) => pack,
         Err(Failure::False(reason)) => return printer.report(Report::bad(path, "pack", reason), None),
@@ -16,10 +16,10 @@ pub(super) fn judge(path: &Path, verifier: &Verifier, printer: &mut Printer<'_>)
     };
 
     let scope = pack.scope();
-    let verdicts = pack.verdicts();
+    let mut verdicts = pack.verdicts();
     let may_lack_findings =
         verdicts.iter().any(|verdict| verdict.outcome() != Outcome::Invalid && !verdict.covers_parts());
-    let (report, headline) = match scope.check_complete() {
+    let (mut report, headline) = match scope.check_complete() {
         Ok(()) if may_lack_findings => {
             (Report::complete(path, scope.clone()), "a pack that can't show all findings")
         }
@@ -29,9 +29,14 @@ pub(super) fn judge(path: &Path, verifier: &Verifier, printer: &mut Printer<'_>)
     let unsigned = line("not checked", "SUMMARY.txt and verify.html, which nobody signs");
     let text =
         format!("{}: {headline}; its files follow\n{scope}{}", names::shown(path), unsigned.trim_end());
+    if let Some(log) = log {
+        verdicts = pack.verifier().confirm_all(verdicts, log, SystemTime::now());
+    }
+    report.conclusion.valid =
+        report.valid && !verdicts.is_empty() && verdicts.iter().all(|verdict| printer.accepts(verdict));
     printer.report(report, Some(text));
     for verdict in verdicts {
-        printer.verdict(pack.verifier(), verdict);
+        printer.print(verdict);
     }
     printer.sum_up();
 }

@@ -21,8 +21,7 @@ pub(super) fn run(trust: &Trust<'_>, output: Output) -> Result<(), Failure> {
     selection.receipts.clone_from(&arguments.receipts);
     selection.receipt.clone_from(&arguments.receipt);
     selection.manifest.clone_from(&arguments.manifest);
-    selection.reads_listed = arguments.strict;
-    selection.skips_clutter = !arguments.strict;
+    selection.skips_nothing = arguments.strict;
     let (packs, paths) = find_packs(arguments, &selection, output);
     selection.paths = paths;
     let mut survey = Survey::of(&selection)?;
@@ -36,7 +35,7 @@ pub(super) fn run(trust: &Trust<'_>, output: Output) -> Result<(), Failure> {
         }
         printer.finish()
     };
-    let logs = match trust.logs(&keys, output) {
+    let logs = match trust.logs(&keys, None, output) {
         Ok(logs) => logs,
         Err(failure @ Failure::Usage(_)) => return Err(failure),
         Err(failure) => return give_up(&failure),
@@ -51,11 +50,10 @@ pub(super) fn run(trust: &Trust<'_>, output: Output) -> Result<(), Failure> {
     for path in &packs {
         let own = if logs.len() > 1 { PinnedLog::of_pack(&logs, path) } else { None };
         let (verifier, log) = own.unwrap_or(&logs[0]).open()?;
-        printer.confirm_with(log);
-        pack::judge(path, verifier, &mut printer);
+        pack::judge(path, verifier, log, &mut printer);
     }
     let files = survey.paths().count() as u64;
-    let waits_for_node = files > 1 && (arguments.online || arguments.node.is_some());
+    let waits_for_node = files > 1 && logs.iter().any(PinnedLog::is_asked);
     let bar = if waits_for_node { output.progress(files, "asking") } else { ProgressBar::hidden() };
     let verified = survey.verify(&logs, &output.hashing(), |verdict| {
         bar.inc(1);
@@ -106,14 +104,5 @@ fn state_limits(arguments: &Arguments, survey: &Survey, output: Output) {
         if arguments.receipts.is_some() && arguments.files.len() > 1 {
             output.complain("with --receipts, a deleted file is noticed only if its folder is named alone");
         }
-    }
-    if arguments.checksums.is_some() && !arguments.strict {
-        output.complain(
-            "only the listed digests were checked; --strict or 'sha256sum -c' compares them with the files",
-        );
-    } else if let unread @ 1.. = survey.unread_listed() {
-        output.complain(&format!(
-            "listed files that were not read, so that only their digests were checked: {unread}"
-        ));
     }
 }

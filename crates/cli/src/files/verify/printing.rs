@@ -1,12 +1,8 @@
 //! Output of verdicts, and the exit code that follows from them.
 
-use std::{
-    io::{self, IsTerminal as _},
-    path::Path,
-    time::SystemTime,
-};
+use std::{collections::BTreeSet, path::Path};
 
-use jurat_verify::{Doubt, Log, Outcome, Question, Tally, Verdict, Verifier, internal::Report};
+use jurat_verify::{Doubt, Outcome, Question, Tally, Verdict, internal::Report};
 
 use super::{Arguments, Trust, answer, indirect, total::Total, words};
 use crate::{
@@ -16,25 +12,25 @@ use crate::{
 
 const ONE_EPOCH: &str = "a policy holds for one epoch: if the council has changed since the receipt, verify with --council COUNCIL.json";
 
-const REPLACED: &str = "a statement was withdrawn, but another one vouches for its file; --strict judges the file instead of each receipt";
+const OFFLINE: &str = "the log gave no current response; --offline checks without it, and so misses withdrawals, findings and thefts";
+
+const ONLINE: &str = "--online asks the log about a file without a receipt, and so tells the node its digest";
 
 /// Prints verdicts, and counts them for the exit code.
 pub(super) struct Printer<'a> {
     arguments: &'a Arguments,
     /// Advice for a signer who is not trusted.
     advice_on_signer: Option<&'static str>,
+    /// False if a file without evidence was not looked up.
+    asks_about_any_file: bool,
     output: Output,
-    /// True if each file gets one short answer, and not a report on each receipt.
-    is_brief: bool,
-    /// The log that confirms the verdicts of a pack.
-    log: Option<&'a Log>,
     tally: Tally,
     /// The files of folders or of one pack, if they get a total instead of short answers.
     total: Option<Total>,
     /// The number of answers and reports so far.
     printed: usize,
-    /// True if the last answer has said why its file fails.
-    is_explained: bool,
+    /// Advice on flags, which follows the last file.
+    advice: BTreeSet<&'static str>,
     /// Advice about the first picture that is changed or unknown.
     advice_on_copy: Option<String>,
 }
@@ -42,33 +38,47 @@ pub(super) struct Printer<'a> {
 impl<'a> Printer<'a> {
     pub(super) fn new(trust: &Trust<'a>, output: Output) -> Self {
         let arguments = trust.arguments;
-        let is_brief = !arguments.details && !output.is_json() && io::stdout().is_terminal();
-        let tally = if arguments.strict { Tally::strict() } else { Tally::of_receipts() };
         let has_many = arguments.pack || arguments.files.iter().any(|path| path.is_dir());
         Self {
             arguments,
             advice_on_signer: trust.advice_on_signer(),
+            asks_about_any_file: trust.asks_about_any_file() || arguments.registry.is_some(),
             output,
-            is_brief,
-            log: None,
-            tally,
-            total: (is_brief && has_many).then(Total::default),
+            tally: if arguments.strict { Tally::strict() } else { Tally::default() },
+            total: (has_many && !arguments.details && !output.is_json()).then(Total::default),
             printed: 0,
-            is_explained: false,
+            advice: BTreeSet::new(),
             advice_on_copy: None,
         }
     }
 
-    pub(super) const fn confirm_with(&mut self, log: Option<&'a Log>) {
-        self.log = log;
+    pub(super) fn accepts(&self, verdict: &Verdict) -> bool {
+        self.tally.judge(verdict).is_ok()
     }
 
-    /// Prints a verdict of a pack, after the log has confirmed it if the user asked for that.
-    pub(super) fn verdict(&mut self, verifier: &Verifier, verdict: Verdict) {
-        self.print(match self.log {
-            Some(log) => verifier.confirm(verdict, log, SystemTime::now()),
-            None => verdict,
+    /// Counts a verdict, and returns what the answer about it needs.
+    fn count<'c>(&mut self, verdict: &Verdict, explanation: Option<&'c str>) -> answer::Context<'c> {
+        self.tally.count(verdict);
+        self.printed += 1;
+        let is_unsigned = verdict.statement().is_none() && verdict.statements_at_hand().is_empty();
+        if is_unsigned && !verdict.is_of_unknown_log() && self.advice_on_copy.is_none() {
+            self.advice_on_copy = crate::files::find::advice_on_copy(verdict.path());
+        }
+        self.advice.extend(match verdict.doubt().filter(|_| verdict.log_asked()) {
+            Some(Doubt::Stale) => Some(OFFLINE),
+            Some(Doubt::Incomplete) if verdict.as_of().is_none() => Some(OFFLINE),
+            Some(Doubt::NoEvidence) if !self.asks_about_any_file => {
+                verdict.reports().iter().all(|report| report.is_absent).then_some(ONLINE)
+            }
+            _ => None,
         });
+
+        answer::Context {
+            refusal: self.tally.judge(verdict).err(),
+            is_any_signer: self.arguments.any_signer,
+            explanation: explanation.filter(|_| verdict.outcome() == Outcome::Invalid),
+            advice: self.advice_on_signer,
+        }
     }
 
     pub(super) fn print(&mut self, mut verdict: Verdict) {
@@ -77,50 +87,41 @@ impl<'a> Printer<'a> {
             self.output.complain(&format!("left out: {other} (about other content than {file} has)"));
         }
         let explanation = verdict.explain_mismatches(indirect::explain);
-        self.tally.count(&verdict);
-        self.printed += 1;
-        let is_unsigned = verdict.statement().is_none() && verdict.statements_at_hand().is_empty();
-        if is_unsigned && !verdict.is_of_unknown_log() && self.advice_on_copy.is_none() {
-            self.advice_on_copy = crate::files::find::advice_on_copy(verdict.path());
-        }
-
-        let (is_strict, advice) = (self.arguments.strict, self.advice_on_signer);
-        let mut lines = verdict.counted_lines();
+        let context = self.count(&verdict, explanation.as_deref());
+        let mut lines = verdict.lines();
         for line in &mut lines {
-            if let Some(advice) = advice.filter(|_| line.report.failed == Some("attestor") && !self.is_brief)
-            {
-                tell_once(&format!("the receipt is genuine, but {advice}"));
-            }
-            if line.report.failed == Some("withdrawn")
-                && verdict.trusted().is_ok()
-                && !is_strict
-                && !self.is_brief
-            {
-                tell_once(REPLACED);
-            }
+            line.report.conclusion.valid = context.refusal.is_none();
             add_advice(&mut line.report);
         }
 
-        if self.is_brief {
-            self.is_explained = is_strict
-                || verdict.outcome() != Outcome::Trusted
-                || !answer::withdrawn_entries(&verdict).is_empty();
-            let context = answer::Context { is_strict, explanation: explanation.as_deref(), advice };
-            let text = answer::describe(&verdict, &context);
-            if let Some(total) = &mut self.total {
-                let is_named = self.arguments.files.iter().any(|path| path == verdict.path());
-                if !is_named && total.hold(&verdict, &text, &context) {
-                    return;
-                }
-                total.count_shown();
+        if self.output.is_json() || self.arguments.details {
+            if let Some(advice) = context.advice.filter(|_| verdict.outcome() == Outcome::UnknownSigner) {
+                tell_once(&format!("the receipt is genuine, but {advice}"));
             }
-            self.output.say(&text);
+            if !self.output.is_json() {
+                return self.output.say(&words::describe(&verdict, &lines, &context));
+            }
+            for line in &lines {
+                self.output.result(&line.report, String::new);
+            }
             return;
         }
-        let refused = verdict.trusted().err().filter(|_| is_strict);
-        for (line, text) in lines.iter().zip(words::texts(&verdict, &lines, refused.as_ref())) {
-            self.output.result(&line.report, || text);
+
+        let text = answer::describe(&verdict, &context);
+        if let Some(total) = &mut self.total {
+            let is_named = self.arguments.files.iter().any(|path| path == verdict.path());
+            if !is_named && total.hold(&verdict, &text, &context) {
+                return;
+            }
+            total.count_shown();
         }
+        self.output.say(&text);
+    }
+
+    /// Returns the short answer about the command's only file, and the command's result.
+    pub(super) fn conclude(mut self, verdict: &Verdict) -> (String, Result<(), Failure>) {
+        let context = self.count(verdict, None);
+        (answer::describe(verdict, &context), self.finish())
     }
 
     /// Reports a file that can't be checked, because the history or the policy can't be used.
@@ -136,9 +137,9 @@ impl<'a> Printer<'a> {
             report.conclusion.doubt = (!report.checked).then_some(Doubt::NoEvidence);
             report.conclusion.outcome_reason.clone_from(&report.reason);
             report.conclusion.not_asked = vec![Question::Findings, Question::Withdrawals, Question::Keys];
+            self.tally.refuse(outcome);
         }
         add_advice(&mut report);
-        self.tally.count_report(&report);
         self.printed += 1;
         self.output.result(&report, || text.unwrap_or_else(|| words::refusal(&report)));
     }
@@ -153,15 +154,13 @@ impl<'a> Printer<'a> {
 
     pub(super) fn finish(&mut self) -> Result<(), Failure> {
         self.sum_up();
+        self.output.complain_of(self.advice.iter().map(|advice| (*advice).to_owned()));
         self.output.complain_of(self.advice_on_copy.clone());
-        let reword = |message| match self.tally.refused() {
-            // One answer needs no summary.
-            _ if self.printed == 1 && self.is_explained => String::new(),
-            1 if self.arguments.strict => "--strict refuses 1 file".into(),
-            all @ 2.. if self.arguments.strict => format!("--strict refuses {all} files"),
-            _ => message,
-        };
-        self.tally.result().map_err(|failure| failure.map(reword))
+        // One answer needs no summary.
+        let is_explained = self.printed == 1 && self.tally.refused() == 1 && !self.output.is_json();
+        self.tally
+            .result()
+            .map_err(|failure| if is_explained { failure.map(|_| String::new()) } else { failure })
     }
 }
 

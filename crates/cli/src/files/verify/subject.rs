@@ -3,13 +3,15 @@
 use std::{path::Path, time::SystemTime};
 
 use jurat_client::time::rfc3339;
+use jurat_crypto::Digest;
 use jurat_log::{MAX_SUBJECT_PROOF_BYTES, Policy, SubjectProof, VerifiedSubject, verify_subject};
-use jurat_verify::{DatedBy, internal::is_proof};
+use jurat_verify::{Anchor, DatedBy, Doubt, Outcome, Selection, Survey, Verdict, internal::is_proof};
 use serde::Serialize;
 
 use super::{
     Trust, absence, checkpoints,
-    lines::{backers, complaint, cosigned_by, name},
+    lines::{backers, complaint, cosigned_by, line, name},
+    printing::Printer,
 };
 use crate::{
     Failure,
@@ -20,11 +22,16 @@ use crate::{
 
 /// The verdict on a proof about a file, as `--json` prints it.
 #[derive(Debug, Serialize)]
+#[expect(clippy::struct_excessive_bools, reason = "each is a field of the JSON")]
 struct SubjectVerdict {
     /// The digest of the file's content.
     sha256: String,
-    /// True if every check passed.
+    /// True if the command succeeds: with `--absent` if nobody attested the file, and otherwise if it is trusted.
     valid: bool,
+    /// True if the proof passed every check.
+    proof_valid: bool,
+    /// The file's [outcome](verifying.md#outcomes), if the proof shows entries and `--absent` was not given.
+    outcome: Option<Outcome>,
     /// False if the proof or the policy can't be read: exit code 3.
     checked: bool,
     /// The first check that failed: `receipt`, `subject`, `inclusion`, `log-signature`, `quorum` or `policy`, which
@@ -67,7 +74,9 @@ pub(super) fn run(what: &Path, proof: &Path, trust: &Trust<'_>, output: Output) 
     let verified = checkpoints::check(trust, note, |policy| verify_subject(&text, &sha256, policy))?;
     let mut verdict = SubjectVerdict {
         sha256: sha256.to_string(),
-        valid: verified.is_ok(),
+        valid: false,
+        proof_valid: verified.is_ok(),
+        outcome: None,
         checked: true,
         failed: None,
         reason: None,
@@ -106,7 +115,7 @@ pub(super) fn run(what: &Path, proof: &Path, trust: &Trust<'_>, output: Output) 
             absence::confirm(trust.context, what, &endorsement.checkpoint, arguments.log.as_deref())
         {
             let reason = failure.message().to_owned();
-            (verdict.valid, verdict.checked) = (false, matches!(failure, Failure::False(_)));
+            (verdict.proof_valid, verdict.checked) = (false, matches!(failure, Failure::False(_)));
             let complaint = complaint(&names::shown(what), verdict.checked, "digests", &reason);
             (verdict.failed, verdict.reason) = (Some("digests"), Some(reason));
             output.result(&verdict, || complaint);
@@ -126,24 +135,75 @@ pub(super) fn run(what: &Path, proof: &Path, trust: &Trust<'_>, output: Output) 
     verdict.as_of = recency.as_of();
     verdict.dated_by = recency.dated_by;
     verdict.cosigners = endorsement.cosigners.iter().map(|cosigner| name(cosigner, &policy)).collect();
-    output.result(&verdict, || {
-        let text = describe(what, &verified, &policy, &verdict);
-        let Some(name) = anchor.sole_operator(&endorsement.checkpoint) else { return text };
-        format!(
-            "{}\n  backed by    ONE OPERATOR, {name}: the proof is older than the council",
-            text.trim_end()
-        )
-    });
-    output.complain_of(staleness);
-    match entries {
-        Some(entries) if arguments.absent => {
-            Err(Failure::False(format!("the file was attested: first by entry {}", entries.first)))
+
+    let mut text = describe(&verified, &policy, &verdict);
+    if let Some(name) = anchor.sole_operator(&endorsement.checkpoint) {
+        text += &format!("\n  backed by    ONE OPERATOR, {name}: the proof is older than the council");
+    }
+    let file = names::shown(what);
+    let (text, result) = match (entries, arguments.absent) {
+        (None, true) => (format!("{file}: {text}"), Ok(())),
+        (None, false) => {
+            let advice = "nobody vouches for the file; give --absent if that is what you want to prove";
+            (format!("{file}: {text}"), Err(Failure::False(advice.into())))
         }
-        _ => Ok(()),
+        (Some(entries), true) => {
+            let reason = format!("the file was attested: first by entry {}", entries.first);
+            (format!("{file}: {text}"), Err(Failure::False(reason)))
+        }
+        (Some(_), false) => {
+            let of_file = judge_file(what, &sha256, &anchor, trust, output)?;
+            verdict.outcome = Some(of_file.outcome());
+            let (answer, result) = conclude(&of_file, trust, output);
+            (format!("{answer}\n  proof        {text}"), result)
+        }
+    };
+    verdict.valid = result.is_ok();
+    output.result(&verdict, || text);
+    output.complain_of(staleness);
+    result
+}
+
+/// Returns the verdict on a file in the log of its proof, which shows that somebody signed it, but not who.
+fn judge_file(
+    what: &Path,
+    sha256: &Digest,
+    anchor: &Anchor,
+    trust: &Trust<'_>,
+    output: Output,
+) -> Result<Verdict, Failure> {
+    let mut selection = Selection::default();
+    selection.paths.push(if what.is_file() { what.into() } else { format!("sha256:{sha256}").into() });
+    selection.receipt.clone_from(&trust.arguments.receipt);
+    let logs = trust.logs(&trust.arguments.keys()?, Some(anchor), output)?;
+
+    let mut found = None;
+    Survey::of(&selection)?.verify(&logs, &|_| {}, |verdict| found = Some(verdict))?;
+    let is_same_file = |verdict: &Verdict| verdict.path() == selection.paths[0];
+    found
+        .filter(is_same_file)
+        .ok_or_else(|| Failure::Usage("--proof is for a file, not for its receipt".into()))
+}
+
+/// Returns the answer about an attested file, and the command's result.
+fn conclude(verdict: &Verdict, trust: &Trust<'_>, output: Output) -> (String, Result<(), Failure>) {
+    let has_only_proof = verdict.doubt() == Some(Doubt::NoEvidence)
+        && !verdict.log_asked()
+        && verdict.reports().iter().all(|report| report.is_absent);
+    let file = names::shown(verdict.path());
+    let arguments = trust.arguments;
+    match (has_only_proof, arguments.any_signer && arguments.predicate_type.is_none() && !arguments.strict) {
+        (true, true) => (format!("{file}: attested (you accept ANY SIGNER), checked offline"), Ok(())),
+        (true, false) => {
+            let reason = "a proof doesn't show who signed: add the receipt or --node, or --any-signer for the date alone";
+            let answer = format!("{file}: CAN'T CHECK\n{}", line("reason", reason).trim_end());
+            (answer, Err(Failure::Unreachable(reason.into())))
+        }
+        (false, _) => Printer::new(trust, output).conclude(verdict),
     }
 }
 
-fn describe(what: &Path, verified: &VerifiedSubject, policy: &Policy, verdict: &SubjectVerdict) -> String {
+fn describe(verified: &VerifiedSubject, policy: &Policy, verdict: &SubjectVerdict) -> String {
     let VerifiedSubject { entries, endorsement, .. } = verified;
     let size = endorsement.checkpoint.size();
     let time = verdict.as_of.as_ref().map_or_else(String::new, |time| format!(", as of {time}"));
@@ -156,8 +216,7 @@ fn describe(what: &Path, verified: &VerifiedSubject, policy: &Policy, verdict: &
     };
     let log = names::printable(endorsement.checkpoint.origin().as_str());
     format!(
-        "{}: {finding}\n{}  scope        {NOT_DISCOVERED}\n  log          {log}\n{}",
-        names::shown(what),
+        "{finding}\n{}  scope        {NOT_DISCOVERED}\n  log          {log}\n{}",
         backers(&verdict.dated_by),
         cosigned_by(endorsement, policy)
     )

@@ -1,4 +1,4 @@
-//! The total that a terminal shows for a folder or a pack, in place of one answer for each ordinary file.
+//! The total for a folder or a pack, in place of one answer for each ordinary file.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -38,8 +38,8 @@ impl Total {
         if !is_uneventful(verdict) {
             return false;
         }
-        if verdict.trusted().is_ok() && verdict.statement().is_some_and(Statement::is_plain) {
-            self.trusted.add(verdict, answer.into());
+        if context.refusal.is_none() && verdict.statement().is_some_and(Statement::is_plain) {
+            self.trusted.add(verdict, answer.into(), context);
             return true;
         }
         let Some(summary) = Summary::of_untrusted(verdict, context) else { return false };
@@ -130,6 +130,8 @@ impl Summary {
 #[derive(Default)]
 struct Trusted {
     files: usize,
+    /// True if the log was not asked about one of them.
+    is_offline: bool,
     /// The first file's answer, which is no longer than a summary of that file alone.
     first_answer: Option<String>,
     signers: BTreeSet<String>,
@@ -140,10 +142,13 @@ struct Trusted {
 }
 
 impl Trusted {
-    fn add(&mut self, verdict: &Verdict, answer: String) {
+    fn add(&mut self, verdict: &Verdict, answer: String, context: &Context<'_>) {
         self.files += 1;
+        self.is_offline |= !verdict.log_asked();
         self.first_answer.get_or_insert(answer);
-        self.signers.extend(verdict.statement().map(|it| line("signed by", &answer::signer(it, true))));
+        self.signers.extend(
+            verdict.statement().map(|it| line("signed by", &answer::signer(it, !context.is_any_signer))),
+        );
         let check = verdict.as_of().zip(answer::checked(verdict));
         self.oldest_check = self.oldest_check.take().into_iter().chain(check).min();
         self.caveats.extend(verdict.vouchers().map(|words| line("backed by", &words)));
@@ -154,6 +159,6 @@ impl Trusted {
         let mut lines = answer::limited(Vec::from_iter(self.signers));
         lines.extend(self.oldest_check.map(|(_, line)| line));
         lines.extend(self.caveats);
-        Summary { outcome: "trusted", lines }
+        Summary { outcome: if self.is_offline { "trusted, checked offline" } else { "trusted" }, lines }
     }
 }

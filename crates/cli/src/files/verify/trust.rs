@@ -4,6 +4,7 @@ mod search;
 
 use std::{ffi::OsStr, time::SystemTime};
 
+use jurat_client::internal::is_url;
 use jurat_crypto::VerifyingKey;
 use jurat_trust::FederationId;
 use jurat_verify::{Anchor, Log, PinnedLog, Verifier};
@@ -75,6 +76,25 @@ impl<'a> Trust<'a> {
         self.context.invocation().naming == Naming::Typed
     }
 
+    fn council_url(&self) -> Option<&'a str> {
+        self.arguments.council.as_ref()?.to_str().filter(|text| is_url(text))
+    }
+
+    /// Returns true if the log is also asked about files without any evidence at hand.
+    pub(super) fn asks_about_any_file(&self) -> bool {
+        self.arguments.online || self.is_node_named() || self.arguments.proof.is_some()
+    }
+
+    /// Returns the nodes of a log, if any are known.
+    fn nodes_of(&self, choice: &Choice<'a>) -> Option<&'a str> {
+        let given = self.arguments.node.as_deref();
+        let variable = self.settings().node_of_environment.as_deref().filter(|_| choice.is_default);
+        let remembered = choice.pin.and_then(|pin| pin.node.as_deref());
+        let named = given.filter(|_| self.is_node_named()).or(self.council_url());
+        // The default node may serve a log that is named but not pinned, which only --online takes for granted.
+        named.or(variable).or(remembered).or(given.filter(|_| self.arguments.online && choice.is_default))
+    }
+
     fn names_signers(&self) -> bool {
         !self.arguments.attestor.is_empty() || !self.arguments.federation.is_empty()
     }
@@ -89,6 +109,9 @@ impl<'a> Trust<'a> {
         let default = self.settings().pins.first().filter(|pin| pin.names_log());
         if !self.is_log_named() && default.is_none() {
             return Err(no_anchor());
+        }
+        if self.arguments.offline && self.council_url().is_some() {
+            return Err(Failure::Usage("--offline sends nothing: give --council a file, not a URL".into()));
         }
         let uses_history =
             |pin: &Pin| !self.is_log_named() && (pin.policy.is_none() || pin.witnessed().is_some());
@@ -122,21 +145,27 @@ impl<'a> Trust<'a> {
         Ok(self.choices(false)?.into_iter().map(|choice| choice.anchor).collect())
     }
 
-    /// Returns the logs, each with the signers that count there. `keys` are those of `--attestor`.
+    /// Returns the logs, or `only` one of them, each with the signers that count there. `keys` are those of `--attestor`.
     pub(super) fn logs(
         &'a self,
         keys: &[VerifyingKey],
+        only: Option<&Anchor>,
         output: Output,
     ) -> Result<Vec<PinnedLog<'a>>, Failure> {
-        let Arguments { online, node, registry, .. } = self.arguments;
+        let Arguments { online, offline, registry, .. } = self.arguments;
         let mut logs = Vec::new();
-        for choice in self.choices(self.uses_remembered_signers())? {
-            let log = PinnedLog::new(self.verifier(&choice, keys, logs.is_empty())?);
-            logs.push(if *online || node.is_some() || registry.is_some() {
-                log.asking(move |verifier| self.ask(&choice, verifier, output))
-            } else {
-                log
-            });
+        for (place, choice) in self.choices(self.uses_remembered_signers())?.into_iter().enumerate() {
+            if only.is_some_and(|only| !only.is_of_same_log(&choice.anchor)) {
+                continue;
+            }
+            let mut log = PinnedLog::new(self.verifier(&choice, keys, place == 0)?);
+            if self.asks_about_any_file() {
+                log = log.about_any_file();
+            }
+            if !offline && (*online || registry.is_some() || self.nodes_of(&choice).is_some()) {
+                log = log.asking(move |verifier| self.ask(&choice, verifier, output));
+            }
+            logs.push(log);
         }
         Ok(logs)
     }
@@ -193,6 +222,9 @@ impl<'a> Trust<'a> {
         if self.names_signers() || self.uses_remembered_signers() {
             verifier = verifier.require_signer();
         }
+        if self.arguments.any_signer {
+            verifier = verifier.trust_any_signer();
+        }
         let verifier = keys.iter().fold(verifier, Verifier::trust);
         let verifier = federations.into_iter().fold(verifier, Verifier::trust_federation);
         Ok(self.arguments.predicate_type.iter().fold(verifier, Verifier::require_type))
@@ -217,14 +249,10 @@ impl<'a> Trust<'a> {
     }
 
     /// Opens a log at the source that the flags name, or else at its own nodes.
-    fn ask(&self, choice: &Choice<'_>, verifier: &mut Verifier, output: Output) -> Result<Log, Failure> {
+    fn ask(&self, choice: &Choice<'a>, verifier: &mut Verifier, output: Output) -> Result<Log, Failure> {
         let remembered = choice.pin.and_then(|pin| pin.node.as_deref());
-        let node = if self.is_node_named() || choice.is_default {
-            self.arguments.node.as_deref()
-        } else {
-            remembered
-        };
-        let (place, opened) = match (&self.arguments.registry, node) {
+        let node = self.nodes_of(choice);
+        let (place, mut opened) = match (&self.arguments.registry, node) {
             (Some(log), _) => (log.as_os_str(), source_in(self.context, log)),
             (None, Some(node)) => (OsStr::new(node), node_source(self.context, node)),
             (None, None) => {
@@ -237,13 +265,17 @@ impl<'a> Trust<'a> {
         if choice.pin.is_some() {
             let is_remembered =
                 !self.is_node_named() && self.arguments.registry.is_none() && node == remembered;
-            self.context.check_source(place, choice.pin.filter(|_| is_remembered))?;
+            // A node of another log says nothing about the file.
+            let checked = self.context.check_source(place, choice.pin.filter(|_| is_remembered));
+            let checked = checked.inspect_err(|failure| tell_once(failure.message()));
+            opened = checked.map_err(Failure::unreachable).and(opened);
         }
 
         let known = verifier.anchor().epoch();
         let log = match opened {
             Ok(source) if self.arguments.registry.is_some() => verifier.replay(source),
-            Ok(source) => verifier.ask(source),
+            Ok(source) if self.is_node_named() => verifier.ask(source),
+            Ok(source) => verifier.ask_or_replay(source),
             Err(failure) => Log::new(Err(failure), self.arguments.registry.is_some()),
         };
         if let Some(conflict) = log.conflict() {

@@ -1,29 +1,24 @@
-//! Verdicts in words.
+//! The long report of `--details`: every check of each receipt.
 
-use std::{
-    io::{self, IsTerminal as _},
-    path::Path,
-};
+use std::path::Path;
 
 use jurat_log::{Verified, internal::fingerprint};
 use jurat_verify::{
-    NotTrusted, Outcome, Verdict,
+    Verdict,
     internal::{Assessment, Holds, Report, Status},
 };
 
 use super::{
+    answer::{self, Context},
     lines::{complaint, cosigned_by, line, ordered},
     manifest_report,
 };
 use crate::{names, shared::advice::with_flags, statement::claim};
 
-/// Describes each reported receipt of a file. The last text ends with the file's outcome.
-pub(super) fn texts(verdict: &Verdict, lines: &[Assessment], refused: Option<&NotTrusted>) -> Vec<String> {
+/// Describes a file: its headline, each reported receipt, and the grounds of its outcome.
+pub(super) fn describe(verdict: &Verdict, lines: &[Assessment], context: &Context<'_>) -> String {
     let is_shown = |index| lines.iter().any(|line| line.report.index == Some(index));
     let unshown_finding = verdict.finding().filter(|finding| !is_shown(finding.index()));
-    let warning = refused
-        .map(|_| "REFUSED by --strict")
-        .or(unshown_finding.map(|_| "its signer also logged a FINDING"));
 
     let mut ending = String::new();
     if let Some(finding) = unshown_finding {
@@ -32,6 +27,7 @@ pub(super) fn texts(verdict: &Verdict, lines: &[Assessment], refused: Option<&No
         ending += &line("see also", &statement.to_string());
         ending.extend(verdict.vouchers().map(|words| line("backed by", &words)));
     }
+    ending += &answer::further_statements(verdict);
     ending.extend(verdict.doubtful_corrections().map(|warning| line("WARNING", &warning)));
     if verdict.strangers() > 0 && lines.iter().any(|line| line.report.pinned) {
         ending += &line("others", &format!("statements that don't count: {}", verdict.strangers()));
@@ -43,60 +39,42 @@ pub(super) fn texts(verdict: &Verdict, lines: &[Assessment], refused: Option<&No
     {
         ending += &line("NOT CHECKED", "findings about single files in the folder; name a file to see them");
     }
-    let reason = with_flags(verdict.reason());
-    let is_said = lines.iter().any(|line| line.report.reason.as_ref() == Some(&reason));
-    let reason = if is_said { String::new() } else { format!(": {reason}") };
-    // A refusal needs no second line that repeats it.
-    if lines.iter().any(|line| line.holds.is_some()) || verdict.log_asked() {
-        ending += &line("outcome", &format!("{} ({}){reason}", verdict.outcome(), verdict.basis()));
-    }
-    match refused {
-        None | Some(NotTrusted::Outcome(..)) => {}
-        // Scripts may rely on the piped lines.
-        Some(_) if verdict.yanked().is_some() && io::stdout().is_terminal() => {
-            ending += &line("REFUSED", "it was WITHDRAWN, and only a statement of another kind still stands");
-        }
-        Some(reason @ NotTrusted::NotPlain(_)) => {
-            ending += &line("REFUSED", &format!("{reason}; --type accepts it"));
-        }
-        Some(reason) => ending += &line("REFUSED", &reason.to_string()),
-    }
+    ending += &line("outcome", &format!("{} ({})", verdict.outcome(), verdict.basis()));
 
-    let describe = |(place, Assessment { report, holds, .. }): (usize, &Assessment)| {
-        let mut text =
-            holds.as_ref().map_or_else(|| refusal(report), |holds| genuine(report, holds, warning)) + "\n";
-        text.extend(report.manifest.as_deref().filter(|_| holds.is_none()).map(manifest_report::describe));
-        text.extend(report.notes.iter().map(|(label, value)| line(label, value)));
-        if place + 1 == lines.len() {
-            text += &ending;
+    let mut text = answer::headline(verdict, context);
+    for Assessment { report, holds, source, .. } in lines.iter().filter(|line| !line.report.is_absent) {
+        text += &line("evidence", &format!("{}: {}", names::shown(source), result(report)));
+        match holds.as_ref().filter(|_| report.index.is_some()) {
+            Some(holds) => text += &(genuine(report, holds) + "\n"),
+            None => text.extend(report.manifest.as_deref().map(manifest_report::describe)),
         }
-        text.trim_end().into()
-    };
-    lines.iter().enumerate().map(describe).collect()
+        text.extend(report.notes.iter().map(|(label, value)| line(label, value)));
+    }
+    (text + &ending).trim_end().into()
 }
 
-/// Returns the reason why a file's receipt proves nothing.
+/// Returns the result of one receipt.
+fn result(report: &Report) -> String {
+    let (check, reason) = (report.failed.unwrap_or_default(), report.reason.as_deref().unwrap_or_default());
+    match report.withdrawal.as_ref().map(|withdrawal| withdrawal.status) {
+        Some(Status::Withdrawn) => "WITHDRAWN".into(),
+        _ if report.valid => {
+            reservation(report).map_or_else(|| "genuine".into(), |but| format!("genuine, but {but}"))
+        }
+        _ if report.checked => format!("{check} check failed: {reason}"),
+        _ => format!("can't check: {reason}"),
+    }
+}
+
+/// Describes a failure that belongs to no verdict.
 pub(super) fn refusal(report: &Report) -> String {
     let (check, reason) = (report.failed.unwrap_or_default(), report.reason.as_deref().unwrap_or_default());
-    let receipt = report.receipt.as_ref().map(|receipt| format!(" by {}", names::shown(receipt)));
-    let file = names::shown(&report.file) + &receipt.unwrap_or_default();
-    complaint(&file, report.checked, check, reason)
+    complaint(&names::shown(&report.file), report.checked, check, reason)
 }
 
 /// Describes a genuine receipt.
-fn genuine(report: &Report, Holds { verified, rule, .. }: &Holds, warning: Option<&str>) -> String {
-    let outcome = match report.withdrawal.as_ref().map(|withdrawal| withdrawal.status) {
-        Some(Status::Withdrawn) => "WITHDRAWN".into(),
-        Some(Status::Unknown) => "can't check".into(),
-        _ if report.valid => {
-            reservation(report).or(warning).map_or_else(|| "valid".into(), |but| format!("valid, but {but}"))
-        }
-        _ => return refusal(report),
-    };
-    let receipt = report.receipt.as_ref().map(|receipt| format!(" by {}", names::shown(receipt)));
-    let mut text = format!("{}{}: {outcome}\n", names::shown(&report.file), receipt.unwrap_or_default());
-
-    text += &signer(report, verified);
+fn genuine(report: &Report, Holds { verified, rule, .. }: &Holds) -> String {
+    let mut text = signer(report, verified);
     text += &statement(report, verified);
 
     let checkpoint = &verified.endorsement.checkpoint;
@@ -116,12 +94,10 @@ fn genuine(report: &Report, Holds { verified, rule, .. }: &Holds, warning: Optio
     text + &cosigned_by(&verified.endorsement, &rule.policy)
 }
 
-/// Returns the gravest doubt about a valid receipt, since many readers stop at the first line.
+/// Returns the gravest doubt about a genuine receipt.
 fn reservation(report: &Report) -> Option<&str> {
     let suspect = report.attestor_key.as_ref().filter(|key| key.signed_after_theft);
-    if report.conclusion.outcome == Some(Outcome::Disputed) {
-        Some("DISPUTED by a key that you trust")
-    } else if let Some(key) = suspect {
+    if let Some(key) = suspect {
         Some(if key.shown.stolen_since.is_some() {
             "its key was reported STOLEN"
         } else {

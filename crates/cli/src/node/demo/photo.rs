@@ -52,13 +52,13 @@ impl<'a> Desk<'a> {
     pub(super) async fn publish(&self) -> Result<String, Failure> {
         let attest = ["attest", "--photo", PHOTO, "--url", &self.site, "--caption", WRONG_CAPTION];
         let logged = self.user.run(&attest).await?;
-        self.user.run(&["verify", PHOTO, "--strict"]).await?;
+        self.user.run(&["verify", PHOTO, "--offline"]).await?;
         Ok(format!("a photo attested as \"{WRONG_CAPTION}\": entry {}, trusted offline", logged["index"]))
     }
 
     pub(super) async fn correct(&self) -> Result<String, Failure> {
         self.user.run(&["attest", PHOTO, "--caption", CAPTION]).await?;
-        let verify = ["verify", PHOTO, "--receipt", RECEIPT, "--online", "--strict"];
+        let verify = ["verify", PHOTO, "--receipt", RECEIPT];
         self.user
             .expect(&verify, |verdict| verdict["account"]["authors"][0]["current"]["caption"] == CAPTION)
             .await?;

@@ -7,6 +7,7 @@ use std::{
 
 use jurat_crypto::KeyName;
 use jurat_server::Status;
+use jurat_text::Command;
 
 use super::program;
 use crate::{
@@ -68,11 +69,12 @@ impl Receipts {
         for (attested, _) in &self.attested {
             text += &format!("receipt   {}  {}\n", names::shown(&attested.receipt), describe(attested));
         }
-        let files: Vec<String> = files.iter().map(|file| names::shown(file)).collect();
+        let verify = files.iter().fold(Command::new(""), |command, file| command.path(file, "FILE"));
+        let verify =
+            verify.option("--attestor", self.attestor.vkey(), "VKEY").path_option("--policy", POLICY, "FILE");
         text + &format!(
-            "policy    {POLICY}\n\nThe council is gone; the receipts hold without it:\n  {} verify {} --policy {POLICY}",
-            program(),
-            files.join(" ")
+            "policy    {POLICY}\n\nThe council is gone; the receipts hold without it:\n  {} verify{verify}",
+            program()
         )
     }
 }

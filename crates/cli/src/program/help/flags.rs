@@ -9,8 +9,8 @@ const USUAL: &str = "";
 type Group = (&'static str, &'static [&'static str]);
 
 const VERIFY: &[Group] = &[
-    (USUAL, &["online", "strict", "recursive", "details"]),
-    ("Trusted signers", &["attestor", "federation", "type"]),
+    (USUAL, &["offline", "online", "strict", "recursive", "details"]),
+    ("Trusted signers", &["attestor", "federation", "any-signer", "type"]),
     ("Files and receipts", &["pack", "receipt", "receipts", "manifest", "checksums", "exclude"]),
     ("The log, without 'jurat use'", &["council", "policy", "network", "node", "registry", "proxy"]),
     ("Other proofs", &["proof", "absent", "log", "leaf"]),

@@ -104,6 +104,8 @@ impl Inquiry<'_> {
             return BTreeSet::new();
         }
         let holds = self.case.assessments.iter().filter_map(|given| given.holds.as_ref());
+        let holds =
+            holds.filter(|it| way != Way::Node || self.may_ask_about(&it.verified.attestor.key().into()));
         let mut parts: BTreeSet<_> = holds.flat_map(|holds| holds.files.iter().copied()).collect();
         if parts.is_empty() || way != Way::Node {
             return parts;
@@ -171,6 +173,12 @@ impl Inquiry<'_> {
             assessments.iter().all(|given| given.report.is_absent)
                 && !file.with_added_extension("jurat.json.jurat").exists()
         };
-        (!self.signers.is_empty() || has_no_evidence()).then_some(digest)
+        let is_listed = self.signers.iter().any(|signer| self.may_ask_about(signer));
+        (is_listed || (!self.case.verifier.is_discreet && has_no_evidence())).then_some(digest)
+    }
+
+    /// Returns true if a node may learn of the files in this signer's public manifests.
+    fn may_ask_about(&self, signer: &KeyBytes) -> bool {
+        !self.case.verifier.is_discreet || self.case.verifier.names(signer, self.keys) == Some(true)
     }
 }

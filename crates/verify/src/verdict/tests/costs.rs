@@ -68,7 +68,11 @@ impl Story {
     }
 
     fn judge_copy(&self, verifier: &Verifier, log: &Log, name: usize, receipt: usize) -> Verdict {
-        let offline = verifier.verify_digest(&name.to_string(), &photo(), self.said[receipt].2.as_bytes());
+        let offline = verifier.clone().offline().verify_digest(
+            &name.to_string(),
+            &photo(),
+            self.said[receipt].2.as_bytes(),
+        );
         verifier.confirm(offline, log, UNIX_EPOCH + Duration::from_millis(self.log.now()))
     }
 

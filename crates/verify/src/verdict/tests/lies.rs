@@ -37,7 +37,7 @@ pub(super) fn now_of(telling: &Telling) -> SystemTime {
 pub(super) fn offline(verifier: &Verifier, telling: &Telling) -> Verdict {
     let digest = Digest::of(telling.bytes("file"));
     match telling.get("receipt") {
-        Some(receipt) => verifier.verify_digest("photo", &digest, receipt),
+        Some(receipt) => verifier.clone().offline().verify_digest("photo", &digest, receipt),
         None => verifier.verify_without_receipt(&digest),
     }
 }
