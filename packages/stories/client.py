@@ -45,6 +45,7 @@ def find(path: str, node: str | list[str], anchor: str) -> dict[str, object]:
 
 
 def sign(path: str, key: str, node: str | list[str], anchor: str, options: dict[str, Any]) -> str:
+    options["vouch_again"] = options.pop("vouchAgain", False)
     if "photo" in options:
         options["photo"] = jurat.Photo(**options["photo"])
         options["renditions"] = [jurat.Rendition(**each) for each in options["renditions"]]
@@ -69,7 +70,12 @@ def attest(**arguments: Any) -> str | None:
 def retract(
     path: str, key: str, node: str | list[str], anchor: str, reason: str, colleagues: bool = False
 ) -> list[dict[str, object]]:
-    withdrawals = jurat.withdraw_all(path, reason, jurat.read_key(key), node, anchor.encode(), colleagues=colleagues)
+    try:
+        withdrawals = jurat.withdraw_all(
+            path, reason, jurat.read_key(key), node, anchor.encode(), colleagues=colleagues
+        )
+    except jurat.StillTrusted as failure:
+        withdrawals = list(failure.withdrawals)
     return [{"index": each.verdict.index, "still_standing": each.still_standing} for each in withdrawals]
 
 

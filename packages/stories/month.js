@@ -8,9 +8,10 @@ import { once } from "node:events";
 import { closeSync, cpSync, openSync } from "node:fs";
 import { createServer } from "node:http";
 import { basename } from "node:path";
-import { attest, digest, withdrawAll } from "../js/src/index.js";
+import { attest, digest } from "../js/src/index.js";
 import { photoIn } from "../js/src/photo.js";
 import { withdrawalSubject } from "../js/src/statement.js";
+import { withdrawOwn } from "../js/test/log.js";
 import { freeAddress } from "../js/test/ports.js";
 import { attestationIn, get, until } from "../situations/recording.js";
 import { Desk } from "./desk.js";
@@ -252,11 +253,11 @@ export class Month extends Stage {
     if (writer === "Python") {
       const parameters = { ...this.forPython(key, file), node };
       const renditions = sizes.map((size) => ({ file: this.path(`writer-${this.at}/${PATHS[size]}`) }));
-      const options = { caption, routine, ...photo(renditions) };
+      const options = { caption, routine, vouchAgain: !routine, ...photo(renditions) };
       const { value, ...told } = await this.python.call("told", { call: "sign", ...parameters, options });
       return { ...told, receipt: value };
     }
-    const options = { caption, routine, ...photo(sizes.map((size) => ({ file: fileOf(size) }))) };
+    const options = { caption, routine, vouchAgain: !routine, ...photo(sizes.map((size) => ({ file: fileOf(size) }))) };
     const { value, ...told } = await toldBy(() => attest(fileOf(file), this.keys[key], node, this.anchor, options));
     return { ...told, receipt: value?.receipt };
   }
@@ -315,7 +316,7 @@ export class Month extends Stage {
   }
 
   judge({ result, isNew, words, said }, { expected, current, caption, surroundings }) {
-    const mayFail = surroundings === "outage" || surroundings === "garbage";
+    const mayFail = surroundings === "outage" || surroundings === "garbage" || /about the file is withheld/.test(said);
     if (result === "failed") return this.expect(mayFail && said.includes("skipped"), "the run fails", said);
     if (["closed", "proofless"].includes(surroundings) && result === "done") return undefined;
     if (expected === "skip") {
@@ -406,7 +407,7 @@ export class Month extends Stage {
     }
     const { result, said } = await (writer === "Python"
       ? this.python.call("told", { call: "retract", ...this.forPython(key, file), reason: "staged", colleagues })
-      : toldBy(() => withdrawAll(PICTURES[file], "staged", this.keys[key], this.url, this.anchor, { colleagues })));
+      : toldBy(() => withdrawOwn(PICTURES[file], "staged", this.keys[key], this.url, this.anchor, { colleagues })));
     this.expect(result === "done", "the withdrawal fails", said);
     return said;
   }

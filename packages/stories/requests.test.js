@@ -5,7 +5,7 @@ import { after, test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
 import { attest, digest, judge, readKey, withdrawAll } from "../js/src/index.js";
-import { Log } from "../js/test/log.js";
+import { Log, withdrawOwn } from "../js/test/log.js";
 import { Python } from "./python.js";
 
 const log = new Log();
@@ -32,7 +32,8 @@ const clients = {
     file: (name) => Buffer.from(name),
     attest: async (file, node, options) => (await attest(file, key, node, anchor, options)).receipt,
     verify: (file, receipt, options) => judge(file, [{ receipt }], anchor, options),
-    withdraw: (file, node) => withdrawAll(file, "staged", key, node, anchor),
+    withdraw: (file, node) => withdrawOwn(file, "staged", key, node, anchor),
+    failure: (file, node) => withdrawAll(file, "staged", key, node, anchor).catch(String),
     async warnings(context, file, options) {
       const { mock } = context.mock.method(console, "warn", () => {});
       await attest(file, key, log.url, anchor, options);
@@ -47,6 +48,9 @@ const clients = {
     verify: (path, receipt, options) => python.call("answer", { path, evidence: [{ receipt }], anchor, options }),
     withdraw: (path, node) =>
       python.call("retract", { path, key: log.path("desk.key"), node, anchor, reason: "staged" }),
+    failure: async (path, node) =>
+      (await python.call("told", { call: "retract", path, key: log.path("desk.key"), node, anchor, reason: "staged" }))
+        .said,
     warnings: async (_, path, options) =>
       (await python.call("told", { call: "sign", path, key: log.path("desk.key"), node: log.url, anchor, options }))
         .said,
@@ -144,8 +148,7 @@ for (const [language, client] of Object.entries(clients)) {
       isDown = method === "POST";
       return body;
     });
-    const [{ still_standing }] = await client.withdraw(client.file(name), [failing, lagging]);
-    assert.equal(still_standing, null);
+    assert.match(await client.failure(client.file(name), [failing, lagging]), /may still stand/);
   });
 
   test(`${language}: a colleague's statement that arrives during a withdrawal is named`, async (context) => {
@@ -173,7 +176,12 @@ for (const [language, client] of Object.entries(clients)) {
     log.run(`log withhold log ${verdict.index} --reason order`);
     const listed = async () => (await (await fetch(`${log.url}/api/v1/redactions`)).json()).redacted;
     while (!(await listed()).some(({ index }) => index === verdict.index)) await pause(50);
-    const options = { caption: "A bridge", photo, renditions: [{ file: size, width: 600, height: 400 }] };
+    const options = {
+      caption: "A bridge",
+      vouchAgain: true,
+      photo,
+      renditions: [{ file: size, width: 600, height: 400 }],
+    };
     assert.match(await client.warnings(context, file, options), /neither withdrawn nor corrected/);
   });
 }
@@ -196,13 +204,13 @@ test("a routine run skips a withdrawn file, whether a node empties, refuses or p
   };
   for (const name of [...Object.keys(routine), "staged"]) await signed(name);
   await attest(Buffer.from("staged"), colleague, pruning.url, pruning.anchor);
-  await withdrawAll(Buffer.from("staged"), "staged", key, pruning.url, pruning.anchor);
+  await withdrawOwn(Buffer.from("staged"), "staged", key, pruning.url, pruning.anchor);
   const listing = new RegExp(`subject=${await digest(Buffer.from("staged"))}`);
   const emptying = await pruning.proxy(context, listing, () => '{"attestations":[]}');
   for (const run of Object.values(routine)) assert.equal(await run("staged", emptying), "skipped");
 
-  await attest(Buffer.from("staged"), key, pruning.url, pruning.anchor, { caption: "again" });
-  await withdrawAll(Buffer.from("staged"), "staged", key, pruning.url, pruning.anchor);
+  await attest(Buffer.from("staged"), key, pruning.url, pruning.anchor, { caption: "again", vouchAgain: true });
+  await withdrawOwn(Buffer.from("staged"), "staged", key, pruning.url, pruning.anchor);
   for (const routes of [/subject=/, /\/proof/]) {
     const closed = await pruning.proxy(context, routes, () => 404);
     for (const run of Object.values(routine)) assert.equal(await run("staged", closed), "skipped", String(routes));

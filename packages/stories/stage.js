@@ -7,12 +7,12 @@ import { basename } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { utf8 } from "../js/src/bytes.js";
 import { parseCheckpoint } from "../js/src/checkpoint.js";
-import { attest, digest, generateKey, verify, withdrawAll } from "../js/src/index.js";
+import { attest, digest, generateKey, verify } from "../js/src/index.js";
 import { readReceipt } from "../js/src/receipt.js";
 import { withdrawalSubject, writeEnvelope } from "../js/src/statement.js";
 import { LOG, writeVkey } from "../js/src/vkey.js";
 import { WITHDRAWAL_TYPE } from "../js/src/withdrawal.js";
-import { Log } from "../js/test/log.js";
+import { Log, withdrawOwn } from "../js/test/log.js";
 import { draw, png } from "../page/test/drawing.js";
 import { attestationIn, get, until } from "../situations/recording.js";
 
@@ -198,7 +198,7 @@ export class Stage extends Log {
     const { receipt, manifest } =
       event.writer === "command"
         ? await this.attestByCommand(event)
-        : { receipt: await this.attestByPackage(event, { caption: `${event.words}` }) };
+        : { receipt: await this.attestByPackage(event, { caption: `${event.words}`, vouchAgain: true }) };
     const sizes = attestationIn(receipt).statement.subjects.map(({ sha256 }) => SIZES[sha256]);
     if (!manifest) assert.deepEqual([...new Set(sizes)], event.files);
     this.evidence.push({ index: await this.note(receipt), receipt, manifest });
@@ -263,7 +263,7 @@ export class Stage extends Log {
       command: () => this.submit(`withdraw ${this.newFolder()}/${PATHS[file]} --reason ${reason} --key ${key}.key`),
       Python: () => this.python.call("retract", { ...this.forPython(key, file), reason }),
       JavaScript: async () => {
-        const rows = await withdrawAll(PICTURES[file], reason, this.keys[key], this.url, this.anchor);
+        const rows = await withdrawOwn(PICTURES[file], reason, this.keys[key], this.url, this.anchor);
         return rows.map(({ verdict, still_standing }) => ({ index: verdict.index, still_standing }));
       },
     };

@@ -10,27 +10,28 @@ import {
   isKnownCaption,
   notChecked,
   notEnrolled,
-  refuseUnseen,
-  retractionIn,
+  pastsOf,
+  refuseRevival,
+  refuseWithheld,
   unreached,
 } from "./correction.js";
-import { Desk } from "./desk.js";
+import { Desk, gapIn, isVouched } from "./desk.js";
 import { digest } from "./digest.js";
 import { checkLeadsToPresent } from "./ended-epoch.js";
-import { Failure } from "./failure.js";
+import { Failure, refusalIn } from "./failure.js";
 import { filesIn } from "./family.js";
-import { isRenamed } from "./file-name.js";
+import { isRenamed, nameHashIn, withHashedName, withoutName } from "./file-name.js";
 import { fieldsOf } from "./json.js";
 import { receiptIn } from "./lookup.js";
 import { MANIFEST_TYPE, parseManifest } from "./manifest.js";
 import { PLAIN_TYPE } from "./nature.js";
 import { Nodes, trustIn } from "./nodes.js";
-import { quoted, warn, warnOfUnknown } from "./options.js";
+import { quoted, refuseUnknown, warn } from "./options.js";
 import { stands } from "./outcome.js";
 import { describePhoto } from "./photo.js";
 import { readReceipt } from "./receipt.js";
 import { otherPhotosIn, retractionOf } from "./retraction.js";
-import { pastsOfOriginals, revise, withoutOtherPhotos } from "./revision.js";
+import { asLogged, pastsOfOriginals, revise, withoutOtherPhotos } from "./revision.js";
 import { refuseSecrets } from "./secrets.js";
 import { unusable } from "./source.js";
 import { submitAndPay } from "./stamp.js";
@@ -54,43 +55,83 @@ import { WriterNodes } from "./writer-nodes.js";
 /** @import { Lookup } from "./lookup.js" */
 /** @import * as api from "./index.js" */
 /** @import { Subject } from "./photo.js" */
-/** @import { Draft } from "./revision.js" */
+/** @import { Call, Draft, Naming } from "./revision.js" */
 /** @import { Attestation } from "./statement.js" */
 
 const PAYLOAD_TYPE = "application/vnd.in-toto+json";
 const SALT_BYTES = 32;
+/** The title of the refusal by which a log takes only digests from a key. */
+const NO_FREE_TEXT = "no free text";
 
 /** @type {Record<Exclude<api.Status, "stands">, string>} */
 const STATUS_WARNINGS = {
-  withdrawn: "was withdrawn, which is final; to vouch for the file again, give it another caption",
+  withdrawn: "was withdrawn; to vouch for the file again, give the option vouchAgain",
   corrected:
     "was logged before, and the file got another caption since; to go back, withdraw that one or use other words",
   unknown: "is logged, but the node doesn't prove that it was neither withdrawn nor corrected",
 };
 
+/** Colleagues still vouch for a file after a withdrawal. */
+export class StillTrusted extends Failure {
+  /** @param {api.Withdrawn[]} withdrawals @param {api.Said[]} left */
+  constructor(withdrawals, left) {
+    const entries = left.map(({ index, attestor }) => `entry ${index} by ${quoted(attestor.split("+")[0])}`);
+    const advice = "repeat the call with each of those keys, or with an admin's and the option colleagues";
+    super("attestor", `your federation's readers still trust the file, because of ${entries.join(", ")}; ${advice}`);
+    this.name = "StillTrusted";
+    this.withdrawals = withdrawals;
+    this.still_standing = left;
+  }
+}
+
 /** @type {typeof api.attest} */
 export async function attest(file, key, node, anchor, options = {}) {
-  warnOfUnknown("attest", options);
+  refuseUnknown("attest", options);
+  return attestWith({ notices: [], isPublished: false }, file, key, node, anchor, options);
+}
+
+/**
+ * @param {{ notices: api.Notice[], isPublished: boolean }} beside What the receipts beside the file show.
+ * @param {api.Content} file
+ * @param {api.Key} key
+ * @param {api.Nodes} node
+ * @param {api.Text | api.Anchor} anchor
+ * @param {api.AttestOptions} options
+ * @returns {Promise<api.Attested>}
+ */
+export async function attestWith(beside, file, key, node, anchor, options) {
   const writer = new Writer(key, new WriterNodes(node, readAnchor(anchor, options), options.signal, options.routine));
-  const { type = PLAIN_TYPE } = options;
+  const { type = PLAIN_TYPE, routine = false, vouchAgain = false } = options;
   let predicate = predicateOf(options);
+  const naming = namingOf(options);
   if (options.renditions && !options.photo) throw new TypeError("renditions need the option photo");
   if (options.photo && options.private)
     throw new TypeError("a photo's hash reveals its outlines, so it can't be private");
 
-  const subject = await subjectOf(file, options);
-  const { sha256 } = subject.digest;
-  if (options.private) return attestPrivately(writer, subject, type, predicate);
-
-  let subjects = options.photo ? await subjectsOfPhoto(subject, options.photo, options) : [subject];
-  // Not even the digest is sent for a statement that has a secret in it.
-  writeStatement(subjects, type, predicate);
-  const vouches = !("finding" in predicate) && type !== MANIFEST_TYPE && type !== WITHDRAWAL_TYPE;
+  const named = await subjectOf(file, options);
+  const { sha256 } = named.digest;
   const desk = writer.desk();
-  const past = vouches ? await desk.pastOf(sha256) : { statements: [] };
+  /** @type {Map<string, Past>} */
+  const known = new Map();
+  /** @param {Subject[]} some */
+  const lookUp = (some) => pastsOf(some, known, desk, vouchAgain);
+  if (options.private) {
+    // The log has the digest of a file with a public receipt already.
+    if (beside.isPublished && !vouchAgain) refuseRevival(await lookUp([named]), [], desk);
+    for (const { message } of beside.notices) warn(message);
+    const listed = naming === "none" ? withoutName(named) : named;
+    return { ...(await attestPrivately(writer, listed, type, predicate)), notices: beside.notices };
+  }
 
-  /** @type {api.Notice[]} */
-  let notices = [];
+  const given = options.photo ? await subjectsOfPhoto(named, options.photo, options) : [named];
+  // Not even the digest is sent for a statement that has a secret in it.
+  writeStatement(given, type, predicate);
+  let subjects = naming === "plain" ? given : given.map(naming === "hashed" ? withHashedName : withoutName);
+  const [subject] = subjects;
+  const vouches = !("finding" in predicate) && type !== MANIFEST_TYPE && type !== WITHDRAWAL_TYPE;
+  const [past] = vouches ? await lookUp([subject]) : [{ statements: [] }];
+
+  let notices = [...beside.notices];
   const isCaption = type === PLAIN_TYPE && Object.keys(predicate).join() === "caption";
   if (isCaption) notices.push(...notEnrolled(past));
   if (isCaption && options.photo) notices.push(...unreached(subjects, past, desk));
@@ -100,75 +141,76 @@ export async function attest(file, key, node, anchor, options = {}) {
     notices.push(...inherited.notices);
   }
   // A routine run corrects nothing with such a caption, so no size misses a correction.
-  if (options.routine && isKnownCaption(predicate.caption, past)) {
+  if (routine && isKnownCaption(predicate.caption, past)) {
     notices = notices.filter(({ kind }) => kind !== "sizes-left-out");
   }
 
   // The statement vouches for each of its sizes.
-  const known = new Map([[sha256, past]]);
-  const ofFiles = vouches ? withoutOtherPhotos(subjects, await pastsOf(subjects, known, desk)) : [];
+  const ofFiles = vouches ? withoutOtherPhotos(subjects, await lookUp(subjects)) : [];
   const ofOriginals = isCaption ? await pastsOfOriginals(ofFiles, known, desk) : [];
-  /** @type {import("./account.js").Known[]} */
+  const own = subjects.filter((one) => one.digest.sha256 === sha256 && !isRenamed(subject, [one]));
+  const wanted = options.photo ? subjects : own;
+  /** @param {Draft} draft */
+  const payloadOf = (draft) => writer.payloadOf(draft.subjects, type, draft.predicate);
+  /** @type {Call} */
+  const call = {
+    isRoutine: routine,
+    vouchesAgain: vouchAgain,
+    naming: options.name === null ? "none" : naming,
+    wanted,
+    payloadOf,
+  };
+  ({ subjects } = asLogged({ subjects, predicate }, call, ofFiles, desk));
+
+  /** @type {Known[]} */
   let undecided = [];
   if (isCaption || (type === PLAIN_TYPE && Object.keys(predicate).length === 0)) {
-    const own = subjects.filter((one) => one.digest.sha256 === sha256 && !isRenamed(subject, [one]));
-    const call = {
-      isRoutine: Boolean(options.routine),
-      hasNames: options.name !== null,
-      wanted: options.photo ? subjects : own,
-      payloadOf: (/** @type {Draft} */ draft) => writer.payloadOf(draft.subjects, type, draft.predicate),
-    };
     const draft = { subjects, predicate };
-    if (call.isRoutine && !desk.hasLogged(call.payloadOf(draft), ofFiles)) {
+    if (routine && !desk.hasLogged(payloadOf(draft), ofFiles)) {
       undecided = undecidedAgainst(draft, ofFiles, ofOriginals, desk);
     }
     const revised = revise(draft, call, [...ofFiles, ...ofOriginals], desk);
     ({ subjects, predicate } = revised);
     if (revised.notice) notices.push(revised.notice);
     // A repeated statement may have further sizes.
-    await pastsOf(subjects, known, desk);
+    await lookUp(subjects);
   }
+
+  // A repeated statement changes nothing, and its status says what became of it.
+  const isRepeated = desk.hasLogged(payloadOf({ subjects, predicate }), ofFiles);
   const pasts = [...known.values()];
-  const retraction = retractionIn(pasts, desk);
-  if (retraction && options.routine) throw new Failure("withdrawn", `${retraction}, so it was skipped`);
-  if (options.routine) await refuseUnseen(pasts, [known.get(subjects[0].digest.sha256) ?? past, ...ofOriginals], desk);
+  if (vouches && !vouchAgain) {
+    const originals = [known.get(subjects[0].digest.sha256) ?? past, ...ofOriginals];
+    if (routine || !isRepeated) refuseRevival(pasts, originals, desk);
+    if (!isRepeated) refuseWithheld(pasts);
+  }
   refuseUndecided(undecided);
   notices.unshift(...notChecked([...pasts, ...ofOriginals]));
   for (const { message } of notices) warn(message);
-  const isRepeated = isCaption && desk.hasLogged(writer.payloadOf(subjects, type, predicate), ofFiles);
-  const doubt = isRepeated && lastingDoubt(predicate.caption, ofFiles[0], desk);
+  const doubt = isCaption && isRepeated && lastingDoubt(predicate.caption, ofFiles[0], desk);
   if (doubt) warn(doubt);
 
-  const logged = await writer.log(subjects, type, predicate, sha256);
+  const logged = await writer.log(subjects, type, predicate, sha256).catch((error) => {
+    const hasOnlyHash = !options.photo && Object.keys(predicate).length === 0 && nameHashIn(subjects[0].annotations);
+    if (!hasOnlyHash || refusalIn(error)?.title !== NO_FREE_TEXT) throw error;
+    return writer.log(subjects.map(withoutName), type, predicate, sha256);
+  });
   const status = await statusOf(desk, sha256, logged);
   if (status !== "stands") warn(`the statement in entry ${logged.verdict.index} ${STATUS_WARNINGS[status]}`);
-  if (retraction && status !== "withdrawn") {
-    const message = `${retraction}, and this statement vouches for it again`;
-    notices.push({ kind: "vouches-again", message });
-    warn(message);
-  }
   return { ...logged, status, notices };
 }
 
-/**
- * Returns the past of each file in a statement, and adds the new ones to those that are known.
- * @param {Subject[]} subjects
- * @param {Map<string, Past>} known
- * @param {Desk} desk
- */
-async function pastsOf(subjects, known, desk) {
-  const pasts = [];
-  for (const size of new Set(subjects.map(({ digest }) => digest.sha256))) {
-    const past = known.get(size) ?? (await desk.pastOf(size));
-    known.set(size, past);
-    pasts.push(past);
-  }
-  return pasts;
+/** A file's address shows its name anyway. @param {api.AttestOptions} options @returns {Naming} */
+function namingOf({ names, photo, renditions = [] }) {
+  const hasAddress = [photo, ...renditions].some((file) => file?.url !== undefined);
+  if (names === false && hasAddress) throw new TypeError("an address shows the file's name, so names can't be false");
+  if (names === false) return "none";
+  return names || hasAddress ? "plain" : "hashed";
 }
 
 /** @type {typeof api.federationOf} */
 export async function federationOf(vkey, node, anchor, options = {}) {
-  warnOfUnknown("federationOf", options);
+  refuseUnknown("federationOf", options);
   const nodes = new Nodes(node, trustIn(readAnchor(anchor, options).requiring(null)), { signal: options.signal });
   const standing = await new Desk(vkey, nodes).standing();
   if (!standing) throw unusable("the log doesn't say whose key this is");
@@ -193,7 +235,7 @@ async function subjectsOfPhoto(original, photo, { renditions = [], name, signal 
 
 /** @type {typeof api.withdraw} */
 export async function withdraw(receipt, reason, key, node, anchor, options = {}) {
-  warnOfUnknown("withdraw", options);
+  refuseUnknown("withdraw", options);
   const nodes = new WriterNodes(node, readAnchor(anchor, options), options.signal);
   const attestation = attestationIn(receipt);
   const { attestor, statement } = attestation;
@@ -211,19 +253,24 @@ export async function withdraw(receipt, reason, key, node, anchor, options = {})
   const writer = new Writer(key, nodes);
   const withdrawal = await writer.withdraw(withdrawalSubject(attestation), reason);
   const files = verdict.finding ? [] : digestsIn(attestation);
-  return { ...withdrawal, still_standing: await stillStanding(writer.desk(), files, [withdrawal]) };
+  const { statements, gap } = await writer.desk().standingByColleagues(files, withdrawal.verdict.index);
+  warnOfColleagues(statements);
+  if (gap) warn(`can't tell whether a colleague still vouches for the file: ${gap}`);
+  return { ...withdrawal, still_standing: gap ? null : statements.map(saidIn) };
 }
 
 /** @type {typeof api.withdrawAll} */
 export async function withdrawAll(file, reason, key, node, anchor, options = {}) {
-  warnOfUnknown("withdrawAll", options);
+  refuseUnknown("withdrawAll", options);
   const { keep, colleagues, signal } = options;
   const writer = new Writer(key, new WriterNodes(node, readAnchor(anchor, options), signal));
   const spared = keep && withdrawalSubject(attestationIn(keep));
   const sha256 = await checkedDigest(file, options);
   const desk = writer.desk();
-  const past = await desk.pastOf(sha256);
+  const glimpse = await desk.glimpseOf(sha256);
+  const past = glimpse.found;
   if (colleagues && past.ruling && past.standing?.role !== "admin") {
+    if (glimpse.outage && (await desk.offersLookups())) throw unfinished(glimpse.outage);
     const advice = "without the option colleagues, the call withdraws your own statements and names those that stay";
     throw new Failure(
       "attestor",
@@ -233,35 +280,43 @@ export async function withdrawAll(file, reason, key, node, anchor, options = {})
   /** @param {Known} one */
   const isMeant = (one) => one.isPlain && (colleagues || desk.isOwn(one));
 
-  const found = await retractionOf(sha256, past, desk, Boolean(colleagues));
+  const found = await retractionOf(sha256, glimpse, desk, Boolean(colleagues), reason);
   const { taken: all, others, shared, family, ever, undecided, gap } = found;
   const taken = all.filter(({ claim }) => claim.signed.id !== spared);
   const withdrawals = [];
   for (const { claim } of taken) withdrawals.push(await writer.withdraw(claim.signed.id, reason));
 
-  if (gap) throw unusable(`statements about the file may still stand: ${gap}; try again, or ask another node`);
+  if (gap) throw unfinished(gap);
   if (!past.statements.some(isMeant)) {
     const advice =
       "withdraw a finding or a private statement by its receipt, and a colleague's with the option colleagues";
     throw new Failure("subject", `the log has no plain statement by this key about the file; ${advice}`);
   }
-  const left = await stillStanding(
-    desk,
+  const left = await desk.standingByColleagues(
     [...family.sizes, ...taken.flatMap(filesIn)].filter((size) => !shared.includes(size)),
-    withdrawals,
+    Math.max(0, ...withdrawals.map(({ verdict }) => verdict.index)),
   );
+  if (left.gap) throw unfinished(left.gap);
   for (const other of others) warnOfOtherPhoto(other, "a size");
   for (const index of undecided) {
     const problem = `entry ${index} links further sizes to the photo, but a thief may have signed it`;
     warn(`${problem}, so they are left out; if they are yours, withdraw them by name`);
   }
   for (const size of ever.sizes) if (!family.sizes.has(size)) await warnOfFormerSize(desk, size, ever);
-  const still = left && [
-    ...left,
-    ...others.filter((one) => !desk.isOwn(one) && left.every(({ index }) => index !== one.index)).map(saidIn),
-  ];
-  return withdrawals.map((withdrawal) => ({ ...withdrawal, still_standing: still }));
+  const sharing = others.filter((one) => !desk.isOwn(one) && left.statements.every(({ index }) => index !== one.index));
+  const still = [...left.statements, ...sharing].map(saidIn);
+  const done = withdrawals.map((withdrawal) => ({ ...withdrawal, still_standing: still }));
+
+  // Whoever keeps a statement wants the file to stay trusted.
+  const vouching = keep ? [] : left.statements.filter((one) => one.isPlain && isVouched(one));
+  if (vouching.length > 0) throw new StillTrusted(done, vouching.map(saidIn));
+  warnOfColleagues(left.statements);
+  return done;
 }
+
+/** @param {string} gap */
+const unfinished = (gap) =>
+  unusable(`statements about the file may still stand: ${gap}; try again, or ask another node`);
 
 /** @param {Known} photo @param {string} shared */
 function warnOfOtherPhoto({ index, claim }, shared) {
@@ -274,32 +329,23 @@ function warnOfOtherPhoto({ index, claim }, shared) {
 
 /** A retraction spares such a file, since it may show another picture. @param {Desk} desk @param {string} sha256 @param {Family} family */
 async function warnOfFormerSize(desk, sha256, family) {
-  const past = await desk.pastOf(sha256);
+  const glimpse = await desk.glimpseOf(sha256);
+  const past = glimpse.found;
   const others = otherPhotosIn(past, family);
   const size = `sha256:${sha256}, a former size of the photo`;
   for (const other of others) warnOfOtherPhoto(other, "a former size");
   if (others.length > 0) return;
   if (past.statements.some(stands))
     warn(`a statement still vouches for ${size}; to withdraw that too, name that digest`);
-  else if (past.gap) warn(`can't tell whether a statement still vouches for ${size}: ${past.gap}`);
+  else if (gapIn(glimpse)) warn(`can't tell whether a statement still vouches for ${size}: ${gapIn(glimpse)}`);
 }
 
-/**
- * Returns the colleagues' statements that keep some files trusted after some withdrawals, and warns of each.
- * @param {Desk} desk
- * @param {string[]} digests
- * @param {{ verdict: api.Valid }[]} withdrawals
- */
-async function stillStanding(desk, digests, withdrawals) {
-  const last = Math.max(0, ...withdrawals.map(({ verdict }) => verdict.index));
-  const { statements, gap } = await desk.standingByColleagues(digests, last);
-  const left = statements.map(saidIn);
-  for (const { index, attestor } of left) {
+/** @param {Known[]} statements */
+function warnOfColleagues(statements) {
+  for (const { index, attestor } of statements.map(saidIn)) {
     const advice = "withdraw it with that key, or with an admin's and the option colleagues";
     warn(`entry ${index} by ${quoted(attestor.split("+")[0])} still vouches for the file; ${advice}`);
   }
-  if (gap) warn(`can't tell whether a colleague still vouches for the file: ${gap}`);
-  return gap ? null : left;
 }
 
 /** @param {Attestation} attestation */
@@ -369,10 +415,16 @@ function writeStatement(subjects, predicateType, predicate) {
 }
 
 /** @param {api.AttestOptions} options @returns {Record<string, unknown>} */
-function predicateOf({ predicate = {}, caption, finding }) {
+function predicateOf({ predicate = {}, caption, finding, type, private: isPrivate }) {
   if (fieldsOf(predicate) !== predicate) throw new TypeError("a predicate is an object");
   // A form sends an empty caption if there is none. But leaving out an empty finding would endorse the file.
   if (finding === "" || finding === null) throw new TypeError("the finding is empty");
+  if ("finding" in predicate) {
+    throw new TypeError("a predicate's member finding would dispute the file; rename it, or give the option finding");
+  }
+  if (finding !== undefined && (isPrivate || type === MANIFEST_TYPE)) {
+    throw new TypeError("no reader would find a finding in a manifest, so it can't be private");
+  }
 
   const whole = { ...predicate };
   for (const [name, text] of Object.entries({ caption, finding })) {
@@ -400,7 +452,6 @@ async function attestPrivately(writer, subject, type, predicate) {
   );
   // A manifest that readers would refuse is not logged.
   parseManifest(utf8(manifest));
-  if ("finding" in predicate) warn("the finding is private, so no reader will find it without its manifest");
 
   const logged = await writer.log([{ digest: { sha256: await digest(manifest) } }], MANIFEST_TYPE, {});
   return { ...logged, manifest, status: "stands", notices: [] };
@@ -426,7 +477,7 @@ async function statusOf(desk, sha256, { receipt, verdict }) {
   }
 
   const held = await checkFile({ sha256 }, { receipt }, await desk.nodes.open(), {});
-  const { ruling, statements } = await desk.pastOf(sha256, [held]);
+  const { ruling, statements } = (await desk.glimpseOf(sha256, [held])).found;
   const own = ruling?.statements.find(({ claim }) => claim.signed.id === id);
   if (!ruling || !own) return "unknown";
   if (own.withdrawn !== "no") return "withdrawn";

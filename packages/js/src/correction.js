@@ -1,6 +1,7 @@
 // What a file's past means for a new statement: the sizes that a caption inherits, and what its writer should know.
 
 import { provenFederation, wordsIn } from "./account.js";
+import { UnknownPast } from "./desk.js";
 import { Failure } from "./failure.js";
 import { boundName, isRenamed } from "./file-name.js";
 import { quoted } from "./options.js";
@@ -29,29 +30,58 @@ export function retractionIn(pasts, desk) {
 }
 
 /**
- * Stops a routine run where its author's retraction may be hidden.
+ * Returns the past of each file in a statement, and adds the new ones to those that are known.
+ * @param {Subject[]} subjects
+ * @param {Map<string, Past>} known That of the writer's own file comes first.
+ * @param {Desk} desk
+ * @param {boolean} vouchesAgain
+ */
+export async function pastsOf(subjects, known, desk, vouchesAgain) {
+  /** Bad news counts even if the look-up has missed more. @param {unknown} error */
+  function explain(error) {
+    if (error instanceof UnknownPast && !vouchesAgain) refuseRevival([...known.values(), error.found()], [], desk);
+    return Promise.reject(error);
+  }
+  const pasts = [];
+  for (const size of new Set(subjects.map(({ digest }) => digest.sha256))) {
+    const past = known.get(size) ?? (await desk.pastOf(size).catch(explain));
+    known.set(size, past);
+    pasts.push(past);
+  }
+  return pasts;
+}
+
+/**
+ * Stops a statement where its author has retracted a file, or where that may be hidden.
  * @param {Past[]} pasts That of the writer's own file comes first.
  * @param {Past[]} ofOriginals Those in which even another photo's entry counts, as it does for the own file.
  * @param {Desk} desk
  */
-export async function refuseUnseen(pasts, ofOriginals, desk) {
+export function refuseRevival(pasts, ofOriginals, desk) {
+  const reason = retractionIn(pasts, desk) ?? hiddenIn(pasts, ofOriginals);
+  const advice = "to vouch for it again, give the option vouchAgain";
+  if (reason) throw new Failure("withdrawn", `${reason}, so it was skipped; ${advice}`);
+}
+
+/** @param {Past[]} pasts @param {Past[]} ofOriginals */
+function hiddenIn(pasts, ofOriginals) {
   const [own] = pasts[0].hidden ?? [];
   const ofSizes = pasts.flatMap((past) => past.hidden ?? []).filter(({ onlySharesSize }) => !onlySharesSize);
   const hidden = own ?? ofSizes[0] ?? ofOriginals.flatMap((past) => past.hidden ?? [])[0];
   if (hidden) {
     const entry = `entry ${hidden.index} of your key or federation is ${hidden.decision === null ? "withheld" : "erased"}`;
-    const advice = "to vouch for it anyway, attest it with a new caption and without the option routine";
-    const what = own ? "the file" : "another size of the photo";
-    throw new Failure("withdrawn", `${what} may be withdrawn, since ${entry}, so it was skipped; ${advice}`);
+    return `${own ? "the file" : "another size of the photo"} may be withdrawn, since ${entry}`;
   }
-  if ([...pasts, ...ofOriginals].some(({ isPruned }) => isPruned)) {
-    const problem = "the file may be withdrawn, since the node has pruned earlier statements, so it was skipped";
-    throw new Failure("withdrawn", `${problem}; name a node that has the whole log, or leave out the option routine`);
-  }
-  const outage = [...pasts, ...ofOriginals].find((past) => past.outage)?.outage;
-  if (outage && (await desk.offersLookups())) {
-    throw unusable(`can't look up whether the file was withdrawn, so it was skipped: ${outage}; try again`);
-  }
+  const isPruned = [...pasts, ...ofOriginals].some((past) => past.isPruned);
+  return isPruned ? "the file may be withdrawn, since the node has pruned earlier statements" : null;
+}
+
+/** Only the node's word says that a withheld entry is no colleague's. A new file has no past to lose. @param {Past[]} pasts */
+export function refuseWithheld(pasts) {
+  const { withheld } = pasts.find((past) => past.withheld !== undefined && past.statements.length > 0) ?? {};
+  if (withheld === undefined) return;
+  const advice = "name a node that serves it, or give the option vouchAgain";
+  throw unusable(`entry ${withheld} about the file is withheld, so it was skipped; ${advice}`);
 }
 
 /** @param {Past[]} pasts @returns {Notice[]} */

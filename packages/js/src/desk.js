@@ -6,7 +6,7 @@
 import { captioned, wordsIn } from "./account.js";
 import { FINAL } from "./answers.js";
 import { equal, fromUtf8 } from "./bytes.js";
-import { Failure, reportOf } from "./failure.js";
+import { Failure, refusalIn, reportOf, Unreadable } from "./failure.js";
 import { gapsIn, isSeenToStand, offersLookups, stalenessOf } from "./gaps.js";
 import { fingerprint, publicKey } from "./identity.js";
 import { inquire } from "./inquiry.js";
@@ -29,12 +29,31 @@ import { isBrowser, unusable } from "./source.js";
  * still stands, but their words and sizes are never signed.
  * @property {Ruling} [ruling]
  * @property {api.Standing} [standing] That of the key, if it was needed and is proven.
- * @property {string} [gap] Why a statement may be missing.
- * @property {string} [outage] A failure that a later attempt may not have.
+ * @property {string} [gap] Why a statement of the author may be missing.
+ * @property {number} [withheld] A withheld entry that is a stranger's, by the node's word.
  * @property {number} [entries] The number of entries about the file, if all that matter were read, with their fates.
  * @property {Hidden[]} [hidden] The author's entries that are erased or withheld.
  * @property {boolean} [isPruned] Whether the node has pruned entries about the file, which may be anybody's.
  */
+/**
+ * @typedef {object} Glimpse The result of a look-up that may have failed. It is no ground for a new statement.
+ * @property {Past} found
+ * @property {string} [outage] A failure that a later attempt may not have.
+ * @property {api.Refusal | null} [refusal] The response that has caused it.
+ * @property {boolean} [isDown] Whether a request has failed for another reason than that its route isn't served.
+ */
+
+/** A look-up has failed, so a file may have any past. */
+export class UnknownPast extends Unreadable {
+  /** @param {Glimpse} glimpse */
+  constructor({ found, outage, refusal = null }) {
+    const problem = "can't look up whether the file was withdrawn or has other sizes";
+    super("registry", `${problem}, so it was skipped: ${outage}; try again`);
+    this.refusal = refusal;
+    // An error is often printed, and this member would fill the screen.
+    this.found = () => found;
+  }
+}
 
 /** Maximum number of strangers' statements that are read, to tell a key outside any federation whose file it is. */
 const MAX_STRANGERS = 10;
@@ -57,6 +76,9 @@ export const isVouched = (statement) =>
 /** @param {Known} statement */
 export const captionIn = ({ claim }) => wordsIn(claim.verdict).caption;
 
+/** Says why a statement of the author may be missing. @param {Glimpse} glimpse */
+export const gapIn = ({ found, outage }) => found.gap ?? outage;
+
 /** Whether a node says that its log has no entries. @param {Lookup} lookup */
 async function isEmpty({ source }) {
   const checkpoint = await source.file("checkpoint");
@@ -70,6 +92,8 @@ export class Desk {
     this.nodes = nodes;
     /** The last answer about each file. @type {Map<string, Past>} */
     this.pasts = new Map();
+    /** @type {Promise<boolean> | undefined} */
+    this.offers = undefined;
   }
 
   /** @param {{ claim: { verdict: api.Verdict } }} statement */
@@ -157,7 +181,8 @@ export class Desk {
 
   /** Whether any node serves look-ups, or would but for an outage. */
   offersLookups() {
-    return this.nodes.ask(offersLookups, (offers) => (offers ? FINAL : OPEN));
+    this.offers ??= this.nodes.ask(offersLookups, (offers) => (offers ? FINAL : OPEN));
+    return this.offers;
   }
 
   /** Returns `null` for an empty log, which can prove nothing. @param {Lookup} lookup @param {string} sha256 */
@@ -206,21 +231,35 @@ export class Desk {
     });
   }
 
-  /** @param {string} sha256 @param {Claim[]} claims The receipts at hand. @returns {Promise<Past>} */
-  async pastOf(sha256, claims = []) {
-    const past = await this.nodes.ask(
-      (lookup) => this.pastAt(lookup, sha256, claims),
-      ({ gap, outage, statements, ruling }) =>
-        gap || outage
+  /**
+   * Throws `UnknownPast` if the look-up fails. A log that serves none at all gives what it has, with a `gap`.
+   * @param {string} sha256
+   * @returns {Promise<Past>}
+   */
+  async pastOf(sha256) {
+    const glimpse = await this.glimpseOf(sha256);
+    if (glimpse.outage && (glimpse.isDown || (await this.offersLookups()))) throw new UnknownPast(glimpse);
+    return glimpse.found;
+  }
+
+  /** @param {string} sha256 @param {Claim[]} claims The receipts at hand. @returns {Promise<Glimpse>} */
+  async glimpseOf(sha256, claims = []) {
+    const glimpse = await this.nodes.ask(
+      async (lookup) => {
+        const before = lookup.source.outages;
+        return { ...(await this.glimpseAt(lookup, sha256, claims)), isDown: lookup.source.outages > before };
+      },
+      ({ found: { gap, withheld, statements, ruling }, outage }) =>
+        gap || outage || withheld !== undefined
           ? { ...OPEN, size: statements.length }
           : { ...FINAL, reach: 0, undecided: ruling?.undecided ?? 0 },
     );
-    this.pasts.set(sha256, past);
-    return past;
+    this.pasts.set(sha256, glimpse.found);
+    return glimpse;
   }
 
-  /** @param {Lookup} lookup @param {string} sha256 @param {Claim[]} claims @returns {Promise<Past>} */
-  async pastAt(lookup, sha256, claims) {
+  /** @param {Lookup} lookup @param {string} sha256 @param {Claim[]} claims @returns {Promise<Glimpse>} */
+  async glimpseAt(lookup, sha256, claims) {
     const { vkey } = this;
     try {
       // One proof settles the usual case, a file's first statement.
@@ -229,7 +268,7 @@ export class Desk {
       const staleness = search ? stalenessOf(lookup, search) : undefined;
       if (!search || search.proven.entries === 0) {
         if (staleness) throw unusable(staleness);
-        return { statements: [], entries: 0 };
+        return { found: { statements: [], entries: 0 } };
       }
 
       const standing = await provenStanding(search, publicKey(vkey));
@@ -246,10 +285,19 @@ export class Desk {
       const outage = hasFailed || search.records?.failures ? (gap ?? "a request has failed") : staleness;
       const isWhole = !gap && !outage && ruling.doubt !== "incomplete" && hidden.length === 0;
       const entries = isWhole ? (ruling.list?.entries ?? undefined) : undefined;
-      return { statements, presumed, ruling, standing, gap, hidden, isPruned, outage, entries };
+      const unread = (ruling.list?.redacted ?? []).filter(({ decision }) => decision === null);
+      const areStrangers =
+        !outage && !isPruned && unread.every(({ index }) => hidden.every((own) => own.index !== index));
+      const withheld = areStrangers ? unread[0]?.index : undefined;
+      const found = { statements, presumed, ruling, standing, hidden, isPruned, entries };
+      return {
+        found: withheld === undefined ? { ...found, gap } : { ...found, withheld },
+        outage,
+        refusal: ruling.list?.refusal,
+      };
     } catch (error) {
       const { reason } = reportOf(error);
-      return { statements: [], gap: reason, outage: reason };
+      return { found: { statements: [], gap: reason }, outage: reason, refusal: refusalIn(error) };
     }
   }
 
@@ -285,16 +333,15 @@ export class Desk {
    * Returns the colleagues' statements that stand for any of some files, each once.
    * @param {Iterable<string>} digests
    * @param {number} index That of the writer's last withdrawal.
-   * @returns {Promise<Past>}
    */
   async standingByColleagues(digests, index) {
-    const pasts = [];
+    const glimpses = [];
     for (const sha256 of new Set(digests)) {
-      if (!(await this.staysWithoutColleagues(sha256, index))) pasts.push(await this.pastOf(sha256));
+      if (!(await this.staysWithoutColleagues(sha256, index))) glimpses.push(await this.glimpseOf(sha256));
     }
-    const all = pasts.flatMap(({ statements }) => statements).filter(this.standsByColleague);
+    const all = glimpses.flatMap(({ found }) => found.statements).filter(this.standsByColleague);
     const byIndex = new Map(all.map((one) => [one.index, one]));
     const statements = [...byIndex.values()].sort((one, other) => one.index - other.index);
-    return { statements, gap: pasts.find(({ gap }) => gap)?.gap };
+    return { statements, gap: glimpses.map(gapIn).find(Boolean) };
   }
 }

@@ -4,6 +4,7 @@ import { sha256 } from "@noble/hashes/sha2.js";
 import { hex, utf8 } from "./bytes.js";
 
 const PIECE_BYTES = 4 * 1024 * 1024;
+const ADVICE = "give a new one, or the content itself";
 
 /**
  * SHA-256 of a file's content in hex, unless it is known already. `progress` is called with the number of bytes hashed so far.
@@ -11,6 +12,8 @@ const PIECE_BYTES = 4 * 1024 * 1024;
  */
 export async function digest(file, { progress, signal } = {}) {
   if (typeof file.sha256 === "string") return file.sha256;
+  const isFresh = isUnread(file);
+  if (isFresh === false) throw new TypeError(`the stream was read already; ${ADVICE}`);
   const hasher = sha256.create();
   let done = 0;
   for await (const piece of pieces(file)) {
@@ -20,7 +23,20 @@ export async function digest(file, { progress, signal } = {}) {
     done += piece.length;
     progress?.(done);
   }
+  if (done === 0 && !isFresh) throw new TypeError(`the stream is empty, so it may have been read already; ${ADVICE}`);
   return hex(hasher.digest());
+}
+
+/** Whether a file will be read from its start. Returns `undefined` for an iterator, which doesn't tell. */
+function isUnread(file) {
+  if (typeof file.readableDidRead === "boolean") return !file.readableDidRead && !file.readableEnded;
+  if (typeof file.getReader !== "function") return file.next || file[Symbol.asyncIterator] ? undefined : true;
+  try {
+    // A web stream tells only this constructor that it was read.
+    return Boolean(new Response(file));
+  } catch {
+    return false;
+  }
 }
 
 async function* pieces(file) {

@@ -23,11 +23,14 @@ export function nameHashIn(annotations) {
 export const boundName = ({ name, digest, annotations }) =>
   typeof name === "string" ? hashOfName(digest.sha256, name) : nameHashIn(annotations);
 
-/** @param {Subject} subject @returns {Subject} */
-export function withoutName({ name: _name, annotations, ...subject }) {
-  const { nameHash: _hash, ...others } = fieldsOf(annotations);
+/** @param {string} annotation @param {Subject} subject @returns {Subject} */
+function without(annotation, { annotations, ...subject }) {
+  const { [annotation]: _dropped, ...others } = fieldsOf(annotations);
   return Object.keys(others).length > 0 ? { ...subject, annotations: others } : subject;
 }
+
+/** @param {Subject} subject */
+export const withoutName = ({ name: _name, ...subject }) => without("nameHash", subject);
 
 /** @param {Subject} subject @returns {Subject} */
 export function withHashedName(subject) {
@@ -43,9 +46,15 @@ export function isRenamed(own, subjects) {
   return name !== null && signed.every((other) => other !== null && other !== name);
 }
 
-/** Whether a signed subject is a wanted one. In place of a hash, it may have that name, or none. @param {Subject} signed @param {Subject} wanted */
+/**
+ * Whether a signed subject is a wanted one, in any revision. In place of a hash, it may have that name, or none.
+ * @param {Subject} signed
+ * @param {Subject} wanted
+ */
 export function covers(signed, wanted) {
   const name = nameHashIn(wanted.annotations);
-  const [one, other] = name === null ? [signed, wanted] : [signed, wanted].map(withoutName);
+  const [one, other] = [signed, wanted].map((subject) =>
+    without("revision", name === null ? subject : withoutName(subject)),
+  );
   return JSON.stringify(one) === JSON.stringify(other) && (name === null || (boundName(signed) ?? name) === name);
 }

@@ -1,7 +1,7 @@
-// The parts of an author's statements that a writer can't see. Their cause decides whether a routine run may sign.
+// The parts of an author's statements that a writer can't see, and their causes.
 //
-// It skips a file if an entry of the author is erased or withheld, or anybody's is pruned. It fails if a later attempt may
-// see more. Strangers' hidden entries and a log without look-ups stop nothing.
+// An entry of the author that is erased or withheld, or anybody's that is pruned, may hide a withdrawal. After a failure,
+// a later attempt may see more.
 
 import { equal } from "./bytes.js";
 import { Keys } from "./lookup.js";

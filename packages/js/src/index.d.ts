@@ -258,7 +258,7 @@ export interface Invalid extends Result {
 /** What `jurat verify --json` prints, and more about a receipt that holds. */
 export type Verdict = Valid | Invalid;
 
-/** A file's content, or its digest in hex. Blobs and iterables are hashed in pieces, so that any size fits. */
+/** A file's content, or its digest in hex. Blobs and unread streams are hashed in pieces, so that any size fits. */
 export type Content =
   Blob | Uint8Array | ArrayBuffer | string | AsyncIterable<Uint8Array> | Iterable<Uint8Array> | { sha256: string };
 
@@ -388,13 +388,19 @@ export interface VerifyOptions extends Demands {
 }
 
 export interface AttestOptions extends NetworkOptions {
-  /** The file's name, which is public for ever; by default that of a `File`. `null` leaves it out. */
+  /** The file's name; by default that of a `File`. The log gets a hash of it. `null` leaves it out. */
   name?: string | null;
+  /**
+   * `true` publishes the names of the file and its renditions for ever, as an address does. `false` leaves out their
+   * hashes too, since a name can be guessed from one.
+   */
+  names?: boolean;
   type?: string;
+  /** It can't have a member `finding`. */
   predicate?: Record<string, unknown>;
   /** Your words about the file. An empty caption is left out. */
   caption?: string | null;
-  /** Disputes the file: readers who trust the key get the outcome `disputed`. */
+  /** Disputes the file: readers who trust the key get the outcome `disputed`. It can't be `private`. */
   finding?: string;
   /** Logs only the digest of a salted manifest, which has the file's digest and name, and your words. */
   private?: boolean;
@@ -407,13 +413,16 @@ export interface AttestOptions extends NetworkOptions {
   /** Up to 16 other sizes of the `photo`. The receipt holds for each, and a withdrawal or finding reaches them all. */
   renditions?: Rendition[];
   /**
-   * For a run over many files: rejects with an error whose `check` is "withdrawn", and logs nothing, if all statements
-   * about the file by you and your colleagues were withdrawn, or if one is erased or withheld. If a look-up fails, `check`
-   * is "registry": try again. Findings and private statements are never skipped. A replaced or withdrawn caption never
-   * becomes current again, a colleague's correction is never replaced, and new sizes get the current caption. If a
-   * stolen key's statement may be such a correction, the file is skipped too.
+   * For a run over many files. A replaced or withdrawn caption never becomes current again, a colleague's correction is
+   * never replaced, and new sizes get the current caption. If a stolen key's statement may be such a correction, the
+   * call rejects with the `check` "withdrawn".
    */
   routine?: boolean;
+  /**
+   * Signs a file although all statements about it by you and your colleagues were withdrawn, or one is erased or
+   * withheld. Without this, the call rejects with the `check` "withdrawn".
+   */
+  vouchAgain?: boolean;
 }
 
 /** A picture as it is shown, after its EXIF turn. This package decodes nothing, so you supply these values. */
@@ -440,7 +449,7 @@ export interface Rendition {
 /** What has become of a statement. The log answers a repeated one with its first receipt. */
 export type Status =
   | "stands"
-  // A withdrawal is final, so the file needs another caption.
+  // To sign the file anew, give `vouchAgain`.
   | "withdrawn"
   // The key or a colleague has given the file another caption since.
   | "corrected"
@@ -453,15 +462,15 @@ export interface Notice {
     | "colleagues-sizes"
     // The photo has sizes that the caption doesn't reach.
     | "sizes-left-out"
-    // All of the author's statements about the file were withdrawn, and this one stands.
-    | "vouches-again"
+    // The file differs from the receipt beside it.
+    | "changed"
     // The caption was replaced or withdrawn, and is current again.
     | "old-caption"
     // A routine run has left out a caption that is outdated or would replace a colleague's correction, or has added the current one.
     | "keeps-caption"
     // A federation vouches for the file, and your key is no federation's attestor, so it corrects nothing.
     | "not-enrolled"
-    // The log didn't prove what became of the file.
+    // The log serves no look-ups, or an entry about the file is hidden.
     | "not-checked";
   message: string;
   /** The digests of the sizes that it is about. */
@@ -518,6 +527,13 @@ export class Failure extends Error {
   readonly check: Check;
   /** The response by which a node refused the request. */
   readonly refusal: Refusal | null;
+}
+
+/** Colleagues still vouch for a file after `withdrawAll`, so the federation's readers trust it. */
+export class StillTrusted extends Failure {
+  /** Those that the call has logged. */
+  readonly withdrawals: Withdrawn[];
+  readonly still_standing: Said[];
 }
 
 /** The reason why `trusted` refuses a file. */
@@ -661,8 +677,9 @@ export function find(
 ): Promise<Found>;
 
 /**
- * Signs a statement and has it logged. Rejects if it has a secret key in it, or unless the node gives a valid receipt;
- * trying again is harmless, but with `private` it makes a new entry. Warns on the console unless the `status` is "stands".
+ * Signs a statement and has it logged. Rejects if it has a secret key in it, or unless the node gives a valid receipt.
+ * If a look-up fails, nothing is logged, and the error's `check` is "registry". Trying again is harmless, but with
+ * `private` it makes a new entry. Warns on the console unless the `status` is "stands".
  */
 export function attest(
   file: Content,
@@ -694,8 +711,10 @@ export function withdraw(
  * Withdraws each plain statement by this key that the log lists about a file, but not the one whose receipt is `keep`.
  * For a photo, that includes those about its other sizes, but no other photo that shares one: that gets a warning.
  * With `colleagues`, an admin withdraws those of the whole federation.
- * Returns the new withdrawals. Rejects if there never was such a statement, if the node doesn't prove its list, or if
- * `colleagues` comes without an admin key.
+ * Returns the new withdrawals. Rejects with `StillTrusted` if the federation's readers still trust the file, and you
+ * keep nothing. Rejects too if there never was such a statement, or if `colleagues` comes without an admin key. After a
+ * failed look-up, it withdraws what it has found, and rejects with the `check` "registry": the same call then finishes
+ * the job.
  */
 export function withdrawAll(
   file: Content,

@@ -1,5 +1,5 @@
 export { describePolicy, readAnchor, requireWitnesses, updateAnchor } from "./anchor.js";
-export { attest, federationOf, withdraw, withdrawAll } from "./client.js";
+export { attest, federationOf, StillTrusted, withdraw, withdrawAll } from "./client.js";
 export { digest } from "./digest.js";
 export { Failure } from "./failure.js";
 export { fetchFederation } from "./federation.js";

@@ -5,7 +5,7 @@ import { ed25519 } from "@noble/curves/ed25519.js";
 import { argon2idAsync } from "@noble/hashes/argon2.js";
 import { randomBytes } from "@noble/hashes/utils.js";
 import { concat, fromBase64, toBase64, toBytes, u32, utf8 } from "./bytes.js";
-import { warnOfUnknown } from "./options.js";
+import { refuseUnknown } from "./options.js";
 import { Reader } from "./reader.js";
 import { restoreText } from "./saved.js";
 import { isKeyName, LOG, writeVkey } from "./vkey.js";
@@ -29,7 +29,7 @@ export function generateKey(name) {
 
 /** @type {typeof api.readKey} */
 export async function readKey(file, options = {}) {
-  warnOfUnknown("readKey", options);
+  refuseUnknown("readKey", options);
   const { passphrase } = options;
   const line = keyLine(toBytes(file));
   const [, name, id, base64] = PLAIN.exec(SEALED.test(line) ? await unseal(line, passphrase) : line) ?? [];
@@ -55,7 +55,7 @@ function keyOf(name, secret) {
     vkey,
     sign: (message) => ed25519.sign(message, secret),
     async export(options = {}) {
-      warnOfUnknown("export", options);
+      refuseUnknown("export", options);
       return options.passphrase === undefined ? line : seal(name, line, options.passphrase);
     },
   };

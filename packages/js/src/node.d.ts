@@ -1,4 +1,25 @@
-import type { Text } from "./index.js";
+import type { Anchor, Attested, AttestOptions, Key, Nodes, Text } from "./index.js";
+
+export interface FileOptions extends AttestOptions {
+  /** Publishes a file that has a private manifest beside it. */
+  public?: boolean;
+  /** Refuses a file that differs from its receipt, as `routine` does. The error's `check` is "subject". */
+  refuseChanged?: boolean;
+  /** Attests such a file all the same. */
+  acceptChanges?: boolean;
+}
+
+/**
+ * Like `attest`, for the file at `path`, which it compares with the receipts and manifests beside it. A file with a
+ * private manifest is not published, and one that has changed gets a notice.
+ */
+export function attestFile(
+  path: string,
+  key: Key,
+  node: Nodes,
+  anchor: Text | Anchor,
+  options?: FileOptions,
+): Promise<Attested>;
 
 /**
  * Saves what `attest` returned beside the file at `path`, and returns the receipt's path. That is `NAME.jurat` unless

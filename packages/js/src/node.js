@@ -1,21 +1,38 @@
-// Saving receipts beside their files, under the names that `jurat verify` looks for. Only this module needs Node.js.
+// Files with their receipts beside them, under the names that `jurat verify` looks for. This module needs Node.js.
 
 // @ts-expect-error: the package is checked without the types of Node.js, which browsers lack
-import { link, open, readdir, readFile, rm, stat } from "node:fs/promises";
+import { openAsBlob } from "node:fs";
+// @ts-expect-error: the package is checked without the types of Node.js
+import { link, open, readFile, rm, stat } from "node:fs/promises";
 // @ts-expect-error: the package is checked without the types of Node.js
 import { basename, dirname, join } from "node:path";
 import { randomBytes } from "@noble/hashes/utils.js";
 import { equal, hash, hex, toBytes, utf8 } from "./bytes.js";
 import { parseCheckpoint } from "./checkpoint.js";
+import { attestWith } from "./client.js";
+import { digest } from "./digest.js";
 import { Failure } from "./failure.js";
+import { refuseUnknown } from "./options.js";
 import { MAX_RECEIPT_BYTES, readReceipt } from "./receipt.js";
+import { receiptsBeside, refusePrivate, whatReceiptsShow } from "./sidecars.js";
 import { leafHash, parseAttestation, withdrawalSubject } from "./statement.js";
 
 /** Other users of the machine must not read a private manifest's salt. */
 const PRIVATE_MODE = 0o600;
 const PUBLIC_MODE = 0o666;
-/** What follows a file's name in that of its receipt, or of its manifest's receipt. */
-const RECEIPT_SUFFIX = /^((\.[0-9a-f]{8})?\.jurat\.json)?(\.[0-9a-f]{8})?\.jurat$/;
+
+/** @type {typeof import("./node.js").attestFile} */
+export async function attestFile(path, key, node, anchor, options = {}) {
+  refuseUnknown("attestFile", options);
+  if (!options.private && !options.public) await refusePrivate(path);
+  // `openAsBlob` would report a missing file without its cause.
+  await stat(path);
+  const sha256 = await digest(await openAsBlob(path), options);
+  const refusesChange = (options.refuseChanged || options.routine) && !options.acceptChanges;
+  const beside = await whatReceiptsShow(path, sha256, key.vkey, Boolean(refusesChange));
+  const { name = basename(path) } = options;
+  return attestWith(beside, { sha256 }, key, node, anchor, { ...options, name });
+}
 
 /** @type {typeof import("./node.js").saveReceipt} */
 export async function saveReceipt(path, { receipt, manifest }) {
@@ -32,21 +49,8 @@ export async function withdrawnReceipts(path, withdrawals) {
   /** @param {Uint8Array} receipt */
   const attestationIn = (receipt) => parseAttestation(readReceipt(receipt).extra);
   const ids = withdrawals.map(({ receipt }) => attestationIn(toBytes(receipt)).statement.subjects[0].sha256);
-
-  const base = basename(path);
-  const found = [];
-  for (const name of (await readdir(dirname(path))).sort()) {
-    const suffix = name.slice(base.length);
-    if (!name.startsWith(base) || !RECEIPT_SUFFIX.test(suffix)) continue;
-    const there = await stat(path + suffix).catch(() => null);
-    if (!there?.isFile() || there.size > MAX_RECEIPT_BYTES) continue;
-    try {
-      if (ids.includes(withdrawalSubject(attestationIn(await readFile(path + suffix))))) found.push(path + suffix);
-    } catch (error) {
-      if (!(error instanceof Failure)) throw error;
-    }
-  }
-  return found;
+  const receipts = await receiptsBeside(path);
+  return receipts.filter(({ attestation }) => ids.includes(withdrawalSubject(attestation))).map(({ place }) => place);
 }
 
 /** @param {string} path @param {Uint8Array} manifest */

@@ -4,9 +4,12 @@ const READING = ["progress", "signal"];
 const NETWORK = [...READING, "network"];
 const DEMANDS = [...NETWORK, "attestors", "federations", "admitted", "strangers", "type", "name", "now"];
 const VERIFYING = [...DEMANDS, "node"];
+const STATING = ["name", "names", "type", "predicate", "caption", "finding", "private", "photo", "renditions"];
+const ATTESTING = [...NETWORK, ...STATING, "routine", "vouchAgain"];
 
 const KNOWN = {
-  attest: [...NETWORK, "name", "type", "predicate", "caption", "finding", "private", "photo", "renditions", "routine"],
+  attest: ATTESTING,
+  attestFile: [...ATTESTING, "public", "refuseChanged", "acceptChanges"],
   export: ["passphrase"],
   federationOf: NETWORK,
   find: [...DEMANDS, "limit"],
@@ -28,7 +31,7 @@ export const quoted = (text) => (text ?? "").slice(0, MAX_QUOTED_CHARACTERS).rep
 export const warn = (message) => console.warn(`jurat: ${message}`);
 
 /** @param {keyof typeof KNOWN} call @param {object} options */
-export function warnOfUnknown(call, options) {
+export function refuseUnknown(call, options) {
   const unknown = Object.keys(options).filter((name) => !KNOWN[call].includes(name));
   if (unknown.length === 0) return;
   throw new TypeError(`${call}() has no option ${quoted(unknown.join(", "))}; it takes ${KNOWN[call].join(", ")}`);

@@ -1,11 +1,12 @@
 // The statements that go with a file when it is withdrawn.
 
+import { gapIn } from "./desk.js";
 import { Family, filesIn } from "./family.js";
 import { mayStand, stands } from "./outcome.js";
 import { photosAmong } from "./sizes.js";
 
 /** @import { Known } from "./account.js" */
-/** @import { Desk, Past } from "./desk.js" */
+/** @import { Desk, Glimpse, Past } from "./desk.js" */
 
 /** A thief's statement would link any file to the photo. @param {Past} past */
 const photosIn = ({ statements }) => photosAmong(statements.filter((one) => one.isPlain && !one.isStolen));
@@ -26,19 +27,20 @@ const supersedes = (later, earlier) =>
  * Returns a file's photo as a federation knows it, the same with the files that only a superseded statement links to it,
  * the indexes of the undecided statements that link further files, and the reason if some may be missing.
  * @param {string} sha256
- * @param {Past} past That of the file.
+ * @param {Glimpse} glimpse That of the file.
  * @param {Desk} desk
  */
-async function familiesOf(sha256, past, desk) {
+async function familiesOf(sha256, glimpse, desk) {
+  const past = glimpse.found;
   const links = [];
   const all = [];
   const read = [...past.statements];
-  let { gap } = past;
+  let gap = gapIn(glimpse);
   for (const original of new Set(photosIn(past).map((one) => one.original))) {
-    const ofOriginal = original === sha256 ? past : await desk.pastOf(original);
-    gap ??= ofOriginal.gap;
-    read.push(...ofOriginal.statements);
-    const photos = photosIn(ofOriginal).filter((one) => one.original === original);
+    const ofOriginal = original === sha256 ? glimpse : await desk.glimpseOf(original);
+    gap ??= gapIn(ofOriginal);
+    read.push(...ofOriginal.found.statements);
+    const photos = photosIn(ofOriginal.found).filter((one) => one.original === original);
     const current = photos.filter((one) => !photos.some((later) => supersedes(later, one))).map(filesIn);
     if (current.flat().includes(sha256)) links.push(...current);
     all.push(...photos.map(filesIn));
@@ -55,18 +57,23 @@ async function familiesOf(sha256, past, desk) {
 /**
  * Returns the statements to withdraw with a file, in their order, and what stays.
  * @param {string} sha256
- * @param {Past} past That of the file.
+ * @param {Glimpse} glimpse That of the file.
  * @param {Desk} desk
  * @param {boolean} colleagues Whether an admin retracts for the whole federation.
+ * @param {string} [reason] That of the withdrawals.
  */
-export async function retractionOf(sha256, past, desk, colleagues) {
+export async function retractionOf(sha256, glimpse, desk, colleagues, reason) {
   /** @param {Known} one */
   const isOpen = (one) => one.isPlain && one.withdrawn === "no" && (colleagues || desk.isOwn(one));
-  const direct = past.statements.filter(isOpen);
-  const own = new Family(sha256, photosAmong(direct).map(filesIn));
+  /** @param {Known} one */
+  const isOfThisCall = (one) => one.isPlain && desk.isOwn(one) && one.claim.verdict.withdrawal?.reason === reason;
+  const direct = glimpse.found.statements.filter(isOpen);
+  // An earlier attempt may have withdrawn the photo's statements, and failed to look up one of their sizes.
+  const links = direct.length > 0 ? direct : glimpse.found.statements.filter(isOfThisCall);
+  const own = new Family(sha256, photosAmong(links).map(filesIn));
   const found = colleagues
-    ? await familiesOf(sha256, past, desk)
-    : { family: own, ever: own, undecided: [], gap: past.gap };
+    ? await familiesOf(sha256, glimpse, desk)
+    : { family: own, ever: own, undecided: [], gap: gapIn(glimpse) };
   const { family, ever, undecided } = found;
 
   const linked = [];
@@ -74,8 +81,9 @@ export async function retractionOf(sha256, past, desk, colleagues) {
   const shared = [];
   let { gap } = found;
   for (const size of [...family.sizes].filter((size) => size !== sha256)) {
-    const about = await desk.pastOf(size);
-    gap ??= about.gap;
+    const seen = await desk.glimpseOf(size);
+    const about = seen.found;
+    gap ??= gapIn(seen);
     const sharing = otherPhotosIn(about, family);
     others.push(...sharing);
     if (sharing.length > 0) shared.push(size);

@@ -3,10 +3,11 @@
 // A routine run never makes an outdated caption current, nor replaces a colleague's correction. A correction covers the
 // names that were signed before.
 
+import { equal } from "./bytes.js";
 import { isProvenToStand } from "./correction.js";
 import { captionIn } from "./desk.js";
 import { Family, filesIn } from "./family.js";
-import { isRenamed } from "./file-name.js";
+import { covers, isRenamed, withHashedName } from "./file-name.js";
 import { fieldsOf, textOf } from "./json.js";
 import { quoted } from "./options.js";
 import { mayStand } from "./outcome.js";
@@ -18,10 +19,12 @@ import { photosAmong } from "./sizes.js";
 /** @import { Notice } from "./index.js" */
 /** @import { Subject } from "./photo.js" */
 /** @typedef {{ subjects: Subject[], predicate: Record<string, unknown> }} Draft */
+/** @typedef {"plain" | "hashed" | "none"} Naming How a statement has the names of its files. */
 /**
  * @typedef {object} Call
  * @property {boolean} isRoutine
- * @property {boolean} hasNames
+ * @property {boolean} vouchesAgain
+ * @property {Naming} naming
  * @property {Subject[]} wanted The subjects that are not merely inherited.
  * @property {(draft: Draft) => Uint8Array} payloadOf
  */
@@ -88,6 +91,32 @@ export function withoutWithdrawnCorrections(caption, pasts, desk) {
 }
 
 /**
+ * Returns the key's newest statement that says the same as a draft, so that nothing new is logged, or else the draft.
+ * @param {Draft} draft
+ * @param {Call} call
+ * @param {Past[]} pasts
+ * @param {Desk} desk
+ * @returns {Draft}
+ */
+export function asLogged({ subjects, predicate }, { payloadOf, vouchesAgain }, pasts, desk) {
+  /** @param {Known} one */
+  function saysTheSame(one) {
+    const signed = signedIn(one);
+    const isAlike = signed.length === subjects.length && signed.every((subject, at) => covers(subject, subjects[at]));
+    return isAlike && equal(one.claim.signed.attestation.payload, payloadOf({ subjects: signed, predicate }));
+  }
+  const statements = pasts[0]?.statements ?? [];
+  const same = statements.filter(desk.isOwn).filter(saysTheSame).pop();
+  if (!same) return { subjects, predicate };
+  if (same.withdrawn === "no" || !vouchesAgain) return { subjects: signedIn(same), predicate };
+
+  // A withdrawal is final for these bytes, so the new statement needs others.
+  const [first, ...others] = subjects;
+  const annotations = { ...first.annotations, revision: statements[statements.length - 1].index };
+  return { subjects: [{ ...first, annotations }, ...others], predicate };
+}
+
+/**
  * Returns the statement to log.
  * @param {Draft} draft
  * @param {Call} call
@@ -95,14 +124,15 @@ export function withoutWithdrawnCorrections(caption, pasts, desk) {
  * @param {Desk} desk
  * @returns {Draft & { notice?: Notice }}
  */
-export function revise(draft, { isRoutine, hasNames, wanted, payloadOf }, known, desk) {
+export function revise(draft, call, known, desk) {
+  const { isRoutine, naming, wanted, payloadOf } = call;
   const { caption } = draft.predicate;
   const pasts = withoutWithdrawnCorrections(caption, known, desk);
   const own = pasts.flatMap(({ statements }) => statements).filter(desk.isOwn);
   /** @param {Draft} one */
   const isLogged = (one) => desk.hasLogged(payloadOf(one), pasts);
   /** @param {Draft} one */
-  const completed = (one) => (hasNames && one.predicate.caption ? withEarlierNames(one, pasts, desk) : one);
+  const completed = (one) => asLogged(withEarlierNames(one, naming, pasts, desk), call, pasts, desk);
   if (isLogged(draft)) return draft;
 
   const isOutdated = desk.isOutdated(caption, pasts);
@@ -142,25 +172,27 @@ function keptCaption(current, correction) {
 }
 
 /** @param {Subject[]} subjects @param {Subject[]} wanted */
-function includesAll(subjects, wanted) {
-  const signed = new Set(subjects.map((subject) => JSON.stringify(subject)));
-  return wanted.every((subject) => signed.has(JSON.stringify(subject)));
-}
+const includesAll = (subjects, wanted) => wanted.every((one) => subjects.some((signed) => covers(signed, one)));
 
 /**
  * Adds the names in the statements that a caption corrects. Strict readers of those names would keep the old words.
  * @param {Draft} draft
+ * @param {Naming} naming
  * @param {Past[]} pasts
  * @param {Desk} desk
  */
-function withEarlierNames({ subjects: given, predicate }, pasts, desk) {
+function withEarlierNames({ subjects: given, predicate }, naming, pasts, desk) {
+  if (naming === "none" || !predicate.caption) return { subjects: given, predicate };
   const subjects = [...given];
   const corrected = pasts
     .flatMap(({ statements }) => statements)
     .filter((one) => one.isPlain && desk.counts(one) && isProvenToStand(one) && captionIn(one) !== predicate.caption);
-  for (const { name, sha256 } of corrected.flatMap(({ claim }) => claim.signed.attestation.statement.subjects)) {
-    if (!name || !sha256 || given.every(({ digest }) => digest.sha256 !== sha256)) continue;
-    const subject = { name, digest: { sha256 } };
+  for (const { name, nameHash, sha256 } of corrected.flatMap(
+    ({ claim }) => claim.signed.attestation.statement.subjects,
+  )) {
+    if (!sha256 || given.every(({ digest }) => digest.sha256 !== sha256)) continue;
+    const signed = { name: name ?? undefined, digest: { sha256 }, annotations: { nameHash } };
+    const subject = name && naming === "plain" ? { name, digest: { sha256 } } : withHashedName(signed);
     if (isRenamed(subject, subjects) && subjects.length <= MAX_RENDITIONS) subjects.push(subject);
   }
   return { subjects, predicate };

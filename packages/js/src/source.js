@@ -13,6 +13,7 @@ const MAX_ATTEMPTS = 5;
 const MAX_PAUSE_SECONDS = 30;
 const MAX_DETAIL_CHARACTERS = 500;
 const BUSY = [408, 429, 502, 503, 504];
+const OUTAGES = [...BUSY, 500];
 /** The causes with which Node.js reports a connection that the server has closed. */
 const BROKEN = ["ECONNRESET", "EPIPE", "UND_ERR_SOCKET"];
 /** A bucket that can't be listed answers 403 for a missing file. A bundle with a withheld entry gets 451. */
@@ -37,6 +38,8 @@ export class Source {
   constructor(url, signal) {
     this.url = String(url).endsWith("/") ? String(url) : `${url}/`;
     this.signal = signal;
+    /** The number of requests that got no response, or one that asks to try again. */
+    this.outages = 0;
   }
 
   /** Returns a file, or `null` if there is none. @param {string} path @param {number[]} missing The statuses that say so. */
@@ -50,13 +53,18 @@ export class Source {
     return objectIn(bodyOf(await this.request(path)));
   }
 
-  /**
-   * Any request can be repeated, because a log has each entry only once.
-   * @param {string} path
-   * @param {string} [body]
-   * @returns {Promise<Answer>}
-   */
+  /** @param {string} path @param {string} [body] @returns {Promise<Answer>} */
   async request(path, body) {
+    const answer = await this.requestPatiently(path, body).catch((error) => {
+      this.outages += 1;
+      throw error;
+    });
+    if (OUTAGES.includes(answer.status)) this.outages += 1;
+    return answer;
+  }
+
+  /** Any request can be repeated, because a log has each entry only once. @param {string} path @param {string} [body] */
+  async requestPatiently(path, body) {
     for (let attempt = 1; ; attempt += 1) {
       const answer = await this.within(TIMEOUT_MS, (signal) => {
         const ask = () => exchange(this.url + path, body, signal);

@@ -3,7 +3,7 @@
 import { checkFolder, nameOf } from "./claim.js";
 import { judgementOf } from "./inquiry.js";
 import { fieldsOf, textOf } from "./json.js";
-import { quoted, warnOfUnknown } from "./options.js";
+import { quoted, refuseUnknown } from "./options.js";
 import { checkedDigest, rule, ruleOnFile } from "./verify.js";
 
 /** @import * as api from "./index.js" */
@@ -24,7 +24,7 @@ export class NotTrusted extends Error {
 
 /** @type {typeof api.trusted} */
 export async function trusted(file, evidence, anchor, options = {}) {
-  warnOfUnknown("trusted", options);
+  refuseUnknown("trusted", options);
   const ruling = await ruleOn(file, listOf(evidence, options), anchor, options);
   const judgement = judgementOf(ruling);
   const { outcome, outcome_reason } = judgement;

@@ -8,7 +8,7 @@ import { digest } from "./digest.js";
 import { Failure } from "./failure.js";
 import { inquire, judgementOf } from "./inquiry.js";
 import { Nodes, trustIn } from "./nodes.js";
-import { warnOfUnknown } from "./options.js";
+import { refuseUnknown } from "./options.js";
 import { isStaleAbsence, UNPROVEN } from "./proof.js";
 
 /** @import { Anchor } from "./anchor.js" */
@@ -20,7 +20,7 @@ const DEFAULT_LIMIT = 100;
 
 /** @type {typeof api.verify} */
 export async function verify(file, receipt, anchor, options = {}) {
-  warnOfUnknown("verify", options);
+  refuseUnknown("verify", options);
   const { manifest } = options;
   const named = { ...options, name: nameOf(file, options) };
   return verifyOne(anchor, named, (trusted) => checkFile(file, { receipt, manifest }, trusted, named));
@@ -28,7 +28,7 @@ export async function verify(file, receipt, anchor, options = {}) {
 
 /** @type {typeof api.verifyFolder} */
 export async function verifyFolder(entries, manifest, receipt, anchor, options = {}) {
-  warnOfUnknown("verifyFolder", options);
+  refuseUnknown("verifyFolder", options);
   return verifyOne(anchor, options, (trusted) => checkFolder(entries, { receipt, manifest }, trusted, options));
 }
 
@@ -47,7 +47,7 @@ async function verifyOne(anchor, options, check) {
 
 /** @type {typeof api.judge} */
 export async function judge(file, evidence, anchor, options = {}) {
-  warnOfUnknown("judge", options);
+  refuseUnknown("judge", options);
   const ruling = await ruleOnFile(await checkedDigest(file, options), evidence, anchor, {
     ...options,
     name: nameOf(file, options),
@@ -64,7 +64,7 @@ export async function judge(file, evidence, anchor, options = {}) {
 
 /** @type {typeof api.find} */
 export async function find(file, node, anchor, { limit = DEFAULT_LIMIT, ...options } = {}) {
-  warnOfUnknown("find", options);
+  refuseUnknown("find", options);
   const sha256 = await checkedDigest(file, options);
   const ruling = await ruleOnFile(sha256, [], anchor, { ...options, node, limit, name: nameOf(file, options) });
   const judgement = judgementOf(ruling);

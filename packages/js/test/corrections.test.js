@@ -43,7 +43,7 @@ describe("corrections", { skip }, () => {
     assert.equal((await publish("a", "Sunday", ["a small"])).status, "corrected");
 
     for (const attested of [monday, tuesday]) await saveReceipt(log.path("a"), attested);
-    const wednesday = await retract("a", day);
+    const { withdrawals: wednesday } = await retract("a", day).catch((error) => error);
     assert.deepEqual(captionsOf(wednesday[0].still_standing), ["Saturday"]);
     assert.deepEqual(await withdrawnReceipts(log.path("a"), wednesday), [log.path("a.jurat")]);
     assert.equal((await ask("a small", [monday])).account.authors[0].withdrawals[0].reason, "staged");
@@ -58,7 +58,7 @@ describe("corrections", { skip }, () => {
     assert.deepEqual(captionsOf(statements), ["Saturday", "Sunday"]);
 
     assert.equal((await sign("a", day, { finding: "staged", routine: true })).status, "stands");
-    assert.deepEqual(kindsOf(await sign("a", day, { caption: "Friday" })), ["sizes-left-out", "vouches-again"]);
+    assert.deepEqual(kindsOf(await sign("a", day, { caption: "Friday", vouchAgain: true })), ["sizes-left-out"]);
   });
 
   test("a key that isn't enrolled is told so, inherits nothing and corrects nobody", async () => {
@@ -90,7 +90,11 @@ describe("corrections", { skip }, () => {
 
   test("a reader's options can't extend the trust in a federation to its admins", async () => {
     const attested = await sign("the admin's file", admin);
-    const options = { federations: ["fed:paper"], node: log.url, allKeys: true, scope: "all-keys" };
+    const options = { federations: ["fed:paper"], node: log.url };
+    await assert.rejects(
+      judge("the admin's file", [attested], log.anchor, { ...options, scope: "all-keys" }),
+      TypeError,
+    );
     const { outcome } = await judge("the admin's file", [attested], log.anchor, options);
     assert.equal(outcome, "unknown-signer");
   });
@@ -112,9 +116,10 @@ describe("corrections", { skip }, () => {
     await retract("k small", day);
     const sizes = { photo, renditions: [{ file: "k small" }] };
     await assert.rejects(sign("k", day, { ...sizes, routine: true }), { message: /another size.*"staged"/ });
-    await sign("k", admin, sizes);
+    await sign("k", admin, { ...sizes, vouchAgain: true });
     await assert.rejects(sign("k", day, { caption: "archive", routine: true }), { check: "withdrawn" });
-    assert.deepEqual(kindsOf(await sign("k", day, sizes)), ["vouches-again"]);
+    await assert.rejects(sign("k", day, sizes), { check: "withdrawn" });
+    assert.equal((await sign("k", day, { ...sizes, vouchAgain: true })).status, "stands");
   });
 
   test("a routine run doesn't bring back a caption whose correction added a size", async () => {
@@ -189,8 +194,9 @@ describe("corrections", { skip }, () => {
     await sign("f", guest);
     const node = await log.proxy(t, /subject=/, () => "{}");
     assert.equal((await withdraw(receipt, "wrong day", day, node, log.anchor)).still_standing, null);
-    await assert.rejects(attest("f", day, node, log.anchor, { routine: true }), { check: "registry" });
-    assert.deepEqual(kindsOf(await attest("f", day, node, log.anchor)), ["not-checked"]);
+    for (const options of [{}, { routine: true }, { vouchAgain: true }]) {
+      await assert.rejects(attest("f", day, node, log.anchor, options), { check: "registry" });
+    }
 
     await withdraw(receipt, "staged", admin, log.url, log.anchor);
     const { account } = await judge("f", [{ receipt }], log.anchor, { node: log.url });

@@ -9,12 +9,17 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { setTimeout as pause } from "node:timers/promises";
+import { StillTrusted, withdrawAll } from "../src/index.js";
 
 const { JURAT_BIN, JURAT_NO_SKIPPING } = process.env;
 export const skip = !JURAT_BIN && !JURAT_NO_SKIPPING && "JURAT_BIN names no program";
 
 /** While `run` blocks, the node may close an idle connection unnoticed, so none is kept. */
 const get = (url) => fetch(url, { headers: { connection: "close" } });
+
+/** Like `withdrawAll`, for a writer who knows that colleagues may still vouch for the file. */
+export const withdrawOwn = (...call) =>
+  withdrawAll(...call).catch((error) => (error instanceof StillTrusted ? error.withdrawals : Promise.reject(error)));
 
 export class Log {
   constructor(writers = "--writers open") {

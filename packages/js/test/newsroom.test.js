@@ -73,7 +73,7 @@ describe("a newsroom", { skip }, () => {
     assert.equal(await service.publish("photo.jpg", "On Sunday"), `photo.jpg.${desk.vkey.split("+")[1]}.jurat`);
     assert.equal(await reader(online), "On Sunday");
 
-    assert.deepEqual(await service.retract("photo.jpg", "staged"), []);
+    await service.retract("photo.jpg", "staged");
     assert.equal(warnings(), "");
     await assert.rejects(service.publish("photo.jpg", "On Sunday"), /status is withdrawn/);
     assert.match(await reader(online), /^Refused \(withdrawn\)/);
@@ -107,7 +107,7 @@ describe("a newsroom", { skip }, () => {
   });
 
   test("trusted refuses another name, a remark, a finding, and any key without pins", async () => {
-    const { receipt } = await sign("app", { name: "app-1.tar" });
+    const { receipt } = await sign("app", { name: "app-1.tar", names: true });
     await assert.rejects(ask(new File(["app"], "app-2.tar"), receipt), { kind: "renamed", message: /app-1.tar/ });
     await assert.rejects(trusted("app", receipt, log.anchor), { kind: "outcome", outcome: "unknown-signer" });
     await sign("app", { finding: "a back door" });
@@ -131,10 +131,9 @@ describe("a newsroom", { skip }, () => {
     await withdraw(second.receipt, "a mistake", desk, log.url, log.anchor);
     assert.deepEqual([await statusOf("first"), await statusOf("second")], ["stands", "withdrawn"]);
 
-    for (const answer of [404, 500]) {
-      const silent = await log.proxy(t, /proof/, () => answer);
-      assert.equal((await attest("again", desk, silent, log.anchor, { caption: "first" })).status, "unknown");
-    }
+    const [proofless, failing] = await Promise.all([404, 500].map((status) => log.proxy(t, /proof/, () => status)));
+    assert.equal((await attest("again", desk, proofless, log.anchor, { caption: "first" })).status, "unknown");
+    await assert.rejects(attest("again", desk, failing, log.anchor, { caption: "first" }), { check: "registry" });
     assert.match(warnings(), /another caption since.*was withdrawn.*doesn't prove/s);
   });
 
@@ -239,8 +238,7 @@ describe("a newsroom", { skip }, () => {
     assert.equal((await attest("astray", desk, node, log.read("log/policy"))).status, "stands");
   });
 
-  test("no wish is dropped in silence", async (t) => {
-    const warnings = warningsIn(t);
+  test("no wish is dropped in silence", async () => {
     for (const options of [{ caption: 1 }, { finding: "" }, { caption: "one", predicate: { caption: "two" } }]) {
       await assert.rejects(sign("wish", options), TypeError);
     }
@@ -249,7 +247,5 @@ describe("a newsroom", { skip }, () => {
     await assert.rejects(verify("wish", receipt, log.anchor, { nod: log.url }), /no option nod;/);
     await assert.rejects(ask("wish", receipt, { online: true }), /no option online;/);
     await assert.rejects(desk.export({ password: "x" }), /no option password;/);
-    await sign("wish", { finding: "fake", private: true });
-    assert.match(warnings(), /no reader/);
   });
 });

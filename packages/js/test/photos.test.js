@@ -63,7 +63,7 @@ describe("photos", { skip }, () => {
     assert.ok((await verify("d small", receipt, log.anchor)).receipt_valid);
 
     assert.equal((await withdrawAll("d", "staged", desk, log.url, log.anchor)).length, 3);
-    await sign("d", { caption: "Wednesday" });
+    await sign("d", { caption: "Wednesday", vouchAgain: true });
     assert.deepEqual(await outcomes("d", "d small"), ["trusted", "withdrawn"]);
   });
 

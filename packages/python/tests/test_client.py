@@ -56,7 +56,7 @@ class Client(unittest.TestCase):
         self.assert_has(verdict, **json.loads(json.dumps(said), object_hook=steady))
 
     def test_the_program_has_the_same_verdict(self):
-        self.assert_has(self.online(), receipt_valid=True, subject_name="photo", withdrawal={"status": "not-withdrawn"})
+        self.assert_has(self.online(), receipt_valid=True, subject_name=None, withdrawal={"status": "not-withdrawn"})
         self.assert_program_agrees(self.online(), "photo")
 
     def test_a_withheld_entry_is_not_absent_and_its_neighbour_is_found(self):

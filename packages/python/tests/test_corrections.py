@@ -67,8 +67,9 @@ class Corrections(unittest.TestCase):
 
         path = self.log.folder / "a"
         saved = [jurat.save_receipt(path, attested) for attested in (monday, tuesday)]
-        with self.assertWarnsRegex(UserWarning, "by night still vouches"):
-            wednesday = self.retract(b"a", DAY)
+        with self.assertRaisesRegex(jurat.StillTrusted, "by night") as unfinished:
+            self.retract(b"a", DAY)
+        wednesday = unfinished.exception.withdrawals
         self.assertEqual(captions_of(wednesday[0].still_standing), ["Saturday"])
         self.assertEqual(jurat.withdrawn_receipts(path, wednesday), saved[:1])
         self.assertEqual(self.ask(b"a small", monday.receipt).account.authors[0].withdrawals[0].reason, "staged")
@@ -85,7 +86,7 @@ class Corrections(unittest.TestCase):
         self.assertEqual(captions_of(retraction.statements), ["Saturday", "Sunday"])
 
         self.assertEqual(self.sign(b"a", DAY, finding="staged", routine=True).status, "stands")
-        self.assertEqual(kinds_of(self.sign(b"a", DAY, caption="Friday")), ["sizes-left-out", "vouches-again"])
+        self.assertEqual(kinds_of(self.sign(b"a", DAY, caption="Friday", vouch_again=True)), ["sizes-left-out"])
 
     def test_a_key_that_is_not_enrolled_is_told_so_inherits_nothing_and_corrects_nobody(self):
         federations = [jurat.federation_of(key.vkey, self.log.url, self.log.anchor) for key in (DAY, GUEST)]
@@ -127,9 +128,10 @@ class Corrections(unittest.TestCase):
         self.retract(b"k small", DAY)
         sizes = {"photo": PHOTO, "renditions": [jurat.Rendition(b"k small")]}
         self.assertRaisesRegex(jurat.Failure, 'another size.*"staged"', self.sign, b"k", DAY, **sizes, routine=True)
-        self.sign(b"k", ADMIN, **sizes)
+        self.sign(b"k", ADMIN, **sizes, vouch_again=True)
         self.assertRaisesRegex(jurat.Failure, "skipped", self.sign, b"k", DAY, caption="archive", routine=True)
-        self.assertEqual(kinds_of(self.sign(b"k", DAY, **sizes)), ["vouches-again"])
+        self.assertRaisesRegex(jurat.Failure, "skipped", self.sign, b"k", DAY, **sizes)
+        self.assertEqual(self.sign(b"k", DAY, **sizes, vouch_again=True).status, "stands")
 
     def test_a_routine_run_does_not_bring_back_a_caption_whose_correction_added_a_size(self):
         monday = self.publish(b"h", "Sunday", b"h 640")
@@ -190,9 +192,9 @@ class Corrections(unittest.TestCase):
         jurat.attest(b"f", GUEST, self.log.url, self.log.anchor)
         node = self.log.proxy("subject=", lambda _: b"{}")
         self.assertIsNone(jurat.withdraw(receipt, "wrong day", DAY, node, self.log.anchor).still_standing)
-        with self.assertRaisesRegex(jurat.Failure, "skipped.*try again"):
-            jurat.attest(b"f", DAY, node, self.log.anchor, routine=True)
-        self.assertEqual(kinds_of(jurat.attest(b"f", DAY, node, self.log.anchor)), ["not-checked"])
+        for options in ({}, {"routine": True}, {"vouch_again": True}):
+            with self.assertRaisesRegex(jurat.Failure, "skipped.*try again"):
+                jurat.attest(b"f", DAY, node, self.log.anchor, **options)
 
         jurat.withdraw(receipt, "staged", ADMIN, self.log.url, self.log.anchor)
         (author,) = jurat.verify(b"f", receipt, self.log.anchor, node=self.log.url).account.authors

@@ -75,7 +75,7 @@ class Newsroom(unittest.TestCase):
         self.assertEqual(service["publish"]("report.pdf", "On Sunday").name, second)
         self.assertEqual(reader(online), "On Sunday\n")
 
-        self.assertEqual(service["retract"]("report.pdf", "staged"), ())
+        service["retract"]("report.pdf", "staged")
         with self.assertWarns(UserWarning), self.assertRaisesRegex(ValueError, "status is withdrawn"):
             service["publish"]("report.pdf", "On Sunday")
         self.assertRegex(reader(online), r"^Refused \(withdrawn\)")
@@ -131,9 +131,10 @@ class Newsroom(unittest.TestCase):
         with self.assertWarnsRegex(UserWarning, "was withdrawn"):
             self.assertEqual([status_of("first"), status_of("second")], ["stands", "withdrawn"])
 
-        for answer in (404, 500):
-            with self.assertWarnsRegex(UserWarning, "doesn't prove"):
-                self.assertEqual(status_of("first", node=self.log.proxy("proof", lambda _, a=answer: a)), "unknown")
+        with self.assertWarnsRegex(UserWarning, "doesn't prove"):
+            self.assertEqual(status_of("first", node=self.log.proxy("proof", lambda _: 404)), "unknown")
+        failing = self.log.proxy("proof", lambda _: 500)
+        self.assertRaisesRegex(jurat.Failure, "try again", status_of, "first", node=failing)
 
     def test_withdraw_all_takes_back_every_caption_and_nothing_else_or_says_that_it_cannot(self):
         def take_back(file, node=self.log.url):
@@ -169,7 +170,7 @@ class Newsroom(unittest.TestCase):
         self.assertTrue(self.strictly("memo.txt")["manifest"]["private"])
 
         self.assertRaisesRegex(jurat.Failure, "may be private", self.attest, memo, caption="A witness")
-        self.assertTrue(jurat.find(memo, self.log.url, self.log.anchor).absent)
+        self.assertTrue(jurat.find(memo.read_bytes(), self.log.url, self.log.anchor).absent)
         self.assertTrue(self.attest(memo.read_bytes()))
 
     def test_nothing_is_sent_to_another_log_than_the_anchors(self):
@@ -245,5 +246,3 @@ class Newsroom(unittest.TestCase):
         self.assertRaisesRegex(ValueError, "hex digits", jurat.Digest, "../checkpoint")
         self.assertRaisesRegex(ValueError, "empty", self.attest, b"wish", finding="")
         self.assertRaisesRegex(TypeError, "only one", self.attest, b"wish", caption="a", predicate={"caption": "b"})
-        with self.assertWarnsRegex(UserWarning, "no reader"):
-            self.attest(b"wish", finding="fake", private=True)

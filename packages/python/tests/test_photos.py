@@ -53,7 +53,7 @@ class Photos(unittest.TestCase):
 
         self.assertEqual(len(jurat.withdraw_all(b"d", "staged", DESK, self.log.url, self.log.anchor)), 3)
         with self.assertWarnsRegex(UserWarning, "vouches for it again"):
-            self.attest(b"d", caption="Wednesday")
+            self.attest(b"d", caption="Wednesday", vouch_again=True)
         self.assertEqual([self.outcome(file) for file in (b"d", b"d small")], ["trusted", "withdrawn"])
 
     def test_a_finding_with_a_hash_is_listed_apart_and_disputes_only_its_own_files(self) -> None:

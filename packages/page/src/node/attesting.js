@@ -248,12 +248,8 @@ async function attestAll(key, signal) {
   await refreshHistory(new Source(".", signal));
   const { caption, finding } = predicate();
   const routine = chosen.length > 1;
-  if (!routine && !finding)
-    await confirmRevival(
-      filesOf(chosen[0]).map(({ sha256 }) => sha256),
-      caption,
-      key,
-    );
+  const digests = filesOf(chosen[0]).map(({ sha256 }) => sha256);
+  const vouchAgain = !routine && !finding && (await confirmRevival(digests, caption, key));
 
   const standing = await standingOf(key);
   const federation = standing?.federation;
@@ -278,9 +274,12 @@ async function attestAll(key, signal) {
         remarks.push(`${path} keeps its signed addresses. To change them, add its other sizes.`);
       const logged = await attest({ sha256 }, key, ".", anchor(), {
         name: publicName(path),
-        predicate: predicate(),
+        names: field("with-name").checked || undefined,
+        caption,
+        finding,
         ...(photo && !inherits && photoOptions(photo, publicity())),
         routine,
+        vouchAgain,
         signal,
       });
       const { receipt } = logged;

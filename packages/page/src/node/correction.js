@@ -101,8 +101,13 @@ function formFor(file, current, editor) {
     // The file's name on this device stays private.
     const name = current.manifest ? null : current.subject_name;
     // A colleague may have withdrawn the file while the form was open.
-    await confirmRevival([sha256], caption, key);
-    const attested = await attest({ sha256 }, key, ".", anchor(), { caption, name });
+    const vouchAgain = await confirmRevival([sha256], caption, key);
+    const attested = await attest({ sha256 }, key, ".", anchor(), {
+      caption,
+      name,
+      names: name !== null || undefined,
+      vouchAgain,
+    });
     noteProvenSize(attested.verdict.log_size);
     if (attested.status !== "stands") throw new Error(STATUSES[attested.status]);
     askAgain([...remarksOn(attested), await readersNowSee([file], editor)]);

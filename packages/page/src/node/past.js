@@ -22,7 +22,8 @@ export const captionOf = ({ claim }) => wordsIn(claim.verdict).caption ?? "";
 export const inQuotes = (caption) => `\u201c${readable(brief(caption))}\u201d`;
 
 /**
- * Asks the editor if a statement would undo a withdrawal or a correction, and throws if she declines.
+ * Asks the editor if a statement would undo a withdrawal or a correction, and throws if she declines. Returns whether
+ * she vouches for a withdrawn file again.
  * @param {string[]} digests The file, and then its other sizes.
  * @param {string | undefined} caption
  * @param {Key} key
@@ -33,15 +34,19 @@ export async function confirmRevival(digests, caption, key) {
   for (const sha256 of digests) pasts.push(await desk.pastOf(sha256));
 
   const retraction = retractionIn(pasts, desk);
-  if (retraction) return confirmOrThrow(`According to the log, ${retraction}. Vouch for it again?`);
+  if (retraction) {
+    confirmOrThrow(`According to the log, ${retraction}. Vouch for it again?`);
+    return true;
+  }
 
-  if (!caption || !desk.isOutdated(caption, pasts)) return;
+  if (!caption || !desk.isOutdated(caption, pasts)) return false;
   const successor = pasts
     .flatMap((past) => desk.lastWord(past) ?? [])
     .map(captionOf)
     .find((words) => words !== caption);
   const fate = successor ? `was replaced by ${inQuotes(successor)}` : "was withdrawn";
   confirmOrThrow(`${inQuotes(caption)} ${fate}. Publish the old caption again?`);
+  return false;
 }
 
 /** @param {string} question */
@@ -52,7 +57,7 @@ function confirmOrThrow(question) {
 /** Returns the ids of the statements about a photo's sizes that a retraction would withdraw. @param {string} sha256 @param {Key} key */
 export async function leftToRetract(sha256, key) {
   const desk = new Desk(key.vkey, new WriterNodes(".", anchor()));
-  const { taken } = await retractionOf(sha256, await desk.pastOf(sha256), desk, true);
+  const { taken } = await retractionOf(sha256, await desk.glimpseOf(sha256), desk, true);
   return taken.map(({ claim }) => claim.signed.id);
 }
 

@@ -1,6 +1,6 @@
 // Withdrawing your own statements about the files that you looked up, or as an admin your federation's.
 
-import { withdraw, withdrawAll } from "jurat";
+import { StillTrusted, withdraw, withdrawAll } from "jurat";
 import { captioned, provenFederation } from "../../../js/src/account.js";
 import { isInTerm } from "../../../js/src/desk.js";
 import { stands } from "../../../js/src/outcome.js";
@@ -103,7 +103,12 @@ export async function offerWithdrawal(results, editor) {
 
   const form = reasonForm("Reason, which becomes public", "Withdraw for good", async (reason) => {
     // This also reaches earlier statements about a photo's other sizes.
-    for (const sha256 of wholeFiles) await withdrawAll({ sha256 }, reason, key, ".", anchor(), { colleagues });
+    for (const sha256 of wholeFiles) {
+      await withdrawAll({ sha256 }, reason, key, ".", anchor(), { colleagues }).catch((error) => {
+        // The remarks below name the colleagues.
+        if (!(error instanceof StillTrusted)) throw error;
+      });
+    }
     const withdrawals = [];
     for (const { receipt } of own) withdrawals.push(await withdraw(receipt, reason, key, ".", anchor()));
     for (const { verdict } of withdrawals) noteProvenSize(verdict.log_size);

@@ -2,7 +2,7 @@
 
 from ._account import Account, Author, DatedBy, Logged, Retraction, Said, Size, WitnessDate
 from ._anchor import Anchor, read_anchor, require_witnesses, update_anchor
-from ._client import Attested, Found, Status, attest, federation_of, find, withdraw, withdraw_all
+from ._client import Attested, Found, Status, StillTrusted, attest, federation_of, find, withdraw, withdraw_all
 from ._content import Digest
 from ._correction import Notice
 from ._federation import fetch_federation
@@ -51,6 +51,7 @@ __all__ = [
     "Standing",
     "Statement",
     "Status",
+    "StillTrusted",
     "Verdict",
     "Voucher",
     "Withdrawal",

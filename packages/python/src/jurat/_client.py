@@ -1,9 +1,8 @@
 """Attesting, withdrawing and finding at a node, whose answers are checked against the caller's anchor."""
 
 import datetime
-import glob
+import functools
 import json
-import os
 import secrets
 import warnings
 from collections.abc import Mapping, Sequence
@@ -22,19 +21,19 @@ from ._correction import (
     not_checked,
     not_enrolled,
     pasts_of,
-    refuse_unseen,
-    retraction_in,
+    refuse_revival,
+    refuse_withheld,
     unreached,
 )
-from ._desk import Desk, Past
+from ._desk import Desk, Glimpse, Past, is_vouched
 from ._family import Family
-from ._file_name import digest_of, is_renamed
+from ._file_name import digest_of, is_renamed, name_hash_in, with_hashed_name, without_name
 from ._identity import Federation, Pins
 from ._inquiry import Inquiry
 from ._key import Key
 from ._known import Known
 from ._lookup import Listing, Lookup, receipt_in
-from ._manifest import MANIFEST_TYPE, MAX_MANIFEST_BYTES, parse_manifest
+from ._manifest import MANIFEST_TYPE, parse_manifest
 from ._nature import PLAIN_TYPE
 from ._nodes import Nodes, Urls
 from ._photo import Photo, Rendition, Subject, describe_photo, subject_of
@@ -42,9 +41,10 @@ from ._proof import Proven, is_stale_absence
 from ._receipt import MAX_RECEIPT_BYTES, read_receipt
 from ._redaction import Redacted
 from ._retraction import other_photos_in, retraction_of
-from ._revision import Draft, Reviser, pasts_of_originals, without_other_photos, without_withdrawn_corrections
+from ._revision import Draft, Naming, Reviser, pasts_of_originals, without_other_photos, without_withdrawn_corrections
 from ._secrets import contains_secret
-from ._source import unusable
+from ._sidecars import Sidecars
+from ._source import Refusal, unusable
 from ._stamp import submit_and_pay
 from ._statement import STATEMENT_TYPE, parse_attestation, signed_message, withdrawal_subject, write_envelope
 from ._text import Failure, quoted
@@ -56,10 +56,12 @@ from ._writer_nodes import WriterNodes
 
 PAYLOAD_TYPE = "application/vnd.in-toto+json"
 SALT_BYTES = 32
+# The title of the refusal by which a log takes only digests from a key.
+NO_FREE_TEXT = "no free text"
 
 Status = Literal["stands", "withdrawn", "corrected", "unknown"]
 STATUS_WARNINGS: dict[Status, str] = {
-    "withdrawn": "was withdrawn, which is final; to vouch for the file again, give it another caption",
+    "withdrawn": "was withdrawn; to vouch for the file again, give vouch_again=True",
     "corrected": (
         "was logged before, and the file got another caption since; to go back, withdraw that one or use other words"
     ),
@@ -89,6 +91,14 @@ class Attested:
         return not self.verdict.failed
 
 
+class StillTrusted(Failure):
+    """Colleagues still vouch for a file after `withdraw_all`, so the federation's readers trust it."""
+
+    withdrawals: Sequence[Attested] = ()
+    """Those that the call has logged."""
+    still_standing: Sequence[Said] = ()
+
+
 @dataclass(frozen=True, kw_only=True)
 class Found(Proven, Judgement):
     """A file's attestations. It is true only if one of them is valid; `outcome` is the answer about the file."""
@@ -113,124 +123,158 @@ def attest(
     anchor: Content | Anchor,
     *,
     name: str | EllipsisType | None = ...,
+    names: bool | None = None,
     type: str = PLAIN_TYPE,
     predicate: Mapping[str, object] | None = None,
     caption: str | None = None,
     finding: str | None = None,
     private: bool = False,
+    public: bool = False,
     photo: Photo | None = None,
     renditions: Sequence[Rendition] = (),
     routine: bool = False,
+    vouch_again: bool = False,
+    accept_changes: bool = False,
+    refuse_changed: bool = False,
 ) -> Attested:
     """Signs a statement and has it logged.
 
-    - The file's `name` is public for ever. It is by default that in its path; `None` leaves it out.
+    - The log gets a hash of the file's `name`, which is by default that in its path. `names=True`, or a photo's
+      address, publishes names instead. `names=False` leaves out the hashes too, since a name can be guessed from one.
     - `caption` has your words about the file, and a `finding` disputes it.
-    - `private` logs only the digest of a salted manifest, which has the file's digest and name, and your words.
+    - `private` logs only the digest of a salted manifest, which has the file's digest and name, and your words. A path
+      with such a manifest beside it is published only with `public`.
     - `photo` lets readers find the file from a copy, and up to 16 `renditions` share its receipt and its fate. Without
       these, a caption inherits the hash, sizes and addresses that you or your colleagues gave the photo. With a
       `finding`, readers find the finding from a copy, and the statement vouches for nothing.
-    - `routine` is for a run over many files. If all statements about the file by you and your colleagues were
-      withdrawn, or if one is erased or withheld, it logs nothing and raises a `Failure` whose `check` is `withdrawn`.
-      If a look-up fails, `check` is `registry`: try again. Findings and private statements are never skipped. A
-      replaced or withdrawn caption never becomes current again, a colleague's correction is never replaced, and new
-      sizes get the current caption. If a stolen key's statement may be such a correction, the file is skipped too.
+    - `vouch_again` signs a file although all statements about it by you and your colleagues were withdrawn, or one is
+      erased or withheld. Without it, that raises a `Failure` whose `check` is `withdrawn`.
+    - `routine` is for a run over many files. A replaced or withdrawn caption never becomes current again, a colleague's
+      correction is never replaced, and new sizes get the current caption. If a stolen key's statement may be such a
+      correction, `check` is `withdrawn` too.
+    - A path that differs from the receipt beside it gets a notice. With `routine` or `refuse_changed` it is refused,
+      and `check` is `subject`, unless you `accept_changes`.
 
-    Raises `Failure` if the statement has a secret key in it, if it would publish a path that has a private manifest, or
-    unless the node gives a valid receipt. Trying again is harmless, but with `private` it makes a new entry. Warns
-    unless the result's `status` is `stands`, and of each of its `notices`.
+    Raises `Failure` if the statement has a secret key in it, or unless the node gives a valid receipt. If a look-up
+    fails, nothing is logged, and `check` is `registry`. Trying again is harmless, but with `private` it makes a new
+    entry. Warns unless the result's `status` is `stands`, and of each of its `notices`.
     """
     checker = Checker(read_anchor(anchor), Pins([key.vkey]))
     words = _predicate_of(predicate or {}, caption, finding)
+    naming = _naming_of(names, photo, renditions)
     if renditions and not photo:
         raise ValueError("renditions need a photo")
     if photo and private:
         raise ValueError("a photo's hash reveals its outlines, so it can't be private")
+    if finding and (private or type == MANIFEST_TYPE):
+        raise ValueError("no reader would find a finding in a manifest, so it can't be private")
 
     sha256 = digest(file)
-    has_names = name is not None
-    name = name_of(file) if isinstance(name, EllipsisType) else name
+    named = subject_of(sha256, name_of(file) if isinstance(name, EllipsisType) else name)
+    sidecars = Sidecars(file)
+    if not private and not public:
+        for each in (sidecars, *(Sidecars(rendition.file) for rendition in renditions)):
+            each.refuse_private("give private=True, or public=True to publish it")
+    notices = sidecars.changes(sha256, key.vkey, are_refused=(routine or refuse_changed) and not accept_changes)
+    known: dict[str, Past] = {}
+
     if private:
-        salted = subject_of(sha256, name) | {"annotations": {"salt": secrets.token_hex(SALT_BYTES)}}
-        manifest = _write_statement([salted], type, words)
+        listed = without_name(named) if naming == "none" else named
+        manifest = _write_statement([listed | {"annotations": {"salt": secrets.token_hex(SALT_BYTES)}}], type, words)
         # A manifest that readers would refuse is not logged.
         parse_manifest(manifest)
-        if "finding" in words:
-            warnings.warn("the finding is private, so no reader will find it without its manifest", stacklevel=2)
-        subject = digest(manifest)
-        logged = _submit(
-            sign(subject, None, key, MANIFEST_TYPE, {}), subject, WriterNodes(node, checker.anchor), checker
-        )
+        nodes = WriterNodes(node, checker.anchor, is_routine=routine)
+        # The log has the digest of a file with a public receipt already.
+        if sidecars.is_published(sha256) and not vouch_again:
+            desk = Desk(key.vkey, nodes)
+            refuse_revival(pasts_of([named], known, desk, vouch_again=False), [], desk)
+        for notice in notices:
+            warnings.warn(notice.message, stacklevel=2)
+        logged = _submit(sign(digest(manifest), None, key, MANIFEST_TYPE, {}), digest(manifest), nodes, checker)
         # The salt makes the statement a new one.
-        return replace(logged, manifest=manifest, status="stands")
+        return replace(logged, manifest=manifest, status="stands", notices=tuple(notices))
 
-    for content in (file, *(rendition.file for rendition in renditions)):
-        _refuse_private(content)
-    subjects = [subject_of(sha256, name)]
-    if photo:
-        subjects = describe_photo(subjects[0], photo, renditions, has_names)
+    subjects = describe_photo(named, photo, renditions, name is not None) if photo else [named]
     # Not even the digest is sent for a statement that has a secret in it.
     _write_statement(subjects, type, words)
+    if naming != "plain":
+        subjects = list(map(with_hashed_name if naming == "hashed" else without_name, subjects))
+    given = subjects[0]
     nodes = WriterNodes(node, checker.anchor, is_routine=routine)
     desk = Desk(key.vkey, nodes)
+    look_up = functools.partial(pasts_of, known=known, desk=desk, vouch_again=vouch_again)
     vouches = "finding" not in words and type not in (MANIFEST_TYPE, WITHDRAWAL_TYPE)
-    past = desk.past_of(sha256) if vouches else Past()
+    [past] = look_up([given]) if vouches else [Past()]
 
-    notices: list[Notice] = []
     if type == PLAIN_TYPE and words.keys() == {"caption"}:
         notices += not_enrolled(past)
         if photo:
             notices += unreached(subjects, past, desk)
         else:
-            subjects, of_sizes = inherit(subjects[0], past, desk)
+            subjects, of_sizes = inherit(given, past, desk)
             notices += of_sizes
         # A routine run corrects nothing with such a caption, so no size misses a correction.
         if routine and is_known_caption(words["caption"], past):
             notices = [notice for notice in notices if notice.kind != "sizes-left-out"]
 
-    known = {sha256: past}
-    of_files = without_other_photos(subjects, pasts_of(subjects, known, desk)) if vouches else []
+    of_files = without_other_photos(subjects, look_up(subjects)) if vouches else []
     of_originals = pasts_of_originals(of_files, known, desk) if "caption" in words else []
+    own = [each for each in subjects if digest_of(each) == sha256 and not is_renamed(given, [each])]
+    wanted = subjects if photo else own
+    reviser = Reviser(
+        desk=desk,
+        pasts=without_withdrawn_corrections(words.get("caption"), of_files + of_originals, desk),
+        is_routine=routine,
+        vouches_again=vouch_again,
+        naming="none" if name is None else naming,
+        payload_of=lambda draft: _payload_of(draft.subjects, key, type, draft.predicate),
+    )
+    subjects = reviser.as_logged(Draft(subjects, words)).subjects
+
     undecided: list[Known] = []
     if type == PLAIN_TYPE and words.keys() <= {"caption"}:
         if routine and not desk.has_logged(_payload_of(subjects, key, type, words), of_files):
             undecided = undecided_against(Draft(subjects, words), of_files, of_originals, desk)
-        reviser = Reviser(
-            desk=desk,
-            pasts=without_withdrawn_corrections(words.get("caption"), of_files + of_originals, desk),
-            is_routine=routine,
-            has_names=has_names,
-            payload_of=lambda draft: _payload_of(draft.subjects, key, type, draft.predicate),
-        )
-        given = subject_of(sha256, name)
-        own = [each for each in subjects if digest_of(each) == sha256 and not is_renamed(given, [each])]
-        (subjects, words), of_caption = reviser.revise(Draft(subjects, words), subjects if photo else own)
+        (subjects, words), of_caption = reviser.revise(Draft(subjects, words), wanted)
         notices += of_caption
         # A repeated statement may have further sizes.
-        pasts_of(subjects, known, desk)
+        look_up(subjects)
 
+    # A repeated statement changes nothing, and its status says what became of it.
+    is_repeated = desk.has_logged(_payload_of(subjects, key, type, words), of_files)
     pasts = list(known.values())
-    retraction = retraction_in(pasts, desk)
-    if retraction and routine:
-        raise Failure("withdrawn", f"{retraction}, so it was skipped")
-    if routine:
-        refuse_unseen(pasts, [known.get(digest_of(subjects[0]), past), *of_originals], desk)
+    if vouches and not vouch_again:
+        if routine or not is_repeated:
+            refuse_revival(pasts, [known.get(digest_of(subjects[0]), past), *of_originals], desk)
+        if not is_repeated:
+            refuse_withheld(pasts)
     refuse_undecided(undecided)
     notices = not_checked(pasts + of_originals) + notices
     for notice in notices:
         warnings.warn(notice.message, stacklevel=2)
-    is_repeated = desk.has_logged(_payload_of(subjects, key, type, words), of_files)
     if is_repeated and (doubt := lasting_doubt(words.get("caption"), of_files[0], desk)):
         warnings.warn(doubt, stacklevel=2)
 
-    logged = _submit(_sign_subjects(subjects, key, type, words), sha256, nodes, checker)
+    try:
+        logged = _submit(_sign_subjects(subjects, key, type, words), sha256, nodes, checker)
+    except Refusal as refusal:
+        if refusal.title != NO_FREE_TEXT or photo or words or not name_hash_in(subjects[0].get("annotations")):
+            raise
+        logged = _submit(sign(sha256, None, key, type, words), sha256, nodes, checker)
     status = _status_of(logged, sha256, desk)
     if status != "stands":
         warnings.warn(f"the statement in entry {logged.verdict.index} {STATUS_WARNINGS[status]}", stacklevel=2)
-    if retraction and status != "withdrawn":
-        notices.append(Notice("vouches-again", f"{retraction}, and this statement vouches for it again"))
-        warnings.warn(notices[-1].message, stacklevel=2)
     return replace(logged, status=status, notices=tuple(notices))
+
+
+def _naming_of(names: bool | None, photo: Photo | None, renditions: Sequence[Rendition]) -> Naming:
+    """A file's address shows its name anyway."""
+    has_address = photo is not None and any(url is not None for url in (photo.url, *(each.url for each in renditions)))
+    if names is False and has_address:
+        raise ValueError("an address shows the file's name, so names can't be False")
+    if names is False:
+        return "none"
+    return "plain" if names or has_address else "hashed"
 
 
 def federation_of(vkey: str, node: Urls, anchor: Content | Anchor) -> str | None:
@@ -260,7 +304,11 @@ def withdraw(receipt: Content, reason: str, key: Key, node: Urls, anchor: Conten
     desk = Desk(key.vkey, nodes)
     withdrawal = _submit(envelope, subject, nodes, Checker(trusted, Pins([key.vkey])))
     files = [] if is_finding else [sha256 for sha256, _ in attestation.statement.subjects if sha256]
-    return replace(withdrawal, still_standing=_still_standing(desk, files, [withdrawal]))
+    left = desk.standing_by_colleagues(files, withdrawal.verdict.index or 0)
+    _warn_of_colleagues(left.statements)
+    if left.gap:
+        warnings.warn(f"can't tell whether a colleague still vouches for the file: {left.gap}", stacklevel=2)
+    return replace(withdrawal, still_standing=None if left.gap else tuple(each.said for each in left.statements))
 
 
 def withdraw_all(
@@ -272,21 +320,29 @@ def withdraw_all(
     *,
     keep: Content | None = None,
     colleagues: bool = False,
+    public: bool = False,
 ) -> list[Attested]:
     """Withdraws each plain statement by this key that the log lists about a file, but not that of the receipt `keep`.
 
     For a photo, that includes those about its other sizes, but no other photo that shares one: that gets a warning.
-    With `colleagues`, an admin withdraws those of the whole federation. Returns the new withdrawals. Raises `Failure`
-    if there never was such a statement, if the node doesn't prove its list, or if `colleagues` comes without an admin
-    key.
+    With `colleagues`, an admin withdraws those of the whole federation. Returns the new withdrawals. Raises
+    `StillTrusted` if the federation's readers still trust the file, and you keep nothing. Raises `Failure` if there
+    never was such a statement, or if `colleagues` comes without an admin key. After a failed look-up, it withdraws what
+    it has found, and raises a `Failure` whose `check` is `registry`: the same call then finishes the job. The digest of
+    a path with a private manifest is sent only with `public`.
     """
     checker = Checker(read_anchor(anchor), Pins([key.vkey]))
     spared = None if keep is None else _id_of(read(keep, MAX_RECEIPT_BYTES))
     sha256 = digest(file)
+    if not public:
+        _keep_private(file, sha256, "withdraw it by its receipt, or give public=True to send its digest")
     nodes = WriterNodes(node, checker.anchor)
     desk = Desk(key.vkey, nodes)
-    past = desk.past_of(sha256)
+    glimpse = desk.glimpse_of(sha256)
+    past = glimpse.found
     if colleagues and past.conclusion and not (past.standing and past.standing.role == "admin"):
+        if glimpse.outage and desk.offers_lookups:
+            raise _unfinished(glimpse.outage)
         refusal = "the log doesn't prove that this key is an admin's, so nothing was withdrawn"
         advice = "without colleagues=True, the call withdraws your own statements and names those that stay"
         raise Failure("attestor", f"{refusal}; {advice}")
@@ -294,31 +350,48 @@ def withdraw_all(
     def is_meant(statement: Known) -> bool:
         return statement.is_plain and (colleagues or desk.is_own(statement))
 
-    found = retraction_of(sha256, past, desk, colleagues=colleagues)
+    found = retraction_of(sha256, glimpse, desk, reason, colleagues=colleagues)
     taken = [each for each in found.taken if each.id != spared]
     withdrawals = [
         _submit(sign(each.id, None, key, WITHDRAWAL_TYPE, {"reason": reason}), each.id, nodes, checker)
         for each in taken
     ]
 
-    if gap := found.gap:
-        raise unusable(f"statements about the file may still stand: {gap}; try again, or ask another node")
+    if found.gap:
+        raise _unfinished(found.gap)
     if not any(map(is_meant, past.statements)):
         advice = "withdraw a finding or a private statement by its receipt, and a colleague's with colleagues=True"
         raise Failure("subject", f"the log has no plain statement by this key about the file; {advice}")
     sizes = found.family.sizes.union(*(each.digests for each in taken))
-    left = _still_standing(desk, sorted(sizes - found.shared), withdrawals)
-    if left is not None:
-        left += tuple(each.said for each in found.others if not desk.is_own(each) and each.said not in left)
+    last = max((each.verdict.index or 0 for each in withdrawals), default=0)
+    left = desk.standing_by_colleagues(sorted(sizes - found.shared), last)
+    if left.gap:
+        raise _unfinished(left.gap)
+    still = tuple(each.said for each in left.statements)
+    still += tuple(each.said for each in found.others if not desk.is_own(each) and each.said not in still)
     notes = [_of_other_photo(each, "a size") for each in found.others]
     for size in sorted(found.ever.sizes - found.family.sizes):
-        notes += _of_former_size(size, desk.past_of(size), found.ever)
+        notes += _of_former_size(size, desk.glimpse_of(size), found.ever)
     for index in found.undecided:
         problem = f"entry {index} links further sizes to the photo, but a thief may have signed it"
         notes.append(f"{problem}, so they are left out; if they are yours, withdraw them by name")
     for note in notes:
         warnings.warn(note, stacklevel=2)
-    return [replace(withdrawal, still_standing=left) for withdrawal in withdrawals]
+    done = [replace(withdrawal, still_standing=still) for withdrawal in withdrawals]
+
+    # Whoever keeps a statement wants the file to stay trusted.
+    if keep is None and (vouching := [each.said for each in left.statements if each.is_plain and is_vouched(each)]):
+        problem = f"your federation's readers still trust the file, because of {', '.join(map(_entry_of, vouching))}"
+        advice = "repeat the call with each of those keys, or with an admin's and colleagues=True"
+        failure = StillTrusted("attestor", f"{problem}; {advice}")
+        failure.withdrawals, failure.still_standing = done, vouching
+        raise failure
+    _warn_of_colleagues(left.statements)
+    return done
+
+
+def _unfinished(gap: str) -> Failure:
+    return unusable(f"statements about the file may still stand: {gap}; try again, or ask another node")
 
 
 def _of_other_photo(photo: Known, shared: str) -> str:
@@ -328,27 +401,24 @@ def _of_other_photo(photo: Known, shared: str) -> str:
     return f"another photo stays, since it only shares {shared} with this one: {named}; {advice}"
 
 
-def _of_former_size(sha256: str, past: Past, family: Family) -> list[str]:
+def _of_former_size(sha256: str, glimpse: Glimpse, family: Family) -> list[str]:
     """A retraction spares such a file, since it may show another picture."""
-    if others := other_photos_in(past, family):
+    if others := other_photos_in(glimpse.found, family):
         return [_of_other_photo(each, "a former size") for each in others]
     size = f"sha256:{sha256}, a former size of the photo"
-    if any(each.stands for each in past.statements):
+    if any(each.stands for each in glimpse.found.statements):
         return [f"a statement still vouches for {size}; to withdraw that too, name that digest"]
-    return [f"can't tell whether a statement still vouches for {size}: {past.gap}"] if past.gap else []
+    return [f"can't tell whether a statement still vouches for {size}: {glimpse.gap}"] if glimpse.gap else []
 
 
-def _still_standing(desk: Desk, digests: Sequence[str], withdrawals: Sequence[Attested]) -> tuple[Said, ...] | None:
-    """Returns the colleagues' statements that keep some files trusted after some withdrawals, and warns of each."""
-    past = desk.standing_by_colleagues(digests, max((each.verdict.index or 0 for each in withdrawals), default=0))
-    left = tuple(each.said for each in past.statements)
-    for said in left:
-        signer = quoted(said.attestor.partition("+")[0])
+def _entry_of(said: Said) -> str:
+    return f"entry {said.index} by {quoted(said.attestor.partition('+')[0])}"
+
+
+def _warn_of_colleagues(statements: Sequence[Known]) -> None:
+    for each in statements:
         advice = "withdraw it with that key, or with an admin's and colleagues=True"
-        warnings.warn(f"entry {said.index} by {signer} still vouches for the file; {advice}", stacklevel=3)
-    if past.gap:
-        warnings.warn(f"can't tell whether a colleague still vouches for the file: {past.gap}", stacklevel=3)
-    return None if past.gap else left
+        warnings.warn(f"{_entry_of(each.said)} still vouches for the file; {advice}", stacklevel=3)
 
 
 def find(
@@ -361,10 +431,16 @@ def find(
     type: str | None = None,
     limit: int = 100,
     now: datetime.datetime | None = None,
+    public: bool = False,
 ) -> Found:
-    """Finds a file's attestations at a node or in a published copy. It judges up to 10 000, and returns `limit`."""
+    """Finds a file's attestations at a node or in a published copy. It judges up to 10 000, and returns `limit`.
+
+    It raises `Failure` instead of sending the digest of a path with a private manifest, unless that is `public`.
+    """
     question = Question(file, None, Pins(attestors, federations), type)
     sha256 = question.sha256()
+    if not public:
+        _keep_private(file, sha256, "give public=True to send its digest")
     inquiry = question.inquire([], anchor, None, log, limit=limit)
     conclusion = inquiry.conclude(now)
     judgement = conclusion.judgement
@@ -418,6 +494,8 @@ def _predicate_of(predicate: Mapping[str, object], caption: str | None, finding:
     # A form sends an empty caption if there is none. But leaving out an empty finding would endorse the file.
     if finding == "":
         raise ValueError("the finding is empty")
+    if "finding" in predicate:
+        raise TypeError("a predicate's member finding would dispute the file; rename it, or give finding=")
 
     whole = dict(predicate)
     for name, text in (("caption", caption), ("finding", finding)):
@@ -431,20 +509,11 @@ def _predicate_of(predicate: Mapping[str, object], caption: str | None, finding:
     return whole
 
 
-def _refuse_private(file: Content) -> None:
-    """Only a path shows that a file was attested privately: by a manifest that is named after it."""
-    if not isinstance(file, str | os.PathLike):
-        return
-    base = glob.escape(os.fspath(file))
-    for path in (*glob.glob(f"{base}.jurat.json"), *glob.glob(f"{base}.{'[0-9a-f]' * 8}.jurat.json")):
-        try:
-            is_private = parse_manifest(read(path, MAX_MANIFEST_BYTES))[0].private
-        except (Failure, OSError):
-            # Only its author may read a private manifest.
-            is_private = True
-        if is_private:
-            advice = "to publish it, give its content in place of its path"
-            raise Failure("manifest", f"the file may be private, as {path} shows, so nothing was sent; {advice}")
+def _keep_private(file: Content, sha256: str, advice: str) -> None:
+    """Refuses to ask about a file with a private manifest, unless the log has its digest anyway."""
+    sidecars = Sidecars(file)
+    if not sidecars.is_published(sha256):
+        sidecars.refuse_private(advice)
 
 
 def _id_of(receipt: bytes) -> str:
@@ -464,7 +533,7 @@ def _status_of(logged: Attested, sha256: str, desk: Desk) -> Status:
         return "unknown"
 
     held = Checker(desk.nodes.anchor).file(lambda: sha256, None, logged.receipt)
-    past = desk.past_of(sha256, [held])
+    past = desk.glimpse_of(sha256, [held]).found
     conclusion = past.conclusion
     own = next((each for each in conclusion.statements if each.id == id), None) if conclusion else None
     if not conclusion or not own:

@@ -12,6 +12,7 @@ from ._secrets import contains_secret
 from ._text import parse_hex_hash
 
 PIECE_BYTES = 1 << 20
+ADVICE = "give a new one, or the content itself"
 
 
 @dataclass(frozen=True)
@@ -26,7 +27,10 @@ class Digest:
 
 
 class Readable(Protocol):
-    """A file object in binary mode. If it can seek, it is read from its start and keeps its position."""
+    """A file object in binary mode. If it can seek, it is read from its start and keeps its position.
+
+    One that can't must not have been read.
+    """
 
     def read(self, size: int, /) -> bytes: ...
 
@@ -55,27 +59,41 @@ def digest(file: Content) -> str:
         return file.sha256
     hasher = hashlib.sha256()
     with _stream(file) as stream:
+        position = 0 if isinstance(file, str | os.PathLike) else _position_of(stream)
+        if position:
+            raise ValueError(f"the stream was read already, and can't rewind; {ADVICE}")
+        is_empty = True
         while piece := _read_piece(stream, PIECE_BYTES):
             hasher.update(piece)
+            is_empty = False
+    if is_empty and position is None:
+        raise ValueError(f"the stream is empty, so it may have been read already; {ADVICE}")
     return hasher.hexdigest()
 
 
 def name_of(file: Content) -> str | None:
-    path = _own_path(file)
+    path = own_path(file)
     return None if path is None else os.fsencode(os.path.basename(path)).decode(errors="replace")
 
 
 def path_of(file: Content) -> str | None:
     """A file's whole path, with `/` as in a manifest."""
-    path = _own_path(file)
+    path = own_path(file)
     return None if path is None else os.fsencode(os.path.abspath(path)).decode(errors="replace").replace(os.sep, "/")
 
 
-def _own_path(file: Content) -> Path | None:
+def own_path(file: Content) -> Path | None:
     # The `name` of other file objects may be that of a form's field, or a random one.
     if type(file) is io.BufferedReader and isinstance(name := getattr(file, "name", None), str):
         return name if os.path.isfile(name) else None
     return file if isinstance(file, str | os.PathLike) else None
+
+
+def _position_of(stream: Readable) -> int | None:
+    """A pipe doesn't know its position."""
+    with contextlib.suppress(OSError):
+        return int(stream.tell()) if hasattr(stream, "tell") else None
+    return None
 
 
 def _read_piece(stream: Readable, size: int) -> bytes:

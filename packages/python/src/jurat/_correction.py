@@ -15,7 +15,7 @@ from ._source import unusable
 from ._text import Failure, quoted
 
 Kind = Literal[
-    "colleagues-sizes", "sizes-left-out", "vouches-again", "not-enrolled", "not-checked", "old-caption", "keeps-caption"
+    "colleagues-sizes", "sizes-left-out", "changed", "not-enrolled", "not-checked", "old-caption", "keeps-caption"
 ]
 
 
@@ -25,12 +25,12 @@ class Notice:
 
     - `colleagues-sizes`: the caption inherits sizes that only a colleague had signed.
     - `sizes-left-out`: the photo has sizes that the caption doesn't reach.
-    - `vouches-again`: all of the author's statements about the file were withdrawn, and this one stands.
+    - `changed`: the file differs from the receipt beside it.
     - `old-caption`: the caption was replaced or withdrawn, and is current again.
     - `keeps-caption`: a routine run has left out a caption that is outdated or would replace a colleague's correction,
       or has added the current one.
     - `not-enrolled`: a federation vouches for the file, and your key is nobody's attestor, so it corrects nothing.
-    - `not-checked`: the log didn't prove what became of the file.
+    - `not-checked`: the log serves no look-ups, or an entry about the file is hidden.
     """
 
     kind: Kind
@@ -39,10 +39,18 @@ class Notice:
     """The digests of the sizes that it is about."""
 
 
-def pasts_of(subjects: Sequence[Subject], known: dict[str, Past], desk: Desk) -> list[Past]:
+def pasts_of(subjects: Sequence[Subject], known: dict[str, Past], desk: Desk, *, vouch_again: bool) -> list[Past]:
     """The past of each file in a statement. It adds the new ones to those that are known."""
     sizes = dict.fromkeys(map(digest_of, subjects))
-    known.update({size: desk.past_of(size) for size in sizes if size not in known})
+    for size in (size for size in sizes if size not in known):
+        glimpse = desk.glimpse_of(size)
+        try:
+            known[size] = desk.whole(glimpse)
+        except Failure:
+            # Bad news counts even if the look-up has missed more.
+            if not vouch_again:
+                refuse_revival([*known.values(), glimpse.found], [], desk)
+            raise
     return [known[size] for size in sizes]
 
 
@@ -58,26 +66,34 @@ def retraction_in(pasts: Sequence[Past], desk: Desk) -> str | None:
     return f"{what} was withdrawn in entry {newest.index}{reason}"
 
 
-def refuse_unseen(pasts: Sequence[Past], of_originals: Sequence[Past], desk: Desk) -> None:
-    """Stops a routine run where its author's retraction may be hidden.
+def refuse_revival(pasts: Sequence[Past], of_originals: Sequence[Past], desk: Desk) -> None:
+    """Stops a statement where its author has retracted a file, or where that may be hidden.
 
     Another photo's entry counts only for the originals, and for the writer's own file, whose past comes first.
     """
+    if reason := retraction_in(pasts, desk) or _hidden_in(pasts, of_originals):
+        advice = "to vouch for it again, give vouch_again=True"
+        raise Failure("withdrawn", f"{reason}, so it was skipped; {advice}")
+
+
+def _hidden_in(pasts: Sequence[Past], of_originals: Sequence[Past]) -> str | None:
     entries = [each.entry for past in (pasts[0], *of_originals) for each in past.hidden]
     entries += (each.entry for past in pasts for each in past.hidden if not each.only_shares_size)
     if entries:
         hidden = entries[0]
         fate = "withheld" if hidden.decision is None else "erased"
         what = "the file" if pasts[0].hidden else "another size of the photo"
-        reason = f"{what} may be withdrawn, since entry {hidden.index} of your key or federation is {fate}"
-        advice = "to vouch for it anyway, attest it with a new caption and without routine=True"
-        raise Failure("withdrawn", f"{reason}, so it was skipped; {advice}")
-    if any(past.is_pruned for past in (*pasts, *of_originals)):
-        reason = "the file may be withdrawn, since the node has pruned earlier statements, so it was skipped"
-        raise Failure("withdrawn", f"{reason}; name a node that has the whole log, or leave out routine=True")
-    outage = next((past.outage for past in (*pasts, *of_originals) if past.outage), None)
-    if outage and desk.offers_lookups():
-        raise unusable(f"can't look up whether the file was withdrawn, so it was skipped: {outage}; try again")
+        return f"{what} may be withdrawn, since entry {hidden.index} of your key or federation is {fate}"
+    is_pruned = any(past.is_pruned for past in (*pasts, *of_originals))
+    return "the file may be withdrawn, since the node has pruned earlier statements" if is_pruned else None
+
+
+def refuse_withheld(pasts: Sequence[Past]) -> None:
+    """Only the node's word says that a withheld entry is no colleague's. A new file has no past to lose."""
+    for past in pasts:
+        if past.withheld is not None and past.statements:
+            advice = "name a node that serves it, or give vouch_again=True"
+            raise unusable(f"entry {past.withheld} about the file is withheld, so it was skipped; {advice}")
 
 
 def not_checked(pasts: Sequence[Past]) -> list[Notice]:

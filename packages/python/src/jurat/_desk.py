@@ -4,6 +4,7 @@ Each of them can bring bad news: that it was withdrawn, or outlives a withdrawal
 only if they were logged during that key's time in the federation.
 """
 
+import functools
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from itertools import takewhile
@@ -35,9 +36,7 @@ class Past:
     standing: Standing | None = None
     """That of the key, if it was needed and is proven."""
     gap: str | None = None
-    """Why a statement may be missing."""
-    outage: str | None = None
-    """A failure that a later attempt may not have."""
+    """Why a statement of the author may be missing."""
     hidden: Sequence[Hidden] = ()
     """The author's entries that are erased or withheld."""
     is_pruned: bool = False
@@ -50,6 +49,24 @@ class Past:
 
     They can show that a file still stands, but their words and sizes are never signed.
     """
+    withheld: int | None = None
+    """A withheld entry that is a stranger's, by the node's word."""
+
+
+@dataclass(frozen=True)
+class Glimpse:
+    """The result of a look-up that may have failed. It is no ground for a new statement."""
+
+    found: Past
+    outage: str | None = None
+    """A failure that a later attempt may not have."""
+    is_down: bool = False
+    """Whether a request has failed for another reason than that its route isn't served."""
+
+    @property
+    def gap(self) -> str | None:
+        """Why a statement of the author may be missing."""
+        return self.found.gap or self.outage
 
 
 class Desk:
@@ -136,6 +153,7 @@ class Desk:
                 in_force = (each for each in standing if taken.index < each.index < withdrawal.index)
                 yield from (each for each in in_force if self.is_own(each) and each.said.caption == caption)
 
+    @functools.cached_property
     def offers_lookups(self) -> bool:
         """Whether any node serves look-ups, or would but for an outage."""
         return self.nodes.ask(offers_lookups, lambda offers: Grade(is_proven=offers))
@@ -174,23 +192,35 @@ class Desk:
         search = self._search(lookup, NO_SUBJECT)
         return (search.proven_standing(self._key) if search else None) or lookup.standing(self._key)
 
-    def past_of(self, sha256: str, at_hand: Sequence[Claim] = ()) -> Past:
-        self._pasts[sha256] = self.nodes.ask(
-            lambda lookup: self._past_at(lookup, sha256, at_hand),
-            lambda past: Grade(
-                is_proven=not past.gap and not past.outage,
-                undecided=past.conclusion.undecided if past.conclusion else 0,
+    def past_of(self, sha256: str) -> Past:
+        """Raises `Failure` if the look-up fails. A log that serves none at all gives what it has, with a `gap`."""
+        return self.whole(self.glimpse_of(sha256))
+
+    def whole(self, glimpse: Glimpse) -> Past:
+        if glimpse.outage and (glimpse.is_down or self.offers_lookups):
+            problem = "can't look up whether the file was withdrawn or has other sizes"
+            raise unusable(f"{problem}, so it was skipped: {glimpse.outage}; try again")
+        return glimpse.found
+
+    def glimpse_of(self, sha256: str, at_hand: Sequence[Claim] = ()) -> Glimpse:
+        glimpse = self.nodes.ask(
+            lambda lookup: self._glimpse_at(lookup, sha256, at_hand),
+            lambda glimpse: Grade(
+                is_proven=not glimpse.gap and glimpse.found.withheld is None,
+                undecided=glimpse.found.conclusion.undecided if glimpse.found.conclusion else 0,
             ),
         )
-        return self._pasts[sha256]
+        self._pasts[sha256] = glimpse.found
+        return glimpse
 
-    def _past_at(self, lookup: Lookup, sha256: str, at_hand: Sequence[Claim]) -> Past:
+    def _glimpse_at(self, lookup: Lookup, sha256: str, at_hand: Sequence[Claim]) -> Glimpse:
         try:
-            return self._read_past(lookup, sha256, at_hand)
+            glimpse = self._read_past(lookup, sha256, at_hand)
         except Failure as failure:
-            return Past(gap=str(failure), outage=str(failure))
+            glimpse = Glimpse(Past(gap=str(failure)), str(failure))
+        return replace(glimpse, is_down=lookup.source.had_outage)
 
-    def _read_past(self, lookup: Lookup, sha256: str, at_hand: Sequence[Claim]) -> Past:
+    def _read_past(self, lookup: Lookup, sha256: str, at_hand: Sequence[Claim]) -> Glimpse:
         # One proof settles the usual case, a file's first statement.
         search = self._search(lookup, sha256)
         if (search.checkpoint.size if search else 0) < lookup.target:
@@ -199,7 +229,7 @@ class Desk:
         if not search or search.proven.entries == 0:
             if staleness:
                 raise unusable(staleness)
-            return Past(entries=0)
+            return Glimpse(Past(entries=0))
         standing = search.proven_standing(self._key)
 
         federations = [standing.federation.id] if standing and standing.federation else []
@@ -212,19 +242,20 @@ class Desk:
 
         gap = _gap_in(inquiry.answer)
         passes = list(lookup.passes)
-        has_redacted = isinstance(inquiry.answer, Listing) and inquiry.answer.redacted
-        may_skip = has_redacted or self.is_retracted(Past(statements))
+        redacted = inquiry.answer.redacted if isinstance(inquiry.answer, Listing) else []
+        may_skip = redacted or self.is_retracted(Past(statements))
         presumed = self._presumed_colleagues(lookup, sha256) if may_skip and not standing else []
         hidden, has_failed = gaps_in(sha256, statements, presumed, passes, self._key)
         outage = (gap or "a request has failed") if has_failed or search.has_missed_records else staleness
-        past = Past(
-            statements, conclusion, standing, gap, outage, hidden, has_pruned(sha256, passes), presumed=presumed
-        )
+        past = Past(statements, conclusion, standing, gap, hidden, has_pruned(sha256, passes), presumed=presumed)
+        unread = {each.index for each in redacted if each.decision is None}
+        if unread and not outage and not past.is_pruned and unread.isdisjoint(each.entry.index for each in hidden):
+            return Glimpse(replace(past, gap=None, withheld=min(unread)))
         is_whole = not (gap or outage or hidden) and conclusion.judgement.doubt != "incomplete"
         if not is_whole or not isinstance(inquiry.answer, Listing):
-            return past
+            return Glimpse(past, outage)
         read = inquiry.answer.search
-        return replace(past, entries=read.proven.entries, log_size=read.checkpoint.size)
+        return Glimpse(replace(past, entries=read.proven.entries, log_size=read.checkpoint.size))
 
     def _presumed_colleagues(self, lookup: Lookup, sha256: str) -> list[Known]:
         """The statements of the keys that a node calls colleagues."""
@@ -260,9 +291,10 @@ class Desk:
     def standing_by_colleagues(self, digests: Iterable[str], index: int) -> Past:
         """The colleagues' statements that stand for any of some files, each once, after the withdrawal at an index."""
         changed = (each for each in dict.fromkeys(digests) if not self._stays_without_colleagues(each, index))
-        pasts = [self.past_of(each) for each in changed]
-        statements = newest_first(each for past in pasts for each in past.statements if self._stands_by_colleague(each))
-        return Past(statements[::-1], gap=next((past.gap for past in pasts if past.gap), None))
+        glimpses = [self.glimpse_of(each) for each in changed]
+        statements = (each for glimpse in glimpses for each in glimpse.found.statements)
+        left = newest_first(filter(self._stands_by_colleague, statements))
+        return Past(left[::-1], gap=next((glimpse.gap for glimpse in glimpses if glimpse.gap), None))
 
 
 def _federation_in(standing: Standing | None) -> str | None:

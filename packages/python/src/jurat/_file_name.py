@@ -35,8 +35,12 @@ def bound_name(subject: Subject) -> str | None:
 
 
 def without_name(subject: Subject) -> Subject:
-    others = {key: value for key, value in fields_of(subject.get("annotations")).items() if key != "nameHash"}
-    rest = {key: value for key, value in subject.items() if key not in ("name", "annotations")}
+    return _without("nameHash", {key: value for key, value in subject.items() if key != "name"})
+
+
+def _without(annotation: str, subject: Subject) -> Subject:
+    others = {key: value for key, value in fields_of(subject.get("annotations")).items() if key != annotation}
+    rest = {key: value for key, value in subject.items() if key != "annotations"}
     return rest | {"annotations": others} if others else rest
 
 
@@ -56,7 +60,8 @@ def is_renamed(own: Subject, subjects: Iterable[Subject]) -> bool:
 
 
 def covers(signed: Subject, wanted: Subject) -> bool:
-    """Whether a signed subject is a wanted one. In place of a hash, it may have that name, or none."""
+    """Whether a signed subject is a wanted one, in any revision. For a hash, it may have that name, or none."""
+    signed, wanted = _without("revision", signed), _without("revision", wanted)
     name = name_hash_in(wanted.get("annotations"))
     if name is None:
         return signed == wanted

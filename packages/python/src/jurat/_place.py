@@ -3,7 +3,6 @@
 import contextlib
 import os
 import pathlib
-import re
 import secrets
 from collections.abc import Callable, Iterable
 
@@ -11,6 +10,7 @@ from ._checkpoint import parse_checkpoint
 from ._client import Attested
 from ._content import Path, digest, read
 from ._receipt import MAX_RECEIPT_BYTES, read_receipt
+from ._sidecars import Sidecars
 from ._statement import Attestation, parse_attestation, withdrawal_subject
 from ._text import Failure
 
@@ -18,8 +18,6 @@ from ._text import Failure
 PRIVATE_MODE = 0o600
 PUBLIC_MODE = 0o666
 ID_DIGITS = 8
-# What follows a file's name in that of its receipt, or of its manifest's receipt.
-RECEIPT_SUFFIX = r"((\.[0-9a-f]{8})?\.jurat\.json)?(\.[0-9a-f]{8})?\.jurat"
 
 
 def save_receipt(path: Path, attested: Attested) -> pathlib.Path:
@@ -44,14 +42,8 @@ def withdrawn_receipts(path: Path, withdrawals: Iterable[Attested]) -> list[path
     A reader who gets such a receipt and doesn't ask the log still sees its words.
     """
     ids = {_attestation_in(each.receipt).statement.subjects[0][0] for each in withdrawals}
-    file = pathlib.Path(path)
-    found = []
-    for place in sorted(file.parent.iterdir()):
-        if re.fullmatch(re.escape(file.name) + RECEIPT_SUFFIX, place.name) and place.is_file():
-            with contextlib.suppress(Failure):
-                if withdrawal_subject(_attestation_in(read(place, MAX_RECEIPT_BYTES))) in ids:
-                    found.append(place)
-    return found
+    receipts = Sidecars(path).receipts()
+    return [pathlib.Path(each.place) for each in receipts if withdrawal_subject(each.attestation) in ids]
 
 
 def _attestation_in(receipt: bytes) -> Attestation:

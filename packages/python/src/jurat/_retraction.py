@@ -2,7 +2,7 @@
 
 from dataclasses import dataclass, field
 
-from ._desk import Desk, Past
+from ._desk import Desk, Glimpse, Past
 from ._family import Family
 from ._known import Known, newest_first
 from ._sizes import photos_among
@@ -24,21 +24,27 @@ class Retraction:
     """The indexes of the undecided statements that link further files."""
 
 
-def retraction_of(sha256: str, past: Past, desk: Desk, *, colleagues: bool) -> Retraction:
+def retraction_of(sha256: str, glimpse: Glimpse, desk: Desk, reason: str, *, colleagues: bool) -> Retraction:
     """With `colleagues`, an admin retracts for the whole federation."""
 
     def is_open(statement: Known) -> bool:
         return statement.is_plain and statement.withdrawn == "no" and (colleagues or desk.is_own(statement))
 
-    direct = list(filter(is_open, past.statements))
-    own = Family(sha256, [each.digests for each in photos_among(direct)])
-    found = _of_federation(sha256, past, desk) if colleagues else Retraction(own, own, past.gap)
+    def is_of_this_call(statement: Known) -> bool:
+        return statement.is_plain and desk.is_own(statement) and _reason_of(statement) == reason
+
+    direct = list(filter(is_open, glimpse.found.statements))
+    # An earlier attempt may have withdrawn the photo's statements, and failed to look up one of their sizes.
+    links = direct or filter(is_of_this_call, glimpse.found.statements)
+    own = Family(sha256, [each.digests for each in photos_among(links)])
+    found = _of_federation(sha256, glimpse, desk) if colleagues else Retraction(own, own, glimpse.gap)
     family = found.family
 
     linked: list[Known] = []
     for size in sorted(family.sizes - {sha256}):
-        about = desk.past_of(size)
-        found.gap = found.gap or about.gap
+        seen = desk.glimpse_of(size)
+        about = seen.found
+        found.gap = found.gap or seen.gap
         if sharing := other_photos_in(about, family):
             found.others += sharing
             found.shared.add(size)
@@ -56,17 +62,17 @@ def other_photos_in(past: Past, family: Family) -> list[Known]:
     return [each for each in past.statements if each.is_plain and each.stands and family.is_other_photo(each)]
 
 
-def _of_federation(sha256: str, past: Past, desk: Desk) -> Retraction:
+def _of_federation(sha256: str, glimpse: Glimpse, desk: Desk) -> Retraction:
     """Finds the files that share an original with a file."""
     links: list[list[str]] = []
     named: list[list[str]] = []
-    read = list(past.statements)
-    gap = past.gap
-    for original in {each.digests[0] for each in _photos_in(past)}:
-        of_original = past if original == sha256 else desk.past_of(original)
+    read = list(glimpse.found.statements)
+    gap = glimpse.gap
+    for original in {each.digests[0] for each in _photos_in(glimpse.found)}:
+        of_original = glimpse if original == sha256 else desk.glimpse_of(original)
         gap = gap or of_original.gap
-        read += of_original.statements
-        photos = [each for each in _photos_in(of_original) if each.digests[0] == original]
+        read += of_original.found.statements
+        photos = [each for each in _photos_in(of_original.found) if each.digests[0] == original]
         current = [each.digests for each in photos if not any(_supersedes(later, each) for later in photos)]
         if any(sha256 in files for files in current):
             links += current

@@ -6,12 +6,12 @@ names that were signed before.
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
-from typing import NamedTuple
+from typing import Literal, NamedTuple
 
 from ._correction import Notice
 from ._desk import Desk, Past
 from ._family import Family
-from ._file_name import digest_of, is_renamed
+from ._file_name import covers, digest_of, is_renamed, with_hashed_name
 from ._json import fields_of, text_of
 from ._known import Known
 from ._photo import MAX_RENDITIONS, Subject, subject_of, subjects_in
@@ -20,6 +20,9 @@ from ._text import quoted
 
 # Maximum number of bits, of 256, in which the hashes of related pictures differ.
 RELATED_DISTANCE = 60
+
+# How a statement has the names of its files.
+Naming = Literal["plain", "hashed", "none"]
 
 
 def without_other_photos(subjects: Sequence[Subject], pasts: Sequence[Past]) -> list[Past]:
@@ -73,8 +76,29 @@ class Reviser:
     pasts: Sequence[Past]
     """Those of the draft's files in their order, and then those of their originals."""
     is_routine: bool
-    has_names: bool
+    vouches_again: bool
+    naming: Naming
     payload_of: Callable[[Draft], bytes]
+
+    def as_logged(self, draft: Draft) -> Draft:
+        """The key's newest statement that says the same as a draft, so that nothing new is logged, or the draft."""
+
+        def says_the_same(statement: Known) -> bool:
+            signed = subjects_in(statement.claim.attestation)
+            is_alike = len(signed) == len(draft.subjects) and all(map(covers, signed, draft.subjects))
+            return is_alike and statement.claim.attestation.payload == self.payload_of(Draft(signed, draft.predicate))
+
+        statements = self.pasts[0].statements if self.pasts else []
+        same = next(filter(says_the_same, filter(self.desk.is_own, reversed(statements))), None)
+        if not same:
+            return draft
+        if same.withdrawn == "no" or not self.vouches_again:
+            return Draft(subjects_in(same.claim.attestation), draft.predicate)
+
+        # A withdrawal is final for these bytes, so the new statement needs others.
+        first, *others = draft.subjects
+        annotations = fields_of(first.get("annotations")) | {"revision": statements[-1].index}
+        return Draft([first | {"annotations": annotations}, *others], draft.predicate)
 
     def revise(self, draft: Draft, wanted: Sequence[Subject]) -> tuple[Draft, list[Notice]]:
         """The statement to log. `wanted` has the subjects that are not merely inherited."""
@@ -95,12 +119,13 @@ class Reviser:
                     continue
                 words: dict[str, object] = {"caption": each.said.caption} if correction else draft.predicate
                 earlier = Draft(subjects_in(each.claim.attestation), words)
-                if all(subject in earlier.subjects for subject in wanted) and self._is_logged(earlier):
+                has_all = all(any(covers(signed, subject) for signed in earlier.subjects) for subject in wanted)
+                if has_all and self._is_logged(earlier):
                     return earlier, [notice] if correction else []
             kept = Draft(draft.subjects, {"caption": current} if current else {})
-            return self._with_earlier_names(kept), [notice]
+            return self.as_logged(self._with_earlier_names(kept)), [notice]
 
-        revised = self._with_earlier_names(draft)
+        revised = self.as_logged(self._with_earlier_names(draft))
         if not is_outdated or self._is_logged(revised) or any(map(self.desk.is_retracted, self.pasts)):
             return revised, []
         replaced = f' in place of "{quoted(current)}"' if current else ""
@@ -123,7 +148,7 @@ class Reviser:
     def _with_earlier_names(self, draft: Draft) -> Draft:
         """Adds the names in the statements that a caption corrects, whose strict readers would keep the old words."""
         caption = draft.predicate.get("caption")
-        if not caption or not self.has_names:
+        if not caption or self.naming == "none":
             return draft
         subjects = list(draft.subjects)
         digests = set(map(digest_of, subjects))
@@ -131,9 +156,14 @@ class Reviser:
             stands = each.stands and not each.claim.verdict.failed and self.desk.counts(each)
             if not stands or not each.is_plain or each.said.caption == caption:
                 continue
-            for sha256, name in each.claim.attestation.statement.subjects:
-                subject = subject_of(sha256 or "", name)
-                if sha256 in digests and is_renamed(subject, subjects) and len(subjects) <= MAX_RENDITIONS:
+            statement = each.claim.attestation.statement
+            for (sha256, name), name_hash in zip(statement.subjects, statement.name_hashes, strict=True):
+                if sha256 is None or sha256 not in digests:
+                    continue
+                subject = subject_of(sha256, name)
+                if not name or self.naming == "hashed":
+                    subject = with_hashed_name(subject | {"annotations": {"nameHash": name_hash}})
+                if is_renamed(subject, subjects) and len(subjects) <= MAX_RENDITIONS:
                     subjects.append(subject)
         return Draft(subjects, draft.predicate)
 

@@ -27,6 +27,7 @@ MAX_ATTEMPTS = 5
 MAX_PAUSE_SECONDS = 30
 MAX_DETAIL_CHARACTERS = 500
 BUSY = (408, 429, 502, 503, 504)
+OUTAGES = (*BUSY, 500)
 # A bucket that can't be listed answers 403 for a missing file.
 # A bundle with a withheld entry gets 451.
 MISSING = (403, 404, 451)
@@ -36,6 +37,9 @@ LASTING = (200, 404, 451)
 
 class Refusal(Unreadable):
     """A node has refused an entry."""
+
+    title: str = ""
+    """The kind of problem."""
 
 
 @dataclass(frozen=True)
@@ -49,7 +53,11 @@ class Answer:
             return self.body
         detail = text_of(object_in(self.body).get("detail"))[:MAX_DETAIL_CHARACTERS]
         reason = f"the log answers {self.status}: {''.join(filter(str.isprintable, detail))}".removesuffix(": ")
-        raise Refusal("registry", reason) if detail and self.status in refusals else unusable(reason)
+        if not detail or self.status not in refusals:
+            raise unusable(reason)
+        refusal = Refusal("registry", reason)
+        refusal.title = text_of(object_in(self.body).get("title"))
+        raise refusal
 
 
 class Responses:
@@ -80,6 +88,8 @@ class Source:
         self._patience = patience
         self._responses = responses
         self.is_given_up = False
+        # Whether a request got no response, or one that asks to try again.
+        self.had_outage = False
 
     def file(self, path: str) -> bytes | None:
         answer = self.request(path, None)
@@ -104,6 +114,7 @@ class Source:
                 self.is_given_up = True
                 break
             time.sleep(pause)
+        self.had_outage |= answer.status in OUTAGES
         return answer
 
     def _attempt(self, path: str, body: bytes | None) -> Answer:
@@ -114,6 +125,7 @@ class Source:
                     return self._exchange(path, body)
                 return self._exchange(path, body)
             except (HTTPError, OSError, ValueError) as error:
+                self.had_outage = True
                 self.is_given_up = self._patience is not None
                 if isinstance(cause := next(iter(error.args), None), ssl.SSLCertVerificationError):
                     # After a comma, the library names the host.

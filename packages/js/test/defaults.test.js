@@ -1,0 +1,173 @@
+// A writer publishes, revives and signs away nothing unless it is told to.
+
+import assert from "node:assert/strict";
+import { createReadStream, openAsBlob } from "node:fs";
+import { buffer } from "node:stream/consumers";
+import { after, before, describe, mock, test } from "node:test";
+import { setTimeout as pause } from "node:timers/promises";
+import { attest, digest, generateKey, judge, readKey, StillTrusted, trusted, withdrawAll } from "../src/index.js";
+import { attestFile, saveReceipt } from "../src/node.js";
+import { subjectsIn } from "../src/photo.js";
+import { readReceipt } from "../src/receipt.js";
+import { parseAttestation } from "../src/statement.js";
+import { Log, skip } from "./log.js";
+
+const subjectsOf = ({ receipt }) => subjectsIn(parseAttestation(readReceipt(Buffer.from(receipt)).extra));
+const photo = { pdq: "5a".repeat(32), width: 3000, height: 2000 };
+
+describe("a writer's defaults", { skip }, () => {
+  let log;
+  let desk;
+  let night;
+  const sign = (file, options, key = desk) => attest(file, key, log.url, log.anchor, options);
+  const signFile = (name, options) => attestFile(log.path(name), desk, log.url, log.anchor, options);
+  const retract = (file, key = desk) => withdrawAll(file, "staged", key, log.url, log.anchor);
+  const pins = () => ({ node: log.url, federations: ["fed:lab"] });
+  const read = (file, name) => trusted(file, [], log.anchor, { ...pins(), name });
+
+  before(async () => {
+    mock.method(console, "warn", () => {});
+    log = new Log();
+    await log.start();
+    [desk, night] = await Promise.all(
+      ["desk", "night"].map((name) => {
+        const { vkey } = log.run(`keygen --name ${name} -o ${name}.key`);
+        log.run(`federation add-attestors ${vkey} --as fed:lab --key log --key ${name}.key --node ${log.url}`);
+        return readKey(log.read(`${name}.key`));
+      }),
+    );
+  });
+  after(() => log.remove());
+
+  test("the log gets a hash of the name, by which a reader notices another", async () => {
+    const attested = await sign("the content", { name: "2026/cafe\u0301.txt" });
+    const nameHash = "d1bea2ea5c90c085991a6f9116e4552a21cb8834dd7502e78a97d975460c2904";
+    assert.deepEqual(subjectsOf(attested), [
+      { digest: { sha256: await digest("the content") }, annotations: { nameHash } },
+    ]);
+    assert.equal((await read("the content", "caf\u00e9.txt")).name, null);
+    await assert.rejects(read("the content", "report.txt"), { kind: "renamed" });
+
+    const renditions = [{ file: "small", name: "small.jpg" }];
+    assert.doesNotMatch(
+      JSON.stringify(subjectsOf(await sign("large", { name: "large.jpg", photo, renditions }))),
+      /jpg/,
+    );
+  });
+
+  test("names are public on request or with an address, and can be left out altogether", async () => {
+    const served = { photo: { ...photo, url: "https://images.example/a.jpg" } };
+    assert.equal(subjectsOf(await sign("named", { name: "a.jpg", names: true }))[0].name, "a.jpg");
+    assert.equal(subjectsOf(await sign("served", { name: "a.jpg", ...served }))[0].name, "a.jpg");
+    assert.deepEqual(Object.keys(subjectsOf(await sign("bare", { name: "a.jpg", names: false }))[0]), ["digest"]);
+    await assert.rejects(sign("served", { ...served, names: false }), TypeError);
+  });
+
+  test("a file that was attested with its name, or without any, is not logged again", async () => {
+    const forms = [{}, { caption: "A bridge" }, { photo, routine: true }, { type: "urn:example", predicate: { a: 1 } }];
+    for (const [at, form] of forms.entries()) {
+      for (const names of [true, false]) {
+        const first = await sign(`old ${at} ${names}`, { ...form, name: "old.jpg", names });
+        assert.equal(
+          (await sign(`old ${at} ${names}`, { ...form, name: "old.jpg" })).verdict.index,
+          first.verdict.index,
+        );
+      }
+    }
+  });
+
+  test("a correction covers the earlier names, and publishes none", async () => {
+    await sign("moved", { name: "first.txt", names: true, caption: "first" });
+    await sign("moved", { name: "second.txt", caption: "second" });
+    assert.doesNotMatch(
+      JSON.stringify(subjectsOf(await sign("moved", { name: "third.txt", caption: "third" }))),
+      /txt/,
+    );
+    for (const name of ["first", "second"]) assert.equal((await read("moved", `${name}.txt`)).caption, "third");
+  });
+
+  test("a log without free text gets the digest alone", async (context) => {
+    const strict = new Log("--writers limited --free-text no");
+    await strict.start();
+    context.after(() => strict.remove());
+    const attested = await attest("plain", generateKey("stranger"), strict.url, strict.anchor, { name: "a.txt" });
+    assert.deepEqual(Object.keys(subjectsOf(attested)[0]), ["digest"]);
+  });
+
+  test("a withdrawn file is revived only on request, even by a private statement", async () => {
+    log.write("gone", "gone");
+    await saveReceipt(log.path("gone"), await signFile("gone"));
+    await retract("gone");
+    await assert.rejects(sign("gone", { caption: "again" }), { check: "withdrawn", message: /vouchAgain/ });
+    await assert.rejects(signFile("gone", { private: true }), { check: "withdrawn" });
+    const again = await signFile("gone", { vouchAgain: true });
+    assert.equal(again.status, "stands");
+    assert.equal((await signFile("gone", { routine: true })).verdict.index, again.verdict.index);
+  });
+
+  test("a withdrawal fails while a colleague keeps the file trusted", async () => {
+    await sign("shared");
+    const { verdict } = await sign("shared", {}, night);
+    for (const logged of [1, 0]) {
+      const error = await retract("shared").catch((error) => error);
+      assert.ok(error instanceof StillTrusted);
+      assert.deepEqual([error.withdrawals.length, error.still_standing[0].index], [logged, verdict.index]);
+    }
+    await retract("shared", night);
+    assert.equal((await judge("shared", [], log.anchor, pins())).outcome, "withdrawn");
+  });
+
+  test("only the option finding disputes a file, and never in private", async () => {
+    await assert.rejects(sign("scan", { predicate: { finding: "none" } }), /option finding/);
+    await assert.rejects(sign("scan", { finding: "staged", private: true }), /can't be private/);
+  });
+
+  test("a file with a private manifest is published only on request", async () => {
+    log.write("memo", "memo");
+    await saveReceipt(log.path("memo"), await signFile("memo", { private: true }));
+    await assert.rejects(signFile("memo", { caption: "corrected" }), { check: "manifest" });
+    assert.equal((await signFile("memo", { public: true })).status, "stands");
+  });
+
+  test("a file is compared with the receipt beside it", async () => {
+    log.write("ledger", "whole");
+    await saveReceipt(log.path("ledger"), await signFile("ledger"));
+    log.write("ledger", "");
+    for (const options of [{ routine: true }, { refuseChanged: true }]) {
+      await assert.rejects(signFile("ledger", options), { check: "subject", message: /has changed/ });
+    }
+    assert.equal((await signFile("ledger")).notices[0].kind, "changed");
+    await saveReceipt(log.path("ledger"), await signFile("ledger", { routine: true, acceptChanges: true }));
+    assert.deepEqual((await signFile("ledger", { routine: true })).notices, []);
+  });
+
+  test("a stream that was read is refused, and a fresh one may be empty", async () => {
+    log.write("upload", "upload");
+    log.write("empty", "");
+    const streams = [
+      (name) => createReadStream(log.path(name)),
+      async (name) => (await openAsBlob(log.path(name))).stream(),
+    ];
+    for (const open of streams) {
+      const used = await open("upload");
+      await buffer(used);
+      await assert.rejects(sign(used), /read already/);
+      for (const name of ["upload", "empty"])
+        assert.equal(await digest(await open(name)), await digest(log.read(name)));
+    }
+    const iterator = [Buffer.from("upload")].values();
+    await digest(iterator);
+    await assert.rejects(sign(iterator), /read already/);
+  });
+
+  test("a stranger's withheld entry stops neither a new file nor a withdrawal, but a correction", async () => {
+    const { index } = (await sign("seized", {}, generateKey("stranger"))).verdict;
+    log.run(`log withhold log ${index} --reason order`);
+    const listed = async () => (await (await fetch(`${log.url}/api/v1/redactions`)).json()).redacted;
+    while ((await listed()).length === 0) await pause(50);
+
+    await sign("seized", { caption: "first" });
+    await assert.rejects(sign("seized", { caption: "second" }), { check: "registry", message: /withheld/ });
+    assert.equal((await retract("seized")).length, 1);
+  });
+});

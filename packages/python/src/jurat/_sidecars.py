@@ -1,0 +1,84 @@
+"""What the receipts and manifests beside a file say about it. Only a path leads to them."""
+
+import contextlib
+import os
+import re
+from collections.abc import Iterator
+from typing import NamedTuple
+
+from ._content import Content, own_path, read
+from ._correction import Notice
+from ._identity import public_key
+from ._manifest import MAX_MANIFEST_BYTES, parse_manifest
+from ._receipt import MAX_RECEIPT_BYTES, read_receipt
+from ._statement import Attestation, parse_attestation
+from ._text import Failure
+
+# What follows a file's name in that of its manifest.
+MANIFEST_SUFFIX = r"(\.[0-9a-f]{8})?\.jurat\.json"
+# What follows a file's name in that of its receipt, or of its manifest's receipt.
+RECEIPT_SUFFIX = rf"({MANIFEST_SUFFIX})?(\.[0-9a-f]{{8}})?\.jurat"
+
+
+class Sidecar(NamedTuple):
+    """A receipt beside a file, with the path of its manifest if it has one."""
+
+    place: str
+    attestation: Attestation
+    manifest: str | None
+
+
+class Sidecars:
+    def __init__(self, file: Content) -> None:
+        self._path = os.fspath(own_path(file) or "")
+        folder, base = os.path.split(self._path)
+        try:
+            names = os.listdir(folder or os.curdir) if base else []
+        except PermissionError:
+            # A folder may let its files be opened without listing them.
+            usual = (f"{base}{suffix}" for suffix in (".jurat", ".jurat.json", ".jurat.json.jurat"))
+            names = [name for name in usual if os.path.lexists(os.path.join(folder, name))]
+        self._suffixes = sorted(name.removeprefix(base) for name in names if name.startswith(base))
+
+    def receipts(self) -> Iterator[Sidecar]:
+        """Those that can be read."""
+        for suffix in self._suffixes:
+            place = self._path + suffix
+            if (parts := re.fullmatch(RECEIPT_SUFFIX, suffix)) and os.path.isfile(place):
+                with contextlib.suppress(Failure, OSError):
+                    attestation = parse_attestation(read_receipt(read(place, MAX_RECEIPT_BYTES)).extra)
+                    yield Sidecar(place, attestation, parts[1] and self._path + parts[1])
+
+    def is_published(self, sha256: str) -> bool:
+        """Whether a receipt shows that the log has the file's digest."""
+        return any(sha256 in dict(each.attestation.statement.subjects) for each in self.receipts())
+
+    def refuse_private(self, advice: str) -> None:
+        """Refuses to send the digest of a file that has a private manifest."""
+        for place in (self._path + suffix for suffix in self._suffixes if re.fullmatch(MANIFEST_SUFFIX, suffix)):
+            # Only its author may read a private manifest, so one that can't be read counts too.
+            with contextlib.suppress(Failure, OSError):
+                if not parse_manifest(read(place, MAX_MANIFEST_BYTES))[0].private:
+                    continue
+            raise Failure("manifest", f"the file may be private, as {place} shows, so nothing was sent; {advice}")
+
+    def changes(self, sha256: str, vkey: str, *, are_refused: bool) -> list[Notice]:
+        """Compares a file with the receipts of the writer's key, since only they can accept a change, or else all."""
+        listings = [(each, digests) for each in self.receipts() if (digests := _digests_in(each))]
+        own = [(each, digests) for each, digests in listings if each.attestation.attestor.key == public_key(vkey)]
+        counted = own or listings
+        if not counted or any(sha256 in digests for _, digests in counted):
+            return []
+        message = f"the file has changed since {counted[0][0].place} was made"
+        if are_refused:
+            raise Failure("subject", f"{message}, so nothing was sent; restore it, or give accept_changes=True")
+        return [Notice("changed", message)]
+
+
+def _digests_in(sidecar: Sidecar) -> list[str | None]:
+    if not sidecar.manifest:
+        return [sha256 for sha256, _ in sidecar.attestation.statement.subjects]
+    try:
+        return [each.sha256 for each in parse_manifest(read(sidecar.manifest, MAX_MANIFEST_BYTES))[1]]
+    except (Failure, OSError):
+        return []
