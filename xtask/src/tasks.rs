@@ -270,7 +270,7 @@ pub(crate) fn packages_beside(builds: Vec<Step>) -> Vec<Step> {
     let cases = target_dir().join("altered.json").display().to_string();
     let with_cases =
         |name, line: &str| Step::new(name, with_binary(line).env("JURAT_CASES", &cases)).without_skipping();
-    let mut steps = install(&[CHROMIUM]);
+    let mut steps = install(&[CHROMIUM, IPROUTE]);
     steps.extend(install_packages());
     // These need no ports and have no deadlines, so they use the time in which the browser waits.
     let alter = format!("{python} packages/receipts/alter.py {} {cases}", binary().display());
@@ -287,9 +287,11 @@ pub(crate) fn packages_beside(builds: Vec<Step>) -> Vec<Step> {
     steps.extend([
         Step::new("browser", with_binary("npm --prefix packages test --workspace page")).without_skipping(),
         Step::new("stories", stories()),
-        Step::new("several nodes", in_both_packages("nodes")),
-        Step::new("old keys", in_both_packages("old-keys")),
-        Step::new("requests", in_both_packages("requests")),
+        Step::new("several nodes", in_both_packages("stories/nodes")),
+        Step::new("old keys", in_both_packages("stories/old-keys")),
+        Step::new("requests", in_both_packages("stories/requests")),
+        Step::new("failed requests", in_both_packages("stories/failures")),
+        Step::new("HTTP situations", in_both_packages("http/http")),
         // A step on one core waits for the background, and so for the altered receipts.
         with_cases("JavaScript", "npm --prefix packages test --workspace js").on_one_core(),
         with_cases("Python", &format!("{python} -m unittest discover packages/python/tests")),
@@ -312,13 +314,13 @@ pub(crate) fn install_packages() -> Vec<Step> {
 
 /// Creates the line that plays generated stories, and compares all verifiers with a model.
 pub(crate) fn stories() -> CommandLine {
-    in_both_packages("stories")
+    in_both_packages("stories/stories")
 }
 
 /// Creates the line for a test that drives the packages for JavaScript and Python.
 fn in_both_packages(test: &str) -> CommandLine {
     let python = root().join("target/interop/bin/python");
-    with_binary(&format!("node --test packages/stories/{test}.test.js"))
+    with_binary(&format!("node --test packages/{test}.test.js"))
         .env("JURAT_PYTHON", python.display().to_string())
 }
 
