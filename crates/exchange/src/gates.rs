@@ -337,6 +337,9 @@ impl GateExchange {
         if held.awaits_commit() || !held.departed().is_empty() {
             return Err(NotDone::Behind);
         }
+        if held.removal.is_some() {
+            return Err(NotDone::RemovalWaits);
+        }
         let written = Some(held.next_written(now.0));
         let message = held.gate.as_mut().ok_or(GateError::Closed)?.post_at(content, written, key, entropy)?;
         held.is_dirty = true;

@@ -164,12 +164,16 @@ fn what_can_not_be_done_is_said_with_its_reason() {
     assert!(waits.stderr.contains("stays proposed"), "{}", waits.stderr);
     assert_eq!(seen(&council, 0).unwrap()["change_waits"], true);
     refused(0, &["rotate", NAME, "--wait", "0"], "still waits");
-    let posted = gate(&council, 0, &["post", NAME, "--text", "meanwhile"]);
-    assert!(posted.success().stderr.contains("still waits"), "{posted:?}");
+    gate(&council, 0, &["post", NAME, "--text", "meanwhile"]).success();
     council.run(2);
     council.until_answers(2);
     until_epoch(&council, 2, &[0, 1]);
-    gate(&council, 0, &["remove", NAME, "node-2"]).success();
+
+    // The member could read whatever is posted until its removal is ordered.
+    council.kill(2);
+    gate(&council, 0, &["remove", NAME, "node-2", "--wait", "0"]).success();
+    refused(0, &["post", NAME, "--text", "secret"], "your removal of a member still waits");
+    council.run(2);
     until_true("the removal to arrive", || seen(&council, 1).unwrap()["state"] == "removed");
     refused(1, &["remove", NAME, "node-1"], "this node was removed");
 }

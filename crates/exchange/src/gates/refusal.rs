@@ -57,6 +57,11 @@ pub enum NotDone {
         "the gate has a change that this node has not applied yet, so a removed member could read the post; read the gate's unread posts, and try again"
     )]
     Behind,
+    /// A removal by this node has not taken effect, so its members could read a post.
+    #[error(
+        "your removal of a member still waits for the council, so that member could read the post; try again once `jurat gate list` shows it gone"
+    )]
+    RemovalWaits,
     /// The gate does not allow it.
     #[error(transparent)]
     Gate(#[from] GateError),

@@ -17,7 +17,7 @@ pub(super) const POLL: Duration = Duration::from_millis(200);
 /// Number of times that a change is proposed if others come first.
 const ATTEMPTS: usize = 5;
 /// Warning for a removal that outlasts the command.
-const REMOVAL_WAITS: &str = "it stays proposed until it takes effect, and the members can read new posts until `jurat gate list` shows them gone";
+const REMOVAL_WAITS: &str = "it stays proposed until it takes effect, and the members can read what others post until `jurat gate list` shows them gone";
 /// Warning for any other change that outlasts the command.
 const CHANGE_WAITS: &str = "it stays proposed, but is dropped if another member's change comes first; `jurat gate list` shows whether it still waits";
 

@@ -35,14 +35,12 @@ pub(crate) struct Arguments {
 }
 
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
-    // The node refuses posts while it lacks a change, which usually is on its way.
-    let mut change_waits = false;
+    // The node refuses posts while it lacks a change or removes a member, which usually ends at once.
     for _ in 0..POLLS {
         let found = gates(&arguments.dir, Some(&arguments.gate))?;
-        change_waits = found.iter().any(|gate| gate.change_waits);
+        let is_changing = found.iter().any(|gate| gate.awaits_change || gate.change_waits);
         let outlook = outlook(&arguments.dir, Some(&arguments.gate))?;
-        if !found.iter().any(|gate| gate.awaits_change) && outlook.departed.is_empty() && !outlook.awaits_log
-        {
+        if !is_changing && outlook.departed.is_empty() && !outlook.awaits_log {
             break;
         }
         sleep(POLL);
@@ -55,9 +53,6 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     };
     let answer = arguments.content.send(&arguments.dir, OwnerRequest::Gate { request }, output)?;
     let OwnerAnswer::Gate(GateAnswer::Posted(posted)) = answer else { return Err(other_answer()) };
-    if change_waits {
-        output.complain("a change by this node still waits; if it removes members, they can read this post");
-    }
     output.result(&posted, || format!("posted, {}", posted.id));
     Ok(())
 }

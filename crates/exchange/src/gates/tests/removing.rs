@@ -26,6 +26,7 @@ fn a_removal_that_loses_is_proposed_again_also_after_a_restart() {
     assert_eq!(council.open(2, &id).unwrap(), (2, sorted(&[0, 1, 2])));
     assert_eq!(council.nodes[2].gates.outcome(&id, &removal), Ok(Outcome::Waits));
     council.restart(2);
+    assert_eq!(council.post(2, &id, "too early"), Err(NotDone::RemovalWaits));
     council.run();
     assert_eq!(council.nodes[2].gates.outcome(&id, &removal), Ok(Outcome::Counts));
     council.post(1, &id, "secret").unwrap();
