@@ -47,7 +47,7 @@ impl Gone {
     }
 
     /// Returns what a source proves about a key from the log of this council. Fails if it proves nothing either way,
-    /// or nothing recent. It reads the whole log only if it `may_replay`.
+    /// or nothing recent. It reads the whole log only if it `may_replay`, and the source claims a theft.
     pub fn by_log(
         source: impl Source,
         history: &CouncilHistory,
@@ -55,26 +55,47 @@ impl Gone {
         may_replay: bool,
     ) -> Result<Option<Self>, Failure> {
         let source: SharedSource = Arc::new(source);
-        let anchor = Anchor::from(history.clone());
-        match recorded(&source, &anchor, key) {
-            Ok((report, staleness)) => match (Self::by_report(&report), staleness) {
-                (None, Some(staleness)) => Err(Failure::Unreachable(staleness)),
-                (gone, _) => Ok(gone),
-            },
-            Err(failure) if !may_replay => Err(failure),
-            // A log under earlier rules has no records. Only the whole log proves a theft there, so it is read only if
-            // the node claims one.
-            Err(failure) => {
-                let said: AsOf<KeyShown> =
-                    Node::new(source.clone()).get(&KeyQuery::Key(key.into()).path()).map_err(|_| failure)?;
-                if !reports_theft(said.answer.stolen_since.is_some(), said.answer.revoked_by) {
-                    return Ok(None);
-                }
-                let lookup = Lookup::replay(source, &anchor, history).map_err(|failure| {
-                    failure.about(&"it says that the key is reported stolen, but doesn't prove that")
-                })?;
-                Ok(lookup.replayed().and_then(|log| Self::by_report(&log.registry.key_report(&key.into()))))
-            }
+        let failure = match recorded(&source, &Anchor::from(history.clone()), key) {
+            Ok((report, staleness)) => return Self::unless_stale(&report, staleness),
+            Err(failure) => failure,
+        };
+        let claims_theft = || {
+            let said: Result<AsOf<KeyShown>, _> =
+                Node::new(source.clone()).get(&KeyQuery::Key(key.into()).path());
+            said.is_ok_and(|said| reports_theft(said.answer.stolen_since.is_some(), said.answer.revoked_by))
+        };
+        if !may_replay || !claims_theft() {
+            return Err(failure);
+        }
+        Self::replay(source, history, key).map_err(|failure| {
+            failure.about(&"it says that the key is reported stolen, but doesn't prove that")
+        })
+    }
+
+    /// Like [`by_log`](Self::by_log), from the whole log. Under rules before the fifth, there is no other proof.
+    pub fn by_whole_log(
+        source: impl Source,
+        history: &CouncilHistory,
+        key: &VerifyingKey,
+    ) -> Result<Option<Self>, Failure> {
+        Self::replay(Arc::new(source), history, key)
+    }
+
+    fn replay(
+        source: SharedSource,
+        history: &CouncilHistory,
+        key: &VerifyingKey,
+    ) -> Result<Option<Self>, Failure> {
+        let lookup = Lookup::replay(source, &Anchor::from(history.clone()), history)?;
+        let log = lookup.replayed().ok_or_else(|| Failure::unreachable("it gives no proof about the key"))?;
+        Self::unless_stale(&log.registry.key_report(&key.into()), lookup.present_staleness())
+    }
+
+    /// A key's end counts at any age, but an all-clear only if it is recent.
+    fn unless_stale(report: &KeyReport, staleness: Option<String>) -> Result<Option<Self>, Failure> {
+        match (Self::by_report(report), staleness) {
+            (None, Some(staleness)) => Err(Failure::Unreachable(staleness)),
+            (gone, _) => Ok(gone),
         }
     }
 

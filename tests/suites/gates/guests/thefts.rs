@@ -63,20 +63,36 @@ impl Newsroom {
     }
 }
 
-/// Starts a node that lists a stolen key, and fails all other requests. Returns its URL.
-fn serve_only_departures(address: &str) -> String {
+/// Starts a server that answers each path with a status, further headers and a body. Returns its URL.
+fn serve(respond: impl Fn(&str) -> String + Send + 'static) -> String {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let url = format!("http://{}", listener.local_addr().unwrap());
-    let list = format!("{address} stolen\n");
     std::thread::spawn(move || {
         for mut stream in listener.incoming().flatten() {
             let lines = io::BufReader::new(&stream).lines().map_while(Result::ok);
             let head: String = lines.take_while(|line| !line.is_empty()).collect();
-            let status = if head.contains("/departures") { "200 OK" } else { "500 Failed" };
-            let _ = write!(stream, "HTTP/1.1 {status}\r\nconnection: close\r\n\r\n{list}");
+            let _ = write!(stream, "HTTP/1.0 {}", respond(head.split(' ').nth(1).unwrap_or_default()));
         }
     });
     url
+}
+
+/// Starts a node that lists a stolen key, and fails all other requests.
+fn serve_only_departures(address: &str) -> String {
+    let list = format!("{address} stolen\n");
+    serve(move |path| {
+        format!("{}\r\n\r\n{list}", if path.contains("/departures") { "200 OK" } else { "500 Failed" })
+    })
+}
+
+/// Starts a server that leads to a node, apart from its proofs.
+fn serve_without_proofs(node: String) -> String {
+    serve(move |path| {
+        if path.contains("/subjects/") {
+            return "404 Not Found\r\n\r\n".into();
+        }
+        format!("307 Temporary Redirect\r\nlocation: {node}{path}\r\n\r\n")
+    })
 }
 
 #[test]
@@ -91,6 +107,15 @@ fn a_source_who_names_a_second_member_writes_to_no_seized_node() {
             "",
             "the second member is no false alarm"
         );
+    }
+
+    // A second member's word is not enough, and neither is its silence.
+    let silent = format!("http://127.0.0.1:{}", room.ports.base() + 9);
+    for second in [serve_without_proofs(room.council.url(0)), silent] {
+        let nodes = format!("--node {thief} --node {second}");
+        let refused = room.run(&tip(&nodes, "late"));
+        assert!(refused.code == Some(3) && refused.stderr.contains("add another member"), "{refused:?}");
+        room.run(&tip(&format!("{nodes} --node URL2"), "early")).success();
     }
 
     // The thief's answer is on its way before the report, and is shown after a warning.
@@ -143,12 +168,9 @@ fn a_replacement_stops_tips_without_a_report_and_only_in_the_recipients_network(
     assert!(
         written.stderr.contains("proves for its network that the key of this address is reported stolen")
     );
-    let warning = written.success().json()["warning"].to_string();
-    assert!(warning.contains(&format!("{silent} can't tell")), "{warning}");
-    assert!(
-        written.success().stderr.contains("another network") && written.stderr.contains(&silent),
-        "{written:?}"
-    );
+    written.success();
+    let alone = room.run(&tip(&format!("--node {other}")));
+    assert!(alone.code == Some(3) && alone.stderr.contains("another network"), "{alone:?}");
     room.until("dm send DIR1 --to node-4 --text still-a-member", "");
 
     // The published network outweighs the one that the node signs for.

@@ -1,12 +1,14 @@
-//! The check that a source makes before it seals anything: no named node proves that the recipient's key is gone.
+//! The check that a source makes before it seals anything: no named node proves that the recipient's key is gone, and
+//! one besides the recipient's proves that it isn't.
 //!
-//! The node at the published URL may be in a thief's hands, and hide the news. So every named node is asked, and one proof
-//! is enough. A proof counts only for the recipient's network, since anyone can found another one.
+//! The node at the published URL may be in a thief's hands, and hide the news. So every named node is asked. A proof
+//! counts only for the recipient's network, since anyone can found another one.
 
 use std::time::Instant;
 
 use jurat_client::internal::without_passwords;
 use jurat_crypto::{NetworkId, VerifyingKey};
+use jurat_member::{CouncilHistory, RulesVersion};
 use jurat_verify::{Location, internal::Gone};
 
 use super::host::{Asked, Offer, TIMEOUT};
@@ -24,7 +26,9 @@ const ATTEMPTS: usize = 3;
 
 /// One node's evidence about the recipient.
 struct Evidence {
-    network: NetworkId,
+    history: CouncilHistory,
+    /// True if the history is that of the recipient's network.
+    counts: bool,
     has_seat: bool,
     /// The end of the key, if the council's history proves it.
     by_history: Option<Gone>,
@@ -43,24 +47,44 @@ impl Evidence {
         }
         let client = client::for_recipient(node.url, TIMEOUT)?;
         let history = repeat(|| crate::runtime()?.block_on(fetch_history(&client)))?;
-        let network = history.genesis().network();
         // A member that has left without a successor may be a guest of this node.
         let is_carried = matches!(node.offer, Offer::Terms(..));
         // A node of another network could hold the tip up with a log of any length.
-        let may_replay = is_recipients(network);
+        let counts = is_recipients(history.genesis().network());
+        let has_seat = history.members_of(history.epoch()).any(|seat| seat.member.link.key() == to);
         Ok(Self {
-            network,
-            has_seat: history.members_of(history.epoch()).any(|seat| seat.member.link.key() == to),
+            counts,
+            has_seat,
             by_history: Gone::by_history(&history, to).filter(|gone| *gone != Gone::Left || !is_carried),
-            by_log: repeat(|| Gone::by_log(Location::of_client(&client)?, &history, to, may_replay)),
+            by_log: repeat(|| Gone::by_log(Location::of_client(&client)?, &history, to, counts)),
+            history,
         })
     }
 
-    /// Returns the gravest proven reason. A member whose key is merely retired or rotated in the registry keeps its mail.
+    /// Returns what the node proves about the key, if necessary from the whole log.
+    fn proof(&self, url: &str, to: &VerifyingKey) -> Result<Option<Gone>, Failure> {
+        if !self.counts {
+            return Err(Failure::unreachable(
+                "it is of another network than the recipient, whose node may be in other hands",
+            ));
+        }
+        if self.by_log.is_ok() || self.history.genesis().rules_version() >= RulesVersion::FIFTH {
+            return self.by_log.clone();
+        }
+        let client = client::for_recipient(url, TIMEOUT)?;
+        repeat(|| Gone::by_whole_log(Location::of_client(&client)?, &self.history, to))
+    }
+
+    /// Returns the gravest proven reason.
     fn gone(&self, is_member: bool) -> Option<Gone> {
-        let by_log = self.by_log.clone().ok().flatten().filter(|gone| *gone != Gone::Dismissed || !is_member);
+        let by_log = self.by_log.clone().ok().flatten().filter(|gone| ends_mail(*gone, is_member));
         by_log.into_iter().chain(self.by_history).min()
     }
+}
+
+/// A member whose key is merely retired or rotated in the registry keeps its mail.
+fn ends_mail(gone: Gone, is_member: bool) -> bool {
+    gone != Gone::Dismissed || !is_member
 }
 
 /// Repeats a step that fails quickly. A node that lets it time out has had its chance.
@@ -75,64 +99,71 @@ fn repeat<T>(step: impl Fn() -> Result<T, Failure>) -> Result<T, Failure> {
     result
 }
 
-/// The result of a check that no node has vetoed.
-pub(super) struct Checked {
-    /// True if the recipient is a member.
-    pub(super) is_member: bool,
-    /// A warning for each node that can't tell.
-    pub(super) warnings: Vec<String>,
-}
-
-/// Fails if a named node proves that the recipient's key is gone.
+/// Fails unless the recipient's key is still good. Returns true if the recipient is a member.
 pub(super) fn check(
     nodes: &[Asked<'_>],
     to: &VerifyingKey,
     published: Option<TypedNetwork>,
     output: Output,
-) -> Result<Checked, Failure> {
+) -> Result<bool, Failure> {
     let signed: Vec<_> = nodes.iter().filter_map(Asked::signed_network).collect();
     let is_recipients =
         |network| published.map_or(signed.contains(&network), |published| published.is(network));
     // Without a network there is no prekey either, so nothing will be sent.
     let knows_network = published.is_some() || !signed.is_empty();
 
-    let all: Vec<_> = nodes
-        .iter()
-        .map(|node| (without_passwords(node.url), Evidence::of(node, to, is_recipients)))
-        .collect();
-    let is_member = all.iter().any(|(_, evidence)| {
-        evidence.as_ref().is_ok_and(|it| it.has_seat && (is_recipients(it.network) || !knows_network))
-    });
-
-    let mut warnings = Vec::new();
-    for (url, evidence) in &all {
-        let counts = evidence.as_ref().is_ok_and(|evidence| is_recipients(evidence.network));
-        if let Some(gone) = evidence.as_ref().ok().and_then(|evidence| evidence.gone(is_member)) {
-            if counts {
-                return Err(Failure::False(format!(
-                    "nothing was sent: {url} proves that {}",
-                    in_words(gone)
-                )));
-            }
-            output.complain(&format!("{url} proves for its network that {}", in_words(gone)));
+    let mut all: Vec<_> = nodes.iter().map(|node| (node, Evidence::of(node, to, is_recipients))).collect();
+    let known = || all.iter().filter_map(|(node, evidence)| Some((node.url, evidence.as_ref().ok()?)));
+    let is_member = known().any(|(_, it)| it.has_seat && (it.counts || !knows_network));
+    for (url, evidence) in known() {
+        let Some(gone) = evidence.gone(is_member) else { continue };
+        if evidence.counts {
+            return Err(refusal(url, gone));
         }
-        let doubt = match evidence {
-            Ok(_) if !counts => Some(
-                "it is of another network than the recipient. If the two nodes were published together, the recipient's \
-                 may be in other hands",
-            ),
-            Ok(evidence) => evidence.by_log.as_ref().err().map(Failure::message),
-            Err(failure) => Some(failure.message()),
-        };
-        // A single node could only vouch for itself.
-        if let Some(doubt) = doubt
-            && knows_network
-            && nodes.len() > 1
-        {
-            warnings.push(format!("warning: {url} can't tell whether this address is still good: {doubt}"));
+        output.complain(&format!(
+            "{} proves for its network that {}",
+            without_passwords(url),
+            in_words(gone)
+        ));
+    }
+
+    // If no node takes the message, their responses explain the failure best.
+    let Some(host) = nodes.iter().position(|node| matches!(node.offer, Offer::Terms(_))) else {
+        return Ok(is_member);
+    };
+    // A member can't vouch for itself. A seat in any network counts, since a seized node may pose as its own guest's host.
+    if known().any(|(_, it)| it.has_seat || (!it.counts && it.by_history.is_some())) {
+        drop(all.remove(host));
+    }
+    require_all_clear(&all, to, is_member).map(|()| is_member)
+}
+
+/// Fails unless one of the nodes besides the recipient's, if any is named, proves that the key is still good.
+fn require_all_clear(
+    others: &[(&Asked<'_>, Result<Evidence, Failure>)],
+    to: &VerifyingKey,
+    is_member: bool,
+) -> Result<(), Failure> {
+    if others.is_empty() {
+        return Ok(());
+    }
+    let mut doubts = Vec::new();
+    for (node, evidence) in others {
+        match evidence.as_ref().map_err(Clone::clone).and_then(|evidence| evidence.proof(node.url, to)) {
+            Ok(Some(gone)) if ends_mail(gone, is_member) => return Err(refusal(node.url, gone)),
+            Ok(_) => return Ok(()),
+            Err(failure) => doubts.push(format!("{}: {}", without_passwords(node.url), failure.message())),
         }
     }
-    Ok(Checked { is_member, warnings })
+    Err(Failure::Unreachable(format!(
+        "nothing was sent, since no member besides the recipient proves that this address is still good ({}). Try again \
+         later, or add another member with --node",
+        doubts.join("; ")
+    )))
+}
+
+fn refusal(url: &str, gone: Gone) -> Failure {
+    Failure::False(format!("nothing was sent: {} proves that {}", without_passwords(url), in_words(gone)))
 }
 
 fn in_words(gone: Gone) -> String {

@@ -16,7 +16,7 @@ use zeroize::Zeroizing;
 
 use super::{
     host::{Asked, Host, Offer},
-    recipient::{self, Checked},
+    recipient,
     upload::{Upload, next},
     words::{self, WordsArguments},
 };
@@ -41,14 +41,14 @@ use crate::{
     Only the recipient can open it, and nothing in it names you; the node sees your IP unless --proxy\n\
     hides it. Memorise the eight words shown, since they aren't stored. `jurat dm fetch` needs them\n\
     to decrypt replies, and --again to write as the same sender.\n\
-    Nothing is sent if a named node proves that the recipient's key is stolen or gone, so name a second\n\
-    member. It learns the address and the time, but not the content.\n\
+    Name a second member: nothing is sent unless it proves that the recipient's key is neither stolen\n\
+    nor gone. It learns the address and the time, but not the content.\n\
     Without --text and --file the command reads standard input. The size limit is 100 MiB by\n\
     default. Each 640 KiB needs one message's proof of work, up front. To resume an upload, repeat the\n\
     command with --again."
 )]
 pub(crate) struct Arguments {
-    /// The node, such as http://127.0.0.1:8100; repeat it to name further members, which can prove that the address is gone, and keep a guest's message
+    /// The node, such as http://127.0.0.1:8100; repeat it to name further members, which prove that the address is still good, and keep a guest's message
     #[arg(long, value_name = "URL", required = true)]
     node: Vec<String>,
     /// The recipient's address (64 hex digits), which its operator gets from `jurat dm address`
@@ -99,9 +99,6 @@ struct Shown {
     /// The words that open the answers; only if the key is new, and only with the first message.
     #[serde(skip_serializing_if = "Option::is_none")]
     words: Option<String>,
-    /// Only if a named node can't tell whether the recipient's key is stolen or gone: a line for each such node.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    warning: Option<String>,
 }
 
 impl Shown {
@@ -162,7 +159,6 @@ struct Source<'a> {
     /// The nodes that have taken everything so far.
     hosts: Vec<Host<'a>>,
     work: Work,
-    warnings: Vec<String>,
 }
 
 impl<'a> Source<'a> {
@@ -170,9 +166,7 @@ impl<'a> Source<'a> {
         let work = Work { threads: arguments.threads, max_effort: arguments.max_effort, attempts: 0, output };
         let Arguments { to, network, .. } = *arguments;
         let mut nodes: Vec<_> = arguments.node.iter().map(|url| Asked::new(url, &to, output)).collect();
-        let Checked { is_member, warnings } = recipient::check(&nodes, &to, network, output)?;
-        output.complain_of(warnings.iter().cloned());
-        if is_member {
+        if recipient::check(&nodes, &to, network, output)? {
             leave_out_other_members(&mut nodes);
         }
         let hosts = nodes.into_iter().map(|node| (node.url, Host::new(node, to, network, &work)));
@@ -182,7 +176,7 @@ impl<'a> Source<'a> {
                 signer::check_network(path, host.rules.network, &without_passwords(host.url))?;
             }
         }
-        Ok(Self { arguments, key, hosts, work, warnings })
+        Ok(Self { arguments, key, hosts, work })
     }
 
     /// Sends one message.
@@ -237,7 +231,6 @@ impl<'a> Source<'a> {
             effort: self.hosts.iter().map(|host| host.terms.message.stamp.effort).max().unwrap_or_default(),
             attempts: self.work.attempts,
             words,
-            warning: (!self.warnings.is_empty()).then(|| self.warnings.join("\n")),
         }
     }
 
