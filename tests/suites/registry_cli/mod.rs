@@ -78,7 +78,8 @@ impl Office {
         let finished = self.run(&format!("{arguments} --node {}", self.council.url(0)));
         assert_eq!(finished.code, Some(1), "{finished:?}");
         assert!(finished.stderr.contains(reason), "{finished:?}");
-        assert_eq!(finished.stderr.lines().count(), 1, "{finished:?}");
+        let sentences = finished.stderr.lines().filter(|line| !line.starts_with("    jurat "));
+        assert_eq!(sentences.count(), 1, "{finished:?}");
     }
 
     /// Runs a command against the first member's node, and returns its text for people.

@@ -1,12 +1,19 @@
 //! Owners and admins stop a stolen key, and the council's nodes still know it after a restart.
 
-use std::fs;
+use std::{fs, process::Command};
 
 use data_encoding::BASE64;
-use jurat_tests::{Council, Place, until_true};
+use jurat_tests::{Council, Place, binary, finish, until_true};
 use serde_json::json;
 
 use crate::registry_cli::Office;
+
+fn solo() -> Council {
+    let solo = Council::found_at(vec![Place::default()]);
+    solo.run(0);
+    solo.until_connected();
+    solo
+}
 
 #[test]
 fn a_revocation_is_prepared_offline_and_needs_no_key_later() {
@@ -60,9 +67,8 @@ fn admins_see_and_end_a_successor_and_all_of_it_survives_restarts() {
     let attestors = office.ask("federation show fed:lab")["attestors"].clone();
     assert_eq!(attestors[0]["successor"], attestors[1]["key"]);
     let start = &attestors[0]["key"].as_str().unwrap()[..12];
-    office.ask(&format!(
-        "federation revoke-key {start} --with-successors --stolen-since 2020-01-01 --as fed:lab --key lab.key"
-    ));
+    office
+        .ask(&format!("federation revoke-key {start} --stolen-since 2020-01-01 --as fed:lab --key lab.key"));
     restart();
 
     let attestors = office.ask("federation show fed:lab")["attestors"].clone();
@@ -76,6 +82,33 @@ fn admins_see_and_end_a_successor_and_all_of_it_survives_restarts() {
     assert_eq!(shown["payload"], BASE64.encode(payload.as_bytes()));
     let index = fs::read(office.council.members()[0].dir.join("data/index.redb")).unwrap();
     assert_eq!(memchr::memmem::find(&index, b"a long payload"), None);
+}
+
+#[test]
+fn a_report_of_theft_needs_a_date_and_ends_the_keys_that_were_rotated_in_since() {
+    let office = Office::of(solo());
+    office.register("lab");
+    let change = |line: &str| office.ask(&format!("federation {line} --as fed:lab"));
+    let undated = office.run("federation revoke-key lab.pub --as fed:lab --sign-only undated.json");
+    assert!(undated.code == Some(2) && undated.stderr.contains("retire-key"), "{undated:?}");
+
+    for (name, is_rotated_first, flag, standing) in [
+        ("ana", false, "", "revoked"),
+        ("ben", false, " --keep-successors", "in-use"),
+        ("eva", true, "", "in-use"),
+        ("kim", true, " --with-successors", "revoked"),
+    ] {
+        office.make_keys(&[name, &format!("{name}-2")]);
+        change(&format!("add-attestors {name}.pub --key lab.key --key {name}.key"));
+        change(&format!("rotate-key {name}.pub {name}-2.pub --key {name}.key --key {name}-2.key"));
+        let later = change(&format!("configure --name {name} --key lab.key"))["batch_time"].clone();
+        let since = if is_rotated_first { later.as_str().unwrap() } else { "2020-01-01" };
+        change(&format!("revoke-key {name}.pub --stolen-since {since}{flag} --key lab.key"));
+
+        let attestors = office.ask("federation show fed:lab")["attestors"].as_array().unwrap().clone();
+        let [.., old, new] = attestors.as_slice() else { panic!("{attestors:?}") };
+        assert!(old["stolen_since"].is_string() && new["standing"] == standing, "{name}: {attestors:?}");
+    }
 }
 
 #[test]
@@ -127,10 +160,7 @@ fn a_node_warns_of_losing_its_federation_unless_its_operator_moved_the_keys() {
 
 #[test]
 fn a_report_of_theft_lists_the_keys_that_the_thief_brought_in_and_their_remedies() {
-    let solo = Council::found_at(vec![Place::default()]);
-    solo.run(0);
-    solo.until_connected();
-    let office = Office::of(solo);
+    let office = Office::of(solo());
     office.register("lab");
     office.make_keys(&["spare", "early", "honest", "thief", "forger", "heir", "gang"]);
     let change = |line: &str| office.ask(&format!("federation {line} --as fed:lab"));
@@ -142,7 +172,10 @@ fn a_report_of_theft_lists_the_keys_that_the_thief_brought_in_and_their_remedies
     change("add-attestors honest.pub --key spare.key --key honest.key");
     change("add-attestors forger.pub --key thief.key --key forger.key");
     change("rotate-key forger.pub heir.pub --key forger.key --key heir.key");
-    change("add-team gang --member gang.pub --key lab.key --key gang.key");
+    // The thief chooses a team's id.
+    office.ask(
+        "federation add-team --member gang.pub --as fed:lab --key lab.key --key gang.key $(touch${IFS}ran)'",
+    );
 
     let report = format!("revoke-key lab.pub --stolen-since {} --key spare.key", since.as_str().unwrap());
     let added = change(&report)["added_keys"].as_array().unwrap().clone();
@@ -152,8 +185,12 @@ fn a_report_of_theft_lists_the_keys_that_the_thief_brought_in_and_their_remedies
     let told = office.read(&format!("federation {report} --as fed:lab"));
     for command in added.iter().map(|key| key["command"].as_str().unwrap()) {
         assert!(told.contains(command), "{told}");
-        office.run(command.strip_prefix("jurat ").unwrap()).success();
+        let mut shell = Command::new("sh");
+        shell.args(["-c", &format!("jurat() {{ \"$0\" \"$@\"; }}; {command}")]).arg(binary());
+        shell.current_dir(&office.keys).env("JURAT_CONFIG", "/dev/null");
+        finish(shell).success();
     }
+    assert!(!office.keys.join("ran").exists());
     assert_eq!(change(&report)["added_keys"], json!([]));
     let attestors = office.ask("federation show fed:lab")["attestors"].clone();
     let standings: Vec<_> = attestors.as_array().unwrap().iter().map(|key| &key["standing"]).collect();

@@ -17,7 +17,7 @@ fn a_member_that_rebuilds_its_index_and_catches_up_proves_the_same_terms() {
     council.until_same_log(1);
     council.stop(3);
     fs::remove_dir_all(council.members()[3].dir.join("data/index")).unwrap();
-    room.submit("federation revoke-key desk.pub --with-successors --as fed:node-1 --key {admin}");
+    room.submit("federation retire-key desk.pub --with-successors --as fed:node-1 --key {admin}");
     council.run(3);
     council.until_same_log(1);
 

@@ -2,6 +2,7 @@
 
 use jurat_api::internal::{BarShown, WithBars};
 use jurat_client::registry_json::{Query, ReciprocityReport, RiskAnswer, Summary};
+use jurat_text::Command;
 use jurat_trust::{Act, FederationId, Operation, Parameter, ProposalId, RulesVersion, internal::Motion};
 
 use crate::shared::registry::OpenRegistry;
@@ -74,12 +75,16 @@ fn period(bar: &BarShown) -> String {
 }
 
 fn ways_out(registry: &OpenRegistry) -> String {
-    const VOTE: &str = "the council can vote to allow such deals, for all pairs. An operator runs: jurat proposal create \
-        --set-policy collusion.refuse=0 --description partners --key NODE-DIRECTORY";
+    let proposal = Command::new("jurat proposal create")
+        .flag("--set-policy collusion.refuse=0 --description partners --key NODE-DIRECTORY");
+    let vote = format!(
+        "the council can vote to allow such deals, for all pairs. An operator runs:{}",
+        proposal.line()
+    );
     if summary(registry).is_some_and(|summary| is_first(summary.rules)) {
-        format!("Meanwhile {VOTE}")
+        format!("Meanwhile {vote}")
     } else {
-        format!("A deal that also --affects a third federation is never refused, and {VOTE}")
+        format!("A deal that also --affects a third federation is never refused, and {vote}")
     }
 }
 

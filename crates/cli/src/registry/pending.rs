@@ -4,6 +4,7 @@ use clap::Args;
 use jurat_client::registry_json::{
     FederationShown, MAX_PAGE, ProposalBrief, ProposalPage, Query, TrustPage, WhichProposals,
 };
+use jurat_text::Command;
 use jurat_trust::{ActionType, Description, FederationId, ProposalId, Status};
 use serde::Serialize;
 
@@ -11,7 +12,6 @@ use crate::{
     Failure,
     registry::proposal::Checked,
     shared::{
-        advice::quoted,
         context::Context,
         operation_arguments::By,
         output::Output,
@@ -74,11 +74,11 @@ pub(crate) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
     if status == Status::Dissolved {
         pending.decide.retain(|waiting| waiting.is_vote);
     }
-    let source = match &registry {
-        OpenRegistry::Node(client) => Some(format!("--node {}", quoted(&client.to_string()))),
+    let node = match &registry {
+        OpenRegistry::Node(client) => Some(client.to_string()),
         OpenRegistry::Replayed(_) => None,
     };
-    output.result(&pending, || describe(&pending, source.as_deref()));
+    output.result(&pending, || describe(&pending, node.as_deref()));
     Ok(())
 }
 
@@ -145,8 +145,8 @@ fn look(registry: &OpenRegistry, brief: ProposalBrief) -> Result<(Checked, Waiti
     Ok((checked, Waiting { proposal, proposer, action, description, expires_at, waits_for, is_vote }))
 }
 
-/// Lists the proposals. `source` is the flag with which another command asks the same node.
-fn describe(pending: &Pending, source: Option<&str>) -> String {
+/// Lists the proposals. `node` is the URL that was asked.
+fn describe(pending: &Pending, node: Option<&str>) -> String {
     let Pending { federation, decide, witness, proposed } = pending;
     let groups = [
         ("to decide, with 'jurat proposal approve' or 'reject'", decide),
@@ -156,7 +156,7 @@ fn describe(pending: &Pending, source: Option<&str>) -> String {
     let groups = groups.into_iter().filter(|(_, waiting)| !waiting.is_empty());
     let groups: Vec<String> = groups
         .map(|(title, waiting)| {
-            format!("{title}:{}", waiting.iter().map(|waiting| row(waiting, source)).collect::<String>())
+            format!("{title}:{}", waiting.iter().map(|waiting| row(waiting, node)).collect::<String>())
         })
         .collect();
     if groups.is_empty() {
@@ -165,11 +165,13 @@ fn describe(pending: &Pending, source: Option<&str>) -> String {
     groups.join("\n")
 }
 
-fn row(waiting: &Waiting, source: Option<&str>) -> String {
+fn row(waiting: &Waiting, node: Option<&str>) -> String {
     let Waiting { proposal, proposer, action, description, expires_at, waits_for, .. } = waiting;
     let first = description.as_str().lines().next().unwrap_or_default();
     let id = short(proposal);
-    let reading = source.map(|source| format!("\n    read it with: jurat proposal show {id} {source}"));
+    let show =
+        node.map(|node| Command::new("jurat proposal show").operand(id, "ID").option("--node", node, "URL"));
+    let reading = show.map(|show| format!("\n    read it with:{}", show.line()));
     format!(
         "\n  {id}  {proposer}: {action}, until {expires_at}\n    {first}\n    waits for {waits_for}{}",
         reading.unwrap_or_default()

@@ -10,6 +10,7 @@ use clap::Args;
 use jurat_client::registry_json::{FederationShown, Query};
 use jurat_crypto::{NetworkId, VerifyingKey};
 use jurat_log::internal::fingerprint;
+use jurat_text::Command;
 use jurat_trust::{Act, EnrolmentRequest, FederationId, MAX_KEYS, RulesVersion};
 use serde::Serialize;
 
@@ -122,10 +123,11 @@ pub(crate) fn show_request(
     };
     output.result(&requested, || {
         let (Requested { name, fingerprint, .. }, file) = (&requested, names::shown(path));
+        let add = Command::new("jurat federation add-attestors").path(path, "REQUEST");
         format!(
             "{file}: {name} asks to attest for {federation}\n  fingerprint {fingerprint}\n\
-             an admin compares the fingerprint, and then runs this with their key file or node directory:\n  \
-             jurat federation add-attestors {file} --as {federation} --key ADMIN"
+             an admin compares the fingerprint, and then runs this with their key file or node directory:{}",
+            add.option("--as", federation, "FEDERATION").flag("--key ADMIN").line()
         )
     });
 }

@@ -1,18 +1,20 @@
 //! `jurat federation add-keys`, `rotate-key`, `retire-key` and `revoke-key`
 
 use clap::Args;
-use jurat_client::registry_json::{FederationShown, Query};
+use jurat_client::{
+    registry_json::{FederationShown, Query},
+    time::parse_rfc3339,
+};
 use jurat_crypto::VerifyingKey;
 use jurat_trust::{
-    Act, FederationId, KeyBytes, KeyGroup, OrderedTime, RegistryRules, RevocationTerms, Rotation,
-    RulesVersion, TeamId,
+    Act, FederationId, KeyBytes, KeyGroup, OrderedTime, RegistryRules, RevocationTerms, Rotation, TeamId,
 };
 
 use crate::{
     Failure,
     registry::{
         federation::typed_key::TypedKey,
-        operation::{AskArguments, ask},
+        operation::{AskArguments, adoption_of, ask},
     },
     shared::{
         context::Context,
@@ -89,6 +91,11 @@ pub(super) fn rotate(context: &Context, arguments: &RotateArguments, output: Out
     federation revoke-key'."
 )]
 pub(crate) struct RetireArguments {
+    /// Also retire all keys that replaced it, at once
+    #[arg(long, conflicts_with_all = ["until", "grace"])]
+    with_successors: bool,
+    #[command(flatten)]
+    grace: GraceArguments,
     #[command(flatten)]
     end: EndArguments,
 }
@@ -99,8 +106,6 @@ struct EndArguments {
     #[arg(value_name = "KEY", value_parser = TypedKey::new)]
     revoked: TypedKey,
     #[command(flatten)]
-    grace: GraceArguments,
-    #[command(flatten)]
     by: By,
     #[command(flatten)]
     ask: AskArguments,
@@ -109,119 +114,90 @@ struct EndArguments {
 /// Revoke a compromised key, and warn readers about its later signatures
 #[derive(Debug, Args)]
 #[command(
-    after_help = "Example: jurat federation revoke-key ben.pub --stolen-since 2025-03-01 --with-successors \\\n    \
+    override_usage = "jurat federation revoke-key [OPTIONS] --stolen-since <TIME> --as <FEDERATION> <KEY>",
+    after_help = "Example: jurat federation revoke-key ben.pub --stolen-since 2025-03-01 \\\n    \
     --as fed:lab --key ana.key --node http://127.0.0.1:8100\n\
-    Lists the keys that the stolen one has added since, and the commands that remove them.\n\
-    The key may be retired or replaced already. Without --stolen-since, it is only retired, as by\n\
-    'jurat federation retire-key'."
+    The key may be retired or replaced already. A thief can rotate a key, so all keys that replaced it are\n\
+    revoked too, unless it was rotated before the theft. The command then lists the keys that the stolen\n\
+    one has added, and the commands that remove them."
 )]
 pub(crate) struct RevokeArguments {
-    /// Report the key as compromised since this time; its receipts stay valid
-    #[arg(long, value_name = "TIME", value_parser = past_time, conflicts_with_all = ["until", "grace"])]
+    /// The earliest time at which somebody else may have had the key; its receipts stay valid
+    #[arg(long, value_name = "TIME", value_parser = past_time)]
     stolen_since: Option<OrderedTime>,
-    /// Also revoke all keys that replaced it, as a thief may have rotated it
-    #[arg(long, conflicts_with_all = ["until", "grace"])]
+    /// Keep the keys that replaced it, since their rightful holder has them
+    #[arg(long)]
+    keep_successors: bool,
+    /// Revoke the keys that replaced it, even if it was rotated before the theft
+    #[arg(long, conflicts_with = "keep_successors")]
     with_successors: bool,
     #[command(flatten)]
     end: EndArguments,
 }
 
-impl RevokeArguments {
-    /// Returns the terms that the user asked for. No receipt can be undone, so a past `--until` can only be a claim.
-    fn terms(
-        &self,
-        context: &Context,
-        rules: u8,
-        output: Output,
-    ) -> Result<Option<RevocationTerms>, Failure> {
-        if self.stolen_since.is_some() || self.with_successors {
-            self.end.ask.require_fourth_rules(context, "--stolen-since or --with-successors")?;
-            return Ok(Some(RevocationTerms::new(self.stolen_since, self.with_successors)));
-        }
-
-        let Some(past) = self.end.grace.past() else { return Ok(None) };
-        if rules >= RulesVersion::FOURTH.number() {
-            output.complain(&format!("{past} has passed, so --until is recorded as --stolen-since"));
-            return Ok(Some(RevocationTerms::new(Some(past), false)));
-        }
-        if rules >= RegistryRules::Second.number() {
-            output.complain(&format!(
-                "{past} has passed, and version {rules} of the rules doesn't record it: the key stops now"
-            ));
-        }
-        Ok(None)
+pub(super) fn retire(context: &Context, arguments: &RetireArguments, output: Output) -> Result<(), Failure> {
+    let RetireArguments { with_successors, grace, end } = arguments;
+    if *with_successors {
+        end.ask.require_fourth_rules(context, "--with-successors")?;
     }
-}
-
-pub(super) fn retire(
-    context: &Context,
-    RetireArguments { end }: &RetireArguments,
-    output: Output,
-) -> Result<(), Failure> {
-    if let Some(past) = end.grace.past() {
+    if let Some(past) = grace.past() {
         output.complain(&format!("{past} has passed, so the key stops now"));
     }
-    end_use(context, end, end.ask.rules(context)?, None, output)
-}
-
-pub(super) fn revoke(context: &Context, arguments: &RevokeArguments, output: Output) -> Result<(), Failure> {
-    let rules = arguments.end.ask.rules(context)?;
-    let terms = arguments.terms(context, rules, output)?;
-    end_use(context, &arguments.end, rules, terms, output)?;
-    if terms.is_none_or(|terms| terms.stolen_since.is_none()) {
-        output.say(
-            "no theft is reported: if somebody else has had the key, run this again with --stolen-since",
-        );
-    }
-    Ok(())
-}
-
-fn end_use(
-    context: &Context,
-    arguments: &EndArguments,
-    rules: u8,
-    terms: Option<RevocationTerms>,
-    output: Output,
-) -> Result<(), Failure> {
-    let federation = &arguments.by.federation;
-    let key = arguments.revoked.find(arguments.ask.client(context)?, federation)?;
-
-    let node = arguments.ask.client(context)?.map(OpenRegistry::Node);
-    let retirement =
-        node.map(|node| Retirement::of(&node, federation, &key)).transpose()?.unwrap_or_default();
-    if let Some(name) = &retirement.name {
-        output.say(&format!("this key was enrolled as {name}"));
-    }
-    if let Some(successor) = &retirement.successor {
-        // A thief needs nobody's consent to rotate a key.
-        let fate = if terms.is_some_and(|terms| terms.with_successors) {
-            "is revoked too"
-        } else {
-            "stays in use: if the rightful holder doesn't have that key, revoke it too, or use 'revoke-key --with-successors'"
-        };
-        output.complain(&format!(
-            "this key was replaced by {}, which {fate}",
-            KeyNames::read().describe(successor)
-        ));
-    }
+    let rules = end.ask.rules(context)?;
+    let (key, retirement) = end.look_up(context)?;
+    retirement.tell(*with_successors, output);
     if let Some(until) = retirement.works_until.filter(|_| rules < RegistryRules::Third.number()) {
+        let latest = RegistryRules::Third;
         return Err(Failure::False(format!(
             "the key was replaced or revoked and works until {until}: version {rules} of the registry's rules can't end \
-             that sooner, version {latest} can ('jurat proposal create --adopt-rules {latest}')",
-            latest = RegistryRules::Third
+             that sooner, version {latest} can:{}",
+            adoption_of(latest.number()).line()
         )));
     }
 
-    let grace_until = match arguments.grace.given() {
+    let grace_until = match grace.given() {
         Some(until) => until,
         // Any time in the past will do.
         None if rules >= RegistryRules::Second.number() => OrderedTime(0),
-        None => arguments.grace.end(),
+        None => grace.end(),
     };
-    // An absurd number of days must stay a time that the registry refuses, and not turn into terms.
-    let grace_until = grace_until.min(OrderedTime(u64::MAX / 2));
-    let act = terms.map_or(Act::RevokeKey { key, grace_until }, |terms| terms.revoke(key));
-    ask(context, federation, act, &arguments.ask, output)
+    let act = if *with_successors {
+        RevocationTerms::new(None, true).revoke(key)
+    } else {
+        // An absurd number of days must stay a time that the registry refuses, and not turn into terms.
+        Act::RevokeKey { key, grace_until: grace_until.min(OrderedTime(u64::MAX / 2)) }
+    };
+    ask(context, &end.by.federation, act, &end.ask, output)
+}
+
+pub(super) fn revoke(context: &Context, arguments: &RevokeArguments, output: Output) -> Result<(), Failure> {
+    let RevokeArguments { stolen_since, keep_successors, with_successors, end } = arguments;
+    let since = stolen_since.ok_or_else(|| {
+        Failure::Usage(
+            "give --stolen-since, the earliest time at which somebody else may have had the key; if nobody has, use \
+             'jurat federation retire-key'"
+                .into(),
+        )
+    })?;
+    end.ask.require_fourth_rules(context, "a report of theft, unlike 'jurat federation retire-key',")?;
+    let (key, retirement) = end.look_up(context)?;
+
+    // A key can be rotated only once, so a rotation before the theft is its rightful holder's.
+    let is_own_rotation = retirement.ended.is_some_and(|ended| ended < since);
+    let with_successors = *with_successors || !(*keep_successors || is_own_rotation);
+    retirement.tell(with_successors, output);
+    let act = RevocationTerms::new(Some(since), with_successors).revoke(key);
+    ask(context, &end.by.federation, act, &end.ask, output)
+}
+
+impl EndArguments {
+    /// Returns the named key, and what the node knows about it, if one is named.
+    fn look_up(&self, context: &Context) -> Result<(VerifyingKey, Retirement), Failure> {
+        let (client, federation) = (self.ask.client(context)?, &self.by.federation);
+        let key = self.revoked.find(client.clone(), federation)?;
+        let retirement = client.map(|client| Retirement::of(&OpenRegistry::Node(client), federation, &key));
+        Ok((key, retirement.transpose()?.unwrap_or_default()))
+    }
 }
 
 /// A key's name, and the remains of its earlier rotation or revocation.
@@ -229,6 +205,8 @@ fn end_use(
 struct Retirement {
     /// The name under which it was enrolled.
     name: Option<String>,
+    /// Time at which it was first rotated or revoked.
+    ended: Option<OrderedTime>,
     /// The key in use that replaced it, hex.
     successor: Option<String>,
     /// End of its grace period, if that still runs.
@@ -239,7 +217,8 @@ impl Retirement {
     fn of(node: &OpenRegistry, federation: &FederationId, key: &VerifyingKey) -> Result<Self, Failure> {
         if let Some(shown) = if_offered(node.key(key))? {
             let works_until = shown.grace_until.filter(|_| shown.standing == "in-grace");
-            return Ok(Self { name: shown.name, successor: shown.successor, works_until });
+            let ended = shown.revoked_at.as_deref().and_then(parse_rfc3339).map(OrderedTime);
+            return Ok(Self { name: shown.name, ended, successor: shown.successor, works_until });
         }
 
         // Nodes with earlier programs report only the keys of admins and teams.
@@ -247,10 +226,22 @@ impl Retirement {
         let shown: FederationShown = node.ask(&Query::Federation(federation.clone()))?.answer;
         let retired = shown.retired_keys.into_iter().find(|retired| retired.key == key);
         Ok(retired.map_or_else(Self::default, |retired| Self {
-            name: None,
             successor: retired.successor,
             works_until: retired.works.then_some(retired.works_until),
+            ..Self::default()
         }))
+    }
+
+    /// Names the key's holder, and the fate of its successor.
+    fn tell(&self, ends_successor: bool, output: Output) {
+        if let Some(name) = &self.name {
+            output.say(&format!("this key was enrolled as {name}"));
+        }
+        if let Some(successor) = &self.successor {
+            let fate = if ends_successor { "stops working too" } else { "stays in use" };
+            let successor = KeyNames::read().describe(successor);
+            output.complain(&format!("this key was replaced by {successor}, which {fate}"));
+        }
     }
 }
 

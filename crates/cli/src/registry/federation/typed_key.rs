@@ -4,6 +4,7 @@ use std::path::Path;
 
 use jurat_client::registry_json::{AsOf, FederationShown, Query};
 use jurat_crypto::VerifyingKey;
+use jurat_text::Command;
 use jurat_trust::FederationId;
 
 use crate::{
@@ -67,7 +68,8 @@ impl TypedKey {
             [one] => key_of_hex(one)
                 .ok_or_else(|| Failure::Unreachable(format!("the node says that {one} is a key; it is not"))),
             [] => Err(Failure::False(format!(
-                "{of} uses no key {start}.. for its admins, teams or attestors; 'jurat federation show {of}' has them all"
+                "{of} uses no key {start}.. for its admins, teams or attestors; this lists them all:{}",
+                Command::new("jurat federation show").operand(of, "FEDERATION").line()
             ))),
             several => {
                 let several: Vec<_> = several.iter().map(|key| fingerprint_of(key)).collect();

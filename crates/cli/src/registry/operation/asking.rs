@@ -18,6 +18,7 @@ use jurat_client::{
 use jurat_crypto::Digest;
 use jurat_member::CouncilHistory;
 use jurat_server::internal::KnownAdmins;
+use jurat_text::Command;
 use jurat_trust::{
     Act, EnrolmentRequest, FederationId, KeyGroup, Operation, ProposalId, RegistryRules, RevocationTerms,
     RulesVersion, SequenceDomain, SignedOperation,
@@ -37,7 +38,6 @@ use crate::{
     names,
     registry::{bars, payload},
     shared::{
-        advice::quoted,
         client::{Client, LoggedReceipt},
         context::Context,
         files::directory_of,
@@ -355,8 +355,15 @@ fn require_fourth_rules(rules: u8, what: &str) -> Result<(), Failure> {
     }
     Err(Failure::False(format!(
         "{what} needs version {fourth} of the registry's rules, and this log has version {rules}: its council has to \
-         adopt them first ('jurat proposal create --adopt-rules {fourth}')"
+         adopt them first:{}",
+        adoption_of(fourth.number()).line()
     )))
+}
+
+/// Returns the command by which an operator proposes a version of the registry's rules.
+pub(crate) fn adoption_of(rules: u8) -> Command {
+    let proposal = Command::new("jurat proposal create").option("--adopt-rules", rules, "VERSION");
+    proposal.flag("--description upgrade --key NODE-DIRECTORY")
 }
 
 /// Signs with all of these keys.
@@ -467,14 +474,15 @@ file.key_names().describe(key),
         if client.is_none() && file.has_federation() {
             text += &format!("\n{UNCHECKED}");
         }
-        let path = quoted(&path.to_string_lossy());
         // Without the federation, more signatures may be needed than those of the keys in the operation.
         let act = &file.operation().act;
         let complete = known.is_some() || !file.has_federation() || matches!(act, Act::RotateKey(_));
         if !complete || !needs.iter().all(Need::is_met) {
-            text += &format!("\nothers sign with: jurat operation sign {path} --key FILE");
+            let sign = Command::new("jurat operation sign").path(path, "OPERATION").flag("--key FILE");
+            text += &format!("\nothers sign with:{}", sign.line());
         }
-        text + &format!("\nsubmit it with:   jurat operation submit {path} --node URL")
+        let submit = Command::new("jurat operation submit").path(path, "OPERATION").flag("--node URL");
+        text + &format!("\nsubmit it with:{}", submit.line())
     });
     output.complain_of(obstacle.map_or_else(|| consequences(file, registry.as_ref()), |why| vec![why]));
     Ok(())

@@ -7,6 +7,7 @@ use data_encoding::{BASE64, HEXLOWER};
 use jurat_attest::Signer;
 use jurat_crypto::{Digest, NetworkId, Signature, VerifyingKey};
 use jurat_log::{Entry, EntryError, OpaqueOperation};
+use jurat_text::Command;
 use jurat_trust::{Act, FederationId, Operation, OperationSignature, SequenceDomain, SignedOperation};
 use serde::{Deserialize, Serialize};
 
@@ -86,9 +87,10 @@ impl OperationFile {
     /// Reads a file and checks its signatures. The registry decides whether they suffice.
     pub(super) fn read(path: &Path) -> Result<Self, Failure> {
         if let Ok(Some(_)) = RequestFile::read(path) {
-            let path = path.display();
             return Err(Failure::False(format!(
-                "{path} is a request to enrol: an admin runs 'jurat federation add-attestors {path}'"
+                "{} is a request to enrol, which an admin submits:{}",
+                path.display(),
+                Command::new("jurat federation add-attestors").path(path, "REQUEST").line()
             )));
         }
         let json = files::read_text(path, MAX_BYTES, "operation file")?;

@@ -10,6 +10,7 @@ use std::{
 use jurat_api::internal::Trouble;
 use jurat_crypto::NetworkId;
 use jurat_server::internal::{Enrolment, PreparedKey};
+use jurat_text::Command;
 use jurat_trust::{Act, Operation};
 
 use super::{file::OperationFile, obstacle::last_sequence};
@@ -17,7 +18,7 @@ use crate::{
     Failure,
     node::status,
     shared::{
-        advice, client::Client, context::Context, files::directory_of, node_dir::NodeDir, output::Output,
+        client::Client, context::Context, files::directory_of, node_dir::NodeDir, output::Output,
         registry::OpenRegistry,
     },
 };
@@ -82,9 +83,9 @@ impl FirstKeys {
             if start.elapsed() > ENROLMENT_TIMEOUT {
                 return Err(Failure::Unreachable(format!(
                     "nothing was submitted, since it would void the waiting enrolment of {}. The node enrols them once it \
-                     runs with a quorum: repeat this when 'jurat status {}' no longer lists them",
+                     runs with a quorum: repeat this when the node's status no longer lists them:{}",
                     self.files(),
-                    advice::path(&self.node.path)
+                    Command::new("jurat status").path(&self.node.path, "DIR").line()
                 )));
             }
             sleep(POLL);
@@ -110,9 +111,9 @@ pub(super) fn warn_of_first_keys(
     };
     output.complain(&format!(
         "warning: the node has yet to enrol its first keys, {}. If this operation is ordered earlier, it voids their \
-         signatures: then fetch them, and run the commands that 'jurat doctor {}' prints",
+         signatures: then fetch them, and run the commands that this prints:{}",
         first.files(),
-        advice::path(&first.node.path)
+        Command::new("jurat doctor").path(&first.node.path, "DIR").line()
     ));
 }
 

@@ -4,13 +4,14 @@ use std::path::Path;
 
 use hyper::StatusCode;
 use jurat_client::registry_json::{FederationShown, ProposalShown, Query, Sequences, Summary};
+use jurat_text::Command;
 use jurat_trust::{Act, Operation, ProposalId, ProposalStatus};
 
 use super::file::OperationFile;
 use crate::{
     Failure,
     registry::bars,
-    shared::{advice::quoted, operation_arguments::now, registry::OpenRegistry},
+    shared::{operation_arguments::now, registry::OpenRegistry},
 };
 
 /// The line for a file that was not compared with a registry.
@@ -68,14 +69,12 @@ fn cannot_pass(path: &Path, why: &str) -> String {
 
 /// A copy with other signatures is another entry of the log, so the registry can't tell whether that has passed.
 fn renewal(path: &Path, registry: &OpenRegistry) -> String {
-    let node = match registry {
-        OpenRegistry::Node(client) => quoted(&client.nodes()),
-        OpenRegistry::Replayed(_) => "URL".into(),
+    let renew = Command::new("jurat operation sign").path(path, "OPERATION").flag("--renew");
+    let renew = match registry {
+        OpenRegistry::Node(client) => renew.option("--node", client.nodes(), "URL"),
+        OpenRegistry::Replayed(_) => renew.flag("--node URL"),
     };
-    format!(
-        "unless a copy of it has passed, renew it and collect the signatures again: jurat operation sign {} --renew --node {node}",
-        quoted(&path.to_string_lossy())
-    )
+    format!("unless a copy of it has passed, renew it and collect the signatures again:{}", renew.line())
 }
 
 fn is_stale(file: &OperationFile, registry: &OpenRegistry) -> bool {

@@ -12,11 +12,12 @@ use jurat_client::{
 };
 use jurat_crypto::{KeyCache, VerifyingKey};
 use jurat_log::{BatchStamp, Checkpoint, Entry, TILE_WIDTH, internal::Cause};
+use jurat_text::Command;
 use jurat_trust::{Act, FederationId, KeyRole, RevocationTerms, SignedOperation};
 use serde::Serialize;
 
 use crate::{
-    Failure, names,
+    Failure,
     shared::{
         client::Client,
         context::Context,
@@ -213,19 +214,22 @@ impl<'a> Theft<'a> {
             return None;
         }
         let key = hex(key);
-        let action = match lost_team {
+        let command = match lost_team {
             Some(team) if !team.active => return None,
-            Some(team) => format!("disable-team {}", team.id),
-            None => format!("revoke-key {key} --with-successors --stolen-since {}", rfc3339(self.since)),
-        };
-        let signers: String = match self.admins {
-            [] => " --key ADMIN".into(),
-            admins => {
-                admins.iter().map(|path| format!(" --key {}", for_shell(&names::shown(path)))).collect()
+            Some(team) => Command::new("jurat federation disable-team").operand(&team.id, "TEAM"),
+            None => {
+                let revoke = Command::new("jurat federation revoke-key").operand(&key, "KEY");
+                revoke.option("--stolen-since", rfc3339(self.since), "TIME")
             }
         };
-        let node = for_shell(&without_passwords(self.node));
-        let command = format!("jurat federation {action} --as {federation}{signers} --node {node}");
+        let command = command.option("--as", federation, "FEDERATION");
+        let command = match self.admins {
+            [] => command.flag("--key ADMIN"),
+            admins => {
+                admins.iter().fold(command, |command, path| command.path_option("--key", path, "ADMIN"))
+            }
+        };
+        let command = command.option("--node", without_passwords(self.node), "URL").to_string();
         let role = match shown.role {
             Some(KeyRole::Admin) => "admin",
             Some(KeyRole::Team) => "team",
@@ -253,11 +257,6 @@ fn stolen_since(key: &KeyShown) -> Option<u64> {
 fn logged_by(log: &OpenedLog, index: u64) -> Option<u64> {
     let checkpoint = Checkpoint::parse(first_covering(log, index).ok()?.text()).ok()?;
     Some(BatchStamp::of(&checkpoint).ok()??.time.0)
-}
-
-fn for_shell(word: &str) -> String {
-    let is_plain = word.chars().all(|c| c.is_alphanumeric() || "-_./:,@".contains(c));
-    if is_plain { word.into() } else { format!("'{}'", word.replace('\'', r"'\''")) }
 }
 
 fn describe(added: &[AddedKey]) -> String {

@@ -3,6 +3,7 @@
 
 use jurat_client::registry_json::{FederationShown, Query, Summary};
 use jurat_server::MemberStatus;
+use jurat_text::Command;
 use jurat_trust::{FederationId, KeyRole, RegistryRules, RulesVersion, Status};
 
 use super::create::Arguments;
@@ -11,7 +12,6 @@ use crate::{
     node::status,
     registry::operation::{AskArguments, history_of},
     shared::{
-        advice::quoted,
         client::Client,
         context::Context,
         output::Output,
@@ -146,10 +146,15 @@ fn reachable_rules(
 
     for link in lone {
         let name = link.split('+').next().unwrap_or_default();
-        let (id, name, link) = (quoted(&format!("fed:{name}-seat")), quoted(name), quoted(&link));
+        let register = Command::new("jurat federation register")
+            .operand(format!("fed:{name}-seat"), "FEDERATION")
+            .option("--name", name, "NAME")
+            .flag("--recoverable")
+            .option("--admin", &link, "LINK-KEY")
+            .flag("--key NODE-DIRECTORY");
         output.say(&format!(
-            "The member {name} has no federation to name. Its operator can add its link key to one, or run:\n  \
-             jurat federation register {id} --name {name} --recoverable --admin {link} --key NODE-DIRECTORY"
+            "The member {name} has no federation to name. Its operator can add its link key to one, or run:{}",
+            register.line()
         ));
     }
     let others: Vec<_> = present.iter().filter(|id| !is_named(id)).map(FederationId::as_str).collect();
@@ -167,18 +172,18 @@ fn steps(rules: RulesVersion, in_force: u8, arguments: &Arguments, named: &[Fede
         "Each operator runs the lines of their own federation, in this order. ADMIN is their node's directory, or an".into(),
         "admin key with --node. TEAM-KEY is a key of the named team, and ID is the id that the proposal gets.".into(),
     ];
-    lines.extend(named.iter().flat_map(preparation));
+    let mut commands: Vec<_> = named.iter().flat_map(preparation).collect();
 
-    let affects: String =
-        named[1..].iter().map(|other| format!(" --affects {}", quoted(other.id.as_str()))).collect();
-    let description = quoted(arguments.description.as_str());
-    lines.push(format!(
-        "  jurat proposal create --adopt-rules {rules} --description {description}{affects} {}",
-        by_team(&named[0])
-    ));
+    let create = Command::new("jurat proposal create").option("--adopt-rules", rules, "VERSION");
+    let create = create.option("--description", arguments.description.as_str(), "TEXT");
+    let create =
+        named[1..].iter().fold(create, |create, other| create.option("--affects", &other.id, "FEDERATION"));
+    commands.push(by_team(create, &named[0]));
     // Under the first rules, proposing is not approving.
     let approvers = named.iter().skip((in_force >= RegistryRules::Second.number()).into());
-    lines.extend(approvers.map(|approver| format!("  jurat proposal approve ID {}", by_team(approver))));
+    let approve = Command::new("jurat proposal approve").placeholder("ID");
+    commands.extend(approvers.map(|approver| by_team(approve.clone(), approver)));
+    lines.extend(commands.iter().map(|command| format!("  {command}")));
 
     if named.iter().any(|federation| federation.requires_external_witness) {
         lines.push(
@@ -189,48 +194,55 @@ fn steps(rules: RulesVersion, in_force: u8, arguments: &Arguments, named: &[Fede
     lines
 }
 
-fn preparation(federation: &FederationShown) -> Vec<String> {
-    let admin = by_admin(federation);
+fn preparation(federation: &FederationShown) -> Vec<Command> {
     let active = federation.teams.iter().filter(|team| team.active).count();
-    let mut settings = String::new();
-    if active.max(1) < federation.min_team_count.into() {
-        settings += &format!(" --min-teams {}", active.max(1));
+    let lacks_teams = active.max(1) < federation.min_team_count.into();
+    let mut configure = Command::new("jurat federation configure");
+    if lacks_teams {
+        configure = configure.option("--min-teams", active.max(1), "N");
     }
     if federation.requires_external_witness {
-        settings += " --witness false";
+        configure = configure.flag("--witness false");
     }
 
-    let mut lines = Vec::new();
-    if !settings.is_empty() {
-        lines.push(format!("  jurat federation configure{settings} {admin}"));
+    let mut commands = Vec::new();
+    if lacks_teams || federation.requires_external_witness {
+        commands.push(by_admin(configure, federation));
     }
-    let (team, key) = signing_team(federation);
-    if federation.teams.is_empty() {
-        lines.push(format!("  jurat keygen --name {team} -o {key}"));
-        lines.push(format!("  jurat federation add-team {team} --member {key} {admin} --key {key}"));
+    let (team, keys) = signing_team(federation);
+    if let ([], [key]) = (federation.teams.as_slice(), keys.as_slice()) {
+        commands
+            .push(Command::new("jurat keygen").option("--name", team, "NAME").path_option("-o", key, "FILE"));
+        let add = Command::new("jurat federation add-team")
+            .operand(team, "TEAM")
+            .path_option("--member", key, "FILE");
+        commands.push(by_admin(add, federation).path_option("--key", key, "FILE"));
     } else if active == 0 {
-        lines.push(format!("  jurat federation enable-team {team} {admin}"));
+        commands
+            .push(by_admin(Command::new("jurat federation enable-team").operand(team, "TEAM"), federation));
     }
-    lines
+    commands
 }
 
 /// Returns the team that will sign for a federation, and its key files.
-fn signing_team(federation: &FederationShown) -> (String, String) {
+fn signing_team(federation: &FederationShown) -> (&str, Vec<String>) {
     if let Some(team) = federation.teams.iter().min_by_key(|team| !team.active) {
-        return (quoted(team.id.as_str()), vec!["TEAM-KEY"; team.threshold.into()].join(" --key "));
+        return (team.id.as_str(), vec!["TEAM-KEY".into(); team.threshold.into()]);
     }
     let name =
         federation.id.as_str().trim_start_matches("fed:").replace(|c: char| !c.is_ascii_alphanumeric(), "-");
-    (NEW_TEAM.into(), format!("{NEW_TEAM}-{name}.key"))
+    (NEW_TEAM, vec![format!("{NEW_TEAM}-{name}.key")])
 }
 
-fn by_admin(federation: &FederationShown) -> String {
-    format!("--as {}{}", quoted(federation.id.as_str()), " --key ADMIN".repeat(federation.threshold.into()))
+fn by_admin(command: Command, federation: &FederationShown) -> Command {
+    let command = command.option("--as", &federation.id, "FEDERATION");
+    (0..federation.threshold).fold(command, |command, _| command.flag("--key ADMIN"))
 }
 
-fn by_team(federation: &FederationShown) -> String {
-    let (team, key) = signing_team(federation);
-    format!("{} --team {team} --key {key}", by_admin(federation))
+fn by_team(command: Command, federation: &FederationShown) -> Command {
+    let (team, keys) = signing_team(federation);
+    let command = by_admin(command, federation).option("--team", team, "TEAM");
+    keys.iter().fold(command, |command, key| command.path_option("--key", key, "TEAM-KEY"))
 }
 
 #[cfg(test)]

@@ -7,6 +7,7 @@ use jurat_bulletin::{Effort, WorkRules};
 use jurat_client::registry_json::{Query, Summary};
 use jurat_crypto::VerifyingKey;
 use jurat_member::{CouncilChange, WorkJson};
+use jurat_text::Command;
 use jurat_trust::{
     Act, Action, ActionType, Admission, BULLETIN_PRICE, Description, Draft, FederationId, KeySet,
     MAX_PAYLOAD_BYTES, NewMember, OrderedTime, Parameter, PolicyChange, ProposalId, Recovery, RulesVersion,
@@ -389,9 +390,8 @@ pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
     let checked = say_what_is_missing(context, ProposalId(id), &arguments.ask, output)?;
     let Some(checked) = checked.filter(Checked::is_pending) else { return Ok(()) };
     if checked.vote().is_some() {
-        output.say(&format!(
-            "the members' operators vote with: jurat proposal approve {id} --key NODE-DIRECTORY"
-        ));
+        let approve = Command::new("jurat proposal approve").operand(id, "ID").flag("--key NODE-DIRECTORY");
+        output.say(&format!("the members' operators vote with:{}", approve.line()));
     }
     if checked.vote().is_some() && checked.seats(Stance::Approved).is_empty() {
         output.say("pass this id to one of them: their nodes report a vote only once a seat has approved it");
