@@ -101,7 +101,7 @@ fn follow_all_advice(terms: &str, later_terms: &str) {
         one.run(commands_in(&remote).iter().find(|command| command.starts_with("proposal show")).unwrap())
             .success();
         let pending = one.run("pending --node node").stdout;
-        one.run(pending.split("read it with: jurat ").nth(1).unwrap()).success();
+        one.shell(pending.split("read it with:\n").nth(1).unwrap()).success();
         let local = one.run("status node").stdout;
         for command in commands_in(&local)
             .iter()
@@ -111,13 +111,4 @@ fn follow_all_advice(terms: &str, later_terms: &str) {
         }
     }
     press.until_status(&format!("writers    {later_terms}"), true);
-}
-
-#[test]
-fn the_help_of_a_new_node_promises_no_prompt() {
-    let press = Organisation::new("press");
-    for command in ["council prepare", "council join", "council replace", "init"] {
-        let help = press.run(&format!("{command} --help")).stdout;
-        assert!(help.contains("--passphrase-file") && !help.contains("prompt"), "{help}");
-    }
 }

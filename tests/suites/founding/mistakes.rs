@@ -106,7 +106,7 @@ fn a_comment_in_the_configuration_does_not_break_it() {
 fn a_passphrase_seals_the_key_or_the_command_says_that_it_does_not() {
     let [press, ..] = founded();
     fs::write(press.machine.path().join("words"), "correct horse").unwrap();
-    assert!(press.prepare("--passphrase-file words").success().stderr.contains("stays unsealed"));
+    assert!(press.prepare("--passphrase-file words").success().stderr.contains("stays unencrypted"));
 
     let paper = Organisation::new("paper");
     for file in ["words", "genesis.json"] {

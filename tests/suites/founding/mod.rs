@@ -4,6 +4,7 @@
 #![expect(clippy::unwrap_used, reason = "a suite fails by panicking")]
 
 mod advice;
+mod defaults;
 mod enrolment;
 mod machines;
 mod mistakes;

@@ -311,7 +311,7 @@ fn join(all: &mut [Organisation]) {
         signed = all[member].guide.follow("Get your seat");
         all[member].send("paper.change", &all[member + 1]);
     }
-    all[2].guide.shell(signed.split("submit it with: ").nth(1).unwrap().lines().next().unwrap()).success();
+    all[2].guide.shell(signed.split("submit it with:\n").nth(1).unwrap().lines().next().unwrap()).success();
 
     let paper = &mut all[4];
     until_true("the seat in the node's files", || {

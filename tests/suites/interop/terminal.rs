@@ -49,3 +49,29 @@ fn a_member_gives_up_its_voting_key_only_after_a_yes() {
 
     on_terminal(&council, "council rejoin council/node-1 --yes", "no").unwrap().success();
 }
+
+#[test]
+fn a_new_key_is_encrypted_unless_its_passphrase_is_left_empty() {
+    let council = Council::found_at(vec![Place::default()]);
+    let commands = [
+        ("keygen --name ana -o NEW", ""),
+        ("init NEW --name ana", "/node.key"),
+        ("init NEW.log --name ana --spare NEW", ""),
+        (
+            "council prepare NEW --name ana --origin a.example --peer a.example:1 --http https://a.example",
+            "/node.key",
+        ),
+    ];
+    for (number, (line, file)) in commands.into_iter().enumerate() {
+        for (typed, is_encrypted) in [("sesame\nsesame", true), ("", false)] {
+            let new = format!("{number}-{is_encrypted}");
+            let Some(made) = on_terminal(&council, &line.replace("NEW", &new), typed) else { return };
+            assert!(made.success().stdout.contains("New passphrase"), "{made:?}");
+            let key = fs::read_to_string(council.dir().join(new + file)).unwrap();
+            assert_eq!(key.starts_with("JURAT+SEALED+"), is_encrypted, "{line}");
+        }
+    }
+
+    let mistyped = on_terminal(&council, "keygen --name ana", "sesame\nseasme").unwrap();
+    assert!(mistyped.code == Some(2) && !council.dir().join("ana.key").exists(), "{mistyped:?}");
+}

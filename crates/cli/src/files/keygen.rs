@@ -11,7 +11,10 @@ use zeroize::Zeroizing;
 use crate::{
     Failure, names,
     shared::{
-        keys::passphrase::{PassphraseArguments, ask_for_new},
+        keys::{
+            new_passphrase,
+            passphrase::{PassphraseArguments, ask_for_new},
+        },
         output::Output,
     },
 };
@@ -19,7 +22,8 @@ use crate::{
 /// Generate a signing key and print its public key (vkey)
 #[derive(Debug, Args)]
 #[command(after_help = "Example: jurat keygen --name lab.example/ana -o ana.key\n\
-    The key is unencrypted unless you give a passphrase. Only --ask-passphrase prompts for one.")]
+    On a terminal, the command asks for a passphrase. An empty one leaves the key unencrypted.")]
+#[command(mut_arg("passphrase_file", |arg| arg.help(new_passphrase::HELP)))]
 pub(crate) struct Arguments {
     /// The attestor's name, such as lab.example/ana: no spaces, no '+'; public once the key attests
     #[arg(long)]
@@ -27,7 +31,7 @@ pub(crate) struct Arguments {
     /// Where to write the key [default: the last part of NAME, with .key]
     #[arg(short, long = "out", alias = "output", value_name = "FILE")]
     output: Option<PathBuf>,
-    /// Prompt for a passphrase, and encrypt the key with it
+    /// Always prompt for the passphrase, and refuse an empty one
     #[arg(long, conflicts_with = "passphrase_file")]
     ask_passphrase: bool,
     #[command(flatten)]
@@ -51,8 +55,11 @@ pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         let last = name.as_str().rsplit('/').find(|part| !part.is_empty()).unwrap_or("attestor");
         format!("{last}.key").into()
     });
-    let passphrase =
-        if arguments.ask_passphrase { Some(ask_for_new()?) } else { arguments.passphrase.read()? };
+    let passphrase = if arguments.ask_passphrase {
+        Some(ask_for_new()?)
+    } else {
+        new_passphrase::or_ask(arguments.passphrase.read()?)?
+    };
     let (secret, vkey) = generate(name.clone())?;
     key_file::write(&path, &secret, passphrase.as_ref().map(|p| p.as_slice()))
         .map_err(Failure::unreachable)?;
@@ -60,10 +67,10 @@ pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     output.result(&made, || made.vkey.clone());
     if !output.is_json() {
         output.complain(&format!(
-            "wrote {}, fingerprint {}; whoever has this file can attest as {name}. What you attest with it is public for \
-             ever: this name, and the names and digests of the files; 'jurat attest --no-names' leaves the \
-             file names out",
-            names::shown(&made.key), jurat_log::internal::fingerprint(vkey.key())
+            "wrote {}, fingerprint {}; whoever has this file can attest as {name}. That name is public for ever once \
+             the key attests",
+            names::shown(&made.key),
+            jurat_log::internal::fingerprint(vkey.key())
         ));
     }
     Ok(())

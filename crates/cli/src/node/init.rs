@@ -14,6 +14,8 @@ use std::path::PathBuf;
 
 use clap::Args;
 use jurat_bulletin::WorkRules;
+use jurat_text::Command;
+use jurat_trust::internal::WriterMode;
 use serde::Serialize;
 
 use self::public::{PublicArguments, PublicLog};
@@ -23,7 +25,11 @@ use crate::{
     names,
     node::council,
     shared::{
-        keys::passphrase::{PassphraseArguments, for_new_node},
+        keys::{
+            new_passphrase,
+            passphrase::{PassphraseArguments, for_new_node},
+        },
+        node_dir::NodeDir,
         output::Output,
         writers::{self, WriterArguments},
     },
@@ -34,17 +40,16 @@ use crate::{
 #[command(after_help = "Example: jurat init mylog --name paper --public https://log.paper.example \\\n    \
     --key desk.key --spare spare.key --copy /mnt/jurat/paper\n\
     creates a public log, and lists the remaining steps. A passphrase encrypts all new keys.\n\n\
-    Example: jurat init mylog --name ana --origin log.example/ana\n\
-    creates a log that anyone who reaches it can write to. Start it with 'jurat run mylog'.\n\n\
+    Example: jurat init mylog --name ana --origin log.example/ana --key ana.key\n\
+    creates a log that only ana.key can write to. Start it with 'jurat run mylog'. Without --origin, the\n\
+    log is for trying things out, and open to all writers on this machine.\n\n\
     To found a council with other organisations, use 'jurat council prepare', 'found' and 'accept'.\n\
     A solo log grows into a council with 'jurat council join'.\n\n\
     Example: jurat init reader --name lib --follow http://127.0.0.1:8100 --council http://127.0.0.1:8100\n\
     creates a follower: it mirrors the log, serves it to readers as a member does, cosigns what it\n\
     verified, and forwards submissions. Give the network's id with --network, or compare the one that\n\
     is printed.")]
-#[command(mut_arg("passphrase_file", |arg| {
-    arg.help("Encrypt the new keys with the passphrase in this file's first line; or set JURAT_PASSPHRASE")
-}))]
+#[command(mut_arg("passphrase_file", |arg| arg.help(new_passphrase::HELP)))]
 pub(crate) struct Arguments {
     /// The directory to create
     dir: PathBuf,
@@ -95,6 +100,12 @@ struct Made {
     policy: PathBuf,
     #[serde(flatten)]
     node: council::FoundedMember,
+    /// Only with `--key` and without `--public`: the first writer's vkey.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    writer: Option<String>,
+    /// Only with `--key`, `--spare` or `--copy`, and without `--public`: the steps that are left to do, for people.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    left_to_do: Vec<String>,
     /// Only with `--public`.
     #[serde(skip_serializing_if = "Option::is_none")]
     public: Option<PublicLog>,
@@ -103,7 +114,7 @@ struct Made {
 impl Made {
     fn of(council::Founded { origin, policy, mut members }: council::Founded) -> Result<Self, Failure> {
         let node = members.pop().ok_or_else(|| Failure::unreachable("the new log has no node"))?;
-        Ok(Self { origin, policy, node, public: None })
+        Ok(Self { origin, policy, node, writer: None, left_to_do: Vec::new(), public: None })
     }
 }
 
@@ -117,23 +128,27 @@ pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
             "--policy and --council are for a node that follows: name the log's URL with --follow".into(),
         ));
     }
-    if arguments.public.public.is_some() {
+    if arguments.public.is_given() {
         return public::make(arguments, output);
     }
 
-    let passphrase = for_new_node(&arguments.passphrase)?;
+    let passphrase = new_passphrase::or_ask(for_new_node(&arguments.passphrase)?)?;
     let passphrase = passphrase.as_deref().map(Vec::as_slice);
     let writers = arguments.writers.clone();
     let made = Made::of(council::found_alone(dir, name, origin.clone(), *base_port, writers, passphrase)?)?;
     mail::set_price(dir, &WorkRules::default())?;
+    let terms = NodeDir::as_written(dir)?.config.read_genesis().map_err(Failure::unreachable)?.writers();
     output.result(&made, || {
+        let enrolment = (terms.mode == WriterMode::Known).then(|| format!("\n{}", steps::enrol_writer(dir)));
         format!(
-            "{} keeps the log {} alone\n  HTTP    {}\n  policy  {}\nstart it with: jurat run {}",
+            "{} keeps the log {} alone\n  HTTP     {}\n  policy   {}\n  writers  {}\nstart it with:{}{}",
             made.node.name,
             made.origin,
             made.node.http,
             names::shown(&made.policy),
-            crate::shared::advice::path(&made.node.dir)
+            writers::describe(terms),
+            Command::new("jurat run").path(dir, "DIR").line(),
+            enrolment.unwrap_or_default()
         )
     });
     Ok(())

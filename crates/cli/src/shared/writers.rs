@@ -1,7 +1,11 @@
 //! Options and words for who may write to a log.
 
+use std::net::IpAddr;
+
 use clap::{Args, ValueEnum};
+use hyper::Uri;
 use jurat_client::registry_json::Query;
+use jurat_log::Origin;
 use jurat_trust::{
     FederationId,
     internal::{WriterMode, WriterPolicy, WriterSetting},
@@ -32,7 +36,7 @@ pub(crate) const FLAGS: [&str; 3] = ["writers", "allowance", "free_text"];
 #[derive(Debug, Clone, Default, Args)]
 #[group(skip)]
 pub(crate) struct WriterArguments {
-    /// Who may write to the log
+    /// Who may write to the log [default for a new log: known, unless its origin and addresses are local]
     #[arg(long, value_name = "WHO")]
     writers: Option<Mode>,
     /// A daily quota: strangers=256MiB shared by all strangers, federations=1GiB per known federation, or in a
@@ -80,6 +84,13 @@ impl WriterArguments {
                     "a new log has allowances for 'strangers' and 'federations': set that of {id} later, by a proposal"
                 )));
             }
+            let is_for_strangers =
+                matches!(setting, WriterSetting::Strangers(_) | WriterSetting::FreeText(_));
+            if is_for_strangers && self.writers.is_none() && mode == WriterMode::Known {
+                return Err(Failure::Usage(
+                    "this log takes nothing from strangers: add --writers limited".into(),
+                ));
+            }
             policy.set(&setting);
         }
 
@@ -88,6 +99,17 @@ impl WriterArguments {
         }
         Ok(policy)
     }
+}
+
+/// Returns true if a log's origin, and the URLs or `HOST:PORT` pairs of its nodes, are all this machine's. Any other log
+/// may face strangers, and keeps their words for ever.
+pub(crate) fn is_local<'a>(origin: &'a Origin, addresses: impl IntoIterator<Item = &'a str>) -> bool {
+    let authority = origin.as_str().split('/').next();
+    authority.into_iter().chain(addresses).all(|address| {
+        let Ok(address) = address.parse::<Uri>() else { return false };
+        let host = address.host().unwrap_or_default().trim_matches(['[', ']']);
+        host.eq_ignore_ascii_case("localhost") || host.parse().is_ok_and(|ip: IpAddr| ip.is_loopback())
+    })
 }
 
 fn allowance(text: &str) -> Result<WriterSetting, String> {
@@ -164,6 +186,24 @@ pub(crate) async fn fetch(client: &Client) -> Option<WriterPolicy> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn one_name_outside_this_machine_makes_a_log_public() {
+        for (origin, addresses, expected) in [
+            ("localhost/council-1", &["127.0.0.1:8101", "http://[::1]:8100"][..], true),
+            ("localhost:8100", &[], true),
+            ("localhost.example/log", &[], false),
+            ("log.example/localhost", &[], false),
+            ("localhost/log", &["127.0.0.1:8101", "https://log.example"], false),
+            ("localhost/log", &["a.onion:8101"], false),
+        ] {
+            assert_eq!(
+                is_local(&Origin::new(origin).unwrap(), addresses.iter().copied()),
+                expected,
+                "{origin}"
+            );
+        }
+    }
 
     #[test]
     fn sizes_are_read_as_they_are_written() {

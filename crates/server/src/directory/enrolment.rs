@@ -10,7 +10,7 @@ use std::{
 
 use data_encoding::BASE64;
 use jurat_trust::{FederationId, SignedOperation};
-use serde::{Deserialize, Deserializer, Serialize, Serializer, de::Error as _};
+use serde::{Deserialize, Deserializer, Serialize, Serializer, de::Error as _, ser::Error as _};
 
 use super::layout::ENROLMENT;
 use crate::{Config, config::read_bounded};
@@ -31,7 +31,8 @@ pub struct Enrolment {
 /// A key with the operation that brings it into the registry.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct PreparedKey {
-    /// The name of the key's file, as one word for a shell. It has no folder, since the node's advice is public.
+    /// The name of the key's file. It has no folder, since the node's advice is public.
+    #[serde(serialize_with = "quote", deserialize_with = "unquote")]
     pub file: String,
     /// The operation, with all its signatures.
     #[serde(serialize_with = "encode", deserialize_with = "decode")]
@@ -52,6 +53,16 @@ impl Enrolment {
             json => Ok(Some(serde_json::from_slice(&json?)?)),
         }
     }
+}
+
+/// The file has a key's name as one word for a shell.
+fn quote<S: Serializer>(name: &str, serializer: S) -> Result<S::Ok, S::Error> {
+    serializer.serialize_str(&shlex::try_quote(name).map_err(S::Error::custom)?)
+}
+
+fn unquote<'de, D: Deserializer<'de>>(deserializer: D) -> Result<String, D::Error> {
+    let word = String::deserialize(deserializer)?;
+    Ok(shlex::split(&word).map_or(word, |words| words.join(" ")))
 }
 
 fn encode<S: Serializer>(operation: &SignedOperation, serializer: S) -> Result<S::Ok, S::Error> {

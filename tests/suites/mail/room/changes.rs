@@ -51,10 +51,11 @@ impl Mailroom {
         let printed = self.run(&format!("gate list {person:?}")).stderr;
         let gate = format!("'gate-{}'", self.gates);
         let mut invited = Vec::new();
-        for line in printed.lines().filter(|line| line.contains(&gate)) {
-            let Some((_, commands)) = line.split_once("run: jurat ") else { continue };
-            let commands = commands.replace('\'', "");
-            let (remove, invite) = commands.split_once(" && jurat ").unwrap();
+        let lines: Vec<_> = printed.lines().collect();
+        for advice in lines.windows(3).filter(|lines| lines[0].contains(&gate) && lines[0].ends_with("run:"))
+        {
+            let command = |line: &str| line.trim().trim_start_matches("jurat ").replace('\'', "");
+            let (line, remove, invite) = (advice[0], command(advice[1]), command(advice[2]));
             let member = PEOPLE.into_iter().find(|person| invite.ends_with(person.name())).unwrap();
             self.in_gate.retain(|person| *person != member);
             if line.contains("must first forget") {

@@ -4,8 +4,9 @@ use std::{collections::BTreeSet, path::Path};
 
 use jurat_exchange::internal::ReaderTrouble;
 use jurat_server::internal::TroubledReader;
+use jurat_text::Command;
 
-use crate::shared::{advice::quoted, output::Output, owner::health};
+use crate::shared::{output::Output, owner::health};
 
 /// Number of digits of a gate's id in a printed command. A name could be ambiguous.
 const ID_DIGITS: usize = 16;
@@ -25,10 +26,13 @@ pub(crate) fn describe(
     dir: &Path,
     TroubledReader { gate, name, member, trouble, since }: &TroubledReader,
 ) -> String {
-    let arguments =
-        [&dir.to_string_lossy(), gate.get(..ID_DIGITS).unwrap_or(gate), member].map(quoted).join(" ");
+    let line = |start| {
+        let command =
+            Command::new(start).path(dir, "DIR").operand(gate.get(..ID_DIGITS).unwrap_or(gate), "GATE");
+        command.operand(member, "MEMBER").line()
+    };
     let way_back =
-        format!("To let it back in, run: jurat gate remove {arguments} && jurat gate invite {arguments}");
+        format!("To let it back in, run:{}{}", line("jurat gate remove"), line("jurat gate invite"));
     match trouble {
         ReaderTrouble::MissedChange => format!(
             "{member} can't read the gate '{name}': it has missed a change, and must first forget the gate. {way_back}"

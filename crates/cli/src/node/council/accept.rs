@@ -11,6 +11,7 @@ use jurat_server::{
     Config,
     internal::{Enrolment, LastBackup, layout},
 };
+use jurat_text::Command;
 use jurat_trust::{FederationId, internal::WriterMode};
 use serde::Serialize;
 
@@ -25,7 +26,7 @@ use crate::{
     Failure, names,
     node::init::steps,
     shared::{
-        advice, files,
+        files,
         history::TypedNetwork,
         keys::passphrase::PassphraseArguments,
         node_dir::{NodeDir, Settings},
@@ -144,10 +145,17 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     Ok(())
 }
 
-/// Returns the command that accepts a genesis, and sets a public member up. Both arguments are words for a shell.
-pub(super) fn command(genesis: &str, dir: &str) -> String {
-    format!("jurat council accept {genesis} *.member --dir {dir} --key desk.key --spare spare.key")
+/// Returns the command that accepts a genesis, with a member's directory if that is known.
+pub(super) fn command(genesis: &Path, dir: Option<&Path>) -> Command {
+    let accept = Command::new("jurat council accept").path(genesis, "GENESIS").placeholder("*.member");
+    match dir {
+        Some(dir) => accept.path_option("--dir", dir, "DIR"),
+        None => accept.flag("--dir DIR"),
+    }
 }
+
+/// The flags with which that command sets a public member up.
+pub(super) const FIRST_KEYS: &str = "--key desk.key --spare spare.key";
 
 /// Returns the node's URL. The file in its directory comes first, since a copy may be older than a correction.
 fn own_url(node: &NodeDir, members: &[MemberFile]) -> String {
@@ -260,14 +268,13 @@ fn complete(
 
 fn describe(accepted: &Accepted) -> String {
     let Accepted { dir, name, policy, put_aside, remaining, agreement } = accepted;
-    let dir = advice::path(dir);
     let aside = put_aside.as_ref().map_or_else(String::new, |aside| {
         format!("the node began with another genesis; its data is in {} now\n", names::shown(aside))
     });
     let next = if remaining.is_empty() {
         format!(
-            "start the node with:  jurat run {dir}\n\
-             for a spare admin key and a first writer, repeat this command with --key desk.key --spare spare.key"
+            "start the node with:{}\nfor a spare admin key and a first writer, repeat this command with {FIRST_KEYS}",
+            Command::new("jurat run").path(dir, "DIR").line()
         )
     } else {
         steps::describe(remaining)

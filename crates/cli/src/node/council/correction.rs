@@ -6,13 +6,14 @@ use std::path::Path;
 use jurat_crypto::KeyName;
 use jurat_member::{CouncilHistory, Founder, MAX_HISTORY_BYTES, Member};
 use jurat_server::internal::{Enrolment, layout};
+use jurat_text::Command;
 
-use super::{addresses::Addresses, setup};
+use super::{accept, addresses::Addresses, setup};
 use crate::{
     Failure, names,
     node::init::{site::Site, steps::Machine},
     shared::{
-        advice, files,
+        files,
         keys::key_names::hex,
         node_dir::{NodeDir, Settings},
     },
@@ -46,7 +47,7 @@ impl Correction<'_> {
             || former.as_ref().is_none_or(|former| former.peer != described.peer.as_str());
         if has_moved || !node.is_running() {
             let step = "Start or restart the node. It tells the other members its address";
-            left.push(format!("{step}:\n{}", machine.start_command()));
+            left.push(format!("{step}:{}", machine.start_command().line()));
         }
 
         let former_url =
@@ -54,7 +55,10 @@ impl Correction<'_> {
         let former_site = former_url.and_then(|former| Site::parse(former).ok());
         if let Some(file) = former_site.map(|site| machine.place_in_nginx(&site)).filter(|file| file.exists())
         {
-            left.push(format!("Remove the former URL from nginx:\nrm {}", advice::path(&file)));
+            left.push(format!(
+                "Remove the former URL from nginx:{}",
+                Command::new("rm").path(&file, "FILE").line()
+            ));
         }
         let proxy = node.path.join(layout::PROXY);
         let former_proxy = Site::read_nginx(&proxy);
@@ -99,26 +103,36 @@ impl Correction<'_> {
     fn renaming(&self, former: &str, url: &str) -> Option<String> {
         let (enrolment, name) = misnamed_writer(self.node, former, url)?;
         let file = &enrolment.writer.file;
-        let dir = advice::path(&self.node.path);
+        let dir = &self.node.path;
         let cause = format!("Verdicts call your writer {name}");
         let mut stems =
             std::iter::once("renamed".into()).chain((2..u16::MAX).map(|number| format!("renamed-{number}")));
         let new: String = stems.find(|stem| !Path::new(&format!("{stem}.key")).exists())?;
+        let (secret, public) = (format!("{new}.key"), format!("{new}.pub"));
         if !setup::has_entries(self.node) {
+            let accept =
+                accept::command(&self.node.config.genesis, Some(dir)).path_option("--key", secret, "FILE");
             return Some(format!(
-                "{cause}, as {file} has it. Before the council has a quorum, set up a new key in its place:\n\
-                 jurat council accept {} *.member --dir {dir} --key {new}.key --spare {}",
-                advice::path(&self.node.config.genesis),
-                enrolment.spare.file
+                "{cause}, as {file} has it. Before the council has a quorum, set up a new key in its place:{}",
+                accept.path_option("--spare", &enrolment.spare.file, "SPARE").line()
             ));
         }
         let host = Site::parse(url).map_or_else(|_| self.node.config.name.to_string(), |site| site.host);
         let key = enrolment.writer.operation.requests().first().map(|request| hex(&request.key))?;
+        let commands = [
+            Command::new("jurat keygen")
+                .option("--name", format!("{host}/desk"), "NAME")
+                .path_option("-o", &secret, "FILE")
+                .path_option(">", &public, "FILE"),
+            Command::new("jurat federation add-attestors")
+                .path(&public, "KEY")
+                .path_option("--key", dir, "DIR")
+                .path_option("--key", &secret, "FILE"),
+            Command::new("jurat federation retire-key").operand(key, "KEY").path_option("--key", dir, "DIR"),
+        ];
         Some(format!(
-            "{cause}, and the log keeps that name. To sign under another, enrol a new key and retire {file}:\n\
-             jurat keygen --name {host}/desk -o {new}.key > {new}.pub\n\
-             jurat federation add-attestors {new}.pub --key {dir} --key {new}.key\n\
-             jurat federation retire-key {key} --key {dir}"
+            "{cause}, and the log keeps that name. To sign under another, enrol a new key and retire {file}:{}",
+            commands.iter().map(Command::line).collect::<String>()
         ))
     }
 }

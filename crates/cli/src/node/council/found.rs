@@ -8,22 +8,28 @@ use jurat_trust::internal::WriterMode;
 use serde::Serialize;
 
 use super::{
+    accept,
     agreement::Agreement,
     member_file::{self, Expiry},
     node_files::genesis_json,
     work::WorkArguments,
 };
 use crate::{
-    Failure,
-    shared::{advice, files, node_dir::NodeDir, output::Output, writers::WriterArguments},
+    Failure, names,
+    shared::{
+        files,
+        node_dir::NodeDir,
+        output::Output,
+        writers::{self, WriterArguments},
+    },
 };
 
 /// Build a council's genesis from the founders' member files; needs no key
 #[derive(Debug, Args)]
-#[command(after_help = "Example: jurat council found press/press.member *.member --writers known\n\
+#[command(after_help = "Example: jurat council found press/press.member *.member\n\
     Send the genesis to all founders, and the member files to those who don't have them. Each of them\n\
-    checks it with 'jurat council accept'. The order of the files doesn't matter. Writers are limited by\n\
-    default: all strangers together may add 256 MiB a day.")]
+    checks it with 'jurat council accept'. The order of the files doesn't matter. Only the founders'\n\
+    federations, and those that they admit later, may write.")]
 pub(crate) struct Arguments {
     /// The member files from 'jurat council prepare': at least 4, or exactly 1
     #[arg(value_name = "MEMBER", required = true)]
@@ -54,10 +60,18 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     let members: Vec<Member> = members.collect::<Result<_, _>>().map_err(|error| refused(&error))?;
     let Some(first) = files.first() else { return Err(Failure::Usage("give the member files".into())) };
     let work = arguments.work.rules()?;
+    let addresses = files.iter().map(|file| file.founder.description());
+    let addresses: Vec<_> =
+        addresses.flat_map(|node| [node.peer.to_string(), node.http.to_string()]).collect();
+    let is_local = writers::is_local(first.founder.origin(), addresses.iter().map(String::as_str));
     let genesis = Genesis::founded_with(RulesVersion::LATEST, first.founder.origin().clone(), members)
         .map_err(|error| refused(&error))?
         .with_work_rules(work)
-        .with_writers(arguments.writers.policy(WriterMode::Limited)?);
+        .with_writers(arguments.writers.policy(if is_local {
+            WriterMode::Limited
+        } else {
+            WriterMode::Known
+        })?);
     let agreement = Agreement::new(&genesis, &files).map_err(|error| refused(&error))?;
     let is_earlier = |there: &[u8]| {
         serde_json::from_slice::<Genesis>(there).is_ok_and(|earlier| earlier.origin() == genesis.origin())
@@ -66,16 +80,16 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     files::write_result(&arguments.out, json.as_bytes(), "a genesis of this log", is_earlier)?;
     let founded = Founded { genesis: arguments.out.clone(), agreement };
     output.result(&founded, || {
-        let path = advice::path(&founded.genesis);
         let own_dir = arguments.members.iter().map(|file| files::directory_of(file)).filter(|dir| NodeDir::exists(dir));
         let dir = match own_dir.collect::<Vec<_>>()[..] {
-            [dir] => advice::path(dir),
-            _ => "DIR".into(),
+            [dir] => Some(dir),
+            _ => None,
         };
         format!(
-            "{}\nsend {path} to all of them; each then runs this beside the others' member files, with its own directory in --dir:\n    {}",
+            "{}\nsend {} to all of them; each then runs this beside the others' member files, with its own directory in --dir:{}",
             founded.agreement.describe(),
-            super::accept::command(&path, &dir)
+            names::shown(&founded.genesis),
+            accept::command(&founded.genesis, dir).flag(accept::FIRST_KEYS).line()
         )
     });
     Ok(())

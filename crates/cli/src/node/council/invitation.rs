@@ -14,6 +14,7 @@ use jurat_server::{
     internal::{CallOff, registration_of},
     unix_millis,
 };
+use jurat_text::Command;
 
 use super::{change_file, federation_name};
 use crate::{
@@ -66,12 +67,15 @@ pub(super) fn check_request(change: &CouncilChange, history: &CouncilHistory) ->
 pub(super) fn next_steps(name: &str, federation: &str, request: &Path, dir: &Path) -> String {
     format!(
         "request: {}\nsend it to the log's operator, who signs it together with those of two other organisations\n\
-         start the node, and keep it running: jurat run {}\n\
+         start the node, and keep it running:{}\n\
          once it is a member, compare its history with both other partners': docs/growing.md, \"Afterwards\"\n\
-         it can then vote; to propose as well, register a federation with a spare admin key:\n  \
-         jurat keygen --name {name}-spare -o spare.key > spare.pub\n  {}",
+         it can then vote; to propose as well, register a federation with a spare admin key:{}\n    {}",
         names::shown(request),
-        advice::path(dir),
+        Command::new("jurat run").path(dir, "DIR").line(),
+        Command::new("jurat keygen")
+            .option("--name", format!("{name}-spare"), "NAME")
+            .flag("-o spare.key > spare.pub")
+            .line(),
         advice::for_directory(&registration_of(federation, name, "spare.pub", "spare.key"), dir)
     )
 }
@@ -138,7 +142,8 @@ pub(super) async fn conclude(client: &Client, history: &CouncilHistory, limit: D
         }
         if began.elapsed() >= limit {
             output.complain(&format!(
-                "warning: not all newcomers vote yet: keep the founder running, and watch 'jurat status {client}'"
+                "warning: not all newcomers vote yet: keep the founder running, and watch:{}",
+                Command::new("jurat status").operand(client, "URL").line()
             ));
             break;
         }

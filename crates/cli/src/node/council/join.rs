@@ -9,12 +9,14 @@ use std::{
 
 use clap::Args;
 use jurat_api::internal::counts;
-use jurat_client::{internal::is_url, url::check_peer};
+use jurat_client::{internal::is_url, key_file, url::check_peer};
 use jurat_crypto::{KeyUse, Seed};
 use jurat_member::{CouncilChange, CouncilHistory, Member, MemberName, MembershipChange, Newcomer, Seat};
-use jurat_server::internal::{Enrolment, predecessor_of};
+use jurat_server::internal::{Enrolment, Succession, predecessor_of};
+use jurat_text::Command;
 use jurat_trust::FederationId;
 use serde::Serialize;
+use zeroize::Zeroizing;
 
 use super::{
     addresses::{Addresses, ChosenListeners},
@@ -22,10 +24,10 @@ use super::{
     correction::misnamed_writer,
     federation_name, invitation, leave, new,
     node_files::{
-        NEW_PASSPHRASE_HELP, genesis_json, move_listeners, new_seed, node_toml, require_data, reuse_seed,
-        write_key,
+        encrypt_key, genesis_json, move_listeners, new_seed, node_toml, require_data, reuse_seed, write_key,
     },
     setup::{self, NewMember, SetupArguments},
+    sign,
     succession::{PredecessorArguments, Progress, Successor},
     typed_places::Places,
 };
@@ -34,8 +36,13 @@ use crate::{
     node::init::steps,
     registry::operation::client_of,
     shared::{
-        advice, client::Client, context::Context, files, history::read_history,
-        keys::passphrase::PassphraseArguments, node_dir::NodeDir, operation_arguments::federation_id,
+        client::Client,
+        context::Context,
+        files,
+        history::read_history,
+        keys::{new_passphrase, passphrase::PassphraseArguments},
+        node_dir::NodeDir,
+        operation_arguments::federation_id,
         output::Output,
     },
 };
@@ -48,7 +55,7 @@ use crate::{
     Rerun it on the same directory to write a new request for the current epoch.\n\
     A solo log takes three newcomers at once: docs/growing.md."
 )]
-#[command(mut_arg("passphrase_file", |arg| arg.help(NEW_PASSPHRASE_HELP)))]
+#[command(mut_arg("passphrase_file", |arg| arg.help(new_passphrase::HELP)))]
 pub(crate) struct Arguments {
     #[command(flatten)]
     newcomer: NewcomerArguments,
@@ -139,10 +146,11 @@ pub(super) fn request(
     let path = arguments.dir.join(format!("{name}.change"));
     let again = NodeDir::exists(&arguments.dir);
     let existing = again.then(|| own_node(arguments, &name, &history)).transpose()?;
-    let passphrase = match &existing {
-        Some(node) => arguments.passphrase.read_for(&node.config.key)?,
-        None => arguments.passphrase.read()?,
-    };
+    if !again {
+        steps::check_service(&arguments.dir)?;
+    }
+    let was_encrypted = replaces.is_some_and(|(_, given)| given.is_encrypted());
+    let passphrase = passphrase_for(arguments, existing.as_ref(), was_encrypted)?;
     let passphrase = passphrase.as_deref().map(Vec::as_slice);
     let known_seed =
         existing.as_ref().map(|node| reuse_seed(&node.config, passphrase, output)).transpose()?;
@@ -239,20 +247,50 @@ pub(super) fn request(
         }
         _ if left.is_some() || invitation::needs_companions(&change, &history) => {}
         _ => output.say(&format!(
-            "once it is a member, give it a federation with a spare admin key: 'jurat doctor {}' says how",
-            advice::path(dir)
+            "once it is a member, give it a federation with a spare admin key; this says how:{}",
+            Command::new("jurat doctor").path(dir, "DIR").line()
         )),
     }
     Ok(())
+}
+
+/// Returns the passphrase of the node's key. If its predecessor's `was_encrypted`, only a person can choose none.
+fn passphrase_for(
+    arguments: &NewcomerArguments,
+    existing: Option<&NodeDir>,
+    was_encrypted: bool,
+) -> Result<Option<Zeroizing<Vec<u8>>>, Failure> {
+    // An operator may name the predecessor only when repeating the command.
+    let config = existing.map(|node| &node.config);
+    if let Some(config) = config {
+        let marks = Succession::of(config);
+        let has_inherited = marks.has_begun() && !marks.pending.exists();
+        if !was_encrypted || has_inherited || key_file::is_sealed(&config.key) {
+            return arguments.passphrase.read_for(&config.key);
+        }
+    }
+
+    let passphrase = new_passphrase::or_ask(arguments.passphrase.read()?)?;
+    if was_encrypted && passphrase.is_none() && !new_passphrase::is_asked_for() {
+        return Err(Failure::Usage(
+            "the old node's key is encrypted, so the new one needs a passphrase too: set JURAT_PASSPHRASE, or give \
+             --passphrase-file"
+                .into(),
+        ));
+    }
+    if let Some((config, passphrase)) = config.zip(passphrase.as_ref()) {
+        encrypt_key(config, passphrase)?;
+    }
+    Ok(passphrase)
 }
 
 /// Refuses a request of a node that has its seat.
 fn check_unseated(seed: &Seed, dir: &Path, history: &CouncilHistory) -> Result<(), Failure> {
     match history.seat_with_link(&seed.signing_key(KeyUse::Link).verifying_key()) {
         Some(seat) if seat.left.is_none() => Err(Failure::False(format!(
-            "{} is a member already; if an address is wrong, 'jurat doctor {}' says how to correct it",
+            "{} is a member already; if an address is wrong, this says how to correct it:{}",
             seat.member.name,
-            advice::path(dir)
+            Command::new("jurat doctor").path(dir, "DIR").line()
         ))),
         _ => Ok(()),
     }
@@ -346,7 +384,7 @@ fn choose_federation(
 
 /// Returns the step by which a newcomer gets its seat.
 fn seating(request: &Path, change: &CouncilChange, history: &CouncilHistory) -> String {
-    let file = advice::path(request.file_name().unwrap_or_default().as_ref());
+    let sign = sign::command(request.file_name().unwrap_or_default().as_ref());
     let request = names::shown(request);
     if invitation::needs_companions(change, history) {
         return format!(
@@ -355,9 +393,9 @@ fn seating(request: &Path, change: &CouncilChange, history: &CouncilHistory) -> 
         );
     }
     format!(
-        "Send {request} to the members. {} to sign it in turn, each with its own directory, and the last runs the command that this prints:\n\
-         jurat council sign {file} DIR",
-        counts::counted(history.council().quorum(), "member has", "members have")
+        "Send {request} to the members. {} to sign it in turn, each with its own directory, and the last runs the command that this prints:{}",
+        counts::counted(history.council().quorum(), "member has", "members have"),
+        sign.line()
     )
 }
 
@@ -374,12 +412,11 @@ fn next_steps(
         return invitation::next_steps(&arguments.name, &federation, request, &arguments.dir);
     }
     format!(
-        "request: {}\n{} to sign it, each with: jurat council sign {} DIR\n\
-         start the node before the request is submitted: jurat run {}",
+        "request: {}\n{} to sign it, each with:{}\nstart the node before the request is submitted:{}",
         names::shown(request),
         counts::counted(history.council().quorum(), "member has", "members have"),
-        advice::path(request),
-        advice::path(&arguments.dir),
+        sign::command(request).line(),
+        Command::new("jurat run").path(&arguments.dir, "DIR").line(),
     )
 }
 

@@ -69,12 +69,12 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     };
     output.result(&requested, || {
         format!(
-            "{}\nrequest: {}\n{} to sign it, each with: jurat council sign {} DIR\n\
+            "{}\nrequest: {}\n{} to sign it, each with:{}\n\
              for the operator of {}: once you have left, your node keeps serving what it has, but gets no later entries, so {RETRACTION}",
             change_file::describe(&change, &history),
             names::shown(&arguments.out),
             counts::counted(history.council().quorum(), "member has", "members have"),
-            crate::shared::advice::path(&arguments.out),
+            super::sign::command(&arguments.out).line(),
             arguments.member
         )
     });

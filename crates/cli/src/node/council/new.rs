@@ -11,6 +11,7 @@ use clap::Args;
 use jurat_client::key_file;
 use jurat_crypto::Seed;
 use jurat_member::{Genesis, Member, MemberName, RulesVersion};
+use jurat_text::Command;
 use jurat_trust::internal::WriterMode;
 use serde::Serialize;
 
@@ -25,7 +26,7 @@ use crate::{
         files,
         keys::passphrase::{PassphraseArguments, for_new_node},
         output::Output,
-        writers::WriterArguments,
+        writers::{self, WriterArguments},
     },
 };
 
@@ -100,8 +101,8 @@ fn describe(founded: &Founded) -> String {
             names::shown(&member.dir)
         );
     }
-    text += &format!("policy: {}\nstart each node with: jurat run DIR", names::shown(&founded.policy));
-    text
+    let run = Command::new("jurat run").placeholder("DIR");
+    text + &format!("policy: {}\nstart each node with:{}", names::shown(&founded.policy), run.line())
 }
 
 /// Founds a council of this size in a new directory.
@@ -170,10 +171,12 @@ fn found(arguments: &Arguments, layout: Layout, passphrase: Option<&[u8]>) -> Re
     }
     // Refuse an invalid council before anything is written.
     let work = arguments.work.rules()?;
+    // The nodes listen on loopback.
+    let mode = if writers::is_local(&origin, []) { WriterMode::Open } else { WriterMode::Known };
     let genesis = Genesis::founded_with(RulesVersion::LATEST, origin, members)
         .map_err(|error| usage(&error))?
         .with_work_rules(work)
-        .with_writers(arguments.writers.policy(WriterMode::Open)?);
+        .with_writers(arguments.writers.policy(mode)?);
     let ports = ports(count, arguments.base_port)?;
     write_council(&arguments.dir, layout, &genesis, &seeds, &ports, passphrase)
 }

@@ -12,20 +12,18 @@ use jurat_crypto::{KeyName, SecretKey, Seed};
 use jurat_member::{Genesis, HttpUrl, Member, MemberName};
 use jurat_server::Config;
 use jurat_store::{DataDir, StdFs};
+use jurat_text::Command;
 use zeroize::Zeroizing;
 
 use crate::{
-    Failure,
+    Failure, names,
+    node::backup::KeyText,
     shared::{
-        advice,
+        files,
         node_dir::{NodeDir, Settings},
         output::Output,
     },
 };
-
-/// The help of `--passphrase-file` where it encrypts a new node's key. Such a command doesn't prompt.
-pub(super) const NEW_PASSPHRASE_HELP: &str =
-    "Encrypt new keys with the passphrase in this file's first line; or set JURAT_PASSPHRASE";
 
 /// The address at which a node serves HTTP for a reverse proxy.
 const BEHIND_PROXY: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 8100);
@@ -48,6 +46,14 @@ pub(super) fn write_key(
     key_file::write(&dir.join("node.key"), &secret, passphrase).map_err(Failure::unreachable)
 }
 
+/// Encrypts the key of a node that was made without a passphrase.
+pub(super) fn encrypt_key(config: &Config, passphrase: &[u8]) -> Result<(), Failure> {
+    let key = &config.key;
+    let text = KeyText::encode(key, &KeyText::read(key)?.open(None)?, Some(passphrase))?;
+    let access = files::Access { owner: files::Owner::Required, ..files::Access::default() };
+    files::replace(key, text.as_bytes(), access).map_err(|error| files::unwritable(key, &error))
+}
+
 /// Reads a node's seed, and says how to give a missing passphrase.
 pub(super) fn read_seed(config: &Config, passphrase: Option<&[u8]>) -> Result<Seed, Failure> {
     let is_missing = passphrase.is_none() && key_file::is_sealed(&config.key);
@@ -64,8 +70,12 @@ pub(super) fn reuse_seed(
 ) -> Result<Seed, Failure> {
     let seed = read_seed(config, passphrase)?;
     if passphrase.is_some() && !key_file::is_sealed(&config.key) {
-        let key = advice::path(&config.key);
-        output.complain(&format!("{key} stays unsealed: 'jurat passphrase {key}' seals it"));
+        let encrypt = Command::new("jurat passphrase").path(&config.key, "KEY");
+        output.complain(&format!(
+            "{} stays unencrypted until you run:{}",
+            names::shown(&config.key),
+            encrypt.line()
+        ));
     }
     Ok(seed)
 }

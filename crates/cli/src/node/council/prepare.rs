@@ -8,19 +8,26 @@ use jurat_crypto::Seed;
 use jurat_log::UnixSeconds;
 use jurat_member::{Founder, Genesis, MemberName, RulesVersion};
 use jurat_server::{Config, unix_millis};
+use jurat_text::Command;
 use serde::Serialize;
 
 use super::{
+    accept,
     addresses::{Addresses, ChosenListeners},
     correction::Correction,
     member_file,
-    node_files::{NEW_PASSPHRASE_HELP, move_listeners, new_seed, node_toml, reuse_seed, write_key},
+    node_files::{move_listeners, new_seed, node_toml, reuse_seed, write_key},
     typed_places::{self, Places},
 };
 use crate::{
     Failure, names,
     node::init::steps,
-    shared::{advice, files, keys::passphrase::PassphraseArguments, node_dir::NodeDir, output::Output},
+    shared::{
+        files,
+        keys::{new_passphrase, passphrase::PassphraseArguments},
+        node_dir::NodeDir,
+        output::Output,
+    },
 };
 
 const DAY: u64 = 24 * 60 * 60;
@@ -35,7 +42,7 @@ const DAY: u64 = 24 * 60 * 60;
     Send press/press.member to the other founders. Keep the key on this machine.\n\
     Rerunning it keeps the key, and corrects the member file and the addresses."
 )]
-#[command(mut_arg("passphrase_file", |arg| arg.help(NEW_PASSPHRASE_HELP)))]
+#[command(mut_arg("passphrase_file", |arg| arg.help(new_passphrase::HELP)))]
 pub(crate) struct Arguments {
     /// The directory to create; the member file is NAME.member in it
     dir: PathBuf,
@@ -110,8 +117,9 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     if again {
         move_listeners(&arguments.dir, http_listen, peer_listen)?;
     } else {
+        steps::check_service(&arguments.dir)?;
+        let passphrase = new_passphrase::or_ask(arguments.passphrase.read()?)?;
         files::make_empty_dir(&arguments.dir)?;
-        let passphrase = arguments.passphrase.read()?;
         write_key(&arguments.dir, &name, &seed, passphrase.as_ref().map(|passphrase| passphrase.as_slice()))?;
         let config = node_toml(&name, http_listen, peer_listen, &std::collections::BTreeMap::new());
         files::write_whole(&arguments.dir.join("node.toml"), config.as_bytes())?;
@@ -193,15 +201,20 @@ fn describe(Prepared { name, origin, peer, http, .. }: &Prepared, config: &Confi
 }
 
 fn next_steps(Prepared { dir, member, expires, .. }: &Prepared, config: &Config) -> String {
-    let (dir, member) = (advice::path(dir), advice::path(member));
     let mut left = Vec::new();
     if !key_file::is_sealed(&config.key) {
-        left.push(format!("Encrypt the node's key, since you gave no passphrase:\njurat passphrase {dir}"));
+        let encrypt = Command::new("jurat passphrase").path(dir, "DIR");
+        left.push(format!("Encrypt the node's key, since you gave no passphrase:{}", encrypt.line()));
     }
+    let found = Command::new("jurat council found").path(member, "MEMBER").placeholder("*.member");
+    let accept = accept::command("genesis.json".as_ref(), Some(dir)).flag(accept::FIRST_KEYS);
     left.extend([
-        format!("Send {member} to the other founders before {expires}. Nobody else needs node.key."),
-        format!("One of you makes the genesis, with the others' member files here:\njurat council found {member} *.member --writers known"),
-        format!("With the genesis and the others' member files here, accept it:\n{}", super::accept::command("genesis.json", &dir)),
+        format!(
+            "Send {} to the other founders before {expires}. Nobody else needs node.key.",
+            names::shown(member)
+        ),
+        format!("One of you makes the genesis, with the others' member files here:{}", found.line()),
+        format!("With the genesis and the others' member files here, accept it:{}", accept.line()),
     ]);
     steps::describe(&left)
 }

@@ -4,10 +4,12 @@ use clap::Args;
 
 use super::{
     join::{self, JoinArguments, NewcomerArguments},
-    node_files::NEW_PASSPHRASE_HELP,
     succession::PredecessorArguments,
 };
-use crate::{Failure, shared::output::Output};
+use crate::{
+    Failure,
+    shared::{keys::new_passphrase, output::Output},
+};
 
 /// Prepare a new node that takes a member's place, and write the request
 #[derive(Debug, Args)]
@@ -20,7 +22,7 @@ use crate::{Failure, shared::output::Output};
     gives your own node new keys, and moves your federation to it. Repeat the command to finish any\n\
     remaining steps."
 )]
-#[command(mut_arg("passphrase_file", |arg| arg.help(NEW_PASSPHRASE_HELP)))]
+#[command(mut_arg("passphrase_file", |arg| arg.help(new_passphrase::HELP)))]
 pub(crate) struct Arguments {
     /// The member to replace; it need not be running
     #[arg(long, value_name = "NAME")]

@@ -8,6 +8,7 @@ use jurat_client::key_file;
 use jurat_crypto::{KeyName, SecretKey, Seed, VerifyingKey};
 use jurat_member::{Genesis, MemberName, RulesVersion};
 use jurat_server::internal::{Enrolment, LastBackup, PreparedKey, layout, place_of_backups};
+use jurat_text::Command;
 use jurat_trust::{FederationId, SignedOperation};
 
 use super::{addresses::Addresses, former_data::has_logged};
@@ -24,7 +25,7 @@ use crate::{
         },
     },
     shared::{
-        advice, files,
+        files,
         node_dir::{NodeDir, Settings},
         output::Output,
     },
@@ -92,8 +93,8 @@ impl SetupArguments {
         let is_in_use = is_founder && NodeDir::at(dir).is_some_and(|node| has_entries(&node));
         if is_in_use && earlier.is_none() {
             output.complain(&format!(
-                "warning: the log has entries, so the registry may refuse these keys: check with 'jurat doctor {}'",
-                advice::path(dir)
+                "warning: the log has entries, so the registry may refuse these keys; check with:{}",
+                Command::new("jurat doctor").path(dir, "DIR").line()
             ));
         }
 
@@ -117,7 +118,7 @@ impl SetupArguments {
         let prepared_writer = signing.prepare(
             writer,
             |earlier| &earlier.writer,
-            |writer| author.enrol(writer, takes_requests),
+            |writer| author.enrol(2, writer, takes_requests),
         )?;
 
         let Signing { undo, .. } = signing;
@@ -152,7 +153,7 @@ impl Signing<'_> {
         sign: impl FnOnce(&Signer) -> Result<SignedOperation, Failure>,
     ) -> Result<PreparedKey, Failure> {
         let NewMember { name, passphrase, url, genesis, federation, .. } = self.member;
-        let file = advice::path(path.file_name().unwrap_or_default().as_ref());
+        let file = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
 
         // The key has left the machine, as it should. A new one of the same name would make the one in the safe worthless.
         if let Some(earlier) = self.earlier
@@ -244,7 +245,8 @@ impl Setup {
         let plain = [&node.config.key, &writer, &spare]
             .into_iter()
             .filter(|key| files::holds_secret(key) && !key_file::is_sealed(key));
-        let commands: String = plain.map(|key| format!("\njurat passphrase {}", advice::path(key))).collect();
+        let commands: String =
+            plain.map(|key| Command::new("jurat passphrase").path(key, "KEY").line()).collect();
         if !commands.is_empty() {
             left.push(format!("Encrypt these keys. The service will need the node's passphrase:{commands}"));
         }
@@ -261,11 +263,11 @@ impl Setup {
         left.extend(seating);
         if LastBackup::of(&node.config).read().is_none() {
             left.push(format!(
-                "{when} the node up, and keep the backup on another disk:\n{}",
+                "{when} the node up, and keep the backup on another disk:\n    {}",
                 machine.backup()
             ));
         }
-        left.extend(last_steps(&enrolment, &advice::path(&writer), url));
+        left.extend(last_steps(&enrolment, &writer, url));
         Ok(left)
     }
 }
@@ -289,15 +291,16 @@ pub(super) fn has_entries(node: &NodeDir) -> bool {
 /// Returns the steps that follow the first backup of a member that was set up here.
 pub(crate) fn steps_after_backup(node: &NodeDir) -> Option<[String; 2]> {
     let enrolment = Enrolment::read(&node.config).ok()??;
-    Some(last_steps(&enrolment, &enrolment.writer.file, &Addresses::of(node)?.url?))
+    Some(last_steps(&enrolment, enrolment.writer.file.as_ref(), &Addresses::of(node)?.url?))
 }
 
-fn last_steps(Enrolment { network, federation, .. }: &Enrolment, writer: &str, url: &str) -> [String; 2] {
-    let url = advice::quoted(url);
+fn last_steps(Enrolment { network, federation, .. }: &Enrolment, writer: &Path, url: &str) -> [String; 2] {
+    let attest = Command::new("jurat attest report.pdf").path_option("--key", writer, "KEY");
+    let verify = Command::new("jurat verify report.pdf").option("--federation", federation, "FEDERATION");
     let trial = format!(
-        "Once the council has a quorum, attest a file of yours, and check it as a reader does:\n\
-         jurat attest report.pdf --key {writer} --node {url}\n\
-         jurat verify report.pdf --federation {federation} --council {url} --node {url}"
+        "Once the council has a quorum, attest a file of yours, and check it as a reader does:{}{}",
+        attest.option("--node", url, "URL").line(),
+        verify.option("--council", url, "URL").option("--node", url, "URL").line()
     );
-    [trial, steps::publish(&url, network, federation.as_str())]
+    [trial, steps::publish(url, network, federation)]
 }

@@ -1,17 +1,20 @@
 //! `jurat council sign`
 
-use std::{ffi::OsString, path::PathBuf};
+use std::{
+    ffi::OsString,
+    path::{Path, PathBuf},
+};
 
 use clap::Args;
 use jurat_client::key_file;
 use jurat_crypto::SecretKey;
+use jurat_text::Command;
 use serde::Serialize;
 
 use super::{change_file, invitation};
 use crate::{
     Failure, names,
     shared::{
-        advice,
         history::read_history,
         keys::passphrase::PassphraseArguments,
         node_dir::{NodeDir, local_url},
@@ -112,16 +115,18 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     output.result(&signed, || {
         let (have, of) = (signed.signed_by.len(), history.council().size());
         let next = if have >= quorum {
-            let files: Vec<_> = paths.iter().map(|path| advice::path(path)).collect();
-            format!(
-                "submit it with: jurat council submit {} --node {}",
-                files.join(" "),
-                advice::quoted(&local_url(&config))
-            )
+            let submit = Command::new("jurat council submit");
+            let submit = paths.iter().fold(submit, |submit, path| submit.path(path, "CHANGE"));
+            format!("submit it with:{}", submit.option("--node", local_url(&config), "URL").line())
         } else {
             format!("{} more must sign, of {}", quorum - have, signed.missing.join(", "))
         };
         format!("signed as {}: {have} of {of} members have signed, {quorum} must\n{next}", config.name)
     });
     Ok(())
+}
+
+/// Returns the command by which a member signs a request.
+pub(super) fn command(request: &Path) -> Command {
+    Command::new("jurat council sign").path(request, "CHANGE").placeholder("DIR")
 }

@@ -12,12 +12,14 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use jurat_api::internal::Trouble;
+use jurat_client::key_file;
 use jurat_crypto::Seed;
 use jurat_member::{CouncilChange, CouncilHistory, MembershipChange, Seat};
 use jurat_server::{Config, internal::Succession};
+use jurat_text::Command;
 
 use crate::{
-    Failure, names,
+    Failure,
     shared::{
         client::Client, files, keys::passphrase::PassphraseArguments, node_dir::NodeDir, output::Output,
     },
@@ -44,6 +46,12 @@ pub(super) struct PredecessorArguments {
 impl PredecessorArguments {
     pub(super) const fn is_given(&self) -> bool {
         self.from.is_some() || !self.keys.is_empty()
+    }
+
+    /// Returns true if the old node's key is known to be encrypted.
+    pub(super) fn is_encrypted(&self) -> bool {
+        let former = self.from.as_deref().and_then(|from| NodeDir::in_force(from).ok());
+        former.is_some_and(|former| key_file::is_sealed(&former.config.key))
     }
 
     /// Refuses a directory of another node, before anything is written.
@@ -179,9 +187,10 @@ pub(super) fn continue_after<'a>(
     progress.print(output);
     // The council has changed, so the command has succeeded.
     if let Some(failure) = progress.failure {
-        let (dir, reason) = (names::shown(dir), failure.message());
         output.complain(&format!(
-            "warning: repeat 'jurat council replace {dir}' to finish with its federation: {reason}"
+            "warning: {}; to finish with the federation, repeat your command with the same flags:{}",
+            failure.message(),
+            Command::new("jurat council replace").path(dir, "DIR").line()
         ));
     }
     Some(dir)

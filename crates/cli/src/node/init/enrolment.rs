@@ -54,17 +54,22 @@ impl Author<'_> {
 
     /// Signs the operation that enrols the first writer. Unlike its signature on the operation, a request gives the
     /// registry the key's name.
-    pub(crate) fn enrol(&self, writer: &Signer, by_request: bool) -> Result<SignedOperation, Failure> {
+    pub(crate) fn enrol(
+        &self,
+        sequence: u64,
+        writer: &Signer,
+        by_request: bool,
+    ) -> Result<SignedOperation, Failure> {
         let key = writer.verifying_key();
         let act = Act::AddAttestors { keys: vec![key] };
         if !by_request {
-            return self.sign(2, act, Some(writer));
+            return self.sign(sequence, act, Some(writer));
         }
 
         let name = writer.vkey()?.name().clone();
         let message = EnrolmentRequest::message(&name, &key, self.network, self.federation);
         let request = EnrolmentRequest::new(name, key, writer.sign_for(self.network, &message)?);
-        let mut enrolment = self.sign(2, act, None)?;
+        let mut enrolment = self.sign(sequence, act, None)?;
         enrolment.add_request(request).map_err(Failure::unreachable)?;
         Ok(enrolment)
     }
@@ -83,21 +88,24 @@ impl Author<'_> {
     }
 }
 
-/// Logs both operations at a solo node that has never run.
+/// Logs the operations for the given keys at a solo node that has never run.
 pub(super) fn log(
     config: &Config,
     files: NodeFiles,
     federation: &FederationId,
-    spare: &Signer,
-    writer: &Signer,
+    spare: Option<&Signer>,
+    writer: Option<&Signer>,
 ) -> Result<(), Failure> {
     let network = files.genesis.network();
     let node =
         Signer::from(SecretKey::Seed { name: files.member.link.name().clone(), seed: files.seed.clone() });
     let author = Author { network, federation, node: &node };
-    let operations = [author.add_spare(spare)?, author.enrol(writer, true)?];
+    let mut operations = Vec::from_iter(spare.map(|spare| author.add_spare(spare)).transpose()?);
+    let sequence = if spare.is_some() { 2 } else { 1 };
+    operations.extend(writer.map(|writer| author.enrol(sequence, writer, true)).transpose()?);
 
     crate::runtime()?.block_on(submit(unlisted(config), files, operations))?;
+    let Some(spare) = spare else { return Ok(()) };
     KnownAdmins::of(config).add(&[hex(&spare.verifying_key())]).map_err(Failure::unreachable)
 }
 
@@ -116,7 +124,7 @@ pub(super) fn unlisted(config: &Config) -> Config {
 async fn submit(
     mut config: Config,
     files: NodeFiles,
-    operations: [SignedOperation; 2],
+    operations: Vec<SignedOperation>,
 ) -> Result<(), Failure> {
     // Nothing of this log may be seen before it is complete, since a failure removes it.
     config.publish = None;

@@ -8,6 +8,7 @@ use jurat_crypto::{KeyName, KeyUse, SecretKey, Seed};
 use jurat_member::{CouncilHistory, MemberName};
 use jurat_server::follower_witness;
 use jurat_store::MirroredLog;
+use jurat_text::Command;
 use serde::Serialize;
 use zeroize::Zeroizing;
 
@@ -16,7 +17,11 @@ use crate::{
     Failure,
     logs::mirror::{chosen_log, mirror_dir},
     node::council,
-    shared::{files, output::Output},
+    shared::{
+        files,
+        keys::{new_passphrase, passphrase::for_new_node},
+        output::Output,
+    },
 };
 
 /// The new node, as `--json` prints it.
@@ -66,7 +71,7 @@ pub(super) fn make(arguments: &Arguments, output: Output) -> Result<(), Failure>
         .then(|| data_encoding::HEXLOWER.encode(seed.signing_key(KeyUse::Link).verifying_key().as_bytes()));
     let http = council::ports(1, *base_port)?.first().map(|(http, _)| *http);
     let http = http.ok_or_else(|| Failure::Usage("there is no free port".into()))?;
-    let passphrase = crate::shared::keys::passphrase::for_new_node(&arguments.passphrase)?;
+    let passphrase = new_passphrase::or_ask(for_new_node(&arguments.passphrase)?)?;
     files::make_empty_dir(dir)?;
     let policy = dir.join("policy");
     files::write_whole(&policy, log.policy().to_string().as_bytes())?;
@@ -114,12 +119,12 @@ fn describe(made: &Made) -> String {
     });
     let sources: String = made.sources.iter().map(|source| format!("\n  source  {source}")).collect();
     format!(
-        "{} follows the log {}{network}{sources}\n  HTTP    {}\n  vkey    {}{address}\nstart it with: jurat run {}",
+        "{} follows the log {}{network}{sources}\n  HTTP    {}\n  vkey    {}{address}\nstart it with:{}",
         made.name,
         made.origin,
         made.http,
         made.vkey,
-        crate::shared::advice::path(&made.dir)
+        Command::new("jurat run").path(&made.dir, "DIR").line()
     )
 }
 

@@ -3,18 +3,20 @@
 use std::path::Path;
 
 use jurat_bulletin::WorkRules;
+use jurat_text::Command;
 
-use crate::{
-    Failure, names,
-    shared::{advice::quoted, node_dir::Settings},
-};
+use crate::{Failure, shared::node_dir::Settings};
 
 /// Number of times that a new node halves the default difficulty of a tip. A note with a file of 3 MB takes seven stamps.
 const DISCOUNT: u32 = 3;
 
-/// The notice about tips for the owner of a public log.
-pub(super) const TIPS: &str = "anyone can send you encrypted tips, which 'jurat dm inbox DIR' shows. To refuse them, set \
-    from_anybody = 0 under [mail] in node.toml";
+/// Returns the notice about tips for the owner of a new log.
+pub(super) fn tips(dir: &Path) -> String {
+    format!(
+        "anyone can send you encrypted tips, unless you set from_anybody = 0 under [mail] in node.toml. Read them with:{}",
+        Command::new("jurat dm inbox").path(dir, "DIR").line()
+    )
+}
 
 /// Writes a difficulty for tips at which a source can afford a document.
 pub(super) fn set_price(dir: &Path, work: &WorkRules) -> Result<(), Failure> {
@@ -26,17 +28,25 @@ pub(super) fn set_price(dir: &Path, work: &WorkRules) -> Result<(), Failure> {
 
 /// Returns the steps by which a member lets a guest in.
 pub(super) fn steps_for_guest(address: &str, dir: &Path, node: &str) -> String {
-    let dir = quoted(&names::shown(dir));
-    let node = quoted(node);
+    let once = [
+        Command::new("jurat keygen").flag("--name guests > guests.vkey"),
+        Command::new("jurat federation register fed:mail-guests").flag(
+            "--name 'Mail guests (not a publisher)' --admin guests.vkey --key guests.key --key MEMBER_DIR",
+        ),
+        Command::new("jurat proposal create")
+            .flag("--admit fed:mail-guests --description 'Mail for guests' --key MEMBER_DIR"),
+    ];
+    let enrol = Command::new("jurat federation add-attestors")
+        .operand(address, "ADDRESS")
+        .flag("--as fed:mail-guests --key guests.key")
+        .path_option("--key", dir, "DIR")
+        .option("--node", node, "URL");
     format!(
         "A federation has to vouch for the address. The guest can then attest in that federation's name, so don't use \
          your own.\n\
-         Once for all guests, a member registers one for them, and the council votes to admit it:\n  \
-         jurat keygen --name guests > guests.vkey\n  \
-         jurat federation register fed:mail-guests --name 'Mail guests (not a publisher)' --admin guests.vkey \
-         --key guests.key --key MEMBER_DIR\n  \
-         jurat proposal create --admit fed:mail-guests --description 'Mail for guests' --key MEMBER_DIR\n\
-         A node's page then trusts that federation's keys, and shows its findings: docs/guests.md. For this guest:\n  \
-         jurat federation add-attestors {address} --as fed:mail-guests --key guests.key --key {dir} --node {node}"
+         Once for all guests, a member registers one for them, and the council votes to admit it:{}\n\
+         A node's page then trusts that federation's keys, and shows its findings: docs/guests.md. For this guest:{}",
+        once.iter().map(Command::line).collect::<String>(),
+        enrol.line()
     )
 }

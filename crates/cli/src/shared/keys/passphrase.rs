@@ -154,7 +154,7 @@ fn terminal() -> Option<Term> {
 }
 
 /// Reads a line without showing it. Ctrl-C arrives as a key, since a signal would leave the terminal without its echo.
-fn read_hidden(terminal: &Term, question: &str) -> io::Result<Zeroizing<String>> {
+pub(super) fn read_hidden(terminal: &Term, question: &str) -> io::Result<Zeroizing<String>> {
     const END_OF_INPUT: char = '\x04';
     const ERASE_LINE: char = '\x15';
 

@@ -6,6 +6,7 @@ use jurat_attest::Signer;
 use jurat_client::registry_json::{FederationShown, Query, Sequences, Summary};
 use jurat_crypto::{KeyUse, SecretKey, SignatureType, VerifyingKey};
 use jurat_server::internal::Succession;
+use jurat_text::Command;
 use jurat_trust::{
     Act, FederationId, KeyBytes, KeyGroup, Operation, OperationSignature, OrderedTime, RegistryRules,
     SignedOperation, Status,
@@ -100,8 +101,9 @@ impl Successor<'_> {
             self.output.say("the old node's key is retired");
         }
         self.output.say(&format!(
-            "if the old key was stolen, run '{}', and revoke each key in 'jurat federation show {id}' that isn't yours",
-            Succession::report_of_theft(&id, self.former)
+            "if the old key was stolen, report that:\n    {}\nand revoke each key that isn't yours in this list:{}",
+            Succession::report_of_theft(&id, self.former),
+            Command::new("jurat federation show").operand(&id, "FEDERATION").line()
         ));
         Ok(())
     }

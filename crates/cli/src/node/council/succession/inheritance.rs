@@ -2,7 +2,6 @@
 
 use std::{collections::BTreeMap, path::Path, sync::Arc};
 
-use jurat_client::key_file;
 use jurat_crypto::{KeyUse, Vkey};
 use jurat_log::{Checkpoint, Cosignature, Note};
 use jurat_member::{CouncilHistory, Member, Seat};
@@ -60,7 +59,7 @@ impl Successor<'_> {
             "carried over from {}: {withheld} withheld entries, the records of {witnessed} witnessed logs, and node.toml",
             names::shown(from)
         ));
-        self.tell_of_gaps(from, &former.config, &config);
+        self.tell_of_gaps(from, &former.config);
         if has_run {
             self.output.say("restart the new node, so that it uses these settings");
         }
@@ -93,7 +92,7 @@ impl Successor<'_> {
     }
 
     /// Warns of what the old node had and the new one lacks.
-    fn tell_of_gaps(&self, from: &Path, former: &Config, config: &Config) {
+    fn tell_of_gaps(&self, from: &Path, former: &Config) {
         if let Some(restored) = Restored::of(former) {
             self.output.complain(&format!("{} is a backup of {}", names::shown(from), restored.time));
             self.output.complain(&losses::of_withholdings(self.dir));
@@ -102,12 +101,6 @@ impl Successor<'_> {
             self.output.complain(
                 "warning: settings in JURAT_ variables are not carried over: set them for the new node too",
             );
-        }
-        if key_file::is_sealed(&former.key) && !key_file::is_sealed(&config.key) {
-            self.output.complain(&format!(
-                "warning: the old key is sealed, but the new one is not: 'jurat passphrase {}' seals it",
-                names::shown(self.dir)
-            ));
         }
     }
 

@@ -1,6 +1,7 @@
 //! The effects of a key change on mail, which belongs to the key and moves to no successor.
 
 use jurat_member::{CouncilHistory, Newcomer};
+use jurat_text::Command;
 
 use crate::shared::{keys::key_names::hex, output::Output};
 
@@ -26,8 +27,8 @@ pub(super) fn tell_after_change(successor: &Newcomer, history: &CouncilHistory, 
         hex(link)
     ));
     if history.council().size() == 1 {
-        output
-            .say(&format!("note: a guest that doesn't follow {http} yet needs 'jurat peer add DIR {http}'"));
+        let add = Command::new("jurat peer add").placeholder("DIR").operand(http, "URL");
+        output.say(&format!("note: a guest that doesn't follow the new node yet needs:{}", add.line()));
         output.say("note: the old node's backups lack the new key: back up the new node with 'jurat backup'");
     }
 }
