@@ -195,7 +195,7 @@ async function selfRevocations(log) {
   for (const name of ["loner", "hermit"]) log.submit(`revoke --key ${name}.key --stolen-since ${late}`);
   for (const name of ["loner", "camera"]) log.submit(`revoke --key ${name}.key`);
   log.submit(`revoke --key drone.key --stolen-since ${early}`);
-  asLab("revoke-key camera.pub --with-successors");
+  asLab("retire-key camera.pub --with-successors");
   asLab(`revoke-key drone.pub --stolen-since ${late}`);
 }
 

@@ -163,7 +163,7 @@ export class Stage extends Log {
         return this.submit(`federation rotate-key ${keys} --as ${federation} --grace 7`);
       },
       retire: () => administer(`retire-key ${key}.pub`),
-      report: () => administer(`revoke-key ${key}.pub ${date} ${event.withSuccessors ? "--with-successors" : ""}`),
+      report: () => administer(`revoke-key ${key}.pub ${date} --${event.withSuccessors ? "with" : "keep"}-successors`),
       // The command revokes a federation's last admin key only in two steps.
       revoke: async () => {
         await this.submit(`revoke --key ${key}.key ${date} --sign-only ${key}.revocation`);
