@@ -156,7 +156,7 @@ for (const [language, client] of Object.entries(clients)) {
     await client.attest(client.file(name), log.url, {});
     log.write("raced", name);
     const node = await log.proxy(context, /wait=receipt/, (body) => {
-      log.run(`attest raced --key colleague.key --node ${log.url} -o ${language}.jurat`);
+      log.run(`attest raced --vouch-again --key colleague.key --node ${log.url} -o raced-${language}.jurat`);
       return body;
     });
     const [{ still_standing }] = await client.withdraw(client.file(name), node);
