@@ -37,7 +37,8 @@ import {
 
 const STAFF = ["desk", "leaver", "laptop", "phone", "tablet", "rotated"];
 const NAMES = [...STAFF, "admin", "freelancer", "successor", "stranger", "loner", "hermit", "camera", "drone"];
-const FINDING = { predicate: { finding: "fabricated" } };
+const NAMED = { name: "photo.jpg", names: true, vouchAgain: true };
+const FINDING = { finding: "fabricated" };
 /** A receipt proves its time only to the second. */
 const TICK_MS = 2100;
 
@@ -91,7 +92,7 @@ class Newsroom extends Log {
     const [file] = id.split(".");
     files[file] ??= `${file}\n`;
     const { receipt, verdict } = await attest(files[file], keys[signer], this.url, this.anchor, {
-      name: "photo.jpg",
+      ...NAMED,
       ...options,
     });
     this.keep(id, receipt);
@@ -479,7 +480,7 @@ async function replacements(council) {
   async function say(file, options) {
     files[file] = `${file}\n`;
     const { receipt } = await attest(files[file], keys.desk, council.url, files["day-one.json"], {
-      name: "photo.jpg",
+      ...NAMED,
       ...options,
     });
     files[`${file}.jurat`] ??= receipt;

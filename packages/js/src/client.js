@@ -415,14 +415,14 @@ function writeStatement(subjects, predicateType, predicate) {
 }
 
 /** @param {api.AttestOptions} options @returns {Record<string, unknown>} */
-function predicateOf({ predicate = {}, caption, finding, type, private: isPrivate }) {
+function predicateOf({ predicate = {}, caption, finding, private: isPrivate }) {
   if (fieldsOf(predicate) !== predicate) throw new TypeError("a predicate is an object");
   // A form sends an empty caption if there is none. But leaving out an empty finding would endorse the file.
   if (finding === "" || finding === null) throw new TypeError("the finding is empty");
   if ("finding" in predicate) {
     throw new TypeError("a predicate's member finding would dispute the file; rename it, or give the option finding");
   }
-  if (finding !== undefined && (isPrivate || type === MANIFEST_TYPE)) {
+  if (finding !== undefined && isPrivate) {
     throw new TypeError("no reader would find a finding in a manifest, so it can't be private");
   }
 

@@ -63,8 +63,8 @@ export function refuseRevival(pasts, ofOriginals, desk) {
   if (reason) throw new Failure("withdrawn", `${reason}, so it was skipped; ${advice}`);
 }
 
-/** @param {Past[]} pasts @param {Past[]} ofOriginals */
-function hiddenIn(pasts, ofOriginals) {
+/** Says why a withdrawal may be hidden. @param {Past[]} pasts @param {Past[]} ofOriginals */
+export function hiddenIn(pasts, ofOriginals) {
   const [own] = pasts[0].hidden ?? [];
   const ofSizes = pasts.flatMap((past) => past.hidden ?? []).filter(({ onlySharesSize }) => !onlySharesSize);
   const hidden = own ?? ofSizes[0] ?? ofOriginals.flatMap((past) => past.hidden ?? [])[0];

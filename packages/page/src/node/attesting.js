@@ -295,7 +295,9 @@ async function attestAll(key, signal) {
       failures = 0;
     } catch (error) {
       if (error instanceof Failure && error.check === "withdrawn") {
-        remarks.push(`${path}: ${error.message}. To vouch for it again, choose it alone.`);
+        remarks.push(
+          `${path}: ${error.message.replace(/; to vouch for it again.*/, "")}. To vouch for it again, choose it alone.`,
+        );
         results.push({ path, ruling: await inquireAtNode({ sha256, claims: [] }, { ...options, signal }) });
         continue;
       }

@@ -1,7 +1,7 @@
 // What the editor's organisation has said about a file, and the question before old words come back.
 
 import { wordsIn } from "../../../js/src/account.js";
-import { retractionIn } from "../../../js/src/correction.js";
+import { hiddenIn, retractionIn } from "../../../js/src/correction.js";
 import { Desk } from "../../../js/src/desk.js";
 import { stands } from "../../../js/src/outcome.js";
 import { countSizes } from "../../../js/src/photo.js";
@@ -33,7 +33,7 @@ export async function confirmRevival(digests, caption, key) {
   const pasts = [];
   for (const sha256 of digests) pasts.push(await desk.pastOf(sha256));
 
-  const retraction = retractionIn(pasts, desk);
+  const retraction = retractionIn(pasts, desk) ?? hiddenIn(pasts, []);
   if (retraction) {
     confirmOrThrow(`According to the log, ${retraction}. Vouch for it again?`);
     return true;

@@ -166,7 +166,7 @@ def attest(
         raise ValueError("renditions need a photo")
     if photo and private:
         raise ValueError("a photo's hash reveals its outlines, so it can't be private")
-    if finding and (private or type == MANIFEST_TYPE):
+    if finding and private:
         raise ValueError("no reader would find a finding in a manifest, so it can't be private")
 
     sha256 = digest(file)
