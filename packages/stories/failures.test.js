@@ -55,12 +55,18 @@ const publish = (content) =>
  * Plays rounds, each with a new name and a relay that fails a later request, until one has no such request.
  * @param {import("node:test").TestContext} context
  * @param {(name: string, node: string) => Promise<void>} round
+ * @param {boolean} isLasting Whether the same request fails each time in its round.
  */
-async function withEachFailure(context, round) {
+async function withEachFailure(context, round, isLasting = false) {
   let left = -1;
-  const node = await log.proxy(context, /./, (body) => (left-- === 0 ? 500 : body));
+  let failed;
+  const node = await log.proxy(context, /./, (body, request) => {
+    if (left-- === 0) failed = request.url;
+    return request.url === failed && (isLasting || left === -1) ? 500 : body;
+  });
   for (let failing = 0; left < 0; failing += 1) {
     left = failing;
+    failed = undefined;
     await context.test(`request ${failing}`, () => round(`${context.name} ${failing}`, node));
   }
 }
@@ -93,13 +99,16 @@ for (const [language, client] of Object.entries(clients)) {
       assert.equal((await readersSee(file)).account.authors[0].current.caption, "second");
     }));
 
+  async function withdrawal(file, node) {
+    await attest(`${file} small`, key, url, anchor);
+    await publish(file);
+    const before = await size();
+    if ((await client.withdraw(file, node)) !== "done") assert.equal(await client.withdraw(file, url), "done");
+    assert.equal(await size(), before + 2);
+    assert.equal((await readersSee(`${file} small`)).outcome, "withdrawn");
+  }
   test(`${language}: a withdrawal reaches all sizes, or says that it hasn't`, (context) =>
-    withEachFailure(context, async (file, node) => {
-      await attest(`${file} small`, key, url, anchor);
-      await publish(file);
-      const before = await size();
-      if ((await client.withdraw(file, node)) !== "done") assert.equal(await client.withdraw(file, url), "done");
-      assert.equal(await size(), before + 2);
-      assert.equal((await readersSee(`${file} small`)).outcome, "withdrawn");
-    }));
+    withEachFailure(context, withdrawal));
+  test(`${language}: a retry reaches a size that couldn't be looked up at all`, (context) =>
+    withEachFailure(context, withdrawal, true));
 }
