@@ -13,14 +13,11 @@ use crate::{
     Warning,
     batch::Prepared,
     manifests,
+    naming::{self, NO_FREE_TEXT},
     photo::inheritance::Lineage,
     place::{Fresh, Place},
     revision::Reviser,
-    standing::{
-        Reader, Repetition, Repetitions,
-        past::Past,
-        retractions::{forewarnings, skipped},
-    },
+    standing::{Reader, Repetition, Repetitions, admission::admit_alone},
 };
 
 /// A key and the council that logs its statements. One attester can serve all threads of a server.
@@ -69,8 +66,8 @@ impl Attester {
     /// Attests a file, or a folder if the claim has a manifest, and saves the evidence beside it. No other receipt or
     /// manifest is ever replaced.
     ///
-    /// Nothing is sent if the receipt can't be written, or if a public claim would reveal a file that was attested
-    /// privately.
+    /// Nothing is sent if the receipt can't be written, if a public claim would reveal a file that was attested
+    /// privately, if the file is withdrawn, or if the log can't be asked about that.
     pub fn attest_file(&self, path: impl AsRef<Path>, claim: &Claim) -> Result<Saved, Failure> {
         let (sender, events) = mpsc::channel();
         let on_event = |event| drop(sender.send(event));
@@ -89,14 +86,15 @@ impl Attester {
                 }
                 Event::Warning(
                     skipped @ (Warning::Skipped { .. }
+                    | Warning::ListsWithdrawn { .. }
                     | Warning::Hidden { .. }
                     | Warning::Pruned { .. }
                     | Warning::Undecided { .. }),
                 ) => {
                     return Err(Failure::False(skipped.to_string()));
                 }
-                // These notices are for someone who tries the command.
-                Event::Warning(Warning::PublicNames | Warning::PublicOutlines) => {}
+                // This notice is for someone who tries the command.
+                Event::Warning(Warning::PublicOutlines) => {}
                 Event::Warning(warning) => warnings.push(warning),
                 _ => {}
             }
@@ -138,7 +136,7 @@ impl Attester {
         if claim.vouches_in_public() && log.had(0) {
             let reader = Reader::about(&council, &attestation);
             if claim.keeps_photo()
-                && let Some(lineage) = Lineage::of(&reader, self.signer.vkey()?, claim, file, digest)
+                && let Some(lineage) = Lineage::of(&reader, self.signer.vkey()?, claim, file, digest)?
             {
                 let inherited = lineage.inherit(claim);
                 if let Some(subjects) = inherited.subjects() {
@@ -150,23 +148,19 @@ impl Attester {
                 }
                 warnings.extend(inherited.warnings);
             }
-            let past = Past::of(&reader, &attestation);
-            if is_routine
-                && let Some(skipped) =
-                    skipped(file, Some(*digest), &attestation, Some(claim), &past, &reader)?
-            {
-                return Err(Failure::False(skipped.to_string()));
-            }
-            if let Ok(past) = past {
-                let mut prepared =
-                    Prepared::new(file.into(), Place::beside(file).of_content(*digest), attestation);
-                let reviser = Reviser { signer: &self.signer, claim: claim.clone() };
-                warnings.extend(reviser.revise(&mut prepared, &past)?);
-                attestation = prepared.attestation;
-            }
-            warnings.extend(forewarnings(&reader, file, &attestation));
+            let mut prepared =
+                Prepared::new(file.into(), Place::beside(file).of_content(*digest), attestation);
+            let reviser = Reviser { signer: &self.signer, claim: claim.clone() };
+            warnings.extend(admit_alone(&mut prepared, &reviser, &reader)?);
+            attestation = prepared.attestation;
         }
-        let logged = council.submit(&attestation, &log)?;
+        let logged = match council.submit(&attestation, &log) {
+            Err(refusal) if refusal.message().contains(NO_FREE_TEXT) => {
+                attestation = naming::without_hash(&self.signer, &attestation).unwrap_or(Err(refusal))?;
+                council.submit(&attestation, &log)?
+            }
+            logged => logged?,
+        };
 
         let mut repetitions = Repetitions::default();
         if log.had(logged.index) {

@@ -12,13 +12,10 @@ mod receipts;
 mod rounds;
 mod selection;
 
-use std::{
-    collections::BTreeSet,
-    path::{Path, PathBuf},
-};
+use std::path::{Path, PathBuf};
 
 use jurat_client::internal::demand_descriptors;
-use jurat_log::Attestation;
+use jurat_log::{Attestation, Checkpoint, Origin};
 
 pub use self::{pause::Pause, receipts::Saved, selection::Files};
 use self::{
@@ -30,8 +27,8 @@ use crate::{
     Claim, Council, Event, Failure, Signer, Trust, Vkey, Warning,
     changes::Replaced,
     event::Reporter,
-    files::directory_of,
-    place::{self, Place, Sent},
+    naming::SignedFile,
+    place::{Place, Sent},
     standing::retractions::Revival,
 };
 
@@ -44,13 +41,12 @@ const MIN_DESCRIPTORS: usize = 12;
 /// options in [`Files`] by the command's flags.
 ///
 /// Unless it names one file alone, it [skips](Warning::Skipped) the files that the signer or their federation has withdrawn,
-/// or [may have](Warning::Hidden). A file whose look-up fails is not sent, and the batch fails.
+/// or [may have](Warning::Hidden). A lone one fails the batch. A file whose look-up fails is not sent, and the batch fails.
 #[must_use = "nothing is attested until this is submitted"]
 pub struct Batch<'a> {
     rounds: Rounds<'a>,
     reporter: Reporter<'a>,
     signer: Option<&'a Signer>,
-    publishes_names: bool,
     pause: Pause,
 }
 
@@ -65,11 +61,49 @@ pub(crate) struct Prepared {
     pub(crate) changed: Vec<PathBuf>,
     /// Only in a routine run: the files in the statement that have receipts for other content.
     pub(crate) replaced: Vec<Replaced>,
+    /// The statement as the claim has it, if the one in a receipt at hand stands in for it and shows more names.
+    discreet: Option<Attestation>,
+    /// Only for a manifest: the withdrawals that it overrules.
+    pub(crate) revivals: Vec<Warning>,
 }
 
 impl Prepared {
     pub(crate) const fn new(file: PathBuf, place: Place, attestation: Attestation) -> Self {
-        Self { file, place, attestation, sizes: Vec::new(), changed: Vec::new(), replaced: Vec::new() }
+        Self {
+            file,
+            place,
+            attestation,
+            sizes: Vec::new(),
+            changed: Vec::new(),
+            replaced: Vec::new(),
+            discreet: None,
+            revivals: Vec::new(),
+        }
+    }
+
+    /// Takes the statement in a receipt at hand, if that says the same. It gives the same entry, whose receipts can be joined.
+    fn prefer_receipt(&mut self) {
+        let Some(earlier) = self.place.said_before(&self.attestation).filter(|it| *it != self.attestation)
+        else {
+            return;
+        };
+        let names =
+            |it: &Attestation| SignedFile::all_in(it).iter().filter_map(SignedFile::plain_name).count();
+        let new = std::mem::replace(&mut self.attestation, earlier);
+        self.discreet = (names(&new) < names(&self.attestation)).then_some(new);
+    }
+
+    /// Goes back to the claim's own statement, unless it is this log that has published the names in the receipt.
+    fn keep_names_out_of(&mut self, origin: Option<&Origin>) {
+        let Some(discreet) = self.discreet.take() else { return };
+        let Self { place, attestation, .. } = &*self;
+        let is_of_log = place.entries().iter().any(|(index, _)| {
+            let mut notes = place.checkpoints_for(*index, attestation);
+            notes.any(|note| Checkpoint::parse(note.text()).is_ok_and(|it| Some(it.origin()) == origin))
+        });
+        if !is_of_log {
+            self.attestation = discreet;
+        }
     }
 
     pub(crate) fn places(&self) -> impl Iterator<Item = &Place> {
@@ -112,8 +146,7 @@ impl<'a> Batch<'a> {
     ) -> Result<Self, Failure> {
         let mut reporter = Reporter::new(on_event);
         let rounds = Rounds::of_files(signer, files, claim, Purpose::Receipts, trust, &mut reporter)?;
-        let publishes_names = claim.publishes_names();
-        Ok(Self { rounds, reporter, signer: Some(signer), publishes_names, pause: Pause::default() })
+        Ok(Self { rounds, reporter, signer: Some(signer), pause: Pause::default() })
     }
 
     /// Reads a file of DSSE envelopes or Sigstore bundles that were signed elsewhere. `signer` is needed for those that
@@ -127,7 +160,7 @@ impl<'a> Batch<'a> {
         let rounds = Rounds::of_envelopes(path, signer, out)?;
         let mut reporter = Reporter::new(on_event);
         reporter.has_several_files = rounds.left() > 1;
-        Ok(Self { rounds, reporter, signer: None, publishes_names: false, pause: Pause::default() })
+        Ok(Self { rounds, reporter, signer: None, pause: Pause::default() })
     }
 
     /// Signs without a network, and passes each attestation to `on_signed`. Manifests are written, but no receipts.
@@ -172,7 +205,7 @@ impl<'a> Batch<'a> {
         council: &Council,
         agree: impl FnOnce(&[Warning]) -> Result<(), Failure>,
     ) -> Result<(), Failure> {
-        let Self { mut rounds, reporter, signer, publishes_names, pause } = self;
+        let Self { mut rounds, reporter, signer, pause } = self;
         let _provisional = rounds.provisional();
         demand_descriptors(MIN_DESCRIPTORS).map_err(Failure::unreachable)?;
         let is_routine = rounds.revival() == Revival::Prevented;
@@ -189,31 +222,25 @@ impl<'a> Batch<'a> {
             return reporter.finish();
         }
 
-        if publishes_names && !have_receipts(&first) {
-            reporter.warn(Warning::PublicNames);
-        }
         if rounds.has_photos() {
             reporter.warn(Warning::PublicOutlines);
         }
         let log = council.check(signer)?;
-        let warnings = rounds.revival().forewarnings(council, &log, &first);
+        let origin = log.origin();
+        for prepared in &mut first {
+            prepared.keep_names_out_of(origin.as_ref());
+        }
+        let warnings = rounds.revival().forewarnings(council, &log, &mut first, rounds.reviser().as_ref())?;
         let (results, cautions): (Vec<_>, Vec<_>) =
             warnings.iter().cloned().partition(|warning| matches!(warning, Warning::VouchesAgain { .. }));
         reporter.warn_of(cautions);
         agree(&warnings)?;
-        Pipeline::run(council, &log, &reporter, &pause, first, rounds)?;
+        Pipeline::run(council, &log, &reporter, &pause, signer, first, rounds)?;
         if !reporter.has_failure() {
             reporter.warn_of(results);
         }
         reporter.finish()
     }
-}
-
-/// Returns true if there are receipts in one of these directories: then somebody has attested there before, and
-/// knows the consequences.
-fn have_receipts(prepared: &[Prepared]) -> bool {
-    let directories: BTreeSet<&Path> = prepared.iter().map(|prepared| directory_of(&prepared.file)).collect();
-    directories.into_iter().any(|dir| place::has_receipts(dir).unwrap_or(false))
 }
 
 #[cfg(test)]

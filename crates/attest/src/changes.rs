@@ -5,6 +5,7 @@
 //! signer's own is not verified, and anybody's can add a warning or a refusal. But only a colleague or a
 //! [trusted](crate::Trust) signer can accept a change.
 
+mod losses;
 mod others;
 mod records;
 
@@ -16,11 +17,12 @@ use std::{
 use jurat_log::Attestation;
 
 pub(crate) use self::{
+    losses::{Absent, Deviation, Fate, skeleton},
     others::Scope,
     records::{Entry, Finder, Line, Past, State},
 };
 use crate::{
-    Digest, Failure, Warning,
+    Digest, Event, Failure, Flaw, Warning,
     event::Reporter,
     files,
     manifest::{Content, folder},
@@ -28,10 +30,11 @@ use crate::{
     warning::MAX_NAMED,
 };
 
-/// The advice for a file that a run without `--refuse-changed` wouldn't sign either.
+/// The advice for a file that a run with `--accept-changes` wouldn't sign either.
 const NEVER_SIGNED: &str = "not attested: restore it, or name it in --exclude";
 
 /// The result of comparing a name with its evidence.
+#[derive(Clone)]
 pub(crate) enum Status {
     /// The name has no evidence.
     New,
@@ -56,7 +59,7 @@ pub(crate) struct Replaced {
 pub(crate) struct Changes {
     pub(crate) changed: Vec<PathBuf>,
     pub(crate) missing: Vec<PathBuf>,
-    pub(crate) unreadable: Vec<Failure>,
+    pub(crate) unreadable: Vec<(PathBuf, Failure)>,
     pub(crate) damaged: Vec<PathBuf>,
     /// True if the statement is skipped even if its changes are accepted, since it would undo a retraction.
     pub(crate) stays_withdrawn: bool,
@@ -87,7 +90,7 @@ impl Changes {
             Status::New | Status::Unchanged => {}
             Status::Changed => self.changed.push(file.into()),
             Status::Missing => self.missing.push(file.into()),
-            Status::Unreadable(failure) => self.unreadable.push(failure),
+            Status::Unreadable(failure) => self.unreadable.push((file.into(), failure)),
             Status::Unknown(evidence) => self.damaged.extend(evidence),
         }
     }
@@ -96,7 +99,7 @@ impl Changes {
     pub(crate) fn warnings(&self) -> Vec<Warning> {
         let changed = self.changed.chunks(MAX_NAMED).map(|files| Warning::Changed { files: files.into() });
         let missing = self.missing.chunks(MAX_NAMED).map(|files| Warning::Missing { files: files.into() });
-        let unreadable = self.unreadable.iter().map(|failure| Warning::Unreadable(failure.to_string()));
+        let unreadable = self.unreadable.iter().map(|(_, failure)| Warning::Unreadable(failure.to_string()));
         let damaged = self
             .damaged
             .chunks(MAX_NAMED)
@@ -104,8 +107,7 @@ impl Changes {
         changed.chain(missing).chain(unreadable).chain(damaged).collect()
     }
 
-    /// Names the changes in what is about to be signed. A batch that [refuses](crate::Files::refuses_changes) them fails
-    /// with the last one.
+    /// Names the changes in what is about to be signed. A batch that refuses them fails with the last one.
     pub(crate) fn judge(
         &self,
         refuses: bool,
@@ -116,34 +118,48 @@ impl Changes {
         let refused = if refuses { warnings.pop() } else { None };
         reporter.warn_of(warnings);
         let Some(refused) = refused else { return Ok(()) };
-        let advice = match refused {
-            Warning::Changed { .. } if self.stays_withdrawn => NEVER_SIGNED,
-            Warning::Changed { .. } => {
-                "not attested: restore the earlier content, or leave out --refuse-changed to accept the change"
-            }
-            Warning::Unreadable(_) => "not attested: restore it, or make it readable",
-            _ => "not attested: restore it, or leave out --refuse-changed to accept the change",
-        };
-        Err(refusal(&refused, advice, inquiry))
+        self.tell_refused(reporter);
+        let is_in_vain = self.stays_withdrawn && matches!(refused, Warning::Changed { .. });
+        Err(refusal(&refused, if is_in_vain { NEVER_SIGNED } else { advice(&refused) }, inquiry))
     }
 
-    /// Names the changes in files that the run doesn't sign, and returns the failures of a batch that refuses them. A
-    /// missing file is no such failure, since the run vouches for nothing in its place.
+    /// Names the changes in files that the run doesn't sign, or returns them as the failures of a batch that refuses them.
     pub(crate) fn judge_unsigned(
         &self,
         refuses: bool,
         inquiry: &Inquiry,
         reporter: &Reporter<'_>,
     ) -> Vec<Failure> {
-        let mut failures = Vec::new();
-        for warning in self.warnings() {
-            if refuses && !matches!(warning, Warning::Missing { .. }) {
-                failures.push(refusal(&warning, NEVER_SIGNED, inquiry));
-            } else {
-                reporter.warn(warning);
+        if !refuses {
+            reporter.warn_of(self.warnings());
+            return Vec::new();
+        }
+        self.tell_refused(reporter);
+        self.warnings().iter().map(|warning| refusal(warning, advice(warning), inquiry)).collect()
+    }
+
+    fn tell_refused(&self, reporter: &Reporter<'_>) {
+        let unreadable: Vec<_> = self.unreadable.iter().map(|(file, _)| file.clone()).collect();
+        for (files, flaw) in [
+            (&self.changed, Flaw::Changed),
+            (&self.missing, Flaw::Missing),
+            (&unreadable, Flaw::Unreadable),
+            (&self.damaged, Flaw::Damaged),
+        ] {
+            for file in files {
+                reporter.tell(Event::Refused { file: file.clone(), flaw });
             }
         }
-        failures
+    }
+}
+
+const fn advice(refused: &Warning) -> &'static str {
+    match refused {
+        Warning::Unreadable(_) => "not attested: restore it, or make it readable",
+        Warning::Missing { .. } => {
+            "restore it, or give --accept-changes once; if it is another job's, give each job its own -o"
+        }
+        _ => "not attested: restore it, or give --accept-changes once",
     }
 }
 

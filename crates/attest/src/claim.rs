@@ -3,25 +3,35 @@
 use std::path::Path;
 
 use jurat_crypto::Digest;
-use jurat_log::{Attestation, Subject};
+use jurat_log::Attestation;
 use jurat_verify::{PLAIN_TYPE, internal::statement::Nature};
 use serde::de::IgnoredAny;
 use serde_json::json;
 
 use crate::{
-    Failure, Photo, Signer, Warning, checksums, files, manifest, names, secrets, standing::caption_in,
+    Failure, Photo, Signer, Warning, checksums, files, manifest, names,
+    naming::{self, SignedFile, SignedName},
+    secrets,
+    standing::caption_in,
 };
 
-/// Your claim about a file. Unless it is [private](Self::private), it is public for ever, with the file's name and digest.
+/// Your claim about a file. Unless it is [private](Self::private), it is public for ever, with the file's digest and
+/// a hash of its name.
 #[derive(Debug, Clone)]
 #[must_use]
+#[expect(clippy::struct_excessive_bools, reason = "each is an option")]
 pub struct Claim {
     pub(crate) predicate_type: String,
     /// The text of a JSON object.
     pub(crate) predicate: Option<String>,
     /// The name of the predicate in messages.
     label: String,
-    with_names: bool,
+    /// True if the predicate was made as a finding, and not taken from elsewhere.
+    disputes: bool,
+    naming: Naming,
+    /// True if files that were attested privately may be published.
+    pub(crate) is_public: bool,
+    pub(crate) vouches_again: bool,
     pub(crate) is_routine: bool,
     /// True if no person has chosen the caption for these files, so that it must not replace a colleague's correction.
     pub(crate) is_unattended: bool,
@@ -36,6 +46,13 @@ enum Form {
     PrivateManifest,
 }
 
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Naming {
+    Hashed,
+    Plain,
+    Omitted,
+}
+
 impl Claim {
     /// Vouches for a file, and says nothing else.
     pub fn plain() -> Self {
@@ -43,7 +60,10 @@ impl Claim {
             predicate_type: PLAIN_TYPE.into(),
             predicate: None,
             label: String::new(),
-            with_names: true,
+            disputes: false,
+            naming: Naming::Hashed,
+            is_public: false,
+            vouches_again: false,
             is_routine: false,
             is_unattended: false,
             form: Form::InLog,
@@ -59,10 +79,10 @@ impl Claim {
 
     /// Speaks against a file. Readers who trust the signer and ask the log see the file as disputed.
     pub fn finding(text: &str) -> Self {
-        Self::saying("the finding", json!({ "finding": text }).to_string())
+        Self { disputes: true, ..Self::saying("the finding", json!({ "finding": text }).to_string()) }
     }
 
-    /// Says anything else, as the text of a JSON object.
+    /// Says anything else, as the text of a JSON object. A member `finding` is refused, since it would dispute the file.
     pub fn predicate(json: &str) -> Self {
         Self::saying("the predicate", json.into())
     }
@@ -86,17 +106,34 @@ impl Claim {
         Self { predicate_type: uri.into(), ..self }
     }
 
-    /// Leaves the file's name out of the statement.
+    /// Publishes the file's name instead of its hash. A photo's [address](Photo::published_under) does so too.
+    pub fn with_names(self) -> Self {
+        Self { naming: Naming::Plain, ..self }
+    }
+
+    /// Leaves out even the hash of the file's name, with which anyone can test a guess. Readers then can't tell that the
+    /// file was renamed.
     pub fn without_names(self) -> Self {
-        Self { with_names: false, ..self }
+        Self { naming: Naming::Omitted, ..self }
+    }
+
+    /// Publishes a file although it was attested [privately](Self::private).
+    pub fn public(self) -> Self {
+        Self { is_public: true, ..self }
+    }
+
+    /// Vouches for a file although you or your federation have withdrawn it, or may have. Otherwise such a file is refused
+    /// with [`Failure::False`]. It suits one file at a time, or a manifest.
+    pub fn vouch_again(self) -> Self {
+        Self { vouches_again: true, ..self }
     }
 
     /// Marks the claim as part of an unattended run, which undoes nothing that you or a colleague have decided.
     ///
     /// A file is skipped if it is [withdrawn](Warning::Skipped) or [may be](Warning::Hidden), for which an
-    /// [`Attester`](crate::Attester) returns [`Failure::False`]. If a look-up fails, nothing is sent, and the failure is
-    /// [`Failure::Unreachable`]. A caption [gives way](Warning::KeepsCaption) to the current one if it was replaced, or if that
-    /// is a colleague's correction. Findings and manifests are not affected.
+    /// [`Attester`](crate::Attester) returns [`Failure::False`]. A manifest that would list such a file is skipped too.
+    /// A caption [gives way](Warning::KeepsCaption) to the current one if it was replaced, or if that
+    /// is a colleague's correction. Findings are not affected.
     ///
     /// A changed file is skipped too if it [still shows a withdrawn photo](Warning::SamePicture), and so is a receipt that lies
     /// beside its file.
@@ -144,20 +181,36 @@ impl Claim {
             self.check_photo(photo)?;
         }
 
+        self.check_purpose().map_err(Failure::Usage)?;
+
         let mut warnings = Vec::new();
         if !has_scheme(&self.predicate_type) {
             warnings.push(Warning::TypeIsNotUri(self.predicate_type.clone()));
         }
-        if self.has_manifest() && self.nature() == Nature::Finding {
-            warnings.push(Warning::HiddenFinding);
-        }
         Ok(warnings)
+    }
+
+    fn check_purpose(&self) -> Result<(), String> {
+        if self.nature() == Nature::Finding && !self.disputes {
+            let label = &self.label;
+            Err(format!(
+                "{label} has a member \"finding\", which would dispute the file: give --finding to do that, or else rename \
+                 the member, or put the object into another"
+            ))
+        } else if self.disputes && self.has_manifest() {
+            Err("a finding can't be private or in a manifest, since readers look up the file's own digest"
+                .into())
+        } else if self.vouches_again && self.is_routine {
+            Err("a routine run never vouches again for a withdrawn file: name the file alone".into())
+        } else {
+            Ok(())
+        }
     }
 
     fn check_photo(&self, photo: &Photo) -> Result<(), Failure> {
         let conflict = if self.has_manifest() {
             "a photo's hash is public and reveals its outlines, so a photo can't be private or in a manifest"
-        } else if photo.prefix.is_some() && !self.with_names {
+        } else if photo.prefix.is_some() && self.naming == Naming::Omitted {
             "the address of a file has its name, so the names can't be left out"
         } else {
             return photo.check_form();
@@ -205,29 +258,38 @@ impl Claim {
         self.form == Form::PrivateManifest
     }
 
-    pub(crate) fn publishes_names(&self) -> bool {
-        self.with_names && !self.has_manifest()
+    /// Returns a name in the form in which the claim has it.
+    pub(crate) fn bind(&self, name: SignedName, digest: &Digest) -> Option<SignedName> {
+        let has_address = self.photo.as_ref().is_some_and(|photo| photo.prefix.is_some());
+        match self.naming {
+            Naming::Hashed if !self.has_manifest() && !has_address => Some(name.hashed(digest)),
+            Naming::Hashed | Naming::Plain => Some(name),
+            Naming::Omitted => None,
+        }
     }
 
     /// Returns the name under which a file is attested. A bare digest has none.
-    pub(crate) fn name_of(&self, file: &Path, digest: &Digest) -> Option<String> {
+    pub(crate) fn name_of(&self, file: &Path, digest: &Digest) -> Option<SignedName> {
         let is_digest = checksums::typed(file).as_ref() == Some(digest);
         let name = file.file_name().unwrap_or(file.as_os_str());
-        if !self.with_names || is_digest || name.is_empty() {
+        if is_digest || name.is_empty() {
             return None;
         }
-        Some(name.to_string_lossy().into_owned())
+        self.bind(SignedName::Plain(name.to_string_lossy().into_owned()), digest)
     }
 
     /// Signs an in-toto statement that makes this claim about one file.
     pub(crate) fn sign(&self, signer: &Signer, file: &Path, digest: &Digest) -> Result<Attestation, Failure> {
-        let subject = match self.name_of(file, digest) {
-            Some(name) => Subject::file(name, digest),
-            None => Subject::unnamed(digest),
-        };
-        signer
-            .sign_statement(&[subject], &self.predicate_type, self.predicate.as_deref())
+        self.sign_subjects(signer, &[SignedFile::new(digest, self.name_of(file, digest))])
             .map_err(|failure| failure.about(&names::shown(file)))
+    }
+
+    pub(crate) fn sign_subjects(
+        &self,
+        signer: &Signer,
+        subjects: &[SignedFile],
+    ) -> Result<Attestation, Failure> {
+        signer.sign_subjects(&naming::list(subjects), &self.predicate_type, self.predicate.as_deref())
     }
 }
 
@@ -277,13 +339,23 @@ mod tests {
     }
 
     #[test]
-    fn a_finding_in_a_manifest_and_a_type_that_is_not_a_uri_get_warnings() {
-        let hidden = || vec![Warning::HiddenFinding];
+    fn a_finding_is_made_only_on_purpose_and_where_readers_find_it() {
+        for claim in [
+            Claim::finding("staged").in_manifest(),
+            Claim::finding("staged").private(),
+            Claim::predicate(r#"{"finding":"none"}"#).of_type("https://scanner.example/v1"),
+            Claim::predicate(r#"{"findin\u0067":1}"#).private(),
+        ] {
+            assert!(matches!(claim.check(), Err(Failure::Usage(_))), "{claim:?}");
+        }
+    }
+
+    #[test]
+    fn only_a_type_that_is_not_a_uri_gets_a_warning() {
         for (claim, warnings) in [
             (Claim::finding("staged"), Vec::new()),
             (Claim::caption("finding").private(), Vec::new()),
-            (Claim::finding("staged").in_manifest(), hidden()),
-            (Claim::predicate(r#"{"finding":1}"#).private(), hidden()),
+            (Claim::predicate(r#"{"scan":{"finding":1}}"#), Vec::new()),
             (Claim::plain().of_type("https://example.org/v1"), Vec::new()),
             (Claim::plain().of_type("1:2"), vec![Warning::TypeIsNotUri("1:2".into())]),
         ] {

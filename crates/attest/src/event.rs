@@ -1,6 +1,6 @@
 //! Reports from a batch to its caller.
 
-use std::sync::OnceLock;
+use std::{path::PathBuf, sync::OnceLock};
 
 use crate::{Failure, Saved, Warning};
 
@@ -12,12 +12,37 @@ pub enum Event {
     Warning(Warning),
     /// One of several files has failed, and the others go on.
     Failed(Failure),
+    /// A file keeps itself or its manifest from being signed. A failure or a warning says so in words.
+    #[non_exhaustive]
+    Refused {
+        /// The file, or the damaged evidence.
+        file: PathBuf,
+        /// The reason.
+        flaw: Flaw,
+    },
     /// One more file is hashed, in a folder or among photos of this many.
     Hashed(usize),
     /// The log is checked, and this many attestations are about to be sent.
     Sending(usize),
     /// These receipts are on the disk. They are reported in the order of submission.
     Saved(Vec<Saved>),
+}
+
+/// The reason why a file is refused.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, serde::Serialize)]
+#[serde(rename_all = "lowercase")]
+#[non_exhaustive]
+pub enum Flaw {
+    /// It was attested with other content.
+    Changed,
+    /// It was attested, and no file has its content.
+    Missing,
+    /// It was attested, and can't be read.
+    Unreadable,
+    /// It is a receipt or manifest that can't be read.
+    Damaged,
+    /// It is withdrawn, and a manifest would list it.
+    Withdrawn,
 }
 
 /// Passes events on, and remembers the first failure. A file that fails does not stop the others.

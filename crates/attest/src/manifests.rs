@@ -3,6 +3,9 @@
 //!
 //! Attested manifests are never replaced: the first is `NAME.jurat.json`, and each further one `NAME.ID.jurat.json`.
 
+mod comparison;
+mod written;
+
 use std::{
     collections::HashSet,
     path::{Path, PathBuf},
@@ -15,10 +18,12 @@ use jurat_crypto::Digest;
 use jurat_verify::internal::{Evidence, LeftOut, Omissions, evidence::parent};
 use serde_json::value::RawValue;
 
+use self::written::Public;
+pub(crate) use self::written::Written;
 use crate::{
     Claim, Event, Failure, Warning,
     batch::{Guard, Selected},
-    changes::{Changes, Finder, Line, State, Status},
+    changes::{Finder, State},
     claim::on_one_line,
     event::Reporter,
     files::{self, affixed, directory_of},
@@ -29,7 +34,7 @@ use crate::{
         paths,
     },
     names,
-    sidecar::{MANIFEST_SUFFIX, Sidecar, further_manifest, is_aside, with_own_name},
+    sidecar::{MANIFEST_SUFFIX, further_manifest, is_aside, with_own_name},
 };
 
 /// Writes the manifests of one batch.
@@ -41,6 +46,8 @@ pub(crate) struct Writer<'a> {
     pub(crate) evidence: Evidence,
     pub(crate) finder: Finder<'a>,
     pub(crate) refuses_changes: bool,
+    /// The files and folders of the run, each of which accounts for its own manifests.
+    pub(crate) named: &'a [Selected],
     /// The new manifests without a salt.
     pub(crate) created: &'a mut Vec<PathBuf>,
 }
@@ -61,13 +68,13 @@ impl Drop for Provisional {
 }
 
 impl Writer<'_> {
-    /// Writes the manifest of a file or folder beside `base`, and returns it as the file to attest, with the changed files
-    /// in it. A file that stays private gets none, since anyone who can guess it could guess a manifest without a salt.
+    /// Writes the manifest of a file or folder beside `base`, and returns it as the file to attest.
+    /// A file that stays private gets none, since anyone who can guess it could guess a manifest without a salt.
     pub(crate) fn write(
         &mut self,
         selected: &Selected,
         base: &Path,
-    ) -> Result<Option<(Selected, Vec<PathBuf>)>, Failure> {
+    ) -> Result<Option<(Selected, Written)>, Failure> {
         let file = &with_own_name(&selected.file);
         let predicate = predicate_of(self.claim)?;
         let known = self.evidence.named_in(parent(base), file).manifests;
@@ -86,156 +93,97 @@ impl Writer<'_> {
         manifest.predicate_type.clone_from(&self.claim.predicate_type);
         manifest.predicate = Some(&predicate);
 
-        let states = self.states(&manifest, &known, file);
+        let states = self.states(&manifest, &known);
         let mut changes = self.compare(&manifest, &states, &selected.file, base);
+        let strays = self.lost_strays(&manifest, &states, &selected.file, base);
+        let settles_strays = !strays.is_empty();
+        changes.missing.extend(strays);
+        changes.missing.sort();
+        changes.missing.dedup();
         changes.damaged.extend(self.finder.damaged(&known, parent(base), file));
         changes.judge(self.refuses_changes, self.finder.inquiry, self.reporter)?;
-        self.identify(&mut manifest, &known, file)?;
+        self.identify(&mut manifest, &known, file, settles_strays)?;
         let bytes =
             manifest.to_bytes().map_err(|reason| Failure::Usage(reason).about(&names::shown(file)))?;
         let digest = Digest::of(&bytes);
 
-        let mut earlier = self.earlier_contents(&manifest, &changes.changed, &selected.file, base);
-        let last = states.iter().find(|state| state.is_own(self.finder.inquiry)).or(states.first());
-        let last = last.map(|state| state.manifest.trimmed_digest).filter(|last| *last != digest);
-        earlier.extend(last.map(|last| (selected.file.clone(), vec![last])));
-        self.reporter.warn_of(self.finder.inquiry.withdrawals(&earlier));
-
+        let (public, earlier) =
+            self.past_in_log(&manifest, &digest, &states, &changes.changed, (&selected.file, base));
         let path = store(base, &bytes, self.claim.is_private())
             .map_err(|failure| failure.map(|text| text + "; -o names another directory"))?;
-        if known.iter().all(|other| other.path != path) {
-            if known.iter().any(|other| other.subjects() != manifest.subjects) {
-                self.reporter.warn(Warning::FurtherManifest(path.clone()));
-            }
-            if !self.claim.is_private() {
-                self.created.push(path.clone());
-            }
+        let is_new = known.iter().all(|other| other.path != path);
+        if is_new && !self.claim.is_private() {
+            self.created.push(path.clone());
         }
-        Ok(Some((Selected { file: path, below: PathBuf::new(), digest: Some(digest) }, changes.changed)))
+        let written = Written {
+            root: selected.file.clone(),
+            changed: changes.changed,
+            public,
+            earlier,
+            is_new,
+            is_further: is_new && known.iter().any(|other| other.subjects() != manifest.subjects),
+            is_routine: self.claim.is_routine,
+            vouches_again: self.claim.vouches_again,
+        };
+        Ok(Some((Selected { file: path, below: PathBuf::new(), digest: Some(digest) }, written)))
     }
 
-    /// Returns the contents that the changed files in a manifest have had in public statements. A private manifest has none,
-    /// since a question about them would tell the node what its entry is about.
-    fn earlier_contents(
+    /// Returns the public things that a manifest with this digest vouches for, and the earlier contents of its changed files.
+    /// A private manifest has only its predecessor, since a question about its files would tell the node what its entry is about.
+    fn past_in_log(
         &mut self,
         manifest: &Manifest<'_>,
+        digest: &Digest,
+        states: &[State],
         changed: &[PathBuf],
-        root: &Path,
-        base: &Path,
-    ) -> Vec<(PathBuf, Vec<Digest>)> {
-        if self.claim.is_private() || changed.is_empty() {
-            return Vec::new();
+        (root, base): (&Path, &Path),
+    ) -> (Vec<Public>, Vec<(PathBuf, Digest)>) {
+        let (mut public, mut earlier) = (Vec::new(), Vec::new());
+        let inquiry = self.finder.inquiry;
+        let mut own = states.iter().filter(|state| state.is_own(inquiry));
+        if own.clone().any(|state| state.manifest.trimmed_digest == *digest) {
+            return (public, earlier);
         }
+        let contents = |state: Option<&State>| -> HashSet<_> {
+            state.iter().flat_map(|it| it.manifest.subjects()).map(|item| item.content).collect()
+        };
+        if let Some(digest) = states.first().map(|latest| latest.manifest.trimmed_digest) {
+            let listed = contents(states.first());
+            if manifest.subjects.iter().any(|item| listed.contains(&item.content)) {
+                public.push(Public { path: root.into(), digest, listed_by: None });
+            } else {
+                earlier.push((root.into(), digest));
+            }
+        }
+
+        let last = own.next();
+        let listed = contents(last);
         let changed: HashSet<_> = changed.iter().collect();
-        let of_item = |item: &Item| {
+        for item in manifest.subjects.iter().filter(|_| !self.claim.is_private()) {
             let (file, base) = match manifest.exclusions {
                 Some(_) => (root.join(item.name()), stored(root, base, item)),
                 None => (root.into(), base.into()),
             };
             let (Content::File(digest) | Content::Link(digest)) = item.content;
-            let replaced = self.finder.for_manifest(changed.get(&file)?, &base, None).replaced_by(&digest)?;
-            Some((file, replaced.earlier.into_iter().map(|(content, _)| content).collect()))
-        };
-        manifest.subjects.iter().filter_map(of_item).collect()
+            let past = self.finder.for_manifest(&file, &base, None);
+            if changed.contains(&file) {
+                let contents = past.replaced_by(&digest).into_iter().flat_map(|replaced| replaced.earlier);
+                earlier.extend(contents.map(|(content, _)| (file.clone(), content)));
+            }
+            if past.publishes(&digest) {
+                let listed_by = last.filter(|_| listed.contains(&item.content)).map(State::index);
+                public.push(Public { path: file, digest, listed_by });
+            }
+        }
+        (public, earlier)
     }
 
-    /// Returns the attested states of the file or folder that a manifest describes, the latest first.
-    fn states(&mut self, manifest: &Manifest<'_>, known: &[Rc<Loaded>], file: &Path) -> Vec<State> {
-        let is_folder = manifest.exclusions.is_some();
+    /// Returns the attested states of the file or folder that a manifest describes, the latest first. They need not have been
+    /// made from the same path, since the folder may have moved.
+    fn states(&mut self, manifest: &Manifest<'_>, known: &[Rc<Loaded>]) -> Vec<State> {
         let mut states = known.to_vec();
-        states.retain(|other| other.exclusions().is_some() == is_folder);
-        let is_alike =
-            |other: &Rc<Loaded>| other.parsed.as_ref().is_ok_and(|other| other.is_of_same_folder(manifest));
-        // A folder that has nothing in common with the last one in its place may be another card, or an empty mount point.
-        if states.iter().any(is_alike) {
-            states.retain(is_alike);
-        } else {
-            states.retain(|other| was_made_from(other, file));
-        }
+        states.retain(|other| other.exclusions().is_some() == manifest.exclusions.is_some());
         self.finder.states(states)
-    }
-
-    /// Compares the files in the manifest of `root` with their evidence, and finds those of its latest state that it lacks.
-    fn compare(&mut self, manifest: &Manifest<'_>, states: &[State], root: &Path, base: &Path) -> Changes {
-        let inquiry = self.finder.inquiry;
-        let mut changes = Changes::default();
-        let Some(exclusions) = &manifest.exclusions else {
-            for item in &manifest.subjects {
-                changes.note(root, self.finder.for_manifest(root, base, None).compare(item.content, inquiry));
-            }
-            return changes;
-        };
-
-        let contents: HashSet<_> = manifest.subjects.iter().map(|item| item.content).collect();
-        let mut new_evidence = Vec::new();
-        for item in &manifest.subjects {
-            let file = root.join(item.name());
-            let line = State::last_line(states, item.name());
-            new_evidence.extend(Sidecar::of(&file).filter(|_| line.is_none()));
-            // Attesting a changed file gives it another receipt, and keeps the old one under a hidden name.
-            let is_settled = |line: &Line| {
-                line.confirms(item.content, inquiry)
-                    || (Sidecar::of(&file).is_some() && contents.contains(&line.content()))
-            };
-            if line.as_ref().is_some_and(is_settled) {
-                continue;
-            }
-            // The receipt of a link is about its target.
-            let is_new_link = line.is_none() && matches!(item.content, Content::Link(_));
-            let past = self.finder.for_manifest(&file, &stored(root, base, item), line);
-            if !past.is_empty() {
-                let status = if is_new_link {
-                    past.compare_file(&file, inquiry)
-                } else {
-                    past.compare(item.content, inquiry)
-                };
-                changes.note(&file, status);
-            }
-        }
-
-        let names: HashSet<_> = manifest.subjects.iter().map(Item::name).collect();
-        let latest = states.first().map_or(&[][..], |state| state.manifest.subjects());
-        let top = self.omissions.enter(root);
-        let mut is_excluded = |name: &Path| self.omissions.cover(&top, name) || exclusions.cover_path(name);
-        for name in latest.iter().map(Item::name).filter(|name| !names.contains(name)) {
-            if !is_excluded(name.as_ref()) {
-                changes.note(&root.join(name), Status::Missing);
-            }
-        }
-
-        // These files are not in the latest state, so the manifest signs nothing away, and they stop no run.
-        let mut missing = self.finder.lost_beside(&new_evidence, &contents);
-        let named: HashSet<_> = changes.missing.iter().collect();
-        missing.retain(|file| !named.contains(file) && !file.strip_prefix(root).is_ok_and(&mut is_excluded));
-        self.reporter.warn_of(Changes { missing, ..Changes::default() }.warnings());
-        changes
-    }
-
-    /// Names the losses in a file or folder that can't be described, and returns the failure of the run. Describing stops at
-    /// the first file that fails, which must not hide the others.
-    fn explain(&mut self, failure: Failure, known: &[Rc<Loaded>], root: &Path, base: &Path) -> Failure {
-        let mut pasts = Vec::new();
-        if root.is_dir() {
-            let own = known.iter().filter(|other| was_made_from(other, root)).cloned().collect();
-            let exclusions = self.omissions.signed(root).unwrap_or_default();
-            if let Some(latest) = self.finder.states(own).first() {
-                for item in latest.manifest.subjects().iter().filter(|item| !exclusions.cover(item.name())) {
-                    let file = root.join(item.name());
-                    let past = self.finder.for_manifest(
-                        &file,
-                        &stored(root, base, item),
-                        Some(latest.line(item.content)),
-                    );
-                    pasts.push((file, past));
-                }
-            }
-        } else {
-            pasts.push((root.into(), self.finder.for_manifest(root, base, None)));
-        }
-        pasts.retain(|(_, past)| !past.is_empty());
-        let mut changes = self.finder.compare_files(pasts);
-        changes.unreadable.retain(|other| self.refuses_changes || *other != failure);
-        changes.judge(self.refuses_changes, self.finder.inquiry, self.reporter).err().unwrap_or(failure)
     }
 
     /// Describes a folder whose manifest goes into `dir`.
@@ -278,12 +226,14 @@ impl Writer<'_> {
     }
 
     /// Sets the salt and the revision. Those of a known manifest that says the same give its entry again, and so its
-    /// date. But a folder that has returned to an earlier state needs an entry after that of the state in between.
+    /// date. But a folder that has returned to an earlier state needs an entry after that of the state in between, and
+    /// so does one that `settles` the loss of other evidence.
     fn identify(
         &mut self,
         manifest: &mut Manifest<'_>,
         known: &[Rc<Loaded>],
         file: &Path,
+        settles: bool,
     ) -> Result<(), Failure> {
         let mut next_revision = None;
         for loaded in known {
@@ -294,7 +244,8 @@ impl Writer<'_> {
             }
             (manifest.salt, manifest.revision) = (salt, other.revision);
             if manifest.to_bytes().is_ok_and(|bytes| Digest::of(&bytes) == loaded.trimmed_digest) {
-                if other.exclusions.is_none() || !self.is_outdated(loaded, manifest, known, file) {
+                if other.exclusions.is_none() || !(settles || self.is_outdated(loaded, manifest, known, file))
+                {
                     return Ok(());
                 }
                 next_revision = next_revision.max(Some(other.revision.unwrap_or(0).saturating_add(1)));
@@ -314,8 +265,7 @@ impl Writer<'_> {
         folder: &Path,
     ) -> bool {
         let differs = |other: &Manifest<'_>| {
-            (other.subjects != manifest.subjects || other.exclusions != manifest.exclusions)
-                && other.is_of_same_folder(manifest)
+            other.subjects != manifest.subjects || other.exclusions != manifest.exclusions
         };
         let rivals = known
             .iter()
@@ -349,7 +299,10 @@ pub(crate) fn of_content(file: &Path, digest: &Digest, claim: &Claim) -> Result<
 }
 
 fn of_file(file: &Path, digest: &Digest, claim: &Claim) -> Manifest<'static> {
-    let item = Item { name: claim.name_of(file, digest), content: Content::File(*digest) };
+    let item = Item {
+        name: claim.name_of(file, digest).and_then(|name| name.plain().map(Into::into)),
+        content: Content::File(*digest),
+    };
     Manifest { subjects: vec![item], ..Manifest::default() }
 }
 

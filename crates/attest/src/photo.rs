@@ -16,7 +16,7 @@ use jurat_photo::{
 use jurat_verify::internal::{MAX_RENDITIONS, PhotoStatement, read_picture, statement::Nature};
 use serde::Serialize;
 
-use crate::{Claim, Digest, Failure, Warning, files, names::shown};
+use crate::{Claim, Digest, Failure, Warning, files, names::shown, naming::SignedName};
 
 /// Number of bytes that tell the format of a picture.
 const START_BYTES: usize = 64;
@@ -67,12 +67,17 @@ struct Digests {
     sha256: String,
 }
 
-#[derive(Serialize)]
+#[derive(Default, PartialEq, Serialize)]
+#[serde(rename_all = "camelCase")]
 struct Annotations {
     #[serde(skip_serializing_if = "Option::is_none")]
     pdq: Option<String>,
-    width: u32,
-    height: u32,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    width: Option<u32>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    height: Option<u32>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    name_hash: Option<String>,
 }
 
 impl Photo {
@@ -89,7 +94,7 @@ impl Photo {
     }
 
     /// Says that each file is served, unchanged, under its name in the folder with this URL. Readers fetch one to compare it
-    /// with their copy. The addresses are public for ever.
+    /// with their copy. The addresses, and so the names, are public for ever.
     pub fn published_under(self, url: &str) -> Self {
         Self { prefix: Some(url.into()), ..self }
     }
@@ -182,15 +187,22 @@ impl Photo {
 
             let is_original = subjects.is_empty();
             let measured = if is_original { Some(model) } else { file.picture.as_ref().ok() };
+            let (name, name_hash) = match claim.name_of(file.path, &file.digest) {
+                Some(SignedName::Plain(name)) => (Some(name), None),
+                Some(SignedName::Hashed(hash)) => (None, Some(hash)),
+                None => (None, None),
+            };
+            let annotations = Annotations {
+                pdq: is_original.then(|| model.hash().to_string()),
+                width: measured.map(Picture::width),
+                height: measured.map(Picture::height),
+                name_hash,
+            };
             subjects.push(Subject {
-                name: claim.name_of(file.path, &file.digest),
+                name,
                 digest: Digests { sha256: file.digest.to_string() },
                 download_location: address,
-                annotations: measured.map(|picture| Annotations {
-                    pdq: is_original.then(|| picture.hash().to_string()),
-                    width: picture.width(),
-                    height: picture.height(),
-                }),
+                annotations: Some(annotations).filter(|it| *it != Annotations::default()),
             });
         }
 

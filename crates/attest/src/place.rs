@@ -4,7 +4,7 @@
 //! FILE.jurat              the first receipt
 //! FILE.KEYID.jurat        that of another attestor or log, or of another statement
 //! FILE.ID.jurat           further ones, by 8 hex digits of a hash of log and entry
-//! .FILE.ID.jurat          that of earlier content, out of the way of DIR/*
+//! .FILE.ID.jurat          that of earlier content or of an accepted loss, out of the way of DIR/*
 //! .FILE.jurat.ID          one that was replaced by a later receipt
 //! .FILE.jurat.ID.fork     one of an entry that the log has lost
 //! ```
@@ -30,7 +30,7 @@ use jurat_log::{Attestation, MAX_RECEIPT_BYTES, Note, Origin, Receipt, Subject, 
 use jurat_verify::{Anchor, internal::statement::Nature};
 use tempfile::TempPath;
 
-use self::merge::{is_earlier, merged, origin_of, says_the_same};
+use self::merge::{is_earlier, merged, origin_of};
 pub(crate) use self::{
     dead::Fresh,
     room::{Sent, retain_named, retain_writable},
@@ -38,6 +38,7 @@ pub(crate) use self::{
 use crate::{
     Failure,
     files::{self, RECEIPT_SUFFIX, directory_of, receipt_path},
+    naming,
     sidecar::entry_id,
     standing::digests_in,
 };
@@ -184,13 +185,9 @@ impl Place {
         self.first.with_file_name(name)
     }
 
-    /// Returns the attestor's earlier attestation of the file, if it has the same content. Attested again, it
-    /// gives the same entry, and its receipts can be joined.
+    /// Returns the attestor's earlier attestation of the file, if it says the same.
     pub(crate) fn said_before(&self, wanted: &Attestation) -> Option<Attestation> {
-        let is_same = |known: &&Attestation| {
-            *known == wanted || (says_the_same(known, wanted) && known.verify_signature().is_ok())
-        };
-        self.statements().find(is_same).cloned()
+        naming::said_before(self.statements(), wanted).cloned()
     }
 
     /// Writes a receipt beside its place, without making sure that it survives a power cut. Returns `None` if
@@ -313,7 +310,7 @@ pub(crate) fn note_vacancies<'a>(places: impl Iterator<Item = &'a mut Place>) {
 }
 
 /// Returns true if a directory has any receipt, even a hidden one.
-pub(crate) fn has_receipts(dir: &Path) -> io::Result<bool> {
+fn has_receipts(dir: &Path) -> io::Result<bool> {
     for entry in fs::read_dir(dir)? {
         // Some file systems ignore case.
         if Path::new(&entry?.file_name())
@@ -402,6 +399,21 @@ fn occupant(
 fn aside(path: &Path, attestation: &Attestation, origin: Option<&Origin>) -> PathBuf {
     let file = path.with_file_name(path.file_stem().unwrap_or_default());
     files::hidden_path(&file, &format!(".{}.{RECEIPT_SUFFIX}", id(attestation, origin)))
+}
+
+/// Returns the path at which a receipt is kept once the file `base` no longer has its content.
+pub(crate) fn aside_of(receipt: &Path, base: &Path) -> Option<PathBuf> {
+    let origin = origin_of(&read(receipt).ok()??);
+    Some(aside(&receipt_path(base), &entry_at(receipt)?.1, origin.as_ref()))
+}
+
+/// Gives a receipt of the file `base` a hidden name. It replaces no other content.
+pub(crate) fn set_aside(receipt: &Path, base: &Path) -> Result<(), Failure> {
+    let hidden = match aside_of(receipt, base).filter(|hidden| !hidden.exists()) {
+        Some(hidden) => hidden,
+        None => files::aside_path(receipt, &files::digest(receipt)?),
+    };
+    fs::rename(receipt, &hidden).map_err(|error| cant_write(&hidden, &error))
 }
 
 /// Adds the cosignatures of a receipt that was set aside to a new one, if the file has its earlier content

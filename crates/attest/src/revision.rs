@@ -3,16 +3,13 @@
 //! A routine run never makes an outdated caption current, nor replaces a colleague's correction. A correction covers the
 //! names that were signed before.
 
-use std::path::Path;
-
 use jurat_log::Attestation;
-use jurat_verify::internal::{MAX_RENDITIONS, statement::is_renamed};
-use serde::Deserialize;
-use serde_json::{Value, json, value::RawValue};
+use jurat_verify::internal::MAX_RENDITIONS;
 
 use crate::{
     Claim, Digest, Failure, Signer, Warning,
     batch::Prepared,
+    naming::{SignedFile, covers, stands_for},
     standing::{
         Plain,
         authorship::{Authored, State},
@@ -26,45 +23,6 @@ pub(crate) struct Reviser<'a> {
     pub(crate) claim: Claim,
 }
 
-/// A subject of a statement.
-#[derive(PartialEq, Eq)]
-pub(crate) struct SignedFile {
-    pub(crate) digest: Option<Digest>,
-    pub(crate) name: Option<String>,
-    /// The subject byte for byte, so that the same caption gives the same statement.
-    pub(crate) json: String,
-}
-
-impl SignedFile {
-    pub(crate) fn named(name: &str, digest: &Digest) -> Self {
-        let json = format!(r#"{{"name":{},"digest":{{"sha256":"{digest}"}}}}"#, json!(name));
-        Self { digest: Some(*digest), name: Some(name.into()), json }
-    }
-
-    pub(crate) fn all_in(attestation: &Attestation) -> Vec<Self> {
-        #[derive(Default, Deserialize)]
-        struct Fields {
-            subject: Vec<Box<RawValue>>,
-        }
-        let Fields { subject } = serde_json::from_slice(attestation.payload()).unwrap_or_default();
-        subject.iter().map(|raw| Self::parse(raw.get())).collect()
-    }
-
-    fn parse(json: &str) -> Self {
-        let fields: Value = serde_json::from_str(json).unwrap_or_default();
-        Self {
-            digest: fields["digest"]["sha256"].as_str().and_then(|hex| hex.parse().ok()),
-            name: fields["name"].as_str().map(Into::into),
-            json: json.into(),
-        }
-    }
-
-    /// Returns true if a strict reader accepts this subject for a file.
-    fn covers(&self, file: &Path, digest: Option<Digest>) -> bool {
-        self.digest == digest && self.name.as_ref().is_none_or(|name| !is_renamed(name, file))
-    }
-}
-
 impl Reviser<'_> {
     /// Returns false if no past can change a statement, so that the log need not be asked.
     pub(crate) fn may_change(&self, new: &Attestation) -> bool {
@@ -74,6 +32,7 @@ impl Reviser<'_> {
 
     /// Replaces a statement if need be. Returns a warning if it gets another caption than the claim's.
     pub(crate) fn revise(&self, prepared: &mut Prepared, past: &Past) -> Result<Option<Warning>, Failure> {
+        past.prefer_earlier(&mut prepared.attestation);
         let is_skipped = self.claim.is_routine
             && (past.retraction.is_some()
                 || past.hidden(prepared.place.content()).is_some()
@@ -119,7 +78,7 @@ impl Reviser<'_> {
                 let covered = SignedFile::all_in(earlier);
                 prepared
                     .sizes
-                    .retain(|(file, place)| covered.iter().any(|it| it.covers(file, place.content())));
+                    .retain(|(file, place)| covered.iter().any(|it| covers(it, file, place.content())));
                 prepared.attestation = earlier.clone();
                 // A statement with the claim's own caption gets its warning as a repetition.
                 return Ok(if is_outdated { None } else { warning });
@@ -127,16 +86,12 @@ impl Reviser<'_> {
         }
 
         let count = subjects.len();
-        if let Some(caption) = claim.words()
-            && self.claim.publishes_names()
-        {
-            add_earlier_names(&mut subjects, &caption, past);
+        if let Some(caption) = claim.words() {
+            add_earlier_names(&mut subjects, &caption, &self.claim, past);
         }
         if keeps_current || subjects.len() > count {
-            let subjects: Vec<_> = subjects.into_iter().map(|subject| subject.json).collect();
-            let subjects = format!("[{}]", subjects.join(","));
-            prepared.attestation =
-                self.signer.sign_subjects(&subjects, &claim.predicate_type, claim.predicate.as_deref())?;
+            prepared.attestation = claim.sign_subjects(self.signer, &subjects)?;
+            past.prefer_earlier(&mut prepared.attestation);
             if let Some(own) = own {
                 prepared.place = prepared.place.clone().of_content(own);
             }
@@ -155,27 +110,31 @@ impl Reviser<'_> {
         let mut wanted = SignedFile::all_in(&new.attestation);
         if self.claim.keeps_photo() {
             let has_name = self.claim.name_of(&new.file, &own?).is_some();
-            wanted.retain(|it| it.digest == own && (!has_name || it.covers(&new.file, own)));
+            wanted.retain(|it| it.digest == own && (!has_name || covers(it, &new.file, own)));
         }
         let same = past.statements().filter(|it| fits(it)).map(|it| &it.found).filter(|it| {
             let signed = SignedFile::all_in(&it.attestation);
             it.attestation.attestor() == new.attestation.attestor()
-                && wanted.iter().all(|subject| signed.contains(subject))
+                && wanted.iter().all(|subject| signed.iter().any(|known| stands_for(known, subject)))
         });
         same.max_by_key(|it| it.index).map(|it| &it.attestation)
     }
 }
 
 /// Adds the names in the statements that a caption corrects. Strict readers of those names would keep the old words.
-fn add_earlier_names(subjects: &mut Vec<SignedFile>, caption: &str, past: &Past) {
+fn add_earlier_names(subjects: &mut Vec<SignedFile>, caption: &str, claim: &Claim, past: &Past) {
     for (digest, authorship) in &past.files {
         let standing = authorship.all.iter().filter(|it| it.is_plain && it.state == State::Stands);
         let corrected = standing.filter(|it| it.found.caption.as_deref() != Some(caption));
         let signed = corrected.flat_map(|it| SignedFile::all_in(&it.found.attestation));
-        for name in signed.filter(|it| it.digest == Some(*digest)).filter_map(|it| it.name) {
-            let is_covered = subjects.iter().any(|it| it.covers(Path::new(&name), Some(*digest)));
+        let names =
+            signed.filter(|it| it.digest == Some(*digest)).filter_map(|it| claim.bind(it.name?, digest));
+        for name in names {
+            let hash = name.hashed(digest);
+            let mut copies = subjects.iter().filter(|it| it.digest == Some(*digest));
+            let is_covered = copies.any(|it| it.name.as_ref().is_none_or(|own| own.hashed(digest) == hash));
             if !is_covered && subjects.len() <= MAX_RENDITIONS {
-                subjects.push(SignedFile::named(&name, digest));
+                subjects.push(SignedFile::new(digest, Some(name)));
             }
         }
     }

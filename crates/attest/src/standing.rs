@@ -1,7 +1,9 @@
 //! The present state of statements that were logged earlier: whether they were withdrawn or corrected.
 
 mod acceptance;
+pub(crate) mod admission;
 pub(crate) mod authorship;
+pub(crate) mod contents;
 pub(crate) mod family;
 mod gaps;
 mod look_alikes;

@@ -1,7 +1,7 @@
 //! The other signers who may accept a change of a file, and the questions to the log about them.
 
 use std::{
-    collections::HashMap,
+    collections::{BTreeMap, BTreeSet, HashMap},
     path::PathBuf,
     sync::{
         Mutex, OnceLock, PoisonError,
@@ -12,9 +12,9 @@ use std::{
 use jurat_verify::VerifyingKey;
 
 use crate::{
-    Council, Digest, Failure, FederationId, Vkey, Warning,
+    Council, Digest, Failure, FederationId, Vkey,
     changes::{Entry, Replaced},
-    standing::{Answer, NodeLog, Reader, replacements::Effect},
+    standing::{Answer, NodeLog, Reader, contents::Retraction, replacements::Effect},
 };
 
 /// Maximum number of refused files that a batch looks up only to word a message.
@@ -57,9 +57,11 @@ pub(crate) struct Inquiry {
     pub(crate) trust: Option<Trust>,
     /// The answers by receipt, since a manifest has one receipt for all its files.
     accepted: Mutex<HashMap<PathBuf, bool>>,
+    /// The answers by key, to the question whether it is a colleague's.
+    colleagues: Mutex<HashMap<[u8; 32], bool>>,
     /// The first failed request. None follows, since each would wait for its timeout.
     outage: OnceLock<Failure>,
-    /// The first failed question about withdrawals. Their answers decide nothing, so it is no outage.
+    /// The first failed question about withdrawals. No receipt's acceptance depends on it, so it is no outage.
     unanswered: OnceLock<Failure>,
     remarks: AtomicUsize,
 }
@@ -70,6 +72,7 @@ impl Inquiry {
             signer: signer.clone(),
             trust: trust.cloned(),
             accepted: Mutex::default(),
+            colleagues: Mutex::default(),
             outage: OnceLock::new(),
             unanswered: OnceLock::new(),
             remarks: AtomicUsize::new(0),
@@ -78,6 +81,18 @@ impl Inquiry {
 
     pub(crate) fn is_own(&self, entry: &Entry) -> bool {
         entry.attestation.attestor().key() == self.signer.key()
+    }
+
+    /// Returns false only if the log shows that an entry is neither the signer's nor a colleague's.
+    pub(crate) fn may_be_authors(&self, entry: &Entry) -> bool {
+        let key = entry.attestation.attestor().key();
+        let ask = || {
+            let question =
+                |log: &NodeLog| Ok(Answer { value: log.are_colleagues(&self.signer, key)?, is_final: true });
+            self.ask_once(question) != Ok(Some(false))
+        };
+        let mut known = self.colleagues.lock().unwrap_or_else(PoisonError::into_inner);
+        self.is_own(entry) || *known.entry(*key.as_bytes()).or_insert_with(ask)
     }
 
     /// Returns true if the log confirms another signer's receipt about a digest, and that signer may accept a change.
@@ -106,25 +121,23 @@ impl Inquiry {
         if self.remarks.fetch_add(1, Ordering::Relaxed) >= MAX_REMARKS {
             return Effect::None;
         }
-        let effect = self.ask_for_warning(|log| log.effect_of(replaced, &self.signer));
+        let effect = self.ask_once(|log| log.effect_of(replaced, &self.signer));
         effect.ok().flatten().unwrap_or(Effect::None)
     }
 
-    /// Returns warnings about the files or folders of which one of these earlier contents was withdrawn, or may have been.
-    pub(crate) fn withdrawals(&self, earlier: &[(PathBuf, Vec<Digest>)]) -> Vec<Warning> {
-        if earlier.is_empty() {
-            return Vec::new();
+    /// Returns those of the contents that the signer's author has taken back, or may have. The node learns them.
+    pub(crate) fn retractions(
+        &self,
+        contents: &BTreeSet<Digest>,
+    ) -> Result<BTreeMap<Digest, Retraction>, Failure> {
+        if contents.is_empty() {
+            return Ok(BTreeMap::new());
         }
-        self.ask_for_warning(|log| log.withdrawn_contents(earlier, &self.signer)).map_or_else(
-            |failure| {
-                let files = earlier.iter().map(|(file, _)| file.clone()).collect();
-                vec![Warning::NotChecked { files, reason: failure.to_string() }]
-            },
-            Option::unwrap_or_default,
-        )
+        Ok(self.ask_once(|log| log.retractions(contents, &self.signer))?.unwrap_or_default())
     }
 
-    fn ask_for_warning<T>(
+    /// Like [`ask`](Self::ask), but the first failure is the answer to all later questions.
+    fn ask_once<T>(
         &self,
         question: impl FnMut(&NodeLog) -> Result<Answer<T>, Failure>,
     ) -> Result<Option<T>, Failure> {

@@ -2,14 +2,15 @@
 
 use std::path::PathBuf;
 
+use jurat_text::Command;
 use jurat_verify::internal::statement::shortened;
 
-use crate::{Digest, FederationId, Vkey, names::shown};
+use crate::{Digest, Failure, FederationId, Vkey, names::shown};
 
 /// Maximum number of changed or missing files that one warning names.
 pub(crate) const MAX_NAMED: usize = 20;
 
-/// Something unexpected that did not stop the work. It prints as one line for people.
+/// Something unexpected that did not stop the work. It prints as one line for people, followed by any commands.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum Warning {
@@ -25,7 +26,7 @@ pub enum Warning {
     },
     /// The same statement was logged before, and its signer or a colleague has given the file another caption since.
     #[error(
-        "{}: this statement stays corrected by the caption in entry {by}; to go back, withdraw that entry by its receipt: {}",
+        "{}: this statement stays corrected by the caption in entry {by}; to go back, withdraw that entry by its receipt:{}",
         shown(file), how_to_withdraw(*by)
     )]
     #[non_exhaustive]
@@ -63,23 +64,11 @@ pub enum Warning {
     #[error("statements that were logged before, and were not checked for withdrawals and corrections: {0}")]
     NotLookedUp(usize),
 
-    /// The claim is a finding, and goes into a manifest.
-    #[error(
-        "no reader will find a finding inside a manifest, since readers look up the file's own digest: attest it without one"
-    )]
-    HiddenFinding,
     /// The predicate's type is not a URI.
     #[error(
         "the type {0:?} is not a URI, and other in-toto tools may refuse it; take one such as https://example.org/review/v1"
     )]
     TypeIsNotUri(String),
-    /// A [`Batch`](crate::Batch) is about to publish the names of files, in folders that have no receipts yet.
-    #[error(
-        "what is attested is public for ever: the names and digests of the files, and who attests; --no-names leaves the \
-         file names out"
-    )]
-    PublicNames,
-
     /// A [`Batch`](crate::Batch) is about to publish the hashes of photos.
     #[error("a photo's hash is public for ever, and reveals its rough outlines")]
     PublicOutlines,
@@ -120,40 +109,11 @@ pub enum Warning {
     #[error("{0}")]
     LeftOut(String),
     /// Files were skipped because they were attested privately. The text names them.
-    #[error("{0}; name a file alone to attest it in public")]
+    #[error("{0}; --public attests it in public")]
     KeptPrivate(String),
-    /// A file that was attested privately is published, as [`Files::publishes_lone_file`](crate::Files) allows.
-    #[error(
-        "{} was attested privately in {}; named alone, it is attested in public",
-        shown(file),
-        shown(manifest)
-    )]
-    #[non_exhaustive]
-    NoLongerPrivate {
-        /// The file.
-        file: PathBuf,
-        /// Its private manifest.
-        manifest: PathBuf,
-    },
     /// This exclusion matches nothing.
     #[error("--exclude {0} has no effect: nothing matches it")]
     IdleExclusion(String),
-    /// An exclusion matches nothing, and may be meant for a file that goes into a manifest. The text names both.
-    #[error("{0}")]
-    DoubtfulExclusion(String),
-    /// A line of a list of checksums is attested, although a file of its name has other content. The list may be stale, or
-    /// may have been made in another directory.
-    #[error(
-        "{} differs from line {line} of the list; the line is attested, since the list may mean a file elsewhere",
-        shown(file)
-    )]
-    #[non_exhaustive]
-    DiffersFromLine {
-        /// The file.
-        file: PathBuf,
-        /// The line's number, from 1.
-        line: usize,
-    },
     /// Receipts go into this folder, whose manifest they break.
     #[error(
         "new receipts in {} count as added files for its manifest: attest the folder again, or move them out; -o names \
@@ -174,6 +134,16 @@ pub enum Warning {
     #[non_exhaustive]
     Missing {
         /// The files.
+        files: Vec<PathBuf>,
+    },
+    /// These files are gone, but others have their contents.
+    #[error(
+        "moved or renamed since it was last attested: {}; --accept-changes settles that",
+        first_of(files)
+    )]
+    #[non_exhaustive]
+    Moved {
+        /// The files' earlier paths.
         files: Vec<PathBuf>,
     },
     /// A file that was attested before can't be read. The text names it, with the reason.
@@ -265,7 +235,7 @@ pub enum Warning {
     )]
     LogNotAsked(Digest),
     /// A file has no plain statement, so the statement in its only receipt is withdrawn.
-    #[error("found no plain statement, so this withdraws the file's only receipt, {}, even if that is a finding", shown(.0))]
+    #[error("found no plain statement, so this withdraws the file's only receipt, {}", shown(.0))]
     OnlyReceipt(PathBuf),
     /// The statement at this place in the log names several files, and is withdrawn for all of them.
     #[error("entry {0} names other files too, and its withdrawal covers them all")]
@@ -304,7 +274,7 @@ pub enum Warning {
     ListedInFolder(PathBuf),
     /// Another key of the same federation vouches for a file that is withdrawn, so that key's readers still trust it.
     #[error(
-        "entry {index} of {}{} still vouches for the file; an admin can withdraw it, or that key if it is in use: {}",
+        "entry {index} of {}{} still vouches for the file; an admin can withdraw it, or that key if it is in use:{}",
         shortened(attestor.name().as_str()),
         in_brackets(caption.as_deref()),
         how_to_withdraw(*index)
@@ -348,7 +318,7 @@ pub enum Warning {
 
     /// One of several files was not attested, because the signer or their federation has withdrawn it.
     #[error(
-        "skipped: {} stays withdrawn{}{}; to vouch for it again, attest it alone with a new caption, not in a routine run",
+        "skipped: {} stays withdrawn{}{}; to vouch for it again, attest it alone with --vouch-again",
         shown(file),
         in_size(size.as_deref()),
         in_brackets(reason.as_deref())
@@ -362,11 +332,24 @@ pub enum Warning {
         /// The reason of the last withdrawal.
         reason: Option<String>,
     },
+    /// A manifest was not attested, because the signer or their federation has withdrawn a file in it, or its predecessor.
+    #[error(
+        "skipped: {} stays withdrawn{}, so no new manifest vouches for it; exclude it, or give --vouch-again",
+        shown(file),
+        in_brackets(reason.as_deref())
+    )]
+    #[non_exhaustive]
+    ListsWithdrawn {
+        /// The file or folder.
+        file: PathBuf,
+        /// The reason of the last withdrawal, or a note that its entry is erased or withheld.
+        reason: Option<String>,
+    },
     /// A [routine](crate::Claim::routine) run has skipped a file, because an entry of the signer or their federation about it
     /// is erased or withheld. That may hide a retraction, or words that must not return.
     #[error(
         "skipped: {} may be withdrawn{}: can't look up entry {index} of your key or federation, which is {}; to vouch for \
-         the file anyway, attest it alone with a new caption, not in a routine run",
+         the file anyway, attest it alone with --vouch-again",
         shown(file),
         in_size(size.as_deref()),
         if *is_erased { "erased" } else { "withheld" }
@@ -386,7 +369,7 @@ pub enum Warning {
     /// sizes. Those may be statements that were withdrawn or corrected.
     #[error(
         "skipped: {} may be withdrawn: can't look up earlier statements, which the node has pruned; name a node that has \
-         the whole log, or attest the file alone, not in a routine run",
+         the whole log, or attest the file alone with --vouch-again",
         shown(file)
     )]
     #[non_exhaustive]
@@ -426,7 +409,7 @@ pub enum Warning {
     #[error(
         "{}: your key has signed this before, so nothing new is logged, and entry {index}, which may be a thief's, still \
          leaves the caption in doubt; sign it with another clean key or in other words, or have an admin withdraw that \
-         entry: {}",
+         entry:{}",
         shown(file), how_to_withdraw(*index)
     )]
     #[non_exhaustive]
@@ -452,7 +435,8 @@ pub enum Warning {
         /// The reason of the last withdrawal.
         reason: Option<String>,
     },
-    /// The log could not be asked what became of some files. They are attested, even if they were withdrawn.
+    /// The log has a gap about some files that no later attempt would close. They are attested, since they have no
+    /// earlier evidence, or the claim [vouches again](crate::Claim::vouch_again).
     #[error(
         "can't look up earlier statements about {}{}, so this may vouch for a withdrawn file: {reason}",
         files.first().map(|file| shown(file)).unwrap_or_default(),
@@ -468,8 +452,9 @@ pub enum Warning {
     /// A federation vouches for a file, and the signer's key is no attestor of any, so its caption corrects nothing.
     #[error(
         "{}: your key is not enrolled in {federation} as an attestor, so this caption doesn't replace theirs; if you are \
-         a colleague, run 'jurat federation enrol {federation}' with a key that has no other role",
-        shown(file)
+         a colleague, run this with a key that has no other role:{}",
+        shown(file),
+        Command::new("jurat federation enrol").operand(federation, "FEDERATION").line()
     )]
     #[non_exhaustive]
     NotEnrolled {
@@ -544,6 +529,25 @@ impl Warning {
         )
     }
 
+    /// Turns the skip of a routine run into the failure of any other call.
+    pub(crate) fn refusal(&self) -> Failure {
+        Failure::False(self.to_string().replacen("skipped", "not attested", 1))
+    }
+
+    /// Turns the skip of a routine run into the warning of a call that vouches again.
+    pub(crate) fn overruled(self) -> Self {
+        let unchecked = |file, reason| Self::NotChecked { files: vec![file], reason };
+        match self {
+            Self::Skipped { file, size, reason } => Self::VouchesAgain { file, size, reason },
+            Self::ListsWithdrawn { file, reason } => Self::VouchesAgain { file, size: None, reason },
+            Self::Hidden { file, index, is_erased, .. } => {
+                unchecked(file, format!("entry {index} is {}", if is_erased { "erased" } else { "withheld" }))
+            }
+            Self::Pruned { file } => unchecked(file, "the node has pruned entries about it".into()),
+            other => other,
+        }
+    }
+
     /// Returns true if statements that should be withdrawn may not have been found.
     pub(crate) const fn is_gap(&self) -> bool {
         matches!(self, Self::MayHaveMore(_))
@@ -589,5 +593,8 @@ fn listed(names: &[String]) -> String {
 }
 
 fn how_to_withdraw(index: u64) -> String {
-    format!("'jurat log prove {index} -o {index}.jurat', then 'jurat withdraw {index}.jurat --reason TEXT'")
+    let receipt = format!("{index}.jurat");
+    let prove =
+        Command::new("jurat log prove").operand(index, "INDEX").path_option("-o", &receipt, "RECEIPT");
+    prove.line() + &Command::new("jurat withdraw").path(&receipt, "RECEIPT").flag("--reason TEXT").line()
 }

@@ -23,7 +23,7 @@ use self::{
 use crate::{
     Attester, Council, Digest, Failure, LoggedReceipt, Vkey, Warning, checksums,
     council::CheckedLog,
-    revision::SignedFile,
+    naming::SignedFile,
     standing::{Found, NodeLog, Reader, authorship::Authorship, public_files_in},
 };
 
@@ -47,6 +47,16 @@ pub struct Withdrawal<'a> {
     log: CheckedLog,
     /// True if the log may have statements that are not among the targets.
     has_gap: bool,
+    is_partial: bool,
+}
+
+/// The thing that is to be withdrawn, which decides whether other statements make the withdrawal fail.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Aim {
+    Statement,
+    File,
+    /// A file in all sizes, for the whole federation.
+    Everything,
 }
 
 /// A statement to withdraw.
@@ -57,7 +67,7 @@ pub struct Target {
     pub index: u64,
     /// Its caption, if it is a plain statement with one.
     pub caption: Option<String>,
-    /// The names of its files, as they were signed.
+    /// The names of its files, as far as they are public.
     pub names: Vec<String>,
     /// The digest under which readers look up its withdrawal.
     pub subject: Digest,
@@ -85,10 +95,10 @@ impl Attester {
     ///
     /// The path of a receipt withdraws that one statement. If you have no plain statement about the file, the receipts
     /// beside it decide. So an admin can withdraw for an attestor of their federation, a folder's path withdraws its
-    /// manifest, and a file's only receipt is withdrawn even if it is a finding.
+    /// manifest, and so does a file's for its only receipt, unless that is a finding.
     ///
-    /// If a colleague or an earlier key vouches for the file too, it stays trusted, and a [warning](Warning::StillStands)
-    /// names each such statement. The author's [look-alikes](Warning::LookAlike) of a photo stay too, and are named.
+    /// If a colleague, an earlier key or a folder's manifest keeps the file trusted, the call withdraws your statements, and
+    /// then fails with [`Failure::False`]. The author's [look-alikes](Warning::LookAlike) of a photo stay too, and are named.
     ///
     /// The node learns the file's digest, unless the evidence beside or above the file shows that it is private. If the node
     /// doesn't prove its list, the call withdraws the statements that it has found, and then fails.
@@ -99,13 +109,14 @@ impl Attester {
     /// Withdraws all your plain statements that name a digest, which the node learns. A manifest hides the digest of its file,
     /// so withdraw one [by its receipt](Self::withdraw_receipt).
     pub fn withdraw_digest(&self, digest: &Digest, reason: &str) -> Result<Withdrawn, Failure> {
-        self.prepare(reason, &[Need::Proof(*digest)], |chooser| chooser.by_digest(digest))?.submit_all()
+        self.prepare(reason, Aim::File, &[Need::Proof(*digest)], |chooser| chooser.by_digest(digest))?
+            .submit_all()
     }
 
     /// Withdraws the one statement in a receipt.
     pub fn withdraw_receipt(&self, receipt: &str, reason: &str) -> Result<Withdrawn, Failure> {
         let held = Held::of_bytes(Path::new("the text"), receipt.into())?;
-        self.prepare(reason, &[], |chooser| chooser.by_receipt(&held))?.submit_all()
+        self.prepare(reason, Aim::Statement, &[], |chooser| chooser.by_receipt(&held))?.submit_all()
     }
 
     /// Like [`withdraw`](Self::withdraw), but sends nothing yet, so that you can show the statements and ask. The path may
@@ -117,13 +128,14 @@ impl Attester {
     ) -> Result<Withdrawal<'_>, Failure> {
         let path = path.as_ref();
         if let Some(digest) = checksums::typed(path) {
-            return self.prepare(reason, &[Need::Proof(digest)], |chooser| chooser.by_digest(&digest));
+            return self
+                .prepare(reason, Aim::File, &[Need::Proof(digest)], |chooser| chooser.by_digest(&digest));
         }
         match Named::at(path)? {
-            Named::Receipt(held) => self.prepare(reason, &[], |chooser| {
+            Named::Receipt(held) => self.prepare(reason, Aim::Statement, &[], |chooser| {
                 Ok(chooser.with_receipts(chooser.by_receipt(&held)?, path, [&*held]))
             }),
-            Named::File(file) => self.prepare(reason, &file.needs(), |chooser| {
+            Named::File(file) => self.prepare(reason, Aim::File, &file.needs(), |chooser| {
                 Ok(chooser.with_receipts(chooser.by_file(&file)?, path, file.held()))
             }),
         }
@@ -135,16 +147,10 @@ impl Attester {
     /// This needs an admin key. Any other key withdraws its own statements. The call then fails with [`Failure::False`] if
     /// [something stays](Warning::is_remainder), and so does an admin's.
     pub fn retract(&self, path: impl AsRef<Path>, reason: &str) -> Result<Withdrawn, Failure> {
-        let withdrawn = self.prepare_retraction(path, reason)?.submit_all()?;
-        let left: Vec<_> =
-            withdrawn.warnings.iter().filter(|it| it.is_remainder()).map(ToString::to_string).collect();
-        if left.is_empty() {
-            return Ok(withdrawn);
-        }
-        Err(Failure::False(format!("the file is not fully withdrawn: {}", left.join("; "))))
+        self.prepare_retraction(path, reason)?.submit_all()
     }
 
-    /// Like [`retract`](Self::retract), but sends nothing yet. Only the warnings tell whether something stays.
+    /// Like [`retract`](Self::retract), but sends nothing yet.
     pub fn prepare_retraction(
         &self,
         path: impl AsRef<Path>,
@@ -152,15 +158,15 @@ impl Attester {
     ) -> Result<Withdrawal<'_>, Failure> {
         let path = path.as_ref();
         if let Some(digest) = checksums::typed(path) {
-            return self.prepare(reason, &[Need::Proof(digest)], |chooser| {
+            return self.prepare(reason, Aim::Everything, &[Need::Proof(digest)], |chooser| {
                 chooser.all_by_digest(&digest, Choice::default())
             });
         }
         match Named::at(path)? {
-            Named::Receipt(held) => self.prepare(reason, &[], |chooser| {
+            Named::Receipt(held) => self.prepare(reason, Aim::Everything, &[], |chooser| {
                 Ok(chooser.with_receipts(chooser.all_by_receipt(&held)?, path, [&*held]))
             }),
-            Named::File(file) => self.prepare(reason, &file.needs(), |chooser| {
+            Named::File(file) => self.prepare(reason, Aim::Everything, &file.needs(), |chooser| {
                 Ok(chooser.with_receipts(chooser.all_by_file(&file)?, path, file.held()))
             }),
         }
@@ -170,6 +176,7 @@ impl Attester {
     fn prepare(
         &self,
         reason: &str,
+        aim: Aim,
         needs: &[Need],
         choose: impl Fn(&Chooser<'_>) -> Result<Choice, Failure>,
     ) -> Result<Withdrawal<'_>, Failure> {
@@ -189,7 +196,7 @@ impl Attester {
             .expecting(needs.iter().copied())
             .read(|log| Ok(choose_in(log)), is_final)
             .flatten();
-        let Choice { statements, warnings, receipts, mut files, needs_admin, .. } =
+        let Choice { statements, warnings, receipts, mut files, needs_admin, stays_trusted, .. } =
             chosen.map_err(|failure| failure.map(|message| format!("{message}; nothing was sent")))?;
 
         files.extend(statements.iter().flat_map(|found| public_files_in(&found.attestation)));
@@ -206,10 +213,19 @@ impl Attester {
                 WITHDRAWAL_TYPE,
                 Some(&predicate),
             )?;
-            let names = SignedFile::all_in(&attestation).into_iter().filter_map(|file| file.name).collect();
+            let names = SignedFile::all_in(&attestation)
+                .into_iter()
+                .filter_map(|file| file.plain_name().map(Into::into))
+                .collect();
             targets.push(Target { index, caption, names, subject, withdrawal });
         }
-        let has_gap = warnings.iter().any(Warning::is_gap);
+        let is_open = |it: &Warning| aim != Aim::Statement && matches!(it, Warning::ColleaguesUnknown(_));
+        let has_gap = warnings.iter().any(|it| it.is_gap() || is_open(it));
+        let is_partial = match aim {
+            Aim::Statement => false,
+            Aim::File => stays_trusted || warnings.iter().any(|it| matches!(it, Warning::ListedInFolder(_))),
+            Aim::Everything => warnings.iter().any(Warning::is_remainder),
+        };
         Ok(Withdrawal {
             targets,
             warnings,
@@ -220,6 +236,7 @@ impl Attester {
             council: &self.council,
             log,
             has_gap,
+            is_partial,
         })
     }
 }
@@ -228,6 +245,11 @@ impl<'a> Withdrawal<'a> {
     /// The key that withdraws.
     pub const fn signer(&self) -> &'a Vkey {
         self.own
+    }
+
+    /// Returns true if other statements keep the file trusted, so that [`submit`](Self::submit) will fail after its work.
+    pub const fn is_partial(&self) -> bool {
+        self.is_partial
     }
 
     /// Asks the log which replaced captions become current again if these statements are withdrawn.
@@ -253,7 +275,7 @@ impl<'a> Withdrawal<'a> {
     /// Sends the withdrawals, and calls `on_logged` with the receipt of each.
     ///
     /// The oldest goes first, so that a failure in between never leaves a caption standing without its correction. Fails
-    /// after the last one if the log [may have more](Warning::MayHaveMore).
+    /// after the last one if the log [may have more](Warning::MayHaveMore), or if the withdrawal [is partial](Self::is_partial).
     pub fn submit(self, mut on_logged: impl FnMut(Target, LoggedReceipt)) -> Result<(), Failure> {
         for target in self.targets {
             let logged = self.council.submit(&target.withdrawal, &self.log)?;
@@ -264,6 +286,12 @@ impl<'a> Withdrawal<'a> {
                 "the statements that were found are withdrawn, but others may still stand: try again, or ask another node",
             ));
         }
+        if self.is_partial {
+            return Err(Failure::False(
+                "the file is not fully withdrawn: a statement still vouches for it or for one of its sizes"
+                    .into(),
+            ));
+        }
         Ok(())
     }
 
@@ -271,7 +299,10 @@ impl<'a> Withdrawal<'a> {
         let warnings = std::mem::take(&mut self.warnings);
         let receipts = std::mem::take(&mut self.receipts);
         let mut statements = Vec::new();
-        self.submit(|target, logged| statements.push((target, logged)))?;
+        self.submit(|target, logged| statements.push((target, logged))).map_err(|failure| {
+            let left = warnings.iter().filter(|it| it.is_remainder());
+            failure.map(|message| left.fold(message, |message, it| format!("{message}\n{it}")))
+        })?;
         Ok(Withdrawn { statements, warnings, receipts })
     }
 }

@@ -1,8 +1,6 @@
 //! Exclusions as people type them. Each is a pattern inside the named folders, and also a path from the working
 //! directory, as a shell completes it.
 
-mod doubts;
-
 use std::{
     ffi::OsStr,
     path::{Path, PathBuf},
@@ -74,10 +72,6 @@ impl Omissions {
             .map_err(Failure::Usage)
     }
 
-    pub const fn is_empty(&self) -> bool {
-        self.0.is_empty()
-    }
-
     /// Starts on a folder. A path inside it is left out, even if a walk skips it for another reason.
     pub fn enter(&mut self, dir: &Path) -> Root {
         let root = Root::of(dir);
@@ -133,26 +127,6 @@ impl Omissions {
         let mut texts = LITTER.map(String::from).to_vec();
         texts.extend(self.0.iter().flat_map(|omission| omission.signed(dir, &root)));
         Exclusions::new(texts).map_err(Failure::Usage)
-    }
-
-    /// Fails if an exclusion is probably a mistake, and returns the warnings about the others. `kept` has the files that
-    /// none has covered, each with its path inside the folder that the user named. A manifest logs none of them, so
-    /// fewer doubts stop it.
-    pub fn check_meaning(
-        &self,
-        kept: &[(PathBuf, String)],
-        is_manifest: bool,
-    ) -> Result<Vec<String>, String> {
-        let mut warnings = Vec::new();
-        for omission in &self.0 {
-            omission.check(kept)?;
-            match omission.too_narrow_for(kept) {
-                Some(doubt) if is_manifest => warnings.push(doubt),
-                Some(doubt) => return Err(doubt),
-                None => {}
-            }
-        }
-        Ok(warnings)
     }
 
     /// Returns the exclusions that had no effect, each with whether it names an existing path.

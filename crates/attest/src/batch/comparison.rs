@@ -8,12 +8,14 @@ use std::{
 use super::{Files, Guard, Selected, photos::Photos, selection::Selection};
 use crate::{
     Digest, Failure, Warning,
-    changes::{Changes, Finder, Past, Replaced, Scope, Status},
+    changes::{Absent, Changes, Deviation, Fate, Finder, Past, Replaced, Scope, Status, skeleton},
     event::Reporter,
     files,
     manifest::Content,
+    manifests::Written,
     place::Place,
     standing::replacements::Effect,
+    threads::{busy_threads, in_parallel},
     trust::Inquiry,
 };
 
@@ -22,8 +24,10 @@ use crate::{
 pub(super) struct Before {
     /// The evidence about the files and renditions that have any.
     pub(super) pasts: HashMap<PathBuf, Past>,
-    /// If the files are manifests: the changed files that each lists, which were compared when it was written.
-    pub(super) in_manifests: HashMap<PathBuf, Vec<PathBuf>>,
+    /// If the files are manifests: what was found when each was written.
+    pub(super) manifests: HashMap<PathBuf, Written>,
+    /// The files that have the name of a lost one, and a content that no evidence has.
+    pub(super) heirs: HashSet<PathBuf>,
     pub(super) renditions: Vec<PathBuf>,
     pub(super) refuses_changes: bool,
     /// True if the run must not undo a retraction.
@@ -38,21 +42,15 @@ pub(super) struct Compared {
 }
 
 impl Before {
-    /// Finds the evidence about some files, and about the `renditions` of the only one. `namesakes` are listed names that may
-    /// not mean the files at their paths.
+    /// Finds the evidence about some files, and about the `renditions` of the only one.
     pub(super) fn of(
         placed: &[(Selected, Place)],
         (renditions, photos): (&[PathBuf], &Photos),
-        namesakes: &HashSet<PathBuf>,
         finder: &mut Finder<'_>,
     ) -> Self {
         let mut before = Self::default();
         let mut add = |file: &Path, place: &Place| {
-            let past = if namesakes.contains(file) {
-                finder.at_place(file, place)
-            } else {
-                finder.for_receipt(file, place)
-            };
+            let past = finder.for_receipt(file, place);
             if !past.is_empty() {
                 before.pasts.insert(file.into(), past);
             }
@@ -105,6 +103,10 @@ impl Before {
             compare(size, &files::digest(size));
         }
 
+        if self.heirs.contains(file) && !self.pasts.contains_key(file) {
+            changes.note(file, Status::Changed);
+        }
+
         // A refused file never reaches the sieve, which tells of withdrawals.
         if self.refuses_changes && !changes.changed.is_empty() {
             for effect in replaced.iter().map(|replaced| inquiry.effect_of(replaced)) {
@@ -122,48 +124,105 @@ impl Before {
             }
         }
         changes.judge(self.refuses_changes, inquiry, reporter)?;
-        let changed = self.in_manifests.get(file).cloned().unwrap_or(changes.changed);
+        let changed = self.manifests.get(file).map_or(changes.changed, |written| written.changed.clone());
         Ok(Compared { digest: digest?, changed, replaced })
     }
 }
 
-/// Takes the private files out of a selection, and compares all names that have evidence and won't be signed. Returns the
-/// failures of these, and of the selection.
+/// The result of comparing the names that a run doesn't sign.
+pub(super) struct Others {
+    /// The failures of these names, and of the selection.
+    pub(super) failures: Vec<Failure>,
+    pub(super) heirs: HashSet<PathBuf>,
+    /// The differences that the user has accepted.
+    pub(super) accepted: Vec<Deviation>,
+}
+
+/// Takes the private files out of a selection, and compares all names that have evidence and won't be signed.
 pub(super) fn compare_unsigned(
     selection: &mut Selection,
     request: &Files,
     guard: &Guard,
     finder: &mut Finder<'_>,
     reporter: &Reporter<'_>,
-) -> Vec<Failure> {
+) -> Others {
     // Otherwise `out` would get empty directories with the names of private ones.
     let mut unsigned: Vec<_> = selection.files.extract_if(.., |it| !guard.admits_path(&it.file)).collect();
     unsigned.append(&mut selection.unread);
-    for (line, file) in std::mem::take(&mut selection.doubtful) {
-        reporter.warn(Warning::DiffersFromLine { file: file.clone(), line });
-        // A receipt beside the file is about that file, whatever the line means.
-        if request.out.is_none() {
-            unsigned.push(Selected { file, below: PathBuf::new(), digest: None });
-        }
-    }
     // A listed file need not be at hand.
     unsigned.retain(|it| it.file.is_file());
+    // With -r, `DIR/*` stands for the folder. Otherwise each name accounts only for itself.
+    let mut noted = Changes::default();
+    if request.recursive {
+        unsigned.extend(selection.gone.drain(..).map(|file| Selected {
+            file,
+            below: PathBuf::new(),
+            digest: None,
+        }));
+    }
+    noted.missing.append(&mut selection.gone);
+    noted.missing.dedup();
 
     let mut omissions = std::mem::take(&mut selection.omissions);
     let scope = Scope { folders: selection.folders(), signed: &selection.files, unsigned };
-    let mut changes = finder.compare_others(scope, &mut omissions);
+    let mut deviations = finder.compare_others(scope, &mut omissions);
     selection.omissions = omissions;
-    changes.missing.append(&mut selection.gone);
-    changes.missing.sort();
-    changes.missing.dedup();
-    // A file that the selection couldn't read either is named once, with the right exit code.
-    if request.refuses_changes {
-        selection.unreadable.retain(|failure| !changes.unreadable.contains(failure));
-    } else {
-        changes.unreadable.retain(|failure| !selection.unreadable.contains(failure));
-    }
 
-    let mut failures = changes.judge_unsigned(request.refuses_changes, finder.inquiry, reporter);
+    let mut changes = Changes::default();
+    let mut absent = Vec::new();
+    for Deviation { file, status, traces, .. } in &deviations {
+        match status {
+            Status::Missing => absent.push(Absent { file: file.clone(), traces: traces.clone() }),
+            status => changes.note(file, status.clone()),
+        }
+    }
+    let mut moved = Vec::new();
+    let present = if absent.is_empty() { HashSet::new() } else { hash_all(&mut selection.files) };
+    for (one, fate) in absent.iter().zip(Absent::fates(&absent, &present, finder.inquiry)) {
+        match fate {
+            // The manifest of a folder above or below the named one has other paths for good.
+            Fate::Moved if one.deciding(finder.inquiry).is_some_and(|trace| trace.is_line) => {}
+            Fate::Moved => moved.push(one.file.clone()),
+            Fate::Withdrawn => {}
+            Fate::Foreign => noted.missing.push(one.file.clone()),
+            Fate::Lost => changes.missing.push(one.file.clone()),
+        }
+    }
+    reporter.warn_of(noted.warnings());
+    reporter
+        .warn_of((!moved.is_empty() && !request.accepts_changes).then_some(Warning::Moved { files: moved }));
+
+    // A file that the selection couldn't read either is named once, with the right exit code.
+    let refuses = request.is_guarded();
+    if refuses {
+        selection.unreadable.retain(|failure| changes.unreadable.iter().all(|(_, other)| other != failure));
+    } else {
+        changes.unreadable.retain(|(_, failure)| !selection.unreadable.contains(failure));
+    }
+    let mut failures = changes.judge_unsigned(refuses, finder.inquiry, reporter);
     failures.append(&mut selection.unreadable);
-    failures
+
+    deviations.retain(|_| request.accepts_changes && request.recursive);
+    Others { failures, heirs: heirs(&selection.files, &changes.missing, &absent), accepted: deviations }
+}
+
+/// Returns the contents of the selected files, and keeps their digests. Signing reports a file that can't be read.
+fn hash_all(files: &mut Vec<Selected>) -> HashSet<Content> {
+    let hash = |it: Selected| Selected { digest: it.digest.or_else(|| files::digest(&it.file).ok()), ..it };
+    *files = in_parallel(busy_threads(), std::mem::take(files), |some| some.into_iter().map(hash).collect());
+    files.iter().filter_map(|it| it.digest).map(Content::File).collect()
+}
+
+/// Returns the files that may be lost ones, damaged on their way to a new path.
+fn heirs(files: &[Selected], lost: &[PathBuf], absent: &[Absent]) -> HashSet<PathBuf> {
+    if lost.is_empty() {
+        return HashSet::new();
+    }
+    let names: HashSet<_> = lost.iter().map(|file| skeleton(file)).collect();
+    let known: HashSet<_> = absent.iter().flat_map(|it| &it.traces).map(|trace| trace.content).collect();
+    let is_heir = |it: &&Selected| {
+        it.digest.is_some_and(|digest| !known.contains(&Content::File(digest)))
+            && names.contains(&skeleton(&it.file))
+    };
+    files.iter().filter(is_heir).map(|it| it.file.clone()).collect()
 }

@@ -1,20 +1,111 @@
 //! Envelopes made elsewhere: by `jurat attest --print-dsse`, securesystemslib or any other DSSE program.
 
-use std::path::Path;
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    path::{Path, PathBuf},
+};
 
-use jurat_crypto::Vkey;
+use jurat_crypto::{Digest, Vkey};
 use jurat_log::{Attestation, EnvelopeError, MAX_ENVELOPE_BYTES, StatementError, validate_attestation};
+use jurat_text::Command;
 use serde_json::{Value, json, value::RawValue};
 
-use super::foreign;
-use crate::{Failure, files, names, secrets};
+use super::{
+    Prepared, foreign,
+    rounds::{make_directory, place_of},
+};
+use crate::{
+    Failure,
+    files::{self, directory_of},
+    manifest::{
+        exclusions::Exclusions,
+        folder::{Folder, Kind},
+    },
+    naming::{SignedFile, SignedName},
+    place::Place,
+    secrets,
+};
 
 /// Maximum size of a file of envelopes, in bytes.
 const MAX_BYTES: usize = 64 << 20;
 
+/// Reads a file of envelopes, and chooses the places of their receipts.
+pub(super) fn prepare(
+    path: &Path,
+    signer: Option<&Vkey>,
+    out: Option<&Path>,
+) -> Result<Vec<Prepared>, Failure> {
+    let attestations = read(path, signer)?;
+    if let [attestation] = attestations.as_slice() {
+        let place = out.map_or_else(|| Ok(Place::beside(path)), |out| place_of(out, path))?;
+        return Ok(vec![Prepared::new(path.into(), place, attestation.clone())]);
+    }
+    let dir = out.unwrap_or(directory_of(path));
+    make_directory(out)?;
+    let subjects: Vec<_> = attestations.iter().map(only_subject).collect();
+    let mut located = locate(dir, out.is_some(), &subjects);
+    // The receipts of several statements about one file get names beside each other.
+    let mut taken = BTreeMap::new();
+    let prepared = attestations.into_iter().zip(subjects).zip(1..).map(|((attestation, subject), number)| {
+        if let Some(copies) =
+            subject.as_ref().and_then(|(name, digest)| located.get_mut(&name.hashed(digest)))
+        {
+            // Copies of a file in several subfolders have equal envelopes, and take turns.
+            copies.rotate_left(1);
+            return Prepared::new(copies[0].clone(), Place::beside(&copies[0]), attestation);
+        }
+        let numbered = || format!("{}.{number}", path.file_name().unwrap_or_default().to_string_lossy());
+        let name = subject.and_then(|(name, digest)| {
+            let name = usable_name(&name)?;
+            (*taken.entry(name.to_owned()).or_insert(digest) == digest).then(|| name.to_owned())
+        });
+        let file = dir.join(name.unwrap_or_else(numbered));
+        let place = Place::beside(&file);
+        Prepared::new(file, place, attestation)
+    });
+    Ok(prepared.collect())
+}
+
+/// Returns the name and digest of a statement's only file.
+fn only_subject(attestation: &Attestation) -> Option<(SignedName, Digest)> {
+    let [only] = <[SignedFile; 1]>::try_from(SignedFile::all_in(attestation)).ok()?;
+    only.name.zip(only.digest)
+}
+
+/// Returns the last part of a public name, if a file here can have it.
+fn usable_name(name: &SignedName) -> Option<&str> {
+    let name = Path::new(name.plain()?).file_name()?.to_str()?;
+    let is_plain = !name.starts_with('.') && !name.chars().any(|c| c.is_control() || "/\\:".contains(c));
+    is_plain.then_some(name)
+}
+
+/// Finds the attested files in a directory by the hashes of their names, since a statement doesn't name the subfolder.
+fn locate(
+    dir: &Path,
+    with_subfolders: bool,
+    subjects: &[Option<(SignedName, Digest)>],
+) -> BTreeMap<SignedName, Vec<PathBuf>> {
+    let names = subjects.iter().flatten().map(|(name, _)| name);
+    let has_hashes = names.clone().any(|name| name.plain().is_none());
+    let wanted: BTreeSet<_> = names.filter_map(usable_name).collect();
+    let skipped = [".*"].into_iter().chain((!with_subfolders).then_some("/*/*")).map(String::from).collect();
+    let folder = Exclusions::new(skipped).map_err(Failure::Usage).and_then(|it| Folder::list(dir, &it));
+
+    let mut located: BTreeMap<_, Vec<_>> = BTreeMap::new();
+    for entry in folder.unwrap_or_default().entries.into_iter().filter(|entry| entry.kind == Kind::File) {
+        if let Some(name) =
+            files::name_of(&entry.path).filter(|name| has_hashes || wanted.contains(name.as_str()))
+            && let Ok(digest) = files::digest(&entry.path)
+        {
+            located.entry(SignedName::hash(&name, &digest)).or_default().push(entry.path);
+        }
+    }
+    located
+}
+
 /// Reads the envelopes of a file, one after the other with any spacing. `attestor` is the signer, for envelopes
 /// whose keyid is not a vkey.
-pub(super) fn read(path: &Path, attestor: Option<&Vkey>) -> Result<Vec<Attestation>, Failure> {
+fn read(path: &Path, attestor: Option<&Vkey>) -> Result<Vec<Attestation>, Failure> {
     let content = files::read_text(path, MAX_BYTES, "file of DSSE envelopes")?;
     let refused = |reason: &dyn std::fmt::Display| Failure::False(format!("{}: {reason}", path.display()));
     let envelopes = serde_json::Deserializer::from_slice(&content).into_iter::<&RawValue>();
@@ -32,9 +123,8 @@ pub(super) fn read(path: &Path, attestor: Option<&Vkey>) -> Result<Vec<Attestati
             parse(envelope.get(), attestor).map_err(|reason| match foreign::describe(envelope.get()) {
                 None => refused(&format!("envelope {number}: {reason}")),
                 Some(kind) => refused(&format!(
-                    "envelope {number} is {kind} ({reason}). To log its digest under your own key instead: \
-                 jurat attest {} --key KEY --node URL",
-                    names::shown(path)
+                    "envelope {number} is {kind} ({reason}). To log its digest under your own key instead:{}",
+                    Command::new("jurat attest").path(path, "FILE").flag("--key KEY --node URL").line()
                 )),
             })?;
         secrets::refuse_in(&format!("envelope {number}"), &String::from_utf8_lossy(attestation.payload()))?;

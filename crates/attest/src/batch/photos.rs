@@ -38,7 +38,7 @@ pub(super) fn select(photo: &Photo, request: &Files, selection: &mut Selection) 
         ));
     }
 
-    let Selection { files, left_out, kept, .. } = selection;
+    let Selection { files, left_out, .. } = selection;
     files.retain(|Selected { file, .. }| {
         // A file that can't be read stays, so that it is reported as a failure.
         let stays =
@@ -48,8 +48,6 @@ pub(super) fn select(photo: &Photo, request: &Files, selection: &mut Selection) 
         }
         stays
     });
-    let pictures: HashSet<_> = files.iter().map(|selected| &selected.file).collect();
-    kept.retain(|(file, _)| pictures.contains(file));
     Ok(())
 }
 
@@ -95,7 +93,8 @@ impl Photos {
         let asks_always = self.is_alone || claim.photo.is_none() || claim.has_caption();
         if claim.keeps_photo() {
             let inherited = self.earlier.of(signer, claim, (&selected.file, digest), place, asks_always)?;
-            let described = earlier::describe(&inherited, &selected.file, digest);
+            let described =
+                earlier::describe(&inherited, &selected.file, digest, self.named.contains(&selected.file));
             // Among several files, one without a standing statement is skipped, with a warning of its own.
             if self.is_alone || described.is_some() {
                 reporter.warn_of(inherited.warnings);
@@ -113,12 +112,14 @@ impl Photos {
             let rendition = Selected { file: file.clone(), below: PathBuf::new(), digest: Some(*content) };
             if guard.admit(&rendition)?.is_none() {
                 let file = names::shown(file);
-                return Err(Failure::False(format!("{file} was attested privately; nothing was sent")));
+                return Err(Failure::False(format!(
+                    "{file} was attested privately, and --public attests it in public; nothing was sent"
+                )));
             }
         }
         if claim.has_caption()
             && !claim.keeps_photo()
-            && let Some(lineage) = self.earlier.lineage(signer, claim, &selected.file, digest)
+            && let Some(lineage) = self.earlier.lineage(signer, claim, &selected.file, digest)?
         {
             let given = described.others.iter().map(|(_, content)| *content).chain([*digest]);
             reporter.warn_of(lineage.left_out(claim, given.collect()));

@@ -31,9 +31,10 @@ use super::{
     rounds::Rounds,
 };
 use crate::{
-    Council, Event, Failure,
+    Council, Event, Failure, Signer,
     council::CheckedLog,
     event::Reporter,
+    naming::{self, NO_FREE_TEXT},
     place::{Sent, retain_named},
     standing::{Repetition, Repetitions, retractions::Sieve},
 };
@@ -98,6 +99,8 @@ pub(super) struct Pipeline<'a> {
     log: &'a CheckedLog,
     reporter: &'a Reporter<'a>,
     pause: &'a Pause,
+    /// `None` for envelopes that were signed elsewhere.
+    signer: Option<&'a Signer>,
     /// Time for which a request waits for room at an overloaded node.
     patience: Duration,
     /// The first failure that concerns all files. No further request is sent after it.
@@ -111,6 +114,7 @@ impl<'a> Pipeline<'a> {
         log: &'a CheckedLog,
         reporter: &'a Reporter<'a>,
         pause: &'a Pause,
+        signer: Option<&'a Signer>,
         first: Vec<Prepared>,
         rounds: Rounds<'_>,
     ) -> Result<(), Failure> {
@@ -118,7 +122,7 @@ impl<'a> Pipeline<'a> {
         let patience = if all > 1 { IMPORT_PATIENCE } else { Duration::ZERO };
         reporter.tell(Event::Sending(all));
 
-        let pipeline = Self { council, log, reporter, pause, patience, failure: OnceLock::new() };
+        let pipeline = Self { council, log, reporter, pause, signer, patience, failure: OnceLock::new() };
         let mut tally = Tally::default();
         let mut work = Some((first, rounds));
         if !lacks_descriptors() {
@@ -192,6 +196,9 @@ impl<'a> Pipeline<'a> {
         let origin = self.log.origin();
         let mut round = first;
         loop {
+            for prepared in &mut round {
+                prepared.keep_names_out_of(origin.as_ref());
+            }
             let mut sifted = sieve.sift(round, rounds.left(), self.reporter);
             retain_named(&mut sifted, origin.as_ref(), |failure| self.reporter.fail(failure));
             into_requests(sifted).into_iter().for_each(&mut next);
@@ -217,10 +224,41 @@ impl<'a> Pipeline<'a> {
     }
 
     /// Awaits an answer even after a failure, since what is logged needs its receipt.
-    fn await_answer(&self, OpenRequest { files, answer }: OpenRequest) -> Option<Answer> {
-        let lines =
+    fn await_answer(&self, OpenRequest { mut files, answer }: OpenRequest) -> Option<Answer> {
+        let mut lines =
             answer.wait().flatten().map_err(|failure| self.fail(self.council.report(failure))).ok()?;
+        if lines.text.contains(NO_FREE_TEXT)
+            && let Err(failure) = self.resend_without_hashes(&mut files, &mut lines)
+        {
+            self.fail(self.council.report(failure));
+        }
         Some(Answer { files, lines })
+    }
+
+    /// Sends the statements again that a log has refused only for the hashes of their names, and replaces their lines.
+    fn resend_without_hashes(&self, files: &mut [Prepared], lines: &mut Lines) -> Result<(), Failure> {
+        let Some(signer) = self.signer else { return Ok(()) };
+        let mut answers = lines_of(&lines.text);
+        let mut bare = Vec::new();
+        for (place, (prepared, line)) in files.iter().zip(&answers).enumerate() {
+            if serde_json::from_str(line).is_ok_and(|it: Refused| it.error.title == NO_FREE_TEXT)
+                && let Some(statement) = naming::without_hash(signer, &prepared.attestation)
+            {
+                bare.push((place, statement?));
+            }
+        }
+        if bare.is_empty() {
+            return Ok(());
+        }
+
+        let body: String = bare.iter().map(|(_, statement)| statement.to_envelope() + "\n").collect();
+        let posting = post(self.log.node()?, bare.len(), body.into(), self.patience);
+        let again = self.council.location.spawn(posting).wait().flatten()?;
+        for ((place, statement), line) in bare.into_iter().zip(lines_of(&again.text)) {
+            (files[place].attestation, answers[place]) = (statement, line);
+        }
+        *lines = Lines { text: answers.join("\n"), retry_after: lines.retry_after.max(again.retry_after) };
+        Ok(())
     }
 
     fn draft(&self, Answer { files, lines }: Answer) -> Drafts {

@@ -11,17 +11,16 @@ use jurat_crypto::Digest;
 use jurat_verify::internal::{Evidence, LeftOut, evidence::privacy::Private};
 
 use super::{
-    Files, lists,
+    Files,
     selection::{Selected, Selection},
 };
 use crate::{Failure, Warning, event::Reporter, files, names};
 
-/// Decides which files may become public. By default all may, which suits the digests of manifests.
+/// Decides which files may become public. By default all may, which suits the digests of manifests, and a claim that
+/// publishes private files.
 #[derive(Default)]
 pub(crate) struct Guard {
     private: Private,
-    /// True if the user named one file alone, which is the way to publish a private one.
-    is_deliberate: bool,
     /// The private files that were met since the last report, with their manifests.
     met: Mutex<BTreeMap<PathBuf, PathBuf>>,
 }
@@ -35,11 +34,6 @@ impl Guard {
         dirs.extend(request.checksums.iter().flat_map(|list| homes_of_listed(list, &selection.files)));
         Self {
             private: Private::around(&mut Evidence::new(request.out.as_deref()), &files, &dirs),
-            is_deliberate: request.publishes_lone_file
-                && request.paths.len() == 1
-                && request.checksums.is_none()
-                && renditions.is_empty()
-                && selection.walked.is_empty(),
             met: Mutex::default(),
         }
     }
@@ -65,7 +59,7 @@ impl Guard {
             .unwrap_or_else(PoisonError::into_inner)
             .entry(file.into())
             .or_insert_with(|| manifest.into());
-        self.is_deliberate
+        false
     }
 
     /// Names the private files that were met.
@@ -73,11 +67,7 @@ impl Guard {
         let met = std::mem::take(&mut *self.met.lock().unwrap_or_else(PoisonError::into_inner));
         let mut left_out = LeftOut::default();
         for (file, manifest) in met {
-            if self.is_deliberate {
-                reporter.warn(Warning::NoLongerPrivate { file, manifest });
-            } else {
-                left_out.add(&file, &format!("attested privately in {}", names::shown(&manifest)));
-            }
+            left_out.add(&file, &format!("attested privately in {}", names::shown(&manifest)));
         }
         reporter.warn_of(left_out.describe().map(Warning::KeptPrivate));
     }
@@ -86,10 +76,18 @@ impl Guard {
 /// Returns the directories that may have the listed files which aren't beside their list.
 fn homes_of_listed(list: &Path, listed: &[Selected]) -> Vec<PathBuf> {
     let absent: BTreeSet<_> = listed.iter().filter(|one| !one.file.exists()).map(|one| &one.below).collect();
-    let roots = if absent.is_empty() { Vec::new() } else { lists::origins(list) };
+    let roots = if absent.is_empty() { Vec::new() } else { origins(list) };
     roots
         .iter()
         .flat_map(|root| absent.iter().map(|below| root.join(below)))
         .filter(|dir| dir.is_dir())
         .collect()
+}
+
+/// Returns the directories in which a list may have been made, as by `(cd dist && sha256sum *) > SHA256SUMS`: its own, the
+/// working directory, and their subfolders.
+fn origins(list: &Path) -> Vec<PathBuf> {
+    let near = BTreeSet::from([Path::new("."), files::directory_of(list)]);
+    let inner = near.iter().flat_map(|dir| dir.read_dir()).flatten().flatten().map(|entry| entry.path());
+    near.iter().map(PathBuf::from).chain(inner).filter(|dir| dir.is_dir()).collect()
 }

@@ -8,12 +8,12 @@ use std::{
 };
 
 use jurat_crypto::{Digest, Vkey};
-use jurat_log::{Attestation, Statement, Subject, validate_attestation};
+use jurat_log::{Statement, Subject};
 use jurat_verify::internal::Evidence;
 
 use super::{
     Files, Pause, Prepared,
-    comparison::{Before, Compared, compare_unsigned},
+    comparison::{Before, Compared, Others, compare_unsigned},
     envelopes,
     photos::{self, Photos},
     publication::Guard,
@@ -21,13 +21,9 @@ use super::{
 };
 use crate::{
     Claim, Council, Event, Failure, Signer, Trust, Warning,
-    changes::Finder,
+    changes::{Deviation, Finder},
     event::Reporter,
     files::{self, directory_of, receipt_path},
-    manifest::{
-        exclusions::Exclusions,
-        folder::{Folder, Kind},
-    },
     manifests::{self, Provisional},
     place::{Place, Sent, note_vacancies, retain_writable},
     revision::Reviser,
@@ -95,14 +91,18 @@ impl<'a> Rounds<'a> {
             photos::select(photo, request, &mut selection)?;
         }
         reporter.warn_of(selection.left_out.describe().map(Warning::LeftOut));
-        selection.check_exclusions(request, claim, reporter)?;
+        selection.check_exclusions(request)?;
         let renditions = claim.photo.as_ref().map_or(&[][..], |photo| &photo.renditions);
-        let mut guard =
-            if claim.is_private() { Guard::default() } else { Guard::new(request, &selection, renditions) };
+        let mut guard = if claim.is_private() || claim.is_public {
+            Guard::default()
+        } else {
+            Guard::new(request, &selection, renditions)
+        };
         let inquiry = Inquiry::new(vkey, trust);
         let mut finder = Finder::new(request.out.as_deref(), &inquiry);
-        let failures = compare_unsigned(&mut selection, request, &guard, &mut finder, reporter);
-        let Selection { files, mut omissions, walked, namesakes, skips_named, .. } = selection;
+        let Others { failures, heirs, accepted } =
+            compare_unsigned(&mut selection, request, &guard, &mut finder, reporter);
+        let Selection { files, mut omissions, walked, skips_named, .. } = selection;
         reporter.has_several_files = files.len() + failures.len() > 1;
         for failure in failures {
             reporter.fail(failure);
@@ -112,10 +112,13 @@ impl<'a> Rounds<'a> {
         let revival = if !claim.vouches_in_public() {
             Revival::Unasked
         } else if !claim.is_routine && request.paths.len() == 1 && are_named {
-            Revival::Announced
+            Revival::Refused
         } else {
             Revival::Prevented
         };
+        if revival == Revival::Prevented && claim.vouches_again {
+            return Err(Failure::Usage("--vouch-again is for one file at a time, or for a manifest".into()));
+        }
         let photos = Photos::new(request, !reporter.has_several_files);
         let mut created = Vec::new();
         let (mut placed, claim, before) = if claim.has_manifest() {
@@ -126,7 +129,8 @@ impl<'a> Rounds<'a> {
                 omissions: &mut omissions,
                 evidence: Evidence::default(),
                 finder,
-                refuses_changes: request.refuses_changes,
+                refuses_changes: request.is_guarded(),
+                named: &files,
                 created: &mut created,
             };
             let (placed, before) = write_manifests(writer, &files, request, purpose)?;
@@ -137,14 +141,15 @@ impl<'a> Rounds<'a> {
             let places = places(&files, request, claim, purpose)?;
             let placed: Vec<_> = files.into_iter().zip(places).collect();
             let before = Before {
-                refuses_changes: request.refuses_changes,
+                refuses_changes: request.is_guarded(),
+                heirs,
                 is_routine: revival == Revival::Prevented,
-                ..Before::of(&placed, (renditions, &photos), &namesakes, &mut finder)
+                ..Before::of(&placed, (renditions, &photos), &mut finder)
             };
             let claim = match revival {
                 Revival::Prevented if are_named => claim.clone().among_others(),
                 Revival::Prevented => claim.clone().routine(),
-                Revival::Announced | Revival::Unasked => claim.clone(),
+                Revival::Refused | Revival::Unasked => claim.clone(),
             };
             (placed, claim, before)
         };
@@ -156,6 +161,7 @@ impl<'a> Rounds<'a> {
         }
         demand_files(!placed.is_empty() || skips_named, reporter)?;
         if purpose == Purpose::Receipts {
+            accepted.iter().try_for_each(Deviation::settle)?;
             reporter.warn_of(attested_folder(&placed).map(Warning::AddsToFolder));
         }
         note_vacancies(placed.iter_mut().map(|(_, place)| place));
@@ -181,7 +187,7 @@ impl<'a> Rounds<'a> {
         signer: Option<&Vkey>,
         out: Option<&Path>,
     ) -> Result<Self, Failure> {
-        read_envelopes(path, signer, out).map(Self::Signed)
+        envelopes::prepare(path, signer, out).map(Self::Signed)
     }
 
     /// Returns the manifests that must not stay without a receipt.
@@ -287,12 +293,12 @@ impl Unsigned<'_> {
         }
 
         self.guard.report(reporter);
-        self.has_signed |= !prepared.is_empty();
+        self.has_signed |= !prepared.is_empty() || !self.before.manifests.is_empty();
         demand_files(self.has_signed || self.placed.len() > 0, reporter)?;
         Ok(prepared)
     }
 
-    /// Hashes and signs a file. Returns `None` if it stays private, can't be read, or is refused as changed.
+    /// Hashes and signs a file. Returns `None` if it stays private, can't be read, or is refused.
     fn sign(
         &self,
         selected: Selected,
@@ -309,6 +315,19 @@ impl Unsigned<'_> {
                     return Ok(None);
                 }
             };
+        let revivals = match before
+            .manifests
+            .get(&selected.file)
+            .map(|it| it.admit(&selected.file, inquiry, reporter))
+        {
+            None => Vec::new(),
+            Some(Ok(Some(revivals))) => revivals,
+            Some(Ok(None)) => return Ok(None),
+            Some(Err(failure)) => {
+                reporter.fail(failure);
+                return Ok(None);
+            }
+        };
         let selected = Selected { digest: Some(digest), ..selected };
         if guard.admit(&selected)?.is_none() {
             return Ok(None);
@@ -318,7 +337,6 @@ impl Unsigned<'_> {
             photos.sign(signer, claim, photo, &place, reporter)?
         } else {
             let attestation = claim.sign(signer, &selected.file, &digest)?;
-            let attestation = place.said_before(&attestation).unwrap_or(attestation);
             Prepared::new(selected.file, place, attestation)
         };
 
@@ -328,16 +346,16 @@ impl Unsigned<'_> {
                 std::io::Error::other("it changed while it was read; try again when nothing writes to it");
             return Err(files::unreadable(&prepared.file, &error));
         }
+        prepared.prefer_receipt();
         prepared.changed = changed;
         prepared.replaced = replaced;
+        prepared.revivals = revivals;
 
-        // The prompt and the check of a place that the user named both need the final statement.
-        if photos.is_alone {
+        // The check of a place that the user named needs the final statement.
+        if photos.is_alone && prepared.discreet.is_none() {
             let reviser = Reviser { signer, claim: claim.clone() };
-            // The sieve asks again for a routine run, which must not keep a caption that it chose during an outage.
             if reviser.may_change(&prepared.attestation)
                 && let Some(past) = photos.earlier.past(signer, &prepared.attestation)
-                && !(claim.is_routine && past.outage().is_some())
             {
                 reporter.warn_of(reviser.revise(&mut prepared, &past)?);
             }
@@ -346,63 +364,9 @@ impl Unsigned<'_> {
     }
 }
 
-/// Reads envelopes made elsewhere, and chooses the places of their receipts.
-fn read_envelopes(path: &Path, signer: Option<&Vkey>, out: Option<&Path>) -> Result<Vec<Prepared>, Failure> {
-    let attestations = envelopes::read(path, signer)?;
-    if let [attestation] = attestations.as_slice() {
-        let place = out.map_or_else(|| Ok(Place::beside(path)), |out| place_of(out, path))?;
-        return Ok(vec![Prepared::new(path.into(), place, attestation.clone())]);
-    }
-    let dir = out.unwrap_or(directory_of(path));
-    make_directory(out)?;
-    // The receipts of several statements about one file get names beside each other.
-    let mut taken = BTreeMap::new();
-    let mut located = out.map(|out| locate(out, &attestations)).unwrap_or_default();
-    let prepared = attestations.into_iter().zip(1..).map(|(attestation, number)| {
-        if let Some(copies) = subject_name(&attestation).and_then(|subject| located.get_mut(&subject)) {
-            // Copies of a file in several subfolders have equal envelopes, and take turns.
-            copies.rotate_left(1);
-            return Prepared::new(copies[0].clone(), Place::beside(&copies[0]), attestation);
-        }
-        let numbered = || format!("{}.{number}", path.file_name().unwrap_or_default().to_string_lossy());
-        let mut is_free = |name: &String, digest| *taken.entry(name.clone()).or_insert(digest) == digest;
-        let name = subject_name(&attestation).filter(|(name, digest)| is_free(name, *digest));
-        let name = name.map(|(name, _)| name);
-        let file = dir.join(name.unwrap_or_else(numbered));
-        let place = Place::beside(&file);
-        Prepared::new(file, place, attestation)
-    });
-    Ok(prepared.collect())
-}
-
-/// Finds the attested files below a directory by name and content, since a statement doesn't name the subfolder.
-fn locate(dir: &Path, attestations: &[Attestation]) -> BTreeMap<(String, Option<Digest>), Vec<PathBuf>> {
-    let wanted: BTreeSet<_> = attestations.iter().filter_map(subject_name).map(|(name, _)| name).collect();
-    let folder = Exclusions::new(vec![".*".into()])
-        .map_err(Failure::Usage)
-        .and_then(|hidden| Folder::list(dir, &hidden));
-
-    let mut located: BTreeMap<_, Vec<_>> = BTreeMap::new();
-    for entry in folder.unwrap_or_default().entries.into_iter().filter(|entry| entry.kind == Kind::File) {
-        if let Some(name) = files::name_of(&entry.path).filter(|name| wanted.contains(name)) {
-            located.entry((name, files::digest(&entry.path).ok())).or_default().push(entry.path);
-        }
-    }
-    located
-}
-
-/// Returns the name and digest of a statement's only file, if a file here can have that name.
-fn subject_name(attestation: &Attestation) -> Option<(String, Option<Digest>)> {
-    let statement = validate_attestation(attestation).ok()?;
-    let [subject] = statement.subjects() else { return None };
-    let name = Path::new(subject.name()?).file_name()?.to_str()?;
-    let is_plain = !name.starts_with('.') && !name.chars().any(|c| c.is_control() || "/\\:".contains(c));
-    is_plain.then(|| (name.to_owned(), subject.sha256()))
-}
-
 /// Returns the place that `-o` gives for one receipt: a file, or a directory for `NAME.jurat`. A name that ends with a
 /// slash is a directory, which is made if it is missing.
-fn place_of(out: &Path, file: &Path) -> Result<Place, Failure> {
+pub(super) fn place_of(out: &Path, file: &Path) -> Result<Place, Failure> {
     make_directory(Some(out).filter(|out| out.as_os_str().as_encoded_bytes().ends_with(b"/")))?;
     Ok(if out.is_dir() {
         Place::beside(&out.join(file.file_name().unwrap_or_default()))
@@ -411,7 +375,7 @@ fn place_of(out: &Path, file: &Path) -> Result<Place, Failure> {
     })
 }
 
-fn make_directory(dir: Option<&Path>) -> Result<(), Failure> {
+pub(super) fn make_directory(dir: Option<&Path>) -> Result<(), Failure> {
     dir.map_or(Ok(()), fs::create_dir_all).map_err(|error| {
         let dir = dir.unwrap_or(Path::new("")).display();
         Failure::Unreachable(format!("-o names a directory for the receipts; can't make {dir}: {error}"))
@@ -457,8 +421,8 @@ fn write_manifests(
     for (selected, base) in files.iter().zip(bases) {
         match writer.write(selected, &base) {
             Ok(None) => {}
-            Ok(Some((manifest, files))) => {
-                before.in_manifests.insert(manifest.file.clone(), files);
+            Ok(Some((manifest, written))) => {
+                before.manifests.insert(manifest.file.clone(), written);
                 let place = Place::beside(&manifest.file);
                 placed.push((manifest, place));
             }

@@ -9,13 +9,12 @@ use std::{
 use jurat_crypto::Digest;
 use jurat_verify::internal::{Evidence, LeftOut, Omissions, Root, clutter};
 
-use super::lists::{self, Checked, Namesake, Refused};
+use super::lists::{self, Refused};
 use crate::{
-    Claim, Failure, Warning,
+    Claim, Failure,
     checksums::{self, Line},
-    event::Reporter,
     files::{self, unreadable},
-    manifest::{folder::Folder, paths},
+    manifest::folder::Folder,
     names,
     secrets::is_key,
     sidecar::{Kind, Sidecar, is_aside, is_hidden},
@@ -30,7 +29,7 @@ const MAX_KEY_BYTES: usize = 4096;
 pub struct Files {
     /// Files, folders, or digests written as `sha256:HEX`. A folder needs `recursive`, or a claim with a manifest.
     pub paths: Vec<PathBuf>,
-    /// A list such as `SHA256SUMS`, whose digests are attested (`--checksums`). A line fails if its file is known, and differs.
+    /// A list such as `SHA256SUMS`, whose digests are attested (`--checksums`). A line fails if its file is at hand, and differs.
     pub checksums: Option<PathBuf>,
     /// Attests every file in the folders, except receipts, links, hidden files, recycle bins, thumbnails and secret keys (`-r`).
     pub recursive: bool,
@@ -39,10 +38,10 @@ pub struct Files {
     /// A directory for the receipts and manifests, or the path of the only receipt (`-o`). By default they lie beside the
     /// files.
     pub out: Option<PathBuf>,
-    /// Publishes a file that was attested privately, if it is the only one named. Otherwise such files are left out.
-    pub publishes_lone_file: bool,
-    /// Fails for a [changed](Warning::Changed) or [unreadable](Warning::Unreadable) file that has evidence, and for a
-    /// manifest that would list one, or would drop a [missing](Warning::Missing) one (`--refuse-changed`).
+    /// Signs [changed](Warning::Changed) files, and settles the loss of [missing](Warning::Missing) ones (`--accept-changes`).
+    /// Otherwise a run over a folder fails for them, and signs no manifest of that folder.
+    pub accepts_changes: bool,
+    /// Refuses changes in files that are named one by one too, unless they are accepted (`--refuse-changed`).
     pub refuses_changes: bool,
 }
 
@@ -50,6 +49,12 @@ impl Files {
     /// Names files, with all options off.
     pub fn new(paths: impl IntoIterator<Item = impl Into<PathBuf>>) -> Self {
         Self { paths: paths.into_iter().map(Into::into).collect(), ..Self::default() }
+    }
+
+    /// Returns true if a difference from the evidence fails the run.
+    pub(super) fn is_guarded(&self) -> bool {
+        !self.accepts_changes
+            && (self.refuses_changes || self.recursive || self.paths.iter().any(|path| path.is_dir()))
     }
 }
 
@@ -75,16 +80,10 @@ pub(super) struct Selection {
     pub(super) unreadable: Vec<Failure>,
     /// The listed files that can't be read.
     pub(super) unread: Vec<Selected>,
-    /// Only if there are exclusions: the files that they don't cover, each with its path inside the named folder.
-    pub(super) kept: Vec<(PathBuf, String)>,
     /// The place in `walked` of each folder that the user named.
     starts: Vec<usize>,
-    /// The files that are gone, although the user has named their receipts, or has listed them.
+    /// The files that are gone, although the user has named their receipts.
     pub(super) gone: Vec<PathBuf>,
-    /// The listed files that have other content than their lines, which may mean files elsewhere.
-    pub(super) namesakes: HashSet<PathBuf>,
-    /// The numbers and files of the lines that may be stale all the same.
-    pub(super) doubtful: Vec<(usize, PathBuf)>,
     /// True if the user has named a receipt or manifest, which is skipped since it lies beside its file.
     pub(super) skips_named: bool,
 }
@@ -111,7 +110,7 @@ impl Selection {
             }
         }
         if let Some(list) = &request.checksums {
-            selection.add_listed(list, request.out.as_deref())?;
+            selection.add_listed(list)?;
         }
         for rendition in claim.photo.iter().flat_map(|photo| &photo.renditions) {
             if selection.omissions.cover_named(rendition) {
@@ -174,8 +173,6 @@ impl Selection {
         } else if !is_dir || claim.has_manifest() {
             if is_dir && !request.exclude.is_empty() {
                 self.try_exclusions(path)?;
-            } else if !is_dir {
-                self.note_kept(path, || below_working_directory(path));
             }
             self.files.push(Selected { file: path.into(), below: PathBuf::new(), digest: None });
         } else if request.recursive {
@@ -198,26 +195,16 @@ impl Selection {
         for name in folder.excluded {
             self.omissions.cover(&root, name.as_ref());
         }
-        self.kept.extend(folder.entries.into_iter().map(|entry| (entry.path, entry.name)));
         Ok(())
     }
 
-    fn note_kept(&mut self, file: &Path, inner: impl FnOnce() -> PathBuf) {
-        if !self.omissions.is_empty() {
-            self.kept.push((file.into(), paths::spell(&inner())));
+    /// Stops the batch if an exclusion can't mean what the user typed.
+    pub(super) fn check_exclusions(&self, request: &Files) -> Result<(), Failure> {
+        if let Some((path, _)) = self.omissions.unused().find(|(_, exists)| *exists) {
+            return Err(Failure::Usage(format!(
+                "--exclude {path} excludes nothing: that path is not among the files to attest; nothing was sent"
+            )));
         }
-    }
-
-    /// Stops the batch if an exclusion seems to miss what the user meant, since nothing leaves a log again.
-    pub(super) fn check_exclusions(
-        &self,
-        request: &Files,
-        claim: &Claim,
-        reporter: &Reporter<'_>,
-    ) -> Result<(), Failure> {
-        let doubts = self.omissions.check_meaning(&self.kept, claim.has_manifest());
-        let doubts = doubts.map_err(|doubt| Failure::Usage(doubt + "; nothing was sent"))?;
-        reporter.warn_of(doubts.into_iter().map(Warning::DoubtfulExclusion));
 
         // A shell turns `DIR --exclude DIR/*.raw` into one exclusion, and further files to attest.
         let excluded: Vec<_> = request.exclude.iter().map(Path::new).filter(|path| path.exists()).collect();
@@ -239,7 +226,7 @@ impl Selection {
         Ok(())
     }
 
-    fn add_listed(&mut self, list: &Path, out: Option<&Path>) -> Result<(), Failure> {
+    fn add_listed(&mut self, list: &Path) -> Result<(), Failure> {
         let root = Root::of(&checksums::base_of(list).join("."));
         let mut lines = Vec::new();
         let mut seen = HashSet::new();
@@ -258,22 +245,14 @@ impl Selection {
             } else if let Some(sidecar) = Sidecar::of(&line.file).filter(is_beside) {
                 self.skip(&sidecar);
             } else if seen.insert((line.file.clone(), line.digest)) {
-                self.note_kept(&line.file, || below_working_directory(&line.name));
                 lines.push(line);
             }
         }
 
-        for checked in lists::check(list, lines, out) {
+        for checked in lists::check(list, lines) {
             match checked {
-                Ok(Checked { line: Line { number, file, below, digest, .. }, namesake, is_missing }) => {
-                    self.gone.extend(is_missing.then(|| file.clone()));
-                    if namesake.is_some() {
-                        self.namesakes.insert(file.clone());
-                    }
-                    if let Some(Namesake::Doubtful(differing)) = namesake {
-                        self.doubtful.push((number, differing));
-                    }
-                    self.files.push(Selected { file, below, digest: Some(digest) });
+                Ok(Line { file, below, digest, .. }) => {
+                    self.files.push(Selected { file, below, digest: Some(digest) })
                 }
                 Err(Refused::Stale(failure)) => self.unreadable.push(failure),
                 Err(Refused::Unreadable(file, failure)) => {
@@ -329,7 +308,6 @@ impl Selection {
                 let content = read_small(&path);
                 if !content.as_deref().is_some_and(is_key) {
                     let digest = content.as_deref().map(Digest::of);
-                    self.note_kept(&path, || below.join(&name));
                     self.files.push(Selected { file: path, below: below.into(), digest });
                     continue;
                 }
@@ -338,12 +316,6 @@ impl Selection {
             self.left_out.add(&path, reason);
         }
     }
-}
-
-/// Returns the part of a path that it doesn't share with the working directory.
-fn below_working_directory(path: &Path) -> PathBuf {
-    let here = std::env::current_dir().unwrap_or_default();
-    here.ancestors().find_map(|above| path.strip_prefix(above).ok()).unwrap_or(path).into()
 }
 
 /// Reads a file that is small enough to be a key. An error is reported when the file is hashed.

@@ -2,10 +2,12 @@
 
 use std::{fs, sync::mpsc};
 
-use jurat_log::validate_attestation;
-
 use super::*;
-use crate::{Attester, Digest, signer::tests::signer};
+use crate::{
+    Attester, Digest,
+    naming::{SignedFile, SignedName},
+    signer::tests::signer,
+};
 
 /// Returns the names in the signed statements, and the warnings.
 fn sign(files: &Files, claim: &Claim) -> Result<(Vec<String>, Vec<Warning>), Failure> {
@@ -17,8 +19,11 @@ fn sign(files: &Files, claim: &Claim) -> Result<(Vec<String>, Vec<Warning>), Fai
     };
     let mut names = Vec::new();
     Batch::sign_only(&signer(), files, claim, &on_event, |attestation| {
-        let statement = validate_attestation(&attestation).unwrap();
-        names.push(statement.subjects()[0].name().unwrap_or("-").to_owned());
+        names.push(match SignedFile::all_in(&attestation).remove(0).name {
+            Some(SignedName::Plain(name)) => name,
+            Some(SignedName::Hashed(_)) => "#".into(),
+            None => "-".into(),
+        });
     })?;
     Ok((names, warnings.try_iter().collect()))
 }
@@ -35,7 +40,7 @@ fn folder_with(names: &[&str]) -> tempfile::TempDir {
 }
 
 #[test]
-fn a_private_file_is_signed_in_public_only_if_it_is_alone_and_that_is_allowed() {
+fn a_private_file_is_signed_in_public_only_on_request() {
     let dir = folder_with(&["report", "desk/memo", "desk/stored", "case/one", "case/two"]);
     let at = |name: &str| dir.path().join(name);
     let private = Claim::plain().private();
@@ -46,31 +51,30 @@ fn a_private_file_is_signed_in_public_only_if_it_is_alone_and_that_is_allowed() 
     fs::write(at("desk/memo"), "edited").unwrap();
     fs::write(at("SUMS"), format!("{}  gone/other-name\n", Digest::of(b"case/one"))).unwrap();
 
-    let with_report =
-        |other: PathBuf| Files { publishes_lone_file: true, ..Files::new([at("report"), other]) };
+    let named = Claim::plain().with_names();
+    let with_report = |other: PathBuf| Files::new([at("report"), other]);
     for files in [
         with_report(at("desk/memo")),
         with_report(at("desk/final/copy")),
         with_report(at("case/one")),
         with_report(format!("sha256:{}", Digest::of(b"case/two")).into()),
-        Files { recursive: true, out: Some(at("store")), ..with_report(at("desk")) },
-        Files { checksums: Some(at("SUMS")), publishes_lone_file: true, ..Files::new([at("report")]) },
+        Files { recursive: true, accepts_changes: true, out: Some(at("store")), ..with_report(at("desk")) },
+        Files { checksums: Some(at("SUMS")), ..Files::new([at("report")]) },
     ] {
-        let (names, warnings) = sign(&files, &Claim::plain()).unwrap();
+        let (names, warnings) = sign(&files, &named).unwrap();
         assert_eq!(names, ["report"], "{files:?}");
         assert!(warnings.iter().any(|warning| matches!(warning, Warning::KeptPrivate(_))), "{files:?}");
     }
 
     // A routine run skips a manifest whether or not it is private. Otherwise the guard keeps it out.
-    let (names, warnings) = sign(&with_report(at("desk/memo.jurat.json")), &Claim::plain()).unwrap();
+    let (names, warnings) = sign(&with_report(at("desk/memo.jurat.json")), &named).unwrap();
     assert!(names == ["report"] && matches!(warnings[..], [Warning::LeftOut(_)]), "{warnings:?}");
     let manifest = Files::new([at("desk/memo.jurat.json")]);
     assert!(matches!(sign(&manifest, &Claim::plain()), Err(Failure::Usage(_))));
 
     let alone = Files::new([at("case/one")]);
     assert!(matches!(sign(&alone, &Claim::plain()), Err(Failure::Usage(_))));
-    let (names, warnings) = sign(&Files { publishes_lone_file: true, ..alone }, &Claim::plain()).unwrap();
-    assert!(names == ["one"] && matches!(warnings[..], [Warning::NoLongerPrivate { .. }]), "{warnings:?}");
+    assert_eq!(sign(&alone, &named.public()).unwrap().0, ["one"]);
 }
 
 #[test]
@@ -96,17 +100,23 @@ fn a_list_that_was_made_in_a_subfolder_publishes_nothing_private() {
     fs::write(&list, line("app") + &line("memo")).unwrap();
 
     let files = Files { checksums: Some(list), ..Files::default() };
-    assert_eq!(sign(&files, &Claim::plain()).unwrap().0, ["app"]);
+    assert_eq!(sign(&files, &Claim::plain().with_names()).unwrap().0, ["app"]);
 }
 
 #[test]
-fn names_can_stay_private() {
+fn a_name_is_published_only_on_request() {
     let dir = folder_with(&["report"]);
     let files = Files::new([dir.path().join("report")]);
     let name = |claim: Claim| sign(&files, &claim).unwrap().0.concat();
     assert_eq!(
-        [Claim::plain(), Claim::plain().without_names(), Claim::plain().in_manifest()].map(name),
-        ["report", "-", "-"]
+        [
+            Claim::plain(),
+            Claim::plain().with_names(),
+            Claim::plain().without_names(),
+            Claim::plain().in_manifest()
+        ]
+        .map(name),
+        ["#", "report", "-", "-"]
     );
 }
 

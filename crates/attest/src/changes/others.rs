@@ -8,11 +8,11 @@ use std::{
 
 use jurat_verify::internal::{Omissions, clutter, evidence::parent};
 
-use super::{Changes, Finder, Line, Past, State};
+use super::{Absent, Changes, Deviation, Finder, Line, Past, State};
 use crate::{
     batch::Selected,
     files,
-    manifest::{Content, paths},
+    manifest::{Loaded, paths},
     manifests,
     place::Place,
     sidecar::{Kind, Sidecar, is_aside, is_hidden},
@@ -32,7 +32,7 @@ pub(crate) struct Scope<'a> {
 
 impl Finder<'_> {
     /// Compares every name in the scope that has evidence, and is neither signed nor excluded.
-    pub(crate) fn compare_others(&mut self, scope: Scope<'_>, omissions: &mut Omissions) -> Changes {
+    pub(crate) fn compare_others(&mut self, scope: Scope<'_>, omissions: &mut Omissions) -> Vec<Deviation> {
         let Scope { folders, signed, unsigned } = scope;
         let mut names: BTreeMap<_, _> = unsigned.into_iter().map(|it| (it.file, (it.below, None))).collect();
         if !folders.is_empty() {
@@ -43,12 +43,14 @@ impl Finder<'_> {
             }
 
             // A manifest spells names in one normal form, which the disk may not have.
-            let signed: HashSet<_> = signed.iter().map(|it| paths::spell(&it.file)).collect();
+            let spelt: HashSet<_> = signed.iter().map(|it| paths::spell(&it.file)).collect();
+            let signed: HashSet<_> = signed.iter().map(|it| &it.file).collect();
+            let is_signed = |(file, line): &Known| {
+                signed.contains(file) || (line.is_some() && spelt.contains(&paths::spell(file)))
+            };
             for (root, found) in roots.into_iter().zip(found) {
                 let top = omissions.enter(root);
-                for (file, line) in
-                    found.into_iter().filter(|(file, _)| !signed.contains(&paths::spell(file)))
-                {
+                for (file, line) in found.into_iter().filter(|known| !is_signed(known)) {
                     let Ok(name) = file.strip_prefix(root) else { continue };
                     if !omissions.cover(&top, name) {
                         let below = parent(name).to_owned();
@@ -61,36 +63,59 @@ impl Finder<'_> {
 
         let mut pasts = Vec::new();
         for (file, (below, line)) in names {
-            let stored = self.evidence.store().map(|store| store.join(below).join(name_of(&file)));
-            let past = self.for_receipt(&file, &Place::beside(stored.as_ref().unwrap_or(&file))).with(line);
+            let base = self.base_of(&file, &below);
+            let past = self.for_receipt(&file, &Place::beside(&base)).with(line);
             if !past.is_empty() {
-                pasts.push((file, past));
+                pasts.push((file, base, past));
             }
         }
-        self.compare_files(pasts)
+        let inquiry = self.inquiry;
+        let compare = |(file, base, past)| Deviation::of(file, base, &past, inquiry);
+        in_parallel(busy_threads(), pasts, |some| some.into_iter().filter_map(compare).collect())
     }
 
-    /// Returns the files that are gone, although these receipts or manifests lie beside them. Evidence about one of the
-    /// `present` contents shows no loss, since it may have been stored apart from its file.
-    pub(crate) fn lost_beside(&mut self, sidecars: &[Sidecar], present: &HashSet<Content>) -> Vec<PathBuf> {
+    /// Returns the path after which a run over a folder names a file's receipt.
+    fn base_of(&self, file: &Path, below: &Path) -> PathBuf {
+        self.evidence.store().map_or_else(|| file.into(), |store| store.join(below).join(name_of(file)))
+    }
+
+    /// Returns the files that are gone, although these receipts or manifests lie beside them.
+    pub(crate) fn absent_beside(&mut self, sidecars: &[Sidecar]) -> Vec<Absent> {
         let mut by_dir: BTreeMap<_, Vec<_>> = BTreeMap::new();
         for sidecar in sidecars {
             by_dir.entry(parent(&sidecar.path)).or_default().push(sidecar);
         }
-        let mut lost = Vec::new();
+        let mut absent = Vec::new();
         for (dir, sidecars) in by_dir {
             for (file, line) in self.known_by(sidecars.into_iter(), dir) {
-                if file.symlink_metadata().is_err()
-                    && self
-                        .at_place(&file, &Place::beside(&file))
-                        .with(line)
-                        .is_of_none(present, self.inquiry)
-                {
-                    lost.push(file);
+                if file.symlink_metadata().is_err() {
+                    let traces = self.at_place(&file, &Place::beside(&file)).with(line).traces(self.inquiry);
+                    absent.push(Absent { file, traces });
                 }
             }
         }
-        lost
+        absent
+    }
+
+    /// Returns the files that a folder would have if the other evidence in `dir`, the place of its manifest, were about it.
+    /// Beside the folder, only the manifests of folders that are gone count.
+    pub(crate) fn absent_around(&mut self, root: &Path, dir: &Path) -> Vec<Absent> {
+        let known = if self.evidence.store().is_some() {
+            self.known_in_store(&[root], &[]).into_iter().map(|(_, known)| known).collect()
+        } else {
+            let listing = self.evidence.listing(dir);
+            let is_orphan = |it: &&Sidecar| it.kind == Kind::Manifest && !it.owner(&it.path).exists();
+            let mut known = self.known_by(listing.all.iter().filter(is_orphan), root);
+            known.retain(|(_, line)| line.is_some());
+            known
+        };
+        let mut absent = Vec::new();
+        for (file, line) in known.into_iter().filter(|(file, _)| file.symlink_metadata().is_err()) {
+            let base = self.base_of(&file, parent(file.strip_prefix(root).unwrap_or(&file)));
+            let traces = self.for_receipt(&file, &Place::beside(&base)).with(line).traces(self.inquiry);
+            absent.push(Absent { file, traces });
+        }
+        absent
     }
 
     /// Reads files, and compares each with its evidence.
@@ -165,10 +190,8 @@ impl Finder<'_> {
             let manifest =
                 (sidecar.kind == Kind::Manifest).then(|| self.evidence.manifest(&sidecar.path).ok());
             match manifest.flatten().filter(|manifest| manifest.exclusions().is_some()) {
-                Some(manifest) if manifests::was_made_from(&manifest, &owner) => {
-                    folders.entry(owner).or_default().push(manifest);
-                }
-                Some(_) => {}
+                Some(manifest) if is_of_other_folder(&manifest, &sidecar.owner(&sidecar.path), &owner) => {}
+                Some(manifest) => folders.entry(owner).or_default().push(manifest),
                 None => drop(files.insert(owner)),
             }
         }
@@ -179,6 +202,18 @@ impl Finder<'_> {
         }
         known
     }
+}
+
+/// Returns true if a manifest was not made from `folder`, but from one that is still in its place: the one `beside` it, one
+/// above `folder`, or a neighbour of those. The evidence of the folders above is found from their files.
+fn is_of_other_folder(manifest: &Loaded, beside: &Path, folder: &Path) -> bool {
+    let fits = |folder: &Path| folder.is_dir() && manifests::was_made_from(manifest, folder);
+    if beside == folder || fits(beside) {
+        return beside != folder;
+    }
+    let name = name_of(folder);
+    let home = files::directory_of(folder).canonicalize().unwrap_or_default();
+    !fits(folder) && home.ancestors().any(|above| name_of(above) == name || fits(&above.with_file_name(name)))
 }
 
 /// Returns the files in a directory that the latest state lists, except receipts. `prefix` is the start of their names.

@@ -8,20 +8,19 @@ use std::{
     sync::Arc,
 };
 
-use jurat_log::Attestation;
+use jurat_log::{Attestation, internal::WITHDRAWAL_TYPE, validate_attestation};
 use jurat_verify::internal::{
     Evidence, PhotoStatement,
     evidence::{Position, parent},
-    statement::{Nature, is_renamed},
+    statement::Nature,
 };
 
 use super::{Replaced, Status};
 use crate::{
     Digest,
     manifest::{Content, Loaded, paths},
-    manifests,
+    naming::SignedFile,
     place::{self, Place},
-    revision::SignedFile,
     sidecar::{Kind, is_aside},
     standing::digests_in,
     trust::Inquiry,
@@ -77,6 +76,16 @@ struct Record {
     entry: Arc<Entry>,
 }
 
+/// The content that one statement gives a name.
+#[derive(Clone)]
+pub(crate) struct Trace {
+    pub(crate) content: Content,
+    /// The digest under which the log has the statement: that of the content, or of its manifest.
+    pub(super) subject: Digest,
+    pub(crate) is_line: bool,
+    pub(crate) entry: Arc<Entry>,
+}
+
 impl Entry {
     fn read(receipt: &Path) -> Option<Self> {
         let (index, attestation) = place::entry_at(receipt)?;
@@ -85,7 +94,7 @@ impl Entry {
 }
 
 impl State {
-    fn index(&self) -> u64 {
+    pub(crate) fn index(&self) -> u64 {
         self.entry.index
     }
 
@@ -160,11 +169,33 @@ impl Past {
         }
     }
 
-    /// Returns true if the evidence vouches for some content, and for none of these.
-    pub(super) fn is_of_none(&self, present: &HashSet<Content>, inquiry: &Inquiry) -> bool {
-        let records = self.forms.iter().flat_map(|form| self.records(form, inquiry));
-        let contents: Vec<_> = records.flat_map(|record| record.contents).collect();
-        !contents.is_empty() && !contents.iter().any(|content| present.contains(content))
+    /// Returns the statements that vouch for the name, those of the form that the run adds to first.
+    pub(crate) fn traces(&self, inquiry: &Inquiry) -> Vec<Trace> {
+        let trace = |Record { contents, manifest, entry }: Record| {
+            if let Some(subject) = manifest {
+                return Some(Trace { content: *contents.first()?, subject, is_line: true, entry });
+            }
+            validate_attestation(&entry.attestation)
+                .ok()
+                .filter(|it| it.predicate_type() != WITHDRAWAL_TYPE)?;
+            let subject = content_in(&entry.attestation, &self.file)?;
+            Some(Trace { content: Content::File(subject), subject, is_line: false, entry })
+        };
+        self.forms.iter().flat_map(|form| self.records(form, inquiry)).filter_map(trace).collect()
+    }
+
+    /// Returns the name's receipts in a directory, except those that were set aside.
+    pub(super) fn visible_receipts(&self, dir: &Path) -> Vec<PathBuf> {
+        self.receipt_paths()
+            .filter(|path| parent(path) == dir && !is_aside(path, &self.file))
+            .cloned()
+            .collect()
+    }
+
+    /// Returns true if one of the name's receipts has made a digest public.
+    pub(crate) fn publishes(&self, digest: &Digest) -> bool {
+        let mut entries = self.receipt_paths().filter_map(|path| Entry::read(path));
+        entries.any(|entry| digests_in(&entry.attestation).contains(digest))
     }
 
     /// Returns the other contents that the file has had in public statements, even those whose receipts were set aside.
@@ -246,8 +277,7 @@ impl Past {
         }
         // A place that the user named may have served another file.
         if place.is_named() {
-            let has_name =
-                |it: &SignedFile| it.name.as_ref().is_some_and(|name| !is_renamed(name, &self.file));
+            let has_name = |it: &SignedFile| it.has_name_of(&self.file);
             entries.retain(|entry| SignedFile::all_in(&entry.attestation).iter().any(has_name));
         }
         entries
@@ -257,7 +287,7 @@ impl Past {
 /// Returns the digest that a statement has for a file: that under its name, or else the first.
 fn content_in(attestation: &Attestation, file: &Path) -> Option<Digest> {
     let subjects = SignedFile::all_in(attestation);
-    let named = subjects.iter().find(|it| it.name.as_ref().is_some_and(|name| !is_renamed(name, file)));
+    let named = subjects.iter().find(|it| it.has_name_of(file));
     named.or(subjects.first())?.digest
 }
 
@@ -306,8 +336,8 @@ impl<'a> Finder<'a> {
         Past::new(file, forms)
     }
 
-    /// Returns only the receipts at a place, for a name that may not mean the file at its path.
-    pub(crate) fn at_place(&mut self, file: &Path, place: &Place) -> Past {
+    /// Returns only the receipts at a place.
+    pub(super) fn at_place(&mut self, file: &Path, place: &Place) -> Past {
         Past::new(file, vec![self.receipts(file, place)])
     }
 
@@ -352,7 +382,7 @@ impl<'a> Finder<'a> {
         for above in self.evidence.enclosing(file) {
             if !self.folders.contains_key(&above.folder) {
                 let all = above.manifests.iter().filter_map(|path| self.evidence.manifest(path).ok());
-                let own = all.filter(|manifest| manifests::was_made_from(manifest, &above.folder)).collect();
+                let own = all.filter(|manifest| manifest.exclusions().is_some()).collect();
                 let states = self.states(own).into();
                 self.folders.insert(above.folder.clone(), states);
             }

@@ -2,6 +2,7 @@
 
 use std::{
     collections::BTreeSet,
+    fs,
     path::Path,
     sync::{Mutex, OnceLock, PoisonError},
 };
@@ -26,7 +27,7 @@ pub(crate) struct EarlierPhotos {
     /// True if the batch has one file.
     is_alone: bool,
     /// The log, once a picture has needed it.
-    log: OnceLock<Option<Mutex<Reader>>>,
+    log: OnceLock<Result<Option<Mutex<Reader>>, Failure>>,
 }
 
 impl EarlierPhotos {
@@ -36,7 +37,7 @@ impl EarlierPhotos {
 
     /// Drops the opened log, so that a long batch sees later withdrawals. A log that is empty or has failed is not tried again.
     pub(crate) fn refresh(&mut self) {
-        if matches!(self.log.get(), Some(Some(_))) {
+        if matches!(self.log.get(), Some(Ok(Some(_)))) {
             self.log.take();
         }
     }
@@ -62,7 +63,7 @@ impl EarlierPhotos {
         let may_be_photo = || self.is_alone || checksums::typed(file).is_some() || format_of(file).is_some();
         let needs_log = has_sizes || (asks_always && may_be_photo());
 
-        if needs_log && let Some(lineage) = self.lineage(signer, claim, file, digest) {
+        if needs_log && let Some(lineage) = self.lineage(signer, claim, file, digest)? {
             let inherited = lineage.inherit(claim);
             if lineage.is_conclusive() || !inherited.files.is_empty() {
                 return Ok(inherited);
@@ -84,28 +85,28 @@ impl EarlierPhotos {
         claim: &Claim,
         file: &'a Path,
         digest: &Digest,
-    ) -> Option<Lineage<'a>> {
-        let log = self.log(signer, &[*digest])?.lock().unwrap_or_else(PoisonError::into_inner);
-        Lineage::of(&log, signer.vkey().ok()?, claim, file, digest)
+    ) -> Result<Option<Lineage<'a>>, Failure> {
+        let Some(log) = self.log(signer, &[*digest])? else { return Ok(None) };
+        Lineage::of(&log.lock().unwrap_or_else(PoisonError::into_inner), signer.vkey()?, claim, file, digest)
     }
 
+    /// Returns the past of a statement's files, if the log shows it at once. The decision to send it rests on another look.
     pub(crate) fn past(&self, signer: &Signer, new: &Attestation) -> Option<Past> {
-        Past::of(&self.log(signer, &digests_in(new))?.lock().unwrap_or_else(PoisonError::into_inner), new)
-            .ok()
+        let log = self.log(signer, &digests_in(new)).ok()??;
+        let past = Past::of(&log.lock().unwrap_or_else(PoisonError::into_inner), new);
+        past.ok().filter(|past| past.outage().is_none())
     }
 
-    /// Opens the log, unless it is not the right one, is empty, or fails. The submission reports any such failure.
-    /// The caller is about to ask about `files`.
-    fn log(&self, signer: &Signer, files: &[Digest]) -> Option<&Mutex<Reader>> {
+    /// Opens the log, unless there is no council or the log is empty. The caller is about to ask about `files`.
+    fn log(&self, signer: &Signer, files: &[Digest]) -> Result<Option<&Mutex<Reader>>, Failure> {
         let open = || {
-            let council = self.council.as_ref()?;
-            council.check(Some(signer)).ok().filter(|log| log.had(0))?;
-            let key = Need::Key(signer.vkey().ok()?.key().into());
-            Some(Mutex::new(
-                Reader::of(council).expecting(files.iter().copied().map(Need::Proof).chain([key])),
-            ))
+            let Some(council) = &self.council else { return Ok(None) };
+            let has_entries = council.check(Some(signer))?.had(0);
+            let needs =
+                files.iter().copied().map(Need::Proof).chain([Need::Key(signer.vkey()?.key().into())]);
+            Ok(has_entries.then(|| Mutex::new(Reader::of(council).expecting(needs))))
         };
-        self.log.get_or_init(open).as_ref()
+        self.log.get_or_init(open).as_ref().map(Option::as_ref).map_err(Failure::clone)
     }
 }
 
@@ -114,15 +115,28 @@ fn photo_about(attestation: &Attestation, digest: &Digest) -> Option<PhotoStatem
     Plain::of(attestation)?.digests.contains(digest).then_some(photo)
 }
 
-/// Returns the new statement's subjects with the files at hand, if it inherits any.
-pub(crate) fn describe(inherited: &Inherited, file: &Path, digest: &Digest) -> Option<Described> {
+/// Returns the new statement's subjects with the files at hand, if it inherits any. Only `searches` finds the files whose
+/// names are hashed, which a run over their folder meets anyway.
+pub(crate) fn describe(
+    inherited: &Inherited,
+    file: &Path,
+    digest: &Digest,
+    searches: bool,
+) -> Option<Described> {
     let subjects = inherited.subjects()?;
 
     // The other sizes get the new receipt if they lie beside the file, under their signed names.
     let mut others = Vec::new();
-    for (other, _) in &inherited.files {
-        let Some(name) = other.name.as_ref().and_then(|name| Path::new(name).file_name()) else { continue };
-        let path = file.with_file_name(name);
+    for (other, subject) in &inherited.files {
+        let name = match subject.plain_name() {
+            Some(name) => Path::new(name).file_name().map(Into::into),
+            None if searches && subject.name.is_some() && !subject.has_name_of(file) => {
+                let entries = fs::read_dir(files::directory_of(file)).into_iter().flatten().flatten();
+                entries.map(|entry| entry.file_name()).find(|name| subject.has_name_of(name.as_ref()))
+            }
+            None => None,
+        };
+        let Some(path) = name.map(|name| file.with_file_name(name)) else { continue };
         if path != file && path.is_file() && files::digest(&path).is_ok_and(|there| there == other.digest) {
             others.push((path, other.digest));
         }

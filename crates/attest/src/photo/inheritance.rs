@@ -3,14 +3,15 @@
 use std::{collections::BTreeSet, path::Path};
 
 use jurat_log::Attestation;
-use jurat_verify::internal::{MAX_RENDITIONS, PhotoFile, PhotoStatement, statement::is_renamed};
+use jurat_verify::internal::{MAX_RENDITIONS, PhotoFile, PhotoStatement};
 
 use super::has_other_sizes;
 use crate::{
-    Claim, Digest, Vkey, Warning,
-    revision::SignedFile,
+    Claim, Digest, Failure, Vkey, Warning,
+    naming::{self, SignedFile, covers},
     standing::{
         NodeLog, Reader,
+        admission::unknown_past,
         authorship::{Authored, State},
     },
 };
@@ -26,6 +27,8 @@ pub(crate) struct Lineage<'a> {
     is_routine: bool,
     /// True if a statement or a withdrawal may be missing.
     has_gap: bool,
+    /// The first failure that a later attempt may not have.
+    outage: Option<Failure>,
     /// True if the gaps don't matter: a routine run skips the file, or only strangers have caused them.
     is_excused: bool,
 }
@@ -34,22 +37,31 @@ pub(crate) struct Lineage<'a> {
 #[derive(Default)]
 pub(crate) struct Inherited {
     /// Each file with its subject, byte for byte, so that the same caption gives the same statement.
-    pub(crate) files: Vec<(PhotoFile, String)>,
+    pub(crate) files: Vec<(PhotoFile, SignedFile)>,
     pub(crate) warnings: Vec<Warning>,
 }
 
 impl<'a> Lineage<'a> {
-    /// Asks the log, which learns the digest. Returns `None` if it can't be opened.
+    /// Asks the log, which learns the digest. Fails if only a later attempt can show all sizes, and returns `None` if
+    /// the log can never be asked.
     pub(crate) fn of(
         reader: &Reader,
         signer: &Vkey,
         claim: &Claim,
         file: &'a Path,
         digest: &Digest,
-    ) -> Option<Self> {
-        let is_final =
-            |lineage: &Self| !lineage.has_gap && !lineage.all.iter().any(|(it, _)| it.may_be_settled());
-        reader.read(|log| Ok(Self::at(log, signer, claim, file, digest)), is_final).ok()
+    ) -> Result<Option<Self>, Failure> {
+        let is_final = |lineage: &Self| {
+            !lineage.has_gap
+                && lineage.outage.is_none()
+                && !lineage.all.iter().any(|(it, _)| it.may_be_settled())
+        };
+        let lineage = reader.read(|log| Ok(Self::at(log, signer, claim, file, digest)), is_final);
+        let outage = lineage.as_ref().map_or_else(Some, |it| it.outage.as_ref().filter(|_| !it.is_excused));
+        match outage.filter(|_| reader.offers_lookups()) {
+            Some(outage) => Err(unknown_past(file, outage)),
+            None => Ok(lineage.ok()),
+        }
     }
 
     /// Returns true if a new statement loses no sizes that the log has kept from the writer.
@@ -65,6 +77,7 @@ impl<'a> Lineage<'a> {
             photo: None,
             is_routine: claim.is_routine,
             has_gap: false,
+            outage: None,
             is_excused: false,
         };
         lineage.read(log, signer, digest);
@@ -83,6 +96,10 @@ impl<'a> Lineage<'a> {
     fn read(&mut self, log: &NodeLog, signer: &Vkey, about: &Digest) {
         let mut authorship = log.authorship(about, signer);
         self.has_gap |= authorship.gaps.reason.is_some();
+        if let Some(outage) = &authorship.gaps.outage {
+            self.outage.get_or_insert_with(|| outage.clone());
+            self.is_excused = false;
+        }
         if self.is_routine && *about == self.digest {
             let is_skipped = authorship.is_retracted() || !authorship.gaps.hidden.is_empty();
             let is_settled = authorship.gaps.outage.is_none() && authorship.all.iter().any(|it| it.is_own);
@@ -125,7 +142,9 @@ impl<'a> Lineage<'a> {
         let mut files: Vec<_> =
             sources.iter().flat_map(|(it, _)| Inherited::of(&it.found.attestation).files).collect();
         let mut seen = BTreeSet::new();
-        files.retain(|(size, _)| seen.insert((size.digest, size.name.clone())));
+        files.retain(|(size, it)| {
+            seen.insert((size.digest, it.name.as_ref().map(|name| name.hashed(&size.digest))))
+        });
         if !files.is_empty() {
             files.extend(self.own_name(&files, claim));
         }
@@ -181,14 +200,15 @@ impl<'a> Lineage<'a> {
     }
 
     /// Returns a subject with the file's name, if it was signed only under others. Its readers would find it renamed.
-    fn own_name(&self, files: &[(PhotoFile, String)], claim: &Claim) -> Option<(PhotoFile, String)> {
-        let name = claim.name_of(self.file, &self.digest)?;
-        let mut copies = files.iter().filter(|(size, _)| size.digest == self.digest);
-        if copies.any(|(size, _)| size.name.as_ref().is_none_or(|name| !is_renamed(name, self.file))) {
+    fn own_name(&self, files: &[(PhotoFile, SignedFile)], claim: &Claim) -> Option<(PhotoFile, SignedFile)> {
+        let own = SignedFile::new(&self.digest, Some(claim.name_of(self.file, &self.digest)?));
+        let name = own.plain_name().map(String::from);
+        // A hash doesn't do for a writer who asks for names.
+        let will_do = |it: &SignedFile| name.is_none() || it.name.is_none() || it.plain_name().is_some();
+        if files.iter().any(|(_, it)| covers(it, self.file, own.digest) && will_do(it)) {
             return None;
         }
-        let subject = SignedFile::named(&name, &self.digest).json;
-        Some((PhotoFile { digest: self.digest, name: Some(name), url: None, size: None }, subject))
+        Some((PhotoFile { digest: self.digest, name, url: None, size: None }, own))
     }
 }
 
@@ -196,15 +216,14 @@ impl Inherited {
     /// Takes all subjects of a photo statement.
     pub(crate) fn of(attestation: &Attestation) -> Self {
         let Some(photo) = PhotoStatement::parse(attestation.payload()) else { return Self::default() };
-        let subjects = SignedFile::all_in(attestation).into_iter().map(|subject| subject.json);
+        let subjects = SignedFile::all_in(attestation);
         let files = photo.files().cloned().zip(subjects).collect();
         Self { files, warnings: Vec::new() }
     }
 
     /// Returns the subjects as JSON, if there are any.
     pub(crate) fn subjects(&self) -> Option<String> {
-        let subjects: Vec<_> = self.files.iter().map(|(_, subject)| subject.as_str()).collect();
-        (!subjects.is_empty()).then(|| format!("[{}]", subjects.join(",")))
+        (!self.files.is_empty()).then(|| naming::list(self.files.iter().map(|(_, subject)| subject)))
     }
 }
 

@@ -1,29 +1,10 @@
 //! Comparing and joining two receipts of one entry, so that no cosignature is lost.
 
-use jurat_log::{
-    Attestation, BatchStamp, Checkpoint, Note, NoteSignature, Origin, Receipt, Statement,
-    validate_attestation,
-};
+use jurat_log::{BatchStamp, Checkpoint, Note, NoteSignature, Origin, Receipt};
 use jurat_verify::Anchor;
 
 pub(super) fn origin_of(receipt: &str) -> Option<Origin> {
     Some(Checkpoint::parse(note_of(receipt)?.text()).ok()?.origin().clone())
-}
-
-/// Returns true if two attestations have the same statement, byte for byte. The one exception is the layout of
-/// early releases, which named the attestor outside the predicate.
-pub(super) fn says_the_same(known: &Attestation, wanted: &Attestation) -> bool {
-    let in_current_layout = || {
-        let statement = validate_attestation(known).ok()?;
-        let attestor = statement.attestor()?;
-        if statement.predicate().is_some_and(|predicate| predicate.contains(&attestor.to_string())) {
-            return None;
-        }
-        Statement::compose(statement.subjects(), statement.predicate_type(), statement.predicate(), attestor)
-            .ok()
-    };
-    known.payload_type() == wanted.payload_type()
-        && (known.payload() == wanted.payload() || in_current_layout().as_deref() == Some(wanted.payload()))
 }
 
 /// Returns true if the first of two receipts of one entry proves an earlier time.

@@ -35,7 +35,7 @@ pub(crate) struct Authored {
     pub(crate) is_own: bool,
     pub(crate) is_plain: bool,
     /// True if an attestor logged it during their time in the federation, whose readers trust no other statement.
-    is_vouched: bool,
+    pub(crate) is_vouched: bool,
 }
 
 /// The present state of an author's statement.

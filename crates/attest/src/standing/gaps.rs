@@ -6,7 +6,7 @@
 //! | the node has pruned the file's first entries | skips the file, unless it only repeats the file's one entry |
 //! | a stolen key's statement is [undecided](super::undecided), and could change what it signs | skips the file |
 //! | a request fails, or its response is stale or false | skips the file and fails, so that it is repeated |
-//! | strangers' hidden entries, or a log without look-ups that can't be read whole | signs, since no later run would see more |
+//! | strangers' hidden entries, or a log without look-ups that can't be read whole | signs only a file without earlier evidence |
 
 use jurat_crypto::VerifyingKey;
 use jurat_log::internal::{Redaction, Tombstone};

@@ -13,7 +13,7 @@ use super::{
     family::Family,
     gaps::Hidden,
 };
-use crate::{Digest, Failure};
+use crate::{Digest, Failure, naming};
 
 pub(crate) struct Past {
     /// The statements about each file, in the order of the new statement's subjects.
@@ -163,6 +163,14 @@ impl Past {
     pub(crate) fn has(&self, new: &Attestation) -> bool {
         let id = withdrawal_subject(new);
         self.statements().any(|it| withdrawal_subject(&it.found.attestation) == id)
+    }
+
+    /// Replaces a new statement by the key's earlier one, if that says the same.
+    pub(crate) fn prefer_earlier(&self, new: &mut Attestation) {
+        let first = self.files.first().into_iter().flat_map(|(_, authorship)| &authorship.all);
+        if let Some(earlier) = naming::said_before(first.map(|it| &it.found.attestation), new) {
+            *new = earlier.clone();
+        }
     }
 
     /// Returns true if the author has replaced or withdrawn a caption for any of the files.

@@ -8,7 +8,7 @@ use jurat_photo::{CLOSE_DISTANCE, Hash};
 use jurat_verify::internal::PhotoStatement;
 
 use super::{Answer, NodeLog, Reader, authorship::Authorship};
-use crate::{Digest, Failure, Vkey, Warning, changes::Replaced, names, photo};
+use crate::{Failure, Vkey, Warning, changes::Replaced, names, photo};
 
 /// The effect of a file's earlier contents on a routine run.
 pub(crate) enum Effect {
@@ -26,7 +26,7 @@ impl Effect {
             // The look-up of the present content reports such a log.
             Err(_) if !reader.offers_lookups() => Ok(Self::None),
             Err(outage) => Err(Failure::Unreachable(format!(
-                "skipped: can't look up whether the earlier content of {} was withdrawn: {outage}; try again",
+                "not attested: can't look up whether the earlier content of {} was withdrawn: {outage}; try again",
                 names::shown(&replaced.file)
             ))),
             effect => effect,
@@ -86,34 +86,6 @@ impl NodeLog {
         }
         Ok(Answer { value: effect, is_final })
     }
-
-    /// Returns a warning for each file or folder of which the author has withdrawn an earlier content or manifest, or may
-    /// have. Fails if only a later run can tell.
-    pub(crate) fn withdrawn_contents(
-        &self,
-        files: &[(PathBuf, Vec<Digest>)],
-        signer: &Vkey,
-    ) -> Result<Answer<Vec<Warning>>, Failure> {
-        let mut answer = Answer { value: Vec::new(), is_final: true };
-        let mut unchecked = Vec::new();
-        'files: for (file, earlier) in files {
-            let mut gap = None;
-            for content in earlier {
-                let authorship = self.authorship(content, signer);
-                answer.is_final &= authorship.is_final();
-                if authorship.is_retracted() {
-                    let reason = self.last_reason(&authorship);
-                    answer.value.push(Warning::WasWithdrawn { file: file.clone(), reason });
-                    continue 'files;
-                }
-                authorship.gaps.outage.clone().map_or(Ok(()), Err)?;
-                gap = gap.or_else(|| gap_in(&authorship));
-            }
-            unchecked.extend(gap.map(|gap| (file.clone(), gap)));
-        }
-        answer.value.extend(not_checked(unchecked));
-        Ok(answer)
-    }
 }
 
 /// Returns the gap that may hide that an earlier content was withdrawn.
@@ -122,7 +94,7 @@ fn gap_in(earlier: &Authorship) -> Option<Failure> {
 }
 
 /// Returns one warning for all files that are signed despite a gap.
-pub(super) fn not_checked(gaps: Vec<(PathBuf, Failure)>) -> Option<Warning> {
+pub(crate) fn not_checked(gaps: Vec<(PathBuf, Failure)>) -> Option<Warning> {
     let reason = gaps.first()?.1.to_string();
     Some(Warning::NotChecked { files: gaps.into_iter().map(|(file, _)| file).collect(), reason })
 }

@@ -6,12 +6,13 @@ use std::{
 };
 
 use jurat_log::internal::withdrawal_subject;
+use jurat_text::Command;
 use jurat_verify::internal::{PhotoStatement, check_withdrawable, checkpoint, statement::Nature};
 
 use super::held::{AttestedFile, Held};
 use crate::{
     Digest, Failure, Vkey, Warning, names,
-    revision::SignedFile,
+    naming::SignedFile,
     standing::{
         Found, NodeLog, Plain,
         authorship::{Authored, Authorship},
@@ -37,6 +38,8 @@ pub(super) struct Choice {
     pub(super) files: Vec<Digest>,
     /// True if a plain statement stays.
     pub(super) needs_admin: bool,
+    /// True if the federation's readers go on trusting the file.
+    pub(super) stays_trusted: bool,
     /// The sizes that stay, because another photo has them too.
     shared: BTreeSet<Digest>,
 }
@@ -74,7 +77,7 @@ impl Choice {
                     index: *index,
                     attestor: attestation.attestor().clone().into(),
                     caption: caption.clone(),
-                    name,
+                    name: name.and_then(|name| name.plain().map(Into::into)),
                     digest,
                     is_former,
                 });
@@ -135,7 +138,7 @@ impl Chooser<'_> {
     }
 
     pub(super) fn by_file(&self, file: &AttestedFile) -> Result<Choice, Failure> {
-        let mut warnings: Vec<Warning> = file.folders.iter().cloned().map(Warning::ListedInFolder).collect();
+        let mut warnings = self.standing_folders(file);
         // The first meaning is the usual one. The second serves an admin, and a file that has changed or is gone.
         let own = file.digest.map(|digest| (self.own, digest));
         for (signer, digest) in own.into_iter().chain(common_to_receipts(file)) {
@@ -156,9 +159,17 @@ impl Chooser<'_> {
 
         match file.receipts.as_slice() {
             [] => Err(self.nothing_about(&names::shown(&file.path), &warnings)),
+            [(path, Ok(only))] if only.is_finding && !warnings.iter().any(Warning::is_gap) => {
+                Err(Failure::Usage(format!(
+                    "found no plain statement of {} about {}, and its only receipt is a finding; to take that back, name it:{}",
+                    self.own.name(),
+                    names::shown(&file.path),
+                    Command::new("jurat withdraw").path(path, "RECEIPT").flag("--reason TEXT").line()
+                )))
+            }
             [(path, only)] => {
                 let mut choice = self.by_receipt(only.as_ref().map_err(Failure::clone)?)?;
-                // The statement that was meant may be in the gap, and this one may be a finding.
+                // The statement that was meant may be in the gap.
                 if warnings.iter().any(Warning::is_gap) {
                     return Err(self.nothing_about(&names::shown(&file.path), &warnings));
                 }
@@ -172,6 +183,18 @@ impl Chooser<'_> {
                 Err(Failure::Usage(format!("there are several receipts; name one: {}", shown.join(", "))))
             }
         }
+    }
+
+    /// Names the manifests of folders by which the key's author goes on vouching for a file.
+    pub(super) fn standing_folders(&self, file: &AttestedFile) -> Vec<Warning> {
+        let stands = |held: &Held| {
+            let signer = held.attestation.attestor().key();
+            self.is_of_this_log(held)
+                && (signer == self.own.key() || self.log.are_colleagues(self.own, signer) != Ok(false))
+                && !self.log.is_withdrawn(&held.attestation)
+        };
+        let standing = file.folders.iter().filter(|(_, receipts)| receipts.iter().any(stands));
+        standing.map(|(manifest, _)| Warning::ListedInFolder(manifest.clone())).collect()
     }
 
     /// Chooses the statements of each signer, if all of a file's receipts vouch for it, and the key may withdraw them all.
@@ -232,6 +255,7 @@ impl Chooser<'_> {
         let mut seen = choice.subjects();
         let mut asked = choice.shared.clone();
         let mut left = Vec::new();
+        let mut stays_trusted = false;
         for target in choice.statements.iter().filter(|found| found.nature() != Nature::Finding) {
             let signer = target.attestation.attestor();
             if self.log.federation_of(signer) == Ok(None) {
@@ -244,14 +268,15 @@ impl Chooser<'_> {
                     let is_mine = statement.is_own && signer.key() == self.own.key();
                     let vouches = !is_mine && statement.vouches();
                     if vouches && seen.insert(withdrawal_subject(&statement.found.attestation)) {
+                        stays_trusted |= statement.is_plain && statement.is_vouched;
                         left.push(statement.found);
                     }
                 }
-                choice
-                    .warnings
-                    .extend(authorship.gaps.reason.map(|gap| Warning::ColleaguesUnknown(gap.to_string())));
+                let gap = authorship.gaps.reason.or(authorship.gaps.outage);
+                choice.warnings.extend(gap.map(|gap| Warning::ColleaguesUnknown(gap.to_string())));
             }
         }
+        choice.stays_trusted = stays_trusted;
         for found in left {
             choice.leave(found);
         }

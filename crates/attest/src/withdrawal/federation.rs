@@ -39,7 +39,7 @@ impl Chooser<'_> {
 
         // The log doesn't list a manifest under its file's digest, so only its receipt leads to it.
         let mut choice = Choice::default();
-        choice.warnings.extend(file.folders.iter().cloned().map(Warning::ListedInFolder));
+        choice.warnings.extend(self.standing_folders(file));
         for (held, _) in plain.iter().filter(|(_, digests)| digests.contains(&digest)) {
             if self.check_authority(held).is_ok() {
                 choice.statements.push(held.to_found());

@@ -11,14 +11,16 @@ use jurat_log::{
 };
 use jurat_verify::internal::{
     Evidence, Need, PhotoStatement,
-    evidence::privacy::Private,
-    statement::{Nature, is_renamed, signed_name},
+    evidence::{parent, privacy::Private},
+    statement::{NameCheck, Nature},
 };
 
 use crate::{
     Digest, Failure, files,
     manifest::{self, Content, Item, Loaded},
     names,
+    naming::SignedFile,
+    place,
     standing::{Found, Plain, caption_in},
 };
 
@@ -35,8 +37,8 @@ pub(super) struct AttestedFile {
     pub(super) digest: Option<Digest>,
     /// The receipts that are named after it or its manifests, or the reasons why they can't be read.
     pub(super) receipts: Vec<(PathBuf, Result<Held, Failure>)>,
-    /// The manifests of the folders above it that list its content.
-    pub(super) folders: Vec<PathBuf>,
+    /// The manifests of the folders above it that list its content, each with its receipts.
+    pub(super) folders: Vec<(PathBuf, Vec<Held>)>,
     private: Private,
 }
 
@@ -48,6 +50,8 @@ pub(super) struct Held {
     pub(super) attestation: Attestation,
     /// Its claim, if it is a plain statement, or endorses a plain manifest of one file.
     pub(super) plain: Option<Plain>,
+    /// True if it is a finding, or endorses a manifest that is one.
+    pub(super) is_finding: bool,
 }
 
 impl Named {
@@ -95,13 +99,16 @@ impl AttestedFile {
         let mut folders = Vec::new();
         if let Some(digest) = &digest {
             for manifest in evidence.enclosing(path).into_iter().flat_map(|folder| folder.manifests) {
-                if evidence.manifest(&manifest).is_ok_and(|loaded| loaded.with_content(digest).is_some()) {
-                    folders.push(manifest);
+                if let Ok(loaded) = evidence.manifest(&manifest)
+                    && loaded.with_content(digest).is_some()
+                {
+                    let receipts = evidence.receipts_of_manifest(&loaded);
+                    folders.push((manifest, receipts.iter().filter_map(|it| Held::read(it).ok()).collect()));
                 }
             }
         }
 
-        let private = Private::around(evidence, &[path], &BTreeSet::from_iter(files::directory_behind(path)));
+        let private = Private::of_named(evidence, &[path]);
         Ok(Self { path: path.into(), digest, receipts: receipts.collect(), folders, private })
     }
 
@@ -144,9 +151,15 @@ impl Held {
     pub(super) fn of_sizes<'a>(path: &Path, statements: impl Iterator<Item = &'a Attestation>) -> Vec<Self> {
         let mut evidence = Evidence::default();
         let mut receipts = BTreeSet::new();
-        for photo in statements.filter_map(|statement| PhotoStatement::parse(statement.payload())) {
-            for name in photo.files().filter_map(|size| Path::new(size.name.as_ref()?).file_name()) {
-                receipts.extend(evidence.receipts_of(&path.with_file_name(name)));
+        let photos = statements.filter(|statement| PhotoStatement::parse(statement.payload()).is_some());
+        let sizes: Vec<_> = photos.flat_map(SignedFile::all_in).collect();
+        if sizes.is_empty() {
+            return Vec::new();
+        }
+        let listing = evidence.listing(parent(path));
+        for file in listing.all.iter().flat_map(|sidecar| sidecar.owners()) {
+            if sizes.iter().any(|size| size.has_name_of(&file)) {
+                receipts.extend(evidence.receipts_of(&file));
             }
         }
         receipts.iter().filter_map(|receipt| Self::read(receipt).ok()).collect()
@@ -158,7 +171,13 @@ impl Held {
         let bytes = files::restore_signed(bytes, files::is_receipt);
         let receipt = Receipt::parse(&bytes).map_err(|_| unreadable())?;
         let attestation = Attestation::from_envelope(receipt.extra()).map_err(|_| unreadable())?;
-        Ok(Self { path: path.into(), plain: Plain::of(&attestation), receipt, attestation })
+        Ok(Self {
+            path: path.into(),
+            plain: Plain::of(&attestation),
+            is_finding: place::is_finding(&attestation),
+            receipt,
+            attestation,
+        })
     }
 
     /// Takes over what a manifest says, if the receipt is that of one of these.
@@ -170,13 +189,14 @@ impl Held {
         let digest = statement.subjects().first().and_then(Subject::sha256);
         let endorsed =
             digest.and_then(|digest| manifests.iter().find(|manifest| manifest.has_digest(&digest)));
-        Self { plain: endorsed.and_then(|manifest| plain_in(manifest)), ..self }
+        let is_finding =
+            self.is_finding || endorsed.is_some_and(|manifest| manifest.nature == Nature::Finding);
+        Self { plain: endorsed.and_then(|manifest| plain_in(manifest)), is_finding, ..self }
     }
 
     /// Returns true if the statement has a digest under the name of a file.
     pub(super) fn has_name_of(&self, digest: &Digest, file: &Path) -> bool {
-        let Ok(statement) = validate_attestation(&self.attestation) else { return false };
-        signed_name(&statement, digest, file).is_some_and(|name| !is_renamed(name, file))
+        NameCheck::of(&self.attestation, digest, file) == NameCheck::Same
     }
 
     pub(super) fn to_found(&self) -> Found {

@@ -15,13 +15,12 @@ use jurat_attest::{
     Anchor, Attester, Batch, Claim, Council, Event, Files, Photo, Signer, Trust, Warning,
     internal::{first_node_in, with_spares},
 };
-use jurat_verify::internal::evidence::sidecar::Sidecar;
 
 use crate::{
     Failure,
     files::readers_view,
     shared::{
-        confirmation::confirm,
+        confirmation::{can_ask, confirm},
         context::{Context, TIMEOUT},
         files,
         keys::{passphrase::PassphraseArguments, public_key::PublicKey, signer},
@@ -38,12 +37,12 @@ pub(crate) const DEFAULT_PREDICATE_TYPE: &str = jurat_verify::PLAIN_TYPE;
 
 /// Sign and log files or photos, or correct their captions, and write the receipts
 ///
-/// What is attested is public for ever, in clear: the names of the files, their SHA-256 digests, the
-/// predicate, and the attestor's name and key. --no-names leaves the file names out. The content of the files
-/// is not sent. With --private, the log shows only the attestor and the time.
+/// The log shows for ever: each file's SHA-256 digest and a hash of its name, the caption or predicate, and the
+/// attestor's name and key. The content of the files is not sent. With --private, the log shows only the attestor
+/// and the time.
 #[derive(Debug, Args)]
 #[command(after_help = "Example, after 'jurat use URL --key ana.key': jurat attest report.pdf\n\
-    writes the receipt to report.pdf.jurat, which 'jurat verify' checks offline. A second attestor or\n\
+    writes the receipt to report.pdf.jurat, which 'jurat verify' checks. A second attestor or\n\
     log gets report.pdf.KEYID.jurat. Attesting again updates a receipt only if you have a history or\n\
     policy, and keeps any added cosignatures. After an interruption, run the command again. Only\n\
     a command that is killed, is interrupted twice or loses its terminal leaves temporary files,\n\
@@ -52,15 +51,13 @@ pub(crate) const DEFAULT_PREDICATE_TYPE: &str = jurat_verify::PLAIN_TYPE;
     attests a folder as a unit. Keep photos.jurat.json and its receipt: 'jurat verify photos' needs\n\
     both.\n\n\
     Example: jurat attest --photo a.jpg --rendition a-640.jpg --url https://images.example/2026/\n\
-    logs one statement for both sizes, which 'jurat find --similar' finds from a copy.\n\n\
-    PUBLIC FOR EVER: file names, digests, caption, finding, predicate, URL, attestor, and whole DSSE\n\
-    envelopes. --no-names leaves the file names out.")]
+    logs one statement for both sizes, which 'jurat find --similar' finds from a copy.")]
 #[expect(clippy::struct_excessive_bools, reason = "each is a flag")]
 pub(crate) struct Arguments {
     /// Files to attest, or their digests as sha256:HEX; with -r, --manifest or --private also directories
     #[arg(value_name = "FILE", required_unless_present_any = ["dsse", "checksums"])]
     files: Vec<PathBuf>,
-    /// Attest the digests in a list such as SHA256SUMS; a line fails if its file is known, and differs
+    /// Attest the digests in a list such as SHA256SUMS; a line fails if its file is at hand, and differs
     #[arg(long, value_name = "FILE", conflicts_with = "dsse")]
     checksums: Option<PathBuf>,
     /// Keep the statement in FILE.jurat.json and log its digest: for a whole folder, or a large predicate
@@ -69,6 +66,9 @@ pub(crate) struct Arguments {
     /// Like --manifest, with a random salt: only those who have the manifest can tell what was attested
     #[arg(long, conflicts_with = "dsse")]
     private: bool,
+    /// Publish files although they were attested with --private
+    #[arg(long, conflicts_with_all = ["dsse", "private"])]
+    public: bool,
     /// Log a perceptual hash, so that readers can find the picture from a copy. The hash is public and reveals the
     /// picture's outlines. Works with --finding too
     #[arg(long, conflicts_with_all = ["dsse", "checksums"])]
@@ -76,7 +76,7 @@ pub(crate) struct Arguments {
     /// Another size of the photo, which shares its statement; repeat it for up to 16
     #[arg(long, value_name = "FILE", requires = "photo", conflicts_with_all = ["dsse", "checksums"])]
     rendition: Vec<PathBuf>,
-    /// The URL prefix under which you serve the photo's files, so that readers can compare their copies
+    /// The URL prefix under which you serve the photo's files, so that readers can compare their copies; implies --names
     #[arg(long, value_name = "PREFIX", requires = "photo", conflicts_with_all = ["dsse", "checksums"])]
     url: Option<String>,
     /// Skip a name at any depth, such as '*.tmp', or a path relative to the given or current directory
@@ -88,7 +88,13 @@ pub(crate) struct Arguments {
     /// For loops and scheduled jobs: skip a withdrawn file and a receipt beside its file, and never bring back a replaced caption or replace a colleague's correction; implied by -r and --checksums
     #[arg(long, conflicts_with_all = ["dsse", "print_dsse"])]
     routine: bool,
-    /// For archives: refuse an attested file that has changed or can't be read, and a manifest that would drop a missing one, and exit with 1
+    /// Vouch for a file that you or your federation have withdrawn, or for a manifest that lists one
+    #[arg(long, conflicts_with_all = ["dsse", "routine", "checksums", "finding"])]
+    vouch_again: bool,
+    /// Sign the changed files in a folder, and settle the loss of missing ones; otherwise they fail the run
+    #[arg(long, conflicts_with = "dsse")]
+    accept_changes: bool,
+    /// Refuse a changed file that is named by itself or in a list, as a run over a folder does
     #[arg(long, conflicts_with = "dsse")]
     refuse_changed: bool,
     /// The attestor's key file, the public half of a key in ssh-agent, or a node's directory; with --dsse the signer's
@@ -102,7 +108,10 @@ pub(crate) struct Arguments {
     /// Where the receipt goes; for several files, a directory [default: beside each file]
     #[arg(short, long, alias = "output", value_name = "PATH", conflicts_with = "print_dsse")]
     out: Option<PathBuf>,
-    /// Attest only the digests, keeping file names private
+    /// Publish the files' names, for ever, instead of their hashes
+    #[arg(long, conflicts_with = "dsse", overrides_with = "no_names")]
+    names: bool,
+    /// Leave out even the hashes of the names, with which anyone can test a guess
     #[arg(long, conflicts_with = "dsse")]
     no_names: bool,
     /// The predicate type, a URI
@@ -114,7 +123,7 @@ pub(crate) struct Arguments {
     /// A description that readers see with the verdict; replaces your or a colleague's earlier caption
     #[arg(long, value_name = "TEXT", conflicts_with_all = ["predicate", "dsse"])]
     caption: Option<String>,
-    /// Dispute the files; readers who trust you see this text when they verify online
+    /// Dispute the files; readers who trust you see this text with the verdict
     #[arg(long, value_name = "TEXT", conflicts_with_all = ["caption", "predicate", "dsse"], value_parser = NonEmptyStringValueParser::new())]
     finding: Option<String>,
     /// Check the receipts against this policy before writing them
@@ -139,12 +148,17 @@ impl Arguments {
         self.manifest || self.private
     }
 
+    /// Returns true if a person decides about a withdrawn file, which a script would get refused.
+    fn asks_to_vouch_again(&self) -> bool {
+        let is_alone = self.files.len() == 1 && !self.recursive && !self.routine && self.checksums.is_none();
+        is_alone && !self.vouch_again && can_ask()
+    }
+
     /// Describes the flags that have no effect with the others.
     fn idle_flags(&self) -> impl Iterator<Item = String> {
         let has_folder = (self.recursive || self.no_names) && self.files.iter().any(|path| path.is_dir());
         let is_whole = has_folder && self.writes_manifests();
         let (is_signed, signed) = (self.dsse.is_some(), "the envelopes are signed already");
-        let is_evidence = |path: &PathBuf| Sidecar::of(path).is_some();
         let flags = [
             (self.recursive && !has_folder, "-r", "none of these is a directory"),
             (self.recursive && is_whole, "-r", "a folder gets one manifest for all its files"),
@@ -152,11 +166,6 @@ impl Arguments {
                 self.no_names && is_whole,
                 "--no-names",
                 "a folder's manifest has the names, and the log gets none",
-            ),
-            (
-                self.routine && self.writes_manifests() && !self.files.iter().any(is_evidence),
-                "--routine",
-                "a manifest lists withdrawn files too",
             ),
             (is_signed && self.predicate.is_some(), "--predicate", signed),
             (is_signed && self.predicate_type != DEFAULT_PREDICATE_TYPE, "--type", signed),
@@ -177,7 +186,7 @@ impl Arguments {
         files.recursive = self.recursive;
         files.exclude.clone_from(&self.exclude);
         files.out.clone_from(&self.out);
-        files.publishes_lone_file = true;
+        files.accepts_changes = self.accept_changes;
         files.refuses_changes = self.refuse_changed;
         files
     }
@@ -197,6 +206,15 @@ impl Arguments {
 
         if self.routine {
             claim = claim.routine();
+        }
+        if self.public {
+            claim = claim.public();
+        }
+        if self.vouch_again || self.asks_to_vouch_again() {
+            claim = claim.vouch_again();
+        }
+        if self.names {
+            claim = claim.with_names();
         }
         if self.no_names {
             claim = claim.without_names();
@@ -246,9 +264,9 @@ fn predicate_file(typed: &str) -> Option<&Path> {
 
 /// Warns of a text like `@FILE`, which only `--predicate` reads. Elsewhere it may be someone's handle, so it stays as it is.
 pub(crate) fn warn_of_file_name(flag: &str, text: &str, output: Output) {
-    if let Some(path) = text.strip_prefix('@').filter(|path| Path::new(path).is_file()) {
+    if text.strip_prefix('@').is_some_and(|path| Path::new(path).is_file()) {
         output.complain(&format!(
-            "{flag} takes the words {text} as they are; for the content of that file, write {flag} \"$(cat {path})\""
+            "{flag} takes the words {text} as they are; for the content of that file, write {flag} \"$(cat FILE)\""
         ));
     }
 }
@@ -338,7 +356,7 @@ fn submit(
         interruption::watch(batch.pause());
     }
     let submitted = batch.submit_if(council, |warnings| {
-        let mut risks: Vec<_> = warnings.iter().filter_map(revival_in).collect();
+        let mut risks: Vec<_> = warnings.iter().filter_map(|it| revival_in(it, arguments)).collect();
         let corrects_nothing = warnings.iter().any(|warning| matches!(warning, Warning::NotEnrolled { .. }));
         if arguments.caption.is_some() && (awaits_enrolment || corrects_nothing) {
             risks.push(
@@ -350,19 +368,19 @@ fn submit(
         }
         if risks.is_empty() { Ok(()) } else { confirm(&risks.join("\n")) }
     });
-    let files = printer.sum_up();
+    let (files, paths) = printer.sum_up();
     if let Some(signer) = opened
         && arguments.caption.is_some()
     {
-        readers_view::after_caption(&Attester::new(signer, council.clone()), &files, output);
+        readers_view::after_caption(&Attester::new(signer, council.clone()), &files, &paths, output);
     }
     submitted
 }
 
 /// Describes the earlier decision that a statement would undo.
-fn revival_in(warning: &Warning) -> Option<String> {
+fn revival_in(warning: &Warning, arguments: &Arguments) -> Option<String> {
     match warning {
-        Warning::VouchesAgain { .. } => Some(format!("{warning}.")),
+        Warning::VouchesAgain { .. } | Warning::NotChecked { .. } if !arguments.vouch_again => Some(format!("{warning}.")),
         Warning::OldCaption { .. } => Some("Readers will see the old caption again.".into()),
         _ => None,
     }

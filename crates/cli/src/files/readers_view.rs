@@ -1,11 +1,18 @@
 //! The last lines of `attest` and `withdraw` on a terminal: what readers see afterwards.
 
-use std::io::{self, IsTerminal as _};
+use std::{
+    io::{self, IsTerminal as _},
+    path::PathBuf,
+};
 
 use jurat_attest::{Attester, Digest};
 use jurat_verify::{Author, Outcome, Statement, Verdict};
 
-use crate::{shared::output::Output, statement::shortened};
+use crate::{
+    names,
+    shared::output::Output,
+    statement::{NameCheck, shortened},
+};
 
 /// Maximum number of files that are looked up, not counting their other sizes. Each takes several requests.
 pub(super) const MAX_FILES: usize = 32;
@@ -15,19 +22,19 @@ pub(super) fn is_wanted(output: Output) -> bool {
     !output.is_json() && io::stdout().is_terminal()
 }
 
-pub(super) fn after_withdrawal(attester: &Attester, files: &[Digest], output: Output) {
-    print(&look_up(attester, files, output), false, output);
+pub(super) fn after_withdrawal(attester: &Attester, files: &[Digest], paths: &[PathBuf], output: Output) {
+    print(&look_up(attester, files, output), paths, false, output);
 }
 
 /// Prints nothing for files that have had no other caption.
-pub(super) fn after_caption(attester: &Attester, files: &[Digest], output: Output) {
+pub(super) fn after_caption(attester: &Attester, files: &[Digest], paths: &[PathBuf], output: Output) {
     if files.iter().all(|file| attester.was_new(file)) {
         return;
     }
     let verdicts = look_up(attester, files, output);
     let mut authors = verdicts.iter().filter_map(|(_, verdict)| author_in(verdict));
     if authors.any(|author| !author.replaced.is_empty() || !author.withdrawals.is_empty()) {
-        print(&verdicts, true, output);
+        print(&verdicts, paths, true, output);
         if files.len() > MAX_FILES {
             output.say(&format!("these are the first {MAX_FILES} files; 'jurat verify' checks the others"));
         }
@@ -45,14 +52,20 @@ fn look_up(attester: &Attester, files: &[Digest], output: Output) -> Vec<(Digest
     })
 }
 
-/// Prints one line for all files with the same answer.
-fn print(verdicts: &[(Digest, Verdict)], with_replaced: bool, output: Output) {
+/// Prints one line for all files with the same answer. `paths` are tried for the names that the log has only as hashes.
+fn print(verdicts: &[(Digest, Verdict)], paths: &[PathBuf], with_replaced: bool, output: Output) {
     let mut lines: Vec<(String, Vec<String>)> = Vec::new();
     for (digest, verdict) in verdicts {
         let answer = describe(verdict, with_replaced);
         let first =
             author_in(verdict).and_then(|author| author.first_logged.as_ref()).or(verdict.statement());
-        let name = first.and_then(Statement::name).map_or_else(|| format!("sha256:{digest}"), shortened);
+        let at_hand = || {
+            let statement = first?.attestation();
+            let path = paths.iter().find(|path| NameCheck::of(statement, digest, path) == NameCheck::Same);
+            path.map(|path| names::shown(path))
+        };
+        let name = first.and_then(Statement::name).map(shortened).or_else(at_hand);
+        let name = name.unwrap_or_else(|| format!("sha256:{digest}"));
         match lines.iter_mut().find(|(known, _)| *known == answer) {
             Some((_, names)) => names.push(name),
             None => lines.push((answer, vec![name])),

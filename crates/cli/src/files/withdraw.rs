@@ -8,14 +8,13 @@ use std::{
 use clap::{Args, builder::NonEmptyStringValueParser};
 use jurat_attest::{Attester, Digest, Target, Vkey, Warning, Withdrawal};
 use jurat_log::Receipt;
+use jurat_text::Command;
 use serde::Serialize;
 
 use crate::{
     Failure,
     files::{attest::warn_of_file_name, readers_view},
-    names,
     shared::{
-        advice::quoted,
         confirmation::{ask, can_ask, confirm},
         context::Context,
         files,
@@ -29,14 +28,13 @@ use crate::{
 #[derive(Debug, Args)]
 #[command(
     after_help = "Example: jurat withdraw photo.jpg --reason staged --key ana.key --node http://127.0.0.1:8100\n\
-    withdraws all your plain statements about the photo, whatever their captions. Findings and the\n\
-    manifests of folders stay, with one exception: if you have no plain statement and the photo has just\n\
-    one receipt, that receipt's statement is withdrawn, whatever its kind.\n\
+    withdraws all your plain statements about the photo, whatever their captions. A finding is\n\
+    withdrawn only by its receipt.\n\
     A photo is withdrawn in all its sizes, with your earlier statements about each. Similar photos, and\n\
-    those that share a size, are only listed. If a colleague's statement keeps the file trusted, the\n\
-    command names it; an admin can withdraw all such statements with --colleagues.\n\n\
+    those that share a size, are only listed. If a colleague's statement or a folder's manifest keeps\n\
+    the file trusted, the command exits with 1, and prints the command that finishes the job.\n\n\
     To correct a caption, just attest again. To withdraw one statement, name its\n\
-    receipt, such as photo.jpg.jurat. Statements stay in the log. 'jurat find' and 'jurat verify --node'\n\
+    receipt, such as photo.jpg.jurat. Statements stay in the log. 'jurat find' and 'jurat verify'\n\
     show that they were withdrawn."
 )]
 pub(crate) struct Arguments {
@@ -91,7 +89,7 @@ struct OtherPhoto {
     index: u64,
     /// Its signer's vkey.
     attestor: String,
-    /// The name under which its original was signed.
+    /// The name under which its original was signed, if that is public.
     name: Option<String>,
     /// The digest of its original, as 64 hex digits.
     sha256: String,
@@ -116,7 +114,7 @@ struct LookAlike {
     index: u64,
     /// Its signer's vkey.
     attestor: String,
-    /// The name under which it was signed.
+    /// The name under which it was signed, if that is public.
     name: Option<String>,
     /// The digest of its original, as 64 hex digits.
     sha256: String,
@@ -183,7 +181,7 @@ fn submit(
     output: Output,
 ) -> Result<(), Failure> {
     let is_for_person = readers_view::is_wanted(output);
-    let is_partial = withdrawal.warnings.iter().any(Warning::is_remainder);
+    let is_partial = withdrawal.is_partial();
     let needs_admin = withdrawal.needs_admin;
     let digests = withdrawal.files.clone();
     let own = withdrawal.signer();
@@ -191,7 +189,7 @@ fn submit(
     let (standing, mut others): (Vec<_>, Vec<_>) = withdrawal.warnings.iter().cloned().partition(|warning| {
         matches!(
             warning,
-            Warning::StillStands { .. } | Warning::OtherPhoto { .. } | Warning::LookAlike { .. }
+            Warning::StillStands { .. } | Warning::OtherPhoto { .. } | Warning::LookAlike { .. } | Warning::ListedInFolder(_)
         )
     });
     let receipts = withdrawal.receipts.clone();
@@ -232,15 +230,7 @@ fn submit(
         });
         receipt_of_latest = (Some(target.index) == latest).then_some(logged.receipt);
     });
-    if receipt_of_latest.is_some() && !receipts.is_empty() {
-        let names: Vec<_> = receipts.iter().map(|path| names::shown(path)).collect();
-        output.complain(&format!(
-            "withdrawn receipts still look good offline, and fail 'jurat verify --online'; move them away if the file stays \
-             in use: {}",
-            names.join(", ")
-        ));
-    }
-    let names_admin = needs_admin && (arguments.colleagues || is_for_person);
+    let names_admin = needs_admin && (is_partial || is_for_person);
     // Each caption of another photo would repeat its line.
     let mut originals = BTreeSet::new();
     let lines = standing.iter().filter(|warning| match warning {
@@ -253,9 +243,13 @@ fn submit(
         }
         Warning::OtherPhoto { attestor, digest, .. } => {
             format!(
-                "{warning}; to withdraw it too: {}",
-                other_photos_command(arguments, digest, attestor.key() == own.key())
+                "{warning}; to withdraw it too:{}",
+                other_photos_command(arguments, digest, attestor.key() == own.key()).line()
             )
+        }
+        Warning::ListedInFolder(manifest) => {
+            let command = Command::new("jurat withdraw").path(manifest, "MANIFEST");
+            format!("{warning}:{}", with_options(command, arguments).path_option("--key", &arguments.key, "KEY").line())
         }
         _ => warning.to_string(),
     }));
@@ -264,21 +258,15 @@ fn submit(
     }
     if names_admin {
         output.complain(&format!(
-            "to retract it for the whole federation, an admin runs: {}",
-            admins_command(arguments, &digests)
+            "to retract it for the whole federation, an admin runs:{}",
+            admins_command(arguments, &digests).line()
         ));
     }
     if is_for_person {
-        readers_view::after_withdrawal(attester, &digests, output);
+        let paths = receipts.iter().map(|receipt| receipt.with_extension("")).chain([arguments.receipt.clone()]);
+        readers_view::after_withdrawal(attester, &digests, &paths.collect::<Vec<_>>(), output);
     }
-    submitted?;
-    if is_partial && (arguments.colleagues || is_offer_taken) {
-        return Err(Failure::False(
-            "the file is not fully withdrawn: a statement still vouches for it or for one of its sizes"
-                .into(),
-        ));
-    }
-    Ok(())
+    submitted
 }
 
 /// Prepares the withdrawal. Also returns true if the user has agreed to a wider one than the command line asks for.
@@ -353,30 +341,30 @@ fn warn_of_old_captions(withdrawal: &Withdrawal<'_>, output: Output) {
 }
 
 /// Names the file by its digest if that is public, since the admin may not have the file.
-fn admins_command(arguments: &Arguments, digests: &[Digest]) -> String {
-    let file = digests
-        .first()
-        .map_or_else(|| arguments.receipt.to_string_lossy().into(), |digest| format!("sha256:{digest}"));
-    format!(
-        "jurat withdraw {} --colleagues --reason {} --node {} --key ADMIN.key",
-        quoted(&file),
-        quoted(&arguments.reason),
-        quoted(&arguments.node)
-    )
+fn admins_command(arguments: &Arguments, digests: &[Digest]) -> Command {
+    let command = match digests.first() {
+        Some(digest) => by_digest(digest),
+        None => Command::new("jurat withdraw").path(&arguments.receipt, "FILE"),
+    };
+    with_options(command.flag("--colleagues"), arguments).flag("--key ADMIN.key")
 }
 
 /// Returns the command that withdraws the photo with an original, which is the key's own or else a colleague's.
-fn other_photos_command(arguments: &Arguments, original: &Digest, is_own: bool) -> String {
+fn other_photos_command(arguments: &Arguments, original: &Digest, is_own: bool) -> Command {
     if !is_own && !arguments.colleagues {
         return admins_command(arguments, &[*original]);
     }
-    format!(
-        "jurat withdraw sha256:{original}{} --reason {} --node {} --key {}",
-        if arguments.colleagues { " --colleagues" } else { "" },
-        quoted(&arguments.reason),
-        quoted(&arguments.node),
-        quoted(&arguments.key.to_string_lossy())
-    )
+    let command = by_digest(original);
+    let command = if arguments.colleagues { command.flag("--colleagues") } else { command };
+    with_options(command, arguments).path_option("--key", &arguments.key, "KEY")
+}
+
+fn by_digest(digest: &Digest) -> Command {
+    Command::new("jurat withdraw").operand(format!("sha256:{digest}"), "DIGEST")
+}
+
+fn with_options(command: Command, arguments: &Arguments) -> Command {
+    command.option("--reason", &arguments.reason, "TEXT").option("--node", &arguments.node, "URL")
 }
 
 fn check_place(out: &Path, target: &Target) -> Result<(), Failure> {

@@ -37,7 +37,7 @@ impl Attestor {
     }
 }
 
-/// Attests one file and writes its receipt, without blocking the caller's other tasks.
+/// Attests one file under its name and writes its receipt, without blocking the caller's other tasks.
 pub(crate) async fn attest_one(
     client: &Client,
     attestor: &Attestor,
@@ -45,6 +45,6 @@ pub(crate) async fn attest_one(
 ) -> Result<Attested, Failure> {
     let attester = Attester::new(attestor.signer.clone(), Context::default().council(&client.nodes(), None)?);
     let file = file.to_owned();
-    let saved = tokio::task::spawn_blocking(move || attester.attest_file(file, &Claim::plain()));
+    let saved = tokio::task::spawn_blocking(move || attester.attest_file(file, &Claim::plain().with_names()));
     saved.await.map_err(Failure::unreachable)?.map(Attested::from)
 }

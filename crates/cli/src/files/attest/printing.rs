@@ -6,7 +6,7 @@ use std::{
 };
 
 use indicatif::ProgressBar;
-use jurat_attest::{Digest, Event, Saved, Warning, internal::public_files_in};
+use jurat_attest::{Digest, Event, Flaw, Saved, Warning, internal::public_files_in};
 use jurat_client::time::parse_rfc3339;
 use jurat_log::{Attestation, Receipt};
 use jurat_member::Limits;
@@ -44,6 +44,16 @@ pub(crate) struct Attested {
     /// The members that cosigned the checkpoint, according to the node. Without a history or policy, only `jurat verify`
     /// checks them.
     pub(crate) cosigners: Vec<String>,
+}
+
+/// A file that keeps itself or its manifest from being signed, as `--json` prints it.
+#[derive(Serialize)]
+struct Refused {
+    /// The file, or the damaged receipt or manifest.
+    #[serde(serialize_with = "names::serialize")]
+    file: PathBuf,
+    /// The reason: `changed`, `missing`, `unreadable`, `damaged` or `withdrawn`.
+    refused: Flaw,
 }
 
 impl From<Saved> for Attested {
@@ -89,6 +99,8 @@ struct Totals {
     failed: usize,
     /// The digests of the first files, if a person reads the output.
     files: Vec<Digest>,
+    /// The paths of these files, and of their other sizes.
+    paths: Vec<PathBuf>,
 }
 
 fn first_file_in(receipt: &str) -> Option<Digest> {
@@ -124,6 +136,9 @@ impl Printer {
         match event {
             Event::Warning(warning) => self.above_bar(|| self.output.complain(&warning.to_string())),
             Event::Failed(failure) => self.above_bar(|| self.output.complain(failure.message())),
+            Event::Refused { file, flaw, .. } if self.output.is_json() => {
+                self.output.result(&Refused { file, refused: flaw }, String::new);
+            }
             Event::Hashed(files) => (self.on_hashed)(files),
             Event::Sending(count) => {
                 self.bar.get_or_init(|| self.output.progress(count as u64, "attesting"));
@@ -140,7 +155,7 @@ impl Printer {
     fn count(&self, event: &Event) {
         let mut totals = self.totals();
         match event {
-            Event::Warning(Warning::Skipped { .. } | Warning::SamePicture { .. }) => totals.skipped += 1,
+            Event::Warning(Warning::Skipped { .. } | Warning::ListsWithdrawn { .. } | Warning::SamePicture { .. }) => totals.skipped += 1,
             Event::Warning(Warning::Hidden { .. } | Warning::Pruned { .. }) => totals.hidden += 1,
             Event::Warning(Warning::Undecided { .. }) => totals.undecided += 1,
             Event::Failed(_) => totals.failed += 1,
@@ -150,6 +165,8 @@ impl Printer {
                     totals
                         .files
                         .extend(receipts.iter().filter_map(|saved| first_file_in(&saved.logged.receipt)));
+                    let sizes = receipts.iter().flat_map(|saved| std::iter::once(saved).chain(&saved.other_sizes));
+                    totals.paths.extend(sizes.map(|saved| saved.file.clone()));
                 }
             }
             _ => {}
@@ -163,12 +180,12 @@ impl Printer {
         files > most && readers_view::is_wanted(self.output)
     }
 
-    /// Replaces the progress bar with the total. Returns the first files' digests, if a person reads the output.
-    pub(super) fn sum_up(&self) -> Vec<Digest> {
+    /// Replaces the progress bar with the total. Returns the first files' digests and paths, if a person reads the output.
+    pub(super) fn sum_up(&self) -> (Vec<Digest>, Vec<PathBuf>) {
         if let Some(bar) = self.bar.get() {
             bar.finish_and_clear();
         }
-        let Totals { attested, skipped, hidden, undecided, failed, files } =
+        let Totals { attested, skipped, hidden, undecided, failed, files, paths } =
             std::mem::take(&mut *self.totals());
         if self.is_brief() {
             let mut parts =
@@ -185,7 +202,7 @@ impl Printer {
             }
             self.output.say(&parts.join(", "));
         }
-        files
+        (files, paths)
     }
 
     fn print_receipts(&self, receipts: Vec<Saved>) {

@@ -38,14 +38,14 @@ pub(super) async fn enrol(user: &User, council: &Founded, member: usize, key: &s
 pub(super) async fn dispute_crop(user: &User, council: &Founded) -> Result<String, Failure> {
     user.run(&["keygen", "--name", "facts.example/checker", "-o", "checker.key"]).await?;
     enrol(user, council, 1, "checker").await?;
-    let logged = user.run(&["attest", CROP, "--finding", FINDING, "--key", "checker.key"]).await?;
+    let logged = user.run(&["attest", CROP, "--names", "--finding", FINDING, "--key", "checker.key"]).await?;
     Ok(format!("a fact-checker disputes the crop in entry {}: \"{FINDING}\"", logged["index"]))
 }
 
 /// Lets the desk attest a notice, and take it back.
 pub(super) async fn withdraw_notice(user: &User) -> Result<String, Failure> {
     files::write_whole(&user.path(NOTICE), ANNOUNCEMENT.as_bytes())?;
-    user.run(&["attest", NOTICE, "--caption", ANNOUNCEMENT]).await?;
+    user.run(&["attest", NOTICE, "--names", "--caption", ANNOUNCEMENT]).await?;
     let logged = user.run(&["withdraw", NOTICE, "--reason", REASON]).await?;
     Ok(format!("the desk withdraws a notice in entry {}: \"{REASON}\"", logged["index"]))
 }

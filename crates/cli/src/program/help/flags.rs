@@ -19,7 +19,8 @@ const VERIFY: &[Group] = &[
 const ATTEST: &[Group] = &[
     (USUAL, &["caption", "finding", "recursive", "exclude", "out"]),
     ("Photos", &["photo", "rendition", "url"]),
-    ("Folders and confidential files", &["manifest", "private", "no-names"]),
+    ("Folders and confidential files", &["manifest", "private", "public", "names", "no-names"]),
+    ("Changed and withdrawn files", &["accept-changes", "refuse-changed", "vouch-again", "routine"]),
     (
         "The key and the log, without 'jurat use'",
         &["key", "passphrase-file", "node", "council", "policy", "proxy"],

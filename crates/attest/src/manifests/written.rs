@@ -1,0 +1,113 @@
+//! The check that keeps a new manifest from vouching for a withdrawn file.
+
+use std::{
+    collections::BTreeSet,
+    fs,
+    path::{Path, PathBuf},
+};
+
+use crate::{
+    Digest, Event, Failure, Flaw, Warning,
+    event::Reporter,
+    standing::{admission::unknown_past, contents::Retraction, replacements::not_checked},
+    trust::Inquiry,
+};
+
+/// A manifest that is on the disk, and not yet signed.
+pub(crate) struct Written {
+    /// The file or folder that it describes.
+    pub(super) root: PathBuf,
+    /// The files in it that were attested with other content before.
+    pub(crate) changed: Vec<PathBuf>,
+    /// The things in it that the log knows. There are none if the manifest is attested already.
+    pub(super) public: Vec<Public>,
+    /// The earlier contents of its files, whose withdrawal doesn't cover the present ones.
+    pub(super) earlier: Vec<(PathBuf, Digest)>,
+    pub(super) is_new: bool,
+    /// True if it lies beside manifests of other content.
+    pub(super) is_further: bool,
+    pub(super) is_routine: bool,
+    pub(super) vouches_again: bool,
+}
+
+/// A file with a public receipt, or the folder's last manifest.
+pub(super) struct Public {
+    pub(super) path: PathBuf,
+    pub(super) digest: Digest,
+    /// The entry of the signer's last manifest, if that lists it too. An older withdrawal was overruled then.
+    pub(super) listed_by: Option<u64>,
+}
+
+impl Written {
+    /// Returns the withdrawals that the manifest at a path overrules, or `None` if a routine run skips it.
+    pub(crate) fn admit(
+        &self,
+        path: &Path,
+        inquiry: &Inquiry,
+        reporter: &Reporter<'_>,
+    ) -> Result<Option<Vec<Warning>>, Failure> {
+        let mut obstacles = self.obstacles(inquiry, reporter)?;
+        if obstacles.is_empty() || self.vouches_again {
+            reporter.warn_of(self.is_further.then(|| Warning::FurtherManifest(path.into())));
+            return Ok(Some(obstacles.into_iter().map(|(_, it)| it.overruled()).collect()));
+        }
+
+        // Nothing was sent, so even a salt is worth nothing. Without a receipt, the manifest would spoil its files' verdicts.
+        if self.is_new {
+            let _ = fs::remove_file(path);
+        }
+        if !self.is_routine {
+            for (file, _) in &obstacles {
+                reporter.tell(Event::Refused { file: (*file).into(), flaw: Flaw::Withdrawn });
+            }
+        }
+        let refused = if self.is_routine { None } else { obstacles.pop() };
+        reporter.warn_of(obstacles.into_iter().map(|(_, obstacle)| obstacle));
+        refused.map_or(Ok(None), |(_, obstacle)| Err(obstacle.refusal()))
+    }
+
+    fn obstacles(
+        &self,
+        inquiry: &Inquiry,
+        reporter: &Reporter<'_>,
+    ) -> Result<Vec<(&Path, Warning)>, Failure> {
+        let contents = self.public.iter().map(|it| it.digest).chain(self.earlier.iter().map(|(_, it)| *it));
+        let retractions = inquiry.retractions(&contents.collect()).map_err(|failure| {
+            if failure.may_pass() { unknown_past(&self.root, &failure) } else { failure }
+        })?;
+
+        let mut gaps = Vec::new();
+        let mut named = BTreeSet::new();
+        for (file, content) in &self.earlier {
+            match retractions.get(content) {
+                Some(Retraction::Withdrawn { reason, .. }) if named.insert(file) => {
+                    reporter.warn(Warning::WasWithdrawn { file: file.clone(), reason: reason.clone() });
+                }
+                Some(Retraction::Unknown(gap)) => gaps.push((file.clone(), gap.clone())),
+                _ => {}
+            }
+        }
+
+        let mut obstacles = Vec::new();
+        for Public { path, digest, listed_by } in &self.public {
+            let (index, reason) = match retractions.get(digest) {
+                Some(Retraction::Withdrawn { by, reason }) => (by, reason.clone()),
+                Some(Retraction::Hidden { index, is_erased }) => (
+                    index,
+                    Some(format!("entry {index} is {}", if *is_erased { "erased" } else { "withheld" })),
+                ),
+                Some(Retraction::Unknown(gap)) => {
+                    gaps.push((path.clone(), gap.clone()));
+                    continue;
+                }
+                None => continue,
+            };
+            if listed_by.is_none_or(|manifest| manifest < *index) {
+                obstacles.push((path.as_path(), Warning::ListsWithdrawn { file: path.clone(), reason }));
+            }
+        }
+        gaps.dedup_by(|(one, _), (other, _)| one == other);
+        reporter.warn_of(not_checked(gaps));
+        Ok(obstacles)
+    }
+}
