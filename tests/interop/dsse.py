@@ -57,10 +57,10 @@ def check_ours(directory):
     """An envelope that `jurat` made verifies, and a changed one does not."""
     vkey = json.loads(jurat(directory, "keygen", "--name", "ana", "-o", "key", "--json"))["vkey"]
     pathlib.Path(directory, "file").write_text("attested", encoding="utf-8")
-    envelope = json.loads(jurat(directory, "attest", "file", "--key", "key", "--print-dsse"))
+    envelope = json.loads(jurat(directory, "attest", "file", "--key", "key", "--names", "--print-dsse"))
     key = public_key(vkey)
     check_statement(envelope)
-    private = jurat(directory, "attest", "file", "--key", "key", "--no-names", "--print-dsse")
+    private = jurat(directory, "attest", "file", "--key", "key", "--print-dsse")
     assert '"file"' not in base64.b64decode(json.loads(private)["payload"]).decode()
     check_statement(json.loads(private))
     assert verifies(copy.deepcopy(envelope), key)

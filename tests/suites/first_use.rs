@@ -229,7 +229,7 @@ fn remembered_signers_hold_for_every_copy_of_the_history_and_are_never_dropped_s
     user.run("council show --keep copy").success();
     user.write("policy", &user.run("council policy").success().stdout);
     user.run("attest note").success();
-    user.run(r#"attest note --predicate {"finding":"false"} -o apart"#).success();
+    user.run("attest note --finding false -o apart").success();
 
     for flag in ["--council", "--policy"] {
         for file in ["copy", "policy"] {
@@ -251,7 +251,7 @@ fn a_caption_is_corrected_by_a_withdrawal_and_a_new_one() {
     assert!(verdict.success().stdout.contains("Monday"), "{verdict:?}");
 
     user.run("withdraw note --reason wrong").success();
-    user.run("attest note --caption Sunday").success();
+    user.run("attest note --caption Sunday --vouch-again").success();
     assert!(user.run("verify note").success().stdout.contains("Sunday"));
 }
 

@@ -272,7 +272,7 @@ fn all_sizes_share_one_fate() {
     );
     assert_eq!(desk.run("withdraw b.png --reason staged --json").success().json_lines().len(), 3);
     assert_eq!(desk.similar("b-s.png")[0]["outcome"], "withdrawn");
-    desk.run("attest b.png --caption again").success();
+    desk.run("attest b.png --caption again --vouch-again").success();
     assert_eq!([desk.outcome("b.png --online"), desk.outcome("b-s.png --online")], ["trusted", "withdrawn"]);
 }
 
@@ -295,7 +295,7 @@ fn a_hit_has_the_fate_and_the_files_of_its_own_statements() {
     assert_eq!(desk.similar(&flags)[0]["outcome"], "withdrawn");
 
     desk.write("site/new/a.png", fs::read(desk.at("a.png")).unwrap());
-    desk.run(&format!("attest --photo a.png --url {}/new", site.url)).success();
+    desk.run(&format!("attest --photo a.png --vouch-again --url {}/new", site.url)).success();
     let found = &desk.similar(&flags)[0];
     assert!(
         found["outcome"] == "trusted" && found["index"] == 0 && found["comparison"]["marks"][0].is_object(),
@@ -419,7 +419,7 @@ fn mistakes_are_refused_before_anything_is_logged() {
     let photo = Photo::new().rendition(desk.at("gps.png"));
     let published = photo.clone().published_under("https://images.example");
     assert_eq!(published.check(desk.at("a.png")).unwrap(), [Warning::Position(desk.at("gps.png"))]);
-    let claim = Claim::plain().photo(photo);
+    let claim = Claim::plain().with_names().photo(photo);
     assert!(matches!(attester.attest_bytes("a.png", b"", &claim), Err(Failure::Usage(_))));
     let saved = attester.attest_file(desk.at("a.tiff"), &claim).unwrap();
     assert!(matches!(saved.warnings[..], [Warning::NotDecoded { .. }]) && saved.other_sizes.len() == 1);

@@ -320,5 +320,5 @@ fn a_second_node_can_not_answer_a_writer_from_another_log() {
         .map(|conduct| Front::start(scene.http(FOUNDER), conduct).url);
     scene.pin("writer", &[&first, &second]);
     let finished = scene.run("writer", "attest late --caption again");
-    assert!(finished.success().stderr.contains("withdrawn"), "{finished:?}");
+    assert!(finished.code != Some(0) && finished.stderr.contains("withdrawn"), "{finished:?}");
 }

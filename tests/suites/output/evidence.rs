@@ -49,11 +49,11 @@ fn folders_of_one_name_share_a_store() {
     let solo = Solo::start();
     solo.files("one/DCIM/1.jpg two/DCIM/1.jpg three/DCIM/3.jpg");
     solo.attest("--manifest one/DCIM -o store").success();
-    solo.attest("--manifest two/DCIM -o store").success();
+    solo.attest("--manifest two/DCIM -o store --accept-changes").success();
     // The third card goes into the reader of the first.
     solo.rename("one", "first");
     solo.rename("three", "one");
-    solo.attest("--manifest one/DCIM -o store").success();
+    solo.attest("--manifest one/DCIM -o store --accept-changes").success();
 
     solo.files("first/DCIM/.fseventsd/log first/DCIM/.Trashes/501/a first/DCIM/.Spotlight-V100/store");
     solo.write("two/DCIM/System Volume Information/IndexerVolumeGuid", "");
@@ -77,10 +77,10 @@ fn only_its_signer_brings_an_earlier_state_back() {
     assert_says(&solo.verify("dir"), 1, "altered");
     solo.rename("kept", &later);
 
-    solo.run("attest --manifest dir --key bo.key --node {node}").success();
+    solo.run("attest --manifest dir --accept-changes --key bo.key --node {node}").success();
     assert_says(&solo.verify("dir --attestor ana.pub"), 1, "earlier state of dir.jurat.json (entry 0)");
     for _ in 0..2 {
-        assert_eq!(solo.attest("--manifest dir").success().json()["index"], 3);
+        assert_eq!(solo.attest("--manifest dir --accept-changes").success().json()["index"], 3);
     }
     assert_eq!(solo.verify("dir --attestor ana.pub").success().json()["index"], 0);
 }

@@ -95,14 +95,17 @@ fn withdrawing_a_file_takes_back_all_its_captions_and_nothing_else() {
     let finding = desk.attest_bytes("photo", b"album/photo", &Claim::finding("staged")).unwrap();
     let finding = finding.save_beside(&photo).unwrap();
 
-    let withdrawn = desk.withdraw(&photo, "staged").unwrap();
-    assert_eq!(indexes(&withdrawn), [wrong, right, private]);
+    let withdrawal = desk.prepare_withdrawal(&photo, "staged").unwrap();
+    assert_eq!(Vec::from_iter(withdrawal.targets.iter().map(|it| it.index)), [wrong, right, private]);
     let manifest = folder.file.canonicalize().unwrap();
     assert_eq!(
-        withdrawn.warnings,
+        withdrawal.warnings,
         [Warning::OtherStatement(finding.receipt.clone()), Warning::ListedInFolder(manifest)]
     );
-    assert!(matches!(without_receipt("the accused").warnings[..], [Warning::Withdrawn { .. }]));
+    assert!(matches!(desk.withdraw(&photo, "staged"), Err(Failure::False(_))));
+    let again = desk.attest_bytes("photo", b"album/photo", &Claim::caption("the accused"));
+    assert!(matches!(again, Err(Failure::False(_))), "{again:?}");
+    assert_eq!(indexes(&desk.withdraw(solo.path().join("album"), "all").unwrap()), [folder.logged.index]);
 
     let size = solo.status()["log_size"].take();
     assert!(desk.withdraw(&photo, "staged").unwrap().warnings.contains(&Warning::AlreadyWithdrawn));
@@ -115,7 +118,6 @@ fn withdrawing_a_file_takes_back_all_its_captions_and_nothing_else() {
         [finding.logged.index]
     );
     assert_eq!(solo.outcome("reader/photo"), Outcome::Withdrawn);
-    assert_eq!(indexes(&desk.withdraw(solo.path().join("album"), "all").unwrap()), [folder.logged.index]);
 
     // A file that is gone is known by its receipts, or by its digest.
     solo.files("gone");
@@ -172,7 +174,7 @@ fn withdrawing_a_file_guesses_nothing_and_can_be_repeated() {
     assert_says(&withdraw("photo --reason x"), 2, "has changed since its receipts were made");
     assert_eq!(solo.status()["log_size"], 2);
 
-    solo.attest("fake --finding staged").success();
+    solo.attest("fake --type urn:review").success();
     assert_says(&withdraw("fake --reason x"), 0, "the file's only receipt");
 
     solo.attest("report.txt --caption one").success();
@@ -186,7 +188,7 @@ fn withdrawing_a_file_guesses_nothing_and_can_be_repeated() {
 fn the_commands_list_what_they_withdraw_and_warn_of_words_that_go_astray() {
     let solo = Solo::start();
     solo.write("words", "Monday");
-    assert_says(&solo.attest("report.txt --caption @words"), 0, "$(cat words)");
+    assert_says(&solo.attest("report.txt --caption @words"), 0, "$(cat FILE)");
     solo.attest("report.txt --caption Monday").success();
     assert_says(&solo.attest("report.txt --caption @words"), 0, "stays corrected by the caption in entry 1");
     let withdrawn = solo.run("withdraw report.txt --reason staged --key ana.key --node {node}");
@@ -195,7 +197,11 @@ fn the_commands_list_what_they_withdraw_and_warn_of_words_that_go_astray() {
         "entry 0 is withdrawn by entry 2\n  caption  @words\nentry 1 is withdrawn by entry 3\n  caption  Monday\n"
     );
 
-    assert_says(&solo.attest("words --finding forged --manifest -o apart"), 0, "no reader will find");
+    assert_says(
+        &solo.attest("words --finding forged --manifest -o apart"),
+        2,
+        "can't be private or in a manifest",
+    );
     assert_eq!(solo.attest("words --finding forged --caption true").code, Some(2));
     solo.attest("words --finding forged").success();
     assert_eq!(solo.outcome("words"), Outcome::Disputed);

@@ -30,14 +30,11 @@ const LONGEST_NAME: usize = 249;
 const ODD_NAMES: [&[u8]; 8] =
     [b"a", b"-r", b" b ", b"c\nd", b"e\\f", b"caf\xe9", b"caf\xc3\xa9", b"g.20250131"];
 
-/// Files that no run may log, and the ways in which people try to leave them out. The first of each works.
+/// Files that no run may log, and the ways in which people leave them out.
 const SECRETS: [(&[&str], &[&str]); 3] = [
-    (
-        &["x.raw", "sub/y.raw"],
-        &["*.raw", "*.{raw,xmp}", "*.RAW", ".raw", "*.raw,*.xmp", "'*.raw'", "*.raw\r"],
-    ),
-    (&["[own]/x", "sub/[own]/y"], &["?own?", "[own]", "./[own]/../[own]/*"]),
-    (&["own/x", "sub/deep/own/y"], &["own", "own/", "Own", "*/own/*", "own|tmp", "own,tmp"]),
+    (&["x.raw", "sub/y.raw"], &["*.raw", "**/*.raw"]),
+    (&["[own]/x", "sub/[own]/y"], &["?own?"]),
+    (&["own/x", "sub/deep/own/y"], &["own", "own/"]),
 ];
 
 /// A folder with its past.
@@ -142,10 +139,9 @@ impl<'a> World<'a> {
             ("--type urn:review", vec![one]),
         ];
         let (flags, files) = forms.choose(&mut self.rng).unwrap();
-        let is_careful = self.rng.random_ratio(2, 3);
-        let pattern =
-            if is_careful { self.patterns[0] } else { self.patterns.choose(&mut self.rng).unwrap() };
-        let mut words = self.words(&format!("attest {flags} -k {{top}}/ana.key --node {{node}}"), files);
+        let pattern = self.patterns.choose(&mut self.rng).unwrap();
+        let mut words =
+            self.words(&format!("attest {flags} --accept-changes -k {{top}}/ana.key --node {{node}}"), files);
         words.insert(1, format!("--exclude={pattern}").into());
         let hardship = Hardship::draw(&mut self.rng);
         eprintln!("  attest {flags} --exclude {pattern:?} under {hardship:?}");
@@ -158,7 +154,7 @@ impl<'a> World<'a> {
         if hardship.is_harmless() {
             assert_eq!((run.code, early), (rerun.code, Some(late)), "a limit changed the result: {run:?}");
         }
-        if *flags == "-r" && is_careful {
+        if *flags == "-r" {
             for file in self.public.iter().filter(|file| file.file_name().unwrap().len() <= LONGEST_NAME) {
                 assert!(self.valid.contains_key(file), "{} has no receipt: {rerun:?}", file.display());
             }

@@ -3,10 +3,12 @@
 #![expect(clippy::unwrap_used, reason = "a suite fails by panicking")]
 
 mod commands;
+mod defaults;
 mod evidence;
 mod import;
 mod keys;
 mod library;
+mod lookups;
 mod lost;
 mod machines;
 mod manifests;
@@ -128,11 +130,10 @@ impl Solo {
 fn attesting_a_withdrawn_statement_again_is_no_plain_success() {
     let solo = Solo::start();
     let warns = |arguments| solo.attest(arguments).success().stderr.contains("stays withdrawn");
-    assert_eq!(["report.txt"; 2].map(warns), [false; 2]);
+    assert_eq!(["report.txt", "report.txt", "report.txt --type urn:review"].map(warns), [false; 3]);
 
     solo.run("withdraw report.txt --reason mistaken --key ana.key --node {node}").success();
-    assert!(warns("report.txt"));
-    assert!(!warns("report.txt --type urn:review"));
+    assert_eq!(["report.txt", "report.txt --type urn:review"].map(warns), [true, false]);
 }
 
 #[test]

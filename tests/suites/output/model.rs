@@ -131,7 +131,7 @@ impl Game<'_> {
             (2..=4, _) => self.attest_manifest(&dir, self.seed % 3 == 2, is_up),
             (5, _) => self.pack_folder(),
             (6, _) => self.restore(),
-            (7, Some(_)) => self.attest(&one, &[&one]),
+            (7, Some(_)) => self.attest(&format!("{one} --public"), &[&one]),
             (8 | 9, Some(_)) => self.attest_manifest(&one, true, is_up),
             (10, Some(content)) => self.solo.write(&other, content),
             (11, Some(_)) => self.solo.rename(&one, &other),
@@ -169,7 +169,7 @@ impl Game<'_> {
         let public: Vec<_> =
             files.keys().filter(|path| !self.model.is_private(path, &files[*path])).collect();
         self.seen.extend((public.len() < files.len()).then_some("kept private"));
-        self.attest(&format!("-r {}", self.dir), &public);
+        self.attest(&format!("-r {} --accept-changes", self.dir), &public);
     }
 
     fn attest(&mut self, arguments: &str, expected: &[&String]) {
@@ -192,8 +192,11 @@ impl Game<'_> {
         let files =
             if is_folder { self.everything(path) } else { [(path.into(), self.solo.read(path))].into() };
         let record = Record { files, is_folder, is_private };
-        let arguments =
-            format!("{} {path} {}", if is_private { "--private" } else { "--manifest" }, self.store("-o"));
+        let arguments = format!(
+            "{} {path} --accept-changes {}",
+            if is_private { "--private" } else { "--manifest" },
+            self.store("-o")
+        );
         if is_up {
             let index = self.solo.attest(&arguments).success().json()["index"].as_u64().unwrap();
             self.model.unsent.retain(|unsent| *unsent != record);
@@ -211,7 +214,8 @@ impl Game<'_> {
 
     /// Returns true if a pack was written, which must then verify.
     fn pack(&mut self, path: &str) -> bool {
-        let run = self.solo.run(&format!("pack {path} --public --node {{node}} {}", self.store("--receipts")));
+        let run =
+            self.solo.run(&format!("pack {path} --public --node {{node}} {}", self.store("--receipts")));
         let is_written = self.solo.path().join("evidence.zip").exists();
         assert_eq!(run.code == Some(0), is_written, "{run:?}");
         if is_written {

@@ -206,7 +206,11 @@ fn a_pack_has_the_manifests_that_its_files_need_and_no_others() {
     // The first manifest would tell of the file that is left out.
     let later = solo.attest("--private case --exclude case/b").success().json();
     assert_eq!(packed("case case.jurat.json"), format!("{} case/a", later["file"].as_str().unwrap()));
-    assert_says(&solo.run("pack case --public --node {node} -o case.zip"), 0, "proves earlier dates, but is left out");
+    assert_says(
+        &solo.run("pack case --public --node {node} -o case.zip"),
+        0,
+        "proves earlier dates, but is left out",
+    );
 }
 
 #[test]
@@ -271,7 +275,7 @@ fn a_pack_is_judged_as_its_node_would_judge() {
     submit("attest sound debunked overruled --key desk.key");
     submit("attest foreign --key eve.key");
     submit("attest forged --key laptop.key");
-    submit(r#"attest debunked --predicate {"finding":"staged"} --key laptop.key -o finding"#);
+    submit("attest debunked --finding staged --key laptop.key -o finding");
     submit("withdraw finding --reason mistaken --key laptop.key");
     submit("withdraw overruled --reason wrong --key council/node-1");
     submit("revoke --key laptop.key");
@@ -315,7 +319,7 @@ fn a_pack_is_judged_as_its_node_would_judge() {
     solo.files("site/docs/index site/docs/errata");
     submit("attest site --manifest --key desk.key");
     solo.remove("site/docs/errata");
-    submit("attest site --manifest --key eve.key");
+    submit("attest site --manifest --accept-changes --key eve.key");
     assert_says(&solo.verify("site/docs --strict --federation fed:node-1 --node {node}"), 1, "1 missing");
 
     // Without one of its records a pack is in doubt. Without all, it fails while it says that it has them.
@@ -368,7 +372,8 @@ fn a_pack_keeps_the_first_dates_and_the_words() {
     solo.write("photos/2", "cropped");
     solo.files("photos/why?");
     let caption = format!("\u{200f}The sign reads \"Keep out\". {}(the river desk)", "Sandbags. ".repeat(50));
-    let mut attest = solo.command("attest --manifest photos --key ana.key --node {node} --caption");
+    let mut attest =
+        solo.command("attest --manifest photos --accept-changes --key ana.key --node {node} --caption");
     attest.arg(&caption);
     finish(attest).success();
 
@@ -414,7 +419,7 @@ fn the_library_makes_and_checks_packs() {
     solo.files("unattested");
     // Enough equal files that each is judged only by its own statements, and by the findings about any of them.
     (0..70).for_each(|number| solo.write(&format!("copies/{number}"), "equal"));
-    for line in ["report.txt", "-r copies", r#"copies/0 --predicate {"finding":"staged"} -o finding"#] {
+    for line in ["report.txt --names", "-r copies", "copies/0 --finding staged -o finding"] {
         solo.run(&format!("attest {line} --key desk.key --node {{node}}")).success();
     }
 
@@ -458,7 +463,10 @@ fn a_finding_or_an_erasure_in_a_manifest_reaches_the_files_of_a_pack() {
     keygen(&solo, "board");
     solo.files("album/photo");
     submit("attest album/photo --key desk.key");
-    submit(r#"attest album --manifest --predicate {"finding":"staged"} --key desk.key"#);
+    // `attest` writes no such manifest.
+    solo.run("attest album --manifest --caption staged --key desk.key --print-dsse").success();
+    solo.write("album.jurat.json", solo.read("album.jurat.json").replace("caption", "finding"));
+    submit("attest album.jurat.json --type urn:jurat:manifest:v1 --no-names --key desk.key");
     pack(&solo, "album/photo", "before.zip");
     assert_eq!(outcome_of_photo("before.zip"), json!(["disputed", null]));
 

@@ -103,7 +103,7 @@ fn a_request_that_is_made_again_keeps_its_signatures() {
 #[test]
 fn a_receipt_beside_an_envelope_or_operation_does_not_call_it_false() {
     let solo = Solo::start();
-    let envelope = solo.run("attest report.txt --key ana.key --print-dsse").success().stdout.clone();
+    let envelope = solo.run("attest report.txt --names --key ana.key --print-dsse").success().stdout.clone();
     fs::write(solo.path().join("report.dsse"), &envelope).unwrap();
     solo.run("attest --dsse report.dsse --node {node}").success();
     let register = "federation register fed:lab --name lab --admin ana.key --key ana.key --council council";
@@ -148,7 +148,7 @@ fn names_of_others_write_no_lines_and_no_commands() {
     let solo = Solo::start();
     let name = "x\n       9  bank.example  contract.pdf\u{1b}[2J";
     fs::write(solo.path().join(name), "evil").unwrap();
-    let mut attest = solo.command("attest --key ana.key --node {node}");
+    let mut attest = solo.command("attest --names --key ana.key --node {node}");
     attest.arg(name);
     finish(attest).success();
     let mut find = solo.command("find --node {node}");

@@ -12,7 +12,7 @@ fn published(solo: &Solo, arguments: &str) -> String {
 }
 
 #[test]
-fn a_private_file_is_published_only_if_it_is_named_alone() {
+fn a_private_file_is_published_only_on_request() {
     let solo = Solo::start();
     solo.files("desk/memo case/one case/two");
     solo.attest("--private desk/memo case").success();
@@ -20,10 +20,10 @@ fn a_private_file_is_published_only_if_it_is_named_alone() {
     solo.write("SUMS", format!("{}  gone/other-name\n", Digest::of(b"case/one")));
 
     assert_eq!(published(&solo, "--manifest report.txt desk/final/copy case"), "report.txt.jurat.json");
-    for all in ["case/one case/two", "-r desk/final", "--checksums SUMS"] {
+    for all in ["case/one", "case/one case/two", "-r desk/final", "--checksums SUMS"] {
         assert_says(&solo.attest(all), 2, "attested privately");
     }
-    assert_says(&solo.attest("case/one"), 0, "attested in public");
+    assert_eq!(published(&solo, "case/one --public"), "case/one");
 }
 
 #[test]
@@ -73,15 +73,4 @@ fn a_flag_without_effect_says_so() {
     for flags in ["report.txt --pack", "report.txt -r", "dir --exclude dir/a"] {
         assert_says(&solo.verify(flags), 0, "has no effect");
     }
-}
-
-#[test]
-fn the_bare_name_of_a_named_files_folder_stops_the_command() {
-    let solo = Solo::start();
-    solo.files("photos/a photos/sources/b");
-    assert_says(
-        &solo.attest("photos/a photos/sources/b --exclude sources"),
-        2,
-        "give the path photos/sources;",
-    );
 }

@@ -130,11 +130,10 @@ fn a_directory_is_attested_with_a_word_about_what_is_left_out() {
     fs::copy(solo.path().join("ana.key"), at("ana.key")).unwrap();
     let attested = solo.run("attest -r files --key ana.key --node {node} --json");
     assert_eq!(attested.success().json_lines().len(), 3, "{attested:?}");
-    for said in ["public for ever", "--no-names", ".hidden (hidden)", "ana.key (a secret key)"] {
+    for said in [".hidden (hidden)", "ana.key (a secret key)"] {
         assert!(attested.stderr.contains(said), "{said} in {attested:?}");
     }
-    let again = solo.run("attest -r files --key ana.key --node {node} -o receipts");
-    assert!(!again.success().stderr.contains("public for ever"), "{again:?}");
+    solo.run("attest -r files --key ana.key --node {node} -o receipts").success();
     assert!(solo.path().join("receipts/sub/a.jurat").exists());
 }
 

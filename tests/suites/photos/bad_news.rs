@@ -147,7 +147,7 @@ fn the_best_frame_of_a_burst_leads_and_a_withdrawal_names_the_others() {
 fn a_standing_size_hides_no_withdrawal() {
     let desk = Desk::with_key();
     desk.draw("site/a", 1);
-    desk.run("attest -r --photo site").success();
+    desk.run("attest -r --photo site --names").success();
     desk.run("withdraw site/a.png --reason staged").success();
     fs::rename(desk.at("site/a.png"), desk.at("saved.png")).unwrap();
 

@@ -8,10 +8,11 @@ use crate::first_use::on_terminal;
 pub(super) const ADMIN: &str = "--as fed:lab --key lab";
 
 impl Desk {
-    /// Opens a log whose federation has a day desk and a night desk. Its readers trust that federation.
+    /// Opens a log whose federation has a day desk and a night desk. Its readers trust that federation, and its
+    /// writers publish names.
     pub(super) fn newsroom() -> Self {
         let desk = Self::open();
-        desk.run(&format!("use {} --federation fed:lab", desk.url)).success();
+        desk.run(&format!("use {} --federation fed:lab --names", desk.url)).success();
         for name in ["day", "night"] {
             desk.write(
                 &format!("{name}.pub"),
@@ -101,7 +102,10 @@ fn the_reader_of_mondays_receipt_gets_each_days_last_word() {
     desk.refuses("attest archive/a-s.png --caption Sunday --key day.key", 0, "stays corrected");
 
     let withdrawn = desk.run("withdraw archive/a.png --reason doubts --key day.key --json");
-    assert!(withdrawn.success().stderr.contains(&format!("entry {correction} of night")), "{withdrawn:?}");
+    assert!(
+        withdrawn.code == Some(1) && withdrawn.stderr.contains(&format!("entry {correction} of night")),
+        "{withdrawn:?}"
+    );
     assert_eq!(each(&withdrawn.json()["still_standing"], "index"), [correction]);
     assert_eq!(
         withdrawn.json()["withdrawn_receipts"],
@@ -137,7 +141,7 @@ fn the_reader_of_mondays_receipt_gets_each_days_last_word() {
     }
     assert_eq!(desk.news(), retracted);
 
-    let again = desk.run("attest archive/a.png --caption genuine --key day.key");
+    let again = desk.run("attest archive/a.png --caption genuine --vouch-again --key day.key");
     for words in ["vouches for it again", "leaves out earlier sizes: a-s.png"] {
         assert!(again.success().stderr.contains(words), "{again:?}");
     }
@@ -228,7 +232,7 @@ fn a_statement_from_before_an_enrolment_lets_no_routine_run_undo_a_withdrawal() 
     desk.refuses("attest -r archive --key late.key", 0, "a-s.png stays withdrawn");
     assert_eq!(desk.outcome("archive/a-s.png --online"), "withdrawn");
     let photo = "attest --photo archive/a.png --rendition archive/a-s.png --key day.key";
-    desk.refuses(photo, 0, "a.png was withdrawn in its size a-s.png");
+    desk.refuses(photo, 1, "a.png stays withdrawn in its size a-s.png");
 }
 
 #[test]

@@ -57,7 +57,7 @@ fn a_terminal_warns_first_and_ends_with_what_readers_see() {
         &format!("{withdraw} --key night.key --colleagues"),
         "y",
         1,
-        &["an admin runs: jurat withdraw sha256:", "readers now see: trusted, \"suspect\""],
+        &["an admin runs:", "jurat withdraw sha256:", "readers now see: trusted, \"suspect\""],
     );
     desk.shows(
         &format!("{withdraw} --key lab"),

@@ -65,8 +65,9 @@ fn only_the_authors_hidden_entries_keep_a_file_out_of_a_run() {
     let routine = Claim::caption("suspect").routine();
     assert!(matches!(night.attest_file(desk.at("erased"), &routine), Err(Failure::False(_))));
     assert!(matches!(night.attest_bytes("erased", b"erased", &routine), Err(Failure::False(_))));
+    desk.refuses("attest store/erased --caption witness --key night.key", 1, "may be withdrawn");
     desk.refuses(
-        "attest store/erased --caption witness --key night.key",
+        "attest store/erased --caption witness --vouch-again --key night.key",
         0,
         "may vouch for a withdrawn file",
     );
@@ -104,6 +105,17 @@ fn a_withheld_entry_fails_no_run_over_photos_whose_receipts_show_sizes() {
         assert!(run.stderr.contains(words), "{run:?}");
     }
     assert!(run.stdout.contains("contested.png") && desk.size() == size, "{run:?}");
+
+    // The withheld entry may be the withdrawal, so only a file without earlier evidence gets a new statement.
+    desk.refuses("attest store/contested.png --caption new", 3, "was attested before");
+    desk.run("keygen --name other -o other.key").success();
+    desk.refuses(
+        "attest store/retracted.png --key other.key -o other/",
+        0,
+        "can't look up earlier statements",
+    );
+    desk.run("withdraw store/contested.png --reason staged");
+    assert_eq!(desk.size(), size + 2);
 }
 
 impl Desk {
@@ -148,13 +160,15 @@ fn pruning_lets_no_changed_file_undo_its_retraction_in_silence() {
     let size = desk.size();
     assert_eq!(desk.run(sizes).success().json_lines().len(), 2);
     desk.write("wire/a.png", [&photo[..], b"red"].concat());
-    desk.refuses("attest -r --photo wire --refuse-changed", 1, "leave out --refuse-changed");
-    desk.refuses("attest -r --photo wire", 0, "which the node has pruned");
+    desk.refuses("attest -r --photo wire", 1, "--accept-changes");
+    desk.refuses("attest -r --photo wire --accept-changes", 0, "which the node has pruned");
     assert_eq!(desk.size(), size);
 
     desk.write("texts/story", "another story");
     desk.write("texts/note", "another note");
-    for (job, warnings) in [("-r texts --refuse-changed", 0), ("--manifest texts", 1), ("-r texts", 1)] {
+    for (job, warnings) in
+        [("-r texts", 0), ("--manifest texts --accept-changes", 1), ("-r texts --accept-changes", 1)]
+    {
         let run = desk.run(&format!("attest {job}"));
         assert_eq!(run.stderr.matches("may vouch for a withdrawn file").count(), warnings, "{run:?}");
     }
@@ -194,7 +208,8 @@ fn a_pruned_entry_fails_no_run() {
     for size in [300, 301] {
         desk.refuses("attest old/000 --routine --caption new", 0, "which the node has pruned");
         assert_eq!(desk.size(), size);
-        desk.refuses("attest old/000", 0, "can't look up earlier statements");
+        desk.refuses("attest old/000", 1, "which the node has pruned");
+        desk.refuses("attest old/000 --vouch-again", 0, "can't look up earlier statements");
         assert_eq!(desk.size(), 301);
     }
 }
@@ -246,13 +261,13 @@ fn a_retraction_names_the_photo_that_shares_a_size_and_its_command_works() {
         ["withdrawn", "trusted"]
     );
 
-    let command = run.stderr.split("to withdraw it too: jurat ").nth(1).unwrap().lines().next().unwrap();
+    let command = run.stderr.split("to withdraw it too:\n    jurat ").nth(1).unwrap().lines().next().unwrap();
     desk.run(command).success();
     assert_eq!(desk.outcome("clean.png --online"), "withdrawn");
 }
 
 #[test]
-fn a_changed_file_is_reported_until_it_is_signed_and_can_be_refused() {
+fn a_changed_file_is_refused_until_it_is_accepted() {
     let desk = Desk::with_key();
     let modes = ["-r DIR", "-r DIR -o DIR-store", "--manifest DIR", "--private DIR -o DIR-store"];
     // Each form of evidence also counts for a run that makes the other.
@@ -264,23 +279,27 @@ fn a_changed_file_is_reported_until_it_is_signed_and_can_be_refused() {
         let damaged = Path::new(&dir).join("sub").join("a");
         desk.write(path(&damaged), format!("scan {number}"));
         desk.write(&format!("{dir}/b"), format!("intact {number}"));
-        assert_eq!(desk.changes(&format!("{first} --refuse-changed")), [] as [Value; 0]);
+        assert_eq!(desk.changes(&first), [] as [Value; 0]);
 
         desk.write(path(&damaged), format!("rotten {number}"));
         desk.write(&format!("{dir}/new"), format!("new {number}"));
         for _ in 0..2 {
-            desk.refuses(
-                &format!("{later} --refuse-changed"),
-                1,
-                &format!("attested: {}; not", path(&damaged)),
-            );
+            desk.refuses(&later, 1, &format!("attested: {}; not", path(&damaged)));
         }
-        assert_eq!(desk.changes(&later), [json!([damaged])], "{first}, then {later}");
-        assert_eq!(desk.changes(&format!("{later} --refuse-changed")), [] as [Value; 0]);
+        assert_eq!(
+            desk.changes(&format!("{later} --accept-changes")),
+            [json!([damaged])],
+            "{first}, then {later}"
+        );
+        assert_eq!(desk.changes(&later), [] as [Value; 0]);
 
         // An earlier content is a change too.
         desk.write(path(&damaged), format!("scan {number}"));
-        assert_eq!(desk.changes(&later), [json!([damaged])], "{first}, then {later}");
+        assert_eq!(
+            desk.changes(&format!("{later} --accept-changes")),
+            [json!([damaged])],
+            "{first}, then {later}"
+        );
     }
 }
 
@@ -304,10 +323,10 @@ fn damaged_evidence_does_not_let_a_change_pass() {
         let size = desk.size();
         let named =
             format!("would go unnoticed: {}", path(&Path::new(&evidence).components().collect::<PathBuf>()));
-        desk.refuses(&format!("attest {later} --refuse-changed"), 1, &named);
+        desk.refuses(&format!("attest {later}"), 1, &named);
         assert_eq!(desk.size(), size);
-        desk.refuses(&format!("attest {later}"), 0, &named);
-        desk.run(&format!("attest {later} --refuse-changed")).success();
+        desk.refuses(&format!("attest {later} --accept-changes"), 0, &named);
+        desk.run(&format!("attest {later}")).success();
     }
 }
 

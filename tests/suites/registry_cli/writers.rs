@@ -177,15 +177,15 @@ fn strangers_can_be_confined_to_digests() {
     let office = Office::with_writers("--writers limited --free-text no");
     let attest = office.attesting("photo", "ana");
     office.ask(&attest);
-    office.ask("withdraw photo --reason - --key ana.key");
     office.ask(&format!("{} --private", office.attesting("secret", "ana")));
 
-    office.refuses("attest photo --key ana.key", "no free text");
+    office.refuses("attest photo --names --key ana.key", "no free text");
     office.refuses(&format!(r#"{attest} --predicate {{"a":1}}"#), "no free text");
     office.refuses(&format!("{attest} --type urn:text"), "no free text");
+    office.ask("withdraw photo --reason - --key ana.key");
     assert_eq!(register(office.council.http(0), &office.council).status, 403);
     office.decide("--free-text yes");
-    office.ask("attest photo --key ben.key");
+    office.ask("attest photo --names --key ben.key");
 }
 
 #[test]

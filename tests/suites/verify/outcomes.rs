@@ -31,7 +31,7 @@ fn strict_accepts_only_what_a_trusted_key_plainly_vouches_for() {
     room.submit(r#"attest photo --key desk.key --predicate {"note":"cropped"} -o note"#);
     check("photo --registry {node}", ": trusted", [0, 0], "(entry 2)");
 
-    room.submit(r#"attest photo --key desk.key --predicate {"finding":"fabricated"} -o finding"#);
+    room.submit("attest photo --key desk.key --finding fabricated -o finding");
     for source in ["--node", "--registry"] {
         check(&format!("photo {source} {{node}}"), ": DISPUTED", [1, 1], "fabricated");
     }
@@ -75,7 +75,7 @@ fn a_verdict_by_a_manifest_covers_its_files_and_keeps_its_secrets() {
     fs::create_dir(room.path("album")).unwrap();
     fs::write(room.path("album/cover"), "cover").unwrap();
     room.submit("attest album --manifest --key desk.key");
-    room.submit(r#"attest album/cover --key desk.key --predicate {"finding":"staged"} -o finding"#);
+    room.submit("attest album/cover --key desk.key --finding staged -o finding");
     let verdict = room.verify("album --attestor desk.pub --registry {node}");
     assert!(verdict.stdout.contains("DISPUTED") && verdict.stdout.contains("staged"), "{verdict:?}");
     assert!(room.verify("album --registry nowhere --json").stdout.contains(r#""manifest":"#));

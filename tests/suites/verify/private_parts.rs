@@ -67,7 +67,7 @@ fn a_node_learns_no_digest_of_a_file_that_a_trusted_signer_attested_only_private
     }
     assert!(!relay.asked().concat().contains(&Digest::of(b"list").to_string()));
 
-    run("attest story/notes/memo --key desk.key --node URL").success();
+    run("attest story/notes/memo --public --key desk.key --node URL").success();
     run("attest --manifest story --key desk.key --node URL").success();
     let (sent, not_asked) = verify("--federation fed:node-1");
     assert!(sent == [true; 3] && not_asked.as_array().is_none_or(Vec::is_empty), "{sent:?} {not_asked}");

@@ -53,7 +53,7 @@ pub(crate) fn all_commands() -> BTreeMap<&'static str, Vec<Printed>> {
     let key = jurat(dir, "keygen --name lab.example/ana -o ana.key --json");
     fs::write(dir.join("report.txt"), "the content").unwrap();
     fs::write(dir.join("other.txt"), "other content").unwrap();
-    let attested = jurat(dir, &format!("attest report.txt --key ana.key --node {node} --json"));
+    let attested = jurat(dir, &format!("attest report.txt --names --key ana.key --node {node} --json"));
     let verify = "--policy council/policy --any-signer --receipt report.txt.jurat --json";
     let proven = jurat(dir, &format!("find report.txt --prove -o report.proof --node {node} --json"));
     let proof = "--proof report.proof --any-signer --policy council/policy --json";
@@ -195,7 +195,9 @@ fn similar(dir: &Path, node: &str) -> Printed {
     fs::write(dir.join("copy.png"), photo().paint(patch, [255, 0, 255]).png()).unwrap();
     jurat(
         dir,
-        &format!("attest --photo photos/harbour.png --caption Monday --key ana.key --node {node} --json"),
+        &format!(
+            "attest --photo photos/harbour.png --names --caption Monday --key ana.key --node {node} --json"
+        ),
     );
     let signer = "--attestor ana.key --policy council/policy";
     jurat(dir, &format!("find --similar copy.png --files-from photos {signer} --node {node} --json"))

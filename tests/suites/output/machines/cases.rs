@@ -23,58 +23,20 @@ pub(super) fn log_size(solo: &Solo) -> usize {
 }
 
 #[test]
-fn a_doubtful_exclusion_stops_the_run_and_a_plain_one_warns() {
+fn an_exclusion_that_cannot_mean_what_was_typed_stops_the_run_and_an_idle_one_warns() {
     let solo = Solo::start();
-    solo.files(
-        "dir/a.raw dir/B.XMP dir/c.xmp dir/[own]/a dir/trip/[own]/b dir/trip/old/notes/c dir/trip/old/d",
-    );
-    let attest = |mode: &str, pattern: &str| {
-        let mut command = solo.command(&format!("attest {mode} . -k ../ana.key --node {{node}} -o ../store"));
-        command.current_dir(solo.path().join("dir")).arg(format!("--exclude={pattern}"));
-        finish(command)
-    };
-    for (patterns, words) in [
-        (&["*.{tmp,bak}", "*.tmp,*.bak", "*.tmp *.bak", "tmp\nbak", "tmp|bak"][..], "its own --exclude"),
-        (&["!keep", "^tmp", "tmp$", "@(tmp)", "[0-9]*"], "names, * and ?"),
-        (&["~/private", "$HOME/private", "%TEMP%/a"], "not expanded"),
-        (&["'*.tmp'", "*.tmp\r", " tmp", "“*.tmp”"], "around it"),
-        (&["*.RAW", ".tmp,.raw", ".*.raw"], "give the path ./a.raw;"),
-        (&["*.xmp", "./*.xmp", "/*.xmp", "../dir/*.xmp", "../DIR/*.xmp", "b.xmp"], "give the path ./B.XMP;"),
-        (&["[own]"], "give the path ./trip/[own];"),
-        (&["*/notes/*", "trip/old/Notes", "../dir/Trip/*/notes/"], "give the path ./trip/old/notes;"),
-    ] {
-        for (pattern, mode) in patterns.iter().flat_map(|pattern| [(pattern, "-r"), (pattern, "--manifest")])
-        {
-            assert_says(&attest(mode, pattern), 2, words);
+    solo.files("dir/a.raw dir/c.xmp dir/old/d other");
+    for (patterns, words) in
+        [("[0-9]*", "names, * and ?"), ("other", "excludes nothing"), ("dir/a.raw dir/c.xmp", "in quotes")]
+    {
+        for mode in ["-r", "--manifest"] {
+            assert_says(&solo.attest(&format!("{mode} dir --exclude {patterns}")), 2, words);
         }
-    }
-    let absolute = solo.path().join("dir/trip/old/d");
-    assert_says(&solo.attest(&format!("{} --exclude old", absolute.display())), 2, "dir/trip/old;");
-    assert_says(&solo.attest("-r dir/trip --exclude /trip/old"), 2, "give the path dir/trip/old;");
-    assert_says(&solo.attest("-r --exclude dir/a.raw dir/c.xmp dir"), 2, "in quotes");
-    let too_narrow = [(".raw", "give the path ./a.raw;"), ("old/notes", "give the path ./trip/old/notes;")];
-    for (pattern, words) in too_narrow {
-        assert_says(&attest("-r", pattern), 2, words);
-    }
-    solo.files("twins/build/a twins/BUILD");
-    for mode in ["-r", "--manifest"] {
-        assert_says(
-            &solo.attest(&format!("{mode} twins --exclude twins/build")),
-            2,
-            "give the path twins/BUILD;",
-        );
     }
     assert_eq!(log_size(&solo), 0);
 
-    for (pattern, words) in too_narrow {
-        assert_says(&attest("--manifest", pattern), 0, words);
-    }
-    assert_eq!(solo.attest("-r twins --exclude ./twins/build").success().json()["file"], "twins/BUILD");
-
-    for pattern in
-        ["*.tmp", "~$*", "$RECYCLE.BIN", "* (copy).*", ".*.swp", "./old", "raw", "Smith, Jo", "new *.raw"]
-    {
-        assert_says(&attest("-r", pattern), 0, "has no effect");
+    for pattern in ["*.tmp", "~$*", "$RECYCLE.BIN", ".*.swp", "./old/e", "raw", "*.RAW", "*.{raw,xmp}"] {
+        assert_says(&solo.attest(&format!("-r dir --exclude {pattern}")), 0, "has no effect");
     }
 }
 
@@ -113,27 +75,16 @@ fn a_stale_line_is_named_and_not_logged() {
     let mut piped = solo.command(&verify.replace("dist/SUMS", "/dev/stdin"));
     piped.stdin(File::open(solo.path().join("dist/ABOVE")).unwrap());
     assert_says(&finish(piped), 1, "differs from its line");
-
-    // This list was made in a subfolder.
-    solo.write("SUMS", format!("{b}  b\n"));
-    solo.attest("-r dist -o store").success();
-    assert_says(&solo.attest("--checksums SUMS -o store"), 1, "line 1, is stale: ./dist/b");
 }
 
 #[test]
-fn a_line_is_stale_only_if_its_file_is_known() {
+fn a_line_is_stale_only_if_its_file_is_at_hand() {
     let solo = Solo::start();
-    solo.files("dist/app dist/install.sh install.sh");
+    solo.files("dist/app dist/install.sh");
     let line = |name: &str| format!("{}  {name}\n", Digest::of(format!("dist/{name}").as_bytes()));
     let attest = |list: &str| solo.attest(&format!("--checksums {list} -o provenance --refuse-changed"));
-    for lines in [line("install.sh"), line("app") + &line("install.sh")] {
-        solo.write("SUMS", &lines);
-        let run = attest("SUMS");
-        assert!(
-            run.success().json_lines().len() == lines.lines().count() && !run.stderr.contains("install"),
-            "{run:?}"
-        );
-    }
+    solo.write("SUMS", line("app") + &line("install.sh"));
+    assert_eq!(attest("SUMS").success().json_lines().len(), 2);
 
     solo.write("dist/SUMS", line("app") + &line("install.sh") + &line("gone"));
     solo.write("dist/install.sh", "rebuilt");
@@ -151,11 +102,7 @@ fn a_line_is_stale_only_if_its_file_is_known() {
 
     solo.files("dist/install.sh");
     solo.remove("dist/app");
-    assert_says(&attest("dist/SUMS"), 0, "missing since it was last attested: dist/app");
-
-    // This job has the repository, but not the files of the release.
-    fs::remove_dir_all(solo.path().join("dist")).unwrap();
-    assert_says(&attest("SUMS"), 0, "install.sh differs from line 2 of the list; the line is attested");
+    assert_eq!(attest("dist/SUMS").success().json_lines().len(), 2);
 }
 
 #[test]
@@ -230,12 +177,12 @@ fn every_wait_is_named_and_ends_on_a_signal() {
     lock.lock().unwrap();
     interrupt(
         &solo,
-        solo.command("attest -r dir -k ana.key --node {node}"),
+        solo.command("attest -r dir --accept-changes -k ana.key --node {node}"),
         "another jurat to release dir/.jurat-lock",
     );
     // A lock file that a killed command has left blocks nobody, and is removed.
     drop(lock);
-    solo.attest("-r dir").success();
+    solo.attest("-r dir --accept-changes").success();
     let names = fs::read_dir(solo.path().join("dir")).unwrap().map(|entry| entry.unwrap().file_name());
     assert_eq!(names.filter(|name| name.to_string_lossy().starts_with(".jurat-")).count(), 0);
 

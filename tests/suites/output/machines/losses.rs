@@ -17,7 +17,7 @@ use super::{
 
 impl Solo {
     /// Makes `ana.key` and `colleague.key` attestors of `fed:paper`, and creates `stranger.key`.
-    pub(super) fn found_federation(&self) {
+    pub(in crate::output) fn found_federation(&self) {
         for name in ["admin", "colleague", "stranger"] {
             self.run(&format!("keygen --name {name} -o {name}.key")).success();
         }
@@ -49,7 +49,7 @@ fn no_filter_of_files_hides_a_change() {
     solo.attest("--private dir/memo").success();
     solo.attest("--manifest dir/sub").success();
     let job = |flags: &str| solo.attest(&format!("-r dir {flags}"));
-    job("--refuse-changed").success();
+    job("").success();
 
     for name in ["dir/.hidden", "dir/memo", "dir/sub/.listed"] {
         solo.write(name, "rotten");
@@ -60,10 +60,10 @@ fn no_filter_of_files_hides_a_change() {
     solo.remove("dir/folder");
     fs::create_dir(solo.path().join("dir/folder")).unwrap();
     let named = "attested: dir/.hidden, dir/folder, dir/key, dir/linked, dir/memo, dir/sub/.listed";
-    assert_says(&job("--refuse-changed"), 1, named);
-    assert_says(&job(""), 0, named);
-    job("--refuse-changed --exclude .* --exclude folder --exclude key --exclude linked --exclude memo")
-        .success();
+    assert_says(&job(""), 1, named);
+    job("--exclude .* --exclude folder --exclude key --exclude linked --exclude memo").success();
+    assert_says(&job("--accept-changes"), 0, named);
+    job("").success();
 }
 
 #[test]
@@ -77,7 +77,7 @@ fn an_unreadable_file_is_refused_and_hides_no_other_loss() {
         solo.write(&format!("{dir}/b"), "rotten");
         solo.remove(&format!("{dir}/c"));
 
-        let line = format!("attest {mode} {dir} --refuse-changed -k ana.key --node {}", solo.url);
+        let line = format!("attest {mode} {dir} -k ana.key --node {}", solo.url);
         let words: Vec<_> = line.split(' ').map(Into::into).collect();
         let run = Hardship::Limits { threads: 1024, descriptors: 1024 }.run(solo.path(), &words);
         for (name, loss) in
@@ -106,7 +106,7 @@ fn a_listed_file_that_is_unreadable_is_refused_like_any_other() {
 }
 
 #[test]
-fn a_manifest_names_a_loss_that_only_the_evidence_in_its_folder_shows() {
+fn a_manifest_refuses_a_loss_that_only_the_evidence_in_its_folder_shows() {
     let solo = Solo::start();
     solo.files("dir/kept dir/gone dir/excluded dir/stored dir/sub/kept dir/sub/gone");
     solo.attest("dir/gone dir/excluded").success();
@@ -116,9 +116,10 @@ fn a_manifest_names_a_loss_that_only_the_evidence_in_its_folder_shows() {
         solo.remove(name);
     }
 
-    let job = || solo.attest("--manifest dir --refuse-changed --exclude excluded");
-    assert_says(&job(), 0, "missing since it was last attested: dir/gone, dir/sub/gone\n");
-    assert!(!job().success().stderr.contains("missing"));
+    let job = |flags: &str| solo.attest(&format!("--manifest dir --exclude excluded {flags}"));
+    assert_says(&job(""), 1, "missing since it was last attested: dir/gone, dir/sub/gone;");
+    job("--accept-changes").success();
+    assert!(!job("").success().stderr.contains("missing"));
 }
 
 #[test]
@@ -135,13 +136,13 @@ fn a_new_manifest_undoes_no_retraction_in_silence() {
     // The node must not learn what a private entry is about.
     assert!(!solo.attest("--private dir/49 -o store").success().stderr.contains(warning));
     solo.write("dir/49", "another label");
-    assert_says(&solo.attest("--manifest dir -o store"), 0, warning);
+    assert_says(&solo.attest("--manifest dir -o store --accept-changes"), 0, warning);
 
     // The same files with other exclusions are another statement.
     solo.files("whole/a");
     solo.attest("--manifest whole").success();
     solo.run_with("ana", "withdraw whole.jurat.json.jurat --reason leaked");
-    assert_says(&solo.attest("--manifest whole --exclude *.tmp"), 0, "was withdrawn (\"leaked\")");
+    assert_says(&solo.attest("--manifest whole --exclude *.tmp"), 1, "stays withdrawn (\"leaked\")");
 }
 
 #[test]
@@ -149,15 +150,15 @@ fn every_missing_file_is_named_unless_it_is_excluded() {
     let solo = Solo::start();
     let names: Vec<_> = (10..55).map(|number| format!("dir/scans/{number}")).collect();
     solo.files(&format!("dir/index {}", names.join(" ")));
-    let modes = [("-r dir -o each", 0), ("--manifest dir -o whole", 1)];
-    for (mode, _) in modes {
+    let modes = ["-r dir -o each", "--manifest dir -o whole"];
+    for mode in modes {
         solo.attest(mode).success();
     }
     let assert_all_named = || {
-        for (mode, code) in modes {
-            let run = solo.attest(&format!("{mode} --refuse-changed"));
+        for mode in modes {
+            let run = solo.attest(mode);
             for name in &names {
-                assert_says(&run, code, name);
+                assert_says(&run, 1, name);
             }
         }
     };
@@ -168,19 +169,20 @@ fn every_missing_file_is_named_unless_it_is_excluded() {
     assert_all_named();
     solo.rename("share/index", "dir/index");
     assert_all_named();
-    for (mode, _) in modes {
-        let run = solo.attest(&format!("{mode} --refuse-changed --exclude dir/scans"));
+    for mode in modes {
+        let run = solo.attest(&format!("{mode} --exclude dir/scans"));
         assert!(!run.success().stderr.contains("scans"), "{run:?}");
     }
 
     // The latest manifest alone knows of a file, and is lost with it.
     solo.files("dir/late");
-    let latest = solo.attest(modes[1].0).success().json()["file"].as_str().unwrap().to_owned();
+    let accepting = format!("{} --accept-changes", modes[1]);
+    let latest = solo.attest(&accepting).success().json()["file"].as_str().unwrap().to_owned();
     solo.remove(&latest);
     solo.remove("dir/late");
-    assert_says(&solo.attest("--manifest dir -o whole --refuse-changed"), 1, &latest);
-    solo.attest(modes[1].0).success();
-    solo.attest("--manifest dir -o whole --refuse-changed").success();
+    assert_says(&solo.attest(modes[1]), 1, &latest);
+    solo.attest(&accepting).success();
+    solo.attest(modes[1]).success();
 }
 
 #[test]
@@ -193,9 +195,7 @@ fn only_a_sound_receipt_of_a_colleague_or_a_trusted_key_accepts_a_change() {
         count += 1;
         let file = format!("dir{count}/story");
         let jobs = [format!("-r dir{count}"), format!("--manifest dir{count} --exclude *.jurat")];
-        let run = |job: &String| {
-            solo.run_with_settings(&format!("attest {job} --refuse-changed -k ana.key --node {{node}}"))
-        };
+        let run = |job: &String| solo.run_with_settings(&format!("attest {job} -k ana.key --node {{node}}"));
         solo.files(&file);
         solo.run_with(key, &format!("attest {file}"));
         for job in &jobs {
@@ -245,20 +245,24 @@ fn a_relabelled_photo_stays_withdrawn_in_every_size_and_mode_until_a_single_call
     solo.write("wire/a.png", [&large[..], b"red"].concat());
     solo.write("wire/a-s.png", [&small[..], b"red"].concat());
     for job in [
-        "-r wire",
-        "-r --photo wire",
+        "-r wire --accept-changes",
+        "-r --photo wire --accept-changes",
         "--routine wire/a-s.png",
         "--routine --photo wire/a.png --rendition wire/a-s.png",
     ] {
         assert_says(&solo.attest(job), 0, "wire/a-s.png has changed, but still shows the photo");
     }
-    let refused = solo.attest("-r --photo wire --refuse-changed");
+    let refused = solo.attest("-r --photo wire");
     assert_says(&refused, 1, "wire/a.png has changed, but still shows the photo that was withdrawn");
-    assert!(!refused.stderr.contains("leave out --refuse-changed"), "that would not help: {refused:?}");
+    assert!(!refused.stderr.contains("--accept-changes"), "that would not help: {refused:?}");
     // A picture manager turns a photo by its EXIF orientation.
     let turned = b"II*\0\x08\0\0\0\x01\0\x12\x01\x03\0\x01\0\0\0\x06\0\0\0";
     solo.write("wire/a.png", Drawing::new(1, 480, 320).png_with(&[(*b"eXIf", turned)]));
-    assert_says(&solo.attest("-r --photo wire"), 0, "wire/a.png has changed, but still shows the photo");
+    assert_says(
+        &solo.attest("-r --photo wire --accept-changes"),
+        0,
+        "wire/a.png has changed, but still shows the photo",
+    );
     assert_eq!(log_size(&solo), size);
 
     solo.attest("--photo wire/a.png").success();

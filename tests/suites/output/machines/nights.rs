@@ -1,5 +1,5 @@
 //! Nights of an archive under each of the manual's recipes. By day, files are edited, relabelled, emptied, deleted, unmounted,
-//! retracted, and attested by colleagues and strangers.
+//! retracted, moved, respelt, and attested by colleagues and strangers.
 //!
 //! The recipes share a year. With `JURAT_MACHINE_SEEDS`, each gets a whole year, drawn from the first seed.
 
@@ -13,20 +13,18 @@ use rand::{RngExt as _, SeedableRng as _, rngs::StdRng, seq::IndexedRandom as _}
 use super::super::Solo;
 
 const YEAR: usize = 365;
-const REFUSE: &str = " --refuse-changed";
 const FILES: [&str; 4] = ["a.png", "b.txt", "scans/c.png", "scans/d.txt"];
 
 /// The arguments of the job. `DIR` is the archive, and `FILE` stands for a loop over its pictures.
-const RECIPES: [&str; 9] = [
+const RECIPES: [&str; 8] = [
     "-r DIR",
-    "-r DIR --refuse-changed",
-    "-r DIR -o DIR-store --refuse-changed",
-    "-r --photo DIR --refuse-changed",
+    "-r DIR -o STORE",
+    "-r --photo DIR",
     "--routine --photo FILE",
-    "--checksums DIR/.sums -o DIR-store --refuse-changed",
+    "--checksums DIR/.sums -o STORE --refuse-changed",
     "--manifest DIR",
-    "--manifest DIR --refuse-changed",
-    "--private DIR -o DIR-store --refuse-changed",
+    "--manifest DIR -o STORE",
+    "--private DIR -o STORE",
 ];
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -38,11 +36,17 @@ enum Day {
     Delete,
     Unmount,
     Retract,
+    /// A file is damaged, while the archive gets another path.
+    Move,
+    /// A file is damaged, and gets its name in upper case.
+    Respell,
+    /// A file is damaged, while the job names only its subfolder.
+    Narrow,
     /// Somebody edits a file, and attests it with this key.
     EditBy(&'static str),
 }
 
-const DAYS: [Day; 13] = [
+const DAYS: [Day; 16] = [
     Day::Quiet,
     Day::Quiet,
     Day::Quiet,
@@ -54,6 +58,9 @@ const DAYS: [Day; 13] = [
     Day::Delete,
     Day::Unmount,
     Day::Retract,
+    Day::Move,
+    Day::Respell,
+    Day::Narrow,
     Day::EditBy("colleague"),
     Day::EditBy("stranger"),
 ];
@@ -84,6 +91,14 @@ impl Archive<'_> {
         self.has("--manifest") || self.has("--private")
     }
 
+    fn is_over_folder(&self) -> bool {
+        self.has_manifest() || self.has("-r ")
+    }
+
+    fn standing(&self, file: &str) -> Standing {
+        self.standings.get(&self.unit(file)).copied().unwrap_or(Standing::Own)
+    }
+
     /// Returns the files that the recipe attests.
     fn files(&self) -> Vec<String> {
         let names = FILES.into_iter().filter(|name| name.contains("png") || !self.has("--photo"));
@@ -106,7 +121,10 @@ impl Archive<'_> {
 
     /// Attests one file or the folder, with the recipe's flags that say where and how evidence is kept.
     fn attest_by_hand(&self, file: &str, key: &str) {
-        let mut line = format!("attest {} --key {key}.key --node {{node}}", self.unit(file));
+        let mut line = format!(
+            "attest {} --accept-changes --vouch-again --key {key}.key --node {{node}}",
+            self.unit(file)
+        );
         line.extend(
             [" --photo", " --manifest", " --private"].into_iter().filter(|flag| self.has(flag.trim())),
         );
@@ -132,8 +150,8 @@ impl Archive<'_> {
             };
             self.solo.write(&format!("{}/.sums", self.dir), present.iter().map(line).collect::<String>());
         }
-        let recipe = recipe.replace("DIR", &self.dir);
-        let files = if self.has("FILE") { &present[..] } else { &present[..1] };
+        let recipe = recipe.replace("STORE", &format!("{}-store", self.dir)).replace("DIR", &self.dir);
+        let files = if self.has("FILE") { present } else { vec![String::new()] };
         let runs = files.iter().map(|file| self.solo.attest(&recipe.replace("FILE", file)));
         runs.reduce(|one, other| Finished {
             code: one.code.max(other.code),
@@ -156,9 +174,10 @@ impl Archive<'_> {
         assert!(is_calm && self.log_size() == size, "a night without a change: {run:?}");
     }
 
-    /// Runs the job without `--refuse-changed`, as a person does to accept what has happened.
+    /// Runs the job as a person does to accept what has happened.
     fn accept(&self) -> Finished {
-        let run = self.job(&self.recipe.replace(REFUSE, ""));
+        let again = if self.has_manifest() { " --vouch-again" } else { "" };
+        let run = self.job(&format!("{} --accept-changes{again}", self.recipe));
         run.success();
         run
     }
@@ -167,7 +186,7 @@ impl Archive<'_> {
         let day = *DAYS.choose(&mut self.rng).unwrap();
         let file = self.files().choose(&mut self.rng).unwrap().clone();
         let unit = self.unit(&file);
-        let standing = self.standings.get(&unit).copied().unwrap_or(Standing::Own);
+        let standing = self.standing(&file);
         eprintln!("  {day:?} {file}, which is {standing:?}");
         match day {
             Day::Retract if standing == Standing::Own => {
@@ -175,7 +194,12 @@ impl Archive<'_> {
                 self.standings.insert(unit, Standing::Retracted);
                 self.quiet_night();
             }
-            Day::Quiet | Day::Retract => self.quiet_night(),
+            Day::Move | Day::Respell | Day::Narrow
+                if self.is_over_folder() && standing != Standing::Retracted =>
+            {
+                self.detour(day, &file);
+            }
+            Day::Quiet | Day::Retract | Day::Move | Day::Respell | Day::Narrow => self.quiet_night(),
             Day::Delete | Day::Unmount => self.loss(day, &file, standing),
             Day::Edit | Day::Relabel | Day::Empty | Day::EditBy(_) => self.change(day, &file, standing),
         }
@@ -204,7 +228,7 @@ impl Archive<'_> {
             "a change must be named, unless a colleague has attested it: {run:?}"
         );
         let is_no_picture = day == Day::Empty && self.has("--photo");
-        if !is_accepted && (self.has(REFUSE) || is_no_picture) {
+        if !is_accepted && (self.is_over_folder() || self.has("--refuse-changed") || is_no_picture) {
             assert!(run.code == Some(1) && self.log_size() == size, "a refusal: {run:?}");
         } else {
             run.success();
@@ -213,18 +237,7 @@ impl Archive<'_> {
         // The digest of an empty file is the same in all archives, so none of them keeps it.
         if day == Day::Empty {
             self.solo.write(file, old);
-            if run.code == Some(0) && self.has_manifest() {
-                self.assert_retraction_is_named(standing, &run);
-                self.standings.remove(&self.dir);
-            }
-            // A retracted file is skipped, so the receipt of its empty state would stay.
-            if run.code == Some(0) && standing == Standing::Retracted && !self.has_manifest() {
-                self.assert_retraction_is_named(standing, &run);
-                self.edit(file);
-                self.standings.remove(file);
-            }
-            self.accept();
-            return;
+            return self.quiet_night();
         }
 
         let signing = if run.code == Some(0) { run } else { self.accept() };
@@ -245,13 +258,40 @@ impl Archive<'_> {
 
     #[track_caller]
     fn assert_retraction_is_named(&self, standing: Standing, run: &Finished) {
-        let is_named = run.stderr.contains("earlier content was withdrawn")
-            || run.stderr.contains("still shows the photo");
+        let is_named = run.stderr.contains("was withdrawn") || run.stderr.contains("still shows the photo");
         assert!(
             is_named || standing != Standing::Retracted,
             "{}: a retraction is undone in silence: {run:?}",
             self.recipe
         );
+    }
+
+    /// Damages a file while the paths differ from those in the evidence, and then undoes both.
+    fn detour(&mut self, day: Day, file: &str) {
+        let (parent, name) = file.rsplit_once('/').unwrap();
+        let (from, to, named) = match day {
+            Day::Move => (self.dir.clone(), format!("{}-moved", self.dir), format!("{}-moved", self.dir)),
+            Day::Respell => (file.into(), format!("{parent}/{}", name.to_uppercase()), self.dir.clone()),
+            _ => (file.into(), file.into(), parent.into()),
+        };
+        let old = fs::read(self.solo.path().join(file)).unwrap();
+        self.edit(file);
+        let damage = Digest::of(&fs::read(self.solo.path().join(file)).unwrap());
+        self.solo.rename(&from, &to);
+
+        let size = self.log_size();
+        let run = self.job(&self.recipe.replace("DIR", &named));
+        let is_signed = if self.has_manifest() {
+            self.log_size() > size
+        } else {
+            self.solo.run(&format!("find {damage} --node {{node}}")).code == Some(0)
+        };
+        assert!(run.code == Some(1) && !is_signed, "damage under another path: {run:?}");
+
+        self.solo.rename(&to, &from);
+        self.solo.write(file, old);
+        self.accept();
+        self.quiet_night();
     }
 
     fn loss(&mut self, day: Day, file: &str, standing: Standing) {
@@ -268,21 +308,21 @@ impl Archive<'_> {
         let has_evidence =
             self.has_manifest() || (self.has("-r ") && (day == Day::Delete || self.has("-o ")));
         let missing = run.stderr.lines().find(|line| line.contains("missing since")).unwrap_or_default();
+        let mut is_refused = self.has_manifest();
         for lost in self.files().iter().filter(|lost| lost.starts_with(&path)) {
-            assert_eq!(
-                missing.contains(lost),
-                has_evidence,
-                "a loss that left evidence must be named: {run:?}"
-            );
+            let is_loss = has_evidence && self.standing(lost) != Standing::Retracted;
+            assert_eq!(missing.contains(lost), is_loss, "a loss that left evidence must be named: {run:?}");
+            is_refused |= is_loss;
         }
-        let is_refused = self.has_manifest() && self.has(REFUSE);
-        assert_eq!(run.code, Some(is_refused.into()), "{run:?}");
-        assert_eq!(self.log_size() > size, self.has_manifest() && !is_refused, "{run:?}");
+        assert_eq!((run.code, self.log_size()), (Some(is_refused.into()), size), "{run:?}");
 
-        let is_given_up = self.has_manifest() && (!is_refused || self.rng.random_ratio(1, 2));
+        let is_given_up = is_refused && self.rng.random_ratio(1, 2);
         if is_given_up {
-            self.assert_retraction_is_named(standing, &if is_refused { self.accept() } else { run });
-            self.standings.remove(&self.dir);
+            let accepted = self.accept();
+            if self.has_manifest() {
+                self.assert_retraction_is_named(standing, &accepted);
+                self.standings.remove(&self.dir);
+            }
             self.quiet_night();
         }
         self.solo.rename(&away, &path);

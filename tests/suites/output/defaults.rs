@@ -1,0 +1,291 @@
+//! Without a flag, a writer publishes no name, revives nothing, and signs no loss away.
+
+use std::{fs, path::Path};
+
+use jurat_attest::{Attester, Claim, Council, Signer};
+use jurat_photo::internal::Drawing;
+use jurat_tests::{Finished, Relay};
+use serde_json::Value;
+
+use super::{Solo, assert_says};
+
+impl Solo {
+    fn withdraw(&self, what: &str) -> Finished {
+        self.run(&format!("withdraw {what} --reason staged --key ana.key --node {{node}}"))
+    }
+
+    fn judge(&self, what: &str) -> Finished {
+        self.run(&format!("verify {what} -c council/genesis.json --attestor ana.key --node {{node}} --json"))
+    }
+
+    fn fate(&self, file: &str) -> Value {
+        self.judge(file).json_lines().pop().unwrap()["outcome"].take()
+    }
+
+    fn size(&self) -> Value {
+        self.status()["log_size"].take()
+    }
+
+    fn is_public(&self, words: &str) -> bool {
+        let tail = self.run("log tail -n 999 --node {node} --json");
+        tail.success().stdout.contains(words)
+    }
+}
+
+/// Returns the refused files of a run that has failed, each with its reason.
+#[track_caller]
+fn refused(run: &Finished) -> Vec<String> {
+    assert_eq!(run.code, Some(1), "{run:?}");
+    let line = |it: &Value| Some(format!("{} {}", it["refused"].as_str()?, it["file"].as_str()?));
+    let mut lines: Vec<_> = run.json_lines().iter().filter_map(line).collect();
+    lines.sort();
+    lines
+}
+
+#[test]
+fn a_name_stays_out_of_the_log_and_a_strict_reader_still_notices_another() {
+    let solo = Solo::start();
+    solo.files("hashed named unnamed");
+    solo.write("picture.png", Drawing::new(1, 192, 128).png());
+    for files in ["hashed", "named --names", "unnamed --no-names", "--photo picture.png"] {
+        solo.attest(files).success();
+    }
+    assert_eq!(
+        ["hashed", "\"named", "unnamed", "picture"].map(|name| solo.is_public(name)),
+        [false, true, false, false]
+    );
+
+    for (file, code) in [("hashed", 1), ("named", 1), ("unnamed", 0), ("picture.png", 1)] {
+        solo.judge(&format!("{file} --strict")).success();
+        // The first copy has the receipt, and the second only the log.
+        for dir in ["with", "without"] {
+            solo.write(&format!("{dir}/other-{file}"), fs::read(solo.path().join(file)).unwrap());
+        }
+        solo.write(&format!("with/other-{file}.jurat"), solo.read(&format!("{file}.jurat")));
+        for dir in ["with", "without"] {
+            let run = solo.judge(&format!("{dir}/other-{file} --strict"));
+            assert_eq!(run.code, Some(code), "{run:?}");
+        }
+    }
+}
+
+#[test]
+fn an_archive_with_names_logs_nothing_new_and_a_correction_reaches_every_name() {
+    let solo = Solo::start();
+    solo.files("archive/a archive/sub/b");
+    solo.write("archive/copy", "archive/a");
+    for (name, width) in [("large", 192), ("small", 168)] {
+        solo.write(&format!("{name}.png"), Drawing::new(1, width, width * 2 / 3).png());
+    }
+    let jobs = ["-r archive --caption old", "--photo large.png --rendition small.png", "report.txt"];
+    for job in jobs {
+        solo.attest(&format!("{job} --names")).success();
+    }
+    let size = solo.size();
+    // Without receipts, the log tells what was signed.
+    for (job, store) in jobs.iter().zip(0..) {
+        solo.attest(job).success();
+        solo.attest(&format!("{job} -o store{store}/")).success();
+        assert_eq!(solo.size(), size, "{job}");
+    }
+
+    solo.write("secret-name", "archive/a");
+    solo.attest("secret-name --caption new").success();
+    assert!(!solo.is_public("secret-name"));
+    for file in ["archive/a", "archive/copy", "secret-name"] {
+        let mut lines = solo.judge(&format!("{file} --strict")).success().json_lines();
+        assert_eq!(lines.remove(0)["decisive"]["predicate"]["caption"], "new", "{file}");
+    }
+}
+
+#[test]
+fn a_log_without_free_text_gets_no_hash() {
+    let solo = Solo::start();
+    solo.run("proposal create --writers limited --free-text no --description spam --key council/node-1 --node {node}")
+        .success();
+    solo.files("dir/a dir/b");
+    for _ in 0..2 {
+        assert_eq!(solo.attest("-r dir").success().json_lines().len(), 2);
+        solo.attest("report.txt").success();
+    }
+    let desk = Attester::new(
+        Signer::open(solo.path().join("ana.key")).unwrap(),
+        Council::unpinned(&solo.url).unwrap(),
+    );
+    drop(desk.attest_bytes("upload", b"upload", &Claim::plain()).unwrap());
+    assert_says(&solo.attest("report.txt --names"), 1, "no free text");
+}
+
+#[test]
+fn a_private_file_reaches_no_node_without_the_flag() {
+    let solo = Solo::start();
+    let relay = Relay::before(solo.url.trim_start_matches("http://").parse().unwrap());
+    solo.attest("--private report.txt").success();
+    let digest = jurat_crypto::Digest::of(b"the content").to_string();
+    let lines = [
+        "find report.txt --prove -o proof",
+        "pack report.txt",
+        "attest report.txt --caption new --key ana.key",
+        "find report.txt",
+    ];
+    for line in lines {
+        assert_says(&solo.run(&format!("{line} --node {}", relay.url)), 2, "--public");
+    }
+    assert!(!relay.asked().concat().contains(&digest) && solo.size() == 1);
+    for line in lines {
+        solo.run(&format!("{line} --public --node {{node}}")).success();
+    }
+    solo.run("find report.txt --node {node}").success();
+}
+
+#[test]
+fn a_withdrawn_file_is_trusted_again_only_on_request() {
+    let solo = Solo::start();
+    solo.files("dist/app dist/notes");
+    solo.attest("report.txt dist/app").success();
+    for file in ["report.txt", "dist/app"] {
+        solo.withdraw(file).success();
+    }
+    let size = solo.size();
+    for job in ["report.txt", "report.txt --caption new", "report.txt --manifest", "--manifest dist"] {
+        assert_says(&solo.attest(job), 1, "--vouch-again");
+        assert_says(&solo.attest(&format!("{job} --routine")), 0, "stays withdrawn (\"staged\")");
+    }
+    assert_eq!(refused(&solo.attest("--manifest dist")), ["withdrawn dist/app"]);
+    assert_eq!(solo.attest("-r dist --vouch-again").code, Some(2));
+    assert!(solo.size() == size && !solo.path().join("dist.jurat.json").exists());
+
+    // The statement would be the withdrawn one, byte for byte.
+    assert_says(&solo.attest("report.txt --vouch-again"), 0, "vouches for it again");
+    assert_eq!(solo.fate("report.txt"), "trusted");
+    assert_eq!(solo.attest("report.txt").success().stderr, "");
+
+    // One decision holds for the folder's later manifests.
+    solo.attest("--manifest dist --vouch-again").success();
+    solo.files("dist/more");
+    let latest = solo.attest("--manifest dist").success().json();
+    solo.withdraw(latest["receipt"].as_str().unwrap()).success();
+    solo.files("dist/yet-more");
+    assert_eq!(refused(&solo.attest("--manifest dist")), ["withdrawn dist"]);
+}
+
+#[test]
+fn a_withdrawal_that_leaves_the_file_trusted_fails_and_its_commands_finish_the_job() {
+    let solo = Solo::start();
+    solo.found_federation();
+    solo.files("dir/a");
+    solo.attest("dir/a").success();
+    solo.attest("--manifest dir").success();
+    solo.run("attest dir/a --caption theirs -o theirs/ --key colleague.key --node {node}").success();
+
+    let run = solo.withdraw("dir/a");
+    assert_says(&run, 1, "not fully withdrawn");
+    let commands: Vec<_> = run.stderr.lines().filter_map(|line| line.strip_prefix("    jurat ")).collect();
+    assert_eq!(commands.len(), 2, "{run:?}");
+    for command in commands {
+        solo.run(&command.replace("ADMIN", "admin").replace('\'', "")).success();
+    }
+    solo.withdraw("dir/a").success();
+}
+
+#[test]
+fn a_change_or_loss_in_a_folder_is_refused_until_it_is_accepted_once() {
+    let solo = Solo::start();
+    let modes = ["-r DIR", "-r DIR -o DIR-store", "--manifest DIR", "--private DIR -o DIR-store"];
+    let crossed = [(modes[2], modes[0]), (modes[1], modes[3]), (modes[3], modes[1])];
+    for ((first, later), number) in modes.map(|mode| (mode, mode)).into_iter().chain(crossed).zip(0..) {
+        let dir = format!("d{number}");
+        let [first, job] = [first, later].map(|mode| mode.replace("DIR", &dir));
+        solo.files(&format!("{dir}/kept {dir}/emptied {dir}/sub/lost"));
+        solo.attest(&first).success();
+        solo.write(&format!("{dir}/emptied"), "");
+        solo.remove(&format!("{dir}/sub/lost"));
+        solo.files(&format!("{dir}/new"));
+
+        for _ in 0..2 {
+            let run = solo.attest(&job);
+            assert_eq!(
+                refused(&run),
+                [format!("changed {dir}/emptied"), format!("missing {dir}/sub/lost")],
+                "{job}"
+            );
+            let attested = run.json_lines().iter().filter(|line| line["index"].is_u64()).count();
+            assert_eq!(attested, if job.starts_with("-r") { 2 } else { 0 }, "{run:?}");
+        }
+        let receipts = receipts_below(solo.path());
+        solo.attest(&format!("{job} --accept-changes")).success();
+        assert!(!solo.attest(&job).success().stderr.contains("last attested"), "{first}, then {job}");
+        let kept = receipts_below(solo.path());
+        assert!(receipts.iter().all(|receipt| kept.contains(receipt)), "{job} has deleted a receipt");
+    }
+
+    // A file that is named by itself is the user's own decision.
+    solo.attest("report.txt").success();
+    solo.write("report.txt", "edited");
+    assert_eq!(refused(&solo.attest("report.txt --refuse-changed")), ["changed report.txt"]);
+    assert_says(&solo.attest("report.txt"), 0, "changed since");
+}
+
+fn receipts_below(dir: &Path) -> Vec<Vec<u8>> {
+    let mut receipts = Vec::new();
+    for path in fs::read_dir(dir).unwrap().map(|entry| entry.unwrap().path()) {
+        if path.is_dir() && !path.ends_with("council") {
+            receipts.extend(receipts_below(&path));
+        } else if path.extension().is_some_and(|extension| extension == "jurat") {
+            receipts.push(fs::read(path).unwrap());
+        }
+    }
+    receipts
+}
+
+#[test]
+fn a_withdrawn_file_or_a_strangers_is_no_loss_and_jobs_share_a_store_by_its_subfolders() {
+    let solo = Solo::start();
+    solo.found_federation();
+    solo.files("dir/kept dir/withdrawn dir/theirs dir/colleagues other/file");
+    solo.attest("dir/kept dir/withdrawn").success();
+    solo.withdraw("dir/withdrawn").success();
+    for (file, key) in [("theirs", "stranger"), ("colleagues", "colleague")] {
+        solo.run(&format!("attest dir/{file} --key {key}.key --node {{node}}")).success();
+    }
+    for file in ["withdrawn", "theirs", "colleagues"] {
+        solo.remove(&format!("dir/{file}"));
+    }
+    for job in ["-r dir", "--manifest dir"] {
+        assert_eq!(refused(&solo.attest(job)), ["missing dir/colleagues"]);
+        solo.attest(&format!("{job} --exclude colleagues")).success();
+    }
+
+    solo.files("one/a two/b");
+    solo.attest("-r one -o shared").success();
+    assert_says(&solo.attest("-r two -o shared"), 1, "its own -o");
+    for dir in ["one", "two", "one"] {
+        solo.attest(&format!("-r {dir} -o apart/{dir}")).success();
+        solo.attest(&format!("--manifest {dir} -o manifests")).success();
+    }
+}
+
+#[test]
+fn a_finding_is_made_and_withdrawn_only_on_purpose() {
+    let solo = Solo::start();
+    for flags in
+        [r#"--predicate {"finding":"none"}"#, "--finding staged --manifest", "--finding staged --private"]
+    {
+        assert_says(&solo.attest(&format!("report.txt {flags}")), 2, "finding");
+    }
+    solo.attest("report.txt --finding staged").success();
+    assert_says(&solo.withdraw("report.txt"), 2, "jurat withdraw report.txt.jurat");
+    assert_eq!(solo.size(), 1);
+    solo.withdraw("report.txt.jurat").success();
+}
+
+#[test]
+fn a_name_that_one_log_has_published_stays_out_of_another() {
+    let (solo, other) = (Solo::start(), Solo::start());
+    solo.files("dir/secret");
+    solo.attest("report.txt dir/secret --names").success();
+    for files in ["report.txt", "-r dir"] {
+        solo.run(&format!("attest {files} --key ana.key --node {}", other.url)).success();
+    }
+    assert!(other.size() == 2 && !other.is_public("report") && !other.is_public("secret"));
+}
