@@ -39,7 +39,7 @@ pub(super) fn bridge(dir: &Path, interface: &str, arguments: &[&str]) -> (Proces
 fn line_to(port: u16) -> u16 {
     static AIR: Mutex<()> = Mutex::new(());
     let Ok(bits) = env::var("JURAT_LINE_BITS") else { return port };
-    let per_byte = Duration::from_secs(8) / bits.parse().unwrap();
+    let per_byte = Duration::from_secs(8) / bits.parse::<u32>().unwrap();
     let carry = move |mut from: &TcpStream, mut to: &TcpStream| {
         let mut bytes = [0; 64];
         while let Ok(length @ 1..) = from.read(&mut bytes) {
