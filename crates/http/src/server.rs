@@ -12,7 +12,7 @@ use std::{
 use axum::{
     Router,
     body::HttpBody as _,
-    http::{Method, StatusCode, header},
+    http::{HeaderValue, Method, StatusCode, header},
     response::{IntoResponse, Response},
 };
 use hyper::{
@@ -57,6 +57,8 @@ const ALWAYS_SERVED: [&str; 4] = ["/healthz", "/readyz", "/status", "/metrics"];
 const UNREAD_CONNECTIONS: usize = SPARE_CONNECTIONS;
 /// Time for requests under way to complete when the node stops.
 const DRAIN: Duration = Duration::from_secs(2);
+/// Cache control of a response whose route has set none. A cache would otherwise choose a lifetime, often a day.
+const NO_STORE: HeaderValue = HeaderValue::from_static("no-store");
 
 /// Address from which a request comes: that of the client, or of a proxy in front of this node.
 #[derive(Debug, Clone, Copy)]
@@ -221,6 +223,7 @@ impl<H: RequestHook> Client<H> {
         let download =
             download.and_then(|place| place.map_err(|problem| answer = problem.into_response()).ok());
         finish(&mut answer);
+        answer.headers_mut().entry(header::CACHE_CONTROL).or_insert(NO_STORE);
 
         let bytes = usize::try_from(answer.body().size_hint().lower()).unwrap_or_default();
         let displaced = self.delay.wait(&self.place, bytes).await;

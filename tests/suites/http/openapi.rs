@@ -279,6 +279,7 @@ fn assert_described(case: &Case<'_>, description: &Value) {
     if let Some(reference) = response.get("$ref") {
         response = resolve(reference, description);
     }
+    assert!(answer.header("cache-control").is_some(), "{path} leaves its lifetime to caches");
     let media_type = answer.header("content-type").unwrap().split(';').next().unwrap();
     let content = &response["content"][media_type];
     assert!(content.is_object(), "{path} answers {} with {media_type}", answer.status);
