@@ -48,7 +48,7 @@ use axum::{
     routing::{MethodRouter, get, post},
 };
 
-use super::mirror::Mirrors;
+use crate::{mirror::Mirrors, witness::UNDATED_COSIGNATURES};
 
 /// Size of the entries at which a page of records or of a search ends, in bytes. Twenty of the largest fit, which the
 /// explorer shows on a page.
@@ -69,6 +69,7 @@ fn routes() -> Vec<(&'static str, MethodRouter<Arc<Shared>>)> {
         ("/logs/{origin}/api/v1/council", get(mirrors::council)),
         ("/logs/{origin}/tile/{*path}", get(tiles::mirrored)),
         ("/add-checkpoint", post(witness::add_checkpoint)),
+        (UNDATED_COSIGNATURES, post(witness::cosign_undated)),
         ("/witness/{origin}/checkpoint", get(witness::checkpoint)),
         ("/api/v1/attestations", get(search::find).post(attestations::submit)),
         ("/api/v1/receipts/{leaf_hash}", get(attestations::receipt)),

@@ -122,4 +122,5 @@ pub mod internal {
     pub use crate::salvage::{KeptData, LogCopy, LogEnd, Salvage, VerifiedBatches};
     pub use crate::startup::{Role, Startup};
     pub use crate::succession::{Succession, predecessor_of};
+    pub use crate::witness::UNDATED_COSIGNATURES;
 }

@@ -20,6 +20,9 @@ use jurat_store::{DiskError, Kept, LogError, LogReader, StdFs, WitnessDir, Witne
 use jurat_text::Command;
 use tracing::error;
 
+/// The path at which a member cosigns an earlier checkpoint of its own log.
+pub const UNDATED_COSIGNATURES: &str = "/api/v1/undated-cosignatures";
+
 /// The witness that is part of every node. It uses the node's cosigning key, and stores its last cosigned
 /// checkpoint of each log in a directory.
 #[derive(Clone, Debug)]
@@ -64,6 +67,9 @@ pub(crate) enum WitnessError {
     /// The request is malformed.
     #[error(transparent)]
     Malformed(#[from] AddCheckpointError),
+    /// The request for an undated cosignature is malformed, for this reason.
+    #[error("the request is not a signed checkpoint: {0}")]
+    NotCheckpoint(String),
     /// The rules for witnesses forbid the cosignature.
     #[error(transparent)]
     Refused(#[from] Refusal),
@@ -184,6 +190,14 @@ fn check_old_size(request: &AddCheckpoint, latest: TreeSize) -> Result<(), Refus
         _ if old == size && has_proof => Err(ProofError::TooLong.into()),
         _ => Ok(()),
     }
+}
+
+/// Returns the stored note with the same text as one that has a checkpoint of this size.
+fn certified_note(log: &LogReader, offered: &Note, size: TreeSize) -> Result<Note, WitnessError> {
+    let last = size.value().checked_sub(1).and_then(|last| LeafIndex::new(last).ok());
+    let certified = last.map(|last| log.checkpoint_covering(last)).transpose()?.flatten();
+    let certified = certified.and_then(|(_, text)| Note::parse(text.as_bytes()).ok());
+    certified.filter(|note| note.text() == offered.text()).ok_or(WitnessError::NotCertified { size })
 }
 
 impl NodeWitness {
@@ -316,8 +330,8 @@ impl NodeWitness {
     /// belong to one history.
     ///
     /// A date in a cosignature states that the tree is the largest one that the member had signed by then. So
-    /// only the tree of all executed entries gets a date. The core chooses it, because it also dates the trees
-    /// that follow.
+    /// only the tree of all executed entries is cosigned. The core chooses the date, because it also dates the
+    /// trees that follow.
     fn cosign_own(
         &self,
         log: &LogReader,
@@ -328,22 +342,30 @@ impl NodeWitness {
 
         let (witness, checkpoint) = (&self.0.witness, request.checkpoint());
         let size = checkpoint.size();
-        let last = size.value().checked_sub(1).and_then(|last| LeafIndex::new(last).ok());
-        let certified = last.map(|last| log.checkpoint_covering(last)).transpose()?.flatten();
-        let certified = certified.and_then(|(_, text)| Note::parse(text.as_bytes()).ok());
-        let Some(certified) = certified.filter(|note| note.text() == request.note().text()) else {
-            return Err(WitnessError::NotCertified { size });
-        };
-        let now = witness.date_after(&certified, self.now()?);
+        let now = witness.date_after(&certified_note(log, request.note(), size)?, self.now()?);
         let date =
             driver.date_again(size, *checkpoint.root(), now.value()).map_err(|_| WitnessError::Stopping)?;
         let Some(date) = date.and_then(|date| UnixSeconds::new(date).ok()) else {
-            if log.head().size == size {
-                return Err(WitnessError::ClockUnconfirmed);
-            }
-            return Ok(witness.cosign_own_past(checkpoint)?);
+            return Err(match log.head().size {
+                largest if largest == size => WitnessError::ClockUnconfirmed,
+                largest => Refusal::Conflict(largest).into(),
+            });
         };
         Ok(witness.cosign_own(checkpoint, date)?)
+    }
+
+    /// Cosigns any certified checkpoint of the member's own log with ML-DSA, without a date. C2SP tlog-witness forbids
+    /// such a cosignature, so it has a route of its own.
+    pub(crate) fn cosign_undated(&self, body: &[u8]) -> Result<Cosignatures, WitnessError> {
+        let note = Note::parse(body).map_err(|error| WitnessError::NotCheckpoint(error.to_string()))?;
+        let checkpoint =
+            Checkpoint::parse(note.text()).map_err(|error| WitnessError::NotCheckpoint(error.to_string()))?;
+        let size = checkpoint.size();
+        let WitnessedLog::Own(_, log, _) = &self.0.log else {
+            return Err(WitnessError::NotCertified { size });
+        };
+        certified_note(log, &note, size)?;
+        Ok(self.0.witness.cosign_own_past(&checkpoint)?)
     }
 
     /// Checks whether a request proves that the log has forked: its signatures are valid, and it contradicts

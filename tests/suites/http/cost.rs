@@ -93,6 +93,7 @@ const ROUTES: &str = "\
     get /openapi.json 200 0
     post /records 400 0
     post /add-checkpoint 400 0
+    post /api/v1/undated-cosignatures 400 0
     post /api/v1/attestations 400 0
     post /api/v1/council/changes 400 0
     post /api/v1/operations 400 0

@@ -21,6 +21,7 @@ const GUESTS: &str = "/api/v1/guests";
 const MESSAGES: &str = "/api/v1/messages";
 const OPERATIONS: &str = "/api/v1/operations";
 const ADD_CHECKPOINT: &str = "/add-checkpoint";
+const UNDATED: &str = "/api/v1/undated-cosignatures";
 const SUBJECT: &str = "/api/v1/subjects/{sha256}/proof";
 const LEAF: &str = "00000000000000000000000000000000000000000000000000000000000000ff";
 
@@ -127,6 +128,7 @@ fn what_is_described_is_what_is_answered() {
             method: "post",
             answer: http.post(ADD_CHECKPOINT, "text/plain", b"?").unwrap(),
         },
+        Case { path: UNDATED, method: "post", answer: http.post(UNDATED, "text/plain", b"?").unwrap() },
         get("/witness/{origin}/checkpoint", &format!("/witness/{LEAF}/checkpoint")),
         get(ATTESTATIONS, "/api/v1/attestations?limit=1"),
         get(ATTESTATIONS, "/api/v1/attestations?limit=0"),

@@ -471,7 +471,13 @@ fn only_the_largest_tree_gets_a_date() {
         assert_eq!(answer.status, 200, "{}", answer.text());
         NoteSignature::parse_lines(answer.text()).unwrap()
     };
-    let smaller = lines(&notes[0]);
+    let refused = ask(council.http(0), &format!("old 0\n\n{}", notes[0]));
+    assert_eq!((refused.status, refused.text()), (409, "2\n"));
+    let without_date = |note: &str| {
+        council.http(0).post("/api/v1/undated-cosignatures", "text/plain", note.as_bytes()).unwrap()
+    };
+    assert_eq!(without_date(&notes[0].replacen("\n1\n", "\n2\n", 1)).status, 422);
+    let smaller = NoteSignature::parse_lines(without_date(&notes[0]).text()).unwrap();
     let [undated] = &smaller[..] else { panic!("{smaller:?}") };
     assert_eq!(MlDsaCosignature::from_bytes(undated.bytes()).unwrap().time(), UnixSeconds::UNDATED);
     let largest = lines(&notes[1]);

@@ -11,22 +11,37 @@ use jurat_http::{
     Problem,
     internal::{Lane, Reads},
 };
-use jurat_log::MAX_ADD_CHECKPOINT_BYTES;
+use jurat_log::{Cosignatures, MAX_ADD_CHECKPOINT_BYTES};
 
 use super::read;
 use crate::witness::{NodeWitness, WitnessError};
 
-/// `POST /add-checkpoint`: cosigns a checkpoint of another log.
+/// `POST /add-checkpoint`: cosigns the latest checkpoint of a log.
 pub(crate) async fn add_checkpoint(State(witness): State<NodeWitness>, body: Body) -> Response {
+    cosign(witness, body, NodeWitness::add_checkpoint).await
+}
+
+/// `POST /api/v1/undated-cosignatures`: cosigns any certified checkpoint of the member's own log.
+pub(crate) async fn cosign_undated(State(witness): State<NodeWitness>, body: Body) -> Response {
+    cosign(witness, body, NodeWitness::cosign_undated).await
+}
+
+async fn cosign(
+    witness: NodeWitness,
+    body: Body,
+    sign: fn(&NodeWitness, &[u8]) -> Result<Cosignatures, WitnessError>,
+) -> Response {
     let Ok(body) = axum::body::to_bytes(body, MAX_ADD_CHECKPOINT_BYTES).await else {
         let detail = format!("a request has at most {MAX_ADD_CHECKPOINT_BYTES} bytes");
         return plain(StatusCode::BAD_REQUEST, detail);
     };
     // This verifies signatures and waits for the disk.
-    let outcome = tokio::task::spawn_blocking(move || witness.add_checkpoint(&body)).await;
+    let outcome = tokio::task::spawn_blocking(move || sign(&witness, &body)).await;
     match outcome {
         Ok(Ok(cosignatures)) => plain(StatusCode::OK, cosignatures.to_string()),
-        Ok(Err(WitnessError::Malformed(error))) => plain(StatusCode::BAD_REQUEST, format!("{error}\n")),
+        Ok(Err(error @ (WitnessError::Malformed(_) | WitnessError::NotCheckpoint(_)))) => {
+            plain(StatusCode::BAD_REQUEST, format!("{error}\n"))
+        }
         Ok(Err(WitnessError::Refused(refusal))) => {
             let status = StatusCode::from_u16(refusal.status()).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
             let content_type = HeaderValue::from_static(refusal.content_type());

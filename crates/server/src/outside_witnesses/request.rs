@@ -10,13 +10,17 @@ use jurat_client::{
 };
 use jurat_crypto::{KeyName, KeyUse, Seed, SigningKey};
 use jurat_log::{
-    AddCheckpoint, ConsistencyProof, Note, NoteSignature, TreeSize,
-    internal::{Form, WitnessClient, join_plain, member_urls, plain_checkpoint_path, plain_text},
+    AddCheckpoint, ConsistencyProof, Note, NoteSignature, TreeSize, WitnessAnswer,
+    internal::{
+        Form, NotCosigned, WitnessClient, is_inside, join_plain, member_urls, plain_checkpoint_path,
+        plain_text,
+    },
 };
 use jurat_store::LogReader;
 use tokio::{task::JoinSet, time::timeout};
 
 use super::{Failure, Served};
+use crate::witness::UNDATED_COSIGNATURES;
 
 /// Maximum time for a witness's answer.
 const WITNESS_TIMEOUT: Duration = Duration::from_secs(10);
@@ -110,7 +114,7 @@ impl Requester {
                 old => self.reader.consistency_proof(old, size)?,
             };
             let body = AddCheckpoint::brief(old, proof, &offered)?.to_string();
-            let (status, body) = self.post(url, body, cost).await?;
+            let (status, body) = self.post(url, "/add-checkpoint", body, cost).await?;
             if !status.is_success() && !cost.retry_after.is_zero() {
                 return Err(format!(
                     "it answers {status}, and asks for a pause of {} s",
@@ -118,14 +122,36 @@ impl Requester {
                 )
                 .into());
             }
-            if let Some(lines) = client.answered(status.as_u16(), &body)? {
+            let answered = client.answered(status.as_u16(), &body);
+            // On a busy log, a member has signed a larger tree by the time that it is asked.
+            if matches!(answered, Err(NotCosigned::Overtaken(_))) && self.is_inside(url, note) {
+                let (status, body) = self.post(url, UNDATED_COSIGNATURES, note.to_string(), cost).await?;
+                if let Ok(WitnessAnswer::Cosigned(lines)) = WitnessAnswer::read(status.as_u16(), &body) {
+                    return self.verified(note, lines);
+                }
+            }
+            if let Some(lines) = answered? {
                 return self.verified(note, lines);
             }
         }
     }
 
-    async fn post(&self, url: &str, body: String, cost: &mut Cost) -> Result<(StatusCode, Bytes), Failure> {
-        let request = Request::post(format!("{}/add-checkpoint", url.trim_end_matches('/')));
+    /// Returns true if the witness at a URL is a member or a follower of the note's log.
+    fn is_inside(&self, url: &str, note: &Note) -> bool {
+        self.served.policy_for(note).witnesses().iter().any(|witness| {
+            witness.url.as_ref().is_some_and(|known| known.to_string() == url)
+                && is_inside(witness.vkey.name(), &self.served.origin)
+        })
+    }
+
+    async fn post(
+        &self,
+        url: &str,
+        path: &str,
+        body: String,
+        cost: &mut Cost,
+    ) -> Result<(StatusCode, Bytes), Failure> {
+        let request = Request::post(format!("{}{path}", url.trim_end_matches('/')));
         let request = request.body(Full::new(body.into()))?;
         cost.requests += 1;
 

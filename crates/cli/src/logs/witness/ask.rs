@@ -13,9 +13,10 @@ use std::{
 use clap::Args;
 use jurat_log::{
     AddCheckpoint, Checkpoint, ConsistencyProof, MAX_RECEIPT_BYTES, Note, NoteSignature, Origin, Policy,
-    Receipt, TreeSize, WitnessAnswerError,
+    Receipt, TreeSize, WitnessAnswer, WitnessAnswerError,
     internal::{Form, NotCosigned, WitnessClient, join_plain, member_urls, plain_checkpoint_path},
 };
+use jurat_server::internal::UNDATED_COSIGNATURES;
 use serde::Serialize;
 use tokio::runtime::Runtime;
 
@@ -296,10 +297,26 @@ impl<'a> Requester<'a> {
             let request = request.map_err(|error| Failure::False(error.to_string()))?.to_string();
             let answer =
                 self.runtime.block_on(witness.post("/add-checkpoint", "text/plain", request.into()))?;
-            if let Some(lines) = client.answered(answer.status.as_u16(), &answer.body).map_err(failed)? {
+            let answered = client.answered(answer.status.as_u16(), &answer.body);
+            if matches!(answered, Err(NotCosigned::Overtaken(_)))
+                && let Some(lines) = self.undated(witness, note)?
+            {
+                return Ok((Form::Whole, lines));
+            }
+            if let Some(lines) = answered.map_err(failed)? {
                 return Ok((form, lines));
             }
         }
+    }
+
+    /// Asks for a cosignature on an earlier checkpoint. Returns `None` unless the witness is a member of the log.
+    fn undated(&self, witness: &Client, note: &Note) -> Result<Option<Vec<NoteSignature>>, Failure> {
+        let request = witness.post(UNDATED_COSIGNATURES, "text/plain", note.to_string().into());
+        let answer = self.runtime.block_on(request)?;
+        Ok(match WitnessAnswer::read(answer.status.as_u16(), &answer.body) {
+            Ok(WitnessAnswer::Cosigned(lines)) => Some(lines),
+            _ => None,
+        })
     }
 
     /// Collects the signatures of some members on the plain form of a checkpoint.
