@@ -118,6 +118,7 @@ pub(crate) async fn run_follower_with(
 
     let store = open_log(&dir, || tell_conversion(dir.path()))?;
     let directory = OwnDirectory::new(&config, &later, record.as_ref());
+    let visitors = http::VisitorFilter::new(&config, record.as_ref(), listening.http);
     let _record = record.and_then(|record| record.keep(listening.http, &config.data));
     let reader = store.reader();
     let rules = Rules::new(&log, &mirrors).map_err(RunError::Stopped)?;
@@ -187,7 +188,7 @@ pub(crate) async fn run_follower_with(
     let watched = following.clone();
     let look = move || std::future::ready(watched.whole_status().problems);
     let problems_task = tokio::spawn(problems::keep_logging(look, stopped.clone()));
-    supply_routes(routes::router(following.clone()));
+    supply_routes(routes::router(following.clone(), &visitors));
     info!(name = %following.name, log = %following.origin, http = %listening.http, "follower runs");
     following.patience.set(true);
     ready(listening);

@@ -32,6 +32,7 @@ mod state;
 pub(crate) mod subjects;
 pub(crate) mod tiles;
 mod topics;
+mod visitors;
 pub(crate) mod witness;
 pub(crate) mod writers;
 
@@ -40,6 +41,7 @@ pub(crate) use pages::HTML;
 pub(crate) use read::{BRIEF, FOR_EVER, JSON, OCTETS, TEXT, empty_checkpoint, fork_alarms, own_alarms};
 pub(crate) use registry::{last_held_operation, upkeep};
 pub(crate) use state::{LogView, Shared};
+pub(crate) use visitors::VisitorFilter;
 
 use std::sync::Arc;
 
@@ -118,9 +120,10 @@ fn routes() -> Vec<(&'static str, MethodRouter<Arc<Shared>>)> {
 }
 
 /// Creates a router with all routes of a node, and with answers for all other requests.
-pub(crate) fn router(shared: Arc<Shared>) -> Router {
+pub(crate) fn router(shared: Arc<Shared>, visitors: &Arc<VisitorFilter>) -> Router {
     let guard = axum::middleware::from_fn_with_state(shared.clone(), copying::refuse_reads);
     let routes = routes().into_iter().map(|(path, methods)| {
+        let methods = if cors::OPERATORS_PATHS.contains(&path) { visitors.apply(methods) } else { methods };
         (path, if copying::needs_whole_log(path) { methods.route_layer(guard.clone()) } else { methods })
     });
     routes

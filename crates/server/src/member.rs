@@ -93,6 +93,7 @@ pub async fn run_with(
         LastBackup::of(&config).outdate();
     }
     let directory = OwnDirectory::new(&config, &later, record.as_ref());
+    let visitors = http::VisitorFilter::new(&config, record.as_ref(), listening.http);
     let _record = record.and_then(|record| record.keep(listening.http, &config.data));
     let NodeFiles { genesis, council, seed, member: own } = files;
     let (name, addresses) = (own.name.clone(), links.addresses);
@@ -168,7 +169,7 @@ pub async fn run_with(
     // The node notes its federation's admins before any operation can change them.
     shared.read_registry();
     bulletins.show_alarms_of(&shared);
-    let router = http::router(shared.clone());
+    let router = http::router(shared.clone(), &visitors);
 
     // The engine and the routes wait for this, so an old snapshot signs and serves nothing.
     let (publisher_thread, compared) = match publisher {

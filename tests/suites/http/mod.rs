@@ -14,6 +14,7 @@ mod records;
 mod search;
 mod subjects;
 mod tiles;
+mod visitors;
 
 use std::io::{Read, Write};
 

@@ -20,9 +20,9 @@ use jurat_http::{
 use prometheus_client::{collector::Collector, encoding::DescriptorEncoder};
 
 use crate::http::{
-    LogView, attestations, council, hidden, intake::Intake, metrics, mirror_metrics::MirrorMetrics, mirrors,
-    operations, pages, photos, publish_metrics::PublishMetrics, read, records, search, subjects, tiles,
-    witness, writers,
+    LogView, VisitorFilter, attestations, council, hidden, intake::Intake, metrics,
+    mirror_metrics::MirrorMetrics, mirrors, operations, pages, photos, publish_metrics::PublishMetrics, read,
+    records, search, subjects, tiles, witness, writers,
 };
 use crate::{follower::Following, mirror::Mirrors, pages::PageSettings, witness::NodeWitness};
 
@@ -51,15 +51,15 @@ impl FromRef<Arc<Following>> for NodeWitness {
 }
 
 /// Creates the router of a follower. `openapi.json` describes its routes together with those of a member.
-pub(crate) fn router(following: Arc<Following>) -> Router {
+pub(crate) fn router(following: Arc<Following>, visitors: &Arc<VisitorFilter>) -> Router {
     Router::new()
-        .route("/", get(front_page))
+        .route("/", visitors.apply(get(front_page)))
         .route("/checkpoint", get(read::checkpoint))
         .route("/tile/{*path}", get(tiles::own))
         .route("/records", get(records::records).post(records::submit))
         .route("/records/proofs", get(records::proofs::get))
         .route("/consistency-proof", get(records::consistency))
-        .route("/logs", get(mirrors::list))
+        .route("/logs", visitors.apply(get(mirrors::list)))
         .route("/logs/{origin}/checkpoint", get(mirrors::checkpoint))
         .route("/logs/{origin}/api/v1/council", get(mirrors::council))
         .route("/logs/{origin}/tile/{*path}", get(mirrored_tile))
@@ -74,11 +74,11 @@ pub(crate) fn router(following: Arc<Following>) -> Router {
         .route("/api/v1/council", get(history))
         .route("/api/v1/operations", post(operations::submit))
         .route("/api/v1/subjects/{sha256}/proof", get(subjects::proof))
-        .route("/status", get(status))
+        .route("/status", visitors.apply(get(status)))
         .route("/verify.html", get(verify_page))
         .route("/healthz", get(read::healthz))
-        .route("/readyz", get(readyz))
-        .route("/metrics", get(all_metrics))
+        .route("/readyz", visitors.apply(get(readyz)))
+        .route("/metrics", visitors.apply(get(all_metrics)))
         .route("/openapi.json", get(read::openapi))
         .fallback(not_found)
         .method_not_allowed_fallback(read::wrong_method)

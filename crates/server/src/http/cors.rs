@@ -7,7 +7,7 @@ use axum::{
 use jurat_http::internal::RequestHook;
 
 /// Paths about the node itself. A proxy may hide them, so a site that an operator visits must not read them either.
-const OPERATORS_PATHS: [&str; 5] = ["/", "/status", "/metrics", "/readyz", "/logs"];
+pub(super) const OPERATORS_PATHS: [&str; 5] = ["/", "/status", "/metrics", "/readyz", "/logs"];
 
 /// Lets any origin see the answers to public reads. The header is the same for all, so caches need no `Vary`.
 #[derive(Clone)]

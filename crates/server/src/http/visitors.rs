@@ -1,0 +1,139 @@
+//! The node's reports about itself, as visitors see them: without the machine's paths and the missing safeguards.
+//!
+//! A reverse proxy connects from this machine too, so the peer's address alone doesn't show who asks. The operator's
+//! request also names the node's own address as its host, and has no trace of a proxy.
+
+use std::{
+    cmp::Reverse,
+    net::{IpAddr, SocketAddr},
+    path::Path,
+    sync::Arc,
+};
+
+use axum::{
+    body::{Body, to_bytes},
+    extract::{Request, State},
+    http::{Version, header},
+    middleware::{Next, from_fn_with_state},
+    response::{IntoResponse as _, Response},
+    routing::MethodRouter,
+};
+use jurat_http::{ClientAddress, Problem};
+use jurat_text::Command;
+use serde_json::Value;
+
+use super::HTML;
+use crate::{
+    Config,
+    directory::{
+        last_run::LastRun,
+        layout::{Setting, named_files},
+    },
+};
+
+/// The checks whose problems say how the node or its keys could be lost or stolen.
+const PRIVATE_CHECKS: [&str; 4] = ["backup", "federation", "key", "solo log"];
+/// Parts of the names of the headers that proxies add.
+const PROXY_HEADERS: [&str; 4] = ["forwarded", "via", "real-ip", "client-ip"];
+
+/// Removes the private parts from the responses to visitors.
+pub(crate) struct VisitorFilter {
+    listen: SocketAddr,
+    /// Each spelling of a private path with its placeholder, the longest first.
+    paths: Vec<(String, String)>,
+}
+
+impl VisitorFilter {
+    pub(crate) fn new(config: &Config, record: Option<&LastRun>, listen: SocketAddr) -> Arc<Self> {
+        let dir = record.map(LastRun::dir);
+        let mut named = Vec::from_iter(dir.map(|dir| (dir, "DIR".to_owned())));
+        for (setting, _) in named_files() {
+            let is_covered = |path: &&Path| {
+                !matches!(setting, Setting::PublishTo) && dir.is_some_and(|dir| path.starts_with(dir))
+            };
+            let path = setting.get(config).filter(|path| !is_covered(path));
+            named.extend(path.map(|path| (path, format!("<{}>", setting.key()))));
+        }
+
+        let mut paths = Vec::new();
+        // A single name reveals nothing, and may be an ordinary word.
+        for (path, placeholder) in named.into_iter().filter(|(path, _)| path.components().count() > 1) {
+            let plain = path.display().to_string();
+            let for_shell = Command::new("").path(path, "DIR").to_string().trim_start().to_owned();
+            let spellings = [plain.escape_debug().to_string(), plain, for_shell];
+            paths.extend(spellings.map(|spelling| (spelling, placeholder.clone())));
+        }
+        paths.sort_by_key(|(path, _)| Reverse(path.len()));
+        Arc::new(Self { listen, paths })
+    }
+
+    /// Filters the responses of a route.
+    pub(crate) fn apply<S: Clone + Send + Sync + 'static>(
+        self: &Arc<Self>,
+        route: MethodRouter<S>,
+    ) -> MethodRouter<S> {
+        route.route_layer(from_fn_with_state(self.clone(), filter))
+    }
+
+    fn is_operator(&self, request: &Request) -> bool {
+        let is_own = |address: IpAddr| address.to_canonical().is_loopback() || address == self.listen.ip();
+        let is_own_host = |host: &str| {
+            let host = host.replace("localhost:", "127.0.0.1:").parse::<SocketAddr>();
+            host.is_ok_and(|host| is_own(host.ip()) && host.port() == self.listen.port())
+        };
+        let headers = request.headers();
+        request.extensions().get::<ClientAddress>().is_some_and(|client| is_own(client.0))
+            && headers.get(header::HOST).and_then(|host| host.to_str().ok()).is_some_and(is_own_host)
+            && !headers.keys().any(|name| PROXY_HEADERS.iter().any(|part| name.as_str().contains(part)))
+            // Without further settings, nginx leaves only this trace.
+            && request.version() != Version::HTTP_10
+            // The explorer knows its own URL, and so notices a proxy that leaves none.
+            && request.uri().query() != Some("public")
+    }
+
+    fn filter_json(&self, value: &mut Value) {
+        if let Some(Value::Array(problems)) = value.get_mut("problems") {
+            problems.retain(|problem| !PRIVATE_CHECKS.iter().any(|check| problem["check"] == *check));
+        }
+        match value {
+            Value::String(text) => *text = self.filter_text(text),
+            Value::Array(items) => items.iter_mut().for_each(|item| self.filter_json(item)),
+            Value::Object(fields) => fields.values_mut().for_each(|field| self.filter_json(field)),
+            _ => {}
+        }
+    }
+
+    fn filter_text(&self, text: &str) -> String {
+        self.paths.iter().fold(text.into(), |text, (path, placeholder)| {
+            let mut parts = text.split(path.as_str());
+            let start = parts.next().unwrap_or_default().to_owned();
+            parts.fold(start, |before, after| {
+                // An origin or a URL may end like a short path.
+                let is_path = !before.ends_with(char::is_alphanumeric);
+                before + if is_path { placeholder } else { path } + after
+            })
+        })
+    }
+}
+
+async fn filter(State(filter): State<Arc<VisitorFilter>>, request: Request, next: Next) -> Response {
+    let is_operator = filter.is_operator(&request);
+    let response = next.run(request).await;
+    if is_operator || response.headers().get(header::CONTENT_TYPE) == Some(&HTML) {
+        return response;
+    }
+    let (mut head, body) = response.into_parts();
+    let body = match to_bytes(body, usize::MAX).await {
+        Ok(body) => body,
+        Err(error) => return Problem::internal(&error).into_response(),
+    };
+    let body = match serde_json::from_slice(&body) {
+        Ok(mut json) => {
+            filter.filter_json(&mut json);
+            json.to_string()
+        }
+        Err(_) => filter.filter_text(&String::from_utf8_lossy(&body)),
+    };
+    head.headers.remove(header::CONTENT_LENGTH);
+    Response::from_parts(head, Body::from(body))
+}
