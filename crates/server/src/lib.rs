@@ -101,6 +101,7 @@ pub mod internal {
     pub use crate::directory::last_stop::{LastStop, Suspect};
     pub use crate::directory::new_copy::NewCopy;
     pub use crate::directory::restored::Restored;
+    pub use crate::http::metrics::DROPPED_LOG_LINES;
     pub use crate::invitations::CallOff;
     pub use crate::member::run_with;
     pub use crate::on_disk::is_unused;

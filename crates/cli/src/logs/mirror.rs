@@ -224,7 +224,7 @@ pub(crate) fn run(command: &Command, output: Output) -> Result<(), Failure> {
             Ok(())
         }
         Command::Sync(arguments) => sync(arguments, output),
-        Command::Serve(arguments) => serve(arguments),
+        Command::Serve(arguments) => run::with_log_queue(|| serve(arguments)),
     }
 }
 

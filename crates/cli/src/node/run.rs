@@ -1,30 +1,26 @@
 //! `jurat run`
 
+mod logging;
+
 use std::{
-    io::{self, IsTerminal, Read, Write},
+    io::{self, Read},
     path::{Path, PathBuf},
-    sync::Arc,
+    time::Duration,
 };
 
 use clap::Args;
 use jurat_client::key_file::KeyFileIoError;
 use jurat_crypto::KeyFileError;
 use jurat_server::{
-    Config, ConfigError, LogConfig, LogFormat, Loss, NodeFiles, RunError,
-    internal::{Role, Service, Startup, Withheld, complete_commands},
+    Config, ConfigError, Loss, NodeFiles, RunError,
+    internal::{Role, Service, Startup, Withheld},
 };
 use tokio::{
     runtime::{Builder, Runtime},
     sync::{oneshot, watch},
 };
-use tracing_subscriber::{
-    Layer as _,
-    filter::{LevelFilter, Targets},
-    fmt,
-    layer::SubscriberExt as _,
-    util::SubscriberInitExt as _,
-};
 
+pub(crate) use self::logging::{log_filter, start_logging, with_log_queue};
 use crate::{
     Failure, names,
     node::init::steps::credential_command,
@@ -36,6 +32,9 @@ use crate::{
         output::Output,
     },
 };
+
+/// Time for which a node that has stopped waits for blocked calls, such as a lookup of a name or a read of the backups' disk.
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Run a node until SIGTERM or Ctrl-C
 #[derive(Debug, Args)]
@@ -67,13 +66,15 @@ pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     check_system()?;
     // An operator who reads the node's log is in another working directory.
     let dir = arguments.dir.canonicalize().unwrap_or_else(|_| arguments.dir.clone());
-    start(arguments, &dir).map_err(|failure| failure.map(|message| advice::for_directory(&message, &dir)))
+    let run = || {
+        start(arguments, &dir).map_err(|failure| failure.map(|message| advice::for_directory(&message, &dir)))
+    };
+    if arguments.check { run() } else { with_log_queue(run) }
 }
 
 fn start(arguments: &Arguments, dir: &Path) -> Result<(), Failure> {
     let written = NodeDir::as_written(&arguments.dir)?;
     let NodeDir { config, mut later, .. } = written.clone().with(&arguments.overrides)?;
-    warn_of_unread_list(&written.config, &config);
     later.file_mib = arguments.overrides.mail_file_mib.or(later.file_mib);
     if arguments.overrides.outgoing_private_only {
         jurat_client::internal::keep_private();
@@ -86,6 +87,7 @@ fn start(arguments: &Arguments, dir: &Path) -> Result<(), Failure> {
         Startup::new(&arguments.dir, &written.config, config.clone(), later).map_err(Failure::unreachable)?;
     let passphrase = arguments.passphrase.read_for(&config.key)?;
     start_logging(&config.log, dir)?;
+    warn_of_unread_list(&written.config, &config);
     let role =
         startup.unlock(passphrase.as_deref().map(Vec::as_slice)).map_err(|error| locked(&error, dir))?;
     if arguments.check {
@@ -99,6 +101,7 @@ fn start(arguments: &Arguments, dir: &Path) -> Result<(), Failure> {
     };
     let outcome =
         until_stopped(&runtime, arguments.stop_with_stdin, |stopped| startup.run(role, stopped, |_| {}));
+    runtime.shutdown_timeout(SHUTDOWN_TIMEOUT);
     outcome.map_err(|failure| match denied_access(&config) {
         Some(denied) => failure.map(|message| format!("{message}; {denied}")),
         None => failure,
@@ -145,9 +148,7 @@ fn warn_of_unread_list(written: &Config, used: &Config) {
         && let Some(index) = unread.0.keys().find(|index| !read.0.contains_key(index))
     {
         let [unread, read] = paths.map(|path| names::shown(&path));
-        Output::new(false).complain(&format!(
-            "warning: {unread} withholds entry {index}, but this node reads {read}: move the lines there"
-        ));
+        tracing::error!("{unread} withholds entry {index}, but this node reads {read}: move the lines there");
     }
 }
 
@@ -201,68 +202,6 @@ fn until_stopped<F: Future<Output = Result<(), jurat_server::RunError>>>(
         signals.abort();
         outcome.map_err(Failure::unreachable)
     })
-}
-
-/// Standard error, with the node's directory in the commands of each line. `tracing` writes a line in one call.
-struct LogWriter {
-    dir: Arc<str>,
-}
-
-impl Write for LogWriter {
-    fn write(&mut self, line: &[u8]) -> io::Result<usize> {
-        io::stderr().write_all(complete_commands(&String::from_utf8_lossy(line), &self.dir).as_bytes())?;
-        Ok(line.len())
-    }
-
-    fn flush(&mut self) -> io::Result<()> {
-        io::stderr().flush()
-    }
-}
-
-/// Starts the log of the node or mirror in a directory.
-pub(crate) fn start_logging(config: &LogConfig, dir: &Path) -> Result<(), Failure> {
-    let fields = crate::shared::output::log::LogFields(dir.into());
-    let word = advice::path(dir);
-    let dir: Arc<str> = match config.format {
-        LogFormat::Text => word.into(),
-        LogFormat::Json => word.replace('\\', r"\\").replace('"', r#"\""#).into(),
-    };
-    let writer = move || LogWriter { dir: dir.clone() };
-    // Reporting a failed write would panic once the terminal has hung up.
-    let layer =
-        fmt::layer().log_internal_errors(false).with_writer(writer).with_ansi(io::stderr().is_terminal());
-    let layer = match config.format {
-        LogFormat::Text => layer.with_target(false).fmt_fields(fields).boxed(),
-        LogFormat::Json => layer.json().boxed(),
-    };
-    tracing_subscriber::registry().with(layer.with_filter(log_filter(&config.level)?)).init();
-    Ok(())
-}
-
-/// Parses a log level, or levels by the module that writes a line.
-pub(crate) fn log_filter(level: &str) -> Result<Targets, Failure> {
-    // The module `jurat::runtime` consists of three crates.
-    let expand = |directive: &str| {
-        let Some(rest) =
-            directive.strip_prefix("jurat::runtime").or_else(|| directive.strip_prefix("jurat_server"))
-        else {
-            return directive.to_owned();
-        };
-        let http = rest.strip_prefix("::http").unwrap_or(rest);
-        format!("jurat_server{rest},jurat_engine{rest},jurat_http{http}")
-    };
-    let mut directives: Vec<String> = level.split(',').map(expand).collect();
-    // A mistyped level is a valid name of a module, and would silence everything else, alarms too.
-    if !level.contains([',', '=', ':'])
-        && !level.starts_with("jurat")
-        && level.parse::<LevelFilter>().is_err()
-    {
-        Output::new(false)
-            .complain(&format!("{level:?} is none of error, warn, info, debug and trace: using info"));
-        directives.push("info".into());
-    }
-    let targets = directives.join(",").parse();
-    targets.map_err(|error| Failure::Usage(format!("log level {level:?}: {error}")))
 }
 
 pub(crate) fn wait_for_stop(stop: watch::Sender<bool>, with_stdin: bool) -> impl Future<Output = ()> {
@@ -327,24 +266,4 @@ async fn stdin_ends() {
         let _ = ended.send(());
     });
     let _ = end.await;
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_filter_is_a_level_or_names_modules() {
-        use tracing::Level;
-        let shows =
-            |filter: &str, target: &str| log_filter(filter).unwrap().would_enable(target, &Level::DEBUG);
-        assert!(shows("debug", "jurat_server::http") && !shows("info", "jurat_server::http"));
-        for filter in ["jurat=debug", "warn,jurat::runtime::http=debug", "jurat_server=debug"] {
-            assert!(shows(filter, "jurat_server::http") && !shows(filter, "hyper"), "{filter}");
-            assert!(shows(filter, "jurat_http::server"), "{filter}");
-        }
-        assert!(shows("jurat::runtime::link=debug", "jurat_engine::link::connections"));
-        assert!(log_filter("loud").is_ok_and(|filter| filter.would_enable("jurat_server", &Level::INFO)));
-        assert!(log_filter("jurat=loud").is_err());
-    }
 }

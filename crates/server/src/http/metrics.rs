@@ -2,7 +2,10 @@
 
 use std::{
     collections::BTreeMap,
-    sync::{Arc, atomic::Ordering::Relaxed},
+    sync::{
+        Arc,
+        atomic::{AtomicU64, Ordering::Relaxed},
+    },
 };
 
 use axum::{
@@ -39,6 +42,9 @@ const BYTE_STEP: u64 = 16 << 10;
 const MEMBER_BYTE_STEP: u64 = 1 << 20;
 const JOURNAL_STEP: u64 = 1 << 20;
 
+/// Number of lines that this process has not logged, because the log's reader had stalled.
+pub static DROPPED_LOG_LINES: AtomicU64 = AtomicU64::new(0);
+
 /// `GET /metrics`: the metrics of a member.
 pub(crate) async fn metrics(State(shared): State<Arc<Shared>>, reads: Reads) -> Result<Response, Problem> {
     let mut registry = registry();
@@ -55,10 +61,12 @@ pub(crate) async fn metrics(State(shared): State<Arc<Shared>>, reads: Reads) -> 
     reads.run(Lane::Metrics, move || Ok(answer(&registry))).await
 }
 
-/// Creates a registry of metrics with the version of this program.
+/// Creates a registry of metrics with those of the process itself.
 pub(crate) fn registry() -> Registry {
     let mut registry = Registry::with_prefix("jurat");
     registry.register("build", "The program that runs", Info::new([("version", version())]));
+    let dropped = ConstCounter::new(DROPPED_LOG_LINES.load(Relaxed));
+    registry.register("dropped_log_lines", "Lines that were not logged, because the queue was full", dropped);
     registry
 }
 
