@@ -70,6 +70,7 @@ fn a_restored_member_waits_for_its_operator_and_proves_the_old_dates() {
         assert_refused(&council, command, "restored from a backup");
     }
     let told = run(&council, "council rejoin council/node-1").success().stderr.clone();
+    assert!(told.contains("entry 1 stays withheld: order"), "{told}");
     assert!(told.contains("later withholdings") && told.contains("has witnessed"), "{told}");
     run(&council, "log withhold council/node-1 2 --reason later").success();
 

@@ -3,6 +3,7 @@
 //! A backup is a node's directory without `data`. An old journal would make the node contradict its votes, and old keys
 //! from `data/owner` would bring erased messages back.
 
+mod checksums;
 mod copying;
 mod examination;
 mod interruption;
@@ -28,17 +29,19 @@ use jurat_server::{
     },
 };
 use jurat_store::{DataDir, StdFs};
+use jurat_text::Command;
 use serde::Serialize;
 
+pub(crate) use self::{
+    checksums::write_withheld,
+    copying::{add_withheld, carry_over, sync_folders, withhold_also},
+    examination::{Examined, KeyState, examine},
+    key_text::KeyText,
+};
 use self::{
     copying::{MAX_FILE_BYTES, read_small},
     interruption::Interruption,
     solo_log::SoloLog,
-};
-pub(crate) use self::{
-    copying::{add_withheld, carry_over, sync_folders, withhold_also},
-    examination::{Examined, KeyState, examine},
-    key_text::KeyText,
 };
 use crate::{
     Failure, names,
@@ -145,6 +148,7 @@ pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     if staging.path().join(BACKUP_LOG).exists() {
         mark = format!("{mark}{HAS_TILES}\n");
     }
+    mark += &checksums::lines(staging.path(), &copied)?;
     files::write_whole(&FROM_BACKUP.path(&copied), mark.as_bytes())?;
     // The key comes last, so that a killed command hardly ever leaves it behind.
     files::write_new_private(&copied.key, key.as_bytes())?;
@@ -343,8 +347,8 @@ fn describe(saved: &Saved) -> String {
     let key = match (saved.sealed, saved.key_checked) {
         (true, true) => "its key is sealed: keep the passphrase in another place",
         (true, false) => &format!(
-            "its key is sealed, and was not opened: 'jurat doctor {}' checks it with the passphrase",
-            advice::path(&saved.dir)
+            "its key is sealed, and was not opened. Check it with the passphrase:{}",
+            Command::new("jurat doctor").path(&saved.dir, "BACKUP").flag("--passphrase-file FILE").line()
         ),
         _ => {
             "its key is not sealed, so whoever has the backup can act as the node; --new-passphrase-file seals it"

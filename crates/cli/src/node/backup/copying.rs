@@ -59,7 +59,7 @@ pub(crate) fn withhold_also(mut withheld: Withheld, to: &Config) -> Result<usize
     withheld.0.extend(own.0);
     let added = withheld.0.len() - known;
     if added > 0 {
-        files::write_whole(&Withheld::path(to), withheld.to_text().as_bytes())?;
+        super::write_withheld(&withheld, to)?;
     }
     Ok(added)
 }

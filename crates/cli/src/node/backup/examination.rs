@@ -11,7 +11,7 @@ use jurat_server::{
 };
 use jurat_store::{MirrorDir, StdFs, WitnessDir};
 
-use super::{HAS_TILES, Interruption, KeyText, copying::read_withheld, has_line};
+use super::{HAS_TILES, Interruption, KeyText, checksums, copying::read_withheld, has_line};
 use crate::{
     Failure,
     shared::{
@@ -85,6 +85,14 @@ pub(crate) fn examine(
         Some(_) => KeyState::Plain,
     };
     check_settings(&config)?;
+    for (name, differs) in [
+        ("node.toml", checksums::has_other_settings(dir, &config)),
+        ("the withheld list", checksums::has_other_withheld(&config)),
+    ] {
+        if differs {
+            return Err(Failure::Unreachable(format!("{name} was damaged or edited after the backup")));
+        }
+    }
 
     let mut examined = Examined { name: config.name.to_string(), key, link, lacks_seat: false, log: None };
     if config.follow.is_some() {
@@ -123,6 +131,9 @@ pub(crate) fn examine(
 
 fn check_settings(config: &Config) -> Result<(), Failure> {
     config.checkpoint_policy().map_err(Failure::unreachable)?;
+    if config.follow.is_none() {
+        config.links().map_err(Failure::unreachable)?;
+    }
     Outgoing::new(&config.outgoing, config.mirror.timeout()).map_err(Failure::unreachable)?;
     read_withheld(config)?;
     WitnessDir::new(Arc::new(StdFs), &config.witness).origins().map_err(Failure::unreachable)?;

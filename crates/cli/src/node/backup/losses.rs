@@ -2,7 +2,6 @@
 
 use std::{fs, path::Path};
 
-use jurat_api::internal::counts;
 use jurat_server::{
     Config,
     internal::{
@@ -10,7 +9,9 @@ use jurat_server::{
         layout::{LAST_RUN, VARIABLES},
     },
 };
+use jurat_text::Command;
 
+use super::checksums;
 use crate::{
     Failure, names,
     shared::{files, output::Output},
@@ -18,23 +19,31 @@ use crate::{
 
 /// Tells the operator what the node has forgotten, and what to do about it.
 pub(crate) fn tell(restored: &Restored, dir: &Path, config: &Config, output: Output) -> Result<(), Failure> {
-    let withheld = Withheld::read(&Withheld::path(config)).map_err(Failure::unreachable)?.0.len();
+    let withheld = Withheld::read(&Withheld::path(config)).map_err(Failure::unreachable)?;
     output.complain(&format!(
-        "{} is restored from a backup of {}, which withholds {}. It becomes the node, so it must be a copy \
-         of that backup",
+        "{} is restored from a backup of {}. It becomes the node, so it must be a copy of that backup",
         names::shown(dir),
         restored.time,
-        counts::entries(withheld)
     ));
+    output.complain_of(of_withheld(&withheld));
     output.complain_of(since_backup(dir, config));
     Ok(())
+}
+
+/// Names each entry that a restored node withholds.
+pub(crate) fn of_withheld(withheld: &Withheld) -> impl Iterator<Item = String> {
+    withheld.0.iter().map(|(index, reason)| format!("entry {index} stays withheld: {reason}"))
 }
 
 /// Returns the line about the withholdings after a backup.
 pub(crate) fn of_withholdings(node: &Path) -> String {
     format!(
-        "lost: later withholdings. The node will serve those entries: repeat 'jurat log withhold {} INDEX' before you start it",
-        names::shown(node)
+        "lost: later withholdings. The node will serve those entries, so before you start it, repeat for each:{}",
+        Command::new("jurat log withhold")
+            .path(node, "DIR")
+            .placeholder("INDEX")
+            .flag("--reason TEXT")
+            .line()
     )
 }
 
@@ -45,6 +54,20 @@ pub(crate) fn since_backup(backup: &Path, config: &Config) -> Vec<String> {
         lines.push(
             "lost: later checkpoints that the node has witnessed. It could cosign a fork of them: tell the operators and \
              readers of those logs"
+                .into(),
+        );
+    }
+    if checksums::has_other_withheld(config) {
+        lines.push(
+            "warning: the withheld list was damaged or edited after the backup. Compare the entries that stay withheld \
+             with your records, and correct them with 'jurat log withhold' before you start the node"
+                .into(),
+        );
+    }
+    if checksums::has_other_settings(backup, config) {
+        lines.push(
+            "warning: node.toml has changed since the backup. Unless you have edited it, it is damaged, and may lack \
+             settings such as the published copy"
                 .into(),
         );
     }
