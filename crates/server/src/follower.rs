@@ -202,9 +202,7 @@ pub(crate) async fn run_follower_with(
     while let Some(next) = tasks.join_next().await {
         ended.push(next);
     }
-    if let Some(thread) = publisher_thread {
-        let _ = tokio::task::spawn_blocking(move || thread.join()).await;
-    }
+    Publisher::join(publisher_thread).await;
     info!("follower stopped");
     ended
         .into_iter()
@@ -354,6 +352,7 @@ impl Following {
         let (status, recovery) = (self.status(&alarms), RecoveryStatus::default());
         let mut found = problems_of_status(&status, &recovery, &alarms);
         found.extend(self.disk.problem());
+        found.extend(self.publishing.as_ref().and_then(|copy| copy.problem_of_withheld(&self.log)));
         found.extend(DiskSpace::of(&self.data).and_then(problem_of_disk));
         found.extend(problems::of_mirrors(&self.mirrors, &status.origin));
         let copy_disk = self.publishing.as_ref().and_then(|copy| copy.report().disk);

@@ -112,7 +112,8 @@ pub mod internal {
         problems_of_registry, quoted, registration_of,
     };
     pub use crate::publisher::{
-        BETTER_STORES, BucketReader, BucketTrial, CopyReport, WITHOUT_CONDITIONS, audit_copy,
+        BETTER_STORES, BucketReader, BucketTrial, CopyReport, WITHHOLDING_CHECK, WITHOUT_CONDITIONS,
+        audit_copy,
     };
     pub use crate::redactions::Withheld;
     pub use crate::restore::{

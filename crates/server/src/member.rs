@@ -220,9 +220,8 @@ pub async fn run_with(
         photos_task,
         deferred_task
     );
-    for thread in [bulletins_thread].into_iter().chain(publisher_thread) {
-        let _ = tokio::task::spawn_blocking(move || thread.join()).await;
-    }
+    let _ = tokio::task::spawn_blocking(move || bulletins_thread.join()).await;
+    Publisher::join(publisher_thread).await;
     info!("node stopped");
     let outcome = outcome.map_err(|stopped| (RunError::Stopped(stopped.to_string()), Suspect::of(&stopped)));
     // The last round may find a fork even though the operator has stopped the node.

@@ -60,6 +60,7 @@ pub use bucket_reader::{BucketReader, BucketTrial};
 pub use conditions::{BETTER_STORES, WITHOUT_CONDITIONS};
 pub(crate) use place::{Place, PlaceError};
 pub(crate) use progress::Progress;
+pub use progress::WITHHOLDING_CHECK;
 pub(crate) use redaction_list::{LIST, read_redactions};
 pub(crate) use rollback::RollbackCheck;
 
@@ -84,6 +85,10 @@ const IDLE_ROUNDS: u32 = 30;
 const LOOK: Duration = Duration::from_secs(1);
 /// Time for which a node that stops goes on publishing.
 const LAST_ROUND: Duration = Duration::from_secs(8);
+/// Time after which a node that stops leaves its publisher behind. Nothing interrupts a write to a disk that hangs.
+const LONGEST_STOP: Duration = Duration::from_secs(30);
+/// Interval at which a node that stops checks whether its publisher has ended.
+const JOIN_POLL: Duration = Duration::from_millis(5);
 /// File with the size up to which tiles are stored, in the form of an unsigned checkpoint.
 const STORED: &str = "stored";
 /// File with the latest checkpoint.
@@ -179,6 +184,17 @@ impl Publisher {
                 std::panic::resume_unwind(panic);
             }
         })
+    }
+
+    /// Waits for the last round of a publisher's thread, unless the copy's disk hangs.
+    pub(crate) async fn join(thread: Option<JoinHandle<()>>) {
+        let began = Instant::now();
+        while thread.as_ref().is_some_and(|thread| !thread.is_finished()) {
+            if began.elapsed() > LONGEST_STOP {
+                return warn!("the published copy does not respond, and may be behind until the next start");
+            }
+            sleep(JOIN_POLL).await;
+        }
     }
 
     /// Makes rounds until `stop` changes. Fails if the `deadline` changes during one, or the node is behind its copy.
@@ -281,6 +297,9 @@ impl Publisher {
         }
         // The check of an idle copy counts too: if it hangs or fails, new entries wait unnoticed.
         self.progress.fall_behind();
+        if let Ok(withheld) = self.source.own_list.current() {
+            self.progress.release_except(&withheld);
+        }
         let note = Note::parse(text.as_bytes()).map_err(|_| PublishError::Damaged(size))?;
         let checkpoint = Checkpoint::parse(note.text()).map_err(|_| PublishError::Damaged(size))?;
         let mut writer = self.place.open(self.must_exist(), &self.progress, tasks, stop)?;

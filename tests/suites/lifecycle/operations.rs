@@ -67,7 +67,7 @@ fn withhold(world: &mut World) {
     until_true("the copy to have the entry", || is_below(&world.path(COPY), quoted.as_bytes()));
     let withheld = world.run(&format!("log withhold HOME {index} --reason order"));
     assert!(withheld.success().stderr.contains("backup"), "{withheld:?}");
-    until_true("the copy to drop the entry", || !is_below(&world.path(COPY), quoted.as_bytes()));
+    assert!(!is_below(&world.path(COPY), quoted.as_bytes()));
     world.promises.withheld.insert(index, file);
     world.has_new_withholding = true;
 }

@@ -191,6 +191,7 @@ impl Shared {
         problems.extend(self.member.entrance.look().1.and_then(problem_of_disk));
         problems.extend(of_mirrors(&self.mirrors, &status.origin));
         problems.extend(self.problems.succession.not_carried_over());
+        problems.extend(self.publishing.as_ref().and_then(|copy| copy.problem_of_withheld(&self.log)));
         problems.extend_from_slice(&self.problems.of_files.problems());
         problems.extend(self.problems.deferred.all());
         problems.extend_from_slice(&self.problems.of_registry.problems());

@@ -14,6 +14,7 @@ use super::{
     mode::Mode,
     place::{PublishError, Writer},
     redaction_list::{LIST, is_list, legible_rows_in, rows_in},
+    redactions::Applied,
     source::{Source, end_of_run},
 };
 
@@ -46,7 +47,7 @@ impl Overwrite<'_> {
             return Err(PublishError::too_short(shown, self.least));
         }
 
-        redact(source, writer, [shown, stored])?;
+        progress.set_removed(redact(source, writer, [shown, stored])?.own_indexes());
         match source.add_photos(writer, shown, size) {
             Ok(()) => {}
             Err(error @ (PublishError::Stopped | PublishError::Overtaken(_))) => return Err(error),
@@ -86,7 +87,11 @@ impl Overwrite<'_> {
 }
 
 /// Replaces the published bundles whose redactions have changed. Readers need the bundles at these `sizes`.
-fn redact(source: &mut Source, writer: &mut dyn Writer, sizes: [TreeSize; 2]) -> Result<(), PublishError> {
+fn redact(
+    source: &mut Source,
+    writer: &mut dyn Writer,
+    sizes: [TreeSize; 2],
+) -> Result<Applied, PublishError> {
     let list = writer.fetch_one(LIST)?;
     let listed = if list.bytes().is_empty() || is_list(list.bytes()) {
         rows_in(list.bytes())
@@ -99,7 +104,8 @@ fn redact(source: &mut Source, writer: &mut dyn Writer, sizes: [TreeSize; 2]) ->
     source.obey(&rows);
     source.redact(writer, list, &rows, [], |source, writer, number| {
         replace_bundle(source, writer, number, sizes).map(|()| true)
-    })
+    })?;
+    Ok(rows)
 }
 
 /// Stores the versions of a bundle that a log of these sizes has, and removes all others.

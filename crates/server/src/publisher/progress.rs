@@ -7,10 +7,15 @@ use std::{
     time::{Duration, Instant},
 };
 
+use jurat_api::internal::{Trouble, Urgency};
 use jurat_client::time::rfc3339;
 use jurat_engine::{PublishingStatus, internal::DiskSpace, unix_millis};
-use jurat_log::TreeSize;
+use jurat_log::{LeafIndex, TreeSize};
 
+use crate::{http::LogView, redactions::Withheld};
+
+/// The check of the problem that a node lists while its published copy may have an entry that it withholds.
+pub const WITHHOLDING_CHECK: &str = "withholding";
 /// Time for which the published copy may lag without an alarm.
 const ALARM_AFTER: Duration = Duration::from_mins(1);
 /// Number of failed rounds in a row after which a lag raises the alarm sooner.
@@ -22,13 +27,15 @@ const MAX_NOTED: usize = 256;
 #[derive(Clone, Debug)]
 pub(crate) struct Progress(Arc<Mutex<Report>>, Arc<Mutex<Notes>>);
 
-/// The files that one of the publisher's threads leaves for the other.
+/// The files and entries that one thread notes for another.
 #[derive(Default, Debug)]
 struct Notes {
     /// The files that a write without a response may yet change.
     unanswered: BTreeSet<String>,
     /// The flawed files for the next round, if the upkeep has asked for one.
     request: Option<BTreeSet<String>>,
+    /// The withheld entries that the copy is known to lack.
+    removed: BTreeSet<u64>,
 }
 
 /// Progress and counters of publishing since the start of the node.
@@ -98,6 +105,37 @@ impl Progress {
             .filter(|lag| *lag > ALARM_AFTER || report.status.failures >= ALARM_FAILURES.into())?;
         let reason = report.status.last_error.as_deref().unwrap_or("the node is still copying");
         Some(format!("the published copy has been behind for {} s: {reason}", lag.as_secs()))
+    }
+
+    /// Returns a problem until the copy is known to lack all entries that the node withholds.
+    pub(crate) fn problem_of_withheld(&self, log: &LogView) -> Option<Trouble> {
+        let (withheld, size) = (log.withheld.current().ok()?, log.reader.head().size);
+        let notes = self.notes();
+        let is_pending =
+            |index: &&LeafIndex| size.contains(**index) && !notes.removed.contains(&index.value());
+        let pending: Vec<_> = withheld.0.keys().filter(is_pending).map(ToString::to_string).collect();
+        let entries = match &pending[..] {
+            [] => return None,
+            [one] => format!("entry {one}"),
+            several => format!("entries {}", several.join(", ")),
+        };
+        Some(Urgency::Warning.of(
+            WITHHOLDING_CHECK,
+            format!("the published copy may still have the withheld {entries}"),
+            "the node keeps trying; if this lasts, make sure that it can write to the copy",
+        ))
+    }
+
+    /// Records that the copy lacks these entries.
+    pub(super) fn set_removed(&self, indexes: BTreeSet<u64>) {
+        self.notes().removed = indexes;
+    }
+
+    /// Records that a round may put back all entries but these.
+    pub(super) fn release_except(&self, withheld: &Withheld) {
+        let is_withheld =
+            |index: &u64| LeafIndex::new(*index).is_ok_and(|index| withheld.0.contains_key(&index));
+        self.notes().removed.retain(is_withheld);
     }
 
     /// Records that a round has something to publish or to check.

@@ -24,6 +24,13 @@ pub(super) struct Applied {
     pub(super) all: Rows,
 }
 
+impl Applied {
+    /// Returns the indexes of the entries that this node withholds or has erased.
+    pub(super) fn own_indexes(&self) -> BTreeSet<u64> {
+        self.own.keys().copied().collect()
+    }
+}
+
 impl Source {
     /// Returns true if this node has withheld, released or erased an entry since it last updated the place.
     pub(super) fn has_new_redactions(&self) -> bool {

@@ -165,6 +165,9 @@ impl Upkeep {
             }
         }
         self.reached = Some((round.start, round.size));
+        if self.source.applied.as_ref() == Some(&round.rows) {
+            self.progress.set_removed(round.rows.own_indexes());
+        }
         Ok(())
     }
 

@@ -3,6 +3,7 @@
 use std::{
     fs::File,
     path::{Path, PathBuf},
+    time::{Duration, Instant},
 };
 
 use clap::Args;
@@ -10,13 +11,19 @@ use jurat_log::{
     LeafIndex,
     internal::{Erasure, MAX_REASON_BYTES, is_reason},
 };
-use jurat_server::internal::{Withheld, layout};
+use jurat_server::{
+    Config,
+    internal::{WITHHOLDING_CHECK, Withheld, layout},
+};
 use serde::Serialize;
 
 use crate::{
     Failure, names,
+    node::{backup::write_withheld, status},
     shared::{
-        advice, files,
+        advice,
+        client::Client,
+        files,
         log_source::{LogArguments, redactions::warn_of_tile_readers},
         node_dir::NodeDir,
         output::Output,
@@ -24,12 +31,18 @@ use crate::{
     },
 };
 
+/// Time for which the command waits until a running node has updated its published copy.
+const COPY_TIMEOUT: Duration = Duration::from_secs(30);
+const STATUS_TIMEOUT: Duration = Duration::from_secs(5);
+const POLL: Duration = Duration::from_millis(100);
+
 /// Stop serving one entry from your node and its published copy, with a public reason
 #[derive(Debug, Args)]
 #[command(
     after_help = "Example: jurat log withhold council/node-1 1207 --reason 'Court order 12 O 345/26'\n\
-    Takes effect at once, without a restart. The entry stays on the disk, and other members still serve\n\
-    it; 'jurat proposal create --erase' asks the council to erase it."
+    The node stops serving the entry at once. The command waits up to 30 s until it has left the published\n\
+    copy too, and otherwise exits with 3. The entry stays on the disk, and other members still serve it;\n\
+    'jurat proposal create --erase' asks the council to erase it."
 )]
 pub(crate) struct Arguments {
     /// The node's directory
@@ -65,7 +78,6 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     let Arguments { dir, index, reason, undo } = arguments;
     let node = NodeDir::confirmed(dir)?;
     let config = node.config.clone();
-    let path = Withheld::path(&config);
     // A restored node must withhold an entry before it has copied it, or it would serve it for a moment.
     if !undo && !config.data.join("log").exists() {
         output.complain(&format!("warning: the node has no log yet, so entry {index} can't be checked"));
@@ -73,29 +85,10 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         check_entry(dir, index.value())?;
     }
 
-    // Two commands at once must not lose one of their changes.
-    let lock = File::create(layout::WITHHELD_LOCK.path(&config)).and_then(|file| {
-        if file.try_lock().is_err() {
-            output.complain("waiting for another 'jurat log withhold'");
-            file.lock()?;
-        }
-        Ok(file)
-    });
-    let _lock =
-        lock.map_err(|error| Failure::Unreachable(format!("can't lock {}: {error}", names::shown(&path))))?;
-    let mut withheld = Withheld::read(&path).map_err(Failure::unreachable)?;
-    if let Some(reason) = reason {
-        withheld.0.insert(*index, reason.clone());
+    change_list(&config, *index, reason.as_deref(), output)?;
+    if !undo {
         warn_of_tile_readers(*index, output);
-    } else if withheld.0.remove(index).is_none() {
-        return Err(Failure::False(format!("entry {index} is not withheld")));
-    } else {
-        // Without this record, a solo node would take the shorter list for that of an old snapshot.
-        let record = layout::RELEASED.path(&config);
-        let released = std::fs::read_to_string(&record).unwrap_or_default();
-        files::write_whole(&record, format!("{released}{index}\n").as_bytes())?;
     }
-    files::write_whole(&path, withheld.to_text().as_bytes())?;
 
     let is_solo =
         config.follow.is_none() && kept_history(&config).is_ok_and(|history| history.council().size() == 1);
@@ -113,6 +106,13 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         }
     }
 
+    if node.is_running() || node.status().is_some() {
+        if !undo {
+            await_copy(&node, *index)?;
+        }
+    } else if config.publish.is_some() {
+        output.complain("the node is stopped, so its published copy changes at its next start");
+    }
     output.result(
         &Shown { index: index.value(), withheld: !undo, reason: reason.as_deref() },
         || match reason {
@@ -121,6 +121,64 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         },
     );
     Ok(())
+}
+
+/// Withholds an entry, or releases it if there is no reason. The node's publisher needs the same lock, so nothing that may
+/// block happens under it.
+fn change_list(
+    config: &Config,
+    index: LeafIndex,
+    reason: Option<&str>,
+    output: Output,
+) -> Result<(), Failure> {
+    let path = Withheld::path(config);
+    // Two commands at once must not lose one of their changes.
+    let lock = File::create(layout::WITHHELD_LOCK.path(config)).and_then(|file| {
+        if file.try_lock().is_err() {
+            output.complain("waiting for another 'jurat log withhold'");
+            file.lock()?;
+        }
+        Ok(file)
+    });
+    let _lock =
+        lock.map_err(|error| Failure::Unreachable(format!("can't lock {}: {error}", names::shown(&path))))?;
+    let mut withheld = Withheld::read(&path).map_err(Failure::unreachable)?;
+    if let Some(reason) = reason {
+        withheld.0.insert(index, reason.into());
+    } else if withheld.0.remove(&index).is_none() {
+        return Err(Failure::False(format!("entry {index} is not withheld")));
+    } else {
+        // Without this record, a solo node would take the shorter list for that of an old snapshot.
+        let record = layout::RELEASED.path(config);
+        let released = std::fs::read_to_string(&record).unwrap_or_default();
+        files::write_whole(&record, format!("{released}{index}\n").as_bytes())?;
+    }
+    write_withheld(&withheld, config)
+}
+
+/// Waits until a running node reports that its published copy, if it has one, lacks all withheld entries.
+fn await_copy(node: &NodeDir, index: LeafIndex) -> Result<(), Failure> {
+    let client = Client::new(&node.url(), STATUS_TIMEOUT)?.alone();
+    let began = Instant::now();
+    crate::runtime()?.block_on(async {
+        loop {
+            let obstacle = match status::fetch_whole(&client).await {
+                Ok(whole) if whole.problems.iter().flatten().any(|problem| problem.check == WITHHOLDING_CHECK) => {
+                    let error = whole.status.publishing.and_then(|copy| copy.last_error);
+                    error.unwrap_or_else(|| "the node has not finished".into())
+                }
+                Err(failure) if node.config.publish.is_some() => failure.message().to_owned(),
+                _ => return Ok(()),
+            };
+            if began.elapsed() >= COPY_TIMEOUT {
+                return Err(Failure::Unreachable(format!(
+                    "the node withholds entry {index}, but its published copy may still have it: {obstacle}. The node \
+                     keeps trying, and 'jurat status' warns until the entry is gone there"
+                )));
+            }
+            tokio::time::sleep(POLL).await;
+        }
+    })
 }
 
 /// Fails unless the node's log has the entry, and it may be withheld.
