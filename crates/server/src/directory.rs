@@ -2,7 +2,9 @@
 
 pub(crate) mod admin_keys;
 pub(crate) mod council_files;
+pub(crate) mod data_watch;
 pub(crate) mod enrolment;
+pub(crate) mod former_data;
 pub(crate) mod last_backup;
 pub(crate) mod last_run;
 pub(crate) mod last_stop;

@@ -50,7 +50,7 @@ use super::{
     version,
     witness::{NodeWitness, WitnessedLog, follower_witness},
 };
-use crate::directory::{last_run::LastRun, last_stop};
+use crate::directory::{data_watch::DataWatch, last_run::LastRun, last_stop};
 use copy::{Copy, keep_copying};
 
 /// State shared by a follower's request handlers.
@@ -88,7 +88,7 @@ pub(crate) async fn run_follower_with(
     later: LaterSettings,
     record: Option<LastRun>,
     seed: Seed,
-    mut stop: watch::Receiver<bool>,
+    stop: watch::Receiver<bool>,
     ready: impl FnOnce(Listening),
 ) -> Result<(), RunError> {
     crate::directory::restored::Restored::check(&config)?;
@@ -179,6 +179,7 @@ pub(crate) async fn run_follower_with(
         Guest::start((&config, &later), (&dir, &seed), following.clone(), outgoing, stopped.clone())
     });
     let mut tasks: JoinSet<_> = guest.transpose()?.into_iter().collect();
+    let (data_watch, mut stop) = DataWatch::start(&config.data, stop)?;
     let mirror_task: JoinSet<_> =
         (!later.without_log).then(|| mirrors.run(stopped.clone())).into_iter().collect();
     let outside_task = tokio::spawn(OutsideWitnesses::run(outside, stopped.clone()));
@@ -204,8 +205,9 @@ pub(crate) async fn run_follower_with(
     }
     Publisher::join(publisher_thread).await;
     info!("follower stopped");
-    ended
-        .into_iter()
+    let loss = data_watch.finish().map(|loss| Ok(Err(loss)));
+    loss.into_iter()
+        .chain(ended)
         .try_for_each(|task| task.map_err(|error| error.to_string())?)
         .map_err(RunError::Stopped)
         .inspect_err(|reason| last_stop::record(&config, reason, last_stop::Suspect::Unknown))

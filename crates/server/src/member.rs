@@ -17,6 +17,7 @@ use crate::{
     bulletins::{Bulletins, OwnerAccess, Standing},
     config::later::LaterSettings,
     directory::{
+        data_watch::DataWatch,
         last_backup::LastBackup,
         last_run::LastRun,
         last_stop::{self, Suspect},
@@ -107,6 +108,7 @@ pub async fn run_with(
     let (bulletins, bulletins_thread) =
         Bulletins::start(&dir, board, owner, Standing::Member(member.clone()))?;
 
+    let (data_watch, stop) = DataWatch::start(&config.data, stop)?;
     tokio::spawn(call_off.clone().watch(member.clone(), stopped.clone()));
     let outgrown = member.outgrown.clone();
 
@@ -147,7 +149,7 @@ pub async fn run_with(
         held_operation,
         member,
         log: LogView {
-            reader,
+            reader: reader.clone(),
             empty_checkpoint: Some(http::empty_checkpoint(genesis.origin(), own.log.name(), &seed)),
             witnessed,
             minimum_index: TreeSize::new(config.http.minimum_index).unwrap_or(TreeSize::MAX),
@@ -223,6 +225,10 @@ pub async fn run_with(
     let _ = tokio::task::spawn_blocking(move || bulletins_thread.join()).await;
     Publisher::join(publisher_thread).await;
     info!("node stopped");
+    if let Some(loss) = data_watch.finish() {
+        last_stop::record_loss(&config, &loss, reader.public_size().value());
+        return Err(RunError::Stopped(loss));
+    }
     let outcome = outcome.map_err(|stopped| (RunError::Stopped(stopped.to_string()), Suspect::of(&stopped)));
     // The last round may find a fork even though the operator has stopped the node.
     if let Some(fork) = publishing.and_then(|publishing| publishing.report().fork) {

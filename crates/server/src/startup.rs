@@ -16,7 +16,7 @@ use crate::{
     Config, ConfigError, Listening, NodeFiles, RunError,
     bulletins::files::limit_files,
     config::{later::LaterSettings, read_settings},
-    directory::last_run::LastRun,
+    directory::{former_data::check_latest_data, last_run::LastRun},
     follower::run_follower_with,
     member::run_with,
     on_disk::is_unused,
@@ -70,11 +70,16 @@ impl Startup {
         Ok(Self { dir: dir.into(), config, later, record })
     }
 
-    /// Reads the node's key, and a member's genesis and history. Logs the settings that are probably mistakes.
+    /// Reads the node's key, and a member's genesis and history. Refuses a solo log's outdated data, and logs the
+    /// settings that are probably mistakes.
     pub fn unlock(&self, passphrase: Option<&[u8]>) -> Result<Role, RunError> {
         let role = match self.config.follow {
             Some(_) => Role::Follower(self.config.read_seed(passphrase)?),
-            None => Role::Member(Box::new(self.config.read_files(passphrase)?)),
+            None => {
+                let files = self.config.read_files(passphrase)?;
+                check_latest_data(&self.dir, &self.config, &files)?;
+                Role::Member(Box::new(files))
+            }
         };
         self.config.warn_of_mistakes();
         Ok(role)

@@ -3,6 +3,7 @@
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 mod backup;
+mod former_data;
 #[cfg(target_os = "linux")]
 mod hung_disk;
 mod long_journal;
@@ -11,6 +12,8 @@ mod moved_files;
 pub(crate) mod published;
 mod second_disk;
 mod solo;
+#[cfg(target_os = "linux")]
+mod unread_log;
 
 use std::{fs, path::Path};
 

@@ -33,6 +33,9 @@ pub struct LastRun {
     /// False for release 8 and earlier, which take a record of backups with a time or a place for no record.
     #[serde(default)]
     reads_backup_details: bool,
+    /// The data's canonical path. A link in the settings may lead elsewhere by the next start.
+    #[serde(default)]
+    resolved_data: Option<PathBuf>,
     http: Choice<SocketAddr>,
     /// The paths by their keys in `node.toml`, absolute or relative to the directory.
     paths: BTreeMap<String, Choice<PathBuf>>,
@@ -65,7 +68,14 @@ impl LastRun {
             );
         }
         let http = Choice { used: used.http.listen, written: Some(written.http.listen) };
-        Ok(Self { dir: dir.canonicalize()?, reads_backup_details: true, http, paths, is_running: false })
+        Ok(Self {
+            dir: dir.canonicalize()?,
+            reads_backup_details: true,
+            resolved_data: None,
+            http,
+            paths,
+            is_running: false,
+        })
     }
 
     /// Reads the record in a directory, if a node has run in that very directory.
@@ -141,6 +151,16 @@ impl LastRun {
         }
     }
 
+    /// Returns the other data folders that the node in `dir` has used last, by its record there and by one in its `data`.
+    pub(crate) fn former_data(dir: &Path, data: &Path) -> Vec<PathBuf> {
+        let records = [dir, data].map(|folder| Self::read_file(dir, &folder.join(LAST_RUN)).ok().flatten());
+        let used = records.into_iter().flatten().filter_map(|record| {
+            let named = record.paths.get(Setting::Data.key()).map(|place| dir.join(&place.used));
+            record.resolved_data.or(named)?.canonicalize().ok()
+        });
+        used.filter(|used| data.canonicalize().ok().as_ref() != Some(used)).collect()
+    }
+
     /// Returns the place of the published copy, in a form that can be compared.
     fn copy(&self) -> Option<PathBuf> {
         let place = self.paths.get(Setting::PublishTo.key()).or_else(|| self.paths.get(BUCKET))?;
@@ -151,6 +171,7 @@ impl LastRun {
     /// misleads no command.
     pub(crate) fn keep(mut self, http: SocketAddr, data: &Path) -> Option<File> {
         self.http.used = http;
+        self.resolved_data = data.canonicalize().ok().filter(|path| path.to_str().is_some());
         // A record in the data prevails, so it must be that of the latest start.
         let _ = fs::remove_file(data.join(LAST_RUN));
         let error = match self.write(&self.dir) {

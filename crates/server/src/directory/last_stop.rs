@@ -19,6 +19,9 @@ use crate::{Config, RunError, config::read_bounded, unix_millis};
 /// The line in the record of a solo node that has forked from its copy, or that a clone has evicted.
 const FORKED: &str = "forked: this node does not start until 'jurat council rejoin' or the file new-copy";
 
+/// The start of the line with the size that a node had certified when it lost its files.
+const CERTIFIED: &str = "certified entries: ";
+
 /// The part of a node that may have caused its stop.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Suspect {
@@ -72,9 +75,16 @@ impl LastStop {
         has_forked(config).then(|| Self::of(config).map(|stop| stop.reason).unwrap_or_default())
     }
 
-    /// Lets a node start that has stopped at a fork, once a restore has decided on its branch.
-    pub fn resolve_fork(config: &Config) -> io::Result<()> {
-        if has_forked(config) { fs::remove_file(LAST_STOP.path(config)) } else { Ok(()) }
+    /// Returns the size that the node had certified, if it has stopped because its files were gone.
+    pub(crate) fn size_before_loss(config: &Config) -> Option<u64> {
+        let record = read_bounded(&LAST_STOP.path(config)).ok()?;
+        String::from_utf8_lossy(&record).lines().find_map(|line| line.strip_prefix(CERTIFIED)?.parse().ok())
+    }
+
+    /// Lets a node start that has stopped at a fork or a loss, once a restore has decided on its branch.
+    pub fn resolve(config: &Config) -> io::Result<()> {
+        let bars_start = has_forked(config) || Self::size_before_loss(config).is_some();
+        if bars_start { fs::remove_file(LAST_STOP.path(config)) } else { Ok(()) }
     }
 }
 
@@ -103,6 +113,11 @@ pub(crate) fn record_fork(config: &Config, reason: &str) {
     // A request for a new copy that is older than this stop is no choice between its branches.
     NewCopy::of(config).consume();
     write(config, &format!("{reason}\n{FORKED}\n{}", Suspect::Storage.line()));
+}
+
+/// Records a stop because the node's files were gone. A service manager restarts it on whatever has replaced them.
+pub(crate) fn record_loss(config: &Config, reason: &str, certified: u64) {
+    write(config, &format!("{reason}\n{CERTIFIED}{certified}\n{}", Suspect::Storage.line()));
 }
 
 fn write(config: &Config, lines: &str) {

@@ -188,7 +188,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     let plan = solo.as_ref().map(|solo| &solo.plan);
     let mut prepared =
         prepare(&config, &files, &history, lost, &mut remains, plan, output).map_err(Failure::unreachable)?;
-    LastStop::resolve_fork(&config)
+    LastStop::resolve(&config)
         .map_err(|error| Failure::Unreachable(format!("can't remove the file last-stop: {error}")))?;
     if let Some(restored) = &restored {
         prepared.remaining = finish_restore(restored, &arguments.dir, output)?;

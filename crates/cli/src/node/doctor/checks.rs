@@ -50,7 +50,7 @@ pub(super) fn all(node: &NodeDir, passphrase: Option<&[u8]>) -> Result<Vec<Findi
     if let Err(failure) = crate::node::run::log_filter(&config.log.level) {
         findings.push(Finding::wrong("configuration", failure.message(), "correct log.level in node.toml"));
     }
-    let (found, history) = data(config, passphrase, status.is_some());
+    let (found, history) = data(node, passphrase, status.is_some());
     findings.extend(found);
     findings.push(clock(config));
     findings.push(disk(config));
@@ -143,7 +143,7 @@ fn configuration(config: &Config, passphrase: Option<&[u8]>, runs: bool) -> Find
 /// Examines the data directory of a stopped node, reading all of it. Also returns the history
 /// of the council, as far as the directory has it.
 fn data(
-    config: &Config,
+    NodeDir { path, config, .. }: &NodeDir,
     passphrase: Option<&[u8]>,
     runs: bool,
 ) -> (Vec<Finding>, Option<Arc<CouncilHistory>>) {
@@ -170,7 +170,8 @@ fn data(
         }
         let state =
             if findings.iter().any(|finding| finding.check == "data") { "can be opened" } else { "is whole" };
-        findings.push(match jurat_server::examine(config, &files) {
+        let latest = jurat_server::internal::check_latest_data(path, config, &files);
+        findings.push(match latest.and_then(|()| jurat_server::examine(config, &files)) {
             Ok(Some(known)) => {
                 history = Some(known);
                 Finding::ok("data", format!("{} {state}", names::shown(&config.data)))

@@ -1,0 +1,47 @@
+//! The check that a solo log starts on the data that it used last, or on a complete copy of it.
+//!
+//! An outdated data folder is consistent in itself, and a solo node has no other member to contradict it.
+
+use std::path::Path;
+
+use jurat_api::internal::counts;
+use jurat_store::{DataDir, StdFs};
+
+use super::{last_run::LastRun, last_stop::LastStop};
+use crate::{Config, NodeFiles, RunError, old_data::published_size, salvage::Salvage};
+
+/// Refuses a solo log whose data is shorter than the records in the node's directory show. Nothing is changed.
+pub fn check_latest_data(dir: &Path, config: &Config, files: &NodeFiles) -> Result<(), RunError> {
+    let members =
+        files.council.as_ref().map_or(files.genesis.members().len(), |known| known.council().size());
+    if members > 1 {
+        return Ok(());
+    }
+    let refuse_below = |size: u64, evidence: String, remedy: &str| match log_size(config, files) {
+        own if own >= size => Ok(()),
+        own => Err(RunError::Stopped(format!(
+            "{} has {}, but {evidence}, so a start would fork the log: {remedy}",
+            config.data.display(),
+            counts::entries(own)
+        ))),
+    };
+
+    for data in LastRun::former_data(dir, &config.data) {
+        if DataDir::owner(&StdFs, &data).as_ref() == Some(&files.member.link) {
+            let former = Config { data, ..config.clone() };
+            let size = log_size(&former, files);
+            let evidence = format!("this node last ran with {}, which has {size}", former.data.display());
+            let remedy = "use that folder, or copy all of it: docs/recovery.md, \"Detecting data loss\"";
+            refuse_below(size, evidence, remedy)?;
+        }
+    }
+    let Some(size) = LastStop::size_before_loss(config) else { return Ok(()) };
+    let evidence = format!("this node had {size} when its files were deleted, moved or replaced");
+    refuse_below(size, evidence, "put its own files back, or restore the log with 'jurat council rejoin'")
+}
+
+/// Returns the size with which a node would start. After a crash, only its journal has the last entries.
+fn log_size(config: &Config, files: &NodeFiles) -> u64 {
+    let replayed = Salvage::replayed_log(config, files).ok().flatten().map(|log| log.head().size.value());
+    replayed.max(published_size(config, files)).unwrap_or(0)
+}
