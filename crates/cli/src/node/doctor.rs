@@ -134,7 +134,7 @@ pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     };
     let complete = |text: &str| match restored {
         // A command that is only named concerns the backup's node, or a copy of the backup.
-        Some(_) => text.replace(" DIR", &format!(" {}", advice::path(&arguments.dir))),
+        Some(_) => jurat_text::Message::parse(text).with_dir(&arguments.dir).to_string(),
         None => advice::for_directory(text, &arguments.dir),
     };
     for finding in &mut findings {

@@ -9,7 +9,9 @@ use clap::Args;
 use data_encoding::BASE64;
 use jurat_api::internal::{NodeStatus, SubmittedChange, Trouble};
 use jurat_client::registry_json::{KeyQuery, KeyShown};
+use jurat_crypto::VerifyingKey;
 use jurat_member::{ChangeRefusal, CouncilChange, CouncilHistory, MembershipChange, Newcomer};
+use jurat_text::Command;
 use jurat_trust::RulesVersion;
 
 use super::{change_file, invitation, show, succession, wait::Wait};
@@ -98,6 +100,7 @@ pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
         name_laggards(&client, &history, output).await;
         advise(&client, &change, output).await;
         advise_federation(&client, &change, &history, output).await;
+        warn_of_missing_admission(&client, &change, &history, output).await;
     });
     Ok(())
 }
@@ -118,13 +121,16 @@ async fn review(
         && registry::rules_at(client).await.is_some_and(|rules| rules < fourth)
     {
         return Err(Failure::False(format!(
-            "a member keeps its name only from version {fourth} of the rules on: adopt them first ('jurat proposal \
-             create --adopt-rules {fourth} --description upgrade --key DIR'), or choose another name"
+            "a member keeps its name only from version {fourth} of the rules on. Choose another name, or adopt \
+             them first:{}",
+            Command::new("jurat proposal create")
+                .option("--adopt-rules", fourth, "VERSION")
+                .flag("--description upgrade --key DIR")
+                .line()
         )));
     }
 
     change_file::warn_of_older_readers(change, history, output);
-    change_file::warn_of_lost_seat(change, history, output);
     // A solo log waits for its newcomers, however long they take.
     if let Some(newcomer) = change.change().joins().filter(|_| history.council().size() > 1)
         && role_at(newcomer.http.as_str()).await.as_deref() != Some("newcomer")
@@ -157,8 +163,8 @@ async fn await_successor(url: &str, limit: Duration, output: Output) {
         }
     };
     output.complain(&format!(
-        "warning: the new node {state}: keep the old one running until 'jurat status DIR' says solo, with the new node's \
-         directory for DIR"
+        "warning: the new node {state}: keep the old one running until 'jurat status' says solo for the new \
+         node's directory"
     ));
 }
 
@@ -230,9 +236,11 @@ async fn advise(client: &Client, change: &CouncilChange, output: Output) {
             .chain(&status.learner)
             .any(|member| member.connected && member.name == name.as_str())
     {
-        output.say(&format!("{name} takes part once it runs and has caught up: 'jurat run DIR' starts it"));
         output.say(&format!(
-            "note: first give {name} the newest history: 'jurat council show {client} --keep DIR/council.json', with its directory for DIR"
+            "{name} takes part once it runs and has caught up. Give it the newest history and start it, with its \
+             directory for DIR:{}{}",
+            Command::new("jurat council show").operand(client, "URL").flag("--keep DIR/council.json").line(),
+            Command::new("jurat run").placeholder("DIR").line()
         ));
     }
     output.say("note: give readers the new history or policy, and make your own pages again");
@@ -253,9 +261,7 @@ async fn advise_federation(
         && let Some([link, ..]) = change.change().joins().map(Newcomer::keys)
         && let Some(seat) = history.seat_with_link(link)
         && registry::rules_at(client).await >= Some(RulesVersion::FIFTH.number())
-        && let Ok(answer) = client.get(&KeyQuery::Key(link.into()).path()).await
-        && let Ok(body) = answer.success()
-        && serde_json::from_slice::<KeyShown>(&body).is_ok_and(|key| key.federation.is_none())
+        && fetch_key(client, link).await.is_some_and(|key| key.federation.is_none())
     {
         output.say(&format!(
             "note: {} can vote. If it has joined with --spare, its node registers a federation; otherwise it needs a federation to \
@@ -263,6 +269,36 @@ async fn advise_federation(
             seat.member.name, seat.member.link
         ));
     }
+}
+
+/// Warns if the federation of a member that has left has neither a seat nor an admission. While it has the seat, the
+/// registry doesn't show whether it is admitted.
+async fn warn_of_missing_admission(
+    client: &Client,
+    change: &CouncilChange,
+    history: &CouncilHistory,
+    output: Output,
+) {
+    if change.kept_name(history).is_none()
+        && let Some(seat) = change.change().leaves().and_then(|id| history.seat(id))
+        && let Some(key) = fetch_key(client, seat.member.link.key()).await
+        && let Some(federation) = key.federation.filter(|federation| !federation.admitted)
+    {
+        let id = federation.id;
+        output.complain(&format!(
+            "warning: {id} has neither a seat nor an admission now. Its findings don't count, and nodes' pages show its \
+             files as signed by an unknown key, even the earlier ones. A member can propose to admit it:{}",
+            Command::new("jurat proposal create")
+                .option("--admit", &id, "FEDERATION")
+                .flag("--description admission --key MEMBER_DIR")
+                .line()
+        ));
+    }
+}
+
+async fn fetch_key(client: &Client, key: &VerifyingKey) -> Option<KeyShown> {
+    let answer = client.get(&KeyQuery::Key(key.into()).path()).await.ok()?;
+    serde_json::from_slice(&answer.success().ok()?).ok()
 }
 
 fn merged(paths: &[PathBuf], history: &CouncilHistory) -> Result<CouncilChange, Failure> {

@@ -5,6 +5,7 @@ use std::io::ErrorKind;
 
 use jurat_api::internal::Urgency;
 use jurat_server::{Status, internal::Position};
+use jurat_text::Command;
 
 use super::{
     Finding,
@@ -12,7 +13,7 @@ use super::{
 };
 use crate::{
     node::{council::Addresses, status},
-    shared::{advice::quoted, client::Client, node_dir::NodeDir},
+    shared::{client::Client, node_dir::NodeDir},
 };
 
 /// Returns the findings about a running member of a council, or a newcomer to one.
@@ -47,7 +48,7 @@ impl Member<'_> {
             if status.role == "newcomer" && self.node.path.join(format!("{}.change", status.name)).exists() {
                 "repeat the command that made this node's request, with the right --peer".into()
             } else if self.node.later.needs_safeguards {
-                self.correction("HOST:PORT", &url.as_deref().map_or("URL".into(), quoted), status)
+                self.correction(None, url.as_deref(), status)
             } else {
                 "set announce = \"HOST:PORT\" under [peer] in node.toml, and restart the node".into()
             };
@@ -75,7 +76,7 @@ impl Member<'_> {
         };
         let mut advice = "check the reverse proxy, its certificate and the host's name in DNS".to_owned();
         if self.node.later.needs_safeguards && own.role != "newcomer" {
-            advice += &format!("; if that URL is wrong, {}", self.correction(&quoted(peer), "URL", own));
+            advice += &format!("; if that URL is wrong, {}", self.correction(Some(peer), None, own));
         }
         Some(level.of("address", format!("readers don't reach this node at {url}: {fault}"), advice).into())
     }
@@ -86,17 +87,18 @@ impl Member<'_> {
     }
 
     /// Returns the advice that gives the member other addresses, and keeps its listeners.
-    fn correction(&self, peer: &str, url: &str, status: &Status) -> String {
+    fn correction(&self, peer: Option<&str>, url: Option<&str>, status: &Status) -> String {
         let config = &self.node.config;
-        let peer_listen =
-            config.peer.as_ref().map(|links| format!(" --peer-listen {}", quoted(&links.listen.to_string())));
-        format!(
-            "run 'jurat council prepare DIR --name {} --origin {} --peer {peer} --http {url}{} --http-listen {}'",
-            config.name,
-            quoted(&status.origin),
-            peer_listen.unwrap_or_default(),
-            quoted(&config.http.listen.to_string())
-        )
+        let mut command = Command::new("jurat council prepare")
+            .placeholder("DIR")
+            .option("--name", &config.name, "NAME")
+            .option("--origin", &status.origin, "ORIGIN")
+            .option("--peer", peer.unwrap_or("HOST:PORT"), "HOST:PORT")
+            .option("--http", url.unwrap_or("URL"), "URL");
+        if let Some(links) = &config.peer {
+            command = command.option("--peer-listen", links.listen, "ADDRESS");
+        }
+        format!("run:{}", command.option("--http-listen", config.http.listen, "ADDRESS").line())
     }
 }
 

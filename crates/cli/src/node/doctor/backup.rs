@@ -4,6 +4,7 @@ use std::path::Path;
 
 use jurat_api::internal::{Urgency, counts};
 use jurat_server::internal::Restored;
+use jurat_text::Command;
 use zeroize::Zeroizing;
 
 use super::Finding;
@@ -45,7 +46,14 @@ pub(super) fn all(
 
     let mut findings = vec![if backup::is_in_place_of_node(dir, mark) {
         let found = format!("{name} is restored from a backup of {time}, and doesn't start yet");
-        Finding::wrong("backup", found, "run 'jurat council rejoin DIR': docs/recovery.md")
+        Finding::wrong(
+            "backup",
+            found,
+            format!(
+                "read docs/recovery.md, and run:{}",
+                Command::new("jurat council rejoin").placeholder("DIR").line()
+            ),
+        )
     } else {
         let sound = "its files are sound, and a copy starts after 'jurat council rejoin'";
         Finding::ok("backup", format!("this is a backup of {name} as of {time}: {sound}"))
@@ -55,7 +63,7 @@ pub(super) fn all(
             .of(
                 "key",
                 "it is not sealed, so whoever has the backup can act as the node",
-                "'jurat passphrase DIR' seals it",
+                format!("seal it with:{}", Command::new("jurat passphrase").placeholder("DIR").line()),
             )
             .into(),
         KeyState::Opened => Finding::ok("key", "it is sealed, and this passphrase opens it"),

@@ -18,13 +18,13 @@ use jurat_server::{
     losses,
 };
 use jurat_store::DataDirError;
+use jurat_text::Command;
 
 use super::{Finding, Verdict, reports};
 use crate::{
     Failure, names,
     node::{backup::low_copy_disk, init::steps::Machine, status},
     shared::{
-        advice,
         client::Client,
         files,
         history::fetch_history,
@@ -136,7 +136,14 @@ fn configuration(config: &Config, passphrase: Option<&[u8]>, runs: bool) -> Find
             "give --passphrase-file, or set JURAT_PASSPHRASE; without it, the node's data is not checked",
         ),
         // The error already says what to do.
-        Err(error) => Finding::wrong("configuration", error, "'jurat run DIR --check' reads it again"),
+        Err(error) => Finding::wrong(
+            "configuration",
+            error,
+            format!(
+                "read it again with:{}",
+                Command::new("jurat run").placeholder("DIR").flag("--check").line()
+            ),
+        ),
     }
 }
 
@@ -376,8 +383,8 @@ fn evidence(config: &Config) -> Finding {
                 names::shown(first)
             ),
             format!(
-                "'jurat evidence show {}' says whose; send it to all who rely on the log",
-                advice::path(first)
+                "send it to all who rely on the log, and see whose it is with:{}",
+                Command::new("jurat evidence show").path(first, "FILE").line()
             ),
         ),
     }
@@ -405,7 +412,10 @@ fn damaged_peers(config: &Config) -> Option<Finding> {
     Some(Finding::wrong(
         "peers",
         format!("{} peer files were damaged and set aside, such as {}", aside.len(), names::shown(first)),
-        "'jurat peer list DIR' shows who is left; add the others again, then remove the file",
+        format!(
+            "add the lost peers again, and then remove the file. List the remaining ones with:{}",
+            Command::new("jurat peer list").placeholder("DIR").line()
+        ),
     ))
 }
 

@@ -7,6 +7,7 @@ use jurat_server::{
     Config, Status,
     internal::{Health, LastStop, Suspect},
 };
+use jurat_text::Command;
 
 use super::{Finding, Verdict};
 use crate::{mail::gate::readers, shared::owner};
@@ -94,24 +95,22 @@ fn held_for_guests(health: &Health) -> Option<Finding> {
 /// Returns a note on unread mail. It needs no person, or any stranger could set off the operator's alarm.
 fn unread(health: &Health) -> Option<Finding> {
     let kinds = [
-        (health.unread_messages, "message", "messages", "'jurat dm inbox DIR'"),
-        (
-            health.unread_posts,
-            "post or change in a gate",
-            "posts or changes in gates",
-            "'jurat gate read DIR'",
-        ),
+        (health.unread_messages, "message", "messages", "jurat dm inbox"),
+        (health.unread_posts, "post or change in a gate", "posts or changes in gates", "jurat gate read"),
     ];
     let waiting = kinds.into_iter().filter(|(count, ..)| *count > 0);
-    let (found, commands): (Vec<_>, Vec<_>) =
-        waiting.map(|(count, one, many, command)| (counts::counted(count, one, many), command)).unzip();
+    let (found, commands): (Vec<_>, Vec<_>) = waiting
+        .map(|(count, one, many, command)| {
+            (counts::counted(count, one, many), Command::new(command).placeholder("DIR").line())
+        })
+        .unzip();
     if found.is_empty() {
         return None;
     }
-    let when = if health.has_left { " before you stop this node: no other has this mail" } else { "" };
+    let when = if health.has_left { " before you stop this node, since no other has this mail" } else { "" };
     Some(
         Urgency::Note
-            .of("unread mail", found.join(", "), format!("run {}{when}", commands.join(" and ")))
+            .of("unread mail", found.join(", "), format!("read it{when}:{}", commands.concat()))
             .into(),
     )
 }
