@@ -31,6 +31,7 @@ use crate::{
     photos::PhotoLists,
     problems::{MemberProblems, OwnDirectory, keep_logging},
     publisher::{Place, Publisher, RollbackCheck},
+    salvage::RestoreDate,
     sockets::{listen, local_address, reach_proxy},
     witness::{NodeWitness, WitnessedLog, witness_named},
 };
@@ -188,6 +189,7 @@ pub async fn run_with(
         stopped.clone(),
     ));
     last_stop::clear(&config);
+    RestoreDate::of(&config.data).clear();
     let mirror_task = tokio::spawn(mirrors.run(stopped.clone()));
     let outside_task = tokio::spawn(OutsideWitnesses::run(outside, stopped.clone()));
     let photos_task = tokio::spawn(photos.keep_current(stopped.clone()));

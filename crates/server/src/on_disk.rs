@@ -13,8 +13,11 @@ use jurat_store::{DataDir, FoundJournal, Journal, LogStore, ScratchFs, StdFs, Vf
 use tracing::warn;
 
 use crate::{
-    Config, NodeFiles, RunError, add_council_proofs, bulletins, directory::run_mark, losses, old_data,
-    publisher::Place, salvage::Salvage,
+    Config, NodeFiles, RunError, add_council_proofs, bulletins,
+    directory::run_mark,
+    losses, old_data,
+    publisher::Place,
+    salvage::{RestoreDate, Salvage},
 };
 
 /// Contents of a data directory when a node starts.
@@ -83,6 +86,7 @@ pub(crate) fn open_data(vfs: Arc<dyn Vfs>, config: &Config, files: &NodeFiles) -
         )));
     }
     Salvage::check_finished(config)?;
+    RestoreDate::of(&config.data).check()?;
     if is_unused(&config.data) {
         run_mark::check_first_start(config, files)?;
     }

@@ -10,6 +10,7 @@
 //! `jurat council rejoin` takes all three steps, and so does the publisher's simulation. A [rehearsal](rehearse) takes
 //! the first two. `jurat log fsck --repair` replaces a [`LostIndex`] by the same plan.
 
+mod dates;
 mod divergence;
 mod error;
 mod files;

@@ -4,6 +4,7 @@
 //! since a directory that is half restored looks like a sound one with a shorter log.
 
 mod import;
+mod restore_date;
 mod survey;
 
 use std::{
@@ -26,6 +27,7 @@ use jurat_store::{
     DataDir, DataDirError, DiskError, Journal, JournalError, LogError, LogReader, LogStore, ScratchFs, StdFs,
     catch_damage,
 };
+pub(crate) use restore_date::RestoreDate;
 pub use survey::VerifiedBatches;
 pub(crate) use survey::{OfferedBatches, Survey, certified_checkpoint};
 
@@ -213,6 +215,7 @@ impl Salvage {
                 "this node can't add to the log: it is not its only member".into(),
             ));
         }
+        RestoreDate::of(self.dir.path()).write(core.position().time)?;
         self.write_journal(&core.live_records())?;
         bulletins::replace_lost(&self.dir)?;
         Ok(size)

@@ -1,6 +1,9 @@
 //! Nodes that are behind their copies, and restores from incomplete sources.
 
+#[cfg(target_os = "linux")]
+mod clock;
 mod damage;
+mod reports;
 
 use std::fs;
 

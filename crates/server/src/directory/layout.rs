@@ -24,6 +24,8 @@ pub const BACKUP_LOG: &str = "backup-log";
 pub const VARIABLES: &str = "node.env";
 /// Name of the mark of a restore that the inbox has yet to record.
 pub(crate) const MAIL_GAP: &str = "mail-gap";
+/// Name of the file with the date of a restore that the node has yet to publish.
+pub(crate) const RESTORE_DATE: &str = "restored-at";
 /// Name of the mark of a solo log whose bucket has no conditional writes.
 pub const UNCONDITIONAL: &str = "unconditional-copy";
 /// The files of a mirror that its sources can't supply.
@@ -111,6 +113,7 @@ pub const FILES: &[NodeFile] = &[
     file("lock", InData, "the lock of the running node"),
     file("staging", InData, "unfinished files"),
     file("recovering", InData, "the mark of an unfinished recovery"),
+    file(RESTORE_DATE, InData, "the date of a restore, until the first start"),
     file("lost-*", InData, "files that a recovery set aside"),
     file("damaged", InData, "files that a repair set aside"),
 ];

@@ -18,6 +18,7 @@ use jurat_member::{CouncilHistory, EpochStep, MAX_HISTORY_BYTES};
 
 use super::{
     Files, ReadFailure,
+    dates::signed_time,
     files::{BUNDLES_AT_ONCE, Folder, MAX_BUNDLE_BYTES, is_hash_tile, latest, redactions},
     fragments::{is_item_of, legible_items},
     opened::OpenedCopy,
@@ -93,13 +94,9 @@ impl Published {
         self.certified(history).is_none() && matches!(self.get("checkpoint", MAX_NOTE_BYTES), Ok(Some(_)))
     }
 
-    /// Returns the latest signed time in a copy whose log has this `end`. An idle node keeps renewing its cosignature there.
+    /// Returns the latest signed time in a copy whose log has this `end`.
     pub(super) fn last_written(&self, end: &Checkpoint, history: &CouncilHistory) -> Option<UnixMillis> {
-        let cosigned = self.certified(history).and_then(|(note, shown)| {
-            let keys = history.members_of(history.epoch_at(shown.size())).map(|seat| &seat.member.cosign);
-            let seconds = note.verify(keys).ok()?.iter().filter_map(|signature| signature.time).max()?;
-            Some(UnixMillis(seconds.value().saturating_mul(1_000)))
-        });
+        let cosigned = self.certified(history).and_then(|(note, _)| signed_time(&note, history));
         cosigned.max(BatchStamp::of(end).ok().flatten().map(|stamp| stamp.time))
     }
 

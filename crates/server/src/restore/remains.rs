@@ -204,6 +204,34 @@ impl Remains {
         Ok(checkpoint)
     }
 
+    /// Adds the intact files and batches of a backup that doesn't show where it ends. Returns the size of its last batch
+    /// that is certified. The caller has to check that the log reaches [its end](Self::covers_backup).
+    pub(super) fn add_damaged_backup(
+        &mut self,
+        tiles: &Path,
+        history: &CouncilHistory,
+    ) -> Result<u64, ReadFailure> {
+        let (files, batches) = (Rc::new(Folder::at(tiles)?), BatchFile::beside(tiles));
+        match LastCheckpoint::in_backup(&batches)
+            .note()
+            .and_then(|note| Some((verify(&note, history).ok()?, note)))
+        {
+            Some((last, note)) => self.add_log(files, note, batches, history).map(|()| last.size().value()),
+            None => {
+                self.pool.0.push(files);
+                Ok(0)
+            }
+        }
+    }
+
+    /// Returns true if a backup shows no sign of an entry beyond a log of this size.
+    pub(super) fn covers_backup(size: u64, tiles: &Path) -> Result<bool, ReadFailure> {
+        let (files, size) = (Folder::at(tiles)?, TreeSize::new(size).unwrap_or(TreeSize::MAX));
+        let shown = latest(&files).ok().and_then(|note| Checkpoint::parse(note.text()).ok());
+        Ok(shown.is_none_or(|shown| shown.size() <= size)
+            && !lost_checkpoint::has_bundle_beyond(&files, size)?)
+    }
+
     /// Like [`add_folder`](Self::add_folder), for tiles that the node itself has left, if any. They may be damaged.
     pub(super) fn add_own(&mut self, tiles: &Path, history: &CouncilHistory, warn: Warn<'_>) {
         if tiles.exists()

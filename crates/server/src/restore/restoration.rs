@@ -11,8 +11,9 @@ use jurat_member::CouncilHistory;
 use jurat_store::LogReader;
 
 use super::{
-    Plan, Published, ReadFailure, Remains, RestoreError, RestoreLoss, Warn, divergence::CopiedBranch,
-    files::redactions, hashes::SpareTree, lost_checkpoint::has_bundle_beyond, merged::Merged,
+    Plan, Published, ReadFailure, Remains, RestoreError, RestoreLoss, Warn, dates::newest_time,
+    divergence::CopiedBranch, files::redactions, hashes::SpareTree, lost_checkpoint::has_bundle_beyond,
+    merged::Merged,
 };
 use crate::{
     Config, NodeFiles, RunError,
@@ -86,7 +87,9 @@ pub struct Restoration {
     pub plan: Plan,
     /// The time of the last restored entry, if a checkpoint shows it.
     pub logged_until: Option<UnixMillis>,
-    /// The entries that the copies withhold.
+    /// The newest time in any source.
+    pub newest_time: Option<UnixMillis>,
+    /// The entries that the restored node withholds.
     pub withheld: Withheld,
     /// Number of the restored entries that a backup has.
     pub backed_up: u64,
@@ -107,6 +110,8 @@ pub struct UsedCopy {
     pub last_written: Option<UnixMillis>,
     /// True if files of its own log are missing or damaged.
     pub is_incomplete: bool,
+    /// True if its file `checkpoint` is damaged. The node may refuse to publish over it.
+    pub has_damaged_checkpoint: bool,
     /// The first fault in its tiles, if the restore had to compute hashes or to piece a bundle together.
     pub fault: Option<String>,
     /// True if it has a bundle with entries beyond the restored ones. A node that died while it published leaves such a
@@ -153,8 +158,15 @@ impl Restoration {
         // A pruned copy lacks the old bundles, from which a lost tile of hashes is computed.
         remains.pool_own_tiles(config)?;
         let mut backed_up = LastBackup::of(config).size();
+        let mut damaged_backup = None;
         if let Some(tiles) = node.backup {
-            backed_up = remains.add_backup(tiles, history, warn)?.size().value();
+            backed_up = match remains.add_backup(tiles, history, warn) {
+                Ok(end) => end.size().value(),
+                Err(failure) => {
+                    damaged_backup = Some((tiles, failure));
+                    remains.add_damaged_backup(tiles, history)?
+                }
+            };
         }
 
         let mut losses = Vec::new();
@@ -166,14 +178,20 @@ impl Restoration {
                 Err(_) => {}
             }
             copied = read_published(node, copy, own, remains, &mut losses)?;
-            if copied.is_some() && copy.has_damaged_checkpoint(history) {
-                warn("the copy's file 'checkpoint' is damaged: delete it before you start the node");
-            }
         }
         if !remains.abandons_own_log.get() {
             losses.extend(LastStop::open_fork(config).map(RestoreLoss::OtherBranch));
         }
         let mut plan = remains.plan(config, history, warn)?;
+        if let Some((tiles, failure)) = damaged_backup {
+            if !Remains::covers_backup(plan.size(), tiles)? {
+                return Err(failure.into());
+            }
+            warn(&format!(
+                "{}: the checkpoint is missing or damaged; using the other files",
+                tiles.display()
+            ));
+        }
         losses.extend(plan.losses());
         let mut has_later_entries = false;
         if let (Some(copy), Some(copied)) = (published, &copied) {
@@ -213,12 +231,17 @@ impl Restoration {
                 last_written: copy.last_written(&copied.tree.checkpoint, history),
                 fault: copied.tree.fault.get().or(plan.bundle_faults.values().next()).cloned(),
                 has_later_entries,
+                has_damaged_checkpoint: copy.has_damaged_checkpoint(history),
                 is_incomplete: copied.tree.outcome().is_some()
                     || !plan.bundle_faults.is_empty()
                     || copy.is_incomplete(copied.tree.checkpoint.size(), minimum),
             });
             plan.withheld.0.extend(copied.withheld.0);
         }
+        let own_list = Withheld::read(&Withheld::path(config));
+        let own_list = own_list.map_err(|error| ReadFailure::Unreadable(error.to_string()))?;
+        let mut withheld = to_withhold(rows, &plan);
+        withheld.0.extend(without_erased(own_list, &plan, remains).0);
         let last = plan
             .target()
             .into_iter()
@@ -226,7 +249,8 @@ impl Restoration {
             .find(|known| known.size().value() == plan.size());
         Ok(Self {
             logged_until: last.and_then(|last| BatchStamp::of(last).ok()?).map(|stamp| stamp.time),
-            withheld: to_withhold(rows, &plan),
+            newest_time: newest_time(node, remains),
+            withheld,
             backed_up: backed_up.min(plan.size()),
             copy: used,
             losses,
@@ -310,7 +334,10 @@ fn withheld_by_other_backups(node: &SoloNode<'_>, size: u64, plan: &Plan, remain
     let own = node.backup.and_then(|_| Restored::of(node.config));
     let lists =
         remains.lists.iter().filter(|list| own.as_ref().is_none_or(|own| !list.is_older_than(size, own)));
-    let mut withheld = Withheld(lists.flat_map(|list| list.withheld.0.clone()).collect());
+    without_erased(Withheld(lists.flat_map(|list| list.withheld.0.clone()).collect()), plan, remains)
+}
+
+fn without_erased(mut withheld: Withheld, plan: &Plan, remains: &Remains) -> Withheld {
     if let Some(target) = plan.target().filter(|_| !withheld.0.is_empty()) {
         let log = Merged::new(remains, target, 0);
         withheld.0.retain(|index, _| !log.has_erased(*index));

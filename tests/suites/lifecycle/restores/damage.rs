@@ -194,7 +194,16 @@ fn a_lost_checkpoint_is_never_replaced_by_a_smaller_one_in_silence() {
                 (0, _) if folder == COPY => {
                     said.contains(&format!("lost: the copy's entries from {} on", size - 1))
                 }
-                _ => said.contains("seems to have more") && !said.contains("found:"),
+                _ if folder == COPY => said.contains("seems to have more") && !said.contains("found:"),
+                // The copy shows where the backup ends. Without it, the restore has to stop.
+                _ => {
+                    world.replace("alone", "HOME");
+                    let settings = fs::read_to_string(world.path("alone/node.toml")).unwrap();
+                    fs::write(world.path("alone/node.toml"), settings.split("[publish]").next().unwrap())
+                        .unwrap();
+                    let alone = world.run("council rejoin alone").stderr;
+                    said.contains(&whole) && alone.contains("seems to have more") && !alone.contains("found:")
+                }
             };
             assert!(is_right, "damages {of_checkpoint} and {of_batches} in {folder}: {said}");
             files.iter().zip(&sound).for_each(|(file, content)| fs::write(file, content).unwrap());

@@ -44,6 +44,8 @@ const FORK_RISK: &str = "entries that no survivor or copy has are lost, and thei
     checkpoint for them that nobody has shown would prove that the log forked";
 const QUORUM_RISK: &str = "lost members will vote with keys whose promises are forgotten. That is safe only if their old \
     processes never run again, and every survivor is honest and has its own latest data";
+const WRONG_CLOCK: &str = "nothing was changed, since the restore dates the log by this clock, and a log's time never goes \
+    back. Correct the clock, or confirm it with --accept-clock";
 const LOST_WHILE_GROWING: &str = "the copy ends where the log grew, so the partners may lack that change: this node \
     restores it for them. If a partner is a member already, you can name its URL with --council instead";
 
@@ -74,6 +76,9 @@ pub(crate) struct Arguments {
     /// Confirm disaster recovery, which the log records; without this flag, only print the risk
     #[arg(long)]
     accept_risk: bool,
+    /// Confirm that the clock is right, although it is over 30 days past the newest time in a solo log's sources
+    #[arg(long)]
+    accept_clock: bool,
     /// Continue even if the member is running elsewhere; that node then loses its seat, and a solo log may fork
     #[arg(long)]
     evict: bool,
@@ -135,8 +140,8 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     let lost = lost_members(arguments, &files, &history)?;
     check_stopped(arguments, &config, &history, output)?;
     let mut remains = remains::open(&arguments.reach, &history, output)?;
-    let tiles =
-        Some(arguments.dir.join(layout::BACKUP_LOG)).filter(|tiles| restored.is_some() && tiles.exists());
+    // An interrupted restore or a damaged backup may have the tiles without the backup's mark.
+    let tiles = Some(arguments.dir.join(layout::BACKUP_LOG)).filter(|tiles| tiles.exists());
     let node = SoloNode {
         config: &config,
         history: &history,
@@ -152,7 +157,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     if hands_over {
         output.complain(LOST_WHILE_GROWING);
     }
-    let mut solo = None;
+    let (mut solo, mut clock_warning) = (None, None);
     if history.council().size() == 1 || hands_over {
         let own = || Salvage::replayed_log(&config, &files);
         let restoration = Restoration::survey(&node, &own, &mut remains, &warner(output)).map_err(stopped)?;
@@ -163,6 +168,8 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
             restoration: &restoration,
         };
         output.complain_of(report.lines());
+        clock_warning = report.clock_warning();
+        output.complain_of(clock_warning.clone());
         solo = Some(restoration);
     } else if let Some(restored) = &restored {
         losses::tell(restored, &arguments.dir, &config, output)?;
@@ -182,6 +189,9 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         }
     }
 
+    if clock_warning.is_some() && !arguments.accept_clock {
+        return Err(Failure::Usage(WRONG_CLOCK.into()));
+    }
     if let Some(restoration) = &solo {
         solo::begin(restoration, &config)?;
     }
@@ -197,8 +207,14 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         // The log has these entries again, and later erasures would not reach this copy.
         std::fs::remove_dir_all(&tiles).map_err(|error| files::unwritable(&tiles, &error))?;
     }
-    print(&prepared, &describe(&prepared), output);
-    Ok(())
+    let obstacle = solo.and_then(|solo| solo.copy).filter(|copy| copy.has_damaged_checkpoint);
+    print(&prepared, &describe(&prepared, obstacle.is_none()), output);
+    obstacle.map_or(Ok(()), |copy| {
+        Err(Failure::Unreachable(format!(
+            "the log is restored, but the file 'checkpoint' in {} is damaged: delete it, and then start the node",
+            copy.name
+        )))
+    })
 }
 
 /// Lets a node from a backup start, and returns the steps that its machine still needs.
@@ -384,14 +400,15 @@ fn stand_ins_first(
     Ok(lost)
 }
 
-fn describe(prepared: &Prepared) -> String {
+fn describe(prepared: &Prepared, may_start: bool) -> String {
     let name = &prepared.name;
     let mut text = match prepared.restored_size {
         Some(size) => {
             let aside = prepared.set_aside.as_ref().map(|aside| format!(". Its old files are in {aside}"));
             return format!(
-                "{name} continues after {}, and the log records that: start the node{}",
+                "{name} continues after {}, and the log records that{}{}",
                 counts::entries(size),
+                if may_start { ": start the node" } else { "" },
                 aside.unwrap_or_default()
             );
         }

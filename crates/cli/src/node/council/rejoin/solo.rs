@@ -6,7 +6,9 @@ use jurat_api::{internal::counts, time::rfc3339};
 use jurat_server::{
     Config,
     internal::{Restoration, Restored, SoloNode, UsedCopy},
+    unix_millis,
 };
+use jurat_trust::MILLIS_PER_DAY;
 
 use crate::{
     Failure,
@@ -14,6 +16,8 @@ use crate::{
     shared::confirmation::confirm,
 };
 
+/// Number of days by which the clock may be past all sources of a restore without the operator's consent.
+const MAX_CLOCK_LEAD_DAYS: u64 = 30;
 const MAY_HAVE_GROWN: &str = "warning: if this log has grown into a council since, this command forks it: name a member with --council";
 
 /// A planned restore of the node in a directory.
@@ -39,6 +43,19 @@ impl Report<'_> {
         lines
     }
 
+    /// Returns a warning with both times if the clock, which dates the restore's record, is far past all sources.
+    pub(super) fn clock_warning(&self) -> Option<String> {
+        let (now, newest) = (unix_millis(), self.restoration.newest_time?.0);
+        (self.is_alone() && now.saturating_sub(newest) > MAX_CLOCK_LEAD_DAYS * MILLIS_PER_DAY).then(|| {
+            format!(
+                "warning: this machine's clock says {}, over {MAX_CLOCK_LEAD_DAYS} days past the newest time in the \
+                 sources, {}",
+                rfc3339(now),
+                rfc3339(newest)
+            )
+        })
+    }
+
     fn is_alone(&self) -> bool {
         self.node.history.council().size() == 1
     }
@@ -51,9 +68,12 @@ impl Report<'_> {
         let mut parts = vec![format!("found: {}{until}", counts::entries(plan.size()))];
         parts.extend(self.restored.map(|restored| format!("a backup of {}", restored.time)));
         parts.extend(copy.as_ref().map(UsedCopy::describe));
-        parts.extend(
-            withheld.0.iter().map(|(index, reason)| format!("entry {index} stays withheld: {reason}")),
-        );
+        parts.extend(losses::of_withheld(withheld));
+        if copy.as_ref().is_some_and(|copy| copy.has_damaged_checkpoint) {
+            parts.push(
+                "the copy's file 'checkpoint' is damaged, and you have to delete it after the restore".into(),
+            );
+        }
         if copy.as_ref().is_some_and(|copy| copy.is_incomplete) {
             parts.push(String::from(if self.node.is_synchronous {
                 "the copy lacks files, which the node will put back"
