@@ -36,7 +36,7 @@ export class Knowledge {
   /** @param {Statement} one */
   isUndecided = (one) => !this.isOffline && this.model.isUndecided(one);
   /** @param {Statement} one */
-  mayLink = (one) => !this.mayBeStolen(one) || this.isUndecided(one) || this.model.hasDatedOwnTheft(one.key);
+  mayLink = (one) => !this.mayBeStolen(one) || this.isUndecided(one);
   /** @param {Statement} one @param {Statement} other */
   haveOneAuthor = (one, other) => this.authorOf(one) === this.authorOf(other);
   /** @param {Statement} one */

@@ -151,10 +151,14 @@ export class Model {
     return chapter >= (this.stolenSince(key) ?? 0);
   }
 
-  /** Whether the log proves neither that a statement is from before a theft, nor from after it. @param {Statement} statement */
+  /** Whether the log proves that a statement is from after the date of a theft. @param {Statement} statement */
+  isLate(statement) {
+    return (this.stolenSince(statement.key) ?? NEVER) < (statement.chaptersPast ?? 0);
+  }
+
+  /** Whether a thief may have made a statement, and no federation's date makes it void. @param {Statement} statement */
   isUndecided(statement) {
-    const isVoid = (this.stolenSince(statement.key) ?? NEVER) < (statement.chaptersPast ?? 0);
-    return this.mayBeStolen(statement) && !isVoid;
+    return this.mayBeStolen(statement) && (!this.isLate(statement) || this.hasDatedOwnTheft(statement.key));
   }
 
   /** Whether the date of a key's theft is only that key's word. @param {string} name */

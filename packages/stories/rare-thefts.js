@@ -35,7 +35,7 @@ async function newsroom(t, python) {
   /** Requires an answer of the model and of all who ask the log. @param {object} asked @param {string} expected @param {RegExp} [reason] */
   async function assertAll(asked, expected, reason = /./) {
     const question = { about: "photo", held: [], attestors: [], federations: [PAPER], ...asked };
-    const reader = new Reader(stage, question, `reader-${stage.at}`);
+    const reader = new Reader(stage, question, `reader-${stage.at}-${question.about}`);
     await reader.prepare(() => false);
     for (const { name, source, ask } of VERIFIERS.filter((one) => one.source !== "offline")) {
       const answer = await ask.call(reader, source, stage.url);
@@ -68,17 +68,21 @@ export async function swapOfAuthor(t, python) {
 /** @param {TestContext} t @param {Python} python */
 export async function dateByThief(t, python) {
   const { stage, play, assertAll } = await newsroom(t, python);
+  const next = { ...ENTRY, file: "next", files: ["next"], says: "caption" };
   await play(
+    { ...next, key: "day", words: "suspect" },
+    { ...next, key: "night", words: "bystander" },
     { ...LINK, key: "day", files: ["photo", "tiny"] },
     { ...LINK, key: "night", files: ["photo", "small"] },
     { ...ENTRY, key: "day", says: "finding", words: "ship", file: "small", files: ["small"] },
     { kind: "revoke", key: "night", since: 0 },
   );
-  const reason = new RegExp(`entry ${stage.evidence[1].index}, which a thief may have signed, links .* 30 seconds`);
+  const reason = new RegExp(`entry ${stage.evidence[3].index}, which a thief may have signed, links .* 30 seconds`);
   await assertAll({ about: "tiny" }, "voided-finding", reason);
+  await assertAll({ about: "next" }, "incomplete", /may be a thief's/);
 
   await play({ kind: "admit", federation: PAPER }, { kind: "report", federation: PAPER, key: "night", since: 0 });
-  await assertAll({ about: "tiny" }, "trusted");
+  for (const about of ["tiny", "next"]) await assertAll({ about }, "trusted");
 }
 
 /** @param {TestContext} t @param {Python} python @param {string} writer */

@@ -253,7 +253,7 @@ describe("generated stories", { skip, concurrency: availableParallelism() + 1 },
   test("a replay takes the checkpoints that a liar keeps back from the next node", (t) =>
     replayBesideHonestNode(t, python));
   test("an undecided statement puts no other author's words first", (t) => swapOfAuthor(t, python));
-  test("a date that only the stolen key names sheds no finding", (t) => dateByThief(t, python));
+  test("a date that only the stolen key names sheds no finding and no correction", (t) => dateByThief(t, python));
   test("all writers' routine runs skip the same files for an undecided caption", (t) => routineRuns(t, python));
 
   for (const client of WRITERS) {

@@ -8,6 +8,7 @@ mod timeline;
 
 use jurat_api::time::parse_rfc3339;
 use jurat_log::UnixMillis;
+use jurat_trust::Revoker;
 
 pub(crate) use self::timeline::{Stamp, Timeline};
 use crate::{Anchor, Failure, Statement, lookup::Answers};
@@ -25,7 +26,7 @@ pub(crate) const WAYS_OUT_OF_LINK: &str = "ask another node, preferably a member
 pub enum Provenance {
     /// The key was not reported stolen, or the statement is proven to be older than the theft.
     Clean,
-    /// The statement is proven to be later than the theft.
+    /// The statement is proven to be later than the date that the key's federation gives the theft.
     Void,
     /// The statement never vouches, but leaves a doubt wherever it would make a difference.
     Undecided(Undecided),
@@ -36,7 +37,7 @@ pub enum Provenance {
 /// The reason why a stolen key's statement is neither clean nor void.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Undecided {
-    /// The key was revoked without a date, so no source can tell.
+    /// No federation has dated the theft, and the statement precedes no date that the key gives. No source can tell more.
     Undated,
     /// The source's checkpoints prove neither, or both. Another source may have others.
     Unproven,
@@ -74,6 +75,10 @@ impl dyn Answers + '_ {
         let search = self.date_against(statement, theft, anchor);
         match (statement.is_before(theft), self.timeline().proves_later(index, theft), search) {
             (true, false, _) => Provenance::Clean,
+            // A thief can name an early date with the key, and would so undo its owner's corrections and links.
+            (false, true, _) if key.shown.revoked_by == Some(Revoker::Itself) => {
+                Provenance::Undecided(Undecided::Undated)
+            }
             (false, true, _) => Provenance::Void,
             (false, false, Err(failure)) => Provenance::Undecided(Undecided::Failed(failure)),
             (false, false, Ok(())) | (true, true, _) => Provenance::Undecided(Undecided::Unproven),

@@ -22,14 +22,6 @@ export const photosAmong = (statements) =>
 const familyOf = ({ author, original }) => `${original} ${author}`;
 
 /**
- * Whether a stolen key's link may be its owner's. A thief can name an early date with the key, and would so shed the
- * findings behind its owner's links, so only a federation's date makes a link void.
- * @param {Known} link
- */
-const isOpenLink = ({ isStolen, isUndecided, claim }) =>
-  isStolen && (isUndecided || claim.verdict.attestor_key?.revoked_by === "itself");
-
-/**
  * Returns the statements that give a file its sizes: the firm ones first, and then the newest.
  * @param {Known[]} near Trusted statements about the file.
  * @param {Known[]} far Trusted statements about its originals, which don't name the file.
@@ -39,7 +31,7 @@ const isOpenLink = ({ isStolen, isUndecided, claim }) =>
 export function linksOf(near, far, withUndecided) {
   /** @param {Known[]} statements */
   const usable = (statements) =>
-    photosAmong(statements.filter((one) => !one.isStolen || (withUndecided && isOpenLink(one))));
+    photosAmong(statements.filter((one) => !one.isStolen || (withUndecided && one.isUndecided)));
 
   const direct = usable(near);
   const families = new Set(direct.map(familyOf));

@@ -34,6 +34,21 @@ const stampOf = ({ size, batch }) =>
 /** @param {Stamp} stamp @param {string} since */
 const isLate = ({ time }, since) => time >= Date.parse(since) + SKEW_MS;
 
+/**
+ * @param {Standing | undefined} standing That of the signature's key.
+ * @param {string | null} time By which it existed.
+ * @param {boolean} isAfter Whether it is proven to come after the theft.
+ * @param {boolean} lacksReceipt
+ * @returns {Dating}
+ */
+function datingOf(standing, time, isAfter, lacksReceipt) {
+  const isBefore = !mayBeStolen(standing, time);
+  if (isBefore === isAfter) return { status: "undecided", isOpen: Boolean(standing?.stolen_since), hasFailed: lacksReceipt };
+  // A thief can name an early date with the key, and would so undo its owner's corrections and links.
+  const late = standing?.revoked_by === "itself" ? "undecided" : "void";
+  return { status: isBefore ? "clean" : late, isOpen: false, hasFailed: false };
+}
+
 /** The batches that are proven to be in one log's history, with times on which its members agreed. */
 export class Batches {
   /** By sequence. @type {Map<bigint, Stamp>} */
@@ -81,10 +96,7 @@ export class Batches {
    */
   date(standing, time, index) {
     const since = standing?.stolen_since;
-    const isBefore = !mayBeStolen(standing, time);
-    const isAfter = Boolean(since && this.proveLate(index, since));
-    if (isBefore !== isAfter) return { status: isBefore ? "clean" : "void", isOpen: false, hasFailed: false };
-    return { status: "undecided", isOpen: Boolean(since), hasFailed: this.receipts.get(index) === null };
+    return datingOf(standing, time, Boolean(since && this.proveLate(index, since)), this.receipts.get(index) === null);
   }
 
   /**

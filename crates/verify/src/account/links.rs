@@ -14,7 +14,7 @@ use jurat_log::{Subject, validate_attestation};
 use super::{AuthorId, Size};
 use crate::Statement;
 
-/// A trusted photo statement, unless a federation's date of a theft makes it void.
+/// A trusted photo statement, unless it is void.
 #[derive(Debug, Clone)]
 pub(crate) struct Link {
     pub(crate) index: u64,

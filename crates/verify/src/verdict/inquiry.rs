@@ -10,9 +10,9 @@ use std::{
 };
 
 use jurat_api::internal::PhotoStatement;
-use jurat_crypto::{Digest, VerifyingKey};
+use jurat_crypto::Digest;
 use jurat_log::internal::{Redaction, withdrawal_subject};
-use jurat_trust::{FederationId, KeyBytes, Revoker};
+use jurat_trust::{FederationId, KeyBytes};
 
 use super::{Asked, Case, Way, lines::FORKED};
 use crate::{
@@ -252,7 +252,7 @@ impl Inquiry<'_> {
         }
     }
 
-    /// Returns `None` for the statement of a stranger, and for one that is void by a federation's date. Fills in its withdrawal.
+    /// Returns `None` for the statement of a stranger, and for one that is void. Fills in its withdrawal.
     fn link(
         &self,
         statement: &mut Statement,
@@ -264,8 +264,6 @@ impl Inquiry<'_> {
             return None;
         }
         let tie = match self.provenance(statement) {
-            // A thief can name an early date with the key, and would so shed the findings behind its owner's links.
-            Provenance::Void if self.has_dated_own_theft(&key) => Tie::Undecided,
             Provenance::Void => return None,
             Provenance::Undecided(_) => Tie::Undecided,
             Provenance::Clean | Provenance::Unknown => {
@@ -280,12 +278,6 @@ impl Inquiry<'_> {
             }
         };
         Some(Link { index: statement.index, author: AuthorId::of(&key, self.keys), photo, tie })
-    }
-
-    /// Returns true if the date of a key's theft is only that key's word.
-    fn has_dated_own_theft(&self, key: &VerifyingKey) -> bool {
-        let record = self.keys.and_then(|keys| keys.key(key));
-        record.is_some_and(|record| record.answer.revoked_by == Some(Revoker::Itself))
     }
 
     fn add_logged(&mut self, statement: Statement, subject: &Digest, about: About<'_>) {

@@ -27,16 +27,6 @@ def _family_of(photo: Known) -> tuple[str, str | None]:
     return photo.digests[0], photo.author
 
 
-def _is_open_link(stolen: Known) -> bool:
-    """Whether a stolen key's link may be its owner's.
-
-    A thief can name an early date with the key, and would so shed the findings behind its owner's links, so only a
-    federation's date makes a link void.
-    """
-    key = stolen.claim.verdict.attestor_key
-    return stolen.is_undecided or (key is not None and key.revoked_by == "itself")
-
-
 def links_of(near: Sequence[Known], far: Sequence[Known], *, with_undecided: bool) -> list[Link]:
     """The statements that give a file its sizes: the firm ones first, and then the newest.
 
@@ -45,7 +35,7 @@ def links_of(near: Sequence[Known], far: Sequence[Known], *, with_undecided: boo
     """
 
     def is_usable(photo: Known) -> bool:
-        return not photo.is_stolen or (with_undecided and _is_open_link(photo))
+        return not photo.is_stolen or (with_undecided and photo.is_undecided)
 
     direct = [each for each in photos_among(near) if is_usable(each)]
     families = {_family_of(each) for each in direct}

@@ -55,6 +55,17 @@ def _stamp_of(checkpoint: Checkpoint) -> _Stamp | None:
     return _Stamp(checkpoint.size, int(sequence), format_milliseconds(max(0, checkpoint.batch_time - SKEW_MS)))
 
 
+def _dating_of(standing: Standing | None, time: str | None, *, is_late: bool, lacks_receipt: bool) -> Dating:
+    """Dates a signature that existed by a time, and may be proven to come after the theft."""
+    is_early = not may_be_stolen(standing, time)
+    if is_early == is_late:
+        return Dating("undecided", bool(standing and standing.stolen_since), lacks_receipt)
+    if is_early:
+        return Dating("clean")
+    # A thief can name an early date with the key, and would so undo its owner's corrections and links.
+    return Dating("undecided" if standing and standing.revoked_by == "itself" else "void")
+
+
 class Batches:
     """The batches that are proven to be in one log's history, with times on which its members agreed."""
 
@@ -92,10 +103,8 @@ class Batches:
     def date(self, standing: Standing | None, time: str | None, index: int) -> Dating:
         """Dates a signature that existed by a time, and was first logged at an index, by the batches that are known."""
         since = standing.stolen_since if standing else None
-        is_early = not may_be_stolen(standing, time)
-        if is_early != bool(since and self._prove_late(index, since)):
-            return Dating("clean" if is_early else "void")
-        return Dating("undecided", bool(since), index in self._receipts and self._receipts[index] is None)
+        lacks_receipt = index in self._receipts and self._receipts[index] is None
+        return _dating_of(standing, time, is_late=bool(since and self._prove_late(index, since)), lacks_receipt=lacks_receipt)
 
     def seek(self, search: Search, standing: Standing | None, time: str | None, index: int) -> Dating:
         """Dates a signature, and asks a node for the batches that this takes."""

@@ -169,6 +169,20 @@ fn a_date_that_only_the_stolen_key_names_sheds_no_finding() {
 }
 
 #[test]
+fn a_date_that_only_the_stolen_key_names_revives_no_caption() {
+    let mut story = Story::of(&[Enrol(Ana), Vouch(Ana), Vouch(Ana), Retire(Ana)]);
+    let since = OrderedTime(time_of(story.said[1].0) - 40_000);
+    let revocation = Operation::self_revocation(Ana.key().verifying_key(), Some(since)).unwrap();
+    assert!(story.log.operate(revocation, &[Ana.key()]));
+    for verdict in [story.at_node(), story.verdict(story.replayed(), true, Duration::ZERO)] {
+        assert_eq!((verdict.doubt(), verdict.undecided()), (Some(Doubt::Incomplete), 0), "{verdict}");
+    }
+
+    assert!(story.take(ReportTheft(Ana, 1)));
+    assert_eq!(answer(&story.at_node()), (Outcome::Trusted, Some(story.index_of(0))));
+}
+
+#[test]
 fn a_caption_is_void_only_from_the_allowed_skew_after_the_theft() {
     for (lead, expected) in [(29_999, Outcome::Unchecked), (30_000, Outcome::Trusted)] {
         let mut story = Story::of(&[Enrol(Ana), Vouch(Ana), Vouch(Ana)]);
