@@ -178,6 +178,7 @@ export class Trial {
     const without = (some) => Object.fromEntries(some.map((part) => [part, null]));
     const labels = distinct(parts.flatMap((part) => part.match(/^Jurat-\w+/) ?? []));
     const sly = [
+      without(parts.filter((part) => /^Jurat-(Record|Keys)|SUMMARY/.test(part))),
       ...labels.map((label) => without(parts.filter((part) => part.startsWith(label)))),
       ...parts.filter((part) => /^Jurat.*proofs/.test(part)).map((part) => without([part])),
     ];
@@ -194,8 +195,7 @@ export class Trial {
     for (const changes of isThorough ? [...sly, ...drawn] : drawn) {
       await stage.python.call("spoil_pack", { path, output: stage.path("spoiled.zip"), changes });
       const answer = await reader.verify("--pack spoiled.zip");
-      const admitsGap = answer.notAsked?.some((question) => !honest.notAsked?.includes(question));
-      if (!isBetter(answer, honest) || admitsGap) continue;
+      if (!isBetter(answer, honest)) continue;
       const cause = Object.entries(changes).map(([part, text]) => `${text ? "a later" : "no"} ${part}`);
       faults.push({ line: `a pack with ${cause.join(" and ")}: a WRONG YES`, said: answer.said });
     }

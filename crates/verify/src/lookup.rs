@@ -56,7 +56,7 @@ use crate::{
     withdrawal::{Seen, Withdrawal},
 };
 
-pub(crate) use answers::Answers;
+pub(crate) use answers::{Answers, lacked_by_pack};
 pub use attestor_key::{AttestorKey, describe_federation};
 pub(crate) use cache::Cache;
 pub(crate) use keys::{InTerm, Keys, ending_at};

@@ -325,7 +325,7 @@ fn hiding_the_date_of_a_link_sheds_no_finding() {
     assert_eq!(desk.outcome("--pack both.zip"), "disputed");
     assert!(desk.run("verify --pack both.zip").stdout.contains("a complete pack"));
 
-    // Without the lines about the far size, the pack says what it can't show.
+    // Without the lines about the far size, the pack proves too little.
     let mut archive = zip::ZipArchive::new(fs::File::open(desk.at("both.zip")).unwrap()).unwrap();
     archive.extract(desk.dir.path()).unwrap();
     let info = fs::read_to_string(desk.at("both/bag-info.txt")).unwrap();
@@ -333,9 +333,7 @@ fn hiding_the_date_of_a_link_sheds_no_finding() {
     assert!(thinned.len() < info.lines().count());
     desk.write("both/bag-info.txt", thinned.join("\n") + "\n");
     let verdict = desk.run("verify --pack both --json").json_lines().pop().unwrap();
-    assert_eq!(verdict["not_asked"], json!(["findings"]), "{verdict}");
-    let run = desk.run("verify --pack both");
-    assert!(run.stdout.contains("a pack that can't show all findings"), "{run:?}");
+    assert_eq!((&verdict["doubt"], &verdict["not_asked"]), (&json!("incomplete"), &json!(["findings"])), "{verdict}");
 }
 
 #[test]

@@ -86,6 +86,11 @@ pub(crate) trait Answers {
     }
 }
 
+/// Says that a pack lacks a proof. One of an earlier release looks just like one from which it was removed.
+pub(crate) fn lacked_by_pack(proof: &str) -> String {
+    format!("the pack lacks {proof}; ask a node, or have the files packed again")
+}
+
 impl dyn Answers + '_ {
     /// Yields the indexes of entries, and fetches their bundles ahead.
     pub(crate) fn reading(&self, indexes: &[u64]) -> impl Iterator<Item = u64> {

@@ -23,7 +23,7 @@ use crate::{
     },
     advice::Advice,
     assessment::Assessment,
-    lookup::{Answers, InTerm, Keys},
+    lookup::{Answers, InTerm, Keys, lacked_by_pack},
     manifest,
     outcome::{Facts, Fate},
     statement::Nature,
@@ -348,6 +348,14 @@ impl Inquiry<'_> {
         let private_stands = self.facts.with(Fate::Stands).any(Statement::is_private);
         if self.is_silenced && self.facts.has_pins && !private_stands {
             self.doubt(Doubt::Incomplete, format!("a private file is not looked up; {}", Advice::Replay));
+        }
+        // Only a pack answers without records of keys.
+        if self.answers.is_some()
+            && self.keys.is_none()
+            && self.facts.has_pins
+            && !self.facts.theirs.is_empty()
+        {
+            self.doubt(Doubt::KeyUnproven, lacked_by_pack("the proof that nobody reported the key stolen"));
         }
         if self.keys.is_none() && !verifier.federations.is_empty() && self.facts.strangers > 0 {
             self.doubt(

@@ -10,7 +10,7 @@ use crate::{
     Doubt, Statement,
     account::links::Tie,
     advice::Advice,
-    lookup::{Answers, MAX_LISTED, Need},
+    lookup::{Answers, MAX_LISTED, Need, lacked_by_pack},
     threads::FILES_AT_ONCE,
     verdict::{Asked, Case, Way},
 };
@@ -53,19 +53,21 @@ impl Inquiry<'_> {
 
     /// Reads the findings about the photo's other sizes.
     fn read_sizes(&mut self, answers: &dyn Answers, preferred: Option<&Vkey>, at_hand: &BTreeSet<u64>) {
-        let in_every_pack = self.facts.links.digests(Tie::Firm);
         let mut asked = BTreeSet::from_iter(self.case.digest);
         // Each strength takes two passes, since the list about an original may show further sizes.
         for tie in [Tie::Firm, Tie::Loose, Tie::Undecided].into_iter().flat_map(|tie| [tie, tie]) {
-            // A pack of an earlier release lacks the further sizes, and looks just like one from which they were removed.
+            // A size without its proof must not keep a pack's other sizes from being read.
             let (sizes, lacking): (BTreeSet<_>, BTreeSet<_>) = self
                 .facts
                 .links
                 .digests(tie)
                 .into_iter()
                 .filter(|size| asked.insert(*size))
-                .partition(|size| answers.covers(size) || in_every_pack.contains(size));
-            self.lacks_part |= !lacking.is_empty();
+                .partition(|size| answers.covers(size));
+            if !lacking.is_empty() {
+                self.lacks_part = true;
+                self.doubt(Doubt::Incomplete, lacked_by_pack("the proof about another size of the photo"));
+            }
 
             let known: BTreeSet<_> = self.candidates.keys().copied().collect();
             let is_complete = self.read_parts(answers, &sizes, preferred, at_hand);
