@@ -223,6 +223,8 @@ let savedAsOf;
 
 test("until the council changes, its quorum is believed", async () => {
   for (const name of Object.keys(clients)) assert.equal(await attestThroughForger(name, "before"), 0, name);
+  write("early.txt", "from the first epoch");
+  await clients.command.attest("early.txt", honest);
   await assertAll("judge", ["photo.txt", await relay(replay)], "trusted");
   // Verdicts read the certified checkpoint, but `log entry` and `find --prove` read this one.
   await replay("/checkpoint");
@@ -299,6 +301,19 @@ test("f + 1 keys date a genuine receipt no earlier than its batch allows", async
   const batchSeconds = Math.floor(Number(/^jurat\.batch \d+ \d+ (\d+)$/m.exec(genuine)[1]) / 1000);
   const earliest = new Date((batchSeconds - 30) * 1000).toISOString().replace(".000", "");
   await assertAll("date", ["photo.txt", "backdated.jurat"], earliest);
+});
+
+test("a pack proves an ended epoch's entry under its own checkpoint, or leaves the file unchecked", async () => {
+  await run(`pack early.txt -o early.zip --council council.json --node ${honest}`);
+  await promisify(execFile)(JURAT_PYTHON, ["-m", "zipfile", "-e", "early.zip", "."], { cwd: folder });
+  const info = String(read("early/bag-info.txt"));
+  async function codeWith(text) {
+    write("early/bag-info.txt", text);
+    return (await command(`verify --pack early --attestor ${key.vkey} --council council.json`)).code;
+  }
+  assert.equal(await codeWith(info), 0);
+  assert.equal(await codeWith(info.replace(/^Jurat-Inclusion: .*\n/gm, "")), 3);
+  assert.equal(await codeWith(info.replace(/(?<=^Jurat-Inclusion: \d+:).{8}/m, "AAAAAAAA")), 1);
 });
 
 test("a writer refuses an old quorum's receipt in a false log, and takes an old receipt in the true one", async () => {

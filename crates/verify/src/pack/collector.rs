@@ -17,12 +17,14 @@ use jurat_trust::KeyBytes;
 
 use super::{
     contents::Contents,
+    inclusion,
     linked::{FAR, NEAR, sizes_in},
     selection::Chosen,
 };
 use crate::{
     Anchor, Failure,
     account::AuthorId,
+    anchor::checkpoint,
     evidence::sidecar::MANIFEST_SUFFIX,
     files,
     lookup::{Answers as _, Hit, Lookup, Node, Prover, Records},
@@ -302,12 +304,24 @@ impl<'a> Collector<'a> {
             let attestation = self.lookup.attestation(index)?;
             if !self.contents.receipts.contains_key(&index) {
                 let receipt = self.earliest_receipt(index, &attestation)?;
+                self.add_inclusion(&receipt)?;
                 self.contents.receipts.insert(index, receipt);
             }
             self.signers.insert(index, attestation.attestor().key().into());
             attestations.push(attestation);
         }
         Ok(attestations)
+    }
+
+    /// Proves a receipt's entry under the pack's checkpoint, unless the same members have signed both.
+    fn add_inclusion(&mut self, receipt: &[u8]) -> Result<(), Failure> {
+        let log = &self.lookup.log;
+        let receipt = Receipt::parse(receipt).map_err(Failure::unreachable)?;
+        if checkpoint(receipt.checkpoint()).is_some_and(|own| inclusion::is_needed(&own, &log.checkpoint)) {
+            let proof = InclusionProof::generate(&log.reader, receipt.index(), log.checkpoint.size());
+            self.contents.inclusions.insert(receipt.index().value(), proof.map_err(prove_failure)?);
+        }
+        Ok(())
     }
 
     /// Adds a stand-in, with the inclusion proof of its decision, or of its own leaf if it is only withheld.

@@ -9,8 +9,8 @@ use std::{
 use jurat_api::internal::PhotoStatement;
 use jurat_crypto::Digest;
 use jurat_log::{
-    Attestation, Checkpoint, Endorsement, EndorsementError, Failed, Note, Receipt, Subject, SubjectProof,
-    SubjectRoot,
+    Attestation, Checkpoint, Endorsement, EndorsementError, Failed, InclusionProof, Note, Receipt, Subject,
+    SubjectProof, SubjectRoot,
     internal::{Redaction, Tombstone, verify_receipt_with, withdrawal_subject},
     validate_attestation, verify_subject,
 };
@@ -18,6 +18,7 @@ use jurat_trust::KeyBytes;
 
 use super::{
     contents::{Contents, receipt_name},
+    inclusion,
     linked::sizes_in,
     recording::{Recorded, Recording},
 };
@@ -37,7 +38,8 @@ use crate::{
 pub(super) fn verify(contents: &Contents, anchor: &Anchor) -> Result<Recording, Failure> {
     let mut recording = begin(contents, anchor)?;
     for (index, receipt) in &contents.receipts {
-        recording.add(*index, receipt, anchor).map_err(|failure| failure.about(&receipt_name(*index)))?;
+        let added = recording.add(*index, receipt, contents.inclusions.get(index), anchor);
+        added.map_err(|failure| failure.about(&receipt_name(*index)))?;
     }
     for (index, bytes) in &contents.stand_ins {
         let redaction = proven_stand_in(*index, bytes, &recording.checkpoint);
@@ -146,7 +148,13 @@ fn decisive_captions(recording: &Recording, digest: &Digest) -> BTreeSet<u64> {
 }
 
 impl Recording {
-    fn add(&mut self, index: u64, bytes: &[u8], anchor: &Anchor) -> Result<(), Failure> {
+    fn add(
+        &mut self,
+        index: u64,
+        bytes: &[u8],
+        inclusion: Option<&InclusionProof>,
+        anchor: &Anchor,
+    ) -> Result<(), Failure> {
         let receipt = Receipt::parse(bytes).map_err(wrong)?;
         let attestation = Attestation::from_envelope(receipt.extra()).map_err(wrong)?;
         let statement = validate_attestation(&attestation).map_err(wrong)?;
@@ -163,6 +171,16 @@ impl Recording {
             || verified.endorsement.checkpoint.origin().as_str() != self.scope.origin
         {
             return Err(wrong("it is the receipt of another entry"));
+        }
+        let pack = &self.checkpoint;
+        match inclusion {
+            Some(proof) => proof
+                .verify(verified.index, pack.size(), &verified.leaf_hash, pack.root())
+                .map_err(|_| wrong("the log has another entry at its index"))?,
+            None if inclusion::is_needed(&verified.endorsement.checkpoint, pack) => {
+                self.unproven.extend(subjects.iter().map(|subject| (*subject, index)));
+            }
+            None => {}
         }
         for subject in subjects {
             self.lists.entry(Tombstone::key_of(&subject)).or_default().push(verified.index);
@@ -252,6 +270,7 @@ fn begin(contents: &Contents, anchor: &Anchor) -> Result<Recording, Failure> {
         redacted: BTreeMap::new(),
         lists: BTreeMap::new(),
         proven: BTreeSet::new(),
+        unproven: BTreeMap::new(),
         crowded: BTreeMap::new(),
     })
 }

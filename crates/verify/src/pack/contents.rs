@@ -8,6 +8,7 @@ use jurat_log::{MAX_RECEIPT_BYTES, MAX_SUBJECT_PROOF_BYTES};
 
 use super::{
     bag::{Bag, BagWriter},
+    inclusion::{self, Inclusions},
     linked::{parse_linked, to_line},
     records::{RecordProofs, is_marked, parse_records},
 };
@@ -36,6 +37,8 @@ pub struct Contents {
     pub proofs: BTreeMap<Digest, Vec<u8>>,
     /// Proofs of the records of standing. Packs of earlier releases, and of logs under earlier rules, have none.
     pub records: RecordProofs,
+    /// Proofs of the entries whose receipts are of another epoch than the pack. Packs of earlier releases have none.
+    pub inclusions: Inclusions,
     pub history: Vec<u8>,
     /// The paths of the receipts, stand-ins and proofs that are written to `bag-info.txt`, and not to the payload,
     /// each with the label of its line.
@@ -61,7 +64,10 @@ impl Contents {
             return Err(io::Error::other("its records of keys were taken out of bag-info.txt"));
         }
 
-        let mut contents = Self { records, ..Self::default() };
+        let inclusions = inclusion::parse(&bag.info)
+            .ok_or_else(|| io::Error::other("an inclusion proof in bag-info.txt is damaged"))?;
+
+        let mut contents = Self { records, inclusions, ..Self::default() };
         let mut room = MAX_EVIDENCE_BYTES;
         for (name, (place, digest)) in std::mem::take(&mut bag.payload) {
             let mut read = |limit: usize| {
@@ -114,10 +120,11 @@ impl Contents {
         receipts.chain(stand_ins).chain(proofs).map(|(name, bytes)| (name, bytes.as_slice()))
     }
 
-    /// Returns the lines for `bag-info.txt` that have the linked evidence.
+    /// Returns the lines for `bag-info.txt` that have the linked evidence and the inclusion proofs.
     pub(super) fn linked_lines(&self) -> String {
         self.evidence()
             .filter_map(|(name, bytes)| Some(to_line(self.linked.get(&name)?, &name, bytes)))
+            .chain(inclusion::to_lines(&self.inclusions))
             .collect()
     }
 

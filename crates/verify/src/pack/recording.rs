@@ -12,7 +12,7 @@ use crate::{
     Anchor, Failure, PackScope, Statement,
     assessment::Holds,
     dated_by::Date,
-    lookup::{Answers, Keys, Partial},
+    lookup::{Answers, Keys, Partial, lacked_by_pack},
     theft::Timeline,
     tiles::redactions::withheld_warning,
 };
@@ -31,6 +31,8 @@ pub(super) struct Recording {
     pub(super) lists: BTreeMap<Digest, Vec<LeafIndex>>,
     /// The subjects whose lists are proven to be complete.
     pub(super) proven: BTreeSet<Digest>,
+    /// The subjects with an entry for which only former members vouch, each with its index. They may have replaced it.
+    pub(super) unproven: BTreeMap<Digest, u64>,
     /// The findings and stand-ins about each content that many files and statements share, the statements that give it
     /// further sizes, and the captions that may be current. Each of those files has its own statements at hand. The rest
     /// can't speak against it, and would take quadratic time.
@@ -76,8 +78,8 @@ impl Answers for Recording {
         receipt.origin() == self.checkpoint.origin()
     }
 
-    /// A pack has no proofs of consistency. Its receipts are the only ones that it is asked about, and the subject map
-    /// lists each of their entries.
+    /// A pack has no proofs of consistency. Its receipts are the only ones that it is asked about, and a list has a gap
+    /// unless each of their entries is proven.
     fn has_in_history(&self, receipt: &Checkpoint) -> Result<bool, String> {
         Ok(self.reaches(receipt))
     }
@@ -87,8 +89,12 @@ impl Answers for Recording {
             Some(grave) => grave.clone(),
             None => self.list(subject).iter().map(|index| index.value()).collect(),
         };
-        let gap = || Failure::Unreachable(format!("the pack has no proof about {subject}"));
-        Partial::new(indexes, (!self.covers(subject)).then(gap))
+        let lacking = if self.covers(subject) {
+            self.unproven.get(subject).map(|index| format!("the proof that today's log has entry {index}"))
+        } else {
+            Some(format!("the proof about {subject}"))
+        };
+        Partial::new(indexes, lacking.map(|proof| Failure::Unreachable(lacked_by_pack(&proof))))
     }
 
     fn covers(&self, subject: &Digest) -> bool {
