@@ -328,3 +328,19 @@ test("a writer refuses an old quorum's receipt in a false log, and takes an old 
     assert.ok(index > 0 && index <= Object.keys(clients).length, `${name}: ${index}`);
   }
 });
+
+test("an old quorum's date for a stolen key's statement counts only if no named node contradicts it", async () => {
+  const longAgo = 1_500_000_000;
+  const earlier = String(read("early.txt.jurat")).replace(/(?<=^jurat\.batch \d+ \d+ )\d+$/m, `${longAgo}000`);
+  const receipt = redated(earlier, { [RETIRED]: longAgo, [FAULTY]: longAgo, [HONEST]: longAgo });
+  write("early.txt.jurat", receipt);
+  await run(`revoke --key desk.key --stolen-since 2020-01-01 --node ${honest} --yes`);
+
+  const withReceipts = (response) => relay((path) => (path.startsWith("/api/v1/receipts/") ? response : forward(path)));
+  const liar = await withReceipts({ status: 200, body: JSON.stringify({ receipt }) });
+  const silent = await withReceipts({ status: 404, body: "{}" });
+  for (const nodes of [liar, `${liar},${silent}`]) await assertAll("judge", ["early.txt", nodes], "trusted");
+  for (const nodes of [silent, honest, `${liar},${honest}`, `${honest},${liar}`]) {
+    await assertAll("judge", ["early.txt", nodes], "stolen");
+  }
+});

@@ -82,7 +82,8 @@ impl DatedBy {
         let mut lines = Vec::new();
         if let Some(name) = &self.operator {
             lines.push(("dated by", format!("one operator alone, {}", shortened(name))));
-        } else if self.former_members {
+        }
+        if self.former_members {
             lines.push((
                 "dated by",
                 "former members: the council of that time, whose members or keys have changed".into(),
@@ -95,6 +96,9 @@ impl DatedBy {
     /// Like [`lines`](Self::lines), as clauses that continue a sentence about the date. Each begins with a comma.
     pub fn clauses(&self) -> String {
         let daters = match &self.operator {
+            Some(name) if self.former_members => {
+                format!(", on the word of a former key of {} alone", shortened(name))
+            }
             Some(name) => format!(", on the word of {} alone", shortened(name)),
             None if self.former_members => ", on the word of the former council".into(),
             None => String::new(),

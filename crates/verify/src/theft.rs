@@ -68,12 +68,14 @@ impl dyn Answers + '_ {
         };
 
         let Some(anchor) = anchor else { return Provenance::Undecided(Undecided::Unproven) };
-        // The keys of an ended epoch can backdate one of its entries, which the source's own checkpoints then contradict.
-        if statement.is_before(theft) && !is_of_ended_epoch(index, anchor) {
+        // The keys of an ended epoch can give its batches any time, which only an honest node's checkpoints contradict.
+        let last_change = anchor.size_at_last_change();
+        if statement.is_before(theft) && last_change.is_none_or(|size| index >= size.value()) {
             return Provenance::Clean;
         }
         let search = self.date_against(statement, theft, anchor);
         match (statement.is_before(theft), self.timeline().proves_later(index, theft), search) {
+            (.., Err(failure)) if last_change.is_some() => Provenance::Undecided(Undecided::Failed(failure)),
             (true, false, _) => Provenance::Clean,
             // A thief can name an early date with the key, and would so undo its owner's corrections and links.
             (false, true, _) if key.shown.revoked_by == Some(Revoker::Itself) => {
@@ -84,9 +86,4 @@ impl dyn Answers + '_ {
             (false, false, Ok(())) | (true, true, _) => Provenance::Undecided(Undecided::Unproven),
         }
     }
-}
-
-fn is_of_ended_epoch(index: u64, anchor: &Anchor) -> bool {
-    let last_change = anchor.history().and_then(|history| history.steps().last());
-    last_change.is_some_and(|step| index < step.size.value())
 }

@@ -307,7 +307,9 @@ impl View {
     /// Like [`open`](Self::open). The first call also begins to fetch what the caller needs next, in the same round trip.
     pub fn open_for(&self, node: &Candidate, needs: &[Need]) -> Result<Lookup, Failure> {
         let opened = node.opened.get_or_init(|| Ok(node.open_under(self.anchor()?, needs)?.snapshot()));
-        Ok(opened.as_ref().map_err(Failure::clone)?.open()?.with_target(self.target()))
+        let others = self.nodes().filter(|other| other.rank != node.rank).map(|other| other.source.clone());
+        let lookup = opened.as_ref().map_err(Failure::clone)?.open()?;
+        Ok(lookup.with_target(self.target()).with_spares(others.collect()))
     }
 
     /// Opens the files of the log at the first node that shows the target, for a reader who asks for no proofs. A replay

@@ -52,6 +52,8 @@ export class Lookup {
     this.source = source;
     this.anchor = anchor;
     this.target = target;
+    /** The log's other nodes, which are asked only for the times of batches. @type {Source[]} */
+    this.others = [];
     /** The tiles of the last checkpoint, which the next search usually shares. @type {Tiles | null} */
     this.tiles = null;
     /** The records of standing at that checkpoint. @type {Records | null} */

@@ -62,12 +62,13 @@ class Contact extends Source {
     }
   }
 
-  /** @template T @param {(lookup: Lookup) => Promise<T>} question @param {Anchor} anchor @param {bigint} target */
-  async ask(question, anchor, target) {
+  /** @template T @param {(lookup: Lookup) => Promise<T>} question @param {Anchor} anchor @param {bigint} target @param {Contact[]} all */
+  async ask(question, anchor, target, all) {
     this.silence = event();
     this.isBusy = true;
     try {
       if (this.lookup?.anchor !== anchor) this.lookup = new Lookup(this, anchor, target);
+      this.lookup.others = all.filter((other) => other !== this);
       return await question(this.lookup);
     } finally {
       this.isBusy = false;
@@ -182,7 +183,7 @@ export class Nodes {
       // Nothing proves a refusal, but only a node that knows as much may overrule it.
       if (refusal() && !this.current.includes(contact.url)) continue;
       if (this.silent.includes(contact.url) && answers.some(({ grade }) => grade.isUsable)) continue;
-      const attempt = contact.ask(question, this.trust.anchor(), this.target).then(
+      const attempt = contact.ask(question, this.trust.anchor(), this.target, this.contacts).then(
         (result) => {
           const grade = gradeOf(result);
           answers.push({ result, grade, contact });

@@ -9,12 +9,16 @@ import { refusalIn, reportOf } from "./failure.js";
 import { mayBeStolen } from "./identity.js";
 import { textOf } from "./json.js";
 import { readReceipt } from "./receipt.js";
+import { Tiles } from "./tiles.js";
 
 /** @import { Checkpoint } from "./checkpoint.js" */
 /** @import { Genuine } from "./claim.js" */
 /** @import { Standing } from "./index.js" */
 /** @import { Lookup, Search } from "./lookup.js" */
-/** @typedef {{ size: number, sequence: bigint, time: number }} Stamp The batch that made the log grow to a size. */
+/** @import { Source } from "./source.js" */
+/** @typedef {{ size: number, sequence: bigint, time: number, loggedBy?: string | null }} Stamp The batch that made the log grow to a size. */
+/** @typedef {Pick<Lookup, "source" | "anchor">} Node */
+/** @typedef {Pick<Search, "checkpoint" | "tiles">} Tree */
 /**
  * @typedef {object} Dating What the log's batches say about a signature.
  * @property {"clean" | "void" | "undecided"} status Hiding evidence can only make it undecided.
@@ -57,6 +61,8 @@ export class Batches {
   receipts = new Map();
   /** For each date of a theft, the first index that is proven to come after it. @type {Map<string, number>} */
   bounds = new Map();
+  /** What each node has proven, if all are asked. @type {Map<Source, { batches: Batches, tiles: Tiles }>} */
+  byNode = new Map();
 
   /** Takes the batch of a receipt that is known to be of the log's history. @param {Genuine} claim */
   note({ verdict, signed }) {
@@ -109,16 +115,52 @@ export class Batches {
    */
   async seek(lookup, search, standing, time, index) {
     const since = standing?.stolen_since;
-    const epochs = lookup.anchor.history?.epochs ?? [];
-    // The members of an ended epoch may since have signed an early date.
-    const isSettled = !mayBeStolen(standing, time) && index >= (epochs[epochs.length - 1]?.size ?? 0);
-    if (since && search.proof && !isSettled) {
-      await this.fetchAround(lookup, search, index, since).catch(reportOf);
-    }
+    const sizeAtChange = lookup.anchor.sizeAtLastChange;
+    const isSettled = !mayBeStolen(standing, time) && index >= sizeAtChange;
+    if (!since || isSettled) return this.date(standing, time, index);
+    if (sizeAtChange > 0n) return this.seekAtEveryNode(lookup, search, { ...standing, stolen_since: since }, time, index);
+    if (search.proof) await this.fetchAround(lookup, search, index, since).catch(reportOf);
     return this.date(standing, time, index);
   }
 
-  /** Gets an entry's batch, and bisects the earlier entries for the one before. @param {Lookup} lookup @param {Search} search @param {number} index @param {string} since */
+  /**
+   * Like `seek`, after a change of the council. Former members can sign a true tree with another time, so no node's word
+   * is final. One that is down contradicts nothing.
+   * @param {Lookup} lookup
+   * @param {Search} search
+   * @param {Standing & { stolen_since: string }} standing
+   * @param {string | null} time
+   * @param {number} index
+   * @returns {Promise<Dating>}
+   */
+  async seekAtEveryNode({ source: own, others, anchor }, { checkpoint, tiles: ownTiles }, standing, time, index) {
+    const since = standing.stolen_since;
+    let isAfter = this.proveLate(index, since);
+    const times = [time];
+    /** @param {Source} source */
+    const ask = async (source) => {
+      // Each node's own tiles prove its checkpoints, so that no other can keep them out.
+      const fresh = () => ({ batches: new Batches(), tiles: source === own ? ownTiles : new Tiles(source, checkpoint) });
+      const { batches, tiles } = this.byNode.get(source) ?? fresh();
+      this.byNode.set(source, { batches, tiles });
+      try {
+        const stamp = await batches.fetch({ source, anchor }, { checkpoint, tiles }, index);
+        if (!stamp || stamp.size <= index) return false;
+        times.push(stamp.loggedBy ?? null);
+        await batches.fetchAround({ source, anchor }, { checkpoint, tiles }, index, since);
+        return true;
+      } catch (error) {
+        return reportOf(error) && false;
+      } finally {
+        isAfter ||= batches.proveLate(index, since);
+      }
+    };
+    const hasSucceeded = (await Promise.all([own, ...others].map(ask))).includes(true);
+    if (!hasSucceeded) return { status: "undecided", isOpen: true, hasFailed: true };
+    return datingOf(standing, times.filter(Boolean).sort()[0] ?? null, isAfter, false);
+  }
+
+  /** Gets an entry's batch, and bisects the earlier entries for the one before. @param {Node} lookup @param {Tree} search @param {number} index @param {string} since */
   async fetchAround(lookup, search, index, since) {
     if (this.proveLate(index, since)) return;
     const own = await this.fetch(lookup, search, index);
@@ -134,7 +176,7 @@ export class Batches {
     }
   }
 
-  /** Returns the batch in a node's receipt for any entry, if the node has one. @param {Lookup} lookup @param {Search} search @param {number} index */
+  /** Returns the batch in a node's receipt for any entry, if the node has one. @param {Node} lookup @param {Tree} search @param {number} index */
   async fetch({ source, anchor }, { checkpoint: head, tiles }, index) {
     if (this.receipts.has(index)) return this.receipts.get(index);
     this.receipts.set(index, null);
@@ -147,7 +189,9 @@ export class Batches {
     const { note } = readReceipt(utf8(textOf(answer.receipt)));
     const checkpoint = parseCheckpoint(note.text);
     const { origin, size, root } = checkpoint;
-    const stamp = anchor.requiring(null).ruleFor(checkpoint)(note).isAgreed && stampOf(checkpoint);
+    const { isAgreed, noLaterThan } = anchor.requiring(null).ruleFor(checkpoint)(note);
+    const batch = isAgreed && stampOf(checkpoint);
+    const stamp = batch && { ...batch, loggedBy: noLaterThan };
     if (!stamp || origin !== head.origin || size === 0n || size > head.size) return null;
     if (!equal(await tiles.rootAt(size), root)) return null;
     this.add(stamp);

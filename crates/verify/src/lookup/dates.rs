@@ -40,8 +40,11 @@ pub(super) struct Dates {
     pub(super) timeline: Timeline,
     /// The checkpoints that a replay has fetched, by size.
     by_size: RefCell<BTreeMap<u64, Certified>>,
-    /// The log's other nodes, which a replay asks if its source leaves a statement undecided.
-    spares: Vec<SharedSource>,
+    /// The log's other nodes. A replay asks them if its source leaves a statement undecided, and every reader does once the
+    /// council has changed.
+    pub(super) spares: Vec<SharedSource>,
+    /// The log at each of those that was asked for receipts, by its place among them.
+    opened: RefCell<BTreeMap<usize, Result<Lookup, Failure>>>,
     /// The checkpoints from those nodes. One size may have several, with different dates.
     from_spares: RefCell<Vec<Certified>>,
     searches: RefCell<Searches>,
@@ -67,7 +70,7 @@ impl Certified {
 }
 
 impl Lookup {
-    /// Names the other nodes of a replayed log. They are asked only for checkpoints.
+    /// Names the log's other nodes. They are asked only for checkpoints.
     pub(crate) fn with_spares(mut self, spares: Vec<SharedSource>) -> Self {
         self.dates.spares = spares;
         self
@@ -109,6 +112,31 @@ impl Lookup {
             return self.search_at_nodes(statement, theft, anchor);
         }
 
+        let mut result = self.search_receipts(statement, theft, anchor);
+        let mut opened = self.dates.opened.borrow_mut();
+        for (place, spare) in self.dates.spares.iter().enumerate().filter(|_| asks_every_node(anchor)) {
+            // A node that is down contradicts nothing.
+            if let Ok(other) = &*opened.entry(place).or_insert_with(|| self.open_spare(spare, anchor)) {
+                result = result.or(other.search_receipts(statement, theft, anchor));
+                self.dates.timeline.merge(&other.dates.timeline);
+            }
+        }
+        result
+    }
+
+    /// Opens this checkpoint at another node. Its own tiles prove its checkpoints to be in the history, so that this source
+    /// can't keep them out.
+    fn open_spare(&self, spare: &SharedSource, anchor: &Anchor) -> Result<Self, Failure> {
+        Self::at(Tiles::new(spare.clone()), Node::new(spare.clone()), &self.log.note, Some(anchor))
+    }
+
+    /// Fetches a statement's receipt and, if that is later than a theft, the receipts that show where its batch begins.
+    fn search_receipts(
+        &self,
+        statement: &mut Statement,
+        theft: UnixMillis,
+        anchor: &Anchor,
+    ) -> Result<(), Failure> {
         let index = statement.index;
         let own = self.first_covering(&leaf_of(statement), anchor)?;
         let own = own.ok_or_else(|| {
@@ -118,7 +146,7 @@ impl Lookup {
         if own.is_after(theft) { self.search_before(index, theft, anchor) } else { Ok(()) }
     }
 
-    /// Searches around a theft at one node after the other, until a statement is decided. Fails if every search does.
+    /// Searches around a theft at one node after the other, as far as a statement needs. Fails if every search does.
     fn search_at_nodes(
         &self,
         statement: &mut Statement,
@@ -131,7 +159,9 @@ impl Lookup {
         statement.date(self.date_of(statement, anchor));
 
         for (place, spare) in self.dates.spares.iter().enumerate() {
-            if statement.is_before(theft) || self.dates.timeline.proves_later(statement.index, theft) {
+            let is_decided =
+                statement.is_before(theft) || self.dates.timeline.proves_later(statement.index, theft);
+            if is_decided && !asks_every_node(anchor) {
                 break;
             }
             let search = || self.search_at_spare(spare, theft, anchor);
@@ -141,22 +171,17 @@ impl Lookup {
         result
     }
 
-    /// Adds another node's checkpoints around a theft. Its own tiles prove them to be in the history of this checkpoint.
+    /// Adds another node's checkpoints around a theft.
     fn search_at_spare(
         &self,
         spare: &SharedSource,
         theft: UnixMillis,
         anchor: &Anchor,
     ) -> Result<(), Failure> {
-        let other =
-            Self::at(Tiles::new(spare.clone()), Node::new(spare.clone()), &self.log.note, Some(anchor))?;
+        let other = self.open_spare(spare, anchor)?;
         let result = other.search_around(theft, anchor);
-        for checkpoint in other.dates.by_size.take().into_values() {
-            if let Some(stamp) = checkpoint.stamp {
-                self.dates.timeline.insert(stamp);
-            }
-            self.dates.from_spares.borrow_mut().push(checkpoint);
-        }
+        self.dates.timeline.merge(&other.dates.timeline);
+        self.dates.from_spares.borrow_mut().extend(other.dates.by_size.take().into_values());
         result
     }
 
@@ -275,6 +300,11 @@ impl Lookup {
         self.dates.timeline.add(endorsement);
         Some(Certified { size: endorsement.checkpoint.size().value(), date, stamp: Stamp::of(endorsement) })
     }
+}
+
+/// Returns true if one node's word on a time is not final, because former members can sign a true tree with another time.
+fn asks_every_node(anchor: &Anchor) -> bool {
+    anchor.size_at_last_change().is_some()
 }
 
 fn date_in(endorsement: &Endorsement, times: Option<CosignedTimes>) -> Option<Date> {

@@ -8,6 +8,7 @@ use jurat_log::{Note, UnixMillis};
 use super::{Bundles, Claims, Lookup, Node, Redactions};
 use crate::{
     Failure,
+    source::SharedSource,
     threads::{OPEN_REQUESTS, in_parallel},
     tiles::{OpenedLog, Tiles},
     verdict::copies::CopyCache,
@@ -27,6 +28,7 @@ pub(crate) struct Snapshot {
     redactions: Option<Arc<Redactions>>,
     copies: Arc<CopyCache>,
     has_prefetch_failed: bool,
+    spares: Vec<SharedSource>,
 }
 
 impl Snapshot {
@@ -43,7 +45,7 @@ impl Snapshot {
             redactions: self.redactions.clone(),
             copies: self.copies.clone(),
             has_prefetch_failed: self.has_prefetch_failed.into(),
-            ..lookup
+            ..lookup.with_spares(self.spares.clone())
         })
     }
 }
@@ -63,6 +65,7 @@ impl Lookup {
             redactions: self.redactions.clone(),
             copies: self.copies.clone(),
             has_prefetch_failed: self.has_prefetch_failed.get(),
+            spares: self.dates.spares.clone(),
         }
     }
 

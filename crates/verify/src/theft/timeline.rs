@@ -55,8 +55,14 @@ impl Timeline {
         }
     }
 
-    /// Like [`add`](Self::add), for the stamp of such a checkpoint.
-    pub(crate) fn insert(&self, stamp: Stamp) {
+    /// Adds the checkpoints that another source has proven to be in the same history.
+    pub(crate) fn merge(&self, other: &Self) {
+        for stamp in other.stamps.borrow().iter() {
+            self.insert(*stamp);
+        }
+    }
+
+    fn insert(&self, stamp: Stamp) {
         if !self.stamps.borrow_mut().insert(stamp) {
             return;
         }

@@ -58,6 +58,8 @@ class Lookup:
         self.source = source
         self.anchor = anchor
         self.target = target
+        # The log's other nodes, which are asked only for the times of batches.
+        self.others: list[Source] = []
         # The size of the log in each answer so far.
         self.sizes: set[int] = set()
         # A writer collects the passes over lists here, to tell why one is incomplete.
@@ -210,6 +212,12 @@ class Search:
 
     def proven_standing(self, key: bytes) -> Standing | None:
         return self.records.standing(key, self.proven.as_of) if self.records else None
+
+    def at(self, source: Source) -> "Search":
+        """The same checkpoint at another node. Its own tiles prove its answers, so that this one can't keep them out."""
+        other = copy.copy(self)
+        other.source, other.tiles = source, Tiles(source, self.checkpoint)
+        return other
 
     def entry_at(self, index: int) -> Entry:
         """Reads an entry of the list again, and proves it."""

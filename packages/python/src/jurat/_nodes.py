@@ -85,6 +85,7 @@ class Nodes:
             if patience is None and has_current_answer:
                 break
             lookup = Lookup(Source(url, patience, self._responses), self.anchor, target)
+            lookup.others = [Source(other, None, self._responses) for other in self._order if other != url]
             try:
                 self._admit(url, lookup.source)
                 result = question(lookup)

@@ -9,7 +9,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import Literal, NamedTuple
 
-from ._anchor import requiring, rule_for
+from ._anchor import requiring, rule_for, size_at_last_change
 from ._checkpoint import BATCH, Checkpoint, parse_checkpoint
 from ._identity import Standing, may_be_stolen
 from ._json import object_in, text_of
@@ -42,6 +42,7 @@ class _Stamp(NamedTuple):
     sequence: int
     earliest: str
     """No honest member accepted the batch before this time."""
+    logged_by: str | None = None
 
     def is_late(self, since: str) -> bool:
         # A date that can't be read is before no other, and must void nothing.
@@ -75,6 +76,8 @@ class Batches:
         self._receipts: dict[int, _Stamp | None] = {}
         # For each date of a theft, the first index that is proven to come after it.
         self._bounds: dict[str, float] = {}
+        # What each node has proven, if all are asked.
+        self._by_node: list[tuple[Batches, Search]] = []
 
     def note(self, checkpoint: Checkpoint) -> _Stamp | None:
         """Takes a checkpoint that is known to be of the log's history, and whose extension lines are agreed."""
@@ -108,13 +111,38 @@ class Batches:
 
     def seek(self, search: Search, standing: Standing | None, time: str | None, index: int) -> Dating:
         """Dates a signature, and asks a node for the batches that this takes."""
-        history = search.lookup.anchor._history
-        # The members of an ended epoch may since have signed an early date.
-        is_settled = not may_be_stolen(standing, time) and index >= (history.epochs[-1].size if history else 0)
-        if standing and standing.stolen_since and search.proof and not is_settled:
+        change = size_at_last_change(search.lookup.anchor)
+        is_settled = not may_be_stolen(standing, time) and index >= change
+        if not standing or not standing.stolen_since or is_settled:
+            return self.date(standing, time, index)
+        if change:
+            return self._seek_at_every_node(search, standing, standing.stolen_since, time, index)
+        if search.proof:
             with contextlib.suppress(Failure):
                 self._fetch_around(search, index, standing.stolen_since)
         return self.date(standing, time, index)
+
+    def _seek_at_every_node(self, search: Search, standing: Standing, since: str, time: str | None, index: int) -> Dating:
+        """Like `seek`, after a change of the council.
+
+        Former members can sign a true tree with another time, so no node's word is final. One that is down contradicts
+        nothing.
+        """
+        if not self._by_node:
+            self._by_node = [(Batches(), each) for each in (search, *map(search.at, search.lookup.others))]
+        times = [time]
+        has_succeeded = False
+        for batches, at_node in self._by_node:
+            with contextlib.suppress(Failure):
+                stamp = batches._fetch(at_node, index)
+                if stamp and stamp.size > index:
+                    times.append(stamp.logged_by)
+                    batches._fetch_around(at_node, index, since)
+                    has_succeeded = True
+        if not has_succeeded:
+            return Dating("undecided", is_open=True, has_failed=True)
+        is_late = any(each._prove_late(index, since) for each in (self, *(batches for batches, _ in self._by_node)))
+        return _dating_of(standing, min(filter(None, times), default=None), is_late=is_late, lacks_receipt=False)
 
     def _fetch_around(self, search: Search, index: int, since: str) -> None:
         """Gets an entry's batch, and bisects the earlier entries for the one before."""
@@ -148,8 +176,9 @@ class Batches:
         note = read_receipt(text_of(object_in(answer).get("receipt")).encode()).note
         checkpoint = parse_checkpoint(note.text)
         head = search.checkpoint
-        is_agreed = rule_for(requiring(search.lookup.anchor, None), checkpoint)(note).is_agreed
+        endorsed = rule_for(requiring(search.lookup.anchor, None), checkpoint)(note)
         is_covered = checkpoint.origin == head.origin and 0 < checkpoint.size <= head.size
-        if is_agreed and is_covered and search.tiles.root_at(checkpoint.size) == checkpoint.root:
-            self._receipts[index] = self.note(checkpoint)
+        if endorsed.is_agreed and is_covered and search.tiles.root_at(checkpoint.size) == checkpoint.root:
+            stamp = self.note(checkpoint)
+            self._receipts[index] = stamp and stamp._replace(logged_by=endorsed.no_later_than)
         return self._receipts[index]
