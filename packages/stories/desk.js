@@ -41,7 +41,10 @@ export class Desk {
   /** Whether a statement stands, or another node may date it before its key's theft. @param {Statement} one */
   mayVouch = (one) =>
     this.stands(one) ||
-    (!this.isWithdrawn(one) && this.model.isUndecided(one) && this.model.stolenSince(one.key) !== null && !this.model.isLate(one));
+    (!this.isWithdrawn(one) &&
+      this.model.isUndecided(one) &&
+      this.model.stolenSince(one.key) !== null &&
+      !this.model.isLate(one));
   /** Whether a statement's sizes count. @param {Statement} one */
   counts = (one) => one.key === this.key || this.model.isInTerm(one);
   /** @param {Size[]} sizes */

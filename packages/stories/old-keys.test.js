@@ -311,6 +311,8 @@ test("a pack proves an ended epoch's entry under its own checkpoint, or leaves t
     write("early/bag-info.txt", text);
     return (await command(`verify --pack early --attestor ${key.vkey} --council council.json`)).code;
   }
+  // An archive may add a list of its own.
+  write("early/manifest-sha512.txt", "");
   assert.equal(await codeWith(info), 0);
   assert.equal(await codeWith(info.replace(/^Jurat-Inclusion: .*\n/gm, "")), 3);
   assert.equal(await codeWith(info.replace(/(?<=^Jurat-Inclusion: \d+:).{8}/m, "AAAAAAAA")), 1);

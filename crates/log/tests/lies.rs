@@ -39,7 +39,8 @@ fn verdict(telling: &Telling, verify: impl Fn(&Digest, &Policy) -> Result<Value,
 
 #[test]
 fn no_lie_in_a_receipt_is_believed() {
-    table::check(&under_policies("receipts"), &[], |telling| {
+    // Only a reader tells a lacking witness from a false receipt.
+    table::check(&under_policies("receipts"), &["checked"], |telling| {
         verdict(telling, |digest, policy| {
             let verified = verify_receipt(telling.bytes("receipt"), digest, policy)?;
             let times = CosignedTimes::of(&verified.endorsement, policy);
@@ -65,7 +66,7 @@ fn no_lie_in_the_receipt_of_a_leaf_is_believed() {
     let digest = Digest::of(first.bytes("file"));
     let leaf = verify_receipt(first.bytes("receipt"), &digest, &policy).unwrap().leaf_hash;
 
-    table::check(&lies, &["no_later_than"], |telling| {
+    table::check(&lies, &["no_later_than", "checked"], |telling| {
         verdict(telling, |_, policy| {
             let batch = verify_leaf(telling.bytes("receipt"), &leaf, policy)?.batch;
             Ok(json!({ "valid": true, "batch_time": batch.map(|batch| rfc3339(batch.time, ".000")) }))

@@ -92,10 +92,13 @@ impl Rule {
         let refusal = |reason: String| FailedCheck { check: Check::Quorum.as_str(), reason, checked: true };
         let note = Note::parse(note.as_bytes()).map_err(|error| refusal(error.to_string()))?;
         let witnessed = self.witnessed(&note).transpose().map_err(|error| match error {
-            EndorsementError::NoQuorum { .. } => refusal(format!(
-                "the council has signed, but your witnesses have given {error}; {}",
-                Advice::AskWitnesses
-            )),
+            EndorsementError::NoQuorum { .. } => FailedCheck {
+                checked: false,
+                ..refusal(format!(
+                    "the council has signed, but your witnesses have given {error}; {}",
+                    Advice::AskWitnesses
+                ))
+            },
             _ => refusal(error.to_string()),
         })?;
 
@@ -114,8 +117,16 @@ impl Rule {
 pub struct FailedCheck {
     pub check: &'static str,
     pub reason: String,
-    /// False if the policy or the receipt can't be parsed, or the history is too old. That says nothing about the file.
+    /// False if the policy or the receipt can't be parsed, the history is too old, or a witness is lacking. That says nothing
+    /// about the file.
     pub checked: bool,
+}
+
+impl FailedCheck {
+    /// Returns true if a checkpoint may only lack an outside witness. It proves nothing, and accuses nobody.
+    pub(crate) fn lacks_witness(&self) -> bool {
+        !self.checked && self.check == Check::Quorum.as_str()
+    }
 }
 
 impl From<Policy> for Anchor {
@@ -271,13 +282,13 @@ impl Anchor {
         let about = |reason: String| format!("the checkpoint: {reason}");
         let checkpoint = Checkpoint::parse(note.text()).ok();
         let rule = self.rule(checkpoint.as_ref())?.map_err(|reason| Failure::False(about(reason)))?;
-        let mut endorsement = rule.check(note).map_err(|error| {
-            let FailedCheck { reason, checked, .. } = self.explain(&error.into(), checkpoint.as_ref());
+        let refusal = |FailedCheck { reason, checked, .. }| {
             if checked { Failure::False(about(reason)) } else { Failure::Unreachable(about(reason)) }
-        })?;
+        };
+        let mut endorsement =
+            rule.check(note).map_err(|error| refusal(self.explain(&error.into(), checkpoint.as_ref())))?;
         if rule.witnesses.is_some() {
-            rule.check_witnesses(&note.to_string(), &mut endorsement)
-                .map_err(|failed| Failure::False(about(failed.reason)))?;
+            rule.check_witnesses(&note.to_string(), &mut endorsement).map_err(refusal)?;
         }
         let times = CosignedTimes::of(&endorsement, &rule.policy);
         Ok((endorsement, times))
@@ -333,7 +344,9 @@ impl Anchor {
             );
             return FailedCheck { check: "epoch", reason, checked: false };
         }
-        let (check, checked) = (failed.check().as_str(), failed.check() != Check::Receipt);
+        let lacks_witness = matches!(failed, Failed::Endorsement(EndorsementError::NoQuorum { .. }))
+            && matches!(self.signers(), Signers::Policy(policy) if !has_only_members(policy));
+        let (check, checked) = (failed.check().as_str(), failed.check() != Check::Receipt && !lacks_witness);
         FailedCheck { check, reason: self.reason(failed, checkpoint), checked }
     }
 

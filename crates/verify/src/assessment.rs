@@ -40,7 +40,7 @@ impl Holds {
 #[derive(Clone)]
 pub(crate) enum Judged {
     Holds(Box<Holds>),
-    /// The receipt belongs to a log that the policy doesn't list.
+    /// The receipt is for other readers: it belongs to a log that the policy doesn't list, or lacks one of its witnesses.
     Foreign(Report),
     Fails(Report),
 }
@@ -52,8 +52,8 @@ pub struct Assessment {
     pub source: PathBuf,
     /// The proven facts, if the receipt is genuine and about the file.
     pub holds: Option<Box<Holds>>,
-    /// True if the receipt is of an attestor, a type or a log that the reader didn't ask for, or if the source is
-    /// a manifest that was attested as an ordinary file.
+    /// True if the receipt is of an attestor, a type or a log that the reader didn't ask for, if it lacks a witness, or
+    /// if the source is a manifest that was attested as an ordinary file.
     pub is_unwanted: bool,
     /// True if it counts for the outcome, but is reported only if no valid receipt is better.
     pub is_spare: bool,

@@ -150,8 +150,9 @@ impl Verifier {
             Ok(verified) => verified,
             Err(failed) => {
                 let is_foreign = matches!(failed, Failed::Endorsement(EndorsementError::UnknownOrigin(_)));
-                let FailedCheck { check, reason, checked } =
-                    self.anchor.explain(&failed, checkpoint.as_ref());
+                let explained = self.anchor.explain(&failed, checkpoint.as_ref());
+                let is_foreign = is_foreign || explained.lacks_witness();
+                let FailedCheck { check, reason, checked } = explained;
                 let reason = if is_proof(bytes) { Advice::IsProof.to_string() } else { reason };
                 let may_need_history = self.anchor.may_be_too_new(&failed, checkpoint.as_ref());
                 let report = Report { checked, may_need_history, ..Report::bad(file, check, reason) };
@@ -160,9 +161,12 @@ impl Verifier {
         };
 
         let note = parsed.as_ref().map(Receipt::checkpoint).unwrap_or_default();
-        if let Err(FailedCheck { check, reason, .. }) = rule.check_witnesses(note, &mut verified.endorsement)
-        {
-            return Judged::Fails(Report::bad(file, check, reason));
+        if let Err(failed) = rule.check_witnesses(note, &mut verified.endorsement) {
+            let judged = if failed.lacks_witness() { Judged::Foreign } else { Judged::Fails };
+            return judged(Report {
+                checked: failed.checked,
+                ..Report::bad(file, failed.check, failed.reason)
+            });
         }
 
         let claim = Nature::of(verified.statement.predicate_type(), verified.statement.predicate());

@@ -1,7 +1,7 @@
 // Whose signatures count: those in a policy, or those of the members of a checkpoint's epoch.
 
 import { hash, toBytes } from "./bytes.js";
-import { Failure, Unreadable, Unrelated } from "./failure.js";
+import { Failure, Unreadable, Unrelated, Unwitnessed } from "./failure.js";
 import { epochOf, firstConflict, MAX_HISTORY_BYTES, policyOf, readHistory, soleOperator } from "./history.js";
 import { signers } from "./note.js";
 import { counted, membersAgree, missing, readPolicy, weakness } from "./policy.js";
@@ -163,7 +163,9 @@ function endorse(note, checkpoint, policy, hint = "", required = null) {
   }
   const have = counted(policy, cosigned);
   const more = missing(policy, cosigned);
-  if (more > 0) throw new TooFewSigners("quorum", `${have} of the ${have + more} needed cosignatures${hint}`);
+  const hasOutsiders = outside.some(({ name }) => !policy.logs.some((log) => name.startsWith(`${log.name}/`)));
+  const Shortage = hasOutsiders ? Unwitnessed : TooFewSigners;
+  if (more > 0) throw new Shortage("quorum", `${have} of the ${have + more} needed cosignatures${hint}`);
   const weak = weakness(policy);
   if (weak) throw new Failure("policy", weak);
 

@@ -4,7 +4,7 @@ import { toBytes } from "./bytes.js";
 import { parseCheckpoint } from "./checkpoint.js";
 import { digest } from "./digest.js";
 import { holds } from "./ed25519.js";
-import { Failure, reportOf, Unreadable, Unrelated } from "./failure.js";
+import { Failure, reportOf, Unreadable, Unrelated, Unwitnessed } from "./failure.js";
 import { hashOfName } from "./file-name.js";
 import { soleOperator } from "./history.js";
 import { fingerprint, Pins, withStanding } from "./identity.js";
@@ -34,7 +34,7 @@ import { isIncluded } from "./tree.js";
  * @property {string} [sha256] The file's digest, if the receipt is about it.
  * @property {{ index: number, pinned: boolean }} [logged] Set if a folder's manifest is genuine, even if it differs.
  * @property {Failure} [unwanted] Set if the caller asked for another signer or type.
- * @property {boolean} [isUnrelated] Whether it fails because it is about other content, or of another log.
+ * @property {boolean} [isUnrelated] Whether it fails because it is about other content, is of another log, or lacks a witness.
  * @property {boolean} [isPrivate] Whether its manifest may be private, so that the file's digest must not be sent.
  * @property {Reason[]} [withdrawals] All that count, if it is no finding. The verdict has only the first.
  * @property {boolean} [isWithdrawnBySuspect]
@@ -149,7 +149,7 @@ export const failed = ({ receipt, isPrivate }, error) => ({
   receipt,
   isPrivate,
   verdict: refused(error),
-  isUnrelated: error instanceof Unrelated,
+  isUnrelated: error instanceof Unrelated || error instanceof Unwitnessed,
 });
 
 /** @param {api.Content} file @param {{ name?: string | null }} options */

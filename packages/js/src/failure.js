@@ -24,6 +24,9 @@ export class Unrelated extends Failure {}
 /** The log gave no usable answer, which says nothing about a file. @param {string} reason */
 export const unusable = (reason) => new Unreadable("registry", reason);
 
+/** A checkpoint may only lack an outside witness. It proves nothing, and accuses nobody. */
+export class Unwitnessed extends Unreadable {}
+
 /** @param {unknown} error */
 export const refusalIn = (error) => (error instanceof Failure ? error.refusal : null);
 

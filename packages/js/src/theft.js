@@ -47,7 +47,8 @@ const isLate = ({ time }, since) => time >= Date.parse(since) + SKEW_MS;
  */
 function datingOf(standing, time, isAfter, lacksReceipt) {
   const isBefore = !mayBeStolen(standing, time);
-  if (isBefore === isAfter) return { status: "undecided", isOpen: Boolean(standing?.stolen_since), hasFailed: lacksReceipt };
+  if (isBefore === isAfter)
+    return { status: "undecided", isOpen: Boolean(standing?.stolen_since), hasFailed: lacksReceipt };
   // A thief can name an early date with the key, and would so undo its owner's corrections and links.
   const late = standing?.revoked_by === "itself" ? "undecided" : "void";
   return { status: isBefore ? "clean" : late, isOpen: false, hasFailed: false };
@@ -118,7 +119,8 @@ export class Batches {
     const sizeAtChange = lookup.anchor.sizeAtLastChange;
     const isSettled = !mayBeStolen(standing, time) && index >= sizeAtChange;
     if (!since || isSettled) return this.date(standing, time, index);
-    if (sizeAtChange > 0n) return this.seekAtEveryNode(lookup, search, { ...standing, stolen_since: since }, time, index);
+    if (sizeAtChange > 0n)
+      return this.seekAtEveryNode(lookup, search, { ...standing, stolen_since: since }, time, index);
     if (search.proof) await this.fetchAround(lookup, search, index, since).catch(reportOf);
     return this.date(standing, time, index);
   }
@@ -140,7 +142,10 @@ export class Batches {
     /** @param {Source} source */
     const ask = async (source) => {
       // Each node's own tiles prove its checkpoints, so that no other can keep them out.
-      const fresh = () => ({ batches: new Batches(), tiles: source === own ? ownTiles : new Tiles(source, checkpoint) });
+      const fresh = () => ({
+        batches: new Batches(),
+        tiles: source === own ? ownTiles : new Tiles(source, checkpoint),
+      });
       const { batches, tiles } = this.byNode.get(source) ?? fresh();
       this.byNode.set(source, { batches, tiles });
       try {

@@ -1,6 +1,6 @@
 // A reader's demand for outside witnesses, on top of a council's history.
 
-import { Failure, Unreadable } from "./failure.js";
+import { Failure, Unreadable, Unwitnessed } from "./failure.js";
 import { policyOf } from "./history.js";
 import { signers } from "./note.js";
 import { counted, missing } from "./policy.js";
@@ -53,7 +53,7 @@ export class Witnesses {
     const more = missing(this.policy, new Set([...this.members, ...cosigned.keys()]));
     if (more > 0) {
       const given = `${have} of the ${have + more} needed cosignatures`;
-      throw new Failure("quorum", `the council has signed, but your witnesses have given ${given}`);
+      throw new Unwitnessed("quorum", `the council has signed, but your witnesses have given ${given}`);
     }
     return cosigned;
   }

@@ -8,6 +8,7 @@ import {
   attest,
   find,
   generateKey,
+  judge,
   readAnchor,
   requireWitnesses,
   updateAnchor,
@@ -36,7 +37,10 @@ for (const { name, text, expected } of policies) {
       assert.equal(cosigned.receipt_valid, expected !== "is never met");
       if (cosigned.receipt_valid) assert.equal(cosigned.no_later_than, plain.no_later_than);
       assert.deepEqual(plain.dated_by, { operator: null, witnesses: [] });
-      if (expected === "needs the witness") assert.deepEqual(cosigned.dated_by.witnesses, [date]);
+      if (expected !== "needs the witness") continue;
+      assert.deepEqual(cosigned.dated_by.witnesses, [date]);
+      const both = await judge(file, [{ receipt: receipts[file] }, { receipt: receipts[file] + line }], anchor);
+      assert.deepEqual([without.outcome, both.outcome], ["unchecked", cosigned.outcome]);
     }
   });
 }

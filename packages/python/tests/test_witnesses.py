@@ -39,6 +39,10 @@ class Witnesses(unittest.TestCase):
                     self.assertEqual(plain.dated_by, jurat.DatedBy())
                     if sample["expected"] == "needs the witness":
                         self.assertEqual(cosigned.dated_by.witnesses, (jurat.WitnessDate(**WITNESSED["date"]),))
+                        both = jurat.judge(
+                            file.encode(), map(jurat.Evidence, (receipt, receipt + line.encode())), anchor
+                        )
+                        self.assertEqual((without.outcome, both.outcome), ("unchecked", cosigned.outcome))
 
     @unittest.skipUnless("JURAT_BIN" in os.environ or "JURAT_NO_SKIPPING" in os.environ, "JURAT_BIN names no program")
     def test_a_witnessed_log_of_one_member_proves_times_and_absence(self):

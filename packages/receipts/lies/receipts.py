@@ -132,7 +132,9 @@ def signatures() -> Iterator[Lie]:
     )
     plain = b64decode(WITNESSES[0].sign_plain(HEAD.text, NOW).split()[2])
     lie = f"{HEAD.receipt()}\u2014 {WITNESSES[0].name} {b64(bytes(4) + plain[4:])}\n"
-    yield Lie("a plain cosignature under another key id", told(honest_text, outside), false("quorum", lie, outside))
+    yield Lie(
+        "a plain cosignature under another key id", told(honest_text, outside), unreadable("quorum", lie, outside)
+    )
 
     quantum = Signer("quantum.example", ML_DSA, MlDsaKey("witness"))
     outside = policy(LOGS, [*COSIGNERS[:3], quantum])
@@ -498,9 +500,9 @@ def witnesses() -> Iterator[Lie]:
     two = policy([], WITNESSES, 2)
     honest = told(HEAD.witnessed(*WITNESSES[:2]), anchor, two, cosigners=["m0", "m1", "m2", "w0.example", "w1.example"])
     one = HEAD.witnessed(WITNESSES[0])
-    yield Lie("one required witness too few", honest, false("quorum", one, anchor, two))
+    yield Lie("one required witness too few", honest, unreadable("quorum", one, anchor, two))
     yield Lie(
-        "one required witness twice", honest, false("quorum", one.witnessed(WITNESSES[0], at=NOW + 1), anchor, two)
+        "one required witness twice", honest, unreadable("quorum", one.witnessed(WITNESSES[0], at=NOW + 1), anchor, two)
     )
     forged = HEAD.witnessed(*WITNESSES[:2]).receipt() + WITNESSES[2].line(number(NOW) + THIEF.sign(b""))
     yield Lie("a forged cosignature beside the required ones", honest, false("quorum", forged, anchor, two))
@@ -512,7 +514,7 @@ def witnesses() -> Iterator[Lie]:
 
     follower = Signer(f"{ORIGIN}/follower/1", COSIGNER, Key("follower"))
     demand = policy([], [follower])
-    lie = false("quorum", HEAD.receipt() + follower.sign_plain(HEAD.text, NOW), anchor, demand)
+    lie = unreadable("quorum", HEAD.receipt() + follower.sign_plain(HEAD.text, NOW), anchor, demand)
     yield Lie("a required follower that omits the extension lines", told(HEAD.witnessed(follower), anchor, demand), lie)
 
     def with_witness(text: str) -> str:
@@ -520,7 +522,7 @@ def witnesses() -> Iterator[Lie]:
 
     text = with_witness(FOUR.policy())
     honest = told(one, anchor, text)
-    yield Lie("no witness under a policy that has the council too", honest, false("quorum", HEAD, anchor, text))
+    yield Lie("no witness under a policy that has the council too", honest, unreadable("quorum", HEAD, anchor, text))
     # The history would replace the council in these policies, and so drop a demand of their author.
     stranger = member("stranger")
     for name, changed in (

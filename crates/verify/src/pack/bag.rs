@@ -189,7 +189,7 @@ impl Bag {
                 checksums = bag.read(place, MAX_LIST_BYTES)?;
             } else if inner == INFO {
                 bag.info = bag.read(place, MAX_LIST_BYTES)?;
-            } else if !matches!(inner, DECLARATION | "tagmanifest-sha256.txt") && !is_left_by_system(name) {
+            } else if inner != DECLARATION && !is_checksum_list(inner) && !is_left_by_system(name) {
                 return Err(io::Error::other(format!("{name:?} is not part of the bag")));
             }
         }
@@ -256,6 +256,14 @@ impl Bag {
         }
         Ok(())
     }
+}
+
+/// Returns true for the lists that an archive may add for any algorithm (RFC 8493, sections 2.1.3 and 2.2.1).
+fn is_checksum_list(name: &str) -> bool {
+    let algorithm = name.strip_prefix("tag").unwrap_or(name).strip_prefix("manifest-");
+    let algorithm = algorithm.and_then(|rest| rest.strip_suffix(".txt"));
+    algorithm
+        .is_some_and(|name| name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_".contains(&byte)))
 }
 
 fn checksum_line(name: &str, digest: &Digest) -> String {

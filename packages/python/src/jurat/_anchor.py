@@ -11,7 +11,7 @@ from ._history import MAX_HISTORY_BYTES, read_history
 from ._note import Note, signers
 from ._policy import Policy, read_policy
 from ._saved import parse_saved
-from ._text import Failure, Unreadable, Unrelated
+from ._text import Failure, Unreadable, Unrelated, Unwitnessed
 from ._time import dated_by, format_milliseconds, format_seconds, proven_times
 from ._verdict import Cosignature
 from ._vkey import Vkey
@@ -167,7 +167,9 @@ def _endorse(
         raise TooFewSigners("log-signature", problem + hint)
     if missing := policy.missing(cosigned):
         have = policy.counted(cosigned)
-        raise TooFewSigners("quorum", f"{have} of the {have + missing} needed cosignatures{hint}")
+        members = tuple(f"{log.name}/" for log in policy.logs)
+        shortage = TooFewSigners if all(each.name.startswith(members) for each in outside) else Unwitnessed
+        raise shortage("quorum", f"{have} of the {have + missing} needed cosignatures{hint}")
     if weakness := policy.weakness():
         raise Failure("policy", weakness)
 

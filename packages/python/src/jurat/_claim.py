@@ -50,7 +50,7 @@ class Claim:
     unwanted: Failure | None = None
     """Set if the caller asked for another signer or type."""
     is_unrelated: bool = False
-    """Whether it fails because it is about other content, or of another log."""
+    """Whether it fails because it is about other content, is of another log, or lacks a witness."""
     is_private: bool = False
     """Whether its manifest may be private, so that the file's digest must not be sent."""
 

@@ -214,7 +214,7 @@ class Search:
         return self.records.standing(key, self.proven.as_of) if self.records else None
 
     def at(self, source: Source) -> "Search":
-        """The same checkpoint at another node. Its own tiles prove its answers, so that this one can't keep them out."""
+        """The same checkpoint at another node. Its own tiles prove its answers, so this one can't keep them out."""
         other = copy.copy(self)
         other.source, other.tiles = source, Tiles(source, self.checkpoint)
         return other

@@ -28,6 +28,10 @@ class Unreadable(Failure):
     """The receipt or the policy can't be read as one, so that nothing is known about the file."""
 
 
+class Unwitnessed(Unreadable, Unrelated):
+    """A checkpoint may only lack an outside witness. It proves nothing, and accuses nobody."""
+
+
 def unusable(reason: str) -> Unreadable:
     """The log gave no usable answer, which says nothing about a file."""
     return Unreadable("registry", reason)

@@ -107,7 +107,9 @@ class Batches:
         """Dates a signature that existed by a time, and was first logged at an index, by the batches that are known."""
         since = standing.stolen_since if standing else None
         lacks_receipt = index in self._receipts and self._receipts[index] is None
-        return _dating_of(standing, time, is_late=bool(since and self._prove_late(index, since)), lacks_receipt=lacks_receipt)
+        return _dating_of(
+            standing, time, is_late=bool(since and self._prove_late(index, since)), lacks_receipt=lacks_receipt
+        )
 
     def seek(self, search: Search, standing: Standing | None, time: str | None, index: int) -> Dating:
         """Dates a signature, and asks a node for the batches that this takes."""
@@ -122,7 +124,9 @@ class Batches:
                 self._fetch_around(search, index, standing.stolen_since)
         return self.date(standing, time, index)
 
-    def _seek_at_every_node(self, search: Search, standing: Standing, since: str, time: str | None, index: int) -> Dating:
+    def _seek_at_every_node(
+        self, search: Search, standing: Standing, since: str, time: str | None, index: int
+    ) -> Dating:
         """Like `seek`, after a change of the council.
 
         Former members can sign a true tree with another time, so no node's word is final. One that is down contradicts

@@ -3,7 +3,7 @@
 from ._history import History
 from ._note import Note, signers
 from ._policy import Group, Policy
-from ._text import Failure, Unreadable
+from ._text import Failure, Unreadable, Unwitnessed
 from ._vkey import Vkey
 
 OTHER_COUNCIL = (
@@ -30,7 +30,7 @@ class Witnesses:
         if missing := self._policy.missing([*self._members, *cosigned]):
             have = self._policy.counted(cosigned)
             given = f"{have} of the {have + missing} needed cosignatures"
-            raise Failure("quorum", f"the council has signed, but your witnesses have given {given}")
+            raise Unwitnessed("quorum", f"the council has signed, but your witnesses have given {given}")
         return cosigned
 
 

@@ -1,5 +1,7 @@
 //! Anchors: the checkpoints that they endorse, the rules that they cache, and the reasons that they give.
 
+use std::path::Path;
+
 use jurat_council::CouncilHistory;
 use jurat_log::{Note, Receipt};
 
@@ -8,7 +10,7 @@ use super::lies::{
     table::{self, Routes, Telling},
 };
 use crate::{
-    Anchor, Digest, Failure, Verifier,
+    Anchor, Digest, Failure, Outcome, Verifier,
     advice::Advice,
     anchor::{history_at, parse_history},
     report::Report,
@@ -39,6 +41,22 @@ fn a_checkpoint_alone_is_refused_as_it_is_in_a_receipt() {
         assert_eq!(honest, Ok(()), "{}", it.name);
         // A history that is too old says nothing against the checkpoint.
         assert_eq!(matches!(lie.unwrap_err(), Failure::False(_)), it.lie.expect["checked"], "{}", it.name);
+    }
+}
+
+#[test]
+fn a_receipt_that_lacks_a_witness_accuses_nobody_and_spoils_no_other() {
+    for name in ["one required witness too few", "a plain cosignature under another key id"] {
+        let (sufficient, lacking) = receipts(name);
+        let verifier = Verifier::new(anchor_of(&lacking).unwrap());
+        let (file, digest) = (Path::new("photo"), Digest::of(lacking.bytes("file")));
+        let outcome = |all: &[&Telling]| {
+            let judged = all.iter().map(|it| verifier.judge_bytes(file, it.bytes("receipt"), &digest));
+            let assessments = judged.map(|judged| verifier.assess(file, file, judged, None)).collect();
+            verifier.conclude(file, Some(digest), assessments).outcome()
+        };
+        assert_eq!(outcome(&[&lacking]), Outcome::Unchecked, "{name}");
+        assert_eq!(outcome(&[&lacking, &sufficient]), Outcome::UnknownSigner, "{name}");
     }
 }
 
