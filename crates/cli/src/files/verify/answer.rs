@@ -134,7 +134,10 @@ const COMPARE: &str =
 
 /// Returns the outcome of a file that the command accepts.
 fn trusted(verdict: &Verdict, context: &Context<'_>) -> String {
+    let mut authors = verdict.account().into_iter().flat_map(|account| &account.authors);
+    let is_replaced = authors.any(|author| author.replaced_by.is_some());
     match withdrawn_entries(verdict).len() {
+        _ if is_replaced => "trusted, but a colleague has REPLACED the caption".into(),
         _ if verdict.statement().is_some_and(|it| !it.is_plain()) => {
             "trusted signer, but READ WHAT THEY SAY".into()
         }

@@ -91,7 +91,7 @@ impl Total {
 
 /// Returns true if a file's answer has no correction, withdrawal or warning.
 fn is_uneventful(verdict: &Verdict) -> bool {
-    let is_unchanged = |author: &Author| author.replaced.is_empty() && author.withdrawals.is_empty();
+    let is_unchanged = |author: &Author| author.replaced.is_empty() && author.replaced_by.is_none() && author.withdrawals.is_empty();
     verdict.warnings().is_empty()
         && verdict.account().is_some_and(|account| account.authors.iter().all(is_unchanged))
 }
