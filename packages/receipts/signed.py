@@ -206,12 +206,16 @@ def judge(jurat: str, case: Case) -> dict[str, object]:
     if not done.stdout:
         raise SystemExit(f"no verdict: {done}")
 
+    verdict = json.loads(done.stdout, object_hook=comparable)
+    # The packages only check a proof, and leave its meaning to the caller.
+    if "proof_valid" in verdict:
+        verdict["valid"] = verdict.pop("proof_valid")
     texts = {kind: data.decode("latin-1") for kind, data in case.texts.items()}
     return {
         "texts": texts,
         "name": case.name,
         **case.options,
-        "verdict": json.loads(done.stdout, object_hook=comparable),
+        "verdict": verdict,
     }
 
 

@@ -259,7 +259,7 @@ test("an idle log stays fresh after a change, and saved evidence keeps its dates
   await assertAll("proof", ["photo.txt", "photo.proof"], [savedAsOf, true]);
   assert.deepEqual(packed, { outcome: "trusted", as_of: savedAsOf, isFormer: undefined });
   assert.deepEqual(await readPack(), { ...packed, isFormer: true });
-  assert.match(await run("verify --pack photo.zip --council council.json"), /dated by +former members/);
+  assert.match(await run("verify --pack photo.zip --any-signer --council council.json"), /dated by +former members/);
 });
 
 test("at the change, f + 1 present members make a checkpoint fresh, and a retired key doesn't help", async () => {

@@ -63,7 +63,7 @@ describe("with a node", { skip }, () => {
 
     const verdict = await online(new File(["release"], "app-2.0.tar"), receipt);
     assertHas(verdict, { receipt_valid: true, renamed: true, pinned: false, predicate: { note: "سلام" } });
-    assertHas(verdict, programSays(`app-2.0.tar --node ${log.url}`));
+    assertHas(verdict, programSays(`app-2.0.tar --node ${log.url}`, 1));
   });
 
   test("U+FEFF at the start of a name belongs to it", async () => {
@@ -79,7 +79,7 @@ describe("with a node", { skip }, () => {
     const { policy } = log.run("council policy council.json");
     const relabelled = policy.replace(/(?<=^(witness|group council \S+) )/gm, "\ufeff");
     log.write("marked.policy", relabelled);
-    const { cosigners } = log.run("verify marked --policy marked.policy");
+    const { cosigners } = log.run("verify marked --policy marked.policy", 1);
     assertHas(await verify("marked", receipt, relabelled), { receipt_valid: true, cosigners });
     assert.match(describePolicy(relabelled).witnesses[0], /^\ufeff/);
   });
@@ -253,7 +253,7 @@ describe("with a node", { skip }, () => {
     const check = (entries) =>
       verifyFolder(entries, log.read("album.jurat.json"), log.read("album.jurat.json.jurat"), log.anchor);
 
-    assertHas(await check([...files, { path: "latest", link: "a" }]), programSays("album"));
+    assertHas(await check([...files, { path: "latest", link: "a" }]), programSays("album", 1));
     const manifest = { private: true, missing: ["a"], added: ["new"], changed: ["latest"], excluded: ["Thumbs.db"] };
     const altered = [...files.slice(1), { path: "latest", file: "a" }, { path: "new", file: "" }];
     assertHas(await check(altered), { receipt_valid: false, failed: "folder", manifest });

@@ -31,7 +31,7 @@ before(async () => {
     for (const width of [480, 360, 300]) council.write(`${name}-${width}.png`, png(draw(seed + 1, width, width / 1.5)));
     council.submit(`attest --photo ${name}-480.png --rendition ${name}-360.png --caption 'On Sunday' --key day.key`);
   }
-  [{ no_later_than: monday }] = council.run("verify harbour-360.png --council council.json");
+  [{ no_later_than: monday }] = council.run("verify harbour-360.png --any-signer --council council.json");
   council.write("index.txt", "A second file makes the page show a list.");
   council.submit("attest index.txt --key day.key");
 

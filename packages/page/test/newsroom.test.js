@@ -29,7 +29,7 @@ const CHECK_IN_PYTHON = `
 import json, sys, jurat
 verdicts = [jurat.verify(name, name + ".jurat", "council.json", attestors=[sys.argv[1]]) for name in sys.argv[2:]]
 fields = ["failed", "pinned", "fingerprint", "predicate", "subject_name", "no_later_than"]
-print(json.dumps([{"valid": one.receipt_valid, **{name: getattr(one, name) for name in fields}} for one in verdicts]))`;
+print(json.dumps([{"valid": bool(one), **{name: getattr(one, name) for name in fields}} for one in verdicts]))`;
 
 const council = new Council();
 let browser;

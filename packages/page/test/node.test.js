@@ -96,7 +96,7 @@ test("a file is attested in the browser, and the receipt holds for the program",
   ]);
   writeFileSync(join(folder, "saved.txt"), "<b>from the browser</b>");
   await download.saveAs(join(folder, "saved.txt.jurat"));
-  const verdict = JSON.parse(jurat("verify", "saved.txt", "--policy", "log/policy", "--json"));
+  const verdict = JSON.parse(jurat("verify", "saved.txt", "--any-signer", "--policy", "log/policy", "--json"));
   assert.equal(verdict.valid, true);
   assert.match(verdict.attestor, /^ana\.example\+/);
   assert.ok(!Buffer.from(readFileSync(join(folder, "saved.txt.jurat"))).includes("secret"));

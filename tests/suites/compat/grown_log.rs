@@ -85,9 +85,10 @@ fn a_grown_log_opens_whole_with_its_photos_and_readers() {
     assert_eq!(finish(user("registry replay --log published")).success().json()["matches"], true);
 
     assert_eq!(outcomes(user("verify -r files --offline")), ["trusted"; 36]);
+    // Only former members vouch for the pack's entries, until a node does.
     assert_eq!(
         outcomes(user("verify --pack evidence.zip --offline")),
-        ["trusted", "disputed", "trusted", "stolen", "withdrawn"]
+        ["unchecked", "disputed", "unchecked", "stolen", "withdrawn"]
     );
     finish(user("verify copies/unsigned.jpg --absent --proof absent.proof")).success();
     assert_eq!(

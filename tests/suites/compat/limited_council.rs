@@ -35,9 +35,12 @@ fn a_limited_council_and_its_guest_open_whole() {
 
     let verdicts = run("verify --any-signer -r files --council council.json");
     assert_eq!(verdicts.iter().filter(|verdict| verdict["valid"] == true).count(), 301);
-    for evidence in ["photos", "special/memo.txt", "special/erased.txt", "--pack evidence.zip"] {
+    for evidence in ["photos", "special/memo.txt", "special/erased.txt"] {
         run(&format!("verify --any-signer {evidence} --council council.json"));
     }
+    // The pack has no records of keys.
+    let packed = jurat(calendar, &council, "verify --any-signer --pack evidence.zip --council council.json");
+    assert!(packed.code == Some(3) && packed.stdout.contains("the pack lacks"), "{packed:?}");
     for (file, news) in [("withdrawn", "withdrawn"), ("revoked", "revoked"), ("erased", "erased")] {
         let line = format!("verify --details special/{file}.txt --council council.json --node {url}");
         let told = jurat(calendar, &council, &line).stdout.replace(&format!("{file}.txt"), "");

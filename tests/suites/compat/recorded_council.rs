@@ -35,11 +35,12 @@ fn a_council_with_records_opens_whole_with_its_backup_and_settings() {
     for evidence in ["photos", "special/erased.txt"] {
         run(&format!("verify --any-signer {evidence} --council council.json"));
     }
-    // After the pack's own line come the withdrawn caption, the corrected one, and the report.
+    // After the pack's own line come the withdrawn caption, the corrected one, and the report. It has no records
+    // of keys, so they stay unchecked.
     let packed =
         jurat(calendar, &council, "verify --any-signer --pack evidence.zip --council council.json --json");
     let valid: Vec<_> = packed.json_lines().iter().map(|line| line["receipt_valid"] == true).collect();
-    assert_eq!((valid, packed.code), (vec![true, false, true, true], Some(0)));
+    assert_eq!((valid, packed.code), (vec![true, false, true, true], Some(3)));
     outcomes_by_the_saved_settings(calendar, &council);
 
     let waiting = fs::read_to_string(saved.join("vote-waiting.txt")).unwrap();

@@ -97,7 +97,7 @@ fn a_witnessed_log_of_one_member_proves_times_and_absence() {
     solo.attest("report.txt").success();
     let logged_by = time(solo.run("verify report.txt --council council.json --json"));
     assert!(logged_by.is_string());
-    assert_says(&solo.run(&format!("verify report.txt {BOTH}")), 1, "jurat witness ask");
+    assert_says(&solo.run(&format!("verify report.txt {BOTH}")), 3, "jurat witness ask");
     let receipt = solo.path().join("report.txt.jurat");
     fs::set_permissions(&receipt, Permissions::from_mode(0o604)).unwrap();
     solo.run(&format!("witness ask report.txt.jurat --log {{node}} --witness {partner} {BOTH}")).success();
@@ -113,13 +113,13 @@ fn a_witnessed_log_of_one_member_proves_times_and_absence() {
     // A node that doesn't ask the witness proves nothing to this reader.
     let strict = format!("verify report.txt --strict --attestor ana.pub --node {{node}} {BOTH}");
     assert_says(&solo.run(&strict), 3, "your witnesses");
-    assert_says(&solo.run(&format!("find report.txt --node {{node}} {BOTH}")), 1, "your witnesses");
+    assert_says(&solo.run(&format!("find report.txt --node {{node}} {BOTH}")), 3, "your witnesses");
     solo.run("pack report.txt --node {node} -o plain.zip").success();
     assert_says(&solo.run(&format!("verify --pack plain.zip {BOTH}")), 3, "demands outside witnesses");
     solo.run("find ana.pub --node {node} --prove -o plain.proof").success();
     assert_says(
         &solo.run(&format!("verify ana.pub --proof plain.proof --absent {BOTH}")),
-        1,
+        3,
         "your witnesses",
     );
 
@@ -151,7 +151,7 @@ fn a_witnessed_log_of_one_member_proves_times_and_absence() {
         remembering(line).success();
     }
     assert_dates_name_their_backers(&solo, &remembering);
-    assert_says(&remembering("verify both.policy"), 1, "your witnesses");
+    assert_says(&remembering("verify both.policy"), 3, "your witnesses");
     assert_says(
         &solo.run("verify ana.pub --proof absent.proof --absent --policy both.policy"),
         1,

@@ -333,7 +333,11 @@ fn hiding_the_date_of_a_link_sheds_no_finding() {
     assert!(thinned.len() < info.lines().count());
     desk.write("both/bag-info.txt", thinned.join("\n") + "\n");
     let verdict = desk.run("verify --pack both --json").json_lines().pop().unwrap();
-    assert_eq!((&verdict["doubt"], &verdict["not_asked"]), (&json!("incomplete"), &json!(["findings"])), "{verdict}");
+    assert_eq!(
+        (&verdict["doubt"], &verdict["not_asked"]),
+        (&json!("incomplete"), &json!(["findings"])),
+        "{verdict}"
+    );
 }
 
 #[test]
