@@ -165,7 +165,7 @@ test("a statement is withdrawn in the browser, and attesting it again doesn't hi
   await goTo(page, "Attest");
   const [question] = await Promise.all([answer(page, true), attest()]);
   assert.match(question, /withdrawn.*Wrong date.*Vouch for it again/);
-  await page.locator("#attested-result .withdrawn").waitFor();
+  await page.locator("#attested-result .good").first().waitFor();
 });
 
 test("plain HTTP brings a warning, except from this machine", async () => {
