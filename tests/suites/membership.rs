@@ -3,6 +3,7 @@
 
 #![expect(clippy::unwrap_used, reason = "a suite fails by panicking")]
 
+mod long_gap;
 mod renewal;
 mod succession;
 mod window;

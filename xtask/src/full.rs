@@ -43,7 +43,7 @@ const PARTS: [(&str, Part); 20] = [
     ("sim", || sim(&[])),
     ("scenarios", named_scenarios),
     ("replicated", || Ok(vec![replicated()])),
-    ("chaos", || chaos(&[])),
+    ("chaos", || Ok([chaos(&[])?, vec![long_gap()]].concat())),
 ];
 
 /// Returns the steps of the named parts, or of all.
@@ -90,6 +90,12 @@ fn lifecycle() -> Vec<Step> {
     let lives = tests("generated_lives").env("JURAT_LIFECYCLE_SEEDS", format!("{first}..{}", first + 100));
     let losses = tests("disks_lost_under_load").env("JURAT_DISK_LOSSES", "20").env("PATH", path_with_peers());
     [peers(), vec![Step::new("lives of a solo log", lives), Step::new("lost disks", losses)]].concat()
+}
+
+/// Replaces members under load while another one is 20 000 batches behind.
+fn long_gap() -> Step {
+    let line = with_binary("cargo test --workspace --test suites membership::long_gap");
+    Step::new("long gap", line.env("JURAT_GAP_BATCHES", "20000"))
 }
 
 /// Runs `attest`, `verify` and `pack` on 200 fresh hostile machines.
