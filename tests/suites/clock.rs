@@ -1,5 +1,5 @@
 //! A node with a wrong clock reports it and stops, and the council goes on without it. Clocks that were ahead
-//! and are corrected stop nobody.
+//! and are corrected stop nobody, and a brief jump leaves no trace.
 
 #![expect(clippy::unwrap_used, reason = "a suite fails by panicking")]
 
@@ -28,6 +28,8 @@ use jurat_tests::{
 
 const MINUTES_10: i64 = 600_000;
 const SECONDS_20: i64 = 20_000;
+const YEAR: Calendar = Calendar { ahead: 365 * 24 * 3600 };
+const JUMPED: &str = "clock has jumped 8760 hours ahead";
 /// The calendar when a test begins, in milliseconds since the Unix epoch.
 const BEGIN: u64 = 1_800_000_000_000;
 
@@ -313,8 +315,6 @@ fn a_tree_that_was_cosigned_on_request_while_the_clock_was_ahead_has_no_later_da
 
 #[test]
 fn a_solo_node_signs_nothing_while_its_clock_has_jumped() {
-    const YEAR: Calendar = Calendar { ahead: 365 * 24 * 3600 };
-    const JUMPED: &str = "clock has jumped 8760 hours ahead";
     let council = Council::found_at(vec![Place::default()]);
     let calendar = council.dir().join("calendar");
     let run = || {
@@ -360,6 +360,44 @@ fn a_solo_node_signs_nothing_while_its_clock_has_jumped() {
     assert_eq!(jurat(["doctor", "--strict", path(&council.members()[0].dir)]).code, Some(1));
     attest(&council.http(0), "later");
     assert!(is_ahead(), "dates never go back");
+}
+
+#[test]
+fn members_whose_clocks_have_jumped_count_as_down_and_resume_by_themselves() {
+    let council = Council::found();
+    let calendar = |member: usize| council.dir().join(format!("calendar-{member}"));
+    for member in 0..4 {
+        council.run_with(member, |command| Calendar::give_from(&calendar(member), command));
+    }
+    council.until_connected();
+    attest(&council.http(0), "before");
+
+    YEAR.put(&calendar(0));
+    until_true("the others to miss it", || council.status(1).unwrap()["members"][0]["connected"] == false);
+    attest(&council.http(1), "without the first");
+    let held = council.status(0).unwrap();
+    assert!(held["has_quorum"] == false && held["clock"].to_string().contains(JUMPED), "{held}");
+
+    (1..4).for_each(|member| YEAR.put(&calendar(member)));
+    let envelope = Attestor::named("lab.example/ana").attest("meanwhile").to_envelope();
+    for member in 0..4 {
+        until_true("the member to say so", || council.log(member).contains(JUMPED));
+        let answer =
+            council.http(member).post("/api/v1/attestations", "application/json", envelope.as_bytes());
+        assert_eq!(answer.unwrap().status, 503);
+    }
+
+    (0..4).for_each(|member| Calendar { ahead: 0 }.put(&calendar(member)));
+    until_true("the first member to catch up", || council.status(0).unwrap()["log_size"] == 2);
+    council.until_connected();
+    attest(&council.http(0), "after");
+    council.until_same_log(3);
+    let tomorrow = SystemTime::UNIX_EPOCH.elapsed().unwrap().as_secs() + 24 * 3600;
+    let (batch, cosigned) = dates(&council);
+    assert!(
+        batch < tomorrow * 1000 && cosigned.values().all(|date| *date < tomorrow),
+        "{batch} {cosigned:?}"
+    );
 }
 
 /// Two members' clocks show that a real node's clock is wrong. At least one of the two is honest.

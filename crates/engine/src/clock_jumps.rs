@@ -1,7 +1,8 @@
-//! Jumps of a solo node's clock.
+//! Jumps of a node's clock.
 //!
 //! A log's time never goes back, so one signature under a wrong clock misdates all later ones. Members of a council
-//! compare their clocks. A solo node can only compare its calendar with the time that has passed.
+//! compare their clocks, but may all have the same time server. So each node also compares its calendar with the time that
+//! has passed.
 
 use std::fmt;
 

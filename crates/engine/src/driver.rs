@@ -207,16 +207,18 @@ impl Driver {
         Some(woken)
     }
 
-    /// Returns the time for the core, which gets no input during a jump of the clock and so signs nothing. Returns
-    /// `None` if the node is to stop.
+    /// Returns the time for the core, which gets no input during a jump of the clock and so signs nothing. The node has no
+    /// links meanwhile. Returns `None` if it is to stop.
     async fn await_sound_clock(&mut self, stop: &mut watch::Receiver<bool>) -> Option<Now> {
         match self.shared.read_clock() {
             (now, None) => return Some(now),
             (_, Some(jump)) => warn!("{jump}"),
         }
+        self.shared.is_held.send_replace(true);
         while tokio::time::timeout(JUMP_INTERVAL, stop.changed()).await.is_err() {
             if let (now, None) = self.shared.read_clock() {
                 info!("the clock is back or has held: this node signs again");
+                self.shared.is_held.send_replace(false);
                 return Some(now);
             }
         }

@@ -120,6 +120,7 @@ impl Engine {
             clock,
             // The recovery may have taken long, and the clock may have jumped meanwhile.
             jumps: JumpWatch::new(Now { wall: clock.steady(), ..clock.now() }, uptime()).into(),
+            is_held: watch::Sender::new(false),
             accepted: Arc::default(),
             checker_stats: Arc::default(),
             journal_stats: Arc::default(),

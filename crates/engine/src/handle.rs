@@ -67,6 +67,8 @@ pub struct Handle {
     #[doc(hidden)]
     pub replication: Option<Arc<Replication>>,
     pub(crate) jumps: Mutex<JumpWatch>,
+    /// True while the driver waits for the end of a jump.
+    pub(crate) is_held: watch::Sender<bool>,
     pub(crate) requests: mpsc::Sender<Request>,
     pub(crate) back: mpsc::UnboundedSender<DiskReport>,
     pub(crate) lobby: Arc<Lobby>,
@@ -90,19 +92,16 @@ impl Handle {
         self.detail.borrow().clone()
     }
 
-    /// Reads the clocks, and says if a solo node must not sign with that time.
+    /// Reads the clocks, and says if the node must not sign with that time.
     #[doc(hidden)]
     pub fn read_clock(&self) -> (Now, Option<ClockJump>) {
         // Reading under the lock keeps the readings of all threads in order.
         let mut jumps = self.jumps.lock().unwrap_or_else(PoisonError::into_inner);
         let now = self.clock.now();
-        match jumps.check(now, uptime) {
-            Err(jump) if self.history.borrow().council().size() == 1 => (now, Some(jump)),
-            _ => (now, None),
-        }
+        (now, jumps.check(now, uptime).err())
     }
 
-    /// Returns the jump of the clock that keeps a solo node from signing.
+    /// Returns the jump of the clock that keeps the node from signing.
     #[doc(hidden)]
     pub fn clock_jump(&self) -> Option<ClockJump> {
         self.read_clock().1

@@ -111,6 +111,8 @@ pub(crate) struct Links {
     bulletins: Arc<dyn BulletinSink>,
     next_link: AtomicU64,
     clock: Clock,
+    /// True during a jump of the clock. The node then has no links, so that the others count it as down.
+    is_held: watch::Receiver<bool>,
     lines: Mutex<Budget>,
     /// The key that was turned away last. A node that waits to join calls every few seconds, and is logged once.
     last_stranger: Mutex<Option<VerifyingKey>>,
@@ -141,6 +143,7 @@ impl Links {
             bulletins,
             next_link: AtomicU64::new(1),
             clock: member.clock,
+            is_held: member.is_held.subscribe(),
             lines: Mutex::new(Budget::new(LINES.0, LINES.1, 0)),
             last_stranger: Mutex::default(),
             outgrown: Outgrown::new(member),
@@ -317,7 +320,7 @@ impl Links {
         member: ReplicaId,
         role: Role,
     ) {
-        let Some(peer) = self.peers.peer(member) else { return };
+        let Some(peer) = self.peers.peer(member).filter(|_| !*self.is_held.borrow()) else { return };
         let (name, outbox) = (&peer.name, &peer.outbox);
         let (read, write) = stream.into_split();
         let (mut receiver, mut sender) = (session.receiver(read, MAX_ENCODED), session.sender(write));
@@ -350,6 +353,7 @@ impl Links {
             // A replaced link ends at once, so that a member can't hold the buffers of many links with unfinished frames.
             () = outbox.replaced(link) => "a newer link took over",
             () = self.peers.gone(member, &peer.link_key) => "it left the council some time ago",
+            () = self.held() => "this node's clock has jumped",
         };
         if self.may_tell() {
             info!(member = %name, reason = ended, "link down");
@@ -357,6 +361,12 @@ impl Links {
         if open.close() {
             let _ = self.events.send((Event::Down(member), key, None)).await;
         }
+    }
+
+    /// Waits until the clock has jumped.
+    async fn held(&self) {
+        // The handle has the sender, and outlives the links.
+        let _ = self.is_held.clone().wait_for(|is_held| *is_held).await;
     }
 
     /// Handles addresses announced by members, and passes them on if they are new.

@@ -89,7 +89,7 @@ impl ExchangeThread {
         Ok(())
     }
 
-    /// Returns the time without a jump of a solo node's clock, which would make all mail and prekeys expire.
+    /// Returns the time without a jump of the clock, which would make all mail and prekeys expire.
     fn now(&self) -> Now {
         let Some(member) = self.standing.member() else { return self.clock.now() };
         let (mut now, jump) = member.read_clock();
