@@ -22,6 +22,6 @@ pub use records::{Growth, NewestRecords, RecordPosition, SizeSeries, Stretch};
 pub use redactions::{RedactedEntry, RedactionList, SearchAnswer};
 pub use sources::{HostJson, ProgressJson, SourceTermsJson, UploadTermsJson, WrittenJson};
 pub use standings::{LastEntry, SubjectAnswer};
-pub use status::{NodeStatus, RecoveryStatus, RejoinShown, Trouble, Urgency};
+pub use status::{NodeStatus, RecoveryStatus, RehearsalShown, RejoinShown, Trouble, Urgency};
 pub use submissions::{SubmittedChange, SubmittedOperation, SubmittedRecords};
 pub use summary::{Allowance, MemberSummary, WaitingVote};

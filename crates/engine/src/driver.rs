@@ -13,7 +13,8 @@ use std::{
 use jurat_crypto::Digest;
 use jurat_log::{TreeSize, UnixMillis};
 use jurat_member::{
-    Core, CouncilHistory, Effects, Event, Halt, MemberName, Sealed, Standing, internal::Absence,
+    Core, CouncilHistory, Effects, Event, Halt, MemberName, Sealed, Standing,
+    internal::{Absence, OtherHistory},
 };
 use jurat_pbft::{Evidence, Now, Sequence};
 use jurat_store::LogHead;
@@ -29,7 +30,7 @@ use crate::{
     flush_pace::{self, Brake, FlushPace},
     journal_writer::Job,
     ledger::StoredLedger,
-    link::Room,
+    link::{OUTGROWN, Room},
     lobby::Reservation,
     participation::Participation,
     rejoins::Rejoins,
@@ -56,6 +57,8 @@ pub(crate) enum Request {
     Date(DateRequest),
     /// Void the invitations that were signed up to this time.
     CallOff(UnixMillis),
+    /// Take a history from the operator, if it extends the known one.
+    History(Box<CouncilHistory>, oneshot::Sender<Result<bool, OtherHistory>>),
 }
 
 /// A request for the date of one more cosignature on the whole log: see [`Core::date_again`].
@@ -304,6 +307,9 @@ impl Driver {
                 }
                 Request::Confirm(entries, client) => confirmations.push((entries, client)),
                 Request::CallOff(time) => self.core.call_off(time),
+                Request::History(given, client) => {
+                    let _ = client.send(self.extend_history(&given));
+                }
                 Request::Date(DateRequest { size, root, now, date, durable }) => {
                     let may_date = self.watermark.as_ref().is_none_or(Watermark::may_date);
                     // The client may have gone.
@@ -329,6 +335,18 @@ impl Driver {
         for (client, refusals) in replies {
             let _ = client.send(refusals);
         }
+    }
+
+    /// Passes a history to the core, and links to the members that it names.
+    fn extend_history(&mut self, given: &CouncilHistory) -> Result<bool, OtherHistory> {
+        let is_alone = self.core.standing() == Standing::Member && self.core.replica().council().size() == 1;
+        let is_new = self.core.extend_history(given)?;
+        if is_new && is_alone && given.growth().is_some() {
+            self.shared.report_disk_failure(OUTGROWN.into());
+        } else if is_new {
+            self.shared.peers.update(self.core.known_history(), self.core.learners());
+        }
+        Ok(is_new)
     }
 
     fn flush_if_due(&mut self, now: Now) -> Result<(), Stopped> {
@@ -454,7 +472,7 @@ impl Driver {
 
     fn update_council(&mut self, effects: &mut Effects) {
         if effects.learner_changed || effects.council.is_some() {
-            self.shared.peers.update(self.core.history(), self.core.learners());
+            self.shared.peers.update(self.core.known_history(), self.core.learners());
         }
         if let Some(history) = effects.council.take() {
             self.shared.registry.set_council(&history);

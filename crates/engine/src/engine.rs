@@ -41,7 +41,7 @@ pub struct Setup {
     pub seed: Seed,
     /// The clock with which the core was [recovered](crate::recover).
     pub clock: Clock,
-    /// The council's history at the time when this node asked to join; `None` for a founder.
+    /// The council's history as far as the operator has given it, if at all.
     pub council: Option<CouncilHistory>,
     /// Addresses of the other members, by name, as `host:port`.
     pub addresses: BTreeMap<String, String>,
@@ -91,7 +91,7 @@ impl Engine {
 
         let network = core.genesis().network();
         let own_key = seed.signing_key(KeyUse::Link).verifying_key();
-        let peers = Arc::new(Peers::new(own_key, addresses, council, core.history()));
+        let peers = Arc::new(Peers::new(own_key, addresses, core.known_history()));
         let (events, event_queue) = mpsc::channel(EVENT_QUEUE);
         let (requests, request_queue) = mpsc::channel(EVENT_QUEUE);
         let (back, back_queue) = mpsc::unbounded_channel();

@@ -8,7 +8,7 @@ use std::{
 
 use jurat_crypto::Digest;
 use jurat_log::{TreeSize, UnixMillis};
-use jurat_member::{CouncilHistory, OrderRefusal};
+use jurat_member::{CouncilHistory, OrderRefusal, internal::OtherHistory};
 use jurat_pbft::Now;
 use jurat_store::LogReader;
 use tokio::sync::{mpsc, oneshot, watch};
@@ -202,6 +202,16 @@ impl Handle {
     #[doc(hidden)]
     pub async fn call_off(&self, time: UnixMillis) -> Result<(), Stopping> {
         self.requests.send(Request::CallOff(time)).await.map_err(|_| Stopping)
+    }
+
+    /// Gives the member a history that its operator trusts: see [`Core::extend_history`](jurat_member::Core::extend_history).
+    pub async fn extend_history(
+        &self,
+        given: CouncilHistory,
+    ) -> Result<Result<bool, OtherHistory>, Stopping> {
+        let (client, outcome) = oneshot::channel();
+        self.requests.send(Request::History(given.into(), client)).await.map_err(|_| Stopping)?;
+        outcome.await.map_err(|_| Stopping)
     }
 
     /// Stops the member because another part of the node can't write to the disk.

@@ -26,6 +26,7 @@ pub use counters::LinkCounters;
 pub(crate) use greeting::Greeting;
 pub(crate) use inflow::{Inflow, Room};
 pub(crate) use outbox::{Outbox, Parcel};
+pub(crate) use outgrown::OUTGROWN;
 pub use peers::{Known, Peer, Peers};
 
 type Sender = jurat_link::Sender<tokio::net::tcp::OwnedWriteHalf>;

@@ -1,12 +1,12 @@
 //! The node's own status.
 
 use jurat_api::{
-    internal::RecoveryStatus,
+    internal::{RecoveryStatus, RehearsalShown},
     status_json::{MemberStatus, ProtocolStatus, Status},
 };
 use jurat_member::{
     ClockTrouble, Core, Counters, Incompatible, Learner, Ledger, MemberName, ProtocolVersion, Standing,
-    internal::Absence,
+    internal::{Absence, RehearsalProgress},
 };
 use jurat_pbft::{Refusal, ReplicaId};
 use jurat_trust::RulesVersion;
@@ -113,7 +113,10 @@ impl Detail {
         };
         let invited = Some(core.learners()).filter(|learners| learners.len() > 1).unwrap_or_default();
         let invited = invited.into_iter().map(learner_status).collect();
-        let recovery = RecoveryStatus { invited, ..recovery_status(core, &ids, own) };
+        let rehearsal = core.rehearsal().map(|RehearsalProgress { source, downloaded, batches }| {
+            RehearsalShown { source: name(source), downloaded, batches }
+        });
+        let recovery = RecoveryStatus { invited, rehearsal, ..recovery_status(core, &ids, own) };
         let votes =
             |member: &&MemberStatus| member.connected && !recovery.without_vote.contains(&member.name);
         let has_quorum = if standing == Standing::Former || (standing == Standing::Member && is_stuck) {
@@ -266,6 +269,7 @@ fn recovery_status<L: Ledger>(core: &Core<L>, members: &[ReplicaId], own: Replic
         newest_epoch: core.is_behind_step().then(|| core.replica().newest_council().epoch().0),
         lacks_confirmation: core.lacks_confirmation(),
         needs_history: core.needs_newer_history(),
+        deceived: core.is_deceived(),
         ..RecoveryStatus::default()
     }
 }

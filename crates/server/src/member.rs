@@ -17,6 +17,7 @@ use crate::{
     bulletins::{Bulletins, OwnerAccess, Standing},
     config::later::LaterSettings,
     directory::{
+        council_files,
         data_watch::DataWatch,
         last_backup::LastBackup,
         last_run::LastRun,
@@ -111,6 +112,7 @@ pub async fn run_with(
 
     let (data_watch, stop) = DataWatch::start(&config.data, stop)?;
     tokio::spawn(call_off.clone().watch(member.clone(), stopped.clone()));
+    tokio::spawn(council_files::watch_history(config.council.clone(), member.clone(), stopped.clone()));
     let outgrown = member.outgrown.clone();
 
     let reader = member.reader.clone();
@@ -183,11 +185,7 @@ pub async fn run_with(
         None => (None, Ok(())),
     };
     let owner_task = tokio::spawn(owner_access.serve(dir.path(), bulletins.clone(), stopped.clone())?);
-    tokio::spawn(crate::directory::council_files::keep_current(
-        config.council.clone(),
-        history,
-        stopped.clone(),
-    ));
+    tokio::spawn(council_files::keep_current(config.council.clone(), history, stopped.clone()));
     last_stop::clear(&config);
     RestoreDate::of(&config.data).clear();
     let mirror_task = tokio::spawn(mirrors.run(stopped.clone()));
@@ -208,10 +206,7 @@ pub async fn run_with(
     };
     let outcome = Box::pin(run).await;
     // With this history beside it, the old data doesn't start again.
-    outgrown
-        .get()
-        .into_iter()
-        .for_each(|history| crate::directory::council_files::keep(&config.council, history));
+    outgrown.get().into_iter().for_each(|history| council_files::keep(&config.council, history));
     let _ = stop_tasks.send(true);
     // This also ends the streams, which would keep their connections open.
     bulletins.stop();

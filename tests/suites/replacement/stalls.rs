@@ -1,6 +1,6 @@
-//! A member knows of a replacement, and finds nobody who has the batches before it.
+//! A member has missed a replacement, and finds too few of the members that it knows.
 
-use jurat_tests::{jurat, until};
+use jurat_tests::{jurat, path, until, until_true};
 
 use super::Scene;
 
@@ -26,4 +26,41 @@ fn a_member_that_is_stuck_in_an_ended_epoch_names_the_present_members() {
     assert!(!shown.contains("node-2") && !shown.contains("connected, up to date"), "{shown}");
     let report = jurat(["doctor", council.members()[3].dir.to_str().unwrap()]).stdout;
     assert!(report.contains("node-3 can't be reached") && !report.contains("node-2 can't"), "{report}");
+}
+
+#[test]
+fn a_member_without_a_quorum_asks_for_the_newest_history_and_takes_it_while_it_runs() {
+    let mut scene = Scene::new(4);
+    scene.council.kill(3);
+    let change = scene.request(&["replace", "--member", "node-2"], &[0, 1, 2]);
+    let _newcomer = scene.start_newcomer();
+    let council = &scene.council;
+    jurat(["council", "submit", &change, "--node", &council.url(0)]).success();
+    scene.until_newcomer_is_member();
+    let newest = council.http(0).get("/api/v1/council").unwrap().text().to_owned();
+    (0..3).for_each(|member| council.kill(member));
+
+    // The newcomer calls, and proves nothing by that.
+    council.run(3);
+    until_true("the newcomer's call", || council.log(3).contains("turned away"));
+    let (dir, file) = (&council.members()[3].dir, council.members()[3].dir.join("council.json"));
+    let shown = jurat(["status", path(dir)]).stdout;
+    assert!(shown.contains(&format!("jurat council show URL --keep {}", path(&file))), "{shown}");
+    assert!(shown.contains("waiting for node-1, node-2, node-3") && !file.exists(), "{shown}");
+
+    let ignored = || council.log(3).matches("history in this file is ignored").count();
+    let elsewhere = Scene::new(1).council.http(0).get("/api/v1/council").unwrap().text().to_owned();
+    for (before, bad) in [&newest[..newest.len() / 2], &elsewhere].into_iter().enumerate() {
+        council.give_history(3, bad);
+        until_true("a warning", || ignored() > before);
+        assert!(council.status(3).unwrap()["newest_epoch"].is_null());
+    }
+
+    std::fs::remove_file(&file).unwrap();
+    jurat(["council", "show", &scene.newcomer_url(), "--keep", path(&file)]).success();
+    until_true("the member to take it", || council.status(3).unwrap()["newest_epoch"] == 1);
+    council.run(0);
+    let url = council.url(3);
+    until_true("the member to be ready", || council.http(3).get("/readyz").unwrap().status == 200);
+    scene.attest(&url);
 }

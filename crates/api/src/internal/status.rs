@@ -94,6 +94,23 @@ pub struct RecoveryStatus {
     /// absent.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub needs_history: bool,
+    /// Only while the node downloads the rest of an ended epoch from one neighbour, to check it as a whole.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rehearsal: Option<RehearsalShown>,
+    /// True if retired keys have deceived this node, so that it can't catch up without a rejoin. Otherwise absent.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub deceived: bool,
+}
+
+/// The progress of a download that a node checks as a whole.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct RehearsalShown {
+    /// The name of the node that sends the batches.
+    pub source: String,
+    /// Number of batches that have arrived.
+    pub downloaded: u64,
+    /// Number of batches that the node lacks of the epoch.
+    pub batches: u64,
 }
 
 /// A member's return with a new voting key.

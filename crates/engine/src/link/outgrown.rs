@@ -24,7 +24,7 @@ use crate::{Detail, Handle, driver::DiskReport};
 const PATIENCE: Duration = Duration::from_secs(1);
 
 /// The reason for which an old copy stops.
-const OUTGROWN: &str = "a member has proven that this solo log grew into a council, so this data is an old copy, and \
+pub(crate) const OUTGROWN: &str = "a member has proven that this solo log grew into a council, so this data is an old copy, and \
     whatever it has logged since is a fork: run 'jurat council rejoin'; docs/growing.md";
 
 /// Both ends of the notice.

@@ -109,9 +109,6 @@ pub struct Peers {
     own_key: VerifyingKey,
     /// Configured addresses, by name. They override those in the history.
     addresses: BTreeMap<String, String>,
-    /// The history that a newcomer was given. It determines the members until the newcomer has executed as
-    /// much of the log.
-    given: Option<CouncilHistory>,
     known: watch::Sender<Arc<Known>>,
 }
 
@@ -120,11 +117,10 @@ impl Peers {
     pub(crate) fn new(
         own_key: VerifyingKey,
         addresses: BTreeMap<String, String>,
-        given: Option<CouncilHistory>,
         history: &CouncilHistory,
     ) -> Self {
         let nobody = Arc::new(Known { own_id: NO_ID, peers: BTreeMap::new() });
-        let peers = Self { own_key, addresses, given, known: watch::Sender::new(nobody) };
+        let peers = Self { own_key, addresses, known: watch::Sender::new(nobody) };
         peers.update(history, Vec::new());
         peers
     }
@@ -137,7 +133,6 @@ impl Peers {
     /// Updates the peers to the council's history, and to the nodes that catch up before they join. Queues of
     /// nodes that stay are kept.
     pub(crate) fn update(&self, history: &CouncilHistory, learners: Vec<Learner>) {
-        let history = self.furthest(history);
         let before = self.all();
         let present: BTreeSet<ReplicaId> = history.council().members().collect();
         let mut known = Known { own_id: NO_ID, peers: BTreeMap::new() };
@@ -188,12 +183,6 @@ impl Peers {
     fn addresses_of(&self, name: &str, joined_at: Option<String>, is_shared: bool) -> Vec<String> {
         let configured = self.addresses.get(name).cloned();
         joined_at.filter(|_| is_shared || configured.is_none()).into_iter().chain(configured).collect()
-    }
-
-    /// Returns the longer of the given history and the executed one. Both begin with the same genesis.
-    fn furthest<'h>(&'h self, history: &'h CouncilHistory) -> &'h CouncilHistory {
-        let longer = |given: &&CouncilHistory| given.steps().len() > history.steps().len();
-        self.given.as_ref().filter(longer).unwrap_or(history)
     }
 
     /// Returns the peers at this time.

@@ -17,6 +17,11 @@ impl Labelled for EarlyLink {
     const LABEL: &[u8] = b"\xffearly link";
 }
 
+/// A history contradicts the one that a node knows.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
+#[error("it contradicts the history that this node knows")]
+pub struct OtherHistory;
+
 /// The sources of a node's knowledge about later epochs.
 #[derive(Debug, Default)]
 pub(super) struct KnownSteps {
@@ -42,6 +47,26 @@ impl<L: Ledger> Core<L> {
             Ok(()) => self.load_known_steps(),
             Err(halt) => self.halt(halt),
         }
+    }
+
+    /// Gives a running node a history that its operator trusts. Returns true if it is longer than the
+    /// [known one](Self::known_history), and otherwise changes nothing. Fails if it contradicts the known one.
+    pub fn extend_history(&mut self, given: &CouncilHistory) -> Result<bool, OtherHistory> {
+        let known = self.known_history();
+        if known.continues(given) {
+            return Ok(false);
+        }
+        if !given.continues(known) {
+            return Err(OtherHistory);
+        }
+        self.expect_history(given);
+        Ok(true)
+    }
+
+    /// Returns the longer of the given history and the executed one. It names the nodes to which this one links.
+    #[must_use]
+    pub fn known_history(&self) -> &CouncilHistory {
+        self.given_history().filter(|given| given.epoch() > self.history.epoch()).unwrap_or(&self.history)
     }
 
     /// Fails if the given history has another step at the place of an executed one.
@@ -192,13 +217,15 @@ impl<L: Ledger> Core<L> {
     }
 
     /// Returns true if this node should be given the newest history. Without it, a newcomer relies on the keys of an ended
-    /// epoch, and a member can't link to those who have joined since.
+    /// epoch, and a member can't link to those who have joined since. A [rehearsal](Self::rehearsal) may finish first.
     #[doc(hidden)]
     pub fn needs_newer_history(&self) -> bool {
-        let known = self.given_history().map_or(Epoch(0), CouncilHistory::epoch).max(self.history.epoch());
+        let known = self.known_history().epoch();
         let reported = self.heard.keys().filter_map(|id| Some(self.replica.status_of(*id)?.epoch));
         let is_outdated = reported.chain([self.present_council().epoch()]).any(|epoch| epoch > known);
-        is_outdated && (self.standing() == Standing::Newcomer || self.lacks_confirmation())
+        is_outdated
+            && self.rehearsal().is_none()
+            && (self.standing() == Standing::Newcomer || self.lacks_confirmation())
     }
 }
 

@@ -8,6 +8,8 @@ mod draft;
 mod proven;
 mod trial;
 
+use std::collections::BTreeSet;
+
 use jurat_crypto::Digest;
 use jurat_log::internal::Redaction;
 use jurat_pbft::{EpochLink, Recipient, ReplicaId, Sequence};
@@ -37,6 +39,19 @@ pub(super) struct Rehearsal {
     failures: u32,
     /// Earliest time of the next download.
     retry_at: u64,
+    /// The sources whose batches were false or too large.
+    refused: BTreeSet<ReplicaId>,
+}
+
+/// The progress of a node that downloads the rest of an ended epoch from one neighbour, to check it as a whole.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct RehearsalProgress {
+    /// The neighbour.
+    pub source: ReplicaId,
+    /// Number of batches that it has sent.
+    pub downloaded: u64,
+    /// Number of batches that the node lacks of the epoch.
+    pub batches: u64,
 }
 
 #[derive(Debug)]
@@ -85,6 +100,21 @@ impl Rehearsal {
 }
 
 impl<L: Ledger> Core<L> {
+    /// Returns the progress of a rehearsal that is worth waiting for: its source has sent batches, and never any that were
+    /// refused. A restart or a newer history would discard the download.
+    #[must_use]
+    pub fn rehearsal(&self) -> Option<RehearsalProgress> {
+        let Rehearsal { download, source, refused, .. } = &self.confirmation.as_ref()?.rehearsal;
+        let download = download.as_ref()?;
+        let downloaded = download.trial.batches.len() as u64;
+        let batches = self.replica.closing_link()?.sequence().0.saturating_sub(download.after.0);
+        (downloaded > 0 && !refused.contains(source)).then_some(RehearsalProgress {
+            source: *source,
+            downloaded,
+            batches,
+        })
+    }
+
     /// Takes the next step of a rehearsal, or begins one if the confirmations have stalled or can't suffice.
     pub(super) fn pursue_rehearsal(&mut self) {
         let Some(last) = self.replica.closing_link().map(EpochLink::sequence) else { return };
@@ -201,6 +231,7 @@ impl<L: Ledger> Core<L> {
                     rehearsal.fail(now.saturating_add(timeout));
                 }
             }
+            rehearsal.refused.extend(rehearsal.download.is_none().then_some(from));
         }
         if let Some(state) = &mut self.confirmation {
             state.rehearsal = rehearsal;

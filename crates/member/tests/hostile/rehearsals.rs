@@ -8,7 +8,7 @@ use jurat_log::{
 };
 use jurat_member::{
     Core, CouncilHistory, DecidedBatch, EntryBytes, Event, Frame, Keys, Ledger as _, Limits, Record,
-    internal::{Extension as _, records_for_rejoin},
+    internal::{Extension as _, OtherHistory, RehearsalProgress, records_for_rejoin},
 };
 use jurat_pbft::{Batch, Epoch, Message, ReplicaId, RequestDigest, Sequence};
 use jurat_trust::RevocationTerms;
@@ -328,10 +328,52 @@ fn a_node_reports_a_rehearsed_entry_that_a_retired_council_has_invented() {
     scene.send(TRAITOR, proof);
     scene.give(&scene.history.clone());
     scene.set_room(usize::MAX);
+    scene.world.run(20_000);
+    assert!(scene.laggard().lacks_confirmation() && !scene.laggard().is_deceived(), "a member may have it");
+
     scene.world.connect(&[LAGGARD], &[4, 5]);
     scene.world.run(20_000);
     assert_eq!(scene.laggard().replica().executed(), Sequence(2));
-    assert!(scene.laggard().lacks_confirmation());
+    assert!(scene.laggard().lacks_confirmation() && scene.laggard().is_deceived());
+}
+
+#[test]
+fn a_rehearsal_shows_its_progress_until_its_source_has_lied() {
+    let mut scene = Scene::new();
+    scene.send_links();
+    scene.offer_source(TRAITOR);
+    assert_eq!(scene.laggard().rehearsal(), None);
+
+    let first = Frame::Batches(scene.batches[..1].to_vec());
+    scene.send(TRAITOR, first.clone());
+    let progress =
+        RehearsalProgress { source: ReplicaId(TRAITOR), downloaded: 1, batches: scene.batches.len() as u64 };
+    assert_eq!(scene.laggard().rehearsal(), Some(progress));
+    scene.world.run(7_000);
+    assert!(scene.laggard().lacks_confirmation() && !scene.laggard().needs_newer_history());
+
+    let mut without_entries = scene.batches[1].clone();
+    without_entries.entries.clear();
+    scene.send(TRAITOR, Frame::Batches(vec![without_entries]));
+    scene.world.run(1_500);
+    scene.send(TRAITOR, first);
+    assert!(scene.laggard().rehearsal().is_none() && scene.laggard().needs_newer_history());
+}
+
+#[test]
+fn a_running_node_takes_only_a_history_that_extends_its_own() {
+    let mut scene = Scene::new();
+    let mut outdated = founded();
+    outdated.push(scene.history.steps()[0].clone()).unwrap();
+    let other = CouncilHistory::new(support::genesis(5)).unwrap();
+
+    let core = &mut scene.world.processes.get_mut(&LAGGARD).unwrap().core;
+    assert_eq!(core.extend_history(&scene.history), Ok(true));
+    assert_eq!(core.extend_history(&scene.history), Ok(false));
+    assert_eq!(core.extend_history(&outdated), Ok(false));
+    assert_eq!(core.extend_history(&other), Err(OtherHistory));
+    assert_eq!(core.known_history().epoch(), scene.history.epoch());
+    scene.assert_catches_up();
 }
 
 #[test]

@@ -1,20 +1,55 @@
-//! A member's `council.json` and `policy`, which follow each change of the council.
+//! A member's `council.json` and `policy`, which follow each change of the council. An operator may also put a longer
+//! history there.
 
 use std::{
     error::Error,
+    io::{self, ErrorKind},
     path::{Path, PathBuf},
     sync::Arc,
+    time::Duration,
 };
 
 pub use jurat_council::internal::policy_for_epoch;
+use jurat_crypto::Digest;
+use jurat_engine::Handle;
 use jurat_log::{Policy, read_saved_text};
 use jurat_member::CouncilHistory;
 use jurat_pbft::Epoch;
-use tokio::{sync::watch, task::spawn_blocking};
-use tracing::warn;
+use tokio::{sync::watch, task::spawn_blocking, time::timeout};
+use tracing::{info, warn};
 
 use super::replacement::{Kind, replace};
 use crate::config::read_bounded;
+
+/// Interval at which the history's file is checked for a change.
+const LOOK: Duration = Duration::from_secs(1);
+
+type Failure = Box<dyn Error + Send + Sync>;
+
+/// Offers a member the history in a file whenever that file has changed, until `stop` changes.
+pub(crate) async fn watch_history(file: PathBuf, member: Arc<Handle>, mut stop: watch::Receiver<bool>) {
+    let mut seen = Err(ErrorKind::NotFound);
+    while timeout(LOOK, stop.changed()).await.is_err() {
+        let path = file.clone();
+        let Ok(json) = spawn_blocking(move || read_bounded(&path)).await else { return };
+        let found = json.as_deref().map(Digest::of).map_err(io::Error::kind);
+        if std::mem::replace(&mut seen, found) != found
+            && let Err(error) = offer(&member, json).await
+        {
+            warn!(%error, path = %file.display(), "the council's history in this file is ignored");
+        }
+    }
+}
+
+async fn offer(member: &Handle, json: io::Result<Vec<u8>>) -> Result<(), Failure> {
+    let json = json?;
+    let history = spawn_blocking(move || read_saved_text(&json, CouncilHistory::from_kept_json)).await??;
+    let epoch = history.epoch().0;
+    if member.extend_history(history).await.unwrap_or(Ok(false))? {
+        info!(epoch, "took a newer history of the council from its file");
+    }
+    Ok(())
+}
 
 /// Keeps the history in a file, and the policy beside it, until `stop` changes.
 pub(crate) async fn keep_current(
@@ -40,7 +75,7 @@ pub(crate) fn keep(file: &Path, history: &CouncilHistory) {
     }
 }
 
-fn update(file: &Path, history: &CouncilHistory) -> Result<(), Box<dyn Error + Send + Sync>> {
+fn update(file: &Path, history: &CouncilHistory) -> Result<(), Failure> {
     let epoch = history.epoch();
     let stored =
         read_bounded(file).ok().and_then(|json| read_saved_text(&json, CouncilHistory::from_kept_json).ok());

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, VecDeque};
 
 use jurat_crypto::Digest;
 use jurat_log::internal::Redaction;
-use jurat_pbft::Checkpoint;
+use jurat_pbft::{Checkpoint, ReplicaId};
 use serde::{Deserialize, Serialize};
 
 use super::{RANGE, trial::Rehearsed};
@@ -20,6 +20,8 @@ pub(crate) struct ProvenBatches {
     end: Checkpoint,
     /// The digest of the council whose checkpoint has proven some of the stand-ins. The link doesn't prove those.
     relies_on: Option<Digest>,
+    /// True if that council is retired or false, so that the stand-ins were dropped.
+    is_doubted: bool,
     batches: VecDeque<Rehearsed>,
 }
 
@@ -45,17 +47,35 @@ impl<L: Ledger> Core<L> {
         self.rehearsed.as_ref().is_some_and(|proven| Some(proven.end) == self.known_end())
     }
 
+    /// Returns true if waiting can't help this node: a retired council has vouched for an entry of a rehearsed batch, and
+    /// an honest member that has the whole epoch doesn't supply it.
+    #[must_use]
+    pub fn is_deceived(&self) -> bool {
+        let Some(proven) = self.rehearsed.as_ref().filter(|proven| proven.is_doubted) else { return false };
+        let has_epoch = |id: &ReplicaId| {
+            self.is_present_member(*id)
+                && self.replica.is_connected(*id)
+                && self.replica.status_of(*id).is_some_and(|status| status.executed >= proven.end.sequence)
+        };
+        let present = self.present_council();
+        self.lacks_confirmation() && present.members().filter(has_epoch).count() > present.max_faulty()
+    }
+
     /// Journals all batches of a successful trial, before the first of them is executed.
     pub(super) fn keep_rehearsed(&mut self, batches: Vec<Rehearsed>, relies_on: Option<Digest>) {
-        self.rehearsed =
-            self.known_end().map(|end| ProvenBatches { end, relies_on, batches: batches.into() });
+        self.rehearsed = self.known_end().map(|end| ProvenBatches {
+            end,
+            relies_on,
+            is_doubted: false,
+            batches: batches.into(),
+        });
         let records = self.rehearsal_records();
         self.effects.records.extend(records);
     }
 
     /// Returns the records of the proven batches that are not executed.
     pub(crate) fn rehearsal_records(&self) -> Vec<Record> {
-        let Some(ProvenBatches { end, relies_on, batches }) = &self.rehearsed else { return Vec::new() };
+        let Some(ProvenBatches { end, relies_on, batches, .. }) = &self.rehearsed else { return Vec::new() };
         let record = |rehearsed: &Rehearsed| {
             let mut rehearsed = rehearsed.clone();
             rehearsed.entries.retain(|(_, entry)| Redaction::decode(&entry.0).is_some());
@@ -73,7 +93,7 @@ impl<L: Ledger> Core<L> {
             journaled.map(|record| (record.rehearsed.proof.sequence.0, record.rehearsed)).collect();
         let rest = self.replica.executed().next().0..=end.sequence.0;
         let batches: Option<_> = rest.map(|sequence| by_sequence.remove(&sequence)).collect();
-        self.rehearsed = batches.map(|batches| ProvenBatches { end, relies_on, batches });
+        self.rehearsed = batches.map(|batches| ProvenBatches { end, relies_on, is_doubted: false, batches });
     }
 
     /// Forgets the executed batches, and all of them if a given history has replaced their link. If the council that has
@@ -83,7 +103,8 @@ impl<L: Ledger> Core<L> {
         let present = *self.present_council().digest();
         self.rehearsed.take_if(|proven| {
             while proven.batches.pop_front_if(|first| first.proof.sequence <= executed).is_some() {}
-            if proven.relies_on.take_if(|council| *council != present).is_some() {
+            if !proven.is_doubted && proven.relies_on.is_some_and(|council| council != present) {
+                proven.is_doubted = true;
                 for rehearsed in &mut proven.batches {
                     rehearsed.entries.retain(|(_, entry)| Redaction::decode(&entry.0).is_none());
                 }
