@@ -71,8 +71,8 @@ fn a_member_that_is_far_behind_two_replacements_restores_the_quorum_under_load()
 
     replace_first(&council, gap);
     let _paper = replace_third(&council, &ports);
-    for former in [0, 2] {
-        until_is(&council, former, "former member", 2);
+    for (former, epoch) in [(0, 1), (2, 2)] {
+        until_is(&council, former, "former member", epoch);
         assert!(council.stop(former).success());
     }
     until_new_receipt(&load);
