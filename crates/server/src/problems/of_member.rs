@@ -169,6 +169,9 @@ impl Shared {
                           or restart the node";
             problems.insert(0, Urgency::Wrong.of("clock", jump.to_string(), advice));
             status.clock = Some(jump.to_string());
+            // The rest of the status is from before the jump, which has closed the links.
+            status.members.iter_mut().for_each(|member| member.connected &= member.name == status.name);
+            status.has_quorum &= status.quorum == 1;
         } else if let Some(outage) = self.member.copy_outage() {
             let advice = "bring the copy back. For an urgent withdrawal, set 'synchronous = false' under [publish] in \
                           node.toml and restart the node, unless its disk may have been rolled back";

@@ -2,7 +2,7 @@
 
 use jurat_api::{
     internal::{
-        RecoveryStatus, RejoinShown, Trouble,
+        RecoveryStatus, RehearsalShown, RejoinShown, Trouble,
         Urgency::{Note, Warning, Wrong},
         counts,
     },
@@ -92,7 +92,7 @@ pub(crate) fn problems_of_status(
         let level = if status.has_quorum { Warning } else { Wrong };
         problems
             .extend(status.other_networks().map(|found| level.of("network", found, OTHER_NETWORK_ADVICE)));
-        problems.extend(council(status, alarms));
+        problems.extend(council(status, recovery, alarms));
     }
 
     for name in &recovery.not_cosigning {
@@ -134,7 +134,7 @@ pub(crate) fn problems_of_status(
     problems
 }
 
-fn council(status: &Status, alarms: &[Alarm]) -> Option<Trouble> {
+fn council(status: &Status, recovery: &RecoveryStatus, alarms: &[Alarm]) -> Option<Trouble> {
     let absent = status.members.iter().filter(|member| !member.connected);
     let absent: Vec<&str> = absent.map(|member| member.name.as_str()).collect();
     let connected = status.members.len() - absent.len();
@@ -159,13 +159,23 @@ fn council(status: &Status, alarms: &[Alarm]) -> Option<Trouble> {
             "this node was removed from the council",
             with_doctor("it only serves what it has. Its mail stays here, so check that before you stop it"),
         ),
-        _ if !status.has_quorum => {
-            let missing = status.waiting_for.join(", ");
-            Wrong.of("council", count, format!("nothing is ordered before more of them are back: {missing}"))
-        }
+        _ if !status.has_quorum => Wrong.of("council", count, without_quorum(&status.waiting_for, recovery)),
         _ if absent.is_empty() => return None,
         _ => Warning.of("council", count, format!("ask the operators of {}", absent.join(", "))),
     })
+}
+
+/// Returns the advice for a member without a quorum. It turns away callers that its history lacks, so it can't tell
+/// whether the missing members are down or were replaced.
+fn without_quorum(missing: &[String], recovery: &RecoveryStatus) -> String {
+    if recovery.rehearsal.is_some() {
+        return "this node links to the members that have joined since, once it has caught up".into();
+    }
+    let wait = format!("nothing is ordered before more of them are back: {}", missing.join(", "));
+    if recovery.needs_history {
+        return wait;
+    }
+    format!("{wait}. The council may also have changed. If so, {}", fetch_history())
 }
 
 fn sources(following: &FollowingStatus, copied: u64) -> Vec<Trouble> {
@@ -204,19 +214,41 @@ fn epochs(recovery: &RecoveryStatus, epoch: u64) -> Vec<Trouble> {
         problems.push(Warning.of("epoch", found, advice));
     }
     if recovery.needs_history {
-        let advice = format!(
-            "stop the node, get the newest history from a member that you trust, and start it again:{}",
-            Command::new("jurat council show URL --keep DIR/council.json").line()
-        );
-        problems.push(Warning.of("epoch", "the council has changed since this node's history", advice));
+        problems.push(Warning.of(
+            "epoch",
+            "the council has changed since this node's history",
+            fetch_history(),
+        ));
     }
-    if recovery.lacks_confirmation {
+    if let Some(RehearsalShown { source, downloaded, batches }) = &recovery.rehearsal {
+        let found = format!(
+            "this node is downloading the rest of epoch {epoch} from {source}, to check it as a whole: {downloaded} of \
+             {batches} batches"
+        );
+        problems.push(Warning.of("epoch", found, "let it finish, since a restart would lose the download"));
+    } else if recovery.deceived {
+        let found = format!(
+            "retired keys have given this node an entry of epoch {epoch} that the present members lack"
+        );
+        let advice = format!(
+            "waiting won't help. While a quorum of the others runs, stop the node and rejoin:{}",
+            Command::new("jurat council rejoin DIR").line()
+        );
+        problems.push(Wrong.of("epoch", found, advice));
+    } else if recovery.lacks_confirmation {
         let found =
             format!("too few present members have confirmed the batches of epoch {epoch}, which has ended");
         let advice = "the node continues once more of them are linked and up to date: docs/operating.md, \"After a change\"";
         problems.push(Warning.of("epoch", found, advice));
     }
     problems
+}
+
+fn fetch_history() -> String {
+    format!(
+        "get the newest history from a member that you trust, which this node then reads by itself:{}",
+        Command::new("jurat council show URL --keep DIR/council.json").line()
+    )
 }
 
 fn recoveries(recovery: &RecoveryStatus, own: &str) -> Vec<Trouble> {
@@ -242,4 +274,27 @@ fn recoveries(recovery: &RecoveryStatus, own: &str) -> Vec<Trouble> {
         problems.push(level.of("recovery", format!("{member} rejoined at {time} after {cause}"), advice));
     }
     problems
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn said(recovery: &RecoveryStatus) -> String {
+        let problems =
+            epochs(recovery, 0).into_iter().map(|problem| format!("{}; {}\n", problem.found, problem.advice));
+        problems.chain([without_quorum(&["node-1".into()], recovery)]).collect()
+    }
+
+    #[test]
+    fn a_node_is_told_to_rejoin_only_if_deceived_and_to_do_nothing_while_it_rehearses() {
+        let stuck = RecoveryStatus { lacks_confirmation: true, ..RecoveryStatus::default() };
+        assert!(said(&stuck).contains("jurat council show") && !said(&stuck).contains("rejoin"));
+        assert!(said(&RecoveryStatus { deceived: true, ..stuck.clone() }).contains("jurat council rejoin"));
+
+        let rehearsal = Some(RehearsalShown { source: "node-2".into(), downloaded: 9, batches: 61 });
+        let rehearsing = said(&RecoveryStatus { rehearsal, ..stuck });
+        assert!(rehearsing.contains("9 of 61 batches"), "{rehearsing}");
+        assert!(!rehearsing.contains("jurat ") && !rehearsing.contains("more of them"), "{rehearsing}");
+    }
 }
