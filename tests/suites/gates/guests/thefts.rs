@@ -7,22 +7,26 @@ use std::{
     os::unix::net::UnixStream,
 };
 
-use jurat_tests::{Node, Relay};
+use jurat_tests::{Council, Node, Ports, Relay};
 use serde_json::Value;
 
 use super::Newsroom;
 use crate::recovery::copy;
 
-const REPORT: &str = "federation revoke-key DIR4 --with-successors --stolen-since 2025-03-01 --as fed:node-4 --key spare.key --node URL1";
+const REPORT: &str =
+    "federation revoke-key DIR4 --stolen-since 2025-03-01 --as fed:node-4 --key spare.key --node URL1";
 
 impl Newsroom {
     /// Starts a council whose last member has a spare admin key. Returns that member's address too.
     fn with_spare() -> (Self, String) {
-        let room = Self::start();
-        room.run("keygen --name spare -o spare.key").success();
-        room.until("federation add-keys spare.key --threshold 1 --key DIR4 --key spare.key --node URL1", "");
-        let address = room.json("dm address --node URL4")["address"].as_str().unwrap().to_owned();
-        (room, address)
+        Self::start().add_spare()
+    }
+
+    fn add_spare(self) -> (Self, String) {
+        self.run("keygen --name spare -o spare.key").success();
+        self.until("federation add-keys spare.key --threshold 1 --key DIR4 --key spare.key --node URL1", "");
+        let address = self.json("dm address --node URL4")["address"].as_str().unwrap().to_owned();
+        (self, address)
     }
 
     /// Runs a copy of the last member's disk, which reaches no other member. Returns the node and its URL.
@@ -148,6 +152,26 @@ fn a_source_who_names_a_second_member_writes_to_no_seized_node() {
     assert!(inbox.contains("early") && !inbox.contains("late"), "{inbox}");
     // A source who names only the seized node can't be warned.
     room.run(&tip(&format!("--node {thief}"), "alone")).success();
+}
+
+#[test]
+fn under_rules_without_records_the_whole_log_is_the_second_members_proof() {
+    let council = Council::found();
+    for (number, member) in council.members().iter().enumerate() {
+        let file = member.dir.join("genesis.json");
+        let mut genesis: Value = serde_json::from_slice(&fs::read(&file).unwrap()).unwrap();
+        genesis["registry_rules"] = 4.into();
+        fs::write(file, genesis.to_string()).unwrap();
+        council.run(number);
+    }
+    council.until_connected();
+    let (room, old) = Newsroom { council, ports: Ports::reserve(), calendar: None }.add_spare();
+    let (_seized, thief) = room.seize();
+    let tip = format!("dm write --node {thief} --node URL1 --to {old} --text tip");
+
+    room.run(&tip).success();
+    room.run(REPORT).success();
+    room.assert_refused(&tip, "is reported stolen");
 }
 
 #[test]
