@@ -73,7 +73,8 @@ fn a_guest_that_is_let_in_as_advised_cannot_speak_for_the_newsroom() {
             );
             guide.follow("Letting it in");
         } else {
-            for step in printed.lines().filter(|line| line.starts_with("    jurat ")) {
+            let (admission, _) = printed.split_once("start it with:").unwrap();
+            for step in admission.lines().filter(|line| line.starts_with("    jurat ")) {
                 guide.shell(&step.replace("MEMBER_DIR", "press")).success();
             }
         }
