@@ -36,6 +36,7 @@ struct Inquiry<'a> {
     case: &'a Case,
     answers: Option<&'a dyn Answers>,
     keys: Option<&'a Keys>,
+    is_by_pack: bool,
     /// The federations whose attestors are colleagues of the trusted signers.
     federations: &'a BTreeSet<FederationId>,
     facts: Facts,
@@ -96,6 +97,7 @@ fn inquire(
         case,
         answers: asked.and_then(|asked| asked.answers.ok()),
         keys: asked.and_then(Asked::keys),
+        is_by_pack: asked.is_some_and(|asked| asked.way == Way::Pack),
         federations,
         facts: Facts { has_pins: case.verifier.has_pins(), wants_type, ..Facts::default() },
         candidates: BTreeMap::new(),
@@ -349,12 +351,7 @@ impl Inquiry<'_> {
         if self.is_silenced && self.facts.has_pins && !private_stands {
             self.doubt(Doubt::Incomplete, format!("a private file is not looked up; {}", Advice::Replay));
         }
-        // Only a pack answers without records of keys.
-        if self.answers.is_some()
-            && self.keys.is_none()
-            && self.facts.has_pins
-            && !self.facts.theirs.is_empty()
-        {
+        if self.is_by_pack && self.keys.is_none() && self.facts.has_pins && !self.facts.theirs.is_empty() {
             self.doubt(Doubt::KeyUnproven, lacked_by_pack("the proof that nobody reported the key stolen"));
         }
         if self.keys.is_none() && !verifier.federations.is_empty() && self.facts.strangers > 0 {

@@ -81,8 +81,8 @@ impl Inquiry<'_> {
         }
     }
 
-    /// Reads the findings about other files. Returns false at the first gap, since a source that fails would do so for each
-    /// of thousands of files.
+    /// Reads the findings about other files. Returns false at a log's first gap, since a source that fails would do so for each
+    /// of thousands of files. A pack is read to its end, so that it shows all the bad news that it proves.
     fn read_parts(
         &mut self,
         answers: &dyn Answers,
@@ -95,7 +95,9 @@ impl Inquiry<'_> {
             // The file's own statement often is the only one about its other sizes, but never about a folder's files.
             let need = if self.case.digest.is_some() { Need::Proof } else { Need::List };
             answers.prefetch(parts.iter().copied().map(need).collect());
-            parts.iter().all(|part| self.read_list(answers, part, About::Part, preferred, at_hand))
+            parts
+                .iter()
+                .all(|part| self.read_list(answers, part, About::Part, preferred, at_hand) || self.is_by_pack)
         })
     }
 
