@@ -210,6 +210,7 @@ def judge(jurat: str, case: Case) -> dict[str, object]:
     # The packages only check a proof, and leave its meaning to the caller.
     if "proof_valid" in verdict:
         verdict["valid"] = verdict.pop("proof_valid")
+        verdict.pop("outcome", None)
     texts = {kind: data.decode("latin-1") for kind, data in case.texts.items()}
     return {
         "texts": texts,

@@ -123,8 +123,8 @@ fn the_pack_and_the_proof_of_absence_keep_what_they_prove() {
     let saved = Saved::council("council/node-3");
     let mut packed = outcomes(saved.command("verify --pack evidence.zip"));
     packed.dedup();
-    // Only former members vouch for the pack's entries, so it proves only its bad news.
-    assert_eq!(packed, ["unchecked", "disputed", "stolen", "withdrawn"]);
+    // Only former members vouch for the entries from before the change, which so prove only bad news.
+    assert_eq!(packed, ["unchecked", "trusted", "unchecked", "disputed", "stolen", "withdrawn"]);
     saved.run("verify special/absent.txt --absent --proof absent.proof").success();
 }
 
