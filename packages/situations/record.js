@@ -122,14 +122,21 @@ class Newsroom extends Log {
   }
 
   /** Has the program attest a manifest. @param {string} id @param {string} line @param {Record<string, string>} contents */
-  manifest(id, line, contents) {
+  manifest(id, line, contents, finding = "") {
     for (const [path, file] of Object.entries(contents)) {
       files[file] ??= `${file}\n`;
       mkdirSync(dirname(this.path(`${id}/${path}`)), { recursive: true });
       this.write(`${id}/${path}`, files[file]);
     }
     const target = `${id}/${Object.keys(contents)[0].split("/")[0]}`;
-    this.submit(`attest ${target} ${line}`);
+    if (finding) {
+      // The program writes no such manifest, but readers may meet one.
+      this.run(`attest ${target} ${line} --caption ${finding} --print-dsse`);
+      this.write(`${target}.jurat.json`, String(this.read(`${target}.jurat.json`)).replace('"caption"', '"finding"'));
+      this.submit(`attest ${target}.jurat.json --type urn:jurat:manifest:v1 --no-names --key desk.key`);
+    } else {
+      this.submit(`attest ${target} ${line}`);
+    }
     files[id] = String(this.read(`${target}.jurat.json`));
     this.keep(id, String(this.read(`${target}.jurat.json.jurat`)));
   }
@@ -231,7 +238,7 @@ async function manifests(log) {
   log.manifest("dist-3", "--manifest --key stranger.key", { "dist/notes": "notes" });
   log.manifest("album", "--manifest --key desk.key", { "album/photo.jpg": "listed" });
   await log.say("listed.finding", "desk", FINDING);
-  log.manifest("fakes", '--manifest --key desk.key --predicate {"finding":"staged"}', { "album/photo.jpg": "staged" });
+  log.manifest("fakes", "--manifest --key desk.key", { "album/photo.jpg": "staged" }, "staged");
   log.manifest("private", "--private --key desk.key", { "photo.jpg": "memo" });
   log.manifest("planted", "--private --key stranger.key", { "photo.jpg": "planted-on" });
   await log.say("planted-on", "desk");

@@ -233,7 +233,8 @@ export class Month extends Stage {
   async byCommand({ key, files, caption, routine }, url) {
     const folder = this.newFolder();
     const paths = files.map((size) => `${folder}/${PATHS[size]}`).join(" --rendition ");
-    const options = [files.length > 1 && "--photo", caption && `--caption ${caption}`, routine && "--routine"];
+    const options = [files.length > 1 && "--photo", caption && `--caption ${caption}`];
+    options.push(routine ? "--routine" : "--vouch-again");
     // The policy names the fresh node, to which the command fails over.
     const nodes = `--node ${url} ${url === this.lagging ? "--policy log/policy" : ""}`;
     const { code, objects, said } = await this.command(
@@ -317,7 +318,7 @@ export class Month extends Stage {
 
   judge({ result, isNew, words, said }, { expected, current, caption, surroundings }) {
     const mayFail = surroundings === "outage" || surroundings === "garbage" || /about the file is withheld/.test(said);
-    if (result === "failed") return this.expect(mayFail && said.includes("skipped"), "the run fails", said);
+    if (result === "failed") return this.expect(mayFail && /skipped|not attested/.test(said), "the run fails", said);
     if (["closed", "proofless"].includes(surroundings) && result === "done") return undefined;
     if (expected === "skip") {
       return this.expect(result === "skipped" && /withdrawn/.test(said), "the file must be skipped", said);
@@ -402,7 +403,7 @@ export class Month extends Stage {
       const { code, said } = await this.command(
         `withdraw ${this.newFolder()}/${PATHS[file]} ${colleagues ? "--colleagues" : ""} --reason staged --key ${key}.key --node ${this.url}`,
       );
-      this.expect(code === Number(colleagues && hasOthers), `exit code ${code}`, said);
+      this.expect(code === Number(colleagues ? hasOthers : said.includes("still vouches")), `exit code ${code}`, said);
       return said;
     }
     const { result, said } = await (writer === "Python"

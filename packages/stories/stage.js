@@ -218,16 +218,29 @@ export class Stage extends Log {
     const predicates = {
       nothing: "",
       caption: `--caption ${words}`,
-      finding: `--predicate {"finding":"${words}"}`,
+      finding: `--finding ${words}`,
       remark: `--predicate {"remark":"${words}"}`,
       review: `--predicate {"grade":"${words}"} --type ${REVIEW_TYPE}`,
     };
-    const options = `${FORMS[form]} ${predicates[says]} ${name === "none" ? "--no-names" : ""}`;
-    await this.submit(`attest ${targets[task] ?? path} ${options} --key ${key}.key`);
+    const options = `${FORMS[form]} ${name === "none" ? "--no-names" : "--names"} --key ${key}.key`;
+    if (says === "finding" && form !== "entry") {
+      await this.attestFindingInManifest(path, words, options, key);
+    } else {
+      const again = task === "archive" || says === "finding" ? "" : "--vouch-again";
+      await this.submit(`attest ${targets[task] ?? path} ${predicates[says]} ${options} ${again}`);
+    }
 
     const signed = form === "entry" ? path : `${path}.jurat.json`;
     const manifest = form === "entry" ? undefined : String(this.read(signed));
     return { receipt: String(this.read(`${signed}.jurat`)), manifest };
+  }
+
+  /** The command writes no such manifest, but readers may meet one. */
+  async attestFindingInManifest(path, words, options, key) {
+    await this.command(`attest ${path} --caption ${words} ${options} --print-dsse`);
+    const manifest = `${path}.jurat.json`;
+    this.write(manifest, String(this.read(manifest)).replace('"caption"', '"finding"'));
+    await this.submit(`attest ${manifest} --type urn:jurat:manifest:v1 --no-names --public --key ${key}.key`);
   }
 
   /** A new address makes a new statement, even without words. */
@@ -260,7 +273,12 @@ export class Stage extends Log {
   /** Withdraws a file, and checks what the writer is told. @param {Event} event */
   async retract({ writer, key, file, reason, taken, left }) {
     const writers = {
-      command: () => this.submit(`withdraw ${this.newFolder()}/${PATHS[file]} --reason ${reason} --key ${key}.key`),
+      command: async () => {
+        const line = `withdraw ${this.newFolder()}/${PATHS[file]} --reason ${reason} --key ${key}.key`;
+        const { code, objects, said } = await this.command(`${line} --node ${this.url}`);
+        assert.ok(code === 0 || (code === 1 && left.length > 0), said);
+        return objects;
+      },
       Python: () => this.python.call("retract", { ...this.forPython(key, file), reason }),
       JavaScript: async () => {
         const rows = await withdrawOwn(PICTURES[file], reason, this.keys[key], this.url, this.anchor);
