@@ -28,7 +28,10 @@ impl Inquiry<'_> {
 
         let manifests = self.case.assessments.iter().filter(|given| given.report.manifest.is_some());
         let manifests = manifests.filter_map(|given| {
-            Some((given.holds.as_ref()?.verified.subject.sha256()?, Statement::of_receipt(given)))
+            let receipt = &given.holds.as_ref()?.verified;
+            // A trusted signer's endorsement in the log must not vouch for a file whose findings are not looked up.
+            let is_asked = asked.way != Way::Node || self.may_ask_about(&receipt.attestor.key().into());
+            Some((receipt.subject.sha256().filter(|_| is_asked)?, Statement::of_receipt(given)))
         });
         let mut subjects: BTreeMap<_, _> = manifests.collect();
         let digest = self.digest_to_ask(asked.way);
