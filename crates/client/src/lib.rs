@@ -29,7 +29,7 @@ pub mod internal {
         password::{
             allow_insecure_http, check_password, is_insecure_http_allowed, is_insecure_url, without_passwords,
         },
-        proxy::Proxy,
+        proxy::{Proxy, is_loopback_url},
         redirect::SendError,
         reticulum::{Line, base_url, check_private_url, http_url, is_private_url, is_url},
         silence::Lapse,

@@ -158,6 +158,32 @@ fn a_node_learns_only_of_files_that_are_public_already() {
 }
 
 #[test]
+fn a_stranger_who_repeats_a_manifest_hides_no_finding() {
+    let desk = Desk::start();
+    desk.attest("app --manifest");
+    desk.submit("attest app --finding malware -o findings/");
+    fs::remove_file(desk.user.path("app.jurat.json.jurat")).unwrap();
+    desk.submit("attest app --manifest -k impostor.key");
+    desk.expect("app", 1, "UNKNOWN SIGNER");
+    desk.expect("app --online", 1, "DISPUTED");
+}
+
+#[test]
+fn a_copy_of_the_log_is_read_whole() {
+    let desk = Desk::start();
+    desk.attest("good");
+    desk.attest("app");
+    desk.submit("withdraw app --reason backdoor");
+    desk.submit("log export copy");
+    let key: Vkey = desk.user.run("vkey own.key").success().stdout.trim().parse().unwrap();
+    let anchor = Anchor::parse(desk.log.http(0).get("/api/v1/council").unwrap().text()).unwrap();
+    let verifier =
+        Verifier::new(anchor).trust(key.key()).with_log(Location::new(desk.user.path("copy")).unwrap());
+    let outcome = |file: &str| verifier.verify_path(desk.user.path(file)).unwrap().outcome();
+    assert_eq!(["good", "app"].map(outcome), [Outcome::Trusted, Outcome::Withdrawn]);
+}
+
+#[test]
 fn any_known_node_is_asked() {
     let desk = Desk::start();
     desk.attest("app");
@@ -259,7 +285,13 @@ fn a_pin_remembers_its_proxy_and_plain_http_needs_consent() {
     desk.submit("find app");
     assert!((desk.relay.asked().len(), desk.relay.rounds()) == direct && !proxy.asked().is_empty());
 
-    // The proxy stands in for the network, so the name is never looked up.
+    // A proxy stands in for the network, and the relay catches what would go past it, so no name is looked up.
+    let run = |user: &User, line: &str| {
+        let mut command = user.command(line);
+        command.env("http_proxy", &desk.relay.url).env_remove("no_proxy").env_remove("NO_PROXY");
+        jurat_tests::finish(command)
+    };
+    run(&desk.user, "verify app --node http://other.invalid").success();
     let (plain, network) = (format!("--proxy {}", proxy.url), format!("--network {}", desk.log.network()));
     for (url, flags, is_allowed) in [
         ("http://log.invalid", "", false),
@@ -269,15 +301,15 @@ fn a_pin_remembers_its_proxy_and_plain_http_needs_consent() {
         ("http://ana:secret@log.invalid", "--insecure-http", true),
     ] {
         let (user, before) = (User::new(), proxy.asked().len());
-        let pinned = user.run(&format!("use {url} {flags} {plain}"));
+        let pinned = run(&user, &format!("use {url} {flags} {plain}"));
         assert_eq!(
             (pinned.code == Some(0), proxy.asked().len() > before),
             (is_allowed, is_allowed),
             "{pinned:?}"
         );
         if is_allowed {
-            user.run("status").success();
-            let typed = user.run("status --node http://ben:secret@log.invalid");
+            run(&user, "status").success();
+            let typed = run(&user, "status --node http://ben:secret@log.invalid");
             assert_eq!(typed.code == Some(0), flags == "--insecure-http", "{typed:?}");
         } else {
             assert!(
@@ -286,6 +318,7 @@ fn a_pin_remembers_its_proxy_and_plain_http_needs_consent() {
             );
         }
     }
+    assert_eq!((desk.relay.asked().len(), desk.relay.rounds()), direct);
     assert!(Location::new("http://ana:secret@log.invalid").is_err());
 }
 

@@ -12,6 +12,7 @@ use std::{
 use clap::{Arg, ArgAction, ArgMatches, Command, error::ErrorKind};
 use jurat_client::internal::{
     KnownNodes, Proxy, Servers, allow_insecure_http, check_password, is_insecure_http_allowed,
+    is_loopback_url,
 };
 use jurat_verify::internal::Signers;
 
@@ -51,9 +52,32 @@ pub(crate) fn with_proxy_flag(command: Command, path: &str) -> Command {
 
 /// Puts the pins' proxies into effect. A node has settings of its own.
 pub(crate) fn use_remembered_proxies(typed: &Typed<'_>, defaults: &Defaults) {
-    if !matches!(typed.needs().access, Access::Local | Access::LikeNode) {
-        defaults.pins.iter().for_each(Pin::use_proxy);
+    if matches!(typed.needs().access, Access::Local | Access::LikeNode) {
+        return;
     }
+    defaults.pins.iter().for_each(Pin::use_proxy);
+
+    // Any URL that no pin knows may be another node of the default log, unless it is about to be pinned as a new one.
+    let is_new_log = typed.path == "use" && typed.has("network");
+    let default = defaults.pins.first().filter(|_| !is_new_log);
+    let Some(proxy) = default.and_then(|pin| pin.proxy().ok()?) else { return };
+    for url in named_urls(typed, defaults) {
+        if !is_loopback_url(&url) && !defaults.pins.iter().any(|pin| pin.has_url_in(url.as_ref())) {
+            proxy.use_for_server(&url);
+        }
+    }
+}
+
+/// Returns the URLs that the user has typed, or has put into `JURAT_NODE`.
+fn named_urls(typed: &Typed<'_>, defaults: &Defaults) -> Vec<String> {
+    let proxies = typed.values("proxy");
+    let words = typed.words.iter().filter_map(|word| word.to_str());
+    let values =
+        words.map(|word| word.strip_prefix("--").and_then(|it| it.split_once('=')).map_or(word, |it| it.1));
+    let variable =
+        defaults.node_of_environment.as_deref().filter(|_| typed.takes("node") && !typed.has("node"));
+    let lists = values.filter(|value| proxies.iter().all(|proxy| proxy != value)).chain(variable);
+    lists.filter_map(|list| Servers::parse(list).ok()).flat_map(|servers| servers.named().to_vec()).collect()
 }
 
 /// Returns true if the user has typed `--insecure-http`, or set its variable.
@@ -65,26 +89,20 @@ pub(crate) fn allows_insecure_http(invocation: &Invocation) -> bool {
 ///
 /// Passwords that are stored already, in a pin or in a node's directory, then pass.
 pub(crate) fn check_passwords(typed: &Typed<'_>, defaults: &Defaults) -> Result<(), clap::Error> {
-    let proxies = typed.values("proxy");
-    let words = typed.words.iter().filter_map(|word| word.to_str());
-    let values =
-        words.map(|word| word.strip_prefix("--").and_then(|it| it.split_once('=')).map_or(word, |it| it.1));
-    let variable =
-        defaults.node_of_environment.as_deref().filter(|_| typed.takes("node") && !typed.has("node"));
-    let lists = values.filter(|value| proxies.iter().all(|proxy| proxy != value)).chain(variable);
-
     let is_pinned = |url: &String| {
         defaults
             .pins
             .iter()
             .any(|pin| pin.nodes().contains(url) || (pin.insecure_http && pin.has_url_in(url.as_ref())))
     };
-    let urls =
-        lists.filter_map(|list| Servers::parse(list).ok()).flat_map(|servers| servers.named().to_vec());
     if typed.takes("insecure-http") && !typed.has("insecure-http") {
         let refusal =
             |reason| clap::Error::raw(ErrorKind::InvalidValue, format!("{reason}, or add --insecure-http\n"));
-        urls.filter(|url| !is_pinned(url)).try_for_each(|url| check_password(&url)).map_err(refusal)?;
+        named_urls(typed, defaults)
+            .into_iter()
+            .filter(|url| !is_pinned(url))
+            .try_for_each(|url| check_password(&url))
+            .map_err(refusal)?;
     }
     allow_insecure_http();
     Ok(())

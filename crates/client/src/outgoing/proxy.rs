@@ -210,6 +210,11 @@ pub(super) fn address_of(host: &str) -> Option<IpAddr> {
     Some(host.trim_matches(['[', ']']).parse::<IpAddr>().ok()?.to_canonical())
 }
 
+/// Returns true if a URL leads to this machine.
+pub fn is_loopback_url(url: &str) -> bool {
+    url.parse::<Uri>().is_ok_and(|url| url.host().is_some_and(is_loopback))
+}
+
 /// Returns true if the host of a URL stands for this machine.
 pub(super) fn is_loopback(host: &str) -> bool {
     let last_label = host.trim_end_matches('.').rsplit('.').next().unwrap_or_default();
