@@ -11,7 +11,6 @@ use std::{
 };
 
 use clap::Args;
-use jurat_client::time::parse_rfc3339;
 use jurat_crypto::{Digest, Vkey};
 use jurat_log::SubjectProof;
 use jurat_trust::FederationId;
@@ -37,7 +36,7 @@ use crate::{
     Exit code 1 if nothing is found. Results come from the node; only a receipt proves them.\n\n\
     Example: jurat find report.pdf --prove -o report.proof --node http://127.0.0.1:8100\n\
     saves a proof of the file's entries, or of their absence, for\n\
-    'jurat verify report.pdf --proof report.proof --policy council.policy'.\n\n\
+    'jurat verify report.pdf --proof report.proof', and with --absent if it has none.\n\n\
     Example: jurat find report.pdf --log https://s3.example/bucket/log --policy council.policy\n\
     reads any copy of the log, and needs no node. Each entry shown is checked against the\n\
     checkpoint.\n\n\
@@ -69,7 +68,7 @@ pub(crate) struct Arguments {
     /// Where --follow keeps its position [default: in ~/.local/state/jurat]
     #[arg(long, value_name = "FILE", requires = "follow", conflicts_with_all = PROOF_FLAGS, conflicts_with_all = RANGE_FLAGS)]
     position: Option<PathBuf>,
-    /// Only attestations ordered at this time or later, such as 2026-11-20T08:00:00Z
+    /// Only attestations ordered at this time or later, such as 2026-11-20 or 2026-11-20T08:00:00Z
     #[arg(long, value_name = "TIME", value_parser = time)]
     since: Option<SystemTime>,
     /// Only attestations ordered before this time
@@ -114,8 +113,8 @@ const MOMENT_FLAGS: [&str; 4] = ["follow", "position", "since", "until"];
 const MAX_VKEY_FILE_BYTES: usize = 1024;
 
 fn time(text: &str) -> Result<SystemTime, String> {
-    let known = parse_rfc3339(text).and_then(|millis| UNIX_EPOCH.checked_add(Duration::from_millis(millis)));
-    known.ok_or_else(|| "a time is written as 2026-11-20T08:00:00Z".into())
+    let millis = crate::shared::operation_arguments::time(text)?.0;
+    UNIX_EPOCH.checked_add(Duration::from_millis(millis)).ok_or_else(|| "the time is out of range".into())
 }
 
 /// The thing to look for.

@@ -27,7 +27,7 @@ use crate::{
 #[command(after_help = "Example: jurat pack report.pdf --node http://127.0.0.1:8100 -o evidence.zip\n\
     writes a BagIt bag with the file, its attestations and withdrawals, proof that there are no others,\n\
     the records of their keys, the council's history, the verify page and a printable summary.\n\
-    'jurat verify --pack evidence.zip' checks it offline.\n\n\
+    'jurat verify --pack evidence.zip' checks it, with or without a network.\n\n\
     The files' manifests are packed too. A file that has changed, or that nobody attested, is refused.\n\
     The node learns the digest of every file, so a file that was attested privately needs --public.")]
 pub(crate) struct Arguments {

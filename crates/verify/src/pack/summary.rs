@@ -18,8 +18,9 @@ use crate::{
 };
 
 const INSTRUCTIONS: &str = "\
-This summary is not signed. To check the evidence, get the council's history from a source that
-you trust, not from this archive, and run: jurat verify --pack ARCHIVE.zip --council council.json
+This summary is not signed. To check the evidence, get the council's history and the signer's key
+from a source that you trust, not from this archive, and run:
+    jurat verify --pack ARCHIVE.zip --council council.json --attestor SIGNER.pub
 A valid statement shows that a key signed a file's digest by a certain time. It does not show that
 the file is true, or who holds the key: anyone can give a key any name.";
 
