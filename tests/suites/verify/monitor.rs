@@ -102,6 +102,6 @@ fn a_registry_operation_of_the_key_is_reported() {
     command.current_dir(dir).args(["find", &key, "--follow", "--node", &url, "--position", "position"]);
     let _monitor = Process(command.stderr(File::create(dir.join("err")).unwrap()).spawn().unwrap());
     // An entry with the time precedes each operation, and ten records of standing follow the first.
-    until_contains(&dir.join("err"), "registry operation: see 'jurat log entry 13'");
+    until_contains(&dir.join("err"), "registry operation:\n    jurat log entry 13");
     assert!(!fs::read_to_string(dir.join("err")).unwrap().contains("entry 1'"));
 }

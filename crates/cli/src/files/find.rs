@@ -167,7 +167,8 @@ fn print(found: &Found, output: Output) {
         Found::Statement(listing) => output.result(listing, || with_flags(&listing.to_string())),
         Found::Missing(missing) => output.result(missing, || missing.to_string()),
         Found::Operation(index) => {
-            output.complain(&format!("the key signed a registry operation: see 'jurat log entry {index}'"));
+            let show = jurat_text::Command::new("jurat log entry").operand(index, "INDEX");
+            output.complain(&format!("the key signed a registry operation:{}", show.line()));
         }
         Found::Warning(warning) => output.complain(&warning.to_string()),
         _ => {}
