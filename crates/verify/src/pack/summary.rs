@@ -50,7 +50,7 @@ pub(super) fn of(pack: &Pack, verdicts: &[Verdict]) -> String {
 fn changes(verdict: &Verdict) -> String {
     let mut text = String::new();
     for author in verdict.account().iter().flat_map(|account| &account.authors) {
-        if author.replaced.is_empty() && author.withdrawals.is_empty() {
+        if author.replaced.is_empty() && author.replaced_by.is_none() && author.withdrawals.is_empty() {
             continue;
         }
         text += &format!("\n{}\n", names::shown(verdict.path()));
