@@ -28,6 +28,9 @@ import { printable } from "./text.js";
 /** @import { Picked } from "./files.js" */
 /** @typedef {(context: Context) => Child[]} View */
 
+/** The node can't notice every proxy, so under another host the page asks for the status that is meant for visitors. */
+const STATUS_PATH = /^(localhost|127\.[\d.]+|\[::1\])$/.test(location.hostname) ? "status" : "status?public";
+
 /** @param {View} view @returns {View} */
 const atMembers = (view) => (context) => (context.status.following ? askMembers(context.status) : view(context));
 
@@ -76,7 +79,7 @@ export class Explorer {
 
   /** Reads the status. It never waits for a view's requests, which hang when the node's disk does. */
   async refresh() {
-    const response = await ask("status").catch(() => undefined);
+    const response = await ask(STATUS_PATH).catch(() => undefined);
     const isReadable = [response?.alarms, response?.problems].every(
       (list) => Array.isArray(list) && list.every(Boolean),
     );
