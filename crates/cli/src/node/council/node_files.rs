@@ -7,6 +7,7 @@ use std::{
     sync::Arc,
 };
 
+use hyper::Uri;
 use jurat_client::key_file;
 use jurat_crypto::{KeyName, SecretKey, Seed};
 use jurat_member::{Genesis, HttpUrl, Member, MemberName};
@@ -121,9 +122,13 @@ pub(super) fn listen(address: &str) -> Result<SocketAddr, Failure> {
 /// Returns the address to serve HTTP on so that the URL leads here. With `https` or without a port, there is a
 /// reverse proxy.
 pub(super) fn http_listen(url: &HttpUrl) -> Result<SocketAddr, Failure> {
-    let plain = url.as_str().strip_prefix("http://").and_then(|rest| rest.split('/').next());
-    let has_port = |host: &&str| host.rsplit_once(':').is_some_and(|(_, port)| port.parse::<u16>().is_ok());
-    plain.filter(has_port).map_or(Ok(BEHIND_PROXY), listen)
+    // Unlike `Url`, this keeps the port 80.
+    let plain = url
+        .as_str()
+        .parse::<Uri>()
+        .ok()
+        .filter(|url| url.scheme_str() == Some("http") && url.port().is_some());
+    plain.as_ref().and_then(Uri::authority).map_or(Ok(BEHIND_PROXY), |authority| listen(authority.as_str()))
 }
 
 /// Returns the configuration of a node, with a comment for each key.

@@ -3,6 +3,7 @@
 
 use std::net::SocketAddr;
 
+use hyper::{Uri, http::uri::Authority};
 use jurat_client::url::check_peer;
 use jurat_log::Origin;
 use jurat_member::{HttpUrl, PeerAddress};
@@ -51,8 +52,8 @@ impl Places {
         reachable::check(peer.as_str(), http.as_str()).map_err(Failure::Usage)?;
         let peer_listen = peer_listen.map_or_else(|| listen(peer.as_str()), Ok)?;
         let http_listen = http_at.map_or_else(|| http_listen(&http), Ok)?;
-        let authority =
-            http.as_str().split_once("://").map(|(_, rest)| rest.split('/').next().unwrap_or(rest));
+        let url = http.as_str().parse::<Uri>().ok();
+        let authority = url.as_ref().and_then(Uri::authority).map(Authority::as_str);
         if share_port(peer_listen, http_listen) || authority == Some(peer.as_str()) {
             return Err(Failure::Usage(format!(
                 "{peer} for members and {http} for readers lead to one port: the node listens for links on \

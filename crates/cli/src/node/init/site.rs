@@ -9,6 +9,7 @@ use std::{
 
 use jurat_crypto::Digest;
 use jurat_server::Config;
+use url::Url;
 
 use crate::shared::{files, node_dir::local_address};
 
@@ -31,11 +32,13 @@ impl Site {
         const FORM: &str =
             "give https://HOST or https://HOST:PORT without a path, such as https://log.example";
 
-        let authority = url.strip_prefix("https://").ok_or(FORM)?.trim_end_matches('/');
-        let (host, port) = match authority.split_once(':') {
-            Some((host, port)) => (host, port.parse::<NonZeroU16>().map_err(|_| FORM)?.get()),
-            None => (authority, HTTPS_PORT),
-        };
+        let parsed = Url::parse(url).map_err(|_| FORM)?;
+        let host = parsed.host_str().ok_or(FORM)?;
+        let port = NonZeroU16::new(parsed.port().unwrap_or(HTTPS_PORT)).ok_or(FORM)?.get();
+        let is_typed_as = |form: &String| url.trim_end_matches('/').eq_ignore_ascii_case(form);
+        if ![format!("https://{host}"), format!("https://{host}:{port}")].iter().any(is_typed_as) {
+            return Err(FORM);
+        }
         let is_label = |label: &str| {
             label.starts_with(char::is_alphanumeric)
                 && label.chars().all(|c| c.is_ascii_alphanumeric() || c == '-')
@@ -43,7 +46,7 @@ impl Site {
         if !host.split('.').all(is_label) {
             return Err(FORM);
         }
-        Ok(Self { host: host.to_ascii_lowercase(), port })
+        Ok(Self { host: host.into(), port })
     }
 
     /// Reads a configuration of nginx. A missing one is empty.
