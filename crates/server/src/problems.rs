@@ -29,7 +29,7 @@ pub use self::{
 pub(crate) use self::{
     hung_disk::DiskWatch,
     of_member::MemberProblems,
-    of_registry::{is_adopting, registration},
+    of_registry::is_adopting,
     of_status::{Alarm, AlarmKind, problems_of_status},
     own_directory::OwnDirectory,
 };

@@ -100,9 +100,8 @@ impl Succession {
     }
 
     /// Returns the command that ends a node's stolen key.
-    #[must_use]
-    pub fn report_of_theft(federation: &FederationId, seat: &Seat) -> String {
-        Self::revocation(federation, seat).flag("--node URL").to_string()
+    pub fn report_of_theft(federation: &FederationId, seat: &Seat) -> Command {
+        Self::revocation(federation, seat).flag("--node URL")
     }
 
     fn revocation(federation: &FederationId, seat: &Seat) -> Command {

@@ -1,5 +1,7 @@
 //! Every command of the program, and a place in which each of them works.
 
+mod pasted;
+
 use std::{collections::BTreeMap, fs};
 
 use jurat_crypto::{Digest, KeyName, NetworkId, SignatureType, SigningKey, Vkey};

@@ -64,7 +64,7 @@ pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     key_file::write(&path, &secret, passphrase.as_ref().map(|p| p.as_slice()))
         .map_err(Failure::unreachable)?;
     let made = Made { name: name.to_string(), vkey: vkey.to_string(), key: path };
-    output.result(&made, || made.vkey.clone());
+    output.document(&made, || made.vkey.clone());
     if !output.is_json() {
         output.complain(&format!(
             "wrote {}, fingerprint {}; whoever has this file can attest as {name}. That name is public for ever once \

@@ -47,6 +47,6 @@ pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         if arguments.cosigner || is_cosigner { SignatureType::CosignatureV1 } else { SignatureType::Ed25519 };
     let vkey = Vkey::new(name.clone(), kind, key).to_string();
     let shown = Shown { name: name.to_string(), vkey };
-    output.result(&shown, || shown.vkey.clone());
+    output.document(&shown, || shown.vkey.clone());
     Ok(())
 }

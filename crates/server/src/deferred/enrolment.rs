@@ -21,7 +21,7 @@ use crate::{
         enrolment::{Enrolment, PreparedKey},
     },
     http::Shared,
-    problems::{free_federation, registration},
+    problems::{free_federation, registration_of},
 };
 
 /// The name of the problems' check.
@@ -153,7 +153,7 @@ impl Member<'_> {
             )),
             (_, None) => {
                 let id = free_federation(self.name, |id| self.registry.federation(id).is_some());
-                registration(&id, self.name, &key.to_string(), file)
+                registration_of(&id, self.name, &key.to_string(), file)
             }
         };
         format!("either {DISMISSAL} to do without that key, or fetch {file} and run:{}", command.line())

@@ -202,7 +202,7 @@ fn no_federation(registry: &Registry, own: &Seat) -> Trouble {
         format!(
             "if you have one already, see docs/registry.md, \"Who votes\". Otherwise register one with a spare admin key:{}{}",
             keygen(name, "spare", "spare").line(),
-            registration(&id, name, "spare.pub", "spare.key").line()
+            registration_of(&id, name, "spare.pub", "spare.key").line()
         ),
     )
 }
@@ -219,7 +219,7 @@ pub fn free_federation(name: &str, is_taken: impl Fn(&FederationId) -> bool) -> 
 }
 
 /// Returns the command that registers a federation for the member in `DIR`, with a spare's public key and its file.
-pub(crate) fn registration(id: &str, name: &str, spare: &str, file: &str) -> Command {
+pub fn registration_of(id: &str, name: &str, spare: &str, file: &str) -> Command {
     Command::new("jurat federation register")
         .operand(id, "FEDERATION")
         .option("--name", name, "NAME")
@@ -227,12 +227,6 @@ pub(crate) fn registration(id: &str, name: &str, spare: &str, file: &str) -> Com
         .option("--admin", spare, "SPARE.pub")
         .flag("--key DIR")
         .path_option("--key", file, "SPARE.key")
-}
-
-/// Returns the line of that command.
-#[must_use]
-pub fn registration_of(id: &str, name: &str, spare: &str, file: &str) -> String {
-    registration(id, name, spare, file).line()
 }
 
 /// Returns the command that makes a member's key for a role, in the files `STEM.key` and `STEM.pub`.

@@ -69,14 +69,14 @@ pub(super) fn next_steps(name: &str, federation: &str, request: &Path, dir: &Pat
         "request: {}\nsend it to the log's operator, who signs it together with those of two other organisations\n\
          start the node, and keep it running:{}\n\
          once it is a member, compare its history with both other partners': docs/growing.md, \"Afterwards\"\n\
-         it can then vote; to propose as well, register a federation with a spare admin key:{}\n    {}",
+         it can then vote; to propose as well, register a federation with a spare admin key:{}{}",
         names::shown(request),
         Command::new("jurat run").path(dir, "DIR").line(),
         Command::new("jurat keygen")
             .option("--name", format!("{name}-spare"), "NAME")
             .flag("-o spare.key > spare.pub")
             .line(),
-        advice::for_directory(&registration_of(federation, name, "spare.pub", "spare.key"), dir)
+        advice::for_directory(&registration_of(federation, name, "spare.pub", "spare.key").line(), dir)
     )
 }
 
@@ -170,7 +170,7 @@ pub(super) fn advise_federations(client: &Client, change: &CouncilChange, output
     );
     for Newcomer { name, .. } in change.newcomers() {
         let federation = federation_name::free(Some(client), name.as_str());
-        output.say(&format!("  {}", registration_of(&federation, name.as_str(), "spare.pub", "spare.key")));
+        output.say(&format!("    {}", registration_of(&federation, name.as_str(), "spare.pub", "spare.key")));
     }
 }
 

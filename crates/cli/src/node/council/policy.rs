@@ -84,6 +84,6 @@ pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
         epoch: epoch.0,
         policy: policy.to_string(),
     };
-    output.result(&printed, || printed.policy.trim_end().to_owned());
+    output.document(&printed, || printed.policy.trim_end().to_owned());
     Ok(())
 }

@@ -263,8 +263,8 @@ impl Setup {
         left.extend(seating);
         if LastBackup::of(&node.config).read().is_none() {
             left.push(format!(
-                "{when} the node up, and keep the backup on another disk:\n    {}",
-                machine.backup()
+                "{when} the node up, and keep the backup on another disk:{}",
+                machine.backup().line()
             ));
         }
         left.extend(last_steps(&enrolment, &writer, url));

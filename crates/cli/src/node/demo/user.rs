@@ -44,8 +44,8 @@ impl User {
         let ended = command.output().await.map_err(Failure::unreachable)?;
         let [printed, complaints] = [&ended.stdout, &ended.stderr].map(|text| String::from_utf8_lossy(text));
         if !ended.status.success() {
-            let reason = complaints.lines().last().unwrap_or(&printed);
-            return Err(Failure::Unreachable(format!("'jurat {}' failed: {reason}", words.join(" "))));
+            let reason = complaints.lines().rfind(|line| !line.starts_with(' ')).unwrap_or(&printed);
+            return Err(Failure::Unreachable(format!("the step {:?} failed: {reason}", words.join(" "))));
         }
         serde_json::from_str(printed.lines().next().unwrap_or("null")).map_err(Failure::unreachable)
     }
@@ -61,7 +61,7 @@ impl User {
             let failure = match self.run(words).await {
                 Ok(answer) if is_right(&answer) => return Ok(answer),
                 Ok(answer) => {
-                    Failure::False(format!("'jurat {}' gave a wrong answer: {answer}", words.join(" ")))
+                    Failure::False(format!("the step {:?} gave a wrong answer: {answer}", words.join(" ")))
                 }
                 Err(failure) => failure,
             };

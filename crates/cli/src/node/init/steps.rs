@@ -15,7 +15,7 @@ use jurat_trust::FederationId;
 use super::site::Site;
 use crate::{
     Failure, names,
-    shared::{advice, node_data::foreign_places, node_dir::NodeDir},
+    shared::{node_data::foreign_places, node_dir::NodeDir},
 };
 
 /// Maximum length of the name of a directory that the service runs. A unit's whole name has at most 255 bytes.
@@ -43,7 +43,7 @@ fn can_run(Service { instance, .. }: &Service) -> bool {
 pub(super) fn left(node: &NodeDir, spare: Option<&Path>, is_sealed: bool) -> Vec<String> {
     let machine = Machine::of(node);
     let mut steps = Vec::from_iter(spare.map(remove_spare));
-    steps.push(format!("Back up to another disk, since no copy has the key:\n    {}", machine.backup()));
+    steps.push(format!("Back up to another disk, since no copy has the key:{}", machine.backup().line()));
     steps.extend(machine.setup(is_sealed));
     steps
 }
@@ -61,7 +61,7 @@ pub(super) fn enrol_writer(dir: &Path) -> String {
 pub(crate) fn after_restore(node: &NodeDir) -> Vec<String> {
     let machine = Machine::of(node);
     let mut steps = machine.setup(key_file::is_sealed(&node.config.key));
-    steps.push(format!("Make a new backup on another disk:\n    {}", machine.backup()));
+    steps.push(format!("Make a new backup on another disk:{}", machine.backup().line()));
     steps
 }
 
@@ -116,8 +116,8 @@ impl<'a> Machine<'a> {
     }
 
     /// Returns the command that backs the node up.
-    pub(crate) fn backup(&self) -> String {
-        backup_command(&self.dir, &advice::path(&self.dir))
+    pub(crate) fn backup(&self) -> Command {
+        backup_command(&self.dir)
     }
 
     /// Returns the command that gives the service's user the node's files, if another user has some. A new machine

@@ -166,10 +166,9 @@ impl Safeguards<'_> {
     }
 }
 
-/// Returns the command that backs a node up. `word` is the node's directory, as the command is to name it.
-#[must_use]
-pub fn backup_command(dir: &Path, word: &str) -> String {
-    format!("jurat backup {word} {}", crate::problems::quoted(&place_of_next_backup(dir).to_string_lossy()))
+/// Returns the command that backs up the node in a directory.
+pub fn backup_command(dir: &Path) -> Command {
+    Command::new("jurat backup").path(dir, "DIR").path(place_of_next_backup(dir), "BACKUP")
 }
 
 /// Returns a free place for a node's backup: on the second disk, or else in the current directory.

@@ -101,8 +101,8 @@ impl Successor<'_> {
             self.output.say("the old node's key is retired");
         }
         self.output.say(&format!(
-            "if the old key was stolen, report that:\n    {}\nand revoke each key that isn't yours in this list:{}",
-            Succession::report_of_theft(&id, self.former),
+            "if the old key was stolen, report that:{}\nand revoke each key that isn't yours in this list:{}",
+            Succession::report_of_theft(&id, self.former).line(),
             Command::new("jurat federation show").operand(&id, "FEDERATION").line()
         ));
         Ok(())
