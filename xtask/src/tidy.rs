@@ -6,6 +6,7 @@ mod figures;
 mod fuzzing;
 mod manifest;
 mod numbers;
+mod printed_commands;
 mod promises;
 mod publishing;
 mod repository;
@@ -54,6 +55,7 @@ const RULES: &[fn(&Repository) -> Vec<Finding>] = &[
     publishing::readmes_work_outside_the_repository,
     crates::all_tests_are_built,
     commands::shared_code_imports_no_command,
+    printed_commands::commands_are_built_from_words,
     figures::tables_match_the_records,
     numbers::guides_state_the_numbers_of_the_code,
     fuzzing::targets_are_complete,
