@@ -108,9 +108,9 @@ pub mod internal {
     pub use crate::on_disk::is_unused;
     pub use crate::pages::{PageSettings, PinnedAttestor, PinnedFederation, PinnedKey};
     pub use crate::problems::{
-        Position, RETRACTION, Safeguards, Upkeep, backup_command, complete_commands, complete_problem,
-        completed, free_federation, problem_of_copy_disk, problem_of_disk, problems_of_older_node,
-        problems_of_registry, quoted, registration_of,
+        Position, RETRACTION, Safeguards, Upkeep, backup_command, complete_problem, completed,
+        free_federation, problem_of_copy_disk, problem_of_disk, problems_of_older_node, problems_of_registry,
+        registration_of,
     };
     pub use crate::publisher::{
         BETTER_STORES, BucketReader, BucketTrial, CopyReport, WITHHOLDING_CHECK, WITHOUT_CONDITIONS,

@@ -96,7 +96,7 @@ fn have_bad_days(one: &Organisation) {
     one.run("operation submit ana.json --node node").success();
     let dead = one.run("operation submit ben.json --node node");
     assert!(dead.code == Some(1) && !dead.stderr.contains("known writer"), "{dead:?}");
-    one.run(dead.stderr.split("again: jurat ").nth(1).unwrap()).success();
+    one.run(commands_in(&dead.stderr)[0]).success();
     let unsigned =
         one.shell("jurat operation sign ben.json --key node; jurat operation submit ben.json --node node");
     assert!(unsigned.stderr.contains("refused by the registry"), "{unsigned:?}");

@@ -196,7 +196,7 @@ fn four_found_a_council_in_any_order_and_a_fifth_joins() {
     });
     assert!(advice.stderr.contains("no record of a backup") && advice.stderr.contains(&typo), "{advice:?}");
     let correction =
-        advice.stdout.split('\'').find(|text| text.starts_with("jurat council prepare")).unwrap();
+        advice.stdout.lines().find(|line| line.starts_with("    jurat council prepare")).unwrap();
     all[2].guide.shell(&correction.replace("HOST:PORT", &right)).success();
     assert!(all[2].node.take().unwrap().stop().success());
     all[2].start();

@@ -138,8 +138,12 @@ pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         None => advice::for_directory(text, &arguments.dir),
     };
     for finding in &mut findings {
-        finding.found = complete(&finding.found);
-        finding.advice = finding.advice.as_deref().map(complete);
+        if let (None, Some(advice)) = (&restored, &mut finding.advice) {
+            jurat_server::internal::complete_problem(&mut finding.found, advice, Some(&arguments.dir));
+        } else {
+            finding.found = complete(&finding.found);
+            finding.advice = finding.advice.as_deref().map(complete);
+        }
         output.result(&*finding, || finding.describe());
     }
 

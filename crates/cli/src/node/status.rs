@@ -51,7 +51,7 @@ pub(crate) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
             let status = fetch_whole(&client).await?;
             let dir = arguments.place.as_deref().filter(|place| place.is_dir());
             let with_commands = |mut problem: Trouble| {
-                complete_problem(&mut problem, dir);
+                complete_problem(&mut problem.found, &mut problem.advice, dir);
                 if dir.is_none() {
                     problem.advice = advice::for_url(&problem.advice, &client.to_string());
                 }

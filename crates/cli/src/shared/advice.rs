@@ -3,11 +3,8 @@
 use std::path::Path;
 
 use jurat_server::internal::completed;
-pub(crate) use jurat_server::internal::quoted;
 use jurat_text::Message;
 use jurat_verify::internal::Advice;
-
-use crate::names;
 
 const WORDINGS: &[(Advice, &str)] = &[
     (
@@ -43,9 +40,4 @@ pub(crate) fn for_directory(message: &str, dir: &Path) -> String {
 /// Puts a node's URL into those commands in its advice that don't need its directory.
 pub(crate) fn for_url(advice: &str, url: &str) -> String {
     Message::parse(advice).with_option("--node", url).to_string()
-}
-
-/// Writes a path as one word for a shell.
-pub(crate) fn path(path: &Path) -> String {
-    quoted(&names::shown(path))
 }

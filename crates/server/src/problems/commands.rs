@@ -3,7 +3,6 @@
 
 use std::path::Path;
 
-use jurat_api::internal::Trouble;
 use jurat_text::{Command, Message};
 
 /// The commands that messages name and that need the node's directory: the command's name, the words behind it in the
@@ -29,7 +28,18 @@ const NAMED: &[(&str, &str, &str)] = &[
 /// Adds the whole command for each one that a message names, and gives all commands the node's directory, if it may be
 /// shown.
 pub fn completed(text: &str, dir: Option<&Path>) -> Message {
-    let mut message = Message::parse(text);
+    complete(Message::parse(text), text, dir)
+}
+
+/// Completes the commands of a problem. All of them end up below its advice.
+pub fn complete_problem(found: &mut String, advice: &mut String, dir: Option<&Path>) {
+    let (prose, commands) = Message::parse(found).split();
+    let message = Message::parse(&format!("{advice}{commands}"));
+    *advice = complete(message, &format!("{prose}\n{advice}"), dir).to_string();
+    prose.trim_end_matches(':').clone_into(found);
+}
+
+fn complete(mut message: Message, text: &str, dir: Option<&Path>) -> Message {
     for (name, further, arguments) in NAMED {
         let is_named =
             ['\'', '`'].iter().any(|quote| text.contains(&format!("{quote}{name}{further}{quote}")));
@@ -43,32 +53,8 @@ pub fn completed(text: &str, dir: Option<&Path>) -> Message {
     }
 }
 
-/// Completes the commands of a problem. All of them end up below its advice.
-pub fn complete_problem(Trouble { found, advice, .. }: &mut Trouble, dir: Option<&Path>) {
-    let (prose, commands) = completed(found, dir).split();
-    let own = completed(advice, dir).to_string();
-    let added = commands.split_terminator('\n').filter(|line| !own.contains(line));
-    *advice = added.fold(own.clone(), |advice, line| advice + "\n" + line);
-    *found = prose;
-}
-
-/// Gives a node's directory to all commands in a line of its log.
-#[must_use]
-pub fn complete_commands(message: &str, dir: &str) -> String {
-    Message::parse(message).with_dir(dir.as_ref()).to_string()
-}
-
-/// Writes a text as one word for a shell.
-#[must_use]
-pub fn quoted(word: &str) -> String {
-    let is_plain = !word.is_empty() && word.chars().all(|c| c.is_ascii_alphanumeric() || ":._-/".contains(c));
-    if is_plain { word.into() } else { format!("'{}'", word.replace('\'', r"'\''")) }
-}
-
 #[cfg(test)]
 mod tests {
-    use jurat_api::internal::Urgency;
-
     use super::*;
 
     #[test]
@@ -96,14 +82,12 @@ mod tests {
 
     #[test]
     fn the_commands_of_a_problem_follow_its_advice() {
-        let mut problem = Urgency::Wrong.of("alarm", "run 'jurat council rejoin'", "see 'jurat doctor'");
-        for _ in 0..2 {
-            complete_problem(&mut problem, Some("/n".as_ref()));
-            assert_eq!(problem.found, "run 'jurat council rejoin'");
-            assert_eq!(
-                problem.advice,
-                "see 'jurat doctor'\n    jurat doctor /n\n    jurat council rejoin /n"
-            );
+        let mut found = format!("run 'jurat council rejoin' or this:{}", Command::new("jurat x DIR").line());
+        let mut advice = "see the log".to_owned();
+        for dir in ["/n", "other"] {
+            complete_problem(&mut found, &mut advice, Some(dir.as_ref()));
+            assert_eq!(found, "run 'jurat council rejoin' or this");
+            assert_eq!(advice, "see the log\n    jurat x /n\n    jurat council rejoin /n");
         }
     }
 }

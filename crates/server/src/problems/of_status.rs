@@ -62,7 +62,7 @@ impl Alarm {
                 Warning.of("alarm", text, "ask a federation's admin to vouch for this node: docs/guests.md")
             }
             AlarmKind::Rejoining | AlarmKind::Other => {
-                Wrong.of("alarm", text, with_doctor("the node's log has the details, and so does this"))
+                Wrong.of("alarm", text, "the node's log and 'jurat doctor' have the details")
             }
         }
     }

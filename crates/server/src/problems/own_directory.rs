@@ -38,7 +38,7 @@ impl OwnDirectory {
     pub(crate) fn complete(&self, mut whole: NodeStatus) -> NodeStatus {
         let dir = self.is_public.then_some(self.path.as_path());
         for problem in whole.problems.iter_mut().flatten() {
-            complete_problem(problem, dir);
+            complete_problem(&mut problem.found, &mut problem.advice, dir);
         }
         for alarm in &mut whole.status.alarms {
             *alarm = completed(alarm, dir).to_string();

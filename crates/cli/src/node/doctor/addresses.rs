@@ -6,6 +6,7 @@ use std::io::ErrorKind;
 use jurat_api::internal::Urgency;
 use jurat_server::{Status, internal::Position};
 use jurat_text::Command;
+use url::Url;
 
 use super::{
     Finding,
@@ -104,10 +105,6 @@ impl Member<'_> {
 
 /// Returns the `HOST:PORT` of a member's URL.
 fn authority_of(url: &str) -> String {
-    let (scheme, rest) = url.split_once("://").unwrap_or_default();
-    let authority = rest.split('/').next().unwrap_or(rest);
-    if authority.rsplit_once(':').is_some_and(|(_, port)| port.parse::<u16>().is_ok()) {
-        return authority.into();
-    }
-    format!("{authority}:{}", if scheme == "https" { 443 } else { 80 })
+    let authority = |url: Url| Some(format!("{}:{}", url.host_str()?, url.port_or_known_default()?));
+    Url::parse(url).ok().and_then(authority).unwrap_or_else(|| url.into())
 }

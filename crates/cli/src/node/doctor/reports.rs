@@ -54,8 +54,8 @@ pub(super) fn mail(dir: &Path, earlier: &[Finding]) -> Vec<Finding> {
     };
 
     let mut warnings = owner::warnings(&health);
-    // The node has completed the commands in its own list.
-    let cause = |text: &str| text.split("jurat ").next().map(str::to_owned);
+    // The node has moved the commands in its own list to the advice.
+    let cause = |text: &str| jurat_text::Message::parse(text).split().0.trim_end_matches(':').to_owned();
     warnings.retain(|warning| earlier.iter().all(|finding| cause(&finding.found) != cause(warning)));
     let mut findings: Vec<_> =
         warnings.into_iter().map(|found| Finding::warning("mail", found, "see docs/messages.md")).collect();
