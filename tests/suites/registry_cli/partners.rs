@@ -84,7 +84,7 @@ fn a_document_stays_private_and_a_payload_is_announced() {
         (format!("operation submit deal.json {node}"), true),
         (format!("{line} --payload contract.txt --json"), true),
         (format!("{attest} --private"), false),
-        (attest, true),
+        (format!("{attest} --public"), true),
     ] {
         let ran = office.run(&line);
         assert_eq!(
