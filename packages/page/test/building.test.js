@@ -18,29 +18,28 @@ function jurat(line, code = 0) {
   return done;
 }
 
-test("a wrong URL gets a warning, and the remembered node is offered", () => {
+test("a wrong URL gets a warning, and the remembered node is the default", () => {
   jurat(`use ${ours.url}`);
   const right = jurat(`page --lookup ${ours.url} --lookup .`);
   assert.equal(right.stderr, "");
   assert.match(right.stdout, RegExp(`Content-Security-Policy: default-src 'none';.*connect-src 'self' ${ours.url};`));
-  assert.doesNotMatch(right.stdout, /add: --lookup/);
 
   const wrong = jurat(`page --lookup ${ours.url}/wrong --lookup ${theirs.url}`);
   assert.match(
     wrong.stderr,
     /^.*wrong, which the page keeps: there is no log at this URL.*\n.*another (log|network).*\n$/,
   );
-  assert.ok(wrong.stdout.includes(`add: --lookup ${ours.url}\n`), wrong.stdout);
+  assert.match(jurat("page").stdout, RegExp(`connect-src 'self' ${ours.url};`));
 });
 
-test("the remembered node gives a federation's keys, but is neither asked nor offered for another network", () => {
+test("the remembered node gives a federation's keys, but is not used for another network", () => {
   jurat(`use ${ours.url}`);
   // An empty log has no registry to read.
   jurat("keygen --name desk -o desk.key");
   ours.write("note", "text");
   jurat("attest note --key desk.key");
   assert.match(jurat("page --federation fed:lab").stdout, /pinned the attestors of fed:lab/);
-  assert.doesNotMatch(jurat(`page --council ${theirs.url}`).stdout, /add: --lookup/);
+  assert.ok(!jurat(`page --council ${theirs.url}`).stdout.includes(ours.url));
   assert.match(jurat(`page --council ${theirs.url} --federation fed:any`, 2).stderr, /needs --registry/);
 });
 

@@ -322,7 +322,7 @@ test("an admin finishes a retraction from a size that is already withdrawn", asy
   for (const width of [480, 360, 300]) council.write(`crowd-${width}.png`, png(draw(6, width, width / 1.5)));
   council.submit("attest --photo crowd-480.png --rendition crowd-360.png --rendition crowd-300.png --key day.key");
   council.submit("attest crowd-300.png --key night.key");
-  council.submit("withdraw crowd-360.png --reason Unlicensed --key day.key");
+  council.submit("withdraw crowd-360.png --reason Unlicensed --key day.key", 1);
   await checkAs("admin", ["crowd-360.png"]);
   await expectVerdict(editor, "withdrawn", /Unlicensed/);
   assert.equal(await editor.getByText("Withdraw your organisation's 1 statement").count(), 1);

@@ -17,6 +17,11 @@ export class Council {
   folder = mkdtempSync(join(tmpdir(), "jurat-council-"));
   nodes = [];
 
+  /** Most tests know a file by its signed name, so `attest` publishes it. */
+  constructor({ publishesNames = true } = {}) {
+    this.publishesNames = publishesNames;
+  }
+
   path = (name) => join(this.folder, name);
   read = (name) => readFileSync(this.path(name));
 
@@ -28,12 +33,13 @@ export class Council {
   /** Runs the program, and returns the objects that it prints. Single quotes keep words together. */
   run(line, code = 0) {
     const words = line.match(/'[^']*'|\S+/g).map((word) => word.replaceAll("'", ""));
+    if (words[0] === "attest" && this.publishesNames) words.splice(1, 0, "--names");
     const done = spawnSync(JURAT, ["--json", ...words], { cwd: this.folder, encoding: "utf8" });
     assert.equal(done.status, code, `${line}: ${done.stdout}${done.stderr}`);
     return done.stdout.trim().split("\n").map(JSON.parse);
   }
 
-  submit = (line) => this.run(`${line} --node ${this.url}`);
+  submit = (line, code) => this.run(`${line} --node ${this.url}`, code);
 
   makeKey(file, name) {
     const [{ vkey }] = this.run(`keygen --name ${name} -o ${file}.key`);

@@ -53,7 +53,7 @@ const hideKeyProofs = (page) =>
   page.route(RegExp(Buffer.from("standing").toString("hex")), (route) => route.fulfill({ status: 404 }));
 
 test("a node that holds back a finding gets no green", async () => {
-  const [{ leaf_hash }] = council.submit(`attest debunked --key desk.key --predicate '{"finding":"fake"}' -o finding`);
+  const [{ leaf_hash }] = council.submit(`attest debunked --key desk.key --finding 'fake' -o finding`);
   const { page } = await open(browser, url, PHONE);
   await ask(page, "debunked");
   await expectVerdict(page, "disputed", /fake/);
@@ -135,7 +135,7 @@ test("a later colleague's manifest outdates a folder, and a node that hides whos
   council.submit("federation add-attestors colleague.pub --as fed:wire --key admin.key --key colleague.key");
   for (const key of ["desk", "colleague"]) {
     council.write("release/app", key);
-    council.submit(`attest --manifest release --key ${key}.key`);
+    council.submit(`attest --manifest release --accept-changes --key ${key}.key`);
   }
   council.write("release/app", "desk");
   const paths = readdirSync(council.folder).filter((name) => name.includes("release"));

@@ -52,7 +52,7 @@ function publish(path, key = "desk") {
 }
 
 const dispute = (path, key, finding) =>
-  council.submit(`attest ${path} --key ${key}.key --predicate '{"finding":"${finding}"}' -o '${finding}.jurat'`);
+  council.submit(`attest ${path} --key ${key}.key --finding '${finding}' -o '${finding}.jurat'`);
 
 const follow = (link) => page.goto(`${site}/verify.html?${new URLSearchParams(link)}`);
 
@@ -88,7 +88,7 @@ before(async () => {
   for (const folder of ["real", "disputed", "withdrawn", "changed", "objected"]) publish(`${folder}/launch.jpg`);
   publish("namesake/launch.jpg", "namesake");
   writePhoto("changed/launch.jpg", "retouched");
-  council.submit(`attest disputed/launch.jpg --key desk.key --predicate '{"finding":"Not from this week"}' -o finding`);
+  council.submit(`attest disputed/launch.jpg --key desk.key --finding 'Not from this week' -o finding`);
   council.submit("withdraw withdrawn/launch.jpg --reason 'We published it with the wrong date.' --key desk.key");
 
   for (const key of ["checker", "heckler", "forger"]) council.makeKey(key, `${key}.example`);

@@ -122,7 +122,7 @@ test("real, namesake, debunked, withdrawn and revoked differ in colour, sign and
   council.makeKey("laptop", "paper.example/laptop");
   attest("real.jpg", "desk", caption);
   attest("namesake.jpg", "namesake", caption);
-  attest("debunked.jpg", "desk", `--type https://paper.example/fact-check --predicate '{"finding":"fabricated"}'`);
+  attest("debunked.jpg", "desk", `--type https://paper.example/fact-check --finding 'fabricated'`);
   attest("withdrawn.jpg", "desk", caption);
   const theft = new Date().toISOString();
   attest("revoked.jpg", "laptop", caption);

@@ -37,7 +37,7 @@ before(async () => {
   await untilReady();
   writeFileSync(join(folder, "known.txt"), "known to the log");
   jurat("keygen", "--name", "press.example", "-o", "press.key");
-  jurat("attest", "known.txt", "--key", "press.key", "--node", url);
+  jurat("attest", "known.txt", "--names", "--key", "press.key", "--node", url);
   browser = await launch();
 });
 

@@ -104,7 +104,7 @@ before(async () => {
     council.submit(`attest --photo ${key}.png --url ${images}/ --caption 'By the ${key}' --key ${key}.key`);
   }
   council.submit("withdraw parade.png --reason 'The date was wrong.' --key desk.key");
-  council.submit(`attest agency.png --predicate '{"finding":"Staged"}' --key desk.key -o staged.jurat`);
+  council.submit(`attest agency.png --finding 'Staged' --key desk.key -o staged.jurat`);
 
   council.write("edited.png", png(paint(crop(photoOf(HARBOUR), CROP), EDIT, [255, 0, 0])));
   council.write("parade-copy.png", png(photoOf(PARADE, 300)));
@@ -432,7 +432,7 @@ test("an archive's recycle bin and thumbnails are left out", async () => {
 });
 
 test("a finding about one size disputes another, also in a pack", async () => {
-  council.submit(`attest abroad.png --predicate '{"finding":"Generated"}' --key agency.key -o generated.jurat`);
+  council.submit(`attest abroad.png --finding 'Generated' --key agency.key -o generated.jurat`);
   await page.goto(`${site}/verify.html`);
   const files = ["abroad-small.png", "abroad-small.png.jurat", "generated.jurat"];
   await page.locator("#document").setInputFiles(files.map(council.path));
