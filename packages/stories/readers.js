@@ -61,7 +61,9 @@ export class Reader {
     const { stage, question, target, pack } = this;
     if (source === "offline" && question.federations.length > 0) return undefined;
     if (source === "pack") {
-      const { said } = await stage.command(`pack ${target} -o ${pack} --public --council council.json ${nodeFlags(url)}`);
+      const { said } = await stage.command(
+        `pack ${target} -o ${pack} --public --council council.json ${nodeFlags(url)}`,
+      );
       if (!existsSync(stage.path(pack))) return { outcome: "no pack", isYes: false, said };
     }
     return this.verify(

@@ -134,7 +134,10 @@ test("an entry's page proves its inclusion, and tells the file's history", async
     assert.match(await panel("Proof that it is in the log").innerText(), /Proof checked in your browser.*signed by/s);
   }
   await save(page.getByRole("button", { name: "Save the receipt" }), council.path("saved.jurat"));
-  assert.equal(council.run("verify harbour.png --any-signer --receipt saved.jurat --council council.json")[0].index, at.corrected);
+  assert.equal(
+    council.run("verify harbour.png --any-signer --receipt saved.jurat --council council.json")[0].index,
+    at.corrected,
+  );
 
   assert.match(
     await visit(page, `entry/${at.erased}`),
