@@ -110,7 +110,7 @@ class Client(unittest.TestCase):
         published = self.log.proxy("api", lambda _: 404)
         [found] = self.find(self.photo, published).attestations
         self.assert_has(found.verdict, checked=False, failed="withdrawal")
-        self.assertTrue(jurat.verify(self.photo, found.receipt, self.log.anchor))
+        self.assertTrue(jurat.verify(self.photo, found.receipt, self.log.anchor).receipt_valid)
         self.assert_has(self.find(b"never attested", published), checked=True, absent=None, complete=False)
 
     def test_a_node_cannot_hide_a_withdrawal(self):
@@ -186,7 +186,7 @@ class Client(unittest.TestCase):
             manifest = f"{album}.jurat.json"
             return jurat.verify(album, f"{manifest}.jurat", self.log.anchor, manifest=manifest, node=self.log.url)
 
-        self.assertTrue(check())
+        self.assertTrue(check().receipt_valid)
         self.assert_program_agrees(check(), "album")
         (album / "a").replace(album / "latest")
         os.mkfifo(album / "pipe")

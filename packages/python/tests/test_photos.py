@@ -52,7 +52,8 @@ class Photos(unittest.TestCase):
         self.assertTrue(jurat.verify(b"d small", corrected.receipt, self.log.anchor).receipt_valid)
 
         self.assertEqual(len(jurat.withdraw_all(b"d", "staged", DESK, self.log.url, self.log.anchor)), 3)
-        with self.assertWarnsRegex(UserWarning, "vouches for it again"):
+        self.assertRaisesRegex(jurat.Failure, "vouch_again", self.attest, b"d", caption="Wednesday")
+        with self.assertWarnsRegex(UserWarning, "doesn't reach these sizes"):
             self.attest(b"d", caption="Wednesday", vouch_again=True)
         self.assertEqual([self.outcome(file) for file in (b"d", b"d small")], ["trusted", "withdrawn"])
 
