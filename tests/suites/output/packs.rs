@@ -177,7 +177,7 @@ fn a_statement_about_a_manifest_is_shown() {
     solo.attest("--manifest report.txt").success();
     solo.attest("report.txt.jurat.json --type urn:objection").success();
     pack(&solo, "report.txt", "both.zip");
-    assert!(solo.verify("both.zip --pack").success().stdout.contains("urn:objection"));
+    assert_says(&solo.verify("both.zip --pack"), 1, "urn:objection");
 }
 
 #[test]
@@ -359,8 +359,8 @@ fn a_pack_is_judged_as_its_node_would_judge() {
     assert_eq!(line("debunked", "--attestor desk.pub --attestor laptop.pub")["doubt"], "voided-finding");
     assert_eq!(line("foreign", "--federation fed:node-1")["valid"], false);
     let old = solo.run("verify forged.zip --pack --details --policy council/policy");
-    assert_says(&old, 1, "it can't show thefts");
-    assert_says(&old, 1, "another key withdraws it in entry");
+    assert_says(&old, 3, "it can't show thefts");
+    assert_says(&old, 3, "another key withdraws it in entry");
 }
 
 #[test]

@@ -138,7 +138,10 @@ fn receipts_of_several_envelopes_lie_beside_their_files() {
     envelopes += &solo.run("attest other/report.txt --key ana.key --print-dsse").success().stdout;
     fs::write(solo.path().join("all.dsse"), envelopes).unwrap();
     solo.run("attest --dsse all.dsse --node {node}").success();
-    assert_eq!(solo.run(&format!("verify report.txt {P} --json")).success().json_lines().len(), 2);
+    assert_eq!(solo.run(&format!("verify report.txt {P} --json")).json_lines().len(), 2);
+    for kind in ["one", "two"] {
+        solo.run(&format!("verify report.txt {P} --type x:{kind}")).success();
+    }
     solo.run(&format!("verify other/report.txt --receipt all.dsse.3.jurat {P}")).success();
 }
 
@@ -194,7 +197,7 @@ fn names_that_are_no_text_work_wherever_a_file_is_named() {
     run("log entry 0 --log", "").success();
     run("find report.txt --log", "").success();
     run("registry replay --council council --log", "").success();
-    run("verify report.txt --council council/genesis.json --registry", "").success();
+    run("verify report.txt --attestor ana.key --council council/genesis.json --registry", "").success();
     run("log prune", "--below 0").success();
     clear();
     run("mirror add", "{node} --policy council/policy").success();

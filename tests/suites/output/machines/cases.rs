@@ -64,7 +64,7 @@ fn a_stale_line_is_named_and_not_logged() {
     assert_says(&solo.run(verify), 3, "it is outside the list's directory");
     solo.write("dist/gone", "altered");
     assert_says(&solo.run(verify), 1, "differs from its line");
-    solo.run(&format!("{verify} --exclude far")).success();
+    solo.run(&format!("{verify} --exclude far --exclude outside")).success();
 
     // This list was made in the folder above it.
     solo.write("dist/ABOVE", format!("{a}  dist/a\n"));
@@ -142,7 +142,7 @@ fn a_host_name_is_resolved_without_threads_and_too_few_descriptors_are_named() {
     }
     solo.files(&format!("{}file", "deep/".repeat(30)));
     run(24, "attest -r deep -k ana.key --node {node}").success();
-    run(16, "verify -r deep -p council/policy").success();
+    run(16, "verify -r deep --attestor ana.key -p council/policy").success();
 }
 
 #[test]
