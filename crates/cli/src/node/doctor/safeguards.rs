@@ -25,7 +25,7 @@ pub(super) fn findings(node: &NodeDir, earlier: &[Finding]) -> Vec<Finding> {
     lacking.extend(Machine::of(node).chown().map(|command| {
         let found =
             "some files belong to another user than the service's, so its start or its daily backup can fail";
-        safeguards.urgency().of("owner", found, format!("run '{command}'"))
+        safeguards.urgency().of("owner", found, format!("run:{}", command.line()))
     }));
     lacking.into_iter().map(Finding::from).collect()
 }
