@@ -146,7 +146,8 @@ impl World {
     pub(super) fn attest(&mut self) -> (String, u64) {
         let file = self.new_name();
         fs::write(self.path(&file), &file).unwrap();
-        let receipt = self.run(&format!("attest {file} --key desk.key --node NODE --json")).success().json();
+        let receipt =
+            self.run(&format!("attest {file} --names --key desk.key --node NODE --json")).success().json();
         (file, receipt["index"].as_u64().unwrap())
     }
 
