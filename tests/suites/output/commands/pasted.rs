@@ -7,7 +7,7 @@ use tempfile::TempDir;
 
 use crate::output::{Solo, as_windows_saves, assert_says};
 
-/// A directory in which everything has the name `$N`, or `$ID` where a name can have no spaces.
+/// A directory in which everything has the name `$N`, or `$ID` where only ASCII without spaces is allowed.
 struct Desk {
     dir: TempDir,
     name: &'static str,
@@ -22,7 +22,7 @@ impl Desk {
     }
 
     fn id(&self) -> String {
-        self.name.replace(' ', "${IFS}")
+        self.name.replace(' ', "${IFS}").replace(|c: char| !c.is_ascii(), "")
     }
 
     /// Runs a script, and checks that no name has run as code.
