@@ -35,7 +35,7 @@ fn a_limited_council_and_its_guest_open_whole() {
 
     let verdicts = run("verify --any-signer -r files --council council.json");
     assert_eq!(verdicts.iter().filter(|verdict| verdict["valid"] == true).count(), 301);
-    for evidence in ["photos", "special/memo.txt", "special/erased.txt"] {
+    for evidence in ["photos", "special/memo.txt", "special/erased.txt --type urn:jurat:attestation:v1"] {
         run(&format!("verify --any-signer {evidence} --council council.json"));
     }
     // The pack has no records of keys.

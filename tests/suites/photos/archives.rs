@@ -25,7 +25,7 @@ fn recycle_bins_are_not_attested_and_hide_nothing_from_a_strict_reader() {
     desk.write("archive/#recycle/old", "changed");
     assert_eq!(desk.run("verify -r archive").code, Some(1));
 
-    desk.run("attest --manifest archive").success();
+    desk.run("attest --manifest archive --accept-changes").success();
     desk.run("verify archive --strict").success();
     desk.write("archive/sub/@eaDir/added", "added");
     assert_eq!(desk.run("verify archive").code, Some(1));

@@ -202,9 +202,12 @@ fn erased_entries_are_on_no_disk_and_newcomers_catch_up() {
     assert_eq!(scene.run(&format!("registry replay --log {node} -c {node}")).code, Some(3));
 }
 
+/// Accepts the statements of the suites' attestors.
+const OF_TYPE: &str = "--type https://example.com/seen";
+
 fn assert_erasure_shown(scene: &Scene, file: &str, decision: u64) {
     let (node, council) = (scene.0.url(0), format!("--council {}/genesis.json", scene.dir(0)));
-    let verify = |flags| scene.run(&format!("verify {file} --any-signer {council} {flags} {node}"));
+    let verify = |flags| scene.run(&format!("verify {file} --any-signer {OF_TYPE} {council} {flags} {node}"));
     assert!(
         verify("--node").success().stdout.contains(&format!("erased this entry by decision {decision};"))
     );
@@ -259,7 +262,7 @@ fn packs_and_verdicts_account_for_missing_entries() {
 
     let assert_says = |arguments: &str, code, words: &str| {
         let said = scene.run(&format!(
-            "verify {} --details -c {}/genesis.json",
+            "verify {} {OF_TYPE} --details -c {}/genesis.json",
             jurat_tests::or_any_signer(arguments),
             scene.dir(0)
         ));

@@ -37,10 +37,9 @@ fn a_revocation_is_prepared_offline_and_needs_no_key_later() {
     let refused = office.run(&format!("attest ana.pub --key ana.key --node {node}"));
     assert!(refused.code == Some(1) && refused.stderr.contains("revoked"), "{refused:?}");
     office.refuses("revoke --key ana.key --stolen-since 2020-01-01", "revoked");
-    assert_eq!(
-        office.json(&format!("verify --any-signer council.json --council council.json --registry {node}"))["valid"],
-        true
-    );
+    let verdict =
+        office.run(&format!("verify council.json --council council.json --registry {node} --json")).json();
+    assert!(verdict["receipt_valid"] == true && verdict["outcome"] == "stolen", "{verdict}");
 }
 
 #[test]
