@@ -192,7 +192,7 @@ fn a_withdrawal_that_leaves_the_file_trusted_fails_and_its_commands_finish_the_j
 fn a_change_or_loss_in_a_folder_is_refused_until_it_is_accepted_once() {
     let solo = Solo::start();
     let modes = ["-r DIR", "-r DIR -o DIR-store", "--manifest DIR", "--private DIR -o DIR-store"];
-    let crossed = [(modes[2], modes[0]), (modes[1], modes[3]), (modes[3], modes[1])];
+    let crossed = [(modes[2], modes[0]), (modes[1], modes[3]), ("--manifest DIR -o DIR-store", modes[1])];
     for ((first, later), number) in modes.map(|mode| (mode, mode)).into_iter().chain(crossed).zip(0..) {
         let dir = format!("d{number}");
         let [first, job] = [first, later].map(|mode| mode.replace("DIR", &dir));

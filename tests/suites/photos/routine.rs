@@ -49,12 +49,14 @@ fn only_the_authors_hidden_entries_keep_a_file_out_of_a_run() {
     }
 
     // The first run asks about each file. The second has enough files to read the log whole.
-    for (others, key) in [(0, "day"), (20, "night")] {
+    // By then, the file with a stranger's withheld entry has a statement whose fate that entry may hide.
+    for (others, key, code, attested) in [(0, "day", 0, 2), (20, "night", 3, 21)] {
         for number in 0..others {
             desk.write(&format!("store/{number}"), number.to_string());
         }
         let run = desk.run(&format!("attest -r store --key {key}.key --json"));
-        assert_eq!(run.success().json_lines().len(), 2 + others, "{run:?}");
+        assert_eq!((run.code, run.json_lines().len()), (Some(code), attested), "{run:?}");
+        assert_eq!(run.stderr.contains("noise was attested before"), code == 3, "{run:?}");
         for fate in ["erased", "withheld"] {
             assert!(run.stderr.contains(&format!("{fate} may be withdrawn")), "{run:?}");
             assert!(run.stderr.contains(&format!("is {fate}; to vouch for the file anyway")), "{run:?}");
@@ -107,7 +109,9 @@ fn a_withheld_entry_fails_no_run_over_photos_whose_receipts_show_sizes() {
     assert!(run.stdout.contains("contested.png") && desk.size() == size, "{run:?}");
 
     // The withheld entry may be the withdrawal, so only a file without earlier evidence gets a new statement.
-    desk.refuses("attest store/contested.png --caption new", 3, "was attested before");
+    desk.refuses("attest store/contested.png --caption new", 3, "in several sizes");
+    let sizes = "--photo store/contested.png --rendition store/contested-s.png";
+    desk.refuses(&format!("attest {sizes} --caption new"), 3, "was attested before");
     desk.run("keygen --name other -o other.key").success();
     desk.refuses(
         "attest store/retracted.png --key other.key -o other/",

@@ -43,7 +43,7 @@ fn a_node_learns_no_digest_of_a_file_that_a_trusted_signer_attested_only_private
         fs::write(council.dir().join("heap").join(name), "draft").unwrap();
     }
     run("attest --private heap/draft --key desk.key --node URL").success();
-    run("attest --manifest heap/copy --key stranger.key --node URL").success();
+    run("attest --manifest heap/copy --public --key stranger.key --node URL").success();
     let verdicts = run("verify heap --federation fed:node-1 --council URL --node URL --json").json_lines();
     assert!(
         verdicts.len() >= 2 && verdicts.iter().all(|verdict| verdict["not_asked"] == json!(["findings"]))
