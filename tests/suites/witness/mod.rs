@@ -308,7 +308,7 @@ fn receipts_are_cosigned_by_others() {
     // Proofs come from the first member, which may certify the others' receipts later.
     council.until_same_log(6);
     let holds = |file: &std::path::Path, policy: &std::path::Path| {
-        jurat(["verify", "--any-signer", path(file), "--policy", path(policy)]).code
+        jurat(["verify", "--offline", "--any-signer", path(file), "--policy", path(policy)]).code
     };
     let ask = |receipts: &[(std::path::PathBuf, std::path::PathBuf)]| {
         let files = receipts.iter().map(|(_, receipt)| path(receipt));
@@ -418,11 +418,13 @@ fn a_council_cosigns_its_own_receipts_for_the_time_of_quantum_computers() {
     };
     // The later checkpoint comes first, since the order doesn't matter.
     for (file, receipt) in [&second, &first] {
-        let verify = || jurat(["verify", "--any-signer", path(file), "--policy", path(&strict)]).code;
+        let verify =
+            || jurat(["verify", "--offline", "--any-signer", path(file), "--policy", path(&strict)]).code;
         assert_eq!(verify(), Some(1));
         ask(receipt).success();
         assert_eq!(verify(), Some(0));
-        jurat(["verify", "--any-signer", path(file), "--policy", path(council.policy_path())]).success();
+        jurat(["verify", "--offline", "--any-signer", path(file), "--policy", path(council.policy_path())])
+            .success();
     }
 
     // Only the older receipt needs a second one, which ML-DSA alone dates. Asking again keeps it.
@@ -441,6 +443,7 @@ fn a_council_cosigns_its_own_receipts_for_the_time_of_quantum_computers() {
     fs::write(&future, fs::read_to_string(&strict).unwrap().replace("quorum both", "quorum later")).unwrap();
     let verified = jurat([
         "verify",
+        "--offline",
         "--any-signer",
         path(&first.0),
         "--receipt",

@@ -81,8 +81,9 @@ fn strict_witnesses_cosign_receipts() {
         }
         let strict = witnessed_by(&council, &witness, 0);
         let front = strict_front(witness.http(0), signatures);
-        let verify =
-            |policy| jurat(["verify", "--any-signer", path(&file), "--policy", path(policy), "--json"]);
+        let verify = |policy| {
+            jurat(["verify", "--offline", "--any-signer", path(&file), "--policy", path(policy), "--json"])
+        };
         fs::write(&receipt, &original).unwrap();
         assert_eq!(verify(&strict).code, Some(1));
 
