@@ -39,6 +39,7 @@ mod sealed_files;
 mod sealing;
 mod signature_batches;
 mod subjects;
+mod text;
 mod tiles;
 mod witness;
 mod writers;
@@ -132,6 +133,7 @@ pub const TARGETS: &[Target] = &[
         memory: DECODER,
     },
     Target { name: "checkpoint", body: notes::checkpoint, seeds: notes::checkpoint_seeds, memory: DECODER },
+    Target { name: "text", body: text::text, seeds: text::text_seeds, memory: DECODER },
     Target { name: "policy", body: notes::policy, seeds: notes::policy_seeds, memory: DECODER },
     Target {
         name: "add_checkpoint",
