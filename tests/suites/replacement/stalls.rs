@@ -1,8 +1,22 @@
 //! A member has missed a replacement, and finds too few of the members that it knows.
 
+use jurat::core::CouncilHistory;
+use jurat_crypto::Digest;
 use jurat_tests::{jurat, path, until, until_true};
+use jurat_trust::ProposalId;
 
 use super::Scene;
+
+/// Returns a history of one step, in which nothing proves the newcomer's name and link key.
+fn without_proof(json: &str) -> String {
+    let proven = CouncilHistory::from_json(json.as_bytes()).unwrap();
+    let mut step = proven.steps()[0].clone();
+    let [add, remove] = [b"in", b"ex"].map(|name| ProposalId(Digest::of(name)));
+    step.change = step.change.by_proposals(add, remove);
+    let mut history = CouncilHistory::new(proven.genesis().clone()).unwrap();
+    history.push_executed(step).unwrap();
+    history.to_json()
+}
 
 #[test]
 fn a_member_that_is_stuck_in_an_ended_epoch_names_the_present_members() {
@@ -50,7 +64,9 @@ fn a_member_without_a_quorum_asks_for_the_newest_history_and_takes_it_while_it_r
 
     let ignored = || council.log(3).matches("history in this file is ignored").count();
     let elsewhere = Scene::new(1).council.http(0).get("/api/v1/council").unwrap().text().to_owned();
-    for (before, bad) in [&newest[..newest.len() / 2], &elsewhere].into_iter().enumerate() {
+    for (before, bad) in
+        [&newest[..newest.len() / 2], &elsewhere, &without_proof(&newest)].into_iter().enumerate()
+    {
         council.give_history(3, bad);
         until_true("a warning", || ignored() > before);
         assert!(council.status(3).unwrap()["newest_epoch"].is_null());

@@ -42,8 +42,13 @@ pub(crate) async fn watch_history(file: PathBuf, member: Arc<Handle>, mut stop: 
 }
 
 async fn offer(member: &Handle, json: io::Result<Vec<u8>>) -> Result<(), Failure> {
-    let json = json?;
-    let history = spawn_blocking(move || read_saved_text(&json, CouncilHistory::from_kept_json)).await??;
+    let (json, executed) = (json?, member.history.borrow().epoch());
+    let read = move || match read_saved_text(&json, CouncilHistory::from_kept_json) {
+        // Only steps that this node has executed may lack a newcomer's proof. Without it, anybody can swap the link key.
+        Ok(kept) if kept.epoch() > executed => read_saved_text(&json, CouncilHistory::from_json),
+        read => read,
+    };
+    let history = spawn_blocking(read).await??;
     let epoch = history.epoch().0;
     if member.extend_history(history).await.unwrap_or(Ok(false))? {
         info!(epoch, "took a newer history of the council from its file");
