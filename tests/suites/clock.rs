@@ -377,6 +377,9 @@ fn members_whose_clocks_have_jumped_count_as_down_and_resume_by_themselves() {
     attest(&council.http(1), "without the first");
     let held = council.status(0).unwrap();
     assert!(held["has_quorum"] == false && held["clock"].to_string().contains(JUMPED), "{held}");
+    for gauge in ["jurat_has_quorum", "jurat_member_connected{member=\"node-2\"}"] {
+        assert_eq!(council.metric(0, gauge), 0, "{gauge}");
+    }
 
     (1..4).for_each(|member| YEAR.put(&calendar(member)));
     let envelope = Attestor::named("lab.example/ana").attest("meanwhile").to_envelope();
