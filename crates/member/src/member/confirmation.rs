@@ -217,9 +217,11 @@ impl<L: Ledger> Core<L> {
     /// Returns true if this node has lacked the confirmation of its next batch for several timeouts.
     #[doc(hidden)]
     pub fn lacks_confirmation(&self) -> bool {
-        let patience = self.limits.overdue.saturating_mul(MAX_PATIENCE / 2);
-        self.confirmation
-            .as_ref()
-            .is_some_and(|state| self.now.elapsed >= state.progressed_at.saturating_add(patience))
+        self.confirmation.as_ref().is_some_and(|state| self.has_waited_since(state.progressed_at))
+    }
+
+    /// Returns true if several timeouts have passed since this time.
+    pub(super) const fn has_waited_since(&self, time: u64) -> bool {
+        self.now.elapsed >= time.saturating_add(self.limits.overdue.saturating_mul(MAX_PATIENCE / 2))
     }
 }

@@ -332,6 +332,8 @@ fn a_node_reports_a_rehearsed_entry_that_a_retired_council_has_invented() {
     assert!(scene.laggard().lacks_confirmation() && !scene.laggard().is_deceived(), "a member may have it");
 
     scene.world.connect(&[LAGGARD], &[4, 5]);
+    scene.world.run(2_000);
+    assert!(!scene.laggard().is_deceived(), "the members need time to supply it");
     scene.world.run(20_000);
     assert_eq!(scene.laggard().replica().executed(), Sequence(2));
     assert!(scene.laggard().lacks_confirmation() && scene.laggard().is_deceived());

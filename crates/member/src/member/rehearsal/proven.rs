@@ -22,6 +22,8 @@ pub(crate) struct ProvenBatches {
     relies_on: Option<Digest>,
     /// True if that council is retired or false, so that the stand-ins were dropped.
     is_doubted: bool,
+    /// Last time at which no honest member with the whole epoch was known to be linked.
+    sourceless_at: u64,
     batches: VecDeque<Rehearsed>,
 }
 
@@ -51,14 +53,20 @@ impl<L: Ledger> Core<L> {
     /// an honest member that has the whole epoch doesn't supply it.
     #[must_use]
     pub fn is_deceived(&self) -> bool {
-        let Some(proven) = self.rehearsed.as_ref().filter(|proven| proven.is_doubted) else { return false };
+        let is_unsupplied =
+            |proven: &ProvenBatches| proven.is_doubted && self.has_waited_since(proven.sourceless_at);
+        self.lacks_confirmation() && self.rehearsed.as_ref().is_some_and(is_unsupplied)
+    }
+
+    /// Returns true if more present members than can be faulty are linked, and have executed the epoch with this end.
+    fn has_honest_source(&self, end: Checkpoint) -> bool {
         let has_epoch = |id: &ReplicaId| {
             self.is_present_member(*id)
                 && self.replica.is_connected(*id)
-                && self.replica.status_of(*id).is_some_and(|status| status.executed >= proven.end.sequence)
+                && self.replica.status_of(*id).is_some_and(|status| status.executed >= end.sequence)
         };
         let present = self.present_council();
-        self.lacks_confirmation() && present.members().filter(has_epoch).count() > present.max_faulty()
+        present.members().filter(has_epoch).count() > present.max_faulty()
     }
 
     /// Journals all batches of a successful trial, before the first of them is executed.
@@ -67,6 +75,7 @@ impl<L: Ledger> Core<L> {
             end,
             relies_on,
             is_doubted: false,
+            sourceless_at: self.now.elapsed,
             batches: batches.into(),
         });
         let records = self.rehearsal_records();
@@ -93,7 +102,13 @@ impl<L: Ledger> Core<L> {
             journaled.map(|record| (record.rehearsed.proof.sequence.0, record.rehearsed)).collect();
         let rest = self.replica.executed().next().0..=end.sequence.0;
         let batches: Option<_> = rest.map(|sequence| by_sequence.remove(&sequence)).collect();
-        self.rehearsed = batches.map(|batches| ProvenBatches { end, relies_on, is_doubted: false, batches });
+        self.rehearsed = batches.map(|batches| ProvenBatches {
+            end,
+            relies_on,
+            is_doubted: false,
+            sourceless_at: self.now.elapsed,
+            batches,
+        });
     }
 
     /// Forgets the executed batches, and all of them if a given history has replaced their link. If the council that has
@@ -101,7 +116,11 @@ impl<L: Ledger> Core<L> {
     pub(in crate::member) fn prune_rehearsed(&mut self) {
         let (executed, end) = (self.replica.executed(), self.known_end());
         let present = *self.present_council().digest();
+        let has_source = self.rehearsed.as_ref().is_some_and(|proven| self.has_honest_source(proven.end));
         self.rehearsed.take_if(|proven| {
+            if !has_source {
+                proven.sourceless_at = self.now.elapsed;
+            }
             while proven.batches.pop_front_if(|first| first.proof.sequence <= executed).is_some() {}
             if !proven.is_doubted && proven.relies_on.is_some_and(|council| council != present) {
                 proven.is_doubted = true;
