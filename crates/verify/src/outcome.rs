@@ -107,6 +107,7 @@ impl Fate {
 
 /// Everything that is known about a file.
 #[derive(Debug, Clone, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "each is a fact of its own")]
 pub(crate) struct Facts {
     /// The reason why the evidence is false.
     pub(crate) fault: Option<String>,
@@ -128,6 +129,8 @@ pub(crate) struct Facts {
     pub(crate) unsettled: BTreeSet<u64>,
     /// True if the log was searched for statements about the file, or about the files of the folder.
     pub(crate) is_searched: bool,
+    /// True if it was not, because the folder has more files than a node is asked about.
+    pub(crate) has_too_many_parts: bool,
     /// Index of their last statement that was erased, and of which no receipt is at hand.
     pub(crate) erased: Option<u64>,
     pub(crate) strangers: usize,

@@ -116,7 +116,8 @@ impl Verifier {
     ///
     /// A node learns the digest even of a file without evidence at hand, though never that of a private one.
     ///
-    /// The log must be at least as new as a file's pack. If its answer has gaps, the pack's bad news stands.
+    /// The log must be at least as new as a file's pack. If its answer has gaps, or leaves out private files, the pack's bad
+    /// news stands. For a folder of more than 10 000 files, the log is replayed.
     #[expect(clippy::needless_pass_by_value, reason = "the new verdict replaces it")]
     pub fn confirm(&self, verdict: Verdict, log: &Log, now: SystemTime) -> Verdict {
         if let Ok(lookup) = &log.lookup
@@ -125,7 +126,7 @@ impl Verifier {
         {
             lookup.prefetch(verdict.case.first_needs(lookup));
         }
-        self.confirm_in_view(&verdict, log, now)
+        self.replay_if_needed(self.confirm_in_view(&verdict, log, now), log, now)
     }
 
     pub(crate) fn confirm_at_one_node(&self, verdict: Verdict, log: &Log, now: SystemTime) -> Verdict {
@@ -153,14 +154,10 @@ impl Verifier {
             dated_by: &dated_by,
         };
 
-        let is_bad_news =
-            matches!(verdict.outcome(), Outcome::Disputed | Outcome::Withdrawn | Outcome::Stolen);
-        let by_pack = (verdict.is_by_pack && is_bad_news).then(|| verdict.clone());
+        let by_pack = verdict.is_by_pack.then(|| verdict.clone());
         let confirmed = Case { verifier: self.clone(), ..verdict.case }.judge(Some(asked));
-        match (by_pack, confirmed.doubt()) {
-            (Some(by_pack), Some(Doubt::Incomplete | Doubt::KeyUnproven)) => {
-                Verdict { log_asked: true, ..by_pack }
-            }
+        match by_pack {
+            Some(by_pack) if confirmed.may_miss_news_of(&by_pack) => Verdict { log_asked: true, ..by_pack },
             _ => confirmed,
         }
     }
@@ -404,6 +401,23 @@ impl Verdict {
     /// Those who vouch for [`as_of`](Self::as_of).
     pub const fn answer_dated_by(&self) -> &DatedBy {
         &self.answer_dated_by
+    }
+
+    /// Returns true if an earlier verdict has bad news that this one's source has not disproved.
+    fn may_miss_news_of(&self, earlier: &Self) -> bool {
+        let has_gaps = matches!(self.doubt(), Some(Doubt::Incomplete | Doubt::KeyUnproven));
+        // A node is not asked for the findings about private files.
+        let is_unsearched = self.outcome() == Outcome::Trusted && !self.covers_parts();
+        match (earlier.outcome(), earlier.doubt()) {
+            (Outcome::Disputed, _) => has_gaps || is_unsearched,
+            (Outcome::Withdrawn | Outcome::Stolen, _) => has_gaps,
+            (_, doubt) => doubt == Some(Doubt::VoidedFinding) && is_unsearched,
+        }
+    }
+
+    /// True if the outcome is open because a folder has more files than a node is asked about.
+    pub(crate) fn needs_replay(&self) -> bool {
+        self.facts.has_too_many_parts && self.outcome() == Outcome::Unchecked
     }
 
     /// Number of statements that another source may prove to be before or after the theft or the end of their key.

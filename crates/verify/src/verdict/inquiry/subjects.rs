@@ -125,6 +125,7 @@ impl Inquiry<'_> {
         parts.retain(|part| !self.is_private_part(part));
         self.lacks_part |= parts.len() < listed;
         if parts.len() > MAX_LISTED {
+            self.facts.has_too_many_parts = true;
             let replay = Advice::Replay;
             self.doubt(
                 Doubt::Incomplete,
