@@ -254,7 +254,10 @@ impl Targets {
                 self.sidecar(&manifest, near, below);
             }
             // The manifest is hidden or lost. Whether that matters shows when its file is checked.
-            (Kind::Receipt, Some(manifest)) if manifest.owner(near).exists() && !self.walked.is_empty() => {}
+            (Kind::Receipt, Some(manifest))
+                if manifest.owner(near).exists()
+                    && !self.walked.is_empty()
+                    && self.is_evidence(&sidecar.path) => {}
             (kind, _) => self.add(Target::selected(&file, kind, &sidecar.path)),
         }
     }

@@ -169,6 +169,55 @@ fn a_stranger_who_repeats_a_manifest_hides_no_finding() {
 }
 
 #[test]
+fn asking_a_node_sheds_no_finding_that_a_pack_has_about_a_private_folder() {
+    let desk = Desk::start();
+    for key in ["own", "impostor"] {
+        let admin = jurat_tests::path(&desk.log.members()[0].dir);
+        desk.submit(&format!("federation enrol fed:node-1 --key {key}.key"));
+        desk.submit(&format!("federation add-attestors {key}.enrol --as fed:node-1 --key {admin}"));
+    }
+    fs::create_dir(desk.user.path("box")).unwrap();
+    desk.user.write("box/app", "app");
+    desk.user.write("box/secret", "secret");
+    desk.submit("attest box --private");
+    desk.attest("app --finding malware --public -k impostor.key -o findings/");
+    desk.submit("pack box --public -o box.zip");
+
+    for flag in ["--offline", ""] {
+        let finished = desk.user.run(&format!("verify --pack box.zip {flag}"));
+        assert!(finished.code == Some(1) && finished.stdout.contains("box: DISPUTED"), "{finished:?}");
+    }
+    assert!(!desk.reveals("verify --pack box.zip", "secret"));
+}
+
+#[test]
+fn a_folder_with_more_files_than_a_node_is_asked_about_is_checked() {
+    let desk = Desk::start();
+    fs::create_dir(desk.user.path("box")).unwrap();
+    for number in 0..=10_000 {
+        fs::write(desk.user.path(&format!("box/{number}")), format!("file-{number}")).unwrap();
+    }
+    desk.submit("attest box --manifest");
+    desk.user.run("verify box").success();
+
+    desk.attest("file-7 --finding malware");
+    let finished = desk.user.run("verify box note");
+    assert!(finished.code == Some(1) && finished.stdout.contains("box: DISPUTED"), "{finished:?}");
+}
+
+#[test]
+fn the_total_of_a_folder_names_further_statements() {
+    let desk = Desk::start();
+    fs::create_dir(desk.user.path("box")).unwrap();
+    desk.attest("box/app");
+    desk.attest("box/manual");
+    desk.submit("attest box/app --type urn:scan -o scans/");
+    let finished = desk.user.run("verify box");
+    let shown = &finished.success().stdout;
+    assert!(shown.contains("2 files: all trusted") && shown.contains("also states  urn:scan"), "{shown}");
+}
+
+#[test]
 fn a_copy_of_the_log_is_read_whole() {
     let desk = Desk::start();
     desk.attest("good");
@@ -219,6 +268,9 @@ fn lists_proofs_and_folders_follow_the_same_table() {
     fs::remove_file(desk.user.path("forged.jurat")).unwrap();
     desk.expect("forged --proof forged.proof --offline", 3, "CAN'T CHECK");
     desk.expect("forged --proof forged.proof --offline --any-signer", 0, "ANY SIGNER");
+    let blob = Digest::of(b"forged").to_string();
+    desk.user.write(&blob, "evil");
+    desk.expect(&format!("{blob} --proof forged.proof --offline --any-signer"), 1, "NOT VALID");
 
     desk.user.write("app", "evil");
     desk.expect("--checksums SUMS", 1, "NOT VALID");
@@ -230,7 +282,7 @@ fn lists_proofs_and_folders_follow_the_same_table() {
 
     fs::create_dir(desk.user.path("box")).unwrap();
     desk.attest("box/file");
-    for extra in [".profile", ".profile.jurat", "link"] {
+    for extra in [".profile", ".profile.jurat", "file.jurat.json.jurat", "link"] {
         let path = desk.user.path("box").join(extra);
         if extra == "link" { symlink("file", &path) } else { fs::write(&path, "evil") }.unwrap();
         let code = |flags: &str| desk.user.run(&format!("verify box {flags}")).code.unwrap();

@@ -25,7 +25,7 @@ pub(super) fn confirm(
                 .into(),
         )
     })?;
-    let is_digest = what.to_str().is_some_and(|text| files::parse_digest(text).is_ok());
+    let is_digest = !what.is_file() && what.to_str().is_some_and(|text| files::parse_digest(text).is_ok());
     let sha512 = if is_digest { None } else { Some(files::sha512(what)?) };
     let log = LogArguments::latest_of(log).within(context).open_certified()?;
     log.confirm(checkpoint)?;

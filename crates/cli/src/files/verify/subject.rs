@@ -65,7 +65,8 @@ struct SubjectVerdict {
 }
 
 pub(super) fn run(what: &Path, proof: &Path, trust: &Trust<'_>, output: Output) -> Result<(), Failure> {
-    let sha256 = files::digest_or_hex(what.as_os_str())?;
+    // A file that is named like a digest need not have that digest.
+    let sha256 = if what.is_file() { files::digest(what)? } else { files::digest_or_hex(what.as_os_str())? };
     let text = files::read_up_to(proof, MAX_SUBJECT_PROOF_BYTES + 1, "proof")?;
     let text = files::restore_signed(text, is_proof);
     let parsed = SubjectProof::parse(&text).ok();

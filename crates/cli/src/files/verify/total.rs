@@ -11,6 +11,7 @@ use super::{
     answer::{self, Context},
     lines::line,
 };
+use crate::statement::shortened;
 
 /// Maximum number of untrusted files by the same signers that are listed as exceptions.
 const MAX_LISTED: usize = 10;
@@ -91,7 +92,9 @@ impl Total {
 
 /// Returns true if a file's answer has no correction, withdrawal or warning.
 fn is_uneventful(verdict: &Verdict) -> bool {
-    let is_unchanged = |author: &Author| author.replaced.is_empty() && author.replaced_by.is_none() && author.withdrawals.is_empty();
+    let is_unchanged = |author: &Author| {
+        author.replaced.is_empty() && author.replaced_by.is_none() && author.withdrawals.is_empty()
+    };
     verdict.warnings().is_empty()
         && verdict.account().is_some_and(|account| account.authors.iter().all(is_unchanged))
 }
@@ -153,6 +156,8 @@ impl Trusted {
         self.oldest_check = self.oldest_check.take().into_iter().chain(check).min();
         self.caveats.extend(verdict.vouchers().map(|words| line("backed by", &words)));
         self.caveats.extend(answer::not_checked(verdict));
+        let types = verdict.further_statements().map(|it| shortened(it.predicate_type()));
+        self.caveats.extend(types.map(|kind| line("also states", &kind)));
     }
 
     fn summary(self) -> Summary {
