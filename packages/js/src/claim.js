@@ -281,7 +281,7 @@ async function checkManifest(given, receipt, anchor, options) {
 /** @param {Genuine} claim @param {api.Demands} demands @returns {Genuine} */
 function withType(claim, { type }) {
   const signed = claim.verdict.manifest?.predicate_type ?? claim.verdict.predicate_type;
-  if (claim.unwanted || type === undefined || type === signed) return claim;
+  if (claim.unwanted || (type ?? signed) === signed) return claim;
   return { ...claim, unwanted: new Failure("type", `the attestation is of another type, ${signed}`) };
 }
 

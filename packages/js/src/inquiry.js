@@ -494,7 +494,7 @@ class Inquiry {
       .filter(({ index, fingerprint: signer }) => this.pins.trusts(signer ?? "", index))
       .map(({ index }) => index)
       .filter((index) => !atHand.some(({ signed }) => signed?.index === index));
-    const wantsType = this.options.type !== undefined;
+    const wantsType = typeof this.options.type === "string";
     const deciding = decidingAmong(known, wantsType);
     const facts = { statements, isRefuted: Boolean(refuting), erased, doubts: this.doubts, wantsType };
     const decision = decide({ ...facts, pivotal: pivotalAmong(deciding) });

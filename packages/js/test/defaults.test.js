@@ -55,6 +55,11 @@ describe("a writer's defaults", { skip }, () => {
     );
   });
 
+  test("a type of null asks for no type, so a statement that says more still doesn't vouch", async () => {
+    await sign("scanned", { type: "urn:scan", predicate: { infected: true } });
+    await assert.rejects(trusted("scanned", [], log.anchor, { ...pins(), type: null }), { kind: "not-plain" });
+  });
+
   test("names are public on request or with an address, and can be left out altogether", async () => {
     const served = { photo: { ...photo, url: "https://images.example/a.jpg" } };
     assert.equal(subjectsOf(await sign("named", { name: "a.jpg", names: true }))[0].name, "a.jpg");
