@@ -77,7 +77,7 @@ impl Selection {
         let digests = |field, text| list::<Digest>(field, text, MAX_LISTED).map(Vec::into_iter);
         let ids = digests("statement", span.statement.as_deref())?.map(Filter::Statement);
         let keys = digests("key", span.key.as_deref())?.map(|key| Filter::Key(KeyBytes(*key.as_bytes())));
-        let words = Words::parse(span.words.as_deref().unwrap_or_default())?;
+        let words = Words::parse(span.words.as_deref().unwrap_or_default());
         let against = span.against.as_deref().map(FederationId::new).transpose();
         let against = against.map_err(|_| wrong("against", "against is an id such as fed:paper".into()))?;
         let kind = match (span.kind, &against) {

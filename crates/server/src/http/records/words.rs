@@ -1,13 +1,13 @@
-//! The words of a search. They match in any order, and without regard to case or accents.
+//! The words of a search. They match the starts of words in any order, and without regard to case or accents.
 //! A URL, with or without its scheme, also matches the address under which a photo was logged.
 
-use jurat_http::Problem;
+use std::cmp::Reverse;
+
+use percent_encoding::percent_decode_str;
 use unicode_normalization::{UnicodeNormalization as _, char::is_combining_mark};
 
-use super::wrong;
-
-/// Maximum number of words in a search.
-const MAX_WORDS: usize = 16;
+/// Maximum number of words that are compared. Each costs a pass over the text, and the longest say the most.
+const MAX_WORDS: usize = 32;
 /// Minimum number of hex digits with which a word matches the start of a digest. Fewer match by chance.
 const MIN_DIGEST_DIGITS: usize = 8;
 
@@ -21,7 +21,7 @@ pub(super) struct Words {
 }
 
 impl Words {
-    pub(super) fn parse(query: &str) -> Result<Self, Problem> {
+    pub(super) fn parse(query: &str) -> Self {
         let text = query.trim();
         let is_address = without_scheme(text).is_some() || begins_with_host(text);
         let query = fold(query);
@@ -31,15 +31,10 @@ impl Words {
             // A search for an emoji must not match everything.
             words = query.split_whitespace().collect();
         }
-        if words.len() > MAX_WORDS {
-            if !is_address {
-                return Err(wrong("words", format!("a search has at most {MAX_WORDS} words")));
-            }
-            // A caption may quote a long address. As one word, that costs no more than any other.
-            words = vec![query.trim()];
-        }
-        let folded = words.into_iter().map(String::from).collect();
-        Ok(Self { folded, address: is_address.then(|| text.to_owned()) })
+        words.sort_unstable_by_key(|word| (Reverse(word.len()), *word));
+        words.dedup();
+        let folded = words.into_iter().take(MAX_WORDS).map(String::from).collect();
+        Self { folded, address: is_address.then(|| text.to_owned()) }
     }
 
     pub(super) const fn is_empty(&self) -> bool {
@@ -56,11 +51,11 @@ impl Words {
         !(json.contains(also) && self.folded.iter().all(|word| json.contains(word.as_str())))
     }
 
-    /// Returns true if each word is in one of the texts, or begins one of the digests.
+    /// Returns true if each word begins a word in one of the texts, or one of the digests.
     pub(super) fn match_all(&self, texts: &[&str], digests: &[&str]) -> bool {
         let text = fold(&texts.join("\n"));
         self.folded.iter().map(String::as_str).all(|word| {
-            text.contains(word)
+            text.match_indices(word).any(|(at, _)| begins_word(&text[..at], word))
                 || (word.len() >= MIN_DIGEST_DIGITS && digests.iter().any(|digest| digest.starts_with(word)))
         })
     }
@@ -74,9 +69,31 @@ impl Words {
         };
         // Sites add queries and fragments to the addresses that readers copy.
         let bare = sought.split(['?', '#']).next().unwrap_or(sought);
+        let [logged, sought, bare] = [logged, sought, bare].map(decoded);
         let is_inside = |rest: &str| sought.ends_with('/') || rest.starts_with('/');
-        logged == sought || logged == bare || logged.strip_prefix(sought).is_some_and(is_inside)
+        logged == sought || logged == bare || logged.strip_prefix(sought.as_str()).is_some_and(is_inside)
     }
+}
+
+/// Returns true if a word of a text can begin with `word` after `before`.
+fn begins_word(before: &str, word: &str) -> bool {
+    let (Some(last), Some(first)) = (before.chars().next_back(), word.chars().next()) else { return true };
+    let is_spaced = |letter: char| letter.is_alphanumeric() && !is_unspaced(letter);
+    // Cameras put a number right after letters, as in DSC0042.
+    !(is_spaced(last) && is_spaced(first)) || last.is_numeric() != first.is_numeric()
+}
+
+/// Returns true for the scripts that put no spaces between words: Thai, Lao, Tibetan, Myanmar, Khmer, Han and kana.
+const fn is_unspaced(letter: char) -> bool {
+    matches!(
+        letter,
+        '\u{e00}'..='\u{109f}' | '\u{1780}'..='\u{17ff}' | '\u{2e80}'..='\u{a4cf}' | '\u{20000}'..='\u{3ffff}'
+    )
+}
+
+/// Returns an address in one spelling, since browsers show and copy it with or without escapes.
+fn decoded(address: &str) -> String {
+    percent_decode_str(address).decode_utf8_lossy().chars().nfc().collect()
 }
 
 /// Returns the rest of a URL after its scheme, or `None` if the text doesn't begin with one.
@@ -86,8 +103,8 @@ fn without_scheme(text: &str) -> Option<&str> {
 
 /// Returns true if a text looks like `HOST/PATH`, as browsers show an address. A host alone looks like a file's name.
 fn begins_with_host(text: &str) -> bool {
-    let has_host = text.split_once('/').is_some_and(|(host, _)| host.contains(['.', ':']));
-    has_host && !text.contains(char::is_whitespace)
+    text.split_once('/')
+        .is_some_and(|(host, _)| host.contains(['.', ':']) && !host.contains(char::is_whitespace))
 }
 
 /// Returns a text in lower case, and without accents.
@@ -120,7 +137,7 @@ mod tests {
     const DIGEST: &str = "0123456789abcdef";
 
     fn finds(query: &str, text: &str) -> bool {
-        let words = Words::parse(query).unwrap();
+        let words = Words::parse(query);
         let is_match = words.match_all(&[text], &[DIGEST]);
 
         let escaped: Vec<_> = text.encode_utf16().map(|unit| format!("\\u{unit:04x}")).collect();
@@ -156,7 +173,7 @@ mod tests {
     #[test]
     fn an_address_matches_its_photo_and_the_photos_in_its_folder() {
         let logged = "https://paper.example/2026/launch.jpg";
-        let matches = |query: &str| Words::parse(query).unwrap().match_address(logged);
+        let matches = |query: &str| Words::parse(query).match_address(logged);
         for query in [logged, "https://paper.example/2026/launch.jpg?w=600#top", "https://paper.example/2026"]
         {
             assert!(matches(query), "{query}");
@@ -176,14 +193,36 @@ mod tests {
         assert!(finds("paper.example/desk", "Ask the desk of paper.example"));
 
         let long = format!("https://paper.example/{}launch.jpg", "a/".repeat(MAX_WORDS));
-        assert!(Words::parse(&long).unwrap().match_address(&long));
+        assert!(Words::parse(&long).match_address(&long));
         assert!(finds(&long, &format!("First published at {long}")));
         assert!(!finds(&long, logged));
     }
 
     #[test]
-    fn too_many_words_are_refused() {
-        assert!(Words::parse(&"a ".repeat(MAX_WORDS)).is_ok());
-        assert_eq!(Words::parse(&"a ".repeat(MAX_WORDS + 1)).unwrap_err().field.as_deref(), Some("words"));
+    fn a_word_matches_only_where_a_word_begins() {
+        for (query, text) in
+            [("Iran", "Tirana, and Iranian ships"), ("0042", "DSC0042.jpg"), ("京都", "東京都")]
+        {
+            assert!(finds(query, text), "{query} in {text}");
+        }
+        for (query, text) in [("Iran", "Tirana"), ("42", "DSC0042.jpg")] {
+            assert!(!finds(query, text), "{query} in {text}");
+        }
+    }
+
+    #[test]
+    fn an_address_matches_however_it_is_encoded() {
+        let spellings = ["Café Müller.jpg", "Caf%C3%A9%20M%c3%bcller.jpg", "Cafe%CC%81%20Mu\u{308}ller.jpg"];
+        for (logged, sought) in spellings.into_iter().flat_map(|one| spellings.map(|other| (one, other))) {
+            let words = Words::parse(&format!("paper.example/{sought}"));
+            assert!(words.match_address(&format!("https://paper.example/{logged}")), "{sought} in {logged}");
+        }
+    }
+
+    #[test]
+    fn a_whole_caption_finds_itself() {
+        let words: Vec<_> = (0..3 * MAX_WORDS).map(|number| format!("word{number}")).collect();
+        assert!(finds(&words.join(" "), &words.join(" ")));
+        assert!(!finds(&words.join(" "), "word10 word11"));
     }
 }
