@@ -1,5 +1,6 @@
 // Warnings above a view: the node's alarms and problems, and its false responses.
 
+import { withCommands } from "../command.js";
 import { details, element, hint, paragraph } from "../dom.js";
 import { count } from "../text.js";
 import { box, capitalised, few, words } from "./parts.js";
@@ -16,8 +17,8 @@ const LEVELS = {
 const banner = (style, title, text, advice) =>
   box(
     `notice banner ${style}`,
-    paragraph(element("strong", {}, `${title}: `), text),
-    advice && hint(capitalised(advice)),
+    ...withCommands(text, (line, at) => paragraph(at === 0 && element("strong", {}, `${title}: `), line)),
+    ...(advice ? withCommands(capitalised(advice), (line) => hint(line)) : []),
   );
 
 /** Followers, newcomers and former members never have a quorum of their own. @param {Status} status */

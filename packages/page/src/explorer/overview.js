@@ -2,6 +2,7 @@
 
 import { hex } from "../../../js/src/bytes.js";
 import { isStale } from "../../../js/src/outcome.js";
+import { Command } from "../command.js";
 import { code, definitions, details, element, hint, isolated, localTime, paragraph, span } from "../dom.js";
 import { notice } from "../explain.js";
 import { count } from "../text.js";
@@ -19,7 +20,6 @@ import {
   box,
   byteSize,
   columns,
-  command,
   entryCount,
   few,
   heading,
@@ -215,7 +215,7 @@ function pinPanel() {
   return panel(
     "Pin this log",
     null,
-    command("use", nodeUrl.slice(0, -1), "--network", network),
+    new Command("jurat use").operand(nodeUrl.slice(0, -1), "URL").option("--network", network, "ID").show(),
     hint("This page and its keys come from the node. Compare the network id with one from another source."),
   );
 }

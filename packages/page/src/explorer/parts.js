@@ -92,30 +92,6 @@ export function table(name, titles, rows) {
   return element("div", { className: "scroll", tabIndex: 0, role: "group", ariaLabel: name }, whole);
 }
 
-/** Ids come from strangers, and must stay one word in a shell. @param {string} word */
-const quoted = (word) => (/^[\w:./=@-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`);
-
-/** A command line to copy. @param {string[]} parts The arguments of `jurat`. */
-export function command(...parts) {
-  const line = ["jurat", ...parts].map(quoted);
-  const shown = joined(
-    line.map((word) => element("span", { className: "unbroken" }, word)),
-    " ",
-  );
-  /** @param {Event} event */
-  async function onclick({ target }) {
-    const button = /** @type {HTMLElement} */ (target);
-    try {
-      await navigator.clipboard.writeText(line.join(" "));
-      button.textContent = "Copied";
-    } catch {
-      // A page over plain HTTP has no clipboard.
-      getSelection()?.selectAllChildren(button.previousSibling ?? button);
-    }
-  }
-  return box("command", element("code", {}, shown), element("button", { type: "button", onclick }, "Copy"));
-}
-
 /** @param {string} name @param {Record<string, string | number>} attributes @param {(Node | string)[]} children */
 export function svg(name, attributes, ...children) {
   const made = document.createElementNS("http://www.w3.org/2000/svg", name);

@@ -1,6 +1,7 @@
 // Proposals: what they decide, who has voted, and how to vote.
 
 import { equal, fromBase64, hex, parseHexHash, toBase64 } from "../../../js/src/bytes.js";
+import { Command } from "../command.js";
 import { code, definitions, details, element, hint, isolated, localTime, paragraph } from "../dom.js";
 import { notice } from "../explain.js";
 import { folded } from "../statement.js";
@@ -15,7 +16,6 @@ import {
   box,
   capitalised,
   columns,
-  command,
   dotted,
   few,
   heading,
@@ -205,12 +205,20 @@ function votes(shown, status) {
 /** The commands name only what the logged text proves. Which of them is due rests on the node's word. @param {Proposal} shown @param {Draft} draft */
 function instructions(shown, { proposer, affected }) {
   const { vote, having, needed, lacksWitness } = tallyOf(shown);
-  const node = ["--node", nodeUrl.slice(0, -1)];
   const partners = affected.filter((id) => id !== proposer);
-  const admin = (federation = "FEDERATION") => [`--as=${federation}`, "--key", "ADMIN_KEY", ...node];
-  const team = ["--team", "TEAM", "--key", "TEAM_KEY"];
-  const voterOptions = vote ? ["--key", "NODE_DIR"] : admin(partners.length === 1 ? partners[0] : undefined);
-  const witness = command("proposal", "witness", shown.id, ...admin(), ...team);
+  const partner = partners.length === 1 ? partners[0] : undefined;
+  /** @param {Command} command */
+  const asAdmin = (command, federation = "FEDERATION") =>
+    command
+      .option("--as", federation, "FEDERATION")
+      .flag("--key ADMIN_KEY")
+      .option("--node", nodeUrl.slice(0, -1), "URL");
+  /** @param {Command} command */
+  const asVoter = (command) => (vote ? command.flag("--key NODE_DIR") : asAdmin(command, partner));
+  const team = "--team TEAM --key TEAM_KEY";
+  const approval = asVoter(new Command("jurat proposal approve").operand(shown.id, "ID"));
+  const rejection = asVoter(new Command("jurat proposal reject").operand(shown.id, "ID"));
+  const witness = asAdmin(new Command("jurat proposal witness").operand(shown.id, "ID")).flag(team).show();
   if (lacksWitness && having("approved").length >= needed) {
     return panel(
       "How to witness",
@@ -227,8 +235,8 @@ function instructions(shown, { proposer, affected }) {
         ? "A member's operator approves with the node's directory:"
         : "An admin and a team of each affected federation approve:",
     ),
-    command("proposal", "approve", shown.id, ...voterOptions, ...(vote ? [] : team)),
-    details("Vote against it", command("proposal", "reject", shown.id, ...voterOptions)),
+    (vote ? approval : approval.flag(team)).show(),
+    details("Vote against it", rejection.show()),
     lacksWitness && details("Witness it", witness),
     hint("A vote can't be changed. Read the proposal at your own node first."),
   );
