@@ -135,6 +135,8 @@ export class Explorer {
     this.task.cancel();
     byId("search-failure").replaceChildren();
     place.replaceChildren(...visit.nodes);
+    // The fields still have the filters that led away from this list.
+    for (const form of place.querySelectorAll("form")) form.reset();
     this.draw();
 
     const focused = isReturn && place.contains(visit.focused) ? /** @type {HTMLElement} */ (visit.focused) : place;

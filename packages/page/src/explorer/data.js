@@ -35,6 +35,8 @@ const SIFTED_ROWS = 1024;
 const MAX_TARGETS = 1024;
 /** Responses that are large, or needed once for each row, are reloaded at most this often. */
 export const SLOW_MS = 30_000;
+/** A search is repeated at most this often while the log grows. */
+export const SEARCH_MS = 5000;
 
 /** @param {string} path Below `api/v1/`. */
 export const get = (path, minAge = 0) => visit.responses.read(path, () => ask(`api/v1/${path}`), minAge);
@@ -151,7 +153,7 @@ export function withdrawalsWith(words, rows) {
     const found = await Promise.all(rows.map(search));
     return rows.filter((_, at) => found[at].some(Boolean));
   }
-  return visit.responses.read(`withdrawals ${rows.map(({ index }) => index)} ${words}`, load, FOR_EVER);
+  return visit.responses.read(`withdrawals ${rows.map(({ index }) => index)} ${words}`, load, SLOW_MS);
 }
 
 /** @param {Uint8Array} entry */

@@ -13,10 +13,11 @@ import {
   isLive,
   listAddress,
   periodOf,
+  withheldFrom,
 } from "./filters.js";
-import { choice, link, pager } from "./links.js";
+import { choice, entryLink, link, pager } from "./links.js";
 import { federationLabel, provenRecord } from "./names.js";
-import { attempt, dotted, entryCount, heading, panel, reported, words } from "./parts.js";
+import { attempt, dotted, entryCount, few, heading, panel, reported, words } from "./parts.js";
 import { askMembers } from "./registry.js";
 import { entryList } from "./rows.js";
 
@@ -51,8 +52,20 @@ function tally({ start }, { rows, matches, rest }) {
   return element("p", { className: "matches" }, `${amount}${scope}.`, shown);
 }
 
+/** @param {Filters} filters */
+function withheldWarning(filters) {
+  const rows = withheldFrom(filters);
+  if (rows.length === 0) return [];
+  const named = few(rows, ({ index }) => entryLink(index));
+  return [notice(words`This list may lack a match: ${named} ${rows.length === 1 ? "is" : "are"} withheld.`)];
+}
+
 /** Returns a page of the list, with links to its other pages. @param {Filters} filters @param {Status} status */
 export function entryPage(filters, status, id = "") {
+  if (status.following && (filters.from || filters.to)) {
+    const limit = notice("This node can't filter by date: it knows only when it copied each entry.");
+    return [limit, ...askMembers(status)];
+  }
   const found = findEntries(filters);
   const { rows, next, rest, isRunning } = found;
   const { start } = filters;
@@ -76,6 +89,7 @@ export function entryPage(filters, status, id = "") {
   return [
     rows.some((row) => isExcluded(row, filters)) && notice("This node has listed entries that the filters exclude."),
     count,
+    ...attempt(() => withheldWarning(filters), "Withheld entries may be missing"),
     entryList(rows, status, isSearch ? empty : undefined, id),
     isSearch
       ? coverage(filters, rest)

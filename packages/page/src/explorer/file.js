@@ -87,7 +87,7 @@ export function fileReport(file) {
 
 /** Links to the entries that a report rests on, the newest first. @param {JudgedFile} file @param {number} [current] */
 export function fileEntries(file, current) {
-  const { ruling, withdrawalTimes } = file;
+  const { ruling, withdrawalTimes, withheld } = file;
   /** @type {Map<number, Child[]>} */
   const steps = new Map();
   /** @param {string | null | undefined} time */
@@ -107,6 +107,8 @@ export function fileEntries(file, current) {
       ]);
     }
   }
+  for (const index of withheld)
+    steps.set(index, [`Entry ${index} is withheld. It may dispute or withdraw a statement.`]);
   if (steps.size === 0) return null;
 
   const newest = [...steps].sort(([one], [other]) => other - one);
@@ -116,7 +118,8 @@ export function fileEntries(file, current) {
   });
   const { list, statements } = ruling;
   const listed = statements.filter(({ claim }) => claim.sha256 === list?.sha256).length;
-  const isWhole = list?.complete && listed === list.entries && newest.length <= MAX_LINKS;
+  const hasGaps = withheld.length > 0 || ruling.doubt === "incomplete";
+  const isWhole = list?.complete && !hasGaps && listed === list.entries && newest.length <= MAX_LINKS;
   return panel(
     "History of the file",
     isWhole && verified("Proven to have all statements"),

@@ -5,13 +5,14 @@ import { natureOf } from "../../../js/src/nature.js";
 import { readStandIn, signerIn } from "../../../js/src/redaction.js";
 import { LOG, parseVkey } from "../../../js/src/vkey.js";
 import { element, hint } from "../dom.js";
-import { FOR_EVER, optional } from "./cache.js";
+import { optional } from "./cache.js";
 import {
   attestors,
   federation,
   isWithdrawal,
   MAX_LISTED,
   PAGE_ROWS,
+  SEARCH_MS,
   SLOW_MS,
   search,
   summary,
@@ -77,7 +78,7 @@ export const listAddress = (filters) => address("entries", "", filters);
 /** @param {Filters} filters */
 export const isFiltered = ({ start: _, ...filters }) => Object.values(filters).some(Boolean);
 
-/** Whether the list follows the log. A search of the text would have to begin anew with each entry. @param {Filters} filters */
+/** Whether the list follows each entry. A search of the text has to begin anew, and so is repeated less often. @param {Filters} filters */
 export const isLive = ({ q, type = "statements", federation, to, start }) =>
   !q && !federation && !to && start === undefined && ["statements", "governance"].includes(type);
 
@@ -109,13 +110,13 @@ export function keyIn(text) {
 
 /** Returns a federation's attestors and its admins, who sign its withdrawals, with the former ones. @param {string} id */
 function keysOfFederation(id) {
-  const { admin_keys: admins, retired_keys: retired } = federation(id, FOR_EVER);
+  const { admin_keys: admins, retired_keys: retired } = federation(id, SEARCH_MS);
   const keys = [...admins, ...retired.filter(({ team }) => !team).map(({ key }) => key)];
   /** @type {number | null} */
   let skip = 0;
   for (let pages = 0; skip !== null; pages += 1) {
     if (pages === ATTESTOR_PAGES) throw new Error(`${id} has too many keys for one list; choose a key on its page`);
-    const page = attestors(id, skip, FOR_EVER);
+    const page = attestors(id, skip, SEARCH_MS);
     keys.push(...page.attestors.map(({ key }) => key));
     skip = page.next;
   }
@@ -162,7 +163,7 @@ function searchEntries(filters) {
   if (kind === "governance" && filters.federation) {
     /** @param {Entry[]} rows */
     const sift = (rows) => rows.filter(({ bytes }) => optional(() => actorOf(bytes)) === filters.federation);
-    return search({ start, kind, ...periodOf(filters) }, COUNTED_ROWS, { sift });
+    return search({ start, kind, ...periodOf(filters) }, COUNTED_ROWS, { minAge: SEARCH_MS, sift });
   }
 
   const keys = keysOf(filters);
@@ -172,8 +173,7 @@ function searchEntries(filters) {
   const sought = kind === "withdrawals" ? words : undefined;
   const against = type === "against" ? filters.federation : undefined;
   const selection = { start, kind, against, words: sought ? undefined : words, ...periodOf(filters) };
-  // An entry changes only if it is erased or withheld.
-  const minAge = isLive(filters) ? 0 : isFiltered(filters) ? FOR_EVER : SLOW_MS;
+  const minAge = isLive(filters) ? 0 : isFiltered(filters) ? SEARCH_MS : SLOW_MS;
   const isListed = !keys || keys.length <= MAX_LISTED;
   /** @param {Entry[]} rows */
   function sift(rows) {
@@ -184,6 +184,18 @@ function searchEntries(filters) {
   const counted = isLive(filters) || sought ? COUNTED_COSTLY_ROWS : COUNTED_ROWS;
   const count = isFiltered(filters) ? counted : PAGE_ROWS;
   return search({ ...selection, ...signers }, count, { minAge, sift: sought || !isListed ? sift : undefined });
+}
+
+/** Returns the withheld entries that a list leaves out, although they may match. Their kinds and words are unknown. @param {Filters} filters */
+export function withheldFrom(filters) {
+  const { q, type = "statements", federation, ...others } = filters;
+  if (!q && ["statements", "governance", "redacted"].includes(type)) return [];
+  const { rows } = searchEntries({
+    ...others,
+    type: "redacted",
+    federation: type === "against" ? undefined : federation,
+  });
+  return rows.filter(({ bytes }) => optional(() => readStandIn(bytes)?.isWithheld));
 }
 
 /** @param {Entry} entry @param {string[]} keys */
@@ -255,8 +267,8 @@ export function filterForm(filters, status) {
       !status.following && labelled("Organisation", select("federation", federation, owners)),
       labelled("Kind", select("type", type, types)),
       labelled("Key", input("key", "text", key)),
-      labelled("From", input("from", "date", dayOf(from, 0))),
-      labelled("To", input("to", "date", dayOf(to, -1))),
+      !status.following && labelled("From", input("from", "date", dayOf(from, 0))),
+      !status.following && labelled("To", input("to", "date", dayOf(to, -1))),
     ),
     box(
       "line",

@@ -3,16 +3,17 @@
 import { hex, parseHexHash } from "../../../js/src/bytes.js";
 import { fingerprintOf, mayBeStolen } from "../../../js/src/identity.js";
 import { LOG, parseVkey, writeVkey } from "../../../js/src/vkey.js";
-import { code, definitions, hint, isolated } from "../dom.js";
+import { code, definitions, hint, isolated, sentences } from "../dom.js";
 import { notice } from "../explain.js";
 import { dateOfTheft, describeRevocation, nameIn } from "../signer.js";
 import { count } from "../text.js";
 import { isUnproven, optional } from "./cache.js";
-import { get, SLOW_MS, search } from "./data.js";
+import { get, SEARCH_MS, SLOW_MS, search } from "./data.js";
 import { entryPage } from "./entries.js";
 import { filtersIn, findEntries, isEmpty, keyIn, listAddress } from "./filters.js";
 import { entryLink, keyLink, link, nodeWith, pager, signerLink } from "./links.js";
 import { voucherLink } from "./names.js";
+import { keysInOperation } from "./operations.js";
 import {
   attempt,
   box,
@@ -29,14 +30,17 @@ import {
   words,
 } from "./parts.js";
 import { standingTags } from "./registry.js";
-import { standingOfKey } from "./verification.js";
+import { entryList } from "./rows.js";
+import { checkInclusion, dateOfEntry, replacementOfKey, standingOfKey } from "./verification.js";
 
 /** @import { Standing } from "jurat" */
 /** @import { Entry } from "./data.js" */
-/** @import { Context, Key } from "./types.js" */
+/** @import { Context, Key, Status } from "./types.js" */
 
 /** Maximum number of statements after a theft that are counted. */
 const COUNTED_STATEMENTS = 1000;
+/** Maximum number of a stolen key's operations that are listed. */
+const LISTED_OPERATIONS = 100;
 
 /** @param {Standing} standing */
 export function keyState(standing) {
@@ -60,11 +64,34 @@ export function vkeysOf(key, enrolledName, rows = []) {
   return [...new Set([...enrolled, ...own.map(({ attestor }) => attestor.text)])];
 }
 
-/** @param {Standing} standing */
-function showStanding(standing) {
-  const { federation, role, enrolled_index: enrolled, ended_index: ended, successor } = standing;
+/** @param {Entry} entry */
+const keysIn = ({ bytes }) => optional(() => keysInOperation(bytes));
+
+/** Returns the operations that a key signed, or in which its federation revoked it. @param {string} key */
+function operationsOf(key) {
+  /** @param {Entry[]} rows */
+  const sift = (rows) => rows.filter((row) => keysIn(row)?.signers.includes(key) || keysIn(row)?.revoked === key);
+  return search({ kind: "governance" }, COUNTED_STATEMENTS, { minAge: SEARCH_MS, sift });
+}
+
+/** The record of a key that was rotated keeps that date, even if the key is revoked later. @param {Standing} standing */
+function describeRotation(standing) {
+  const rotation = describeRevocation({ ...standing, revoked_by: null, stolen_since: null });
+  const revocation = optional(() => {
+    const entry = operationsOf(standing.key).rows.find((row) => keysIn(row)?.revoked === standing.key);
+    return entry && checkInclusion(entry) && dateOfEntry(entry.index).time;
+  });
+  const undated = describeRevocation({ ...standing, revoked_by: null });
+  return revocation ? sentences(rotation, describeRevocation({ ...standing, revoked_at: revocation })) : undated;
+}
+
+/** @param {Standing} standing @param {Uint8Array | null} [replacement] */
+function showStanding(standing, replacement) {
+  const { federation, role, enrolled_index: enrolled, ended_index: ended } = standing;
+  const successor = replacement ?? standing.successor;
+  const isRevokedLater = successor && standing.revoked_by === "federation";
   return [
-    standing.revoked_at && notice(describeRevocation(standing)),
+    standing.revoked_at && notice(isRevokedLater ? describeRotation(standing) : describeRevocation(standing)),
     definitions([
       ["State", keyState(standing)],
       [
@@ -79,14 +106,35 @@ function showStanding(standing) {
   ];
 }
 
-/** Counts the statements that a thief may have signed. @param {Standing} standing */
-function afterTheft(standing) {
+/** Shows all that a thief may have done with a key. @param {Standing} standing @param {Status} status */
+function afterTheft(standing, status) {
   const { key } = standing;
-  const from = dateOfTheft(standing) ?? undefined;
+  const theft = dateOfTheft(standing);
+  // A follower knows only when it copied each entry.
+  const from = (!status.following && theft) || undefined;
   const { rows, next } = search({ key, since: from }, COUNTED_STATEMENTS, { minAge: SLOW_MS });
   const amount = `${next === null ? "" : "at least "}${count(rows.length, "statement")}`;
-  const when = from ? "since the theft" : "in all, and no date of the theft is known";
-  return [notice(words`This node lists ${link(listAddress({ key, from }), amount)} by this key ${when}.`)];
+  const when = from ? "since the theft" : `in all${theft ? "" : ", and no date of the theft is known"}`;
+
+  const found = operationsOf(key);
+  const signed = found.rows.filter(
+    (row) => keysIn(row)?.signers.includes(key) && !(Date.parse(row.time) < Date.parse(from ?? "")),
+  );
+  const added = [...new Set(signed.flatMap((row) => keysIn(row)?.added ?? []))];
+  const operations = `${found.next === null ? "" : "at least "}${count(signed.length, "operation")}`;
+  return [
+    notice(
+      words`This node lists ${link(listAddress({ key, from }), amount)} by this key ${when}, and ${operations}, such as votes and changes of keys.`,
+      added.length > 0 && words` The key brought in ${few(added, keyLink, Infinity)}, which a thief may hold.`,
+    ),
+    signed.length > 0 &&
+      panel(
+        "Operations that a thief may have signed",
+        reported("Listed by this node"),
+        entryList(signed.slice(0, LISTED_OPERATIONS), status),
+        signed.length > LISTED_OPERATIONS && hint(`Only the newest ${LISTED_OPERATIONS} are shown.`),
+      ),
+  ];
 }
 
 /** Shows the proven standing, or else why there is none and what the node says. @param {Uint8Array} key @param {Standing | undefined} said */
@@ -94,7 +142,8 @@ function standingPanels(key, said) {
   const proven = verifiedPanel("Standing", () => {
     const standing = standingOfKey(key);
     if (!standing) throw new Error("the node gave no proof, so the key may have been revoked or stolen");
-    return [...showStanding(standing), provenAt(standing.as_of ?? null)];
+    const replacement = standing.revoked_at ? replacementOfKey(key) : null;
+    return [...showStanding(standing, replacement), provenAt(standing.as_of ?? null)];
   });
   return [
     proven,
@@ -136,7 +185,7 @@ export function keyView({ id, query, status }) {
     enrolled &&
       enrolled !== vkey &&
       notice(words`This node has the key enrolled under another name: ${signerLink(enrolled)}.`),
-    ...(standing && mayBeStolen(standing, null) ? attempt(() => afterTheft(standing)) : []),
+    ...(standing && mayBeStolen(standing, null) ? attempt(() => afterTheft(standing, status)) : []),
     columns(standingPanels(key, said), [panel("Public key", null, identity)]),
     isEmpty(found)
       ? hint("This node lists no statements by this key.")

@@ -3,6 +3,7 @@
 import { Lookup, receiptFromTiles } from "../../../js/src/lookup.js";
 import { digestsOfPhoto } from "../../../js/src/photo.js";
 import { Records, subjectOf, topics } from "../../../js/src/records.js";
+import { readStandIn } from "../../../js/src/redaction.js";
 import { Source, unusable } from "../../../js/src/source.js";
 import { withdrawalSubject } from "../../../js/src/statement.js";
 import { Tiles } from "../../../js/src/tiles.js";
@@ -57,6 +58,8 @@ class ProvenTiles extends Tiles {
     this.prover = prover;
     /** The entries of long lists. @type {Set<bigint>} */
     this.inBulk = new Set();
+    /** The entries that were needed, and that the node withholds. @type {Set<number>} */
+    this.withheld = new Set();
   }
 
   /** @param {bigint} size */
@@ -71,10 +74,10 @@ class ProvenTiles extends Tiles {
 
   /** @param {bigint} index */
   async entry(index) {
-    if (this.inBulk.has(index)) return super.entry(index);
-    const proven = await this.prover.entry(index);
-    if (!proven) throw unusable(`the node gives no proof of entry ${index}`);
-    return proven.bytes;
+    const bytes = this.inBulk.has(index) ? await super.entry(index) : (await this.prover.entry(index))?.bytes;
+    if (!bytes) throw unusable(`the node gives no proof of entry ${index}`);
+    if (readStandIn(bytes)?.isWithheld) this.withheld.add(Number(index));
+    return bytes;
   }
 }
 

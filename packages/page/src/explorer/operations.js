@@ -69,8 +69,11 @@ function register(reader, { by }) {
 }
 
 /** @param {Reader} reader */
+const readGroup = (reader) => (reader.number(1) ? `team ${reader.text()}` : "admins");
+
+/** @param {Reader} reader */
 function changeKeys(reader) {
-  const group = reader.number(1) ? `team ${reader.text()}` : "admins";
+  const group = readGroup(reader);
   const { keys, threshold } = readKeySet(reader);
   const added = keys.length > 0 && words`added ${few(keys, (key) => words`the key ${keyLink(key)}`)} to its ${group}`;
   return added ? words`${added}, of whom ${threshold} must sign` : `set the threshold of its ${group} to ${threshold}`;
@@ -166,10 +169,33 @@ function readRequest(reader) {
   return [hex(key), writeVkey(name, LOG, key)];
 }
 
+/** @param {Reader} signed */
+const readSigners = (signed) => readList(signed, () => signed.bytes(32 + 64).subarray(0, 32));
+
+/** Returns the keys that signed an accepted operation, that it brought in, and that a federation revoked in it. @param {Uint8Array} entry */
+export function keysInOperation(entry) {
+  const signed = new Reader(entry, "registry");
+  if (signed.number(2) !== 0x0102) return undefined;
+  const reader = new Reader(signed.block(4), "registry");
+  const [, kind] = reader.bytes(2);
+  const _federation = reader.text();
+  const isByFederation = reader.u64() !== 0n;
+
+  if (kind === 6) readGroup(reader);
+  const ended = kind === 8 || kind === 9 ? hex(reader.bytes(32)) : undefined;
+  const listed = kind === 6 || kind === 7 ? readKeys(reader) : [];
+  const added = kind === 8 ? [reader.bytes(32)] : listed;
+  return {
+    signers: readSigners(signed).map((key) => hex(key)),
+    added: added.map((key) => hex(key)),
+    revoked: kind === 9 && isByFederation ? ended : undefined,
+  };
+}
+
 /** @param {Reader} signed @param {Context["nameProposal"]} nameProposal @returns {Description} */
 export function describeOperation(signed, nameProposal) {
   const body = signed.block(4);
-  const signers = readList(signed, () => signed.bytes(32 + 64).subarray(0, 32));
+  const signers = readSigners(signed);
   const enrolled = new Map(signed.rest.length > 0 ? readList(signed, readRequest) : []);
   const id = idOfOperation(body);
 

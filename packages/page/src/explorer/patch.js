@@ -56,7 +56,16 @@ function update(old, fresh) {
     for (const { name, value } of fresh.attributes) {
       if (old.getAttribute(name) !== value) old.setAttribute(name, value);
     }
-    patch(old, [...fresh.childNodes]);
+    if (old instanceof HTMLSelectElement && fresh instanceof HTMLSelectElement) patchOptions(old, fresh);
+    else patch(old, [...fresh.childNodes]);
   }
   return old;
+}
+
+/** A browser selects another option whenever options move. @param {HTMLSelectElement} old @param {HTMLSelectElement} fresh */
+function patchOptions(old, fresh) {
+  const isChanged = old.selectedOptions[0]?.defaultSelected === false;
+  const { value } = isChanged ? old : fresh;
+  patch(old, [...fresh.childNodes]);
+  if (old.value !== value) old.value = value;
 }

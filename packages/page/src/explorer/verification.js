@@ -102,7 +102,8 @@ export const dateOfEntry = (index) => check(`date ${index}`, (prover) => dateOf(
 /** Returns the ruling on a file, with the proven times of its withdrawals by index. @param {Prover} prover @param {string} sha256 */
 const judgeFile = (prover, sha256) =>
   prover.once(`file ${sha256}`, async () => {
-    const ruling = await inquire({ sha256, claims: [] }, new ProvenLookup(prover), pins(true));
+    const lookup = new ProvenLookup(prover);
+    const ruling = await inquire({ sha256, claims: [] }, lookup, pins(true));
     const withdrawals = ruling.claims.flatMap(({ withdrawals = [], verdict }) => [verdict.withdrawal, ...withdrawals]);
 
     const theirs = ruling.statements.filter(({ isTheirs }) => isTheirs);
@@ -125,6 +126,8 @@ const judgeFile = (prover, sha256) =>
       ruling: mayBeRevived ? cautious : ruling,
       /** The statements that may be from before their key's theft. */
       misdated,
+      /** The withheld entries about the file, its other sizes and its statements. */
+      withheld: [...lookup.provenTiles.withheld],
       withdrawalTimes: new Map(withdrawn.map((index) => [index, dates.get(index)?.time ?? ""])),
       hasLooseDates: [...dates.values()].some(({ isLoose }) => isLoose),
     };
@@ -209,6 +212,14 @@ export function checkInclusion(entry) {
 
 /** Returns a key's standing, if the log proves it. @param {Uint8Array} key */
 export const standingOfKey = (key) => check(`key ${hex(key)}`, (prover) => standingAt(prover, key));
+
+/** Returns the key that a rotation put in a key's place, even if that one has ended too. @param {Uint8Array} key */
+export const replacementOfKey = (key) =>
+  check(`replacement ${hex(key)}`, async (prover) => {
+    const { records } = await new ProvenLookup(prover).open(subjectOf(topics.start));
+    const start = await records.last(topics.start);
+    return start && (await records.key(key, start))?.replacedBy;
+  });
 
 /** @param {Prover} prover @param {string} id */
 async function federationAt(prover, id) {
