@@ -2,7 +2,7 @@
 
 import { attest } from "jurat";
 import { checkFile } from "../../../js/src/claim.js";
-import { Failure } from "../../../js/src/failure.js";
+import { Failure, isOutage } from "../../../js/src/failure.js";
 import { inquire } from "../../../js/src/inquiry.js";
 import { Source } from "../../../js/src/source.js";
 import {
@@ -15,7 +15,6 @@ import {
   isolated,
   lines,
   longList,
-  messageOf,
   paragraph,
   problem,
   reveal,
@@ -29,16 +28,19 @@ import { settings } from "../settings.js";
 import { nameIn, publicKeyIn } from "../signer.js";
 import { count } from "../text.js";
 import { anchor, inquireAtNode, noteProvenSize, refreshHistory } from "../trust.js";
+import { forVisitors } from "./api.js";
 import { remarksOn } from "./correction.js";
 import { download } from "./download.js";
 import { enrolmentNotice, offerEnrolment, standingOf } from "./enrolment.js";
+import { asSentence, whyFailed } from "./failure.js";
+import { onPublish } from "./form.js";
 import { ownKey, showKey } from "./key.js";
 import { confirmRevival, hasOtherSizes } from "./past.js";
-import { describePhotos, flawOf, photoOptions, readPhotos, warningsAbout } from "./photos.js";
+import { clashAmong, describePhotos, flawOf, photoOptions, readPhotos, rootOf, warningsAbout } from "./photos.js";
 import { readersNowSee } from "./readers.js";
 import { offerCrop } from "./screenshot.js";
 
-/** @import { Demands, Key } from "jurat" */
+/** @import { Demands, Key, Standing } from "jurat" */
 /** @import { Picked } from "../files.js" */
 /** @import { Result } from "../headline.js" */
 /** @import { Hashed, Photo } from "./photos.js" */
@@ -46,6 +48,10 @@ import { offerCrop } from "./screenshot.js";
 
 /** A node that refuses this many files in a row won't take the rest either. */
 const MAX_FAILURES_IN_A_ROW = 3;
+
+const STOPPED = "You stopped this. It is safe to try again: nothing is logged twice.";
+const TOO_EARLY =
+  "This very statement was logged before your key was enrolled, so it doesn't count as your organisation's. Attest the file with another caption.";
 
 const task = new Task(byId("attested-busy"));
 const builtInPins = settings.attestors;
@@ -55,6 +61,9 @@ const picks = { files: none(), renditions: none() };
 
 /** The files that are ready to be attested. @type {(Hashed & { photo?: Photo, screenshot?: Screenshot | null })[]} */
 let chosen = [];
+
+/** Whether the words in the form were published, and so are not meant for the next files. */
+let areWordsSpent = false;
 
 /** @returns {Promise<Picked[]>} */
 async function none() {
@@ -73,10 +82,12 @@ export function showAttesting() {
   }
   byId("is-photo").addEventListener("input", readPicks);
   byId("is-finding").addEventListener("input", () => (isPhoto() ? readPicks() : preview()));
-  byId("attest-form").addEventListener("submit", (event) => {
-    event.preventDefault();
-    submit();
-  });
+  for (const id of ["caption", "is-finding"]) {
+    byId(id).addEventListener("input", () => {
+      areWordsSpent = false;
+    });
+  }
+  onPublish(byId("attest-form"), submit);
   showKey(useKey);
 }
 
@@ -93,7 +104,7 @@ function useKey() {
 /** An admin may enrol the key while the page is open, so the node is asked for each choice of files. */
 async function checkEnrolment() {
   const key = ownKey();
-  const standing = key && chosen.length > 0 ? await standingOf(key) : undefined;
+  const standing = key && chosen.length > 0 ? await standingOf(key).catch(() => undefined) : undefined;
   if (key === ownKey()) byId("key-warning").replaceChildren(enrolmentNotice(standing) ?? "");
 }
 
@@ -103,6 +114,10 @@ const showProblem = (error) => reveal(byId("attested-result"), problem(error));
 /** @param {Promise<Picked[]>} picked */
 export function choose(picked) {
   if (field("statement").disabled) return;
+  if (areWordsSpent) {
+    field("caption").value = "";
+    field("is-finding").checked = areWordsSpent = false;
+  }
   picks.files = picked;
   byId("rendition-choice").hidden = true;
   chooseRenditions(none());
@@ -139,12 +154,12 @@ function readPicks() {
 }
 
 function offerCrops() {
-  /** @param {Picked} screenshot @param {Promise<Picked>} cropped */
-  const replace = (screenshot, cropped) =>
-    choose(Promise.all(chosen.map((one) => (one === screenshot ? cropped : { path: one.path, file: one.file }))));
-  const offers = chosen.flatMap((one) =>
-    one.screenshot ? offerCrop(one, one.screenshot, (cropped) => replace(one, cropped)) : [],
-  );
+  /** @param {Promise<Picked>} cropped */
+  function add(cropped) {
+    areWordsSpent = false;
+    choose(Promise.all([...chosen.map(({ path, file }) => ({ path, file })), cropped]));
+  }
+  const offers = chosen.flatMap((one) => (one.screenshot ? offerCrop(one, one.screenshot, add) : []));
   byId("screenshots").replaceChildren(...offers);
 }
 
@@ -179,8 +194,9 @@ const publicName = (path) => (field("with-name").checked ? baseName(path) : null
 
 /** Returns how files get their public names and addresses. */
 const publicity = () => ({
-  nameOf: publicName,
+  withNames: field("with-name").checked,
   prefix: isPhoto() ? field("prefix").value.trim() : "",
+  root: rootOf(chosen),
   servesOriginal: field("serves-original").checked,
 });
 
@@ -194,13 +210,14 @@ function preview() {
   field("caption").required = field("is-finding").checked;
   byId("photo-finding").hidden = !field("is-finding").checked;
   byId("photo-options").hidden = !isPhoto();
-  field("prefix").setCustomValidity(flawOf(publicity().prefix));
+  const photos = chosen.flatMap(({ photo }) => photo ?? []);
+  const shown = publicity();
+  field("prefix").setCustomValidity(flawOf(shown.prefix) || clashAmong(photos, shown));
   byId("needs-key").hidden = key !== undefined || chosen.length === 0;
   byId("preview").hidden = !key || chosen.length === 0;
   if (!key) return;
 
   const { caption, finding } = predicate();
-  const photos = chosen.flatMap(({ photo }) => photo ?? []);
   const files = chosen.flatMap(filesOf);
   const digests = longList(files, ({ path, sha256 }) => span(isolated(publicName(path) ?? ""), " ", code(sha256)), 20);
   const facts = definitions([
@@ -210,16 +227,19 @@ function preview() {
     ["Each file's name", field("with-name").checked ? "becomes public" : fateOfNames()],
     ["The time", "when the council orders it"],
     ["Each file's checksum", element("div", { className: "digests" }, digests)],
-    ...describePhotos(photos, publicity()),
+    ...describePhotos(photos, shown),
   ]);
   byId("public").replaceChildren(facts);
-  const warnings = photos.flatMap((photo) => warningsAbout(photo, publicity()));
+  const warnings = photos.flatMap((photo) => warningsAbout(photo, shown));
   fill(byId("photo-warnings"), warnings, (texts) => texts.map((text) => notice(text)));
   const verb = isPhoto() && field("is-finding").checked ? "Dispute" : "Attest";
   byId("submit").textContent = `${verb} ${count(chosen.length, isPhoto() ? "photo" : "file")}`;
 }
 
-const fateOfNames = () => (publicity().prefix ? "becomes public in its address, if it gets one" : "stays private");
+const fateOfNames = () =>
+  publicity().prefix
+    ? "becomes public in its address, if it gets one"
+    : "stays private; the log gets a checksum of it, which can only confirm a guess";
 
 /** One statement is about all of these. @param {(typeof chosen)[number]} one @returns {Hashed[]} */
 const filesOf = (one) => [one, ...(one.photo?.renditions ?? [])];
@@ -236,7 +256,7 @@ async function submit() {
   await task.run(
     (signal) => attestAll(key, signal),
     (shown) => reveal(place, shown),
-    showProblem,
+    (error) => showProblem(whyFailed(error)),
   );
 
   for (const step of steps) step.disabled = false;
@@ -245,15 +265,12 @@ async function submit() {
 
 /** Each file gets its own statement, so that it can be published and withdrawn alone. @param {Key} key @param {AbortSignal} signal */
 async function attestAll(key, signal) {
-  await refreshHistory(new Source(".", signal));
+  await task.step(signal, "progress.attesting", 0, chosen.length);
+  const [standing] = await Promise.all([standingOf(key, signal), refreshHistory(new Source(".", signal))]);
   const { caption, finding } = predicate();
-  const routine = chosen.length > 1;
   const digests = filesOf(chosen[0]).map(({ sha256 }) => sha256);
-  const vouchAgain = !routine && !finding && (await confirmRevival(digests, caption, key));
-
-  const standing = await standingOf(key);
-  const federation = standing?.federation;
-  const options = { attestors: [key.vkey], federations: federation ? [federation.id] : [] };
+  const vouchAgain = chosen.length === 1 && !finding && (await confirmRevival(digests, caption, key, signal));
+  const run = { key, standing, vouchAgain, signal };
 
   /** @type {Result[]} */
   const results = [];
@@ -261,63 +278,89 @@ async function attestAll(key, signal) {
   const corrected = [];
   /** @type {string[]} */
   const remarks = [];
+  /** The number of files without a receipt, by the cause. @type {Map<string, number>} */
+  const missing = new Map();
   let failures = 0;
-  let missing = 0;
+  let cause = "";
   for (const one of chosen) {
-    const { path, sha256, photo } = one;
-    await task.step(signal, "progress.attesting", results.length, chosen.length);
-    try {
-      if (failures >= MAX_FAILURES_IN_A_ROW) throw new Error("It was not sent, because the files before it failed.");
-      // Without a description of the photo, a caption inherits all its sizes and their addresses.
-      const inherits = caption && photo?.renditions.length === 0 && (await hasOtherSizes(sha256, key));
-      if (inherits && publicity().prefix)
-        remarks.push(`${path} keeps its signed addresses. To change them, add its other sizes.`);
-      const logged = await attest({ sha256 }, key, ".", anchor(), {
-        name: publicName(path),
-        names: field("with-name").checked || undefined,
-        caption,
-        finding,
-        ...(photo && !inherits && photoOptions(photo, publicity())),
-        routine,
-        vouchAgain,
-        signal,
-      });
-      const { receipt } = logged;
-      noteProvenSize(logged.verdict.log_size);
-      remarks.push(...remarksOn(logged).map((text) => `${path}: ${text}`));
-      const ruling = await ruleOnOwn(sha256, receipt, options, signal);
-      results.push({ path, ruling });
-      const hasPast = ruling.account?.authors.some(
-        ({ replaced, withdrawals }) => replaced.length + withdrawals.length > 0,
-      );
-      if (hasPast) corrected.push(one);
-      attested.push(...filesOf(one).map(({ path, file }) => ({ path, file, receipt })));
-      failures = 0;
-    } catch (error) {
-      if (error instanceof Failure && error.check === "withdrawn") {
-        remarks.push(
-          `${path}: ${error.message.replace(/; to vouch for it again.*/, "")}. To vouch for it again, choose it alone.`,
-        );
-        results.push({ path, ruling: await inquireAtNode({ sha256, claims: [] }, { ...options, signal }) });
+    const { path } = one;
+    if (failures < MAX_FAILURES_IN_A_ROW) {
+      try {
+        await task.step(signal, "progress.attesting", results.length, chosen.length);
+        const { receipt, ruling, notes } = await attestOne(one, run);
+        remarks.push(...notes.map((text) => `${path}: ${text}`));
+        results.push({ path, ruling });
+        failures = 0;
+        if (!receipt) continue;
+        const authors = ruling.account?.authors ?? [];
+        if (authors.some(({ replaced, withdrawals }) => replaced.length + withdrawals.length > 0)) corrected.push(one);
+        attested.push(...filesOf(one).map(({ path, file }) => ({ path, file, receipt })));
         continue;
+      } catch (error) {
+        cause = signal.aborted ? STOPPED : whyFailed(error, standing);
+        // Each further file would wait as long.
+        failures = signal.aborted || isOutage(error) ? MAX_FAILURES_IN_A_ROW : failures + 1;
       }
-      results.push({ path, instead: { tone: "unchecked", title: "No receipt", advice: messageOf(error) } });
-      failures += 1;
-      missing += 1;
     }
+    results.push({ path, instead: { tone: "unchecked", title: "No receipt", advice: cause } });
+    missing.set(cause, (missing.get(cause) ?? 0) + 1);
   }
+  areWordsSpent = attested.length > 0;
 
   return element(
     "div",
     {},
-    missing > 0 &&
-      notice(`${count(missing, "file")} got no receipt. It is safe to try again: nothing is logged twice.`),
+    ...Array.from(missing, ([why, files]) => notice(`${count(files, "file")} got no receipt. ${why}`)),
     remarks.length > 0 && element("div", { className: "notice" }, longList(remarks, isolated, 20)),
-    await readersNowSee(corrected, { key, standing }),
+    // Stopping this last look must not lose the receipts.
+    await readersNowSee(corrected, run, signal).catch((error) => (signal.aborted ? null : Promise.reject(error))),
     attested.length > 0 && (await download(attested)),
     attested.length > 0 && paragraph("Keep each receipt beside its file. Anyone who has both can check them offline."),
     report(results),
   );
+}
+
+/**
+ * Returns a file's receipt, unless it was skipped, with the ruling on it and what its writer should know.
+ * @param {(typeof chosen)[number]} one
+ * @param {{ key: Key, standing?: Standing, vouchAgain: boolean, signal: AbortSignal }} run
+ */
+async function attestOne({ path, sha256, photo }, { key, standing, vouchAgain, signal }) {
+  const { caption, finding } = predicate();
+  const shown = publicity();
+  const federations = standing?.federation ? [standing.federation.id] : [];
+  const pins = { attestors: [key.vkey], federations };
+  // Without a description of the photo, a caption inherits all its sizes and their addresses.
+  const inherits = caption && photo?.renditions.length === 0 && (await hasOtherSizes(sha256, key, signal));
+  // A routine run gives a new size the photo's current caption.
+  const addsSizes = !caption && !finding && !vouchAgain && Boolean(photo?.renditions.length);
+
+  let logged;
+  try {
+    logged = await attest({ sha256 }, key, ".", anchor(), {
+      name: baseName(path),
+      names: shown.withNames || undefined,
+      caption,
+      finding,
+      ...(photo && !inherits && photoOptions(photo, shown)),
+      routine: chosen.length > 1 || addsSizes,
+      vouchAgain,
+      signal,
+    });
+  } catch (error) {
+    if (!(error instanceof Failure && error.check === "withdrawn")) throw error;
+    const notes = [`${asSentence(forVisitors(error.message))} To vouch for it again, choose it alone.`];
+    return { notes, ruling: await inquireAtNode({ sha256, claims: [] }, { ...pins, signal }) };
+  }
+
+  const { receipt, verdict } = logged;
+  noteProvenSize(verdict.log_size);
+  const notes = remarksOn(logged);
+  if (inherits && shown.prefix) notes.push("It keeps its signed addresses. To change them, add its other sizes.");
+  const ruling = await ruleOnOwn(sha256, receipt, pins, signal);
+  const enrolled = ruling.atHand[0]?.verdict.attestor_key?.enrolled_index ?? 0;
+  if (verdict.index >= enrolled) return { receipt, ruling, notes };
+  return { receipt, ruling: await ruleOnOwn(sha256, receipt, { federations }, signal), notes: [...notes, TOO_EARLY] };
 }
 
 /**

@@ -3,6 +3,7 @@
 import { fingerprint } from "jurat";
 import { provenFederation } from "../../../js/src/account.js";
 import { element, hint } from "../dom.js";
+import { notice } from "../explain.js";
 import { offerCorrection, offerGoingBack } from "./correction.js";
 import { standingOf } from "./enrolment.js";
 import { isKeyLocked, ownKey } from "./key.js";
@@ -20,12 +21,16 @@ import { offerWithdrawal } from "./withdrawal.js";
  * @property {(remarks: Child[]) => void} askAgain
  */
 
-/** @param {Editor["askAgain"]} askAgain @returns {Promise<Tools>} */
-export async function editorsTools(askAgain) {
+/** @param {Editor["askAgain"]} askAgain @param {AbortSignal} signal @returns {Promise<Tools>} */
+export async function editorsTools(askAgain, signal) {
   const key = ownKey();
   if (!key) return { forFile: ({ ruling }) => isKeyLocked() && ruling?.decisive && unlockHint(), forAll: () => null };
 
-  const standing = await standingOf(key);
+  const standing = await standingOf(key, signal).catch(() => null);
+  if (standing === null) {
+    const gap = notice("The node didn't say whose key yours is. To correct or withdraw, check the file again.");
+    return { forFile: () => null, forAll: () => gap };
+  }
   /** @param {Verdict} verdict */
   const isOwn = (verdict) => verdict.fingerprint === fingerprint(key.vkey);
   /** @param {Verdict} verdict */
@@ -34,7 +39,7 @@ export async function editorsTools(askAgain) {
   const editor = { key, standing, isOwn, isOurs, askAgain };
   return {
     forFile: (result) => element("div", {}, offerCorrection(result, editor), offerGoingBack(result, editor)),
-    forAll: (results) => offerWithdrawal(results, editor),
+    forAll: (results) => offerWithdrawal(results, editor, signal),
   };
 }
 

@@ -21,15 +21,19 @@ export const captionOf = ({ claim }) => wordsIn(claim.verdict).caption ?? "";
 /** @param {string} caption */
 export const inQuotes = (caption) => `\u201c${readable(brief(caption))}\u201d`;
 
+/** @param {Key} key @param {AbortSignal} signal */
+const deskOf = (key, signal) => new Desk(key.vkey, new WriterNodes(".", anchor(), signal));
+
 /**
  * Asks the editor if a statement would undo a withdrawal or a correction, and throws if she declines. Returns whether
  * she vouches for a withdrawn file again.
  * @param {string[]} digests The file, and then its other sizes.
  * @param {string | undefined} caption
  * @param {Key} key
+ * @param {AbortSignal} signal
  */
-export async function confirmRevival(digests, caption, key) {
-  const desk = new Desk(key.vkey, new WriterNodes(".", anchor()));
+export async function confirmRevival(digests, caption, key, signal) {
+  const desk = deskOf(key, signal);
   const pasts = [];
   for (const sha256 of digests) pasts.push(await desk.pastOf(sha256));
 
@@ -54,16 +58,21 @@ function confirmOrThrow(question) {
   if (!confirm(question)) throw new Error("Nothing was published.");
 }
 
-/** Returns the ids of the statements about a photo's sizes that a retraction would withdraw. @param {string} sha256 @param {Key} key */
-export async function leftToRetract(sha256, key) {
-  const desk = new Desk(key.vkey, new WriterNodes(".", anchor()));
-  const { taken } = await retractionOf(sha256, await desk.glimpseOf(sha256), desk, true);
-  return taken.map(({ claim }) => claim.signed.id);
+/**
+ * Returns the ids of the statements about a photo's sizes that a retraction would withdraw, and whether some may be missing.
+ * @param {string} sha256
+ * @param {Key} key
+ * @param {AbortSignal} signal
+ */
+export async function leftToRetract(sha256, key, signal) {
+  const desk = deskOf(key, signal);
+  const { taken, gap } = await retractionOf(sha256, await desk.glimpseOf(sha256), desk, true);
+  return { left: taken.map(({ claim }) => claim.signed.id), hasGap: Boolean(gap) };
 }
 
-/** Whether the key or a colleague vouches for a file as one of several sizes. @param {string} sha256 @param {Key} key */
-export async function hasOtherSizes(sha256, key) {
-  const desk = new Desk(key.vkey, new WriterNodes(".", anchor()));
+/** Whether the key or a colleague vouches for a file as one of several sizes. @param {string} sha256 @param {Key} key @param {AbortSignal} signal */
+export async function hasOtherSizes(sha256, key, signal) {
+  const desk = deskOf(key, signal);
   const { statements } = await desk.pastOf(sha256);
   return photosAmong(statements.filter(desk.counts).filter(stands)).some(({ photo }) => countSizes(photo.files) > 1);
 }

@@ -6,7 +6,7 @@ import { code, copy, element, longList, messageOf, span } from "../dom.js";
 import { baseName } from "../files.js";
 import { ReaderError } from "../language.js";
 import { parseAddress } from "../verify/link.js";
-import { isCropped, screenshotIn } from "./screenshot.js";
+import { hasCrop, isCropped, screenshotIn } from "./screenshot.js";
 
 /** @import { Decoded } from "../decoding.js" */
 /** @import { Child } from "../dom.js" */
@@ -15,7 +15,13 @@ import { isCropped, screenshotIn } from "./screenshot.js";
 /** @typedef {Picked & { sha256: string }} Hashed */
 /** @typedef {Hashed & { width?: number, height?: number, hasPosition?: boolean, mayHavePosition?: boolean }} Size Unknown for some formats. */
 /** @typedef {{ pdq: string, width: number, height: number, isPlain: boolean, original: Size, renditions: Size[] }} Photo */
-/** @typedef {{ nameOf: (path: string) => string | null, prefix: string, servesOriginal: boolean }} Publicity */
+/**
+ * @typedef {object} Publicity
+ * @property {boolean} withNames
+ * @property {string} prefix
+ * @property {string} root The chosen folder, with a final slash, whose address the prefix is.
+ * @property {boolean} servesOriginal
+ */
 
 const MAX_RENDITIONS = 16;
 
@@ -41,6 +47,10 @@ export async function readPhotos(files, renditions, task, signal, isDisputed) {
   };
 
   for (const file of files) {
+    if (isDisputed && hasCrop(file)) {
+      photos.push(file);
+      continue;
+    }
     const others = renditions.filter(
       ({ sha256 }, at) => sha256 !== file.sha256 && renditions.findIndex((one) => one.sha256 === sha256) === at,
     );
@@ -97,29 +107,47 @@ export function flawOf(prefix) {
   return isSound ? "" : "Give an address such as https://images.paper.example/2026/, without a password or a query.";
 }
 
-/** @param {Size} size @param {string} prefix */
-function addressOf({ path }, prefix) {
+/** Returns the chosen folder, if all files are from one. @param {Picked[]} files */
+export function rootOf(files) {
+  const root = files[0]?.path.slice(0, files[0].path.indexOf("/") + 1) ?? "";
+  return files.every(({ path }) => path.startsWith(root)) ? root : "";
+}
+
+/** @param {Size} size @param {Publicity} publicity */
+function addressOf({ path }, { prefix, root }) {
   if (!prefix || flawOf(prefix)) return undefined;
-  return `${prefix.replace(/\/?$/, "/")}${encodeURIComponent(baseName(path))}`;
+  const below = path.startsWith(root) ? path.slice(root.length) : path;
+  return `${prefix.replace(/\/?$/, "/")}${below.split("/").map(encodeURIComponent).join("/")}`;
 }
 
 /** Returns a photo's files with their addresses, the original first. @param {Photo} photo @param {Publicity} publicity */
-function published({ original, renditions }, { prefix, servesOriginal }) {
-  const isServed = servesOriginal || renditions.length === 0;
+function published({ original, renditions }, publicity) {
+  const isServed = publicity.servesOriginal || renditions.length === 0;
   return [
-    { ...original, url: isServed ? addressOf(original, prefix) : undefined },
-    ...renditions.map((rendition) => ({ ...rendition, url: addressOf(rendition, prefix) })),
+    { ...original, url: isServed ? addressOf(original, publicity) : undefined },
+    ...renditions.map((rendition) => ({ ...rendition, url: addressOf(rendition, publicity) })),
   ];
+}
+
+/** Says which address two files would share, or nothing. @param {Photo[]} photos @param {Publicity} publicity */
+export function clashAmong(photos, publicity) {
+  const files = photos.flatMap((photo) => published(photo, publicity));
+  const last = new Map(files.map(({ url, sha256 }) => [url, sha256]));
+  const clash = files.find(({ url, sha256 }) => url && last.get(url) !== sha256);
+  return clash ? `Two files would get the address ${clash.url}. Choose the folder that holds both, or each alone.` : "";
 }
 
 /** The options that make the package log a photo. @param {Photo} photo @param {Publicity} publicity */
 export function photoOptions(photo, publicity) {
   const { pdq, width, height } = photo;
   const [{ url }, ...renditions] = published(photo, publicity);
+  // With any address, the package publishes all names, but no address reveals that of an original that isn't served.
+  const isNameless = !url && !publicity.withNames && renditions.some((size) => size.url);
   return {
+    ...(isNameless && { name: null }),
     photo: { pdq, width, height, url },
     renditions: renditions.map(({ path, sha256, url, width, height }) => {
-      return { file: { sha256 }, name: publicity.nameOf(path), url, width, height };
+      return { file: { sha256 }, name: baseName(path), url, width, height };
     }),
   };
 }

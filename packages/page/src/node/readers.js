@@ -18,8 +18,9 @@ const SHOWN_DIGITS = 12;
  * Asks the log about some files and all their sizes, as a reader who trusts the editor's federation, or else her key.
  * @param {PublicFile[]} files
  * @param {Pick<Editor, "key" | "standing">} editor
+ * @param {AbortSignal} signal
  */
-export async function readersNowSee(files, { key, standing }) {
+export async function readersNowSee(files, { key, standing }, signal) {
   if (files.length === 0) return null;
   const pins = standing?.federation ? { federations: [standing.federation.id] } : { attestors: [key.vkey] };
 
@@ -28,7 +29,7 @@ export async function readersNowSee(files, { key, standing }) {
   const answers = [];
   // The loop also visits the sizes that it adds.
   for (const [sha256, path] of names) {
-    const ruling = await inquireAtNode({ sha256, claims: [] }, { ...pins, limit: 1 });
+    const ruling = await inquireAtNode({ sha256, claims: [] }, { ...pins, limit: 1, signal });
     answers.push({ path, ruling });
     if (!chosen.has(sha256)) continue;
     for (const { sha256: size, name, url } of ruling.account?.authors.flatMap(({ sizes }) => sizes) ?? []) {

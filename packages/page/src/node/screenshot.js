@@ -17,6 +17,12 @@ const crops = new WeakSet();
 /** @param {Picked} picked */
 export const isCropped = ({ file }) => crops.has(file);
 
+/** The screenshots that were cropped. Their hashes would match other screenshots of the same app. @type {WeakSet<Blob>} */
+const sources = new WeakSet();
+
+/** @param {Picked} picked */
+export const hasCrop = ({ file }) => sources.has(file);
+
 /** @param {Decoded} decoded @param {AbortSignal} signal @returns {Promise<Screenshot | null>} */
 export async function screenshotIn({ picture, preview }, signal) {
   const worker = new Background(signal);
@@ -24,19 +30,19 @@ export async function screenshotIn({ picture, preview }, signal) {
   return frame ? { preview, frame } : null;
 }
 
-/** @param {Picked} picked @param {Screenshot} screenshot @param {(cropped: Promise<Picked>) => void} replace */
-export function offerCrop(picked, { preview, frame }, replace) {
+/** @param {Picked} picked @param {Screenshot} screenshot @param {(cropped: Promise<Picked>) => void} add */
+export function offerCrop(picked, { preview, frame }, add) {
   const warning = notice(
     isolated(picked.path),
     " may be a screenshot. Crop it to the disputed picture. Otherwise readers who have only that picture won't find" +
-      " your finding, and other screenshots of the same app may match it.",
+      " your finding, and other screenshots of the same app may match it. Your finding then covers both files.",
   );
   const options = { frame, title: "Crop the screenshot", action: "Use this part" };
   return element(
     "div",
     {},
     warning,
-    frameChooser(preview, (area) => replace(crop(picked, area)), options),
+    frameChooser(preview, (area) => add(crop(picked, area)), options),
   );
 }
 
@@ -45,5 +51,6 @@ async function crop(picked, area) {
   const path = `${picked.path.replace(/\.[^./]*$/, "")}-cropped.png`;
   const file = new File([await cropToPng(picked.file, area)], path);
   crops.add(file);
+  sources.add(picked.file);
   return { path, file };
 }
