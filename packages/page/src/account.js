@@ -7,7 +7,7 @@ import { details, element, hint, isolated, localTime, longList, prose, span } fr
 import { backers, withdrawalDate } from "./explain.js";
 import { baseName } from "./files.js";
 import { listOf, say } from "./language.js";
-import { federationName, signerOf } from "./signer.js";
+import { federationName, nameIn, signerOf } from "./signer.js";
 import { brief, folded, showStatement, statementOf } from "./statement.js";
 
 /** @import { Author, Logged, Retraction, Said, Size, Valid } from "jurat" */
@@ -65,6 +65,9 @@ function nameOf(verdict) {
   return keyName ? say("key.ofOrganisation", { name, key: keyName }) : name;
 }
 
+/** @param {Said} correction */
+const byColleague = ({ attestor }) => say("words.byColleague", { name: nameIn(attestor) });
+
 export class AccountView {
   /** @param {Ruling} ruling @param {Map<number, string>} [withdrawalTimes] */
   constructor({ account, statements }, withdrawalTimes) {
@@ -89,9 +92,12 @@ export class AccountView {
 
   /** Returns each author's current words, for a list of files. */
   briefCaptions() {
-    return this.authors.flatMap(({ current }) =>
-      current?.caption ? this.briefLine(current, say("words.quoted", { words: prose(brief(current.caption)) })) : [],
-    );
+    return this.authors.flatMap(({ current, replaced_by: correction }) => {
+      const caption = (correction ?? current)?.caption;
+      if (!current || !caption) return [];
+      const words = say("words.quoted", { words: prose(brief(caption)) });
+      return this.briefLine(current, span(words, correction && span(" \u00b7 ", byColleague(correction))));
+    });
   }
 
   /** Returns each author's newest reason for a withdrawal, for a list of files. */
@@ -152,9 +158,9 @@ export class AccountView {
 
     const rest = this.history(author, current ?? statement);
     if (!current || !stands(statement)) return { rest };
-    if (current.index !== statement.index) {
+    if (current.index !== statement.index || author.replaced_by) {
       const own = statement.isPlain && { date: null, words: null };
-      return { ...own, rest: block(this.signedWords(current), rest) };
+      return { ...own, rest: block(this.lastWords(author), rest) };
     }
 
     const { index, caption, no_later_than: time } = current;
@@ -193,7 +199,16 @@ export class AccountView {
   otherAuthor(author) {
     const { current, withdrawals } = author;
     if (!current && withdrawals.length === 0) return null;
-    return element("div", { className: "author" }, current && this.signedWords(current), this.history(author, current));
+    return element("div", { className: "author" }, this.lastWords(author), this.history(author, current));
+  }
+
+  /** @param {Author} author */
+  lastWords({ current, replaced_by: correction }) {
+    if (!current || !correction) return current && this.signedWords(current);
+    return block(
+      datedWords(this.verdictOf(correction), byColleague(correction), "correction"),
+      datedWords(this.verdictOf(current), say("words.replaced"), "replaced"),
+    );
   }
 
   /** @param {Said} said */

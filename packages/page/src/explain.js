@@ -28,7 +28,7 @@ import {
   nameIn,
   signerOf,
 } from "./signer.js";
-import { folded, otherName, showStatement, signedName, statementOf } from "./statement.js";
+import { folded, hasHiddenName, otherName, showStatement, signedName, statementOf } from "./statement.js";
 
 /** @import { Manifest, Valid, Verdict } from "jurat" */
 /** @import { Story } from "./account.js" */
@@ -172,6 +172,7 @@ function confirmation(verdict, path, sha256, { reported, photo, story, tools, ha
     isOneOfFolder && notice(say("folder.oneFile", { file: named(signedName(verdict) ?? sha256) })),
     isOtherSize && notice(say("file.otherSize")),
     formerName && notice(say("file.renamed", { file: named(formerName) })),
+    !isOtherSize && hasHiddenName(verdict) && notice(say("file.renamedPrivately")),
     ...differences(manifest),
     definitions([
       [

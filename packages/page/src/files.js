@@ -1,7 +1,7 @@
 // Files and folders that a reader chooses or drops, and their digests.
 
 import { digest } from "jurat";
-import { element } from "./dom.js";
+import { button, element } from "./dom.js";
 import { ReaderError, say } from "./language.js";
 
 /**
@@ -132,15 +132,26 @@ async function walk(entry, files) {
   }
 }
 
-/** Work that shows its progress, and that the reader's next choice cancels. */
+/** Work that reports nothing for so long says that it is waiting. */
+const SLOW_MS = 4000;
+
+/** Work that shows its progress. The reader can stop it, and her next choice cancels it. */
 export class Task {
-  /** @param {HTMLElement} place */
-  constructor(place) {
+  /** @param {HTMLElement} place @param {{ canStop?: boolean }} options */
+  constructor(place, { canStop = true } = {}) {
     this.place = place;
     this.controller = new AbortController();
+    /** Whether the reader has stopped the present work. Unlike cancelled work, it says how far it has come. */
+    this.isStopped = false;
+    this.reportedAt = 0;
     this.label = element("span");
     this.bar = element("progress");
-    place.append(element("label", {}, this.label, this.bar));
+    this.wait = element("p", { className: "hint" });
+    this.stopButton = button("", () => {
+      this.isStopped = true;
+      this.controller.abort();
+    });
+    place.append(element("label", {}, this.label, this.bar), this.wait, canStop ? this.stopButton : "");
   }
 
   /**
@@ -153,28 +164,46 @@ export class Task {
   async run(work, done, failed) {
     this.controller.abort();
     this.controller = new AbortController();
+    this.isStopped = false;
+    this.reportedAt = Date.now();
+    this.label.replaceChildren();
+    this.stopButton.replaceChildren(say("button.stop"));
     const { signal } = this.controller;
+    const isCancelled = () => signal.aborted && !(this.isStopped && signal === this.controller.signal);
+    const timer = setInterval(() => signal.aborted || this.showWait(), 1000);
     try {
       const result = await work(signal);
-      if (signal.aborted) return;
+      if (isCancelled()) return;
       this.place.hidden = true;
       done(result);
     } catch (error) {
-      if (signal.aborted) return;
+      if (isCancelled()) return;
       this.place.hidden = true;
-      failed(error);
+      failed(signal.aborted ? new ReaderError("progress.stopped") : error);
+    } finally {
+      clearInterval(timer);
     }
   }
 
+  showWait() {
+    const waited = Date.now() - this.reportedAt;
+    if (waited < SLOW_MS) return;
+    this.place.hidden = false;
+    this.wait.replaceChildren(say("progress.waiting", { seconds: Math.round(waited / 1000) }));
+  }
+
   cancel() {
+    this.isStopped = false;
     this.controller.abort();
     this.place.hidden = true;
   }
 
-  /** Shows progress, or throws if the work was cancelled. @param {AbortSignal} signal @param {Node} text @param {number} share */
+  /** Shows progress, or throws if the work has ended. @param {AbortSignal} signal @param {Node} text @param {number} share */
   report(signal, text, share) {
     if (signal.aborted) throw new Error("cancelled");
     this.place.hidden = false;
+    this.reportedAt = Date.now();
+    this.wait.replaceChildren();
     this.label.replaceChildren(text);
     this.bar.value = share;
   }

@@ -25,15 +25,20 @@ const tableFor = (tag) =>
   tables.find(({ language }) => language.toLowerCase() === tag.toLowerCase()) ??
   tables.find(({ language }) => areRelated(language, tag));
 
-const wishes = [new URLSearchParams(location.search).get("lang"), settings.language, ...navigator.languages];
-const chosen = wishes.map((tag) => tableFor(tag ?? "")).find(Boolean) ?? tableFor("en") ?? builtIn[0];
-
+let chosen = builtIn[0];
 /** A maker's table may have only some texts. The others come from the same language if possible. */
-const related = [chosen, ...tables.filter(({ language }) => areRelated(language, chosen.language))];
-const fallbacks = [...related, builtIn[0]];
+let related = [chosen];
+export let locale = chosen.language;
 
-/** Dates and numbers follow the reader's region, if the reader has one for this language. */
-export const locale = navigator.languages.find((tag) => areRelated(tag, chosen.language)) ?? chosen.language;
+/** Chooses the language for all later texts. @param {string | null} wish */
+export function chooseLanguage(wish) {
+  const wishes = [wish, settings.language, ...navigator.languages];
+  chosen = wishes.map((tag) => tableFor(tag ?? "")).find(Boolean) ?? tableFor("en") ?? builtIn[0];
+  related = [chosen, ...tables.filter(({ language }) => areRelated(language, chosen.language))];
+  // Dates and numbers follow the reader's region, if the reader has one for this language.
+  locale = navigator.languages.find((tag) => areRelated(tag, chosen.language)) ?? chosen.language;
+}
+chooseLanguage(new URLSearchParams(location.search).get("lang"));
 
 /**
  * Returns a text with its placeholders filled. A string is someone else's text, so it can't reorder the words around it.
@@ -41,7 +46,7 @@ export const locale = navigator.languages.find((tag) => areRelated(tag, chosen.l
  * @param {Values} values
  */
 export function say(key, values = {}) {
-  const { language, direction, texts } = fallbacks.find(({ texts }) => key in texts) ?? builtIn[0];
+  const { language, direction, texts } = related.find(({ texts }) => key in texts) ?? builtIn[0];
   const text = texts[key] ?? key;
   const form =
     typeof text === "string" ? text : (text[new Intl.PluralRules(language).select(Number(values.count))] ?? text.other);
@@ -84,18 +89,24 @@ export function translatePage() {
   document.documentElement.lang = chosen.language;
   document.documentElement.dir = related.find(({ direction }) => direction)?.direction ?? directionOf(chosen.language);
   for (const place of document.querySelectorAll("[data-text]")) {
+    place.querySelector(":scope > span")?.remove();
     place.append(say(/** @type {Key} */ (place.getAttribute("data-text"))));
   }
 }
 
-/** Returns a link to this page in each of the other languages. */
-export function languageLinks() {
+/** Returns a link to this page in each of the other languages. @param {(link: URL) => void} follow */
+export function languageLinks(follow) {
   const tags = new Set([...builtIn, ...tables].map(({ language }) => language));
   tags.delete(chosen.language);
   return Array.from(tags, (lang) => {
     const link = new URL(location.href);
     link.searchParams.set("lang", lang);
     const textContent = tables.find(({ language, name }) => language === lang && name)?.name ?? lang;
-    return Object.assign(document.createElement("a"), { href: link.href, lang, dir: "auto", textContent });
+    /** @param {Event} event */
+    function onclick(event) {
+      event.preventDefault();
+      follow(link);
+    }
+    return Object.assign(document.createElement("a"), { href: link.href, lang, dir: "auto", textContent, onclick });
   });
 }

@@ -34,7 +34,7 @@ import { listOf, say } from "./language.js";
 import { blindSpot, meaningNote, objectionNote, objectionSummary, objectors, reservationNote } from "./notes.js";
 import { showPicture } from "./picture.js";
 import { isKnown, nameIn } from "./signer.js";
-import { gist, otherName, statementOf } from "./statement.js";
+import { gist, hasHiddenName, otherName, statementOf } from "./statement.js";
 import { council } from "./trust.js";
 
 /** @import { Redacted } from "jurat" */
@@ -280,6 +280,7 @@ function warnings(judged) {
   return [
     objections.length > 0 && say("verdict.disputed", { name: listOf([...objectors(objections).keys()]) }),
     formerName && say("warning.renamed", { file: formerName }),
+    verdict && !isOtherSize && hasHiddenName(verdict) && say("file.renamedPrivately"),
     claims.length > 1 && say(isWithdrawn ? "warning.withdrawal" : "warning.receipts", { count: claims.length }),
     doubt && say(doubt),
     found && found.redacted.length > 0 && say("warning.gaps", { count: found.redacted.length }),

@@ -49,7 +49,7 @@ export function signerOf(verdict) {
   const index = verdict.index ?? 0;
   const { enrolled_index: from, retired_index: to } = verdict.attestor_key ?? {};
   const isLate = index >= (to ?? Infinity);
-  const isOutside = !verdict.pinned && (index < (from ?? 0) || isLate);
+  const isOutside = index < (from ?? 0) || (isLate && !verdict.pinned);
   return {
     /** The name for a headline, if the key is pinned. */
     name: pinnedName ?? (voucher ? federationName(voucher) : say("key.known")),

@@ -25,6 +25,9 @@ export function otherName(verdict, path) {
   return name && !path.endsWith("/") && baseName(name).normalize() !== baseName(path).normalize() ? name : null;
 }
 
+/** Whether a file was signed under another name, of which the log has only a hash. @param {Verdict} verdict */
+export const hasHiddenName = (verdict) => verdict.renamed && !signedName(verdict);
+
 /** @param {Valid} verdict */
 export function statementOf({ manifest, plain: isPlain, predicate_type: loggedType, predicate_text: loggedText }) {
   const type = manifest?.predicate_type ?? loggedType;

@@ -43,7 +43,7 @@ export class Panel {
   constructor(picture, isAsked, signal) {
     this.isAsked = isAsked;
     const busy = element("div", { className: "busy", hidden: true });
-    this.task = new Task(busy);
+    this.task = new Task(busy, { canStop: false });
     this.stopButton = action("button.stop", () => this.stop());
     busy.append(this.stopButton);
     signal.addEventListener("abort", () => this.task.cancel());

@@ -30,7 +30,7 @@ const ANCHOR_NAME = /(policy|council\.json)$/i;
 export class Checker {
   /**
    * @param {HTMLElement} place
-   * @param {(askAgain: (remarks: Child[]) => void) => Promise<Tools>} [offer] Makes the forms to show with the log's answer.
+   * @param {(askAgain: (remarks: Child[]) => void, signal: AbortSignal) => Promise<Tools>} [offer] Makes the forms to show with the log's answer.
    */
   constructor(place, offer) {
     this.place = place;
@@ -46,11 +46,16 @@ export class Checker {
     });
     /** Choices are applied in their order, however long each takes to read. @type {Promise<Chosen[]>} */
     this.selection = Promise.resolve([]);
-    byId("trusted").replaceChildren(describeTrust());
+    /** The link that the selection is from, until the reader adds to it. @type {URLSearchParams | undefined} */
+    this.link = undefined;
+    /** Shows the present state again. */
+    this.repeat = () => byId("trusted").replaceChildren(describeTrust());
+    this.repeat();
   }
 
   /** Checks files from the reader's device. @param {Promise<Picked[]>} picked @param {Chosen["kind"]} expected */
   take(picked, expected, { asksLog = false } = {}) {
+    this.link = undefined;
     const earlier = this.selection;
     const taken = Promise.all([earlier, picked]).then(async ([chosen, files]) => {
       const added = [];
@@ -70,26 +75,34 @@ export class Checker {
 
   /** Checks the file that a link names. It is public, so the log is asked at once. @param {URLSearchParams} link */
   follow(link) {
+    this.link = link;
     this.show(async (signal) => {
-      const { chosen, remark, absence } = await loadLinked(link, this.task, signal);
-      if (absence) return [await this.checkWithoutFile(chosen, absence, signal)];
+      const { chosen, remark, absence, meant } = await loadLinked(link, this.task, signal);
+      if (absence) {
+        const news = await this.newsOf(meant, sentences(absence.said, say("link.onlyReceipt")), signal);
+        if (!news) throw absence;
+        return [news];
+      }
+
       this.selection = Promise.resolve(chosen);
-      return [...(await this.check(chosen, signal, true)), remark && notice(remark)];
+      const verdict = await this.check(chosen, signal, true);
+      const news = await this.newsOf(meant, say("link.otherFile"), signal);
+      // The outcome that scripts read is that of the loaded file.
+      news?.removeAttribute("data-outcome");
+      return [...verdict, news, remark && notice(remark)];
     });
   }
 
-  /** Returns the bad news about a missing file, or throws. @param {Chosen[]} chosen @param {ReaderError} absence @param {AbortSignal} signal */
-  async checkWithoutFile(chosen, absence, signal) {
-    if (!council.anchor) throw absence;
-    const sources = logAddresses.length > 0 ? new Sources(logAddresses, signal) : undefined;
-    const { results } = await checkAll(chosen, this.task, { signal, sources });
-    const news = results.length > 0 && reportWithoutFile(results[0], absence.said);
-    if (!news) throw absence;
-    return news;
+  /** Returns the bad news about a file that only a receipt names. @param {Chosen[] | null} meant @param {Node} absence @param {AbortSignal} signal */
+  async newsOf(meant, absence, signal) {
+    if (!meant || !council.anchor) return null;
+    const { results } = await checkAll(meant, this.task, { signal, sources: sourcesFor(signal), asksLog: true });
+    return results.length > 0 ? reportWithoutFile(results[0], absence) : null;
   }
 
   /** @param {Child[]} remarks They stand above the answer. */
   ask(remarks = []) {
+    if (this.link) return this.follow(this.link);
     const notices = remarks.map((remark) => (typeof remark === "string" ? notice(remark) : remark));
     this.show(async (signal) => [...notices, ...(await this.check(await this.selection, signal, true))]);
   }
@@ -98,16 +111,16 @@ export class Checker {
   async check(chosen, signal, asksLog) {
     if (!council.anchor && !hasOwnAnchor) return [notice(say("form.nextPolicy"))];
 
-    const sources = asksLog && logAddresses.length > 0 ? new Sources(logAddresses, signal) : undefined;
-    const { results, skipped } = await checkAll(chosen, this.task, { signal, sources });
+    const sources = sourcesFor(signal);
+    const { results, skipped, isAsked } = await checkAll(chosen, this.task, { signal, sources, asksLog });
     for (const result of results) result.offerSearch = () => offerSearch(result, signal);
     if (results.length === 0) return [report(results, skipped), notice(say("form.nextFiles"))];
-    if (!sources) return [element("div", { className: "unasked" }, report(results, skipped, this.unasked(results)))];
+    if (!isAsked) return [element("div", { className: "unasked" }, report(results, skipped, this.unasked(results)))];
 
     const failed = results.map(({ ruling }) => ruling?.list).find((list) => list?.checked === false);
     this.cause = paragraph(this.isBlocked ? say("log.blocked") : logFailure(failed?.outage));
     const retry = failed && reservationNote(this.cause, this.askButton(say("button.askAgain")));
-    const tools = await this.offer?.((remarks) => this.ask(remarks));
+    const tools = await this.offer?.((remarks) => this.ask(remarks), signal);
     for (const result of results) result.offerTools = () => tools?.forFile(result);
     return [report(results, skipped, retry), await tools?.forAll(results)];
   }
@@ -138,6 +151,7 @@ export class Checker {
 
   /** @param {(signal: AbortSignal) => Promise<Child[]>} work */
   show(work) {
+    this.repeat = () => this.show(work);
     const { place } = this;
     const hadFocus = place.contains(document.activeElement);
     document.body.classList.add("checking");
@@ -152,9 +166,17 @@ export class Checker {
       if (place.offsetParent) scrollTo(0, 0);
       if (hadFocus) place.focus({ preventScroll: true });
     };
-    this.task.run(work, done, (error) => done([card(unchecked("page.failed"), explanationOf(error))]));
+    /** @param {unknown} error */
+    const failed = (error) => {
+      const retry = element("button", { type: "button", onclick: this.repeat }, say("button.askAgain"));
+      done([card(unchecked("page.failed"), explanationOf(error), this.task.isStopped && retry)]);
+    };
+    this.task.run(work, done, failed);
   }
 }
+
+/** @param {AbortSignal} signal */
+const sourcesFor = (signal) => (logAddresses.length > 0 ? new Sources(logAddresses, signal) : undefined);
 
 /** Uses the policies and histories among the files, and says why if it can't. @param {Chosen[]} added */
 async function adoptAnchors(added) {

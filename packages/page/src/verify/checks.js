@@ -11,6 +11,7 @@ import { pins } from "../signer.js";
 import { underAnchor } from "../trust.js";
 import { linkedReceipts, packedStandings } from "./bag.js";
 import { match } from "./matching.js";
+import { BadNews } from "./news.js";
 import { inquireWithObjections } from "./objections.js";
 import { identifySigners, sortRevisions } from "./revisions.js";
 import { withOwnLastWord } from "./stranger.js";
@@ -26,18 +27,15 @@ import { withOwnLastWord } from "./stranger.js";
 /** @import { Chosen, Receipt } from "./selection.js" */
 /** @import { Sources } from "./sources.js" */
 
-const NO_FILE = unchecked("absent.file", "absent.file.advice");
-const NO_ENTRY = unchecked("absent.entry", "absent.entry.advice");
-const HAS_LINKS = unchecked("folder.links", "folder.links.advice");
-const UNREADABLE = unchecked("file.unreadable", "file.unreadable.advice");
-const NOT_LOOKED_UP = unchecked("file.private", "file.private.advice");
+const news = new BadNews();
 
 /**
  * @param {Chosen[]} chosen
  * @param {Task} task
- * @param {{ signal: AbortSignal, sources?: Sources }} options Without `sources`, no request is sent.
+ * @param {{ signal: AbortSignal, sources?: Sources, asksLog: boolean }} options Without `asksLog`, the sources are asked only
+ * about the files against which they have had news.
  */
-export async function checkAll(chosen, task, { signal, sources }) {
+export async function checkAll(chosen, task, { signal, sources, asksLog }) {
   const unread = chosen.filter(({ sha256, receipt }) => sha256 === undefined && !receipt);
   for (const [at, { sha256 }] of (await task.hash(unread, signal)).entries()) unread[at].sha256 = sha256;
 
@@ -55,7 +53,8 @@ export async function checkAll(chosen, task, { signal, sources }) {
     findings: await genuineAmong(receipts.filter(({ isFinding }) => isFinding)),
     photos: await genuineAmong(resized(receipts)),
   };
-  const isPrivate = await privacyOf(sources ? manifests : []);
+  const asked = new Set(sources ? matches.filter((one) => asksLog || news.concerns(one)) : []);
+  const isPrivate = await privacyOf(asked.size > 0 ? manifests : []);
   // Two files may have the same path, but a verdict must never stand beside another file's picture.
   const pictures = new Map(
     chosen.map(({ sha256, picture }) => [sha256, picture && sha256 ? { ...picture, sha256 } : undefined]),
@@ -65,10 +64,11 @@ export async function checkAll(chosen, task, { signal, sources }) {
   const results = [];
   for (const one of matches) {
     await task.step(signal, "progress.checking", results.length, matches.length);
-    const demands = { ...pins(sources !== undefined), signal, name: one.path };
+    const demands = { ...pins(asked.has(one)), signal, name: one.path };
     /** @param {Lookup | null} lookup */
     const question = (lookup) => checkMatch(one, { pack, isPrivate: isPrivate(one) }, lookup, demands);
-    const result = await (sources ? sources.ask(question) : question(null));
+    const result = await (sources && asked.has(one) ? sources.ask(question) : question(null));
+    if (result && asked.has(one)) news.note(one, result);
     if (result) results.push({ ...result, picture: one.sha256 ? pictures.get(one.sha256) : undefined });
   }
   const known =
@@ -77,9 +77,14 @@ export async function checkAll(chosen, task, { signal, sources }) {
   for (const { source } of orphans) {
     // A pack has the findings about all sizes of a photo, but only the files that were packed.
     if (source.receipt?.isFinding && source.receipt.digests.some((digest) => sizes.has(digest))) continue;
-    results.push({ path: source.path, instead: source.receipt?.standIn ? NO_ENTRY : NO_FILE });
+    results.push({
+      path: source.path,
+      instead: source.receipt?.standIn
+        ? unchecked("absent.entry", "absent.entry.advice")
+        : unchecked("absent.file", "absent.file.advice"),
+    });
   }
-  return { results: matches.length > 0 ? results : [], skipped };
+  return { results: matches.length > 0 ? results : [], skipped, isAsked: asked.size === matches.length };
 }
 
 /** Returns the genuine withdrawals whose receipts the reader has. @param {Receipt[]} receipts */
@@ -124,7 +129,7 @@ async function genuineAmong(receipts) {
  */
 async function checkMatch(match, context, lookup, options) {
   const { path, sha256, contents, foreign } = match;
-  if (!sha256 && !contents) return { path, instead: UNREADABLE };
+  if (!sha256 && !contents) return { path, instead: unchecked("file.unreadable", "file.unreadable.advice") };
 
   /** @type {Checked[]} */
   const checked = [];
@@ -137,7 +142,8 @@ async function checkMatch(match, context, lookup, options) {
     !lookup || !contents || checked.length < 2 || (await identifySigners(checked, lookup, options));
   const { counted, outdated } = contents ? sortRevisions(checked) : { counted: checked };
   if (match.part && !counted.some(({ claim }) => claim.verdict.failed === "folder")) return null;
-  if (counted.length > 0 && counted.every(differsOnlyInLinks)) return { path, instead: HAS_LINKS };
+  if (counted.length > 0 && counted.every(differsOnlyInLinks))
+    return { path, instead: unchecked("folder.links", "folder.links.advice") };
 
   let search;
   if (lookup && counted.length > 0 && counted.every(isLinkedFromOtherLog)) {
@@ -160,7 +166,7 @@ async function checkMatch(match, context, lookup, options) {
     ...found,
     search,
     mayLackManifests: !areSignersKnown,
-    instead: context.isPrivate ? NOT_LOOKED_UP : undefined,
+    instead: context.isPrivate ? unchecked("file.private", "file.private.advice") : undefined,
     note: outdated
       ? say("folder.outdated", { file: outdated.evidence.source.path, entry: String(outdated.claim.logged?.index) })
       : foreign && say("file.foreign", { file: foreign.source.path }),

@@ -1,8 +1,8 @@
-// A link whose file can't be loaded. Nothing was checked against its receipt, so only bad news is shown.
+// A link whose file can't be loaded, or was replaced. Nothing was checked against its receipt, so only bad news is shown.
 
 import { stands } from "../../../js/src/outcome.js";
 import { AccountView } from "../account.js";
-import { copy, element, hint, paragraph, sentences, technical } from "../dom.js";
+import { copy, element, hint, paragraph, technical } from "../dom.js";
 import { card, facts, named, revocation, storyOf, stranger, whoseDates } from "../explain.js";
 import { headlineFor, signed } from "../headline.js";
 import { say } from "../language.js";
@@ -19,7 +19,9 @@ import { otherName } from "../statement.js";
 
 /** Returns the standing findings, and the receipt's own statement if it no longer stands. @param {Ruling} ruling @param {Claim[]} objections */
 function badNewsIn({ statements, alone, atHand: [own] }, objections) {
-  const findings = statements.filter((one) => one.isTheirs && one.isFinding && stands(one)).map(({ claim }) => claim);
+  const findings = statements
+    .filter((one) => (one.isTheirs || one.isByColleague) && one.isFinding && stands(one))
+    .map(({ claim }) => claim);
   const distinct = new Map([...findings, ...objections].map((claim) => [claim.signed?.id, claim]));
   /** @type {News[]} */
   const news = Array.from(distinct.values(), (claim) => ({ claim, outcome: "disputed" }));
@@ -30,7 +32,7 @@ function badNewsIn({ statements, alone, atHand: [own] }, objections) {
   return news;
 }
 
-/** Returns `null` if there is no bad news. @param {Result} result @param {Node} absence Why the file is missing. */
+/** Returns `null` if there is no bad news. @param {Result} result @param {Node} absence Says that the file was not checked. */
 export function reportWithoutFile({ path, ruling, objections = [] }, absence) {
   const news = ruling ? badNewsIn(ruling, objections) : [];
   if (!ruling || news.length === 0) return null;
@@ -41,7 +43,7 @@ export function reportWithoutFile({ path, ruling, objections = [] }, absence) {
     const signer = signerOf(verdict);
     const { date, fate, words } = { ...storyOf(verdict), ...account.leading(claim) };
     const formerName = otherName(verdict, path);
-    const notes = [reservationNote(paragraph(sentences(copy(absence), say("link.onlyReceipt"))))];
+    const notes = [reservationNote(paragraph(copy(absence)))];
     return card(
       { ...headlineFor(verdict, outcome), notes },
       date,

@@ -21,7 +21,8 @@ class Missing extends ReaderError {}
  * @param {URLSearchParams} link
  * @param {Task} task
  * @param {AbortSignal} signal
- * @returns {Promise<{ chosen: Chosen[], remark?: Node, absence?: ReaderError }>} With `absence`, the file is only a digest from its receipt.
+ * @returns {Promise<{ chosen: Chosen[], remark?: Node, absence?: ReaderError, meant: Chosen[] | null }>} If the site gave no
+ * file or another one, `meant` has the receipt with the digest that it names.
  */
 export async function loadLinked(link, task, signal) {
   const address = allowed(link.get("file") ?? "");
@@ -38,13 +39,16 @@ export async function loadLinked(link, task, signal) {
     if (error instanceof ReaderError) return error;
     throw error;
   });
-  if (loaded instanceof ReaderError) {
-    for (const url of receiptAddress ? [beside, receiptAddress] : [beside]) {
-      const chosen = await loadWithoutFile(address, url, load).catch(() => null);
-      if (chosen) return { chosen, absence: loaded };
+  /** @param {(URL | null)[]} urls */
+  async function meantBy(...urls) {
+    for (const url of urls) {
+      const meant = url && (await loadWithoutFile(address, url, load).catch(() => null));
+      if (meant) return meant;
     }
-    throw loaded;
+    return null;
   }
+  if (loaded instanceof ReaderError)
+    return { chosen: [], absence: loaded, meant: await meantBy(beside, receiptAddress) };
 
   const [hashed] = await task.hash([loaded], signal);
   const { picture } = await classify(hashed, "document");
@@ -61,14 +65,22 @@ export async function loadLinked(link, task, signal) {
     return null;
   });
 
-  const chosen = [file];
-  if (own?.receipt?.digests.includes(sha256)) chosen.push(own);
+  const isOwn = own?.receipt?.digests.includes(sha256);
+  const chosen = own && isOwn ? [file, own] : [file];
   // Many sites send a page in place of a missing receipt, and a query can make an image server change the file.
-  else if (own?.receipt?.type && !address.search) return { chosen: [file, own] };
-  if (!receiptAddress || receiptAddress.href === beside.href) return { chosen, remark };
+  const meant = !isOwn && own?.receipt?.type ? await meantBy(beside) : null;
+  if (own?.receipt?.type && !isOwn && !address.search) return { chosen: [file, own], meant };
+  if (!receiptAddress || receiptAddress.href === beside.href) return { chosen, remark, meant };
 
   const named = await loadEvidence(receiptAddress, sha256, load).catch(() => []);
-  return { chosen: [...chosen, ...named], remark: named.length === 0 ? say("link.receiptUnused") : undefined };
+  if (named.length > 0) return { chosen: [...chosen, ...named], meant };
+  // Anyone can pair a genuine photo with another's receipt, but not make the site send a page in its place.
+  const isReplaced = !isOwn && !picture;
+  return {
+    chosen,
+    remark: say("link.receiptUnused"),
+    meant: meant ?? (isReplaced ? await meantBy(receiptAddress) : null),
+  };
 }
 
 /** @param {URL} url @param {Load} load */
