@@ -9,7 +9,7 @@ use jurat_api::registry_json::{AsOf, KeyQuery, KeyShown};
 use jurat_council::CouncilHistory;
 use jurat_crypto::VerifyingKey;
 use jurat_log::Checkpoint;
-use jurat_trust::{KeyReport, KeyStanding, Revoker, Status};
+use jurat_trust::{KeyReport, KeyStanding, OrderedTime, Revoker, Status};
 
 use crate::{
     Anchor, Failure, Source,
@@ -81,14 +81,28 @@ impl Gone {
         Self::replay(Arc::new(source), history, key)
     }
 
+    /// Returns the time at which a key was rotated or revoked, by its record or else by the whole log.
+    pub fn since(
+        source: impl Source,
+        history: &CouncilHistory,
+        key: &VerifyingKey,
+    ) -> Result<Option<OrderedTime>, Failure> {
+        let source: SharedSource = Arc::new(source);
+        let (report, _) = recorded(&source, &Anchor::from(history.clone()), key)
+            .or_else(|_| replayed(source, history, key))?;
+        Ok(match report.standing {
+            KeyStanding::InGrace(end) | KeyStanding::Revoked(end) => Some(end.revoked_at),
+            KeyStanding::Unknown | KeyStanding::InUse => None,
+        })
+    }
+
     fn replay(
         source: SharedSource,
         history: &CouncilHistory,
         key: &VerifyingKey,
     ) -> Result<Option<Self>, Failure> {
-        let lookup = Lookup::replay(source, &Anchor::from(history.clone()), history)?;
-        let log = lookup.replayed().ok_or_else(|| Failure::unreachable("it gives no proof about the key"))?;
-        Self::unless_stale(&log.registry.key_report(&key.into()), lookup.present_staleness())
+        let (report, staleness) = replayed(source, history, key)?;
+        Self::unless_stale(&report, staleness)
     }
 
     /// A key's end counts at any age, but an all-clear only if it is recent.
@@ -111,6 +125,17 @@ impl Gone {
 
 fn reports_theft(has_date: bool, revoked_by: Option<Revoker>) -> bool {
     has_date || revoked_by == Some(Revoker::Itself)
+}
+
+/// Like [`recorded`], from the whole log.
+fn replayed(
+    source: SharedSource,
+    history: &CouncilHistory,
+    key: &VerifyingKey,
+) -> Result<(KeyReport, Option<String>), Failure> {
+    let lookup = Lookup::replay(source, &Anchor::from(history.clone()), history)?;
+    let log = lookup.replayed().ok_or_else(|| Failure::unreachable("it gives no proof about the key"))?;
+    Ok((log.registry.key_report(&key.into()), lookup.present_staleness()))
 }
 
 /// Returns a key's standing by its record, with a warning if that is stale. This reads no tiles, so it suits a slow link.

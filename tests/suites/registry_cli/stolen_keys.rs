@@ -6,7 +6,7 @@ use data_encoding::BASE64;
 use jurat_tests::{Council, Place, binary, finish, until_true};
 use serde_json::json;
 
-use crate::registry_cli::Office;
+use crate::{registry_cli::Office, verify::withdrawal::liar};
 
 fn solo() -> Council {
     let solo = Council::found_at(vec![Place::default()]);
@@ -108,6 +108,29 @@ fn a_report_of_theft_needs_a_date_and_ends_the_keys_that_were_rotated_in_since()
         let [.., old, new] = attestors.as_slice() else { panic!("{attestors:?}") };
         assert!(old["stolen_since"].is_string() && new["standing"] == standing, "{name}: {attestors:?}");
     }
+}
+
+#[test]
+fn a_nodes_word_for_an_early_rotation_saves_no_thiefs_key() {
+    let office = Office::of(solo());
+    office.register("lab");
+    let change = |line: &str| office.ask(&format!("federation {line} --as fed:lab"));
+    let attestors = || office.ask("federation show fed:lab")["attestors"].take();
+    let [_, since] = ["eva", "ana"].map(|name| {
+        office.make_keys(&[name, &format!("{name}-2")]);
+        let added = change(&format!("add-attestors {name}.pub --key lab.key --key {name}.key"));
+        change(&format!("rotate-key {name}.pub {name}-2.pub --key {name}.key --key {name}-2.key"));
+        added["batch_time"].as_str().unwrap().to_owned()
+    });
+
+    // Asked about Ana's key, this node describes Eva's, which was rotated before the theft.
+    let before = attestors();
+    let [eva, ana] = [0, 2].map(|place| format!("keys/{}", before[place]["key"].as_str().unwrap()));
+    let node = liar(office.council.http(0), &ana, eva);
+    let report = format!("revoke-key ana.pub --stolen-since {since} --as fed:lab --key lab.key");
+    office.json(&format!("federation {report} --sign-only theft.json --node {node}"));
+    office.ask("operation submit theft.json");
+    assert_eq!(attestors()[3]["standing"], "revoked");
 }
 
 #[test]

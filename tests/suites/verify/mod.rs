@@ -21,7 +21,7 @@ mod saved;
 mod settings;
 mod situations;
 mod standings;
-mod withdrawal;
+pub(crate) mod withdrawal;
 
 use std::{fs, path::PathBuf};
 

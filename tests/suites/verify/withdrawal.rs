@@ -37,7 +37,7 @@ fn censor(node: Http) -> String {
 }
 
 /// Passes requests on to a node, with a part of their paths replaced. Returns its URL.
-fn liar(node: Http, asked: &str, answered: String) -> String {
+pub(crate) fn liar(node: Http, asked: &str, answered: String) -> String {
     let asked = asked.to_owned();
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let url = format!("http://{}", listener.local_addr().unwrap());

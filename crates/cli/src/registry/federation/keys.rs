@@ -9,6 +9,7 @@ use jurat_crypto::VerifyingKey;
 use jurat_trust::{
     Act, FederationId, KeyBytes, KeyGroup, OrderedTime, RegistryRules, RevocationTerms, Rotation, TeamId,
 };
+use jurat_verify::internal::Gone;
 
 use crate::{
     Failure,
@@ -183,8 +184,12 @@ pub(super) fn revoke(context: &Context, arguments: &RevokeArguments, output: Out
     let (key, retirement) = end.look_up(context)?;
 
     // A key can be rotated only once, so a rotation before the theft is its rightful holder's.
-    let is_own_rotation = retirement.ended.is_some_and(|ended| ended < since);
-    let with_successors = *with_successors || !(*keep_successors || is_own_rotation);
+    let is_earlier = |ended: Option<OrderedTime>| ended.is_some_and(|ended| ended < since);
+    let is_own_rotation = !*with_successors
+        && !*keep_successors
+        && is_earlier(retirement.ended)
+        && is_earlier(end.proven_end(context, &key)?);
+    let with_successors = !(*keep_successors || is_own_rotation);
     retirement.tell(with_successors, output);
     let act = RevocationTerms::new(Some(since), with_successors).revoke(key);
     ask(context, &end.by.federation, act, &end.ask, output)
@@ -197,6 +202,17 @@ impl EndArguments {
         let key = self.revoked.find(client.clone(), federation)?;
         let retirement = client.map(|client| Retirement::of(&OpenRegistry::Node(client), federation, &key));
         Ok((key, retirement.transpose()?.unwrap_or_default()))
+    }
+
+    /// Returns the time of the key's end as the log proves it. A node's word for it could save a thief's key.
+    fn proven_end(&self, context: &Context, key: &VerifyingKey) -> Result<Option<OrderedTime>, Failure> {
+        let Some(client) = self.ask.client(context)? else { return Ok(None) };
+        Gone::since(context.location_of(&client)?, &self.ask.history(context)?, key).map_err(|failure| {
+            Failure::Unreachable(format!(
+                "nothing was sent, since the node doesn't prove that the key was replaced before the theft: {failure}; \
+                 ask another node, or give --with-successors or --keep-successors"
+            ))
+        })
     }
 }
 
