@@ -15,7 +15,7 @@ mod selection;
 use std::path::{Path, PathBuf};
 
 use jurat_client::internal::demand_descriptors;
-use jurat_log::{Attestation, Checkpoint, Origin};
+use jurat_log::{Attestation, Origin};
 
 pub use self::{pause::Pause, receipts::Saved, selection::Files};
 use self::{
@@ -63,7 +63,7 @@ pub(crate) struct Prepared {
     pub(crate) replaced: Vec<Replaced>,
     /// The statement as the claim has it, if the one in a receipt at hand stands in for it and shows more names.
     discreet: Option<Attestation>,
-    /// Only for a manifest: the withdrawals that it overrules.
+    /// The withdrawals that it overrules, if it is a manifest or they are those of manifests.
     pub(crate) revivals: Vec<Warning>,
 }
 
@@ -96,12 +96,7 @@ impl Prepared {
     /// Goes back to the claim's own statement, unless it is this log that has published the names in the receipt.
     fn keep_names_out_of(&mut self, origin: Option<&Origin>) {
         let Some(discreet) = self.discreet.take() else { return };
-        let Self { place, attestation, .. } = &*self;
-        let is_of_log = place.entries().iter().any(|(index, _)| {
-            let mut notes = place.checkpoints_for(*index, attestation);
-            notes.any(|note| Checkpoint::parse(note.text()).is_ok_and(|it| Some(it.origin()) == origin))
-        });
-        if !is_of_log {
+        if !self.place.has_logged(&self.attestation, origin) {
             self.attestation = discreet;
         }
     }

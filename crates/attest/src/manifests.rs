@@ -7,6 +7,7 @@ mod comparison;
 mod written;
 
 use std::{
+    cmp::Reverse,
     collections::HashSet,
     path::{Path, PathBuf},
     rc::Rc,
@@ -35,6 +36,7 @@ use crate::{
     },
     names,
     sidecar::{MANIFEST_SUFFIX, further_manifest, is_aside, with_own_name},
+    standing::{admission::unknown_past, contents::Retraction},
 };
 
 /// Writes the manifests of one batch.
@@ -103,6 +105,9 @@ impl Writer<'_> {
         changes.damaged.extend(self.finder.damaged(&known, parent(base), file));
         changes.judge(self.refuses_changes, self.finder.inquiry, self.reporter)?;
         self.identify(&mut manifest, &known, file, settles_strays)?;
+        if self.claim.vouches_again && self.is_withdrawn(&manifest, &states, file)? {
+            self.identify(&mut manifest, &known, file, true)?;
+        }
         let bytes =
             manifest.to_bytes().map_err(|reason| Failure::Usage(reason).about(&names::shown(file)))?;
         let digest = Digest::of(&bytes);
@@ -227,7 +232,7 @@ impl Writer<'_> {
 
     /// Sets the salt and the revision. Those of a known manifest that says the same give its entry again, and so its
     /// date. But a folder that has returned to an earlier state needs an entry after that of the state in between, and
-    /// so does one that `settles` the loss of other evidence.
+    /// so does a manifest that `settles` the loss of other evidence, or a withdrawal.
     fn identify(
         &mut self,
         manifest: &mut Manifest<'_>,
@@ -236,7 +241,9 @@ impl Writer<'_> {
         settles: bool,
     ) -> Result<(), Failure> {
         let mut next_revision = None;
-        for loaded in known {
+        let mut newest_first: Vec<_> = known.iter().collect();
+        newest_first.sort_by_key(|it| Reverse(it.parsed.as_ref().ok().and_then(|it| it.revision)));
+        for loaded in newest_first {
             let Ok(other) = &loaded.parsed else { continue };
             let salt = other.salt.clone().filter(|salt| salt.parse::<Digest>().is_ok());
             if salt.is_some() != self.claim.is_private() || other.subjects != manifest.subjects {
@@ -244,7 +251,8 @@ impl Writer<'_> {
             }
             (manifest.salt, manifest.revision) = (salt, other.revision);
             if manifest.to_bytes().is_ok_and(|bytes| Digest::of(&bytes) == loaded.trimmed_digest) {
-                if other.exclusions.is_none() || !(settles || self.is_outdated(loaded, manifest, known, file))
+                if !settles
+                    && (other.exclusions.is_none() || !self.is_outdated(loaded, manifest, known, file))
                 {
                     return Ok(());
                 }
@@ -254,6 +262,17 @@ impl Writer<'_> {
         manifest.revision = next_revision;
         manifest.salt = self.claim.is_private().then(new_salt).transpose()?;
         Ok(())
+    }
+
+    /// Returns true if a manifest is the latest state, and is withdrawn. A log takes the same bytes only once.
+    fn is_withdrawn(&self, manifest: &Manifest<'_>, states: &[State], file: &Path) -> Result<bool, Failure> {
+        let is_it = |latest: &Digest| manifest.to_bytes().is_ok_and(|bytes| Digest::of(&bytes) == *latest);
+        let Some(latest) = states.first().map(|it| it.manifest.trimmed_digest).filter(is_it) else {
+            return Ok(false);
+        };
+        let found = self.finder.inquiry.retractions(&[latest].into());
+        let found = found.map_err(|outage| unknown_past(file, &outage))?;
+        Ok(matches!(found.get(&latest), Some(Retraction::Withdrawn { .. })))
     }
 
     /// Returns true if another manifest of the folder, which may not match it, was attested after `same`.

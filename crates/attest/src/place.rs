@@ -26,7 +26,9 @@ use std::{
 };
 
 use jurat_crypto::{Digest, Vkey};
-use jurat_log::{Attestation, MAX_RECEIPT_BYTES, Note, Origin, Receipt, Subject, validate_attestation};
+use jurat_log::{
+    Attestation, Checkpoint, MAX_RECEIPT_BYTES, Note, Origin, Receipt, Subject, validate_attestation,
+};
 use jurat_verify::{Anchor, internal::statement::Nature};
 use tempfile::TempPath;
 
@@ -137,6 +139,14 @@ impl Place {
             let is_it = receipt.index().value() == index
                 && Attestation::from_envelope(receipt.extra()).is_ok_and(|known| known == *statement);
             Note::parse(receipt.checkpoint().as_bytes()).ok().filter(|_| is_it)
+        })
+    }
+
+    /// Returns true if one of the usual receipts has a statement in the log with this origin.
+    pub(crate) fn has_logged(&self, statement: &Attestation, origin: Option<&Origin>) -> bool {
+        self.statements.iter().any(|(index, _)| {
+            let mut notes = self.checkpoints_for(*index, statement);
+            notes.any(|note| Checkpoint::parse(note.text()).is_ok_and(|it| Some(it.origin()) == origin))
         })
     }
 

@@ -16,7 +16,7 @@ pub(crate) const MAX_NAMED: usize = 20;
 pub enum Warning {
     /// The same statement was logged before, and has been withdrawn. Its receipt is no reason to trust the file.
     #[error(
-        "{}: this statement stays withdrawn; to vouch again, attest with another caption or predicate",
+        "{}: this statement stays withdrawn; to vouch again, give --vouch-again or other words",
         shown(file)
     )]
     #[non_exhaustive]

@@ -288,4 +288,52 @@ fn a_name_that_one_log_has_published_stays_out_of_another() {
         solo.run(&format!("attest {files} --key ana.key --node {}", other.url)).success();
     }
     assert!(other.size() == 2 && !other.is_public("report") && !other.is_public("secret"));
+
+    solo.write("photos/source.png", Drawing::new(1, 192, 128).png());
+    solo.attest("-r --photo photos --url https://images.example/").success();
+    for files in ["-r --photo photos", "--photo photos/source.png"] {
+        solo.run(&format!("attest {files} --key ana.key --node {}", other.url)).success();
+    }
+    assert!(other.size() == 3 && !other.is_public("source"));
+}
+
+#[test]
+fn a_file_whose_manifest_is_withdrawn_is_trusted_again_only_on_request() {
+    let solo = Solo::start();
+    solo.files("app dist/a dist/b memo");
+    for (job, file) in [("app --manifest", "app"), ("dist --manifest", "dist"), ("memo --private", "memo")] {
+        solo.attest(job).success();
+        solo.withdraw(file).success();
+    }
+    let size = solo.size();
+    for job in ["app", "dist/a --caption new", "memo --public"] {
+        assert_says(&solo.attest(job), 1, "--vouch-again");
+    }
+    assert_says(&solo.attest("-r dist -o store"), 0, "dist/b stays withdrawn (\"staged\")");
+    assert_eq!(solo.size(), size);
+
+    // A manifest would be the withdrawn one, byte for byte.
+    for (job, file) in [("app", "app"), ("dist --manifest", "dist"), ("memo --private", "memo")] {
+        assert_says(&solo.attest(&format!("{job} --vouch-again")), 0, "vouches for it again");
+        assert_eq!(solo.fate(file), "trusted");
+        let size = solo.size();
+        assert!(!solo.attest(job).success().stderr.contains("withdrawn") && solo.size() == size, "{job}");
+    }
+}
+
+#[test]
+fn a_duplicate_or_an_empty_file_excuses_no_damage_in_a_move() {
+    let solo = Solo::start();
+    solo.files("old/a/scan old/a/ledger");
+    solo.write("old/b/scan", "old/a/scan");
+    solo.write("old/b/blank", "");
+    solo.attest("-r old -o store").success();
+    solo.write("new/deeper/other", "other");
+    solo.rename("old", "new/deeper/old");
+    solo.write("new/deeper/old/a/ledger", "");
+    solo.write("new/deeper/old/b/scan", "damage");
+    assert_eq!(
+        refused(&solo.attest("-r new -o store")),
+        ["changed new/deeper/old/a/ledger", "changed new/deeper/old/b/scan", "missing new/a/ledger"]
+    );
 }

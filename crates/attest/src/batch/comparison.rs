@@ -1,7 +1,7 @@
 //! The comparison of a batch with its evidence: first the names that it won't sign, and then each file just before it is signed.
 
 use std::{
-    collections::{HashMap, HashSet},
+    collections::{HashMap, HashSet, hash_map::Entry},
     path::{Path, PathBuf},
 };
 
@@ -14,7 +14,7 @@ use crate::{
     manifest::Content,
     manifests::Written,
     place::Place,
-    standing::replacements::Effect,
+    standing::{admission::unknown_past, contents::Retraction, replacements::Effect},
     threads::{busy_threads, in_parallel},
     trust::Inquiry,
 };
@@ -26,12 +26,14 @@ pub(super) struct Before {
     pub(super) pasts: HashMap<PathBuf, Past>,
     /// If the files are manifests: what was found when each was written.
     pub(super) manifests: HashMap<PathBuf, Written>,
-    /// The files that have the name of a lost one, and a content that no evidence has.
+    /// The files that have the name of one that is gone, but not its content.
     pub(super) heirs: HashSet<PathBuf>,
     pub(super) renditions: Vec<PathBuf>,
     pub(super) refuses_changes: bool,
     /// True if the run must not undo a retraction.
     pub(super) is_routine: bool,
+    /// The fates of the manifests that the log was asked about, since each has many files.
+    pub(super) retractions: HashMap<Digest, Option<Retraction>>,
 }
 
 /// A file that may be signed, with the changes in its statement.
@@ -65,6 +67,30 @@ impl Before {
             }
         }
         Self { renditions: sizes, ..before }
+    }
+
+    /// Returns the skip of a file that only manifests have vouched for, if their author has withdrawn them all. A look-up of
+    /// the file's own digest doesn't show that.
+    pub(super) fn withdrawn_in_manifests(
+        &mut self,
+        file: &Path,
+        digest: &Digest,
+        inquiry: &Inquiry,
+    ) -> Result<Option<Warning>, Failure> {
+        let Some(past) = self.pasts.get(file) else { return Ok(None) };
+        let mut skipped = None;
+        for manifest in past.only_manifests_of(digest, inquiry) {
+            let retraction = match self.retractions.entry(manifest) {
+                Entry::Occupied(known) => known.into_mut(),
+                Entry::Vacant(new) => {
+                    let found = inquiry.retractions(&[manifest].into());
+                    new.insert(found.map_err(|outage| unknown_past(file, &outage))?.remove(&manifest))
+                }
+            };
+            let Some(Retraction::Withdrawn { reason, .. }) = retraction else { return Ok(None) };
+            skipped.get_or_insert(Warning::Skipped { file: file.into(), size: None, reason: reason.clone() });
+        }
+        Ok(skipped)
     }
 
     /// Hashes a file and its renditions, and names their changes. `place` has read the signer's statements.
@@ -177,15 +203,22 @@ pub(super) fn compare_unsigned(
         }
     }
     let mut moved = Vec::new();
+    let mut vanished = Vec::new();
     let present = if absent.is_empty() { HashSet::new() } else { hash_all(&mut selection.files) };
     for (one, fate) in absent.iter().zip(Absent::fates(&absent, &present, finder.inquiry)) {
         match fate {
             // The manifest of a folder above or below the named one has other paths for good.
             Fate::Moved if one.deciding(finder.inquiry).is_some_and(|trace| trace.is_line) => {}
-            Fate::Moved => moved.push(one.file.clone()),
+            Fate::Moved => {
+                moved.push(one.file.clone());
+                vanished.push(one);
+            }
             Fate::Withdrawn => {}
             Fate::Foreign => noted.missing.push(one.file.clone()),
-            Fate::Lost => changes.missing.push(one.file.clone()),
+            Fate::Lost => {
+                changes.missing.push(one.file.clone());
+                vanished.push(one);
+            }
         }
     }
     reporter.warn_of(noted.warnings());
@@ -203,7 +236,11 @@ pub(super) fn compare_unsigned(
     failures.append(&mut selection.unreadable);
 
     deviations.retain(|_| request.accepts_changes && request.recursive);
-    Others { failures, heirs: heirs(&selection.files, &changes.missing, &absent), accepted: deviations }
+    Others {
+        failures,
+        heirs: heirs(&selection.files, &vanished, &absent, finder.inquiry),
+        accepted: deviations,
+    }
 }
 
 /// Returns the contents of the selected files, and keeps their digests. Signing reports a file that can't be read.
@@ -213,16 +250,32 @@ fn hash_all(files: &mut Vec<Selected>) -> HashSet<Content> {
     files.iter().filter_map(|it| it.digest).map(Content::File).collect()
 }
 
-/// Returns the files that may be lost ones, damaged on their way to a new path.
-fn heirs(files: &[Selected], lost: &[PathBuf], absent: &[Absent]) -> HashSet<PathBuf> {
-    if lost.is_empty() {
+/// Returns the files that may be `vanished` ones, damaged on their way to a new path. Name and content are matched together,
+/// and each file only once, since a duplicate or an empty file elsewhere must not excuse the damage.
+fn heirs(files: &[Selected], vanished: &[&Absent], absent: &[Absent], inquiry: &Inquiry) -> HashSet<PathBuf> {
+    if vanished.is_empty() {
         return HashSet::new();
     }
-    let names: HashSet<_> = lost.iter().map(|file| skeleton(file)).collect();
-    let known: HashSet<_> = absent.iter().flat_map(|it| &it.traces).map(|trace| trace.content).collect();
+    let identity = |it: &Selected| Some((skeleton(&it.file), Content::File(it.digest?)));
+    let mut present: HashMap<_, usize> = HashMap::new();
+    for file in files.iter().filter_map(identity) {
+        *present.entry(file).or_default() += 1;
+    }
+    let mut unmatched = HashSet::new();
+    for one in vanished {
+        let name = skeleton(&one.file);
+        match one.deciding(inquiry).and_then(|trace| present.get_mut(&(name.clone(), trace.content))) {
+            Some(left) if *left > 0 => *left -= 1,
+            _ => drop(unmatched.insert(name)),
+        }
+    }
+
+    let known: HashSet<_> = absent
+        .iter()
+        .flat_map(|it| it.traces.iter().map(|trace| (skeleton(&it.file), trace.content)))
+        .collect();
     let is_heir = |it: &&Selected| {
-        it.digest.is_some_and(|digest| !known.contains(&Content::File(digest)))
-            && names.contains(&skeleton(&it.file))
+        identity(it).is_some_and(|file| unmatched.contains(&file.0) && !known.contains(&file))
     };
     files.iter().filter(is_heir).map(|it| it.file.clone()).collect()
 }

@@ -28,7 +28,7 @@ use crate::{
     place::{Place, Sent, note_vacancies, retain_writable},
     revision::Reviser,
     sidecar::{Sidecar, with_own_name},
-    standing::retractions::Revival,
+    standing::{digests_in, retractions::Revival},
     threads::{busy_threads, in_parallel},
     trust::Inquiry,
 };
@@ -295,7 +295,31 @@ impl Unsigned<'_> {
         self.guard.report(reporter);
         self.has_signed |= !prepared.is_empty() || !self.before.manifests.is_empty();
         demand_files(self.has_signed || self.placed.len() > 0, reporter)?;
+        if self.revival != Revival::Unasked {
+            prepared.retain_mut(|it| self.passes_manifests(it, reporter));
+        }
         Ok(prepared)
+    }
+
+    /// Returns false if a statement would undo the withdrawal of its file's manifest, and reports that.
+    fn passes_manifests(&mut self, prepared: &mut Prepared, reporter: &Reporter<'_>) -> bool {
+        let Prepared { file, place, attestation, revivals, .. } = prepared;
+        if !self.before.pasts.contains_key(file.as_path()) {
+            return true;
+        }
+        let content = place.content().or_else(|| digests_in(attestation).first().copied());
+        let Some(digest) = content.filter(|digest| !place.vouches_for(digest)) else { return true };
+        match self.before.withdrawn_in_manifests(file, &digest, &self.inquiry) {
+            Ok(None) => return true,
+            Ok(Some(skipped)) if self.claim.vouches_again => {
+                revivals.push(skipped.overruled());
+                return true;
+            }
+            Ok(Some(skipped)) if self.revival == Revival::Prevented => reporter.warn(skipped),
+            Ok(Some(skipped)) => reporter.fail(skipped.refusal()),
+            Err(failure) => reporter.fail(failure),
+        }
+        false
     }
 
     /// Hashes and signs a file. Returns `None` if it stays private, can't be read, or is refused.

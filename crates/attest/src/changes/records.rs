@@ -184,6 +184,20 @@ impl Past {
         self.forms.iter().flat_map(|form| self.records(form, inquiry)).filter_map(trace).collect()
     }
 
+    /// Returns the manifests that list the name with a content, unless the signer has a receipt for that content itself.
+    pub(crate) fn only_manifests_of(&self, digest: &Digest, inquiry: &Inquiry) -> Vec<Digest> {
+        if !self.forms.iter().any(|form| matches!(form, Form::Lines(_))) {
+            return Vec::new();
+        }
+        let mut traces = self.traces(inquiry);
+        traces.retain(|trace| trace.content == Content::File(*digest));
+        if traces.iter().any(|trace| !trace.is_line && inquiry.is_own(&trace.entry)) {
+            return Vec::new();
+        }
+        traces.retain(|trace| trace.is_line && inquiry.may_be_authors(&trace.entry));
+        traces.iter().map(|trace| trace.subject).collect()
+    }
+
     /// Returns the name's receipts in a directory, except those that were set aside.
     pub(super) fn visible_receipts(&self, dir: &Path) -> Vec<PathBuf> {
         self.receipt_paths()

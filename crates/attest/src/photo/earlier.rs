@@ -7,7 +7,7 @@ use std::{
     sync::{Mutex, OnceLock, PoisonError},
 };
 
-use jurat_log::Attestation;
+use jurat_log::{Attestation, Origin};
 use jurat_verify::internal::{Need, PhotoStatement};
 
 use super::{
@@ -28,11 +28,13 @@ pub(crate) struct EarlierPhotos {
     is_alone: bool,
     /// The log, once a picture has needed it.
     log: OnceLock<Result<Option<Mutex<Reader>>, Failure>>,
+    /// The log's origin, once a receipt has needed it. An empty log has none.
+    origin: OnceLock<Result<Option<Origin>, Failure>>,
 }
 
 impl EarlierPhotos {
     pub(crate) const fn new(is_alone: bool) -> Self {
-        Self { council: None, is_alone, log: OnceLock::new() }
+        Self { council: None, is_alone, log: OnceLock::new(), origin: OnceLock::new() }
     }
 
     /// Drops the opened log, so that a long batch sees later withdrawals. A log that is empty or has failed is not tried again.
@@ -53,10 +55,7 @@ impl EarlierPhotos {
         place: &Place,
         asks_always: bool,
     ) -> Result<Inherited, Failure> {
-        let at_hand = place
-            .statements()
-            .rev()
-            .find(|known| photo_about(known, digest).is_some() && known.verify_signature().is_ok());
+        let at_hand = self.at_hand(signer, digest, place)?;
         let has_sizes =
             at_hand.and_then(|known| photo_about(known, digest)).is_some_and(|it| has_other_sizes(&it));
         // An original can have any format, but a run over documents must not ask about each.
@@ -77,6 +76,27 @@ impl EarlierPhotos {
             )));
         }
         Ok(at_hand.map(Inherited::of).unwrap_or_default())
+    }
+
+    /// Returns the newest photo statement in a file's receipts. That of another log doesn't count, since it may have names
+    /// and addresses that nobody has asked this log to publish.
+    fn at_hand<'p>(
+        &self,
+        signer: &Signer,
+        digest: &Digest,
+        place: &'p Place,
+    ) -> Result<Option<&'p Attestation>, Failure> {
+        for known in place.statements().rev() {
+            if photo_about(known, digest).is_none() || known.verify_signature().is_err() {
+                continue;
+            }
+            let Some(council) = &self.council else { return Ok(Some(known)) };
+            let origin = self.origin.get_or_init(|| Ok(council.check(Some(signer))?.origin()));
+            if place.has_logged(known, origin.as_ref().map_err(Failure::clone)?.as_ref()) {
+                return Ok(Some(known));
+            }
+        }
+        Ok(None)
     }
 
     pub(crate) fn lineage<'a>(

@@ -49,7 +49,10 @@ impl Revival {
         let attestation = &attestation;
         Ok(match (self, reviser) {
             (Self::Refused, Some(reviser)) => {
-                admit_alone(&mut first[0], reviser, &Reader::about(council, attestation))?
+                let mut warnings = std::mem::take(&mut first[0].revivals);
+                warnings.extend(admit_alone(&mut first[0], reviser, &Reader::about(council, attestation))?);
+                warnings.dedup();
+                warnings
             }
             (Self::Prevented, _) if Plain::of(attestation).is_some_and(|plain| plain.caption.is_some()) => {
                 let samples = &first[..first.len().min(MAX_SAMPLES)];
