@@ -12,6 +12,7 @@ import {
   notEnrolled,
   pastsOf,
   refuseRevival,
+  refuseWithdrawnManifests,
   refuseWithheld,
   unreached,
 } from "./correction.js";
@@ -87,11 +88,11 @@ export class StillTrusted extends Failure {
 /** @type {typeof api.attest} */
 export async function attest(file, key, node, anchor, options = {}) {
   refuseUnknown("attest", options);
-  return attestWith({ notices: [], isPublished: false }, file, key, node, anchor, options);
+  return attestWith({ notices: [], published: [] }, file, key, node, anchor, options);
 }
 
 /**
- * @param {{ notices: api.Notice[], isPublished: boolean }} beside What the receipts beside the file show.
+ * @param {{ notices: api.Notice[], published: string[] }} beside What the receipts beside the file show.
  * @param {api.Content} file
  * @param {api.Key} key
  * @param {api.Nodes} node
@@ -115,9 +116,11 @@ export async function attestWith(beside, file, key, node, anchor, options) {
   const known = new Map();
   /** @param {Subject[]} some */
   const lookUp = (some) => pastsOf(some, known, desk, vouchAgain);
+  const isPublished = beside.published.includes(sha256);
+  if (!isPublished && !vouchAgain && !("finding" in predicate)) await refuseWithdrawnManifests(beside.published, desk);
   if (options.private) {
     // The log has the digest of a file with a public receipt already.
-    if (beside.isPublished && !vouchAgain) refuseRevival(await lookUp([named]), [], desk);
+    if (isPublished && !vouchAgain) refuseRevival(await lookUp([named]), [], desk);
     for (const { message } of beside.notices) warn(message);
     const listed = naming === "none" ? withoutName(named) : named;
     return { ...(await attestPrivately(writer, listed, type, predicate)), notices: beside.notices };

@@ -63,6 +63,17 @@ export function refuseRevival(pasts, ofOriginals, desk) {
   if (reason) throw new Failure("withdrawn", `${reason}, so it was skipped; ${advice}`);
 }
 
+/** Stops a statement if all manifests of its file are withdrawn. @param {string[]} manifests @param {Desk} desk */
+export async function refuseWithdrawnManifests(manifests, desk) {
+  const pasts = [];
+  for (const sha256 of manifests) {
+    const past = await desk.pastOf(sha256);
+    if (!desk.isRetracted(past)) return;
+    pasts.push(past);
+  }
+  if (pasts.length > 0) refuseRevival(pasts, [], desk);
+}
+
 /** Says why a withdrawal may be hidden. @param {Past[]} pasts @param {Past[]} ofOriginals */
 export function hiddenIn(pasts, ofOriginals) {
   const [own] = pasts[0].hidden ?? [];

@@ -77,20 +77,24 @@ export async function refusePrivate(path) {
  * @param {string} sha256
  * @param {string} vkey
  * @param {boolean} refusesChange
- * @returns {Promise<{ notices: Notice[], isPublished: boolean }>}
+ * @returns {Promise<{ notices: Notice[], published: string[] }>} `published` has the digests under which the log knows this
+ * content: its own, or else those of the key's manifests.
  */
 export async function whatReceiptsShow(path, sha256, vkey, refusesChange) {
   const all = [];
   for (const { place, attestation, manifest } of await receiptsBeside(path)) {
     const listing = manifest ? await manifestAt(manifest) : attestation.statement;
     const isOwn = equal(attestation.attestor.key, publicKey(vkey));
-    if (listing) all.push({ place, manifest, isOwn, isSame: listing.subjects.some((one) => one.sha256 === sha256) });
+    const isSame = listing?.subjects.some((one) => one.sha256 === sha256);
+    if (listing) all.push({ place, manifest, isOwn, isSame, subject: attestation.statement.subjects[0].sha256 });
   }
-  const isPublished = all.some(({ manifest, isSame }) => isSame && !manifest);
+  const same = all.filter(({ isSame }) => isSame);
+  const ofManifests = same.flatMap(({ isOwn, subject }) => (isOwn && subject) || []);
+  const published = same.some(({ manifest }) => !manifest) ? [sha256] : ofManifests;
   const counted = all.some(({ isOwn }) => isOwn) ? all.filter(({ isOwn }) => isOwn) : all;
-  if (counted.length === 0 || counted.some(({ isSame }) => isSame)) return { notices: [], isPublished };
+  if (counted.length === 0 || counted.some(({ isSame }) => isSame)) return { notices: [], published };
 
   const message = `the file has changed since ${counted[0].place} was made`;
-  if (!refusesChange) return { notices: [{ kind: "changed", message }], isPublished };
+  if (!refusesChange) return { notices: [{ kind: "changed", message }], published };
   throw new Failure("subject", `${message}, so nothing was sent; restore it, or give the option acceptChanges`);
 }

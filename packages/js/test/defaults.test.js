@@ -5,7 +5,17 @@ import { createReadStream, openAsBlob } from "node:fs";
 import { buffer } from "node:stream/consumers";
 import { after, before, describe, mock, test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
-import { attest, digest, generateKey, judge, readKey, StillTrusted, trusted, withdrawAll } from "../src/index.js";
+import {
+  attest,
+  digest,
+  generateKey,
+  judge,
+  readKey,
+  StillTrusted,
+  trusted,
+  withdraw,
+  withdrawAll,
+} from "../src/index.js";
 import { attestFile, saveReceipt } from "../src/node.js";
 import { subjectsIn } from "../src/photo.js";
 import { readReceipt } from "../src/receipt.js";
@@ -108,6 +118,18 @@ describe("a writer's defaults", { skip }, () => {
     const again = await signFile("gone", { vouchAgain: true });
     assert.equal(again.status, "stands");
     assert.equal((await signFile("gone", { routine: true })).verdict.index, again.verdict.index);
+  });
+
+  test("a file whose manifest is withdrawn is revived only on request", async () => {
+    log.write("draft", "draft");
+    const first = await signFile("draft", { private: true });
+    await saveReceipt(log.path("draft"), first);
+    await withdraw(first.receipt, "staged", desk, log.url, log.anchor);
+    for (const options of [{ private: true }, { public: true }]) {
+      await assert.rejects(signFile("draft", options), { check: "withdrawn" });
+    }
+    await saveReceipt(log.path("draft"), await signFile("draft", { private: true, vouchAgain: true }));
+    assert.equal((await signFile("draft", { private: true })).status, "stands");
   });
 
   test("a withdrawal fails while a colleague keeps the file trusted", async () => {

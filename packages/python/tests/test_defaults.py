@@ -112,6 +112,16 @@ class Defaults(unittest.TestCase):
         self.assertEqual(again.status, "stands")
         self.assertEqual(self.sign(path, routine=True).verdict.index, again.verdict.index)
 
+    def test_a_file_whose_manifest_is_withdrawn_is_revived_only_on_request(self):
+        path = self.log.write("draft", b"draft")
+        first = self.sign(path, private=True)
+        jurat.save_receipt(path, first)
+        jurat.withdraw(first.receipt, "staged", self.desk, self.log.url, self.log.anchor)
+        self.refusal("withdrawn", self.sign, path, private=True)
+        self.refusal("withdrawn", self.sign, path, public=True)
+        jurat.save_receipt(path, self.sign(path, private=True, vouch_again=True))
+        self.assertEqual(self.sign(path, private=True).status, "stands")
+
     def test_a_withdrawal_fails_while_a_colleague_keeps_the_file_trusted(self):
         self.sign(b"shared")
         index = self.sign(b"shared", self.night).verdict.index

@@ -22,6 +22,7 @@ from ._correction import (
     not_enrolled,
     pasts_of,
     refuse_revival,
+    refuse_withdrawn_manifests,
     refuse_withheld,
     unreached,
 )
@@ -177,6 +178,8 @@ def attest(
             each.refuse_private("give private=True, or public=True to publish it")
     notices = sidecars.changes(sha256, key.vkey, are_refused=(routine or refuse_changed) and not accept_changes)
     known: dict[str, Past] = {}
+    is_published = sidecars.is_published(sha256)
+    manifests = [] if is_published or vouch_again or finding else sidecars.manifests_of(sha256, key.vkey)
 
     if private:
         listed = without_name(named) if naming == "none" else named
@@ -184,9 +187,10 @@ def attest(
         # A manifest that readers would refuse is not logged.
         parse_manifest(manifest)
         nodes = WriterNodes(node, checker.anchor, is_routine=routine)
+        desk = Desk(key.vkey, nodes)
+        refuse_withdrawn_manifests(manifests, desk)
         # The log has the digest of a file with a public receipt already.
-        if sidecars.is_published(sha256) and not vouch_again:
-            desk = Desk(key.vkey, nodes)
+        if is_published and not vouch_again:
             refuse_revival(pasts_of([named], known, desk, vouch_again=False), [], desk)
         for notice in notices:
             warnings.warn(notice.message, stacklevel=2)
@@ -202,6 +206,7 @@ def attest(
     given = subjects[0]
     nodes = WriterNodes(node, checker.anchor, is_routine=routine)
     desk = Desk(key.vkey, nodes)
+    refuse_withdrawn_manifests(manifests, desk)
     look_up = functools.partial(pasts_of, known=known, desk=desk, vouch_again=vouch_again)
     vouches = "finding" not in words and type not in (MANIFEST_TYPE, WITHDRAWAL_TYPE)
     [past] = look_up([given]) if vouches else [Past()]

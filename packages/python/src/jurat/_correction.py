@@ -76,6 +76,17 @@ def refuse_revival(pasts: Sequence[Past], of_originals: Sequence[Past], desk: De
         raise Failure("withdrawn", f"{reason}, so it was skipped; {advice}")
 
 
+def refuse_withdrawn_manifests(manifests: Sequence[str], desk: Desk) -> None:
+    """Stops a statement if all manifests of its file are withdrawn."""
+    pasts = []
+    for sha256 in manifests:
+        pasts.append(desk.past_of(sha256))
+        if not desk.is_retracted(pasts[-1]):
+            return
+    if pasts:
+        refuse_revival(pasts, [], desk)
+
+
 def _hidden_in(pasts: Sequence[Past], of_originals: Sequence[Past]) -> str | None:
     entries = [each.entry for past in (pasts[0], *of_originals) for each in past.hidden]
     entries += (each.entry for past in pasts for each in past.hidden if not each.only_shares_size)

@@ -53,6 +53,12 @@ class Sidecars:
         """Whether a receipt shows that the log has the file's digest."""
         return any(sha256 in dict(each.attestation.statement.subjects) for each in self.receipts())
 
+    def manifests_of(self, sha256: str, vkey: str) -> list[str]:
+        """The digests of a key's manifests that list a content."""
+        own = (each for each in self.receipts() if each.manifest and each.attestation.attestor.key == public_key(vkey))
+        subjects = (each.attestation.statement.subjects[0][0] for each in own if sha256 in _digests_in(each))
+        return [subject for subject in subjects if subject]
+
     def refuse_private(self, advice: str) -> None:
         """Refuses to send the digest of a file that has a private manifest."""
         for place in (self._path + suffix for suffix in self._suffixes if re.fullmatch(MANIFEST_SUFFIX, suffix)):
