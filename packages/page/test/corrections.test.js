@@ -304,7 +304,7 @@ test("the Attest form corrects every size, and asks before a replaced caption re
 test("a desk is warned that an older caption returns, and an admin retracts what was logged meanwhile too", async () => {
   await checkAs("night", ["man-360.png"]);
   const warning = await editor.getByText("will stay signed").textContent();
-  assert.match(warning, /The suspect. will return.*--colleagues/);
+  assert.match(warning, /The suspect. will return.*An admin can retract/);
   await withdraw("No consent");
   await expectReaders(2, /signed and unchanged.*The suspect/s);
   await picture(editor, "week-returned");
@@ -343,7 +343,7 @@ test("an unknown key's own last caption leads, however many statements come betw
   assert.doesNotMatch(text, /Friday|Noise/);
 });
 
-test("a checker crops a screenshot, and the bare fake then finds her finding", async () => {
+test("a checker crops a screenshot, and her finding covers it and the bare fake", async () => {
   const fake = draw(4, 360, 240);
   const screen = paint(draw(5, 400, 800), WHOLE, [255, 255, 255]);
   council.write("fake.png", png(fake));
@@ -357,8 +357,9 @@ test("a checker crops a screenshot, and the bare fake then finds her finding", a
   await editor.getByText("Crop the screenshot").click();
   await picture(editor, "week-screenshot");
   await press(editor, "Use this part");
-  await press(editor, "Dispute 1 photo");
-  await editor.getByRole("link", { name: "Save 1 file with its receipt" }).waitFor();
+  await press(editor, "Dispute 2 photos");
+  await editor.getByRole("link", { name: "Save 2 files with their receipts" }).waitFor();
+  assert.equal(council.submit("find phone.png")[0].predicate.finding, "Generated");
   await reader.locator("#document").setInputFiles(council.path("fake.png"));
   await press(reader, "Search for similar photos");
   await reader.locator(".match").getByText("Generated").first().waitFor();

@@ -134,7 +134,7 @@ test("a stranger's id stays whole in a link and in a command, and can't widen th
   await expectAccessible(page);
 
   const line = await page.locator(".command code").first().innerText();
-  assert.ok(execFileSync("sh", ["-c", `printf '%s\\n' ${line}`], { encoding: "utf8" }).includes(`\n--as=${id}\n`));
+  assert.ok(execFileSync("sh", ["-c", `printf '%s\\n' ${line}`], { encoding: "utf8" }).includes(`\n--as\n${id}\n`));
   council.run(
     line.slice(6).replace("ADMIN_KEY", "odd.key").replace("TEAM_KEY", "odd-board.key").replace("TEAM", "board"),
   );

@@ -417,7 +417,7 @@ test("a proposal names the missing voters, and its command decides it", async ()
   council.run((await shownCommand()).replace("NODE_DIR", "council/archive"));
   await page.getByText("Executed").waitFor();
   await page.getByText("did not vote: university").waitFor();
-  assert.match(await visit(page, `proposal/${proposals.deal}`), /Waiting for fed:acme.*--as=fed:acme.*--team/s);
+  assert.match(await visit(page, `proposal/${proposals.deal}`), /Waiting for fed:acme.*--as fed:acme.*--team/s);
 });
 
 test("a follower verifies entries and keys, and links to the members' registry", async (t) => {

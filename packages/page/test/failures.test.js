@@ -1,0 +1,119 @@
+// Each request of an attestation, a correction and a withdrawal fails in turn.
+
+import assert from "node:assert/strict";
+import { after, before, test } from "node:test";
+import { Desk } from "./desk.js";
+import { draw, png } from "./drawing.js";
+
+/** The page reads these on its own schedule. */
+const isPartOfAction = ({ pathname }) => pathname !== "/status";
+
+const desk = new Desk();
+const { council, press } = desk;
+let page;
+let photos = 0;
+
+before(async () => {
+  await desk.start();
+  ({ page } = desk);
+  await desk.useKey("desk");
+});
+after(() => desk.remove());
+
+/** Logs a new photo in two sizes, and returns the smaller one's name. */
+function publish() {
+  photos += 1;
+  for (const width of [240, 180]) council.write(`${photos}-${width}.png`, png(draw(photos, width, width / 1.5)));
+  council.submit(`attest --photo ${photos}-240.png --rendition ${photos}-180.png --caption Monday --key desk.key`);
+  return `${photos}-180.png`;
+}
+
+/** Drops one request of an action, and returns whether the action had that many. */
+async function withDropped(number, act) {
+  let requests = 0;
+  await page.route(isPartOfAction, (route) => (++requests === number ? route.abort() : route.continue()));
+  await act();
+  await page.unrouteAll({ behavior: "wait" });
+  return requests >= number;
+}
+
+/** Submits an editor's form, and waits for its result or its failure. */
+async function submit(button) {
+  await press(button);
+  await page.locator("#found .readers, #found form .notice").first().waitFor();
+}
+const hasFailed = async () => (await page.locator("#found form .notice").count()) > 0;
+
+/** Tries an editor's action with each of its requests dropped, and then again. `expect` gets the new statements. */
+async function failInTurn(prepare, button, expect) {
+  for (let number = 1, isReached = true; isReached; number += 1) {
+    await desk.check(publish());
+    const { length } = await desk.statements();
+    const logged = async () => (await desk.statements()).slice(0, -length);
+    await prepare();
+    // A failure before the first write leaves everything as it was, so the same photo serves for the next request.
+    isReached = await withDropped(number, () => submit(button));
+    while ((await hasFailed()) && (await logged()).length === 0) {
+      number += 1;
+      isReached = await withDropped(number, () => submit(button));
+    }
+    if (await hasFailed()) await submit(button);
+    assert.equal(await hasFailed(), false, `request ${number}`);
+    expect(await logged(), `request ${number}`);
+  }
+}
+
+test("no dropped request lets the page vouch for a withdrawn photo without asking", async () => {
+  const file = publish();
+  council.submit(`withdraw ${file} --reason Staged --key desk.key`);
+  const { length } = await desk.statements();
+  await desk.choose(file);
+  async function attest() {
+    await press("Attest 1 file");
+    await page.locator("#attested-result > *").waitFor();
+  }
+  // The test's browser declines every question.
+  for (let number = 1; await withDropped(number, attest); number += 1) {
+    assert.equal((await desk.statements()).length, length, `request ${number}`);
+  }
+  await page.getByText("Nothing was published").waitFor();
+});
+
+test("a correction is logged once and for all sizes, whichever request is dropped", () =>
+  failInTurn(
+    async () => {
+      await page.getByText("Correct the caption").click();
+      await page.getByLabel("New caption").fill("Tuesday");
+    },
+    "Publish the correction",
+    (logged, message) =>
+      assert.deepEqual(
+        logged.map(({ subject, predicate }) => [subject.length, predicate.caption]),
+        [[2, "Tuesday"]],
+        message,
+      ),
+  ));
+
+test("a withdrawal is logged once, whichever request is dropped", () =>
+  failInTurn(
+    async () => {
+      await page.getByText("Withdraw your").click();
+      await page.getByLabel("Reason").fill("Staged");
+    },
+    "Withdraw for good",
+    (logged, message) =>
+      assert.deepEqual(
+        logged.map(({ predicate }) => predicate.reason),
+        ["Staged"],
+        message,
+      ),
+  ));
+
+test("an admin whose role can't be looked up is offered no partial retraction", async () => {
+  const file = publish();
+  await desk.useKey("admin");
+  await page.route(/registry\/keys/, (route) => route.abort());
+  await desk.check(file);
+  await page.getByText("didn't say whose key yours is").waitFor();
+  assert.equal(await page.getByText("Withdraw your").count(), 0);
+});
