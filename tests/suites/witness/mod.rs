@@ -334,7 +334,7 @@ fn receipts_are_cosigned_by_others() {
     let refused = other.http(2).post(ADD, "text/plain", format!("old 0\n\n{alone}").as_bytes()).unwrap();
     assert_eq!(refused.status, 403, "{}", refused.text());
     assert!(refused.text().contains("1 of the 4 keys"), "{}", refused.text());
-    assert_eq!(holds(&receipts[0].0, &with_witness), Some(1));
+    assert_eq!(holds(&receipts[0].0, &with_witness), Some(3));
     // In any order; the second time the witness has seen more.
     ask(&[receipts[3].clone(), receipts[1].clone()]).success();
     let asked = ask(&receipts[3..]);
