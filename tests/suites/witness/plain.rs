@@ -85,7 +85,7 @@ fn strict_witnesses_cosign_receipts() {
             jurat(["verify", "--offline", "--any-signer", path(&file), "--policy", path(policy), "--json"])
         };
         fs::write(&receipt, &original).unwrap();
-        assert_eq!(verify(&strict).code, Some(1));
+        assert_eq!(verify(&strict).code, Some(3));
 
         let log = council.url(0);
         jurat(["witness", "ask", path(&receipt), "--log", &log, "--witness", &front, "-p", path(&strict)])
