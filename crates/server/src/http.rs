@@ -123,14 +123,14 @@ fn routes() -> Vec<(&'static str, MethodRouter<Arc<Shared>>)> {
 pub(crate) fn router(shared: Arc<Shared>, visitors: &Arc<VisitorFilter>) -> Router {
     let guard = axum::middleware::from_fn_with_state(shared.clone(), copying::refuse_reads);
     let routes = routes().into_iter().map(|(path, methods)| {
-        let methods = if cors::OPERATORS_PATHS.contains(&path) { visitors.apply(methods) } else { methods };
         (path, if copying::needs_whole_log(path) { methods.route_layer(guard.clone()) } else { methods })
     });
-    routes
+    let router = routes
         .fold(Router::new(), |router, (path, methods)| router.route(path, methods))
         .fallback(read::not_found)
         .method_not_allowed_fallback(read::wrong_method)
-        .with_state(shared)
+        .with_state(shared);
+    visitors.apply(router)
 }
 
 /// Creates a router for a server that only mirrors. It has a subset of a node's routes.

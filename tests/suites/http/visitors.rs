@@ -44,4 +44,19 @@ fn only_a_direct_request_from_the_nodes_machine_shows_paths_and_safeguards() {
             assert!(route == "/" || said.contains("its synchronous copy is down"), "{proxied}: {said}");
         }
     }
+
+    // Writers are told the cause too.
+    let envelope = ana().attest("three").to_envelope();
+    for media_type in ["application/json", "application/x-ndjson"] {
+        for host in [own.as_str(), "log.onion"] {
+            let request = format!(
+                "POST {WAIT} HTTP/1.1\r\nHost: {host}\r\nContent-Type: {media_type}\r\nContent-Length: {}\r\n\
+                 Connection: close\r\n\r\n{envelope}",
+                envelope.len()
+            );
+            let answer = Answer::parse(&raw_bytes(http, request.as_bytes())).unwrap();
+            let said = answer.text();
+            assert!(said.contains("staging/full") && said.contains(dir) == (host == own), "{host}: {said}");
+        }
+    }
 }

@@ -52,14 +52,14 @@ impl FromRef<Arc<Following>> for NodeWitness {
 
 /// Creates the router of a follower. `openapi.json` describes its routes together with those of a member.
 pub(crate) fn router(following: Arc<Following>, visitors: &Arc<VisitorFilter>) -> Router {
-    Router::new()
-        .route("/", visitors.apply(get(front_page)))
+    let router = Router::new()
+        .route("/", get(front_page))
         .route("/checkpoint", get(read::checkpoint))
         .route("/tile/{*path}", get(tiles::own))
         .route("/records", get(records::records).post(records::submit))
         .route("/records/proofs", get(records::proofs::get))
         .route("/consistency-proof", get(records::consistency))
-        .route("/logs", visitors.apply(get(mirrors::list)))
+        .route("/logs", get(mirrors::list))
         .route("/logs/{origin}/checkpoint", get(mirrors::checkpoint))
         .route("/logs/{origin}/api/v1/council", get(mirrors::council))
         .route("/logs/{origin}/tile/{*path}", get(mirrored_tile))
@@ -74,15 +74,16 @@ pub(crate) fn router(following: Arc<Following>, visitors: &Arc<VisitorFilter>) -
         .route("/api/v1/council", get(history))
         .route("/api/v1/operations", post(operations::submit))
         .route("/api/v1/subjects/{sha256}/proof", get(subjects::proof))
-        .route("/status", visitors.apply(get(status)))
+        .route("/status", get(status))
         .route("/verify.html", get(verify_page))
         .route("/healthz", get(read::healthz))
-        .route("/readyz", visitors.apply(get(readyz)))
-        .route("/metrics", visitors.apply(get(all_metrics)))
+        .route("/readyz", get(readyz))
+        .route("/metrics", get(all_metrics))
         .route("/openapi.json", get(read::openapi))
         .fallback(not_found)
         .method_not_allowed_fallback(read::wrong_method)
-        .with_state(following)
+        .with_state(following);
+    visitors.apply(router)
 }
 
 /// Serves a tile of a mirrored log. The followed log is one of them, and hides entries here, too.

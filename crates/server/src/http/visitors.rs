@@ -1,9 +1,10 @@
-//! The node's reports about itself, as visitors see them: without the machine's paths and the missing safeguards.
+//! The node's reports and errors, as visitors see them: without the machine's paths and the missing safeguards.
 //!
 //! A reverse proxy connects from this machine too, so the peer's address alone doesn't show who asks. The operator's
 //! request also names the node's own address as its host, and has no trace of a proxy.
 
 use std::{
+    borrow::Cow,
     cmp::Reverse,
     net::{IpAddr, SocketAddr},
     path::Path,
@@ -11,18 +12,18 @@ use std::{
 };
 
 use axum::{
+    Router,
     body::{Body, to_bytes},
     extract::{Request, State},
     http::{Version, header},
     middleware::{Next, from_fn_with_state},
     response::{IntoResponse as _, Response},
-    routing::MethodRouter,
 };
 use jurat_http::{ClientAddress, Problem};
 use jurat_text::Command;
 use serde_json::Value;
 
-use super::HTML;
+use super::{HTML, cors::OPERATORS_PATHS};
 use crate::{
     Config,
     directory::{
@@ -35,6 +36,10 @@ use crate::{
 const PRIVATE_CHECKS: [&str; 4] = ["backup", "federation", "key", "solo log"];
 /// Parts of the names of the headers that proxies add.
 const PROXY_HEADERS: [&str; 4] = ["forwarded", "via", "real-ip", "client-ip"];
+/// Media type of the answers to several submissions, one per line. Any of them may be an error of the node.
+const NDJSON: &str = "application/x-ndjson";
+/// The start of such a line if it has an error.
+const ERROR_LINE: &str = r#"{"error":"#;
 
 /// Removes the private parts from the responses to visitors.
 pub(crate) struct VisitorFilter {
@@ -67,12 +72,9 @@ impl VisitorFilter {
         Arc::new(Self { listen, paths })
     }
 
-    /// Filters the responses of a route.
-    pub(crate) fn apply<S: Clone + Send + Sync + 'static>(
-        self: &Arc<Self>,
-        route: MethodRouter<S>,
-    ) -> MethodRouter<S> {
-        route.route_layer(from_fn_with_state(self.clone(), filter))
+    /// Filters the node's reports, and its own errors on every route.
+    pub(crate) fn apply(self: &Arc<Self>, router: Router) -> Router {
+        router.layer(from_fn_with_state(self.clone(), filter))
     }
 
     fn is_operator(&self, request: &Request) -> bool {
@@ -89,6 +91,28 @@ impl VisitorFilter {
             && request.version() != Version::HTTP_10
             // The explorer knows its own URL, and so notices a proxy that leaves none.
             && request.uri().query() != Some("public")
+    }
+
+    fn filter_whole(&self, body: &str) -> String {
+        let Ok(mut json) = serde_json::from_str(body) else { return self.filter_text(body) };
+        self.filter_json(&mut json);
+        json.to_string()
+    }
+
+    /// Filters the lines with the node's own errors. The others may have signed text, which must stay as it is.
+    fn filter_lines(&self, body: &str) -> String {
+        let is_own_error = |line: &str| {
+            line.starts_with(ERROR_LINE)
+                && serde_json::from_str::<Value>(line)
+                    .is_ok_and(|answer| answer["error"]["status"].as_u64() >= Some(500))
+        };
+        body.split_inclusive('\n')
+            .map(
+                |line| {
+                    if is_own_error(line) { Cow::from(self.filter_whole(line) + "\n") } else { line.into() }
+                },
+            )
+            .collect()
     }
 
     fn filter_json(&self, value: &mut Value) {
@@ -118,8 +142,12 @@ impl VisitorFilter {
 
 async fn filter(State(filter): State<Arc<VisitorFilter>>, request: Request, next: Next) -> Response {
     let is_operator = filter.is_operator(&request);
+    let is_report = OPERATORS_PATHS.contains(&request.uri().path());
     let response = next.run(request).await;
-    if is_operator || response.headers().get(header::CONTENT_TYPE) == Some(&HTML) {
+    let media_type = response.headers().get(header::CONTENT_TYPE);
+    let has_lines = media_type.is_some_and(|media_type| media_type == NDJSON);
+    let may_be_private = is_report || has_lines || response.status().is_server_error();
+    if is_operator || !may_be_private || media_type == Some(&HTML) {
         return response;
     }
     let (mut head, body) = response.into_parts();
@@ -127,13 +155,8 @@ async fn filter(State(filter): State<Arc<VisitorFilter>>, request: Request, next
         Ok(body) => body,
         Err(error) => return Problem::internal(&error).into_response(),
     };
-    let body = match serde_json::from_slice(&body) {
-        Ok(mut json) => {
-            filter.filter_json(&mut json);
-            json.to_string()
-        }
-        Err(_) => filter.filter_text(&String::from_utf8_lossy(&body)),
-    };
+    let body = String::from_utf8_lossy(&body);
+    let body = if has_lines { filter.filter_lines(&body) } else { filter.filter_whole(&body) };
     head.headers.remove(header::CONTENT_LENGTH);
     Response::from_parts(head, Body::from(body))
 }
