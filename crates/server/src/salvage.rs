@@ -123,6 +123,8 @@ impl Salvage {
 
     /// Locks or creates a node's data directory. The node doesn't start again until the recovery has finished.
     pub fn begin(config: &Config, network: NetworkId, owner: &Vkey) -> Result<Self, RunError> {
+        // A further restore would keep the misdated record.
+        RestoreDate::of(&config.data).check()?;
         let dir = DataDir::open_for(Arc::new(StdFs), &config.data, network, owner)?;
         let marker = config.data.join(MARKER);
         durably("create", &marker, File::create(&marker).map(drop))?;

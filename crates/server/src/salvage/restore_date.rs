@@ -41,13 +41,14 @@ impl RestoreDate {
         Ok(())
     }
 
-    /// Refuses the first start after a restore whose record is dated too far ahead.
+    /// Refuses data whose unpublished record of a restore is dated too far ahead.
     pub(crate) fn check(&self) -> Result<(), RunError> {
         let date = fs::read_to_string(&self.0).ok().and_then(|text| parse_rfc3339(text.trim()));
         let Some(date) = date.filter(|date| is_ahead(*date)) else { return Ok(()) };
         Err(RunError::Stopped(format!(
             "the restore is dated {}, but the clock says {}, and a log's time never goes back. Nothing was published. \
-             Correct the clock, or if it is right, repeat the restore: docs/recovery.md, \"A wrong clock\"",
+             Correct the clock, or if it is right, move the data aside and restore again: docs/recovery.md, \
+             \"A wrong clock\"",
             rfc3339(date),
             rfc3339(unix_millis())
         )))

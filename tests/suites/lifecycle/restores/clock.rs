@@ -24,12 +24,11 @@ fn a_restore_under_a_wrong_clock_needs_consent_and_is_not_published() {
     assert!(!world.path("HOME/data").exists());
     world.run(&format!("{RESTORE} --accept-clock")).success();
 
-    // A further restore keeps the record, and so does not end the refusal.
+    // A further restore would keep the record.
     world.day = 0;
-    for _ in 0..2 {
-        let refused = world.run("run HOME");
+    for line in ["run HOME", RESTORE, "run HOME"] {
+        let refused = world.run(line);
         assert!(refused.code == Some(3) && refused.stderr.contains("the restore is dated"), "{refused:?}");
-        world.run(RESTORE).success();
     }
     assert_eq!(published(&world), before);
 
