@@ -84,7 +84,7 @@ pub mod internal {
     pub use crate::directory::{
         admin_keys::KnownAdmins,
         enrolment::{Enrolment, PreparedKey},
-        former_data::check_latest_data,
+        former_data::{check_former_data, check_latest_data},
         last_backup::{BackupRecord, LastBackup},
         last_run::LastRun,
         layout,

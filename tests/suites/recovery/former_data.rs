@@ -41,6 +41,37 @@ fn a_solo_log_moves_to_a_complete_copy_and_never_back() {
 }
 
 #[test]
+fn a_restore_of_a_former_folder_has_to_reach_the_last_one() {
+    let solo = solo_with_copied_data();
+    solo.run_with(0, |node| _ = node.env("JURAT_DATA", solo.dir().join("copy")));
+    solo.until_connected();
+    attest(&solo, 0, "second");
+    solo.stop(0);
+    fs::rename(solo.members()[0].dir.join("data"), solo.dir().join("former")).unwrap();
+    let settings = solo.members()[0].dir.join("node.toml");
+    let edited = fs::read_to_string(&settings).unwrap().replace("data = \"data\"", "data = \"../../former\"");
+    fs::write(settings, edited).unwrap();
+
+    let restore = "council rejoin council/node-1 --accept-risk";
+    assert_refused(&solo, restore, "copy, which has 2");
+    run(&solo, &format!("{restore} --reach copy/log")).success();
+    start(&solo, 0);
+    attest(&solo, 0, "third");
+    run(&solo, &format!("log entry 0 --log {} --checkpoint second.jurat", solo.url(0))).success();
+}
+
+#[test]
+fn a_node_stops_when_its_tiles_are_gone() {
+    let solo = solo_with_copied_data();
+    start(&solo, 0);
+    attest(&solo, 0, "second");
+    fs::rename(solo.members()[0].dir.join("data/log"), solo.dir().join("aside")).unwrap();
+    assert_eq!(solo.wait_for_end(0).code(), Some(3));
+    let reason = fs::read_to_string(solo.members()[0].dir.join("last-stop")).unwrap();
+    assert!(reason.contains("data/log was deleted, moved or replaced"), "{reason}");
+}
+
+#[test]
 fn a_node_stops_when_a_file_is_gone_and_continues_once_it_is_back() {
     let solo = solo_with_copied_data();
     let aside = solo.dir().join("aside");

@@ -2,7 +2,7 @@
 //! open, which would go on acknowledging entries that no restart finds.
 
 use std::{
-    fs,
+    fs::{self, File},
     io::{self, ErrorKind},
     path::{Path, PathBuf},
     sync::{
@@ -18,13 +18,17 @@ use tracing::error;
 
 /// Time between two checks.
 const INTERVAL: Duration = Duration::from_secs(1);
-/// The files that a node keeps open under the same name. A follower lacks some.
-const OPEN_FILES: [&str; 3] = ["lock", "index.redb", "bulletins.redb"];
+/// The folder of the log's tiles. Without it, the node would begin a new one that lacks the earlier entries.
+const TILES: &str = "log";
+/// The files that stay open under the same name. A follower lacks some.
+const OPEN_FILES: [&str; 4] = ["lock", "index.redb", "bulletins.redb", TILES];
 
 /// Stops a node whose files are no longer those that it opened.
 pub(crate) struct DataWatch {
     opened: Opened,
     reason: Arc<OnceLock<String>>,
+    /// A folder keeps its identity only while it is open.
+    _tiles: Option<File>,
     /// The thread ends when this is dropped.
     _running: mpsc::Sender<()>,
 }
@@ -35,6 +39,7 @@ impl DataWatch {
         data: &Path,
         mut stop: watch::Receiver<bool>,
     ) -> io::Result<(Self, watch::Receiver<bool>)> {
+        let tiles = File::open(data.join(TILES)).ok();
         let opened = Opened::in_data(data)?;
         let (stop_node, stopped) = watch::channel(false);
         let (running, ended) = mpsc::channel();
@@ -59,7 +64,7 @@ impl DataWatch {
                 () = stop_node.closed() => {}
             }
         });
-        Ok((Self { opened, reason, _running: running }, stopped))
+        Ok((Self { opened, reason, _tiles: tiles, _running: running }, stopped))
     }
 
     /// Describes the loss, if there is one. A failed write or a signal may have stopped the node before the next check.

@@ -17,27 +17,49 @@ pub fn check_latest_data(dir: &Path, config: &Config, files: &NodeFiles) -> Resu
     if members > 1 {
         return Ok(());
     }
-    let refuse_below = |size: u64, evidence: String, remedy: &str| match log_size(config, files) {
-        own if own >= size => Ok(()),
-        own => Err(RunError::Stopped(format!(
-            "{} has {}, but {evidence}, so a start would fork the log: {remedy}",
-            config.data.display(),
-            counts::entries(own)
-        ))),
-    };
+    check_former_data(dir, config, files, 0)?;
+    let Some(size) = LastStop::size_before_loss(config) else { return Ok(()) };
+    let own = log_size(config, files);
+    if own >= size {
+        return Ok(());
+    }
+    let evidence = format!("this node had {size} when its files were deleted, moved or replaced");
+    Err(refusal(
+        config,
+        own,
+        &evidence,
+        "put its own files back, or restore the log with 'jurat council rejoin'",
+    ))
+}
 
+/// Refuses a solo log that would have fewer entries than the folder that it used last, even after a restore of this size.
+pub fn check_former_data(
+    dir: &Path,
+    config: &Config,
+    files: &NodeFiles,
+    restored: u64,
+) -> Result<(), RunError> {
     for data in LastRun::former_data(dir, &config.data) {
-        if DataDir::owner(&StdFs, &data).as_ref() == Some(&files.member.link) {
-            let former = Config { data, ..config.clone() };
-            let size = log_size(&former, files);
+        if DataDir::owner(&StdFs, &data).as_ref() != Some(&files.member.link) {
+            continue;
+        }
+        let former = Config { data, ..config.clone() };
+        let (own, size) = (log_size(config, files), log_size(&former, files));
+        if own.max(restored) < size {
             let evidence = format!("this node last ran with {}, which has {size}", former.data.display());
             let remedy = "use that folder, or copy all of it: docs/recovery.md, \"Detecting data loss\"";
-            refuse_below(size, evidence, remedy)?;
+            return Err(refusal(config, own, &evidence, remedy));
         }
     }
-    let Some(size) = LastStop::size_before_loss(config) else { return Ok(()) };
-    let evidence = format!("this node had {size} when its files were deleted, moved or replaced");
-    refuse_below(size, evidence, "put its own files back, or restore the log with 'jurat council rejoin'")
+    Ok(())
+}
+
+fn refusal(config: &Config, own: u64, evidence: &str, remedy: &str) -> RunError {
+    RunError::Stopped(format!(
+        "{} has {}, but {evidence}, so a start would fork the log: {remedy}",
+        config.data.display(),
+        counts::entries(own)
+    ))
 }
 
 /// Returns the size with which a node would start. After a crash, only its journal has the last entries.

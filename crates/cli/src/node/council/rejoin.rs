@@ -15,7 +15,7 @@ use jurat_server::{
     Config, NodeFiles,
     internal::{
         KeptData, LastStop, Plan, Published, ReadFailure, Remains, Restoration, Restored, Salvage, SoloNode,
-        layout,
+        check_former_data, layout,
     },
 };
 use serde::Serialize;
@@ -161,6 +161,9 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     if history.council().size() == 1 || hands_over {
         let own = || Salvage::replayed_log(&config, &files);
         let restoration = Restoration::survey(&node, &own, &mut remains, &warner(output)).map_err(stopped)?;
+        // The restore's record would make up for a missing entry, so the check at the start comes too late.
+        check_former_data(&arguments.dir, &config, &files, restoration.plan.size())
+            .map_err(Failure::unreachable)?;
         let report = Report {
             dir: &arguments.dir,
             node: &node,
