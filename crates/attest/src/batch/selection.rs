@@ -252,7 +252,7 @@ impl Selection {
         for checked in lists::check(list, lines) {
             match checked {
                 Ok(Line { file, below, digest, .. }) => {
-                    self.files.push(Selected { file, below, digest: Some(digest) })
+                    self.files.push(Selected { file, below, digest: Some(digest) });
                 }
                 Err(Refused::Stale(failure)) => self.unreadable.push(failure),
                 Err(Refused::Unreadable(file, failure)) => {

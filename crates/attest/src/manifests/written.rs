@@ -14,6 +14,7 @@ use crate::{
 };
 
 /// A manifest that is on the disk, and not yet signed.
+#[expect(clippy::struct_excessive_bools, reason = "two facts and two options, all independent")]
 pub(crate) struct Written {
     /// The file or folder that it describes.
     pub(super) root: PathBuf,

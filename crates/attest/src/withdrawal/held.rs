@@ -11,7 +11,7 @@ use jurat_log::{
 };
 use jurat_verify::internal::{
     Evidence, Need, PhotoStatement,
-    evidence::{parent, privacy::Private},
+    evidence::{parent, privacy::Private, sidecar::Sidecar},
     statement::{NameCheck, Nature},
 };
 
@@ -157,7 +157,7 @@ impl Held {
             return Vec::new();
         }
         let listing = evidence.listing(parent(path));
-        for file in listing.all.iter().flat_map(|sidecar| sidecar.owners()) {
+        for file in listing.all.iter().flat_map(Sidecar::owners) {
             if sizes.iter().any(|size| size.has_name_of(&file)) {
                 receipts.extend(evidence.receipts_of(&file));
             }

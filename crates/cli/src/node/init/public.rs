@@ -144,7 +144,7 @@ pub(super) fn make(arguments: &Arguments, output: Output) -> Result<(), Failure>
     for further in places.further() {
         crate::shared::handover::give_named(further, &places.node, &config)?;
     }
-    let writer = writer.map(|writer| writer.vkey().map(|vkey| vkey.to_string())).transpose()?;
+    let writer = writer.map(|writer| writer.vkey().map(ToString::to_string)).transpose()?;
     undo.keep();
 
     let (network, sealed) = (genesis.network().to_string(), passphrase.is_some());
