@@ -107,6 +107,6 @@ mod tests {
         assert!(figures.to_string().ends_with(row), "{figures}");
         let json = &figures.to_json()[0];
         assert_eq!(json["without_service_ms"], json!([900, 1200, 1500]));
-        assert_eq!(figures.silences("other"), []);
+        assert!(figures.silences("other").is_empty());
     }
 }

@@ -249,10 +249,10 @@ fn a_long_batch_and_a_kept_attester_see_later_withdrawals() {
     let council = Council::unpinned(&scene.url(FOUNDER)).unwrap();
 
     let attester = Attester::new(signer.clone(), council.clone());
-    let warnings = || attester.attest_file(path("retracted"), &Claim::plain()).unwrap().warnings;
-    assert_eq!(warnings(), []);
+    let attest = || attester.attest_file(path("retracted"), &Claim::plain());
+    assert_eq!(attest().unwrap().warnings, []);
     scene.run("desk", "withdraw retracted --reason staged").success();
-    assert!(matches!(warnings()[..], [Warning::Withdrawn { .. }]));
+    assert!(attest().unwrap_err().to_string().contains("stays withdrawn"));
 
     // The first round has only copies of a withdrawn file, so no receipt reveals that the log has grown.
     let first_round: String =

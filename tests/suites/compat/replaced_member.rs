@@ -85,7 +85,9 @@ impl Saved {
 #[test]
 fn a_council_opens_whole_after_a_replacement() {
     let council = Saved::council("council/node-3");
-    MEMBERS.into_iter().for_each(|member| council.start_member(member));
+    for member in MEMBERS {
+        council.start_member(member);
+    }
     assert_eq!(council.log.until_same_log(COUNCIL_SIZE), COUNCIL_SIZE);
     assert_eq!(council.log.status(2).unwrap()["root"], root_in(&council.dir.join("status.json")));
 

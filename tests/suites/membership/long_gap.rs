@@ -28,7 +28,7 @@ fn until_executed(council: &Council, member: usize, goal: u64) {
 
 /// Replaces the first founder by the fifth node.
 fn replace_first(council: &Council, gap: u64) {
-    let MembershipChange::Add(join) = joins(council, 0) else { panic!("not an addition") };
+    let MembershipChange::Add(join) = joins(council, 0) else { unreachable!("`joins` adds a member") };
     let replacement = change(council, 0, MembershipChange::Replace { leave: ReplicaId(0), join }, &[0, 1, 2]);
     council.give_history(NEW, &history(council, STAYS).to_json());
     council.run(NEW);

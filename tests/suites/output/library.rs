@@ -96,7 +96,7 @@ fn withdrawing_a_file_takes_back_all_its_captions_and_nothing_else() {
     let finding = finding.save_beside(&photo).unwrap();
 
     let withdrawal = desk.prepare_withdrawal(&photo, "staged").unwrap();
-    assert_eq!(Vec::from_iter(withdrawal.targets.iter().map(|it| it.index)), [wrong, right, private]);
+    assert_eq!(withdrawal.targets.iter().map(|it| it.index).collect::<Vec<_>>(), [wrong, right, private]);
     let manifest = folder.file.canonicalize().unwrap();
     assert_eq!(
         withdrawal.warnings,
