@@ -155,7 +155,7 @@ impl Attester {
             attestation = prepared.attestation;
         }
         let logged = match council.submit(&attestation, &log) {
-            Err(refusal) if refusal.message().contains(NO_FREE_TEXT) => {
+            Err(refusal) if refusal.message().contains(NO_FREE_TEXT) && log.may_refuse_hashes() => {
                 attestation = naming::without_hash(&self.signer, &attestation).unwrap_or(Err(refusal))?;
                 council.submit(&attestation, &log)?
             }

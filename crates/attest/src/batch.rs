@@ -15,7 +15,7 @@ mod selection;
 use std::path::{Path, PathBuf};
 
 use jurat_client::internal::demand_descriptors;
-use jurat_log::{Attestation, Origin};
+use jurat_log::Attestation;
 
 pub use self::{pause::Pause, receipts::Saved, selection::Files};
 use self::{
@@ -26,6 +26,7 @@ pub(crate) use self::{publication::Guard, selection::Selected};
 use crate::{
     Claim, Council, Event, Failure, Signer, Trust, Vkey, Warning,
     changes::Replaced,
+    council::CheckedLog,
     event::Reporter,
     naming::SignedFile,
     place::{Place, Sent},
@@ -94,9 +95,9 @@ impl Prepared {
     }
 
     /// Goes back to the claim's own statement, unless it is this log that has published the names in the receipt.
-    fn keep_names_out_of(&mut self, origin: Option<&Origin>) {
+    fn keep_names_out_of(&mut self, log: &CheckedLog) {
         let Some(discreet) = self.discreet.take() else { return };
-        if !self.place.has_logged(&self.attestation, origin) {
+        if !self.place.has_logged(&self.attestation, log) {
             self.attestation = discreet;
         }
     }
@@ -221,9 +222,8 @@ impl<'a> Batch<'a> {
             reporter.warn(Warning::PublicOutlines);
         }
         let log = council.check(signer)?;
-        let origin = log.origin();
         for prepared in &mut first {
-            prepared.keep_names_out_of(origin.as_ref());
+            prepared.keep_names_out_of(&log);
         }
         let warnings = rounds.revival().forewarnings(council, &log, &mut first, rounds.reviser().as_ref())?;
         let (results, cautions): (Vec<_>, Vec<_>) =

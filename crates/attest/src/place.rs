@@ -26,9 +26,7 @@ use std::{
 };
 
 use jurat_crypto::{Digest, Vkey};
-use jurat_log::{
-    Attestation, Checkpoint, MAX_RECEIPT_BYTES, Note, Origin, Receipt, Subject, validate_attestation,
-};
+use jurat_log::{Attestation, MAX_RECEIPT_BYTES, Note, Origin, Receipt, Subject, validate_attestation};
 use jurat_verify::{Anchor, internal::statement::Nature};
 use tempfile::TempPath;
 
@@ -39,6 +37,7 @@ pub(crate) use self::{
 };
 use crate::{
     Failure,
+    council::CheckedLog,
     files::{self, RECEIPT_SUFFIX, directory_of, receipt_path},
     naming,
     sidecar::entry_id,
@@ -142,12 +141,10 @@ impl Place {
         })
     }
 
-    /// Returns true if one of the usual receipts has a statement in the log with this origin.
-    pub(crate) fn has_logged(&self, statement: &Attestation, origin: Option<&Origin>) -> bool {
-        self.statements.iter().any(|(index, _)| {
-            let mut notes = self.checkpoints_for(*index, statement);
-            notes.any(|note| Checkpoint::parse(note.text()).is_ok_and(|it| Some(it.origin()) == origin))
-        })
+    /// Returns true if one of the usual receipts has a statement in this log.
+    pub(crate) fn has_logged(&self, statement: &Attestation, log: &CheckedLog) -> bool {
+        let mut notes = self.statements.iter().flat_map(|(index, _)| self.checkpoints_for(*index, statement));
+        notes.any(|note| log.is_named_in(&note))
     }
 
     /// Returns true if one of the [statements](Self::statements) vouches for this content.

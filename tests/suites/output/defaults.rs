@@ -117,6 +117,22 @@ fn a_log_without_free_text_gets_no_hash() {
 }
 
 #[test]
+fn a_nodes_word_gets_no_second_statement_from_a_writer_who_knows_the_genesis() {
+    let terms = "--writers limited --free-text no";
+    let pinned = "report.txt -c council/genesis.json";
+    Solo::founded_with(terms).attest(pinned).success();
+
+    // To a writer, terms that have changed since look like a lie.
+    let solo = Solo::start();
+    solo.run(&format!("proposal create {terms} --description spam --key council/node-1 --node {{node}}"))
+        .success();
+    let size = solo.size();
+    assert_says(&solo.attest(pinned), 1, "--no-names");
+    assert_eq!(solo.size(), size);
+    solo.attest(&format!("{pinned} --no-names")).success();
+}
+
+#[test]
 fn a_private_file_reaches_no_node_without_the_flag() {
     let solo = Solo::start();
     let relay = Relay::before(solo.url.trim_start_matches("http://").parse().unwrap());
@@ -281,20 +297,22 @@ fn a_finding_is_made_and_withdrawn_only_on_purpose() {
 
 #[test]
 fn a_name_that_one_log_has_published_stays_out_of_another() {
-    let (solo, other) = (Solo::start(), Solo::start());
+    // A rehearsal has the real log's origin.
+    let [solo, other] = [(); 2].map(|()| Solo::founded_with("--origin localhost/archive"));
+    other.attest("report.txt --no-names --caption first").success();
     solo.files("dir/secret");
     solo.attest("report.txt dir/secret --names").success();
     for files in ["report.txt", "-r dir"] {
         solo.run(&format!("attest {files} --key ana.key --node {}", other.url)).success();
     }
-    assert!(other.size() == 2 && !other.is_public("report") && !other.is_public("secret"));
+    assert!(other.size() == 3 && !other.is_public("report") && !other.is_public("secret"));
 
     solo.write("photos/source.png", Drawing::new(1, 192, 128).png());
     solo.attest("-r --photo photos --url https://images.example/").success();
     for files in ["-r --photo photos", "--photo photos/source.png"] {
         solo.run(&format!("attest {files} --key ana.key --node {}", other.url)).success();
     }
-    assert!(other.size() == 3 && !other.is_public("source"));
+    assert!(other.size() == 4 && !other.is_public("source"));
 }
 
 #[test]

@@ -48,11 +48,15 @@ struct Solo {
 
 impl Solo {
     fn start() -> Self {
+        Self::founded_with("")
+    }
+
+    fn founded_with(flags: &str) -> Self {
         let (dir, ports) = (tempfile::tempdir().unwrap(), Ports::reserve());
         let url = format!("http://127.0.0.1:{}", ports.base());
         let mut solo = Self { dir, url, node: None, _ports: ports };
         let base = solo.url.rsplit(':').next().unwrap().to_owned();
-        solo.run(&format!("council new council --members 1 --base-port {base}")).success();
+        solo.run(&format!("council new council --members 1 --base-port {base} {flags}")).success();
         let node = solo.path().join("council/node-1");
         solo.node = Some(Node::start(&[], &node, &solo.path().join("node.log"), |_| {}));
         until_true("the node to answer", || solo.run("status --node {node}").code == Some(0));

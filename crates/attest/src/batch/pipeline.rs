@@ -197,7 +197,7 @@ impl<'a> Pipeline<'a> {
         let mut round = first;
         loop {
             for prepared in &mut round {
-                prepared.keep_names_out_of(origin.as_ref());
+                prepared.keep_names_out_of(self.log);
             }
             let mut sifted = sieve.sift(round, rounds.left(), self.reporter);
             retain_named(&mut sifted, origin.as_ref(), |failure| self.reporter.fail(failure));
@@ -228,6 +228,7 @@ impl<'a> Pipeline<'a> {
         let mut lines =
             answer.wait().flatten().map_err(|failure| self.fail(self.council.report(failure))).ok()?;
         if lines.text.contains(NO_FREE_TEXT)
+            && self.log.may_refuse_hashes()
             && let Err(failure) = self.resend_without_hashes(&mut files, &mut lines)
         {
             self.fail(self.council.report(failure));

@@ -65,6 +65,27 @@ impl CheckedLog {
         Some(Checkpoint::parse(note.text()).ok()?.origin().clone())
     }
 
+    /// Returns true if a receipt's checkpoint names this log's origin and one of its keys. A rehearsal often has the
+    /// origin of the real log. The signatures are not verified, since the receipts are the writer's own.
+    pub(crate) fn is_named_in(&self, note: &Note) -> bool {
+        let has_key = |history: &CouncilHistory| {
+            history.seats().any(|seat| note.signatures().iter().any(|it| it.is_by(&seat.member.log)))
+        };
+        let origin = Checkpoint::parse(note.text()).ok().map(|it| it.origin().clone());
+        origin.is_some_and(|origin| Some(origin) == self.origin())
+            && match self.anchor.as_ref().and_then(Anchor::history) {
+                Some(history) => has_key(history),
+                None => self.history().ok().is_none_or(|history| has_key(&history)),
+            }
+    }
+
+    /// Returns true if a node is believed when it refuses the hash of a name as free text. A liar would get a statement
+    /// that binds no name, and could log the refused one after the other is withdrawn. Only the genesis proves the terms
+    /// without a replay, and without an anchor everything is the node's word.
+    pub(crate) fn may_refuse_hashes(&self) -> bool {
+        self.anchor.as_ref().is_none_or(|it| it.history().is_some_and(|it| !it.genesis().writers().free_text))
+    }
+
     /// Returns the node that gets the next submission.
     pub fn node(&self) -> Result<Client, Failure> {
         client_of(self.view.first())

@@ -7,7 +7,7 @@ use std::{
     sync::{Mutex, OnceLock, PoisonError},
 };
 
-use jurat_log::{Attestation, Origin};
+use jurat_log::Attestation;
 use jurat_verify::internal::{Need, PhotoStatement};
 
 use super::{
@@ -15,7 +15,9 @@ use super::{
     inheritance::{Inherited, Lineage},
 };
 use crate::{
-    Claim, Council, Digest, Failure, Signer, Warning, checksums, files,
+    Claim, Council, Digest, Failure, Signer, Warning, checksums,
+    council::CheckedLog,
+    files,
     names::shown,
     place::Place,
     standing::{Plain, Reader, digests_in, past::Past},
@@ -28,13 +30,13 @@ pub(crate) struct EarlierPhotos {
     is_alone: bool,
     /// The log, once a picture has needed it.
     log: OnceLock<Result<Option<Mutex<Reader>>, Failure>>,
-    /// The log's origin, once a receipt has needed it. An empty log has none.
-    origin: OnceLock<Result<Option<Origin>, Failure>>,
+    /// The log with which receipts are compared, once one has needed it.
+    checked: OnceLock<Result<CheckedLog, Failure>>,
 }
 
 impl EarlierPhotos {
     pub(crate) const fn new(is_alone: bool) -> Self {
-        Self { council: None, is_alone, log: OnceLock::new(), origin: OnceLock::new() }
+        Self { council: None, is_alone, log: OnceLock::new(), checked: OnceLock::new() }
     }
 
     /// Drops the opened log, so that a long batch sees later withdrawals. A log that is empty or has failed is not tried again.
@@ -91,8 +93,8 @@ impl EarlierPhotos {
                 continue;
             }
             let Some(council) = &self.council else { return Ok(Some(known)) };
-            let origin = self.origin.get_or_init(|| Ok(council.check(Some(signer))?.origin()));
-            if place.has_logged(known, origin.as_ref().map_err(Failure::clone)?.as_ref()) {
+            let log = self.checked.get_or_init(|| council.check(Some(signer)));
+            if place.has_logged(known, log.as_ref().map_err(Failure::clone)?) {
                 return Ok(Some(known));
             }
         }
