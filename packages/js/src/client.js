@@ -11,9 +11,9 @@ import {
   notChecked,
   notEnrolled,
   pastsOf,
+  refuseGaps,
   refuseRevival,
   refuseWithdrawnManifests,
-  refuseWithheld,
   unreached,
 } from "./correction.js";
 import { Desk, gapIn, isVouched } from "./desk.js";
@@ -88,11 +88,12 @@ export class StillTrusted extends Failure {
 /** @type {typeof api.attest} */
 export async function attest(file, key, node, anchor, options = {}) {
   refuseUnknown("attest", options);
-  return attestWith({ notices: [], published: [] }, file, key, node, anchor, options);
+  return attestWith({ notices: [], published: [], payloads: [] }, file, key, node, anchor, options);
 }
 
 /**
- * @param {{ notices: api.Notice[], published: string[] }} beside What the receipts beside the file show.
+ * @param {{ notices: api.Notice[], published: string[], payloads: Uint8Array[] }} beside What the receipts beside the
+ * file show.
  * @param {api.Content} file
  * @param {api.Key} key
  * @param {api.Nodes} node
@@ -101,7 +102,8 @@ export async function attest(file, key, node, anchor, options = {}) {
  * @returns {Promise<api.Attested>}
  */
 export async function attestWith(beside, file, key, node, anchor, options) {
-  const writer = new Writer(key, new WriterNodes(node, readAnchor(anchor, options), options.signal, options.routine));
+  const trust = readAnchor(anchor, options);
+  const writer = new Writer(key, new WriterNodes(node, trust, options.signal, options.routine));
   const { type = PLAIN_TYPE, routine = false, vouchAgain = false } = options;
   let predicate = predicateOf(options);
   const naming = namingOf(options);
@@ -185,7 +187,7 @@ export async function attestWith(beside, file, key, node, anchor, options) {
   if (vouches && !vouchAgain) {
     const originals = [known.get(subjects[0].digest.sha256) ?? past, ...ofOriginals];
     if (routine || !isRepeated) refuseRevival(pasts, originals, desk);
-    if (!isRepeated) refuseWithheld(pasts);
+    if (!isRepeated) refuseGaps(pasts, beside.payloads, payloadOf({ subjects, predicate }));
   }
   refuseUndecided(undecided);
   notices.unshift(...notChecked([...pasts, ...ofOriginals]));
@@ -196,6 +198,8 @@ export async function attestWith(beside, file, key, node, anchor, options) {
   const logged = await writer.log(subjects, type, predicate, sha256).catch((error) => {
     const hasOnlyHash = !options.photo && Object.keys(predicate).length === 0 && nameHashIn(subjects[0].annotations);
     if (!hasOnlyHash || refusalIn(error)?.title !== NO_FREE_TEXT) throw error;
+    // A liar would get a statement that binds no name, and could log the refused one after the other is withdrawn.
+    if (!trust.history?.beganWithoutFreeText) throw error;
     return writer.log(subjects.map(withoutName), type, predicate, sha256);
   });
   const status = await statusOf(desk, sha256, logged);

@@ -35,10 +35,14 @@ export class Colleagues {
   /** Asks whether a key ever was a colleague. Returns false if the log proves nothing. @param {Search} search @param {Uint8Array} key */
   async identify(search, key) {
     const standing = await provenStanding(search, key);
-    if (standing?.role === "attestor" && this.federations.has(standing.federation?.id ?? "")) {
-      this.standings.set(fingerprintOf(key), standing);
-    }
+    if (standing) this.learn(fingerprintOf(key), standing);
     return standing !== undefined;
+  }
+
+  /** @param {string | null} signer @param {Standing} standing A proven one. */
+  learn(signer, standing) {
+    const isColleague = standing.role === "attestor" && this.federations.has(standing.federation?.id ?? "");
+    if (isColleague) this.standings.set(signer, standing);
   }
 
   /** Whether a key was a colleague when it made an entry. @param {string | null} signer @param {number} index */

@@ -1,6 +1,7 @@
 // What a file's past means for a new statement: the sizes that a caption inherits, and what its writer should know.
 
 import { provenFederation, wordsIn } from "./account.js";
+import { equal } from "./bytes.js";
 import { UnknownPast } from "./desk.js";
 import { Failure } from "./failure.js";
 import { boundName, isRenamed } from "./file-name.js";
@@ -9,6 +10,7 @@ import { stands } from "./outcome.js";
 import { countSizes, MAX_RENDITIONS, subjectsIn } from "./photo.js";
 import { photosAmong, sizesOf } from "./sizes.js";
 import { unusable } from "./source.js";
+import { ONLY_A_COPY } from "./withdrawal.js";
 
 /** @import { Known } from "./account.js" */
 /** @import { Desk, Past } from "./desk.js" */
@@ -87,12 +89,27 @@ export function hiddenIn(pasts, ofOriginals) {
   return isPruned ? "the file may be withdrawn, since the node has pruned earlier statements" : null;
 }
 
-/** Only the node's word says that a withheld entry is no colleague's. A new file has no past to lose. @param {Past[]} pasts */
-export function refuseWithheld(pasts) {
-  const { withheld } = pasts.find((past) => past.withheld !== undefined && past.statements.length > 0) ?? {};
-  if (withheld === undefined) return;
-  const advice = "name a node that serves it, or give the option vouchAgain";
-  throw unusable(`entry ${withheld} about the file is withheld, so it was skipped; ${advice}`);
+/**
+ * Stops a new statement about a file that was attested before, since a gap may hide its withdrawal or its other sizes.
+ * Only the node's word says that a withheld entry is no colleague's. A new file has no past to lose.
+ * @param {Past[]} pasts
+ * @param {Uint8Array[]} held The key's statements in the receipts beside the file.
+ * @param {Uint8Array} payload
+ */
+export function refuseGaps(pasts, held, payload) {
+  if (held.some((one) => equal(one, payload))) return;
+  for (const { statements, withheld, gap, ruling } of pasts.filter(
+    (past) => past.statements.length + held.length > 0,
+  )) {
+    // A log without proofs is searched instead, which leaves only a notice.
+    const unread = ruling?.list?.checked ? undefined : gap;
+    const fates = statements.map(({ claim }) => claim.verdict.withdrawal);
+    const open = fates.find((fate) => fate?.status === "unknown" && fate.reason !== ONLY_A_COPY)?.reason;
+    const cause = withheld === undefined ? (unread ?? open) : `entry ${withheld} about the file is withheld`;
+    if (!cause) continue;
+    const problem = "the node doesn't show what became of the file's earlier statements, so it was skipped";
+    throw unusable(`${problem}: ${cause}; ask another node, or give the option vouchAgain`);
+  }
 }
 
 /** @param {Past[]} pasts @returns {Notice[]} */

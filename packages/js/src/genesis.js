@@ -76,7 +76,7 @@ export function readGenesis(genesis) {
     rules === 1 ? [] : concat(utf8("registry"), [unsigned(rules, 8)]),
     writers === undefined ? [] : encodeWriters(fieldsOf(writers)),
   );
-  return { origin, network, founders };
+  return { origin, network, founders, beganWithoutFreeText: fieldsOf(writers).free_text === false };
 }
 
 /** @param {Record<string, unknown>} fields @param {number} id @param {string} origin @returns {Member} */

@@ -10,7 +10,7 @@ import { followStep } from "./step.js";
 /** @import { Checkpoint } from "./checkpoint.js" */
 /** @import { Member } from "./genesis.js" */
 /** @import { Epoch } from "./step.js" */
-/** @typedef {{ origin: string, network: string, epochs: Epoch[] }} History */
+/** @typedef {{ origin: string, network: string, epochs: Epoch[], beganWithoutFreeText: boolean }} History */
 
 export const MAX_HISTORY_BYTES = 16 * 1024 * 1024;
 
@@ -18,7 +18,7 @@ export const MAX_HISTORY_BYTES = 16 * 1024 * 1024;
 export function readHistory(bytes) {
   const { genesis, epochs: steps, ...rest } = fieldsOf(parseJson(fromUtf8(bytes)));
   demand(Array.isArray(steps), "it is not the JSON that a node serves at /api/v1/council");
-  const { origin, network, founders } = readGenesis(genesis);
+  const { origin, network, founders, beganWithoutFreeText } = readGenesis(genesis);
   demand(isSame(rest, { network: hex(network) }), "the network id is not that of the genesis");
 
   const used = new Set();
@@ -33,7 +33,7 @@ export function readHistory(bytes) {
     demand(isSame(readable, describeStep(followed)), "the readable fields differ from the signed steps");
     epochs.push(followed.next);
   }
-  return { origin, network: hex(network), epochs };
+  return { origin, network: hex(network), epochs, beganWithoutFreeText };
 }
 
 /** @param {ReturnType<typeof followStep>} step */

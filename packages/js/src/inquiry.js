@@ -390,6 +390,12 @@ class Inquiry {
       if (isWithheld) this.doubts.push("incomplete");
       this.erased.push(...erased);
     }
+
+    // A pack may be old, so it never overrules the log.
+    if (this.colleagues.federations.size === 0) this.colleagues = new Colleagues(this.known());
+    for (const [signer, standing] of pack.standings ?? []) {
+      if (!this.colleagues.standings.has(signer)) this.colleagues.learn(signer, standing);
+    }
   }
 
   /** Returns each statement once, by its earliest receipt, the oldest first. */

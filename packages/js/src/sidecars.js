@@ -77,8 +77,8 @@ export async function refusePrivate(path) {
  * @param {string} sha256
  * @param {string} vkey
  * @param {boolean} refusesChange
- * @returns {Promise<{ notices: Notice[], published: string[] }>} `published` has the digests under which the log knows this
- * content: its own, or else those of the key's manifests.
+ * @returns {Promise<{ notices: Notice[], published: string[], payloads: Uint8Array[] }>} `published` has the digests under
+ * which the log knows this content: its own, or else those of the key's manifests. `payloads` has the key's statements about it.
  */
 export async function whatReceiptsShow(path, sha256, vkey, refusesChange) {
   const all = [];
@@ -86,15 +86,17 @@ export async function whatReceiptsShow(path, sha256, vkey, refusesChange) {
     const listing = manifest ? await manifestAt(manifest) : attestation.statement;
     const isOwn = equal(attestation.attestor.key, publicKey(vkey));
     const isSame = listing?.subjects.some((one) => one.sha256 === sha256);
-    if (listing) all.push({ place, manifest, isOwn, isSame, subject: attestation.statement.subjects[0].sha256 });
+    const { payload, statement } = attestation;
+    if (listing) all.push({ place, manifest, isOwn, isSame, payload, subject: statement.subjects[0].sha256 });
   }
   const same = all.filter(({ isSame }) => isSame);
   const ofManifests = same.flatMap(({ isOwn, subject }) => (isOwn && subject) || []);
   const published = same.some(({ manifest }) => !manifest) ? [sha256] : ofManifests;
+  const payloads = same.filter(({ isOwn, manifest }) => isOwn && !manifest).map(({ payload }) => payload);
   const counted = all.some(({ isOwn }) => isOwn) ? all.filter(({ isOwn }) => isOwn) : all;
-  if (counted.length === 0 || counted.some(({ isSame }) => isSame)) return { notices: [], published };
+  if (counted.length === 0 || counted.some(({ isSame }) => isSame)) return { notices: [], published, payloads };
 
   const message = `the file has changed since ${counted[0].place} was made`;
-  if (!refusesChange) return { notices: [{ kind: "changed", message }], published };
+  if (!refusesChange) return { notices: [{ kind: "changed", message }], published, payloads };
   throw new Failure("subject", `${message}, so nothing was sent; restore it, or give the option acceptChanges`);
 }

@@ -5,9 +5,12 @@ import { createReadStream, openAsBlob } from "node:fs";
 import { buffer } from "node:stream/consumers";
 import { after, before, describe, mock, test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
+import { readAnchor } from "../src/anchor.js";
+import { checkFile } from "../src/claim.js";
 import {
   attest,
   digest,
+  find,
   generateKey,
   judge,
   readKey,
@@ -16,6 +19,7 @@ import {
   withdraw,
   withdrawAll,
 } from "../src/index.js";
+import { inquire } from "../src/inquiry.js";
 import { attestFile, saveReceipt } from "../src/node.js";
 import { subjectsIn } from "../src/photo.js";
 import { readReceipt } from "../src/receipt.js";
@@ -107,6 +111,43 @@ describe("a writer's defaults", { skip }, () => {
     context.after(() => strict.remove());
     const attested = await attest("plain", generateKey("stranger"), strict.url, strict.anchor, { name: "a.txt" });
     assert.deepEqual(Object.keys(subjectsOf(attested)[0]), ["digest"]);
+  });
+
+  test("a node that only claims to take no free text gets no second statement", async (context) => {
+    let sent = 0;
+    const liar = await log.proxy(context, /attestations/, (body, { method }) => {
+      if (method !== "POST") return body;
+      sent += 1;
+      const headers = { "content-type": "application/problem+json" };
+      return { status: 403, headers, body: JSON.stringify({ title: "no free text", status: 403, detail: "no" }) };
+    });
+    await assert.rejects(attest("provoked", desk, liar, log.anchor, { name: "a.txt" }));
+    assert.equal(sent, 1);
+  });
+
+  test("a node that shows no past gets no new statement about a file with a receipt", async (context) => {
+    log.write("hidden", "hidden");
+    const first = await signFile("hidden");
+    await saveReceipt(log.path("hidden"), first);
+    await retract("hidden");
+    const closed = await log.proxy(context, /proof|subject=|tile/, () => 403);
+    const again = (options) => attestFile(log.path("hidden"), desk, closed, log.anchor, options);
+    await assert.rejects(again({ caption: "again" }), { check: "registry", message: /vouchAgain/ });
+    assert.equal((await again()).verdict.index, first.verdict.index);
+
+    await sign("searched", { caption: "first" });
+    await attest("searched", desk, await log.proxy(context, /proof/, () => 404), log.anchor, { caption: "second" });
+  });
+
+  test("a pack's records show that a finding is a colleague's", async () => {
+    const receipts = [await sign("packed"), await sign("packed", { finding: "staged" }, night)];
+    const demands = { attestors: [desk.vkey] };
+    const anchor = readAnchor(log.anchor);
+    const claims = await Promise.all(receipts.map(({ receipt }) => checkFile("packed", { receipt }, anchor, demands)));
+    const { attestations } = await find("packed", log.url, log.anchor, { federations: ["fed:lab"] });
+    const standings = new Map(attestations.map(({ verdict }) => [verdict.fingerprint, verdict.attestor_key]));
+    const pack = { withdrawals: [], standIns: [], standings };
+    assert.equal((await inquire({ claims, sha256: await digest("packed"), pack }, null, demands)).outcome, "disputed");
   });
 
   test("a withdrawn file is revived only on request, even by a private statement", async () => {

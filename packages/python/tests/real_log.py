@@ -81,11 +81,12 @@ class Log:
     def proxy(self, part, change):
         """The URL of a proxy that changes the answers to some paths: into another body, or into a status."""
         ask = self.ask
+        parts = [part] if isinstance(part, str) else part
 
         class Handler(http.server.BaseHTTPRequestHandler):
             def do_GET(self):
                 status, body = ask(self.path, self.rfile.read(int(self.headers.get("content-length", 0))))
-                changed = change(body) if part in self.path else body
+                changed = change(body) if any(each in self.path for each in parts) else body
                 status, body = (changed, b"") if isinstance(changed, int) else (status, changed)
                 self.send_response_only(status)
                 self.end_headers()

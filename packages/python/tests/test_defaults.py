@@ -102,6 +102,24 @@ class Defaults(unittest.TestCase):
         attested = jurat.attest(b"plain", jurat.generate_key("stranger"), strict.url, strict.anchor, name="a.txt")
         self.assertEqual(list(subjects_of(attested)[0]), ["digest"])
 
+    def test_a_nodes_word_that_it_takes_no_free_text_gets_no_second_statement(self):
+        log = Log(self.addCleanup)
+        log.start()
+        log.run(f"proposal create --writers limited --free-text no --description spam --key log --node {log.url}")
+        stranger = jurat.generate_key("stranger")
+        with self.assertRaisesRegex(jurat.Failure, "no free text"):
+            jurat.attest(b"plain", stranger, log.url, log.anchor, name="a.txt")
+        jurat.attest(b"plain", stranger, log.url, log.anchor, name="a.txt", names=False)
+
+    def test_a_node_that_shows_no_past_gets_no_new_statement_about_a_file_with_a_receipt(self):
+        path = self.log.write("hidden", b"hidden")
+        first = self.sign(path)
+        jurat.save_receipt(path, first)
+        self.retract(path)
+        closed = self.log.proxy(("/proof", "subject=", "/tile"), lambda _: 403)
+        self.refusal("registry", jurat.attest, path, self.desk, closed, self.log.anchor, caption="again")
+        self.assertEqual(jurat.attest(path, self.desk, closed, self.log.anchor).verdict.index, first.verdict.index)
+
     def test_a_withdrawn_file_is_revived_only_on_request_even_by_a_private_statement(self):
         path = self.log.write("gone", b"gone")
         jurat.save_receipt(path, self.sign(path))

@@ -104,6 +104,10 @@ def solo_size(anchor: Anchor) -> int | None:
     return anchor._history.solo_size() if anchor._history else None
 
 
+def began_without_free_text(anchor: Anchor) -> bool:
+    return anchor._history is not None and anchor._history.began_without_free_text
+
+
 def size_at_last_change(anchor: Anchor) -> int:
     """The log's size at the last change of the council, or 0 if it has never changed."""
     return anchor._history.epochs[-1].size if anchor._history else 0

@@ -11,7 +11,7 @@ from types import EllipsisType
 from typing import Literal
 
 from ._account import Said
-from ._anchor import Anchor, read_anchor, requiring
+from ._anchor import Anchor, began_without_free_text, read_anchor, requiring
 from ._claim import Checker, Genuine, failed
 from ._content import Content, digest, name_of, read
 from ._correction import (
@@ -21,9 +21,9 @@ from ._correction import (
     not_checked,
     not_enrolled,
     pasts_of,
+    refuse_gaps,
     refuse_revival,
     refuse_withdrawn_manifests,
-    refuse_withheld,
     unreached,
 )
 from ._desk import Desk, Glimpse, Past, is_vouched
@@ -252,7 +252,7 @@ def attest(
         if routine or not is_repeated:
             refuse_revival(pasts, [known.get(digest_of(subjects[0]), past), *of_originals], desk)
         if not is_repeated:
-            refuse_withheld(pasts)
+            refuse_gaps(pasts, sidecars.payloads_about(sha256, key.vkey), _payload_of(subjects, key, type, words))
     refuse_undecided(undecided)
     notices = not_checked(pasts + of_originals) + notices
     for notice in notices:
@@ -264,6 +264,9 @@ def attest(
         logged = _submit(_sign_subjects(subjects, key, type, words), sha256, nodes, checker)
     except Refusal as refusal:
         if refusal.title != NO_FREE_TEXT or photo or words or not name_hash_in(subjects[0].get("annotations")):
+            raise
+        # A liar would get a statement that binds no name, and could log the refused one after the other is withdrawn.
+        if not began_without_free_text(checker.anchor):
             raise
         logged = _submit(sign(sha256, None, key, type, words), sha256, nodes, checker)
     status = _status_of(logged, sha256, desk)

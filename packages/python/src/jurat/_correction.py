@@ -13,6 +13,7 @@ from ._photo import MAX_RENDITIONS, Subject, subjects_in
 from ._sizes import Link, photos_among, sizes_of
 from ._source import unusable
 from ._text import Failure, quoted
+from ._withdrawal import ONLY_A_COPY
 
 Kind = Literal[
     "colleagues-sizes", "sizes-left-out", "changed", "not-enrolled", "not-checked", "old-caption", "keeps-caption"
@@ -99,12 +100,23 @@ def _hidden_in(pasts: Sequence[Past], of_originals: Sequence[Past]) -> str | Non
     return "the file may be withdrawn, since the node has pruned earlier statements" if is_pruned else None
 
 
-def refuse_withheld(pasts: Sequence[Past]) -> None:
-    """Only the node's word says that a withheld entry is no colleague's. A new file has no past to lose."""
-    for past in pasts:
-        if past.withheld is not None and past.statements:
-            advice = "name a node that serves it, or give vouch_again=True"
-            raise unusable(f"entry {past.withheld} about the file is withheld, so it was skipped; {advice}")
+def refuse_gaps(pasts: Sequence[Past], held: Sequence[bytes], payload: bytes) -> None:
+    """Stops a new statement about a file that was attested before, since a gap may hide its withdrawal or other sizes.
+
+    Only the node's word says that a withheld entry is no colleague's. A new file has no past to lose. `held` has the
+    key's statements in the receipts beside the file.
+    """
+    if payload in held:
+        return
+    for past in (each for each in pasts if each.statements or held):
+        fates = (each.claim.verdict.withdrawal for each in past.statements)
+        doubts = (fate.reason for fate in fates if fate and fate.status == "unknown" and fate.reason != ONLY_A_COPY)
+        withheld = None if past.withheld is None else f"entry {past.withheld} about the file is withheld"
+        # A log without proofs is searched instead, which leaves only a notice.
+        unread = None if past.is_searched else past.gap
+        if cause := withheld or unread or next(doubts, None):
+            problem = "the node doesn't show what became of the file's earlier statements, so it was skipped"
+            raise unusable(f"{problem}: {cause}; ask another node, or give vouch_again=True")
 
 
 def not_checked(pasts: Sequence[Past]) -> list[Notice]:

@@ -51,6 +51,8 @@ class Past:
     """
     withheld: int | None = None
     """A withheld entry that is a stranger's, by the node's word."""
+    is_searched: bool = False
+    """Whether the entries about the file were read to their end, even if nothing proves that there are no others."""
 
 
 @dataclass(frozen=True)
@@ -248,6 +250,7 @@ class Desk:
         hidden, has_failed = gaps_in(sha256, statements, presumed, passes, self._key)
         outage = (gap or "a request has failed") if has_failed or search.has_missed_records else staleness
         past = Past(statements, conclusion, standing, gap, hidden, has_pruned(sha256, passes), presumed=presumed)
+        past = replace(past, is_searched=isinstance(inquiry.answer, Listing))
         unread = {each.index for each in redacted if each.decision is None}
         if unread and not outage and not past.is_pruned and unread.isdisjoint(each.entry.index for each in hidden):
             return Glimpse(replace(past, gap=None, withheld=min(unread)))

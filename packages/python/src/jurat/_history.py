@@ -18,6 +18,7 @@ class History:
     origin: str
     network: str
     epochs: tuple[Epoch, ...]
+    began_without_free_text: bool
 
     def policy_of(self, epoch: int) -> Policy:
         members = {member.name: member.vkeys(self.origin) for member in self.epochs[epoch].members}
@@ -82,7 +83,8 @@ def read_history(data: bytes) -> History:
         change, epoch = follow_step(step, epochs[-1], used)
         demand(fields == without_nulls(_describe(change, epoch)), "the readable fields differ from the signed steps")
         epochs.append(epoch)
-    return History(origin, network.hex(), tuple(epochs))
+    writers = fields_of(fields_of(document["genesis"]).get("writers"))
+    return History(origin, network.hex(), tuple(epochs), writers.get("free_text") is False)
 
 
 def _describe(change: Change, epoch: Epoch) -> dict[str, object]:

@@ -53,6 +53,11 @@ class Sidecars:
         """Whether a receipt shows that the log has the file's digest."""
         return any(sha256 in dict(each.attestation.statement.subjects) for each in self.receipts())
 
+    def payloads_about(self, sha256: str, vkey: str) -> list[bytes]:
+        """A key's statements about a content."""
+        own = (each.attestation for each in self.receipts() if each.attestation.attestor.key == public_key(vkey))
+        return [each.payload for each in own if sha256 in dict(each.statement.subjects)]
+
     def manifests_of(self, sha256: str, vkey: str) -> list[str]:
         """The digests of a key's manifests that list a content."""
         own = (each for each in self.receipts() if each.manifest and each.attestation.attestor.key == public_key(vkey))
