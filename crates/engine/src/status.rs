@@ -91,7 +91,10 @@ impl Detail {
         };
         // A node that is stuck in an ended epoch waits for the present members, and not for those of that epoch.
         let is_stuck = core.lacks_confirmation();
-        let council = if is_stuck { replica.newest_council() } else { council };
+        // So does a member that finds no quorum of that epoch, while the present members confirm its batches.
+        let needs_present =
+            is_stuck || (standing == Standing::Member && !view.has_quorum && replica.needs_confirmations());
+        let council = if needs_present { replica.newest_council() } else { council };
         let ids: Vec<_> = council.members().collect();
         let furthest = replica.reached().max(replica.newest_council().base()).0;
         let members: Vec<MemberStatus> = ids
@@ -119,7 +122,7 @@ impl Detail {
         let recovery = RecoveryStatus { invited, rehearsal, ..recovery_status(core, &ids, own) };
         let votes =
             |member: &&MemberStatus| member.connected && !recovery.without_vote.contains(&member.name);
-        let has_quorum = if standing == Standing::Former || (standing == Standing::Member && is_stuck) {
+        let has_quorum = if standing == Standing::Former || (standing == Standing::Member && needs_present) {
             members.iter().filter(votes).count() >= council.quorum()
         } else {
             view.has_quorum

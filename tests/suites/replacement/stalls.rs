@@ -75,6 +75,9 @@ fn a_member_without_a_quorum_asks_for_the_newest_history_and_takes_it_while_it_r
     std::fs::remove_file(&file).unwrap();
     jurat(["council", "show", &scene.newcomer_url(), "--keep", path(&file)]).success();
     until_true("the member to take it", || council.status(3).unwrap()["newest_epoch"] == 1);
+    let status = council.status(3).unwrap();
+    assert_eq!(status["waiting_for"][0], "node-1", "{status}");
+    assert!(!status["waiting_for"].to_string().contains("node-2"), "{status}");
     council.run(0);
     let url = council.url(3);
     until_true("the member to be ready", || council.http(3).get("/readyz").unwrap().status == 200);
