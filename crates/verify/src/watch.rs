@@ -12,7 +12,7 @@ use std::{
 use jurat_api::time::rfc3339;
 use jurat_council::internal::standing_in;
 use jurat_crypto::VerifyingKey;
-use jurat_log::internal::Redaction;
+use jurat_log::{internal::Redaction, validate_attestation};
 use jurat_trust::{KeyBytes, OrderedTime, Revoker, internal::Standing};
 
 use self::position::Position;
@@ -230,7 +230,15 @@ impl Sighting {
 impl fmt::Display for Sighting {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Statement(statement) => statement.fmt(f),
+            Self::Statement(statement) => {
+                statement.fmt(f)?;
+                // Without a name, only the digest tells a monitor which file was signed.
+                let content = validate_attestation(statement.attestation()).ok();
+                let file = content.as_ref().and_then(|content| content.subjects().first());
+                let digest =
+                    file.filter(|file| file.name().is_none()).and_then(|file| file.digests().get("sha256"));
+                digest.map_or(Ok(()), |digest| write!(f, " (sha256:{})", printable(digest)))
+            }
             Self::Operation(index) => write!(f, "entry {index} is an operation on the registry"),
             Self::Erased(index) => write!(f, "entry {index} was erased"),
             Self::Withheld(index) => write!(f, "entry {index} is withheld, and could be anyone's"),

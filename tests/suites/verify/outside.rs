@@ -58,7 +58,9 @@ fn programs_attest_verify_and_watch() {
     until_true("the earlier entries", || room.read("seen").contains("staged"));
     room.attest("forgery", "namesake");
     room.attest("later", "desk");
-    until_true("the new entry", || room.read("seen").contains("about later"));
+    until_true("the new entry", || {
+        room.read("seen").contains(&jurat_crypto::Digest::of(b"later").to_string())
+    });
 
     let seen = room.read("seen");
     let indexes: Vec<_> = seen.lines().map(|line| line.split(' ').nth(1).unwrap()).collect();
