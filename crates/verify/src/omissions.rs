@@ -102,7 +102,10 @@ impl Omissions {
         self.any(|omission| {
             let text = omission.pattern.texts().concat();
             let by_pattern = match path.file_name() {
-                Some(name) if !text.contains('/') => omission.pattern.cover_path(name.as_ref()),
+                // A file's folders count as they were typed, unless they begin at the root and so include any name.
+                Some(name) if !text.contains('/') && (path.is_absolute() || path.is_dir()) => {
+                    omission.pattern.cover_path(name.as_ref())
+                }
                 _ => !path.is_dir() && omission.pattern.cover_path(path),
             };
             // For the folder `/build/app`, the pattern `/build` means `/build/app/build` if there is one.
