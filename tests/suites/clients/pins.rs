@@ -149,13 +149,18 @@ impl Case {
             Use::Writes => is_replaced,
             _ => is_replaced && self.naming == Naming::Remembered,
         };
-        let is_refused = match self.usage {
-            Use::Requires => self.has_witness || self.log == Log::Other,
-            Use::ReadsWitnessed => self.has_witness && self.log != Log::Other,
-            _ => false,
-        };
+        let is_refused = self.usage == Use::Requires && self.log == Log::Other;
+        let lacks_witness = matches!(self.usage, Use::Requires | Use::ReadsWitnessed)
+            && self.has_witness
+            && self.log != Log::Other;
         Observed {
-            code: Some(i32::from(is_stopped || is_refused)),
+            code: Some(if is_stopped || is_refused {
+                1
+            } else if lacks_witness {
+                3
+            } else {
+                0
+            }),
             names_both_networks: is_replaced && self.usage != Use::Ignores,
             updates_pin: self.log == Log::Grown && self.usage != Use::Ignores,
         }
@@ -248,10 +253,10 @@ fn the_variable_replaces_only_the_policy_of_its_council(scene: &Scene) {
     fs::create_dir_all(&home).unwrap();
     let witnessed = "policy = '../../witness.policy'";
     let rows = [
-        (witnessed, "foreign/policy", 1),
-        (witnessed, "missing", 1),
+        (witnessed, "foreign/policy", 3),
+        (witnessed, "missing", 3),
         (witnessed, "lab/policy", 0),
-        ("", "witness.policy", 1),
+        ("", "witness.policy", 3),
         ("", "foreign/policy", 0),
     ];
     for (row, (pinned, variable, code)) in rows.into_iter().enumerate() {

@@ -33,7 +33,7 @@ fn a_saved_council_opens_whole() {
     // All attestations by either key still verify.
     let policy = format!("--policy {} --json", path(council.policy_path()));
     let files: String = (1..=400).map(|number| format!(" files/f{number}.txt")).collect();
-    let verified = jurat(calendar, &council, &format!("verify{files} {policy}"));
+    let verified = jurat(calendar, &council, &format!("verify{files} --any-signer {policy}"));
     assert_eq!(verified.success().json_lines().len(), 400);
 
     letters_and_posts(calendar, &council);

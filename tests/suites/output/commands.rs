@@ -34,7 +34,7 @@ council sign signed.change four/node-1
 council rejoin five/node-3
 council cancel council/node-1
 run stopped --check
-attest report.txt --key ana.key --node {node}
+attest report.txt --vouch-again --key ana.key --node {node}
 verify report.txt --policy council/policy
 find report.txt --node {node}
 withdraw report.txt --reason wrong --key ana.key --node {node}

@@ -36,7 +36,12 @@ fn attest(council: &Council, member: usize, name: &str) {
         run(council, "keygen --name ana.example -o ana.key").success();
     }
     fs::write(council.dir().join(name), name).unwrap();
-    run(council, &format!("attest {name} --key ana.key --node {}", council.url(member))).success();
+    // A member that has just started may still show an old checkpoint, at which a writer sends nothing.
+    let attested = until("a look-up at the member", || {
+        let run = run(council, &format!("attest {name} --key ana.key --node {}", council.url(member)));
+        if run.stderr.contains("can't look up") { Err(run.stderr) } else { Ok(run) }
+    });
+    attested.success();
     run(council, &format!("verify --any-signer {name} --policy council/policy")).success();
 }
 

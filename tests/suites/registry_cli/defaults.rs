@@ -15,9 +15,11 @@ struct Person<'a> {
 
 impl<'a> Person<'a> {
     fn new(office: &'a Office, name: &'a str) -> Self {
+        let vkey = jurat_tests::jurat_in(&office.keys, ["vkey", &format!("{name}-ana.key")]);
+        let vkey = vkey.success().stdout.trim();
         let config = format!(
             "node = \"{}\"\npolicy = \"{}\"\nattestor_key = \"{name}-ana.key\"\nfederation = \"fed:{name}\"\n\
-             team = \"board\"\nfederation_keys = [\"{name}.key\", \"{name}-board.key\"]\n",
+             trusted_keys = [\"{vkey}\"]\nteam = \"board\"\nfederation_keys = [\"{name}.key\", \"{name}-board.key\"]\n",
             office.council.url(0),
             path(office.council.policy_path())
         );
