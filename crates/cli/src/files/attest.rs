@@ -380,7 +380,9 @@ fn submit(
 /// Describes the earlier decision that a statement would undo.
 fn revival_in(warning: &Warning, arguments: &Arguments) -> Option<String> {
     match warning {
-        Warning::VouchesAgain { .. } | Warning::NotChecked { .. } if !arguments.vouch_again => Some(format!("{warning}.")),
+        Warning::VouchesAgain { .. } | Warning::NotChecked { .. } if !arguments.vouch_again => {
+            Some(format!("{warning}."))
+        }
         Warning::OldCaption { .. } => Some("Readers will see the old caption again.".into()),
         _ => None,
     }

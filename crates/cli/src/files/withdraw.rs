@@ -189,7 +189,10 @@ fn submit(
     let (standing, mut others): (Vec<_>, Vec<_>) = withdrawal.warnings.iter().cloned().partition(|warning| {
         matches!(
             warning,
-            Warning::StillStands { .. } | Warning::OtherPhoto { .. } | Warning::LookAlike { .. } | Warning::ListedInFolder(_)
+            Warning::StillStands { .. }
+                | Warning::OtherPhoto { .. }
+                | Warning::LookAlike { .. }
+                | Warning::ListedInFolder(_)
         )
     });
     let receipts = withdrawal.receipts.clone();
@@ -249,7 +252,10 @@ fn submit(
         }
         Warning::ListedInFolder(manifest) => {
             let command = Command::new("jurat withdraw").path(manifest, "MANIFEST");
-            format!("{warning}:{}", with_options(command, arguments).path_option("--key", &arguments.key, "KEY").line())
+            format!(
+                "{warning}:{}",
+                with_options(command, arguments).path_option("--key", &arguments.key, "KEY").line()
+            )
         }
         _ => warning.to_string(),
     }));
@@ -263,7 +269,8 @@ fn submit(
         ));
     }
     if is_for_person {
-        let paths = receipts.iter().map(|receipt| receipt.with_extension("")).chain([arguments.receipt.clone()]);
+        let paths =
+            receipts.iter().map(|receipt| receipt.with_extension("")).chain([arguments.receipt.clone()]);
         readers_view::after_withdrawal(attester, &digests, &paths.collect::<Vec<_>>(), output);
     }
     submitted

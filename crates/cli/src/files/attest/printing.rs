@@ -155,7 +155,9 @@ impl Printer {
     fn count(&self, event: &Event) {
         let mut totals = self.totals();
         match event {
-            Event::Warning(Warning::Skipped { .. } | Warning::ListsWithdrawn { .. } | Warning::SamePicture { .. }) => totals.skipped += 1,
+            Event::Warning(
+                Warning::Skipped { .. } | Warning::ListsWithdrawn { .. } | Warning::SamePicture { .. },
+            ) => totals.skipped += 1,
             Event::Warning(Warning::Hidden { .. } | Warning::Pruned { .. }) => totals.hidden += 1,
             Event::Warning(Warning::Undecided { .. }) => totals.undecided += 1,
             Event::Failed(_) => totals.failed += 1,
@@ -165,7 +167,8 @@ impl Printer {
                     totals
                         .files
                         .extend(receipts.iter().filter_map(|saved| first_file_in(&saved.logged.receipt)));
-                    let sizes = receipts.iter().flat_map(|saved| std::iter::once(saved).chain(&saved.other_sizes));
+                    let sizes =
+                        receipts.iter().flat_map(|saved| std::iter::once(saved).chain(&saved.other_sizes));
                     totals.paths.extend(sizes.map(|saved| saved.file.clone()));
                 }
             }

@@ -28,7 +28,10 @@ use tracing_subscriber::{
     util::SubscriberInitExt as _,
 };
 
-use crate::{Failure, shared::output::{Output, log::LogFields}};
+use crate::{
+    Failure,
+    shared::output::{Output, log::LogFields},
+};
 
 /// Maximum number of lines that wait for the reader.
 const QUEUE_LINES: usize = 8_192;
