@@ -8,6 +8,9 @@ import { draw, png } from "./drawing.js";
 /** The page reads these on its own schedule. */
 const isPartOfAction = ({ pathname }) => pathname !== "/status";
 
+/** The later requests only fetch the new verdict, as a reader's do. */
+const REQUESTS_AFTER_WRITE = 3;
+
 const desk = new Desk();
 const { council, press } = desk;
 let page;
@@ -28,13 +31,15 @@ function publish() {
   return `${photos}-180.png`;
 }
 
-/** Drops one request of an action, and returns whether the action had that many. */
+/** Drops one request of an action. Returns the methods of all its requests. */
 async function withDropped(number, act) {
-  let requests = 0;
-  await page.route(isPartOfAction, (route) => (++requests === number ? route.abort() : route.continue()));
+  const methods = [];
+  await page.route(isPartOfAction, (route) =>
+    methods.push(route.request().method()) === number ? route.abort() : route.continue(),
+  );
   await act();
   await page.unrouteAll({ behavior: "wait" });
-  return requests >= number;
+  return methods;
 }
 
 /** Submits an editor's form, and waits for its result or its failure. */
@@ -46,18 +51,19 @@ const hasFailed = async () => (await page.locator("#found form .notice").count()
 
 /** Tries an editor's action with each of its requests dropped, and then again. `expect` gets the new statements. */
 async function failInTurn(prepare, button, expect) {
-  for (let number = 1, isReached = true; isReached; number += 1) {
+  for (let number = 1, isLast = false; !isLast; number += 1) {
     await desk.check(publish());
     const { length } = await desk.statements();
     const logged = async () => (await desk.statements()).slice(0, -length);
     await prepare();
     // A failure before the first write leaves everything as it was, so the same photo serves for the next request.
-    isReached = await withDropped(number, () => submit(button));
+    let methods = await withDropped(number, () => submit(button));
     while ((await hasFailed()) && (await logged()).length === 0) {
       number += 1;
-      isReached = await withDropped(number, () => submit(button));
+      methods = await withDropped(number, () => submit(button));
     }
     if (await hasFailed()) await submit(button);
+    else isLast = number > methods.lastIndexOf("POST") + REQUESTS_AFTER_WRITE;
     assert.equal(await hasFailed(), false, `request ${number}`);
     expect(await logged(), `request ${number}`);
   }
@@ -73,7 +79,7 @@ test("no dropped request lets the page vouch for a withdrawn photo without askin
     await page.locator("#attested-result > *").waitFor();
   }
   // The test's browser declines every question.
-  for (let number = 1; await withDropped(number, attest); number += 1) {
+  for (let number = 1; (await withDropped(number, attest)).length >= number; number += 1) {
     assert.equal((await desk.statements()).length, length, `request ${number}`);
   }
   await page.getByText("Nothing was published").waitFor();

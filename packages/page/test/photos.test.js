@@ -238,7 +238,7 @@ test("a withdrawn statement doesn't borrow the standing of one with other files"
   // This close-up has the photo's shape and is tried first, but shows too little to confirm the copy.
   const closeUp = crop(photoOf(REDONE, 1800), { left: 0.64, top: 0.64, right: 1, bottom: 1 });
   council.write("redone-close.png", png(closeUp));
-  council.submit(`${attest} --rendition redone-close.png -o second.jurat`);
+  council.submit(`${attest} --rendition redone-close.png --vouch-again -o second.jurat`);
 
   await searchFor("redone-copy.png");
   await openOther();
@@ -393,7 +393,7 @@ test("a node's page attests a photo with its sizes, and then finds it", async ()
     files.map(({ name, url, width }) => [name, url, width]),
     [
       [null, null, 780],
-      [null, `${images}/new%20small.png`, 360],
+      ["new small.png", `${images}/new%20small.png`, 360],
     ],
   );
   council.submit("attest --photo new.png --key stranger.key");
