@@ -163,7 +163,7 @@ test("a stolen key's page has its operations, the keys that it brought in, and i
 
 test("a follower says that it can't filter by date", async (t) => {
   const [{ http }] = council.run(`init copy --name copy --follow ${council.url} --council council.json`);
-  await runNode(t, council.path("copy"), `${http}/checkpoint`);
+  await runNode(t, council.path("copy"), `${http}/status`);
   await page.goto(`${http}/#entries?type=withdrawal&from=2020-01-01`);
   assert.match(await settled(page), /can't filter by date.*Ask a member/s);
 });
