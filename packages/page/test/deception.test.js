@@ -33,8 +33,8 @@ after(async () => {
 });
 
 async function ask(page, ...names) {
-  // A click on the field empties it, so that the same files count as a new choice.
-  await page.getByLabel("Choose files").setInputFiles([]);
+  // A page that has had bad news about a file would ask without the button.
+  await page.reload();
   await page.getByLabel("Choose files").setInputFiles(names.map(council.path));
   await page.getByRole("button", { name: "Ask the log" }).click();
 }
