@@ -209,7 +209,10 @@ fn assert_erasure_shown(scene: &Scene, file: &str, decision: u64) {
     let (node, council) = (scene.0.url(0), format!("--council {}/genesis.json", scene.dir(0)));
     let verify = |flags| scene.run(&format!("verify {file} --any-signer {OF_TYPE} {council} {flags} {node}"));
     assert!(
-        verify("--node").success().stdout.contains(&format!("erased this entry by decision {decision};"))
+        verify("--details --node")
+            .success()
+            .stdout
+            .contains(&format!("erased this entry by decision {decision};"))
     );
     assert_eq!(verify("--json --registry").success().json()["erased_by"], decision);
     assert_eq!(
