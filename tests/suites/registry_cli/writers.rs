@@ -283,10 +283,10 @@ fn strangers_cannot_use_up_the_room_for_revocations() {
     assert_eq!(http.get(&format!("/api/v1/registry/keys/{key}")).unwrap().json()["revoked_by"], "itself");
     let policy = jurat_tests::path(council.policy_path());
     for source in ["--node", "--registry"] {
-        let key =
-            office.json(&format!("verify --any-signer photo --policy {policy} {source} {}", council.url(0)))
-                ["attestor_key"]
-                .take();
+        let line = format!("verify --any-signer photo --json --policy {policy} {source} {}", council.url(0));
+        let stolen = office.run(&line);
+        assert_eq!(stolen.code, Some(1), "{stolen:?}");
+        let key = stolen.json()["attestor_key"].take();
         assert!(
             key["proven"] == true && key["revoked_by"] == "itself" && key["stolen_since"].is_null(),
             "{key}"
