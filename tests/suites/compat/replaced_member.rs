@@ -123,7 +123,7 @@ fn a_council_opens_whole_after_a_replacement() {
 #[test]
 fn the_pack_and_the_proof_of_absence_keep_what_they_prove() {
     let saved = Saved::council("council/node-3");
-    let mut packed = outcomes(saved.command("verify --pack evidence.zip"));
+    let mut packed = outcomes(saved.command("verify --pack evidence.zip --offline"));
     packed.dedup();
     // Only former members vouch for the entries from before the change, which so prove only bad news.
     assert_eq!(packed, ["unchecked", "trusted", "unchecked", "disputed", "stolen", "withdrawn"]);
