@@ -250,7 +250,8 @@ test("the keyboard alone is enough to attest a file", async () => {
   const [chooser] = await Promise.all([page.waitForEvent("filechooser"), press("Space")]);
   await chooser.setFiles(file("typed.txt", "attested by keys"));
   await page.locator("#preview").waitFor();
-  for (let stops = 0; stops < 5; stops += 1) await press("Tab");
+  for (let stops = 0; stops < 6; stops += 1) await press("Tab");
+  assert.equal(await focused(), "submit");
   await press("Enter");
   await page.locator("#attested-result").getByText("Signed by your key kim.example").waitFor();
   await page.waitForFunction(() => document.activeElement.download === "typed.txt.jurat");
