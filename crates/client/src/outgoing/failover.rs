@@ -88,6 +88,8 @@ impl Next {
 pub(crate) fn asked_delay(headers: &HeaderMap) -> Option<Duration> {
     let value = headers.get(header::RETRY_AFTER)?.to_str().ok()?;
     match value.parse::<u64>() {
+        // Rust's numbers may have a sign, but HTTP's may not.
+        _ if value.starts_with('+') => return None,
         Ok(seconds) => return Some(Duration::from_secs(seconds)),
         Err(error) if *error.kind() == IntErrorKind::PosOverflow => return Some(MAX_RETRY_AFTER),
         Err(_) => {}
