@@ -94,7 +94,9 @@ impl Scene {
         });
         let (file, node) = (self.council.dir().join("late"), self.council.url(member));
         fs::write(&file, "late").unwrap();
-        let refused = jurat(["attest", path(&file), "--key", path(&self.key), "--node", &node]);
+        // A finding needs no look-up, so it reaches the node even if its last checkpoint is from before the change.
+        let refused =
+            jurat(["attest", path(&file), "--finding", "late", "--key", path(&self.key), "--node", &node]);
         assert_eq!(refused.code, Some(3), "{refused:?}");
         assert!(refused.stderr.contains("Submit to a member"), "{refused:?}");
 
