@@ -6,6 +6,10 @@ use std::{
     net::{Shutdown, SocketAddr, TcpListener, TcpStream},
     sync::{
         Arc,
+        atomic::{AtomicUsize, Ordering},
+    },
+    sync::{
+        Arc,
         atomic::{AtomicUsize, Ordering::Relaxed},
     },
     thread,
@@ -63,16 +67,19 @@ fn stored(council: &Council, member: usize) -> u64 {
     council.metric(member, "jurat_mail_file_bytes")
 }
 
-/// Returns the URL of a line whose connections break after 120 kB in either direction, and which takes so many of them.
-fn breaking_line(node: SocketAddr, connections: usize) -> String {
+/// Returns the URL of a line whose connections break after 120 kB in either direction, and which is gone after a number of breaks.
+fn breaking_line(node: SocketAddr, breaks: usize) -> String {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let url = format!("http://{}", listener.local_addr().unwrap());
     thread::spawn(move || {
-        for near in listener.incoming().flatten().take(connections) {
+        let broken = Arc::new(AtomicUsize::new(0));
+        for near in listener.incoming().flatten().take_while(|_| broken.load(Ordering::SeqCst) < breaks) {
             let far = TcpStream::connect(node).unwrap();
             for (from, mut to) in [(near.try_clone().unwrap(), far.try_clone().unwrap()), (far, near)] {
+                let broken = Arc::clone(&broken);
                 thread::spawn(move || {
-                    let _ = io::copy(&mut (&from).take(120_000), &mut to);
+                    let copied = io::copy(&mut (&from).take(120_000), &mut to);
+                    broken.fetch_add(matches!(copied, Ok(120_000)).into(), Ordering::SeqCst);
                     let _ = [from, to].map(|stream| stream.shutdown(Shutdown::Both));
                 });
             }
