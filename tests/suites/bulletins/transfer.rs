@@ -6,10 +6,6 @@ use std::{
     net::{Shutdown, SocketAddr, TcpListener, TcpStream},
     sync::{
         Arc,
-        atomic::{AtomicUsize, Ordering},
-    },
-    sync::{
-        Arc,
         atomic::{AtomicUsize, Ordering::Relaxed},
     },
     thread,
@@ -73,13 +69,13 @@ fn breaking_line(node: SocketAddr, breaks: usize) -> String {
     let url = format!("http://{}", listener.local_addr().unwrap());
     thread::spawn(move || {
         let broken = Arc::new(AtomicUsize::new(0));
-        for near in listener.incoming().flatten().take_while(|_| broken.load(Ordering::SeqCst) < breaks) {
+        for near in listener.incoming().flatten().take_while(|_| broken.load(Relaxed) < breaks) {
             let far = TcpStream::connect(node).unwrap();
             for (from, mut to) in [(near.try_clone().unwrap(), far.try_clone().unwrap()), (far, near)] {
                 let broken = Arc::clone(&broken);
                 thread::spawn(move || {
                     let copied = io::copy(&mut (&from).take(120_000), &mut to);
-                    broken.fetch_add(matches!(copied, Ok(120_000)).into(), Ordering::SeqCst);
+                    broken.fetch_add(matches!(copied, Ok(120_000)).into(), Relaxed);
                     let _ = [from, to].map(|stream| stream.shutdown(Shutdown::Both));
                 });
             }
