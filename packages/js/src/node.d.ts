@@ -1,7 +1,7 @@
 import type { Anchor, Attested, AttestOptions, Key, Nodes, Text } from "./index.js";
 
 export interface FileOptions extends AttestOptions {
-  /** Publishes a file that has a private manifest beside it. */
+  /** Publishes a file that has a private manifest, or lies in a folder that has one. */
   public?: boolean;
   /** Refuses a file that differs from its receipt, as `routine` does. The error's `check` is "subject". */
   refuseChanged?: boolean;

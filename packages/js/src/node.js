@@ -24,9 +24,9 @@ const PUBLIC_MODE = 0o666;
 /** @type {typeof import("./node.js").attestFile} */
 export async function attestFile(path, key, node, anchor, options = {}) {
   refuseUnknown("attestFile", options);
-  if (!options.private && !options.public) await refusePrivate(path);
   // `openAsBlob` would report a missing file without its cause.
   await stat(path);
+  if (!options.private && !options.public) await refusePrivate(path);
   const sha256 = await digest(await openAsBlob(path), options);
   const refusesChange = (options.refuseChanged || options.routine) && !options.acceptChanges;
   const beside = await whatReceiptsShow(path, sha256, key.vkey, Boolean(refusesChange));

@@ -1,7 +1,9 @@
 // What the receipts and manifests beside a file say about it. This module needs Node.js.
 
 // @ts-expect-error: the package is checked without the types of Node.js, which browsers lack
-import { readdir, readFile, stat } from "node:fs/promises";
+import { openAsBlob } from "node:fs";
+// @ts-expect-error: the package is checked without the types of Node.js
+import { readdir, readFile, realpath, stat } from "node:fs/promises";
 // @ts-expect-error: the package is checked without the types of Node.js
 import { basename, dirname } from "node:path";
 import { equal } from "./bytes.js";
@@ -17,14 +19,26 @@ import { parseAttestation } from "./statement.js";
 const MANIFEST_SUFFIX = /^(\.[0-9a-f]{8})?\.jurat\.json$/;
 /** What follows a file's name in that of its receipt, or of its manifest's receipt. */
 const RECEIPT_SUFFIX = /^((\.[0-9a-f]{8})?\.jurat\.json)?(\.[0-9a-f]{8})?\.jurat$/;
+const USUAL_SUFFIXES = [".jurat", ".jurat.json", ".jurat.json.jurat"];
+/** A manifest's salt lies within so many bytes, after the longest name and all patterns. */
+const HEAD_BYTES = 256 << 10;
 
 /** Returns what follows a file's name in those of its neighbours. @param {string} path @returns {Promise<string[]>} */
 async function suffixesBeside(path) {
   const base = basename(path);
-  /** @type {string[]} */
-  const names = await readdir(dirname(path));
-  return names.flatMap((name) => (name.startsWith(base) ? name.slice(base.length) : [])).sort();
+  /** @type {string[] | null} */
+  const names = await readdir(dirname(path)).catch((/** @type {{ code?: string }} */ error) =>
+    error.code === "EACCES" || error.code === "EPERM" ? null : Promise.reject(error),
+  );
+  if (names) return names.flatMap((name) => (name.startsWith(base) ? name.slice(base.length) : [])).sort();
+
+  // A folder may let its files be opened without listing them.
+  const found = await Promise.all(USUAL_SUFFIXES.map((suffix) => stat(path + suffix).catch(() => null)));
+  return USUAL_SUFFIXES.filter((_, at) => found[at]);
 }
+
+/** Returns a real path and the folders above it, without the root. @param {string} path @returns {string[]} */
+const andAbove = (path) => (dirname(path) === path ? [] : [path, ...andAbove(dirname(path))]);
 
 /**
  * Returns `null` for anything that can't be read as such.
@@ -61,13 +75,29 @@ export async function receiptsBeside(path) {
   return receipts;
 }
 
-/** Refuses to send the digest of a file that has a private manifest. @param {string} path */
+/** Only its author may read a private manifest, so one that can't be read counts too. @param {string} place */
+async function mayBePrivate(place) {
+  /** @type {string | null} */
+  const head = await stat(place)
+    .then(async (/** @type {{ isFile(): boolean }} */ there) =>
+      there.isFile() ? (await openAsBlob(place)).slice(0, HEAD_BYTES).text() : null,
+    )
+    .catch(() => null);
+  // The head saves parsing a large folder's manifest for each of its files.
+  if (head !== null && !head.replaceAll("\0", "").includes('"salt"')) return false;
+  return (await manifestAt(place))?.summary.private !== false;
+}
+
+/** Refuses to send the digest of a file that has a private manifest, or lies in a folder with one. @param {string} path */
 export async function refusePrivate(path) {
-  for (const suffix of (await suffixesBeside(path)).filter((one) => MANIFEST_SUFFIX.test(one))) {
-    // Only its author may read a private manifest.
-    if ((await manifestAt(path + suffix))?.summary.private === false) continue;
-    const advice = "give the option private, or public to publish it";
-    throw new Failure("manifest", `the file may be private, as ${path}${suffix} shows, so nothing was sent; ${advice}`);
+  const above = [await realpath(dirname(path)), await realpath(path)].flatMap(andAbove);
+  for (const owner of new Set([path, ...above])) {
+    for (const suffix of await suffixesBeside(owner)) {
+      const place = owner + suffix;
+      if (!MANIFEST_SUFFIX.test(suffix) || !(await mayBePrivate(place))) continue;
+      const advice = "give the option private, or public to publish it";
+      throw new Failure("manifest", `the file may be private, as ${place} shows, so nothing was sent; ${advice}`);
+    }
   }
 }
 

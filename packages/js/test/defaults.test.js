@@ -1,7 +1,7 @@
 // A writer publishes, revives and signs away nothing unless it is told to.
 
 import assert from "node:assert/strict";
-import { createReadStream, openAsBlob } from "node:fs";
+import { createReadStream, mkdirSync, openAsBlob, symlinkSync } from "node:fs";
 import { buffer } from "node:stream/consumers";
 import { after, before, describe, mock, test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
@@ -195,6 +195,22 @@ describe("a writer's defaults", { skip }, () => {
     await saveReceipt(log.path("memo"), await signFile("memo", { private: true }));
     await assert.rejects(signFile("memo", { caption: "corrected" }), { check: "manifest" });
     assert.equal((await signFile("memo", { public: true })).status, "stands");
+  });
+
+  test("a file in a folder with a private manifest is published only on request", async () => {
+    for (const folder of ["private", "manifest"]) {
+      mkdirSync(log.path(`${folder}/inner`), { recursive: true });
+      log.write(`${folder}/inner/tip`, `${folder} tip`);
+      log.run(`attest ${folder} --${folder} --key desk.key --node ${log.url}`);
+    }
+    symlinkSync(log.path("private/inner"), log.path("to-folder"));
+    symlinkSync(log.path("private/inner/tip"), log.path("to-file"));
+    for (const name of ["private/inner/tip", "to-folder/tip", "to-file"]) {
+      await assert.rejects(signFile(name), { check: "manifest", message: /private\.jurat\.json/ });
+    }
+    assert.ok((await find("private tip", log.url, log.anchor)).absent);
+    assert.equal((await signFile("private/inner/tip", { public: true })).status, "stands");
+    assert.equal((await signFile("manifest/inner/tip")).status, "stands");
   });
 
   test("a file is compared with the receipt beside it", async () => {

@@ -166,6 +166,19 @@ class Defaults(unittest.TestCase):
         jurat.save_receipt(path, self.sign(path, public=True))
         self.assertEqual(len(self.retract(path)), 1)
 
+    def test_the_digest_of_a_file_in_a_folder_with_a_private_manifest_is_sent_only_on_request(self):
+        tip, listed = (self.log.write(f"{folder}/inner/tip", folder.encode()) for folder in ("private", "manifest"))
+        for folder in ("private", "manifest"):
+            self.log.run(f"attest {folder} --{folder} --key desk.key --node {self.log.url}")
+        (self.log.folder / "to-folder").symlink_to(tip.parent)
+        (self.log.folder / "to-file").symlink_to(tip)
+        for path in (tip, self.log.folder / "to-folder/tip", self.log.folder / "to-file"):
+            self.refusal("manifest", self.sign, path)
+            self.refusal("manifest", self.retract, path)
+            self.refusal("manifest", jurat.find, path, self.log.url, self.log.anchor)
+        self.assertTrue(jurat.find(tip, self.log.url, self.log.anchor, public=True).absent)
+        self.assertEqual([self.sign(tip, public=True).status, self.sign(listed).status], ["stands", "stands"])
+
     def test_a_file_is_compared_with_the_receipt_beside_it(self):
         path = self.log.write("ledger", b"whole")
         jurat.save_receipt(path, self.sign(path))

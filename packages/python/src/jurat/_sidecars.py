@@ -4,6 +4,7 @@ import contextlib
 import os
 import re
 from collections.abc import Iterator
+from pathlib import Path
 from typing import NamedTuple
 
 from ._content import Content, own_path, read
@@ -18,6 +19,8 @@ from ._text import Failure
 MANIFEST_SUFFIX = r"(\.[0-9a-f]{8})?\.jurat\.json"
 # What follows a file's name in that of its receipt, or of its manifest's receipt.
 RECEIPT_SUFFIX = rf"({MANIFEST_SUFFIX})?(\.[0-9a-f]{{8}})?\.jurat"
+# A manifest's salt lies within so many bytes, after the longest name and all patterns.
+HEAD_BYTES = 256 << 10
 
 
 class Sidecar(NamedTuple):
@@ -64,14 +67,19 @@ class Sidecars:
         subjects = (each.attestation.statement.subjects[0][0] for each in own if sha256 in _digests_in(each))
         return [subject for subject in subjects if subject]
 
+    def manifests(self) -> list[str]:
+        return [self._path + suffix for suffix in self._suffixes if re.fullmatch(MANIFEST_SUFFIX, suffix)]
+
     def refuse_private(self, advice: str) -> None:
-        """Refuses to send the digest of a file that has a private manifest."""
-        for place in (self._path + suffix for suffix in self._suffixes if re.fullmatch(MANIFEST_SUFFIX, suffix)):
-            # Only its author may read a private manifest, so one that can't be read counts too.
-            with contextlib.suppress(Failure, OSError):
-                if not parse_manifest(read(place, MAX_MANIFEST_BYTES))[0].private:
-                    continue
-            raise Failure("manifest", f"the file may be private, as {place} shows, so nothing was sent; {advice}")
+        """Refuses to send the digest of a file that has a private manifest, or lies in a folder with one."""
+        if not self._path:
+            return
+        path = Path(self._path)
+        folder = path.parent.resolve()
+        targets = [path.resolve(), *path.resolve().parents] if path.is_symlink() else []
+        for sidecars in (self, *map(Sidecars, [folder, *folder.parents, *targets])):
+            for place in filter(_may_be_private, sidecars.manifests()):
+                raise Failure("manifest", f"the file may be private, as {place} shows, so nothing was sent; {advice}")
 
     def changes(self, sha256: str, vkey: str, *, are_refused: bool) -> list[Notice]:
         """Compares a file with the receipts of the writer's key, since only they can accept a change, or else all."""
@@ -84,6 +92,16 @@ class Sidecars:
         if are_refused:
             raise Failure("subject", f"{message}, so nothing was sent; restore it, or give accept_changes=True")
         return [Notice("changed", message)]
+
+
+def _may_be_private(place: str) -> bool:
+    """Only its author may read a private manifest, so one that can't be read counts too."""
+    try:
+        # The head saves parsing a large folder's manifest for each of its files.
+        has_salt = b'"salt"' in read(place, HEAD_BYTES).replace(b"\0", b"")
+        return has_salt and parse_manifest(read(place, MAX_MANIFEST_BYTES))[0].private
+    except (Failure, OSError):
+        return True
 
 
 def _digests_in(sidecar: Sidecar) -> list[str | None]:
