@@ -25,7 +25,7 @@ import { PICTURES, SIZES, Stage } from "./stage.js";
 import { Week } from "./week.js";
 
 /** These few stories reach all that is wanted. After a change of draw.js, it may take other seeds. */
-const DEFAULT_SEEDS = [3, 7, 12, 25, 26, 41, 95];
+const DEFAULT_SEEDS = [3, 4, 7, 12, 25, 26, 41, 95];
 const DEFAULT_THEFTS = [26, 8, 58, 96, 224];
 /** From this number on, any seed is very likely to reach everything. */
 const MANY_STORIES = 200;
