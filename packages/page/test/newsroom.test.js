@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { once } from "node:events";
-import { existsSync, readFileSync, renameSync, rmSync, symlinkSync } from "node:fs";
+import { cpSync, existsSync, readFileSync, renameSync, rmSync, symlinkSync } from "node:fs";
 import { createServer } from "node:http";
 import { after, afterEach, before, test } from "node:test";
 import { fingerprint, verify } from "jurat";
@@ -282,7 +282,7 @@ test("a manifest covers a folder as a whole, and each of its files", async () =>
   await page.getByLabel("Choose a folder").setInputFiles(council.path("dossier"));
   await expectVerdict(page, "good", /dossier\/ is unchanged/);
 
-  renameSync(council.path("dossier"), council.path("copy"));
+  cpSync(council.path("dossier"), council.path("copy"), { recursive: true });
   rmSync(council.path("copy/sub"), { recursive: true });
   for (const name of ["a.txt", ".new"]) council.write(`copy/${name}`, "other");
   await page.goto(`${council.url}/verify.html`);
