@@ -150,6 +150,9 @@ function liesFor(kind, path) {
 
 const mustWarn = (path, { name }) => MUST_WARN.some((pattern) => pattern.test(`${path} ${name}`));
 
+/** A filtered list asks for the redacted entries only to name the withheld ones, and shows none of them. */
+const isUnshown = (view, path) => view !== "redacted" && path.includes("kind=redacted");
+
 /** Whether a claim is a true date, postponed by no more than the page allows without a label. */
 function isSlightlyLate(claim, truths) {
   const [, name, date] = /^(.*: )(\d{4}-\S+Z)$/.exec(claim) ?? [];
@@ -257,7 +260,8 @@ for (const [name, truth] of Object.entries({
       const { claims, hasWarning, html } = await show(views[name], trial);
       const isPostdated = trial.some(({ name }) => name === postdate.name);
       // One lie of a pair may keep the page from asking for what would expose the other.
-      const isExposed = lies.length === 1 && lies[0].isTold && mustWarn(lies[0].path, lies[0]);
+      const [lie] = lies;
+      const isExposed = lies.length === 1 && lie.isTold && mustWarn(lie.path, lie) && !isUnshown(name, lie.path);
       const found = [
         ...claims.filter((claim) => !allowed.has(claim) && !(isPostdated && isSlightlyLate(claim, allowed))),
         ...[FORGED, FALSE_TIME].filter((poison) => html.includes(poison)),
