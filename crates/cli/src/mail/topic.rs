@@ -86,7 +86,7 @@ mod tests {
             solution: None,
             content: BASE64.encode(content),
         };
-        assert_eq!(describe(&bulletin("für\nalle".as_bytes())), "then  01234567  für\\u{a}alle");
+        assert_eq!(describe(&bulletin("für\nalle".as_bytes())), "then  01234567  für\\nalle");
         assert_eq!(
             describe(&bulletin("\u{1b}[2J\u{202e}".as_bytes())),
             "then  01234567  \\u{1b}[2J\\u{202e}"

@@ -40,7 +40,7 @@ const POLL: Duration = Duration::from_millis(100);
 #[derive(Debug, Args)]
 #[command(
     after_help = "Example: jurat log withhold council/node-1 1207 --reason 'Court order 12 O 345/26'\n\
-    The node stops serving the entry at once. The command waits up to 30 s until it has left the published\n\
+    The node hides the entry at once. The command waits up to 30 s until it has left the published\n\
     copy too, and otherwise exits with 3. The entry stays on the disk, and other members still serve it;\n\
     'jurat proposal create --erase' asks the council to erase it."
 )]

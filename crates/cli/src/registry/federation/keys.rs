@@ -118,7 +118,7 @@ struct EndArguments {
     override_usage = "jurat federation revoke-key [OPTIONS] --stolen-since <TIME> --as <FEDERATION> <KEY>",
     after_help = "Example: jurat federation revoke-key ben.pub --stolen-since 2025-03-01 \\\n    \
     --as fed:lab --key ana.key --node http://127.0.0.1:8100\n\
-    The key may be retired or replaced already. A thief can rotate a key, so all keys that replaced it are\n\
+    The key may be retired or replaced already. A thief can rotate a key, so all its successors are\n\
     revoked too, unless it was rotated before the theft. The command then lists the keys that the stolen\n\
     one has added, and the commands that remove them."
 )]
