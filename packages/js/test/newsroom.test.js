@@ -83,8 +83,10 @@ describe("a newsroom", { skip }, () => {
   test("trusted returns the statement that stands, and not a thief's", async () => {
     const laptop = generateKey("paper.example/laptop");
     log.write("laptop.key", await laptop.export());
+    const admin = `--as fed:lab --key log --node ${log.url}`;
+    log.run(`federation add-attestors ${laptop.vkey} --key laptop.key ${admin}`);
     const { receipt } = await sign("stolen", { caption: "Troops fire" }, laptop);
-    log.run(`revoke --key laptop.key --stolen-since 2025-01-01 --node ${log.url}`);
+    log.run(`federation revoke-key ${laptop.vkey} --stolen-since 2025-01-01 ${admin}`);
     const attestors = [desk.vkey, laptop.vkey];
     await assert.rejects(ask("stolen", receipt, { attestors }), { name: "NotTrusted", outcome: "stolen" });
 

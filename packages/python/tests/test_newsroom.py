@@ -84,8 +84,10 @@ class Newsroom(unittest.TestCase):
     def test_trusted_returns_the_statement_that_stands_and_not_a_thiefs(self):
         laptop = jurat.generate_key("paper.example/laptop")
         self.log.write("laptop.key", laptop.export())
+        admin = f"--as fed:lab --key log --node {self.log.url}"
+        self.log.run(f"federation add-attestors {laptop.vkey} --key laptop.key {admin}")
         receipt = self.attest(b"stolen", laptop, caption="Troops fire").receipt
-        self.log.run(f"revoke --key laptop.key --stolen-since 2025-01-01 --node {self.log.url}")
+        self.log.run(f"federation revoke-key {laptop.vkey} --stolen-since 2025-01-01 {admin}")
         attestors = [DESK.vkey, laptop.vkey]
         self.assertEqual(self.refusal(b"stolen", receipt, attestors=attestors), ("outcome", "stolen"))
 
