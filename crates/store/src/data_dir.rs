@@ -285,7 +285,7 @@ fn check(
 
 /// The marker has no checksum, so a changed character in it looks like a foreign directory.
 const OR_DAMAGED: &str = "If this node has run with this directory, the file `format` in it may be damaged instead: \
-    correct that file (docs/reference.md, \"Errors and what to do\"), and don't start with another directory";
+    correct that file (docs/troubleshooting.md, \"Error messages\"), and don't start with another directory";
 
 /// An error opening a data directory. Nothing was changed, unless it is a [`DiskError`].
 #[derive(Debug, thiserror::Error)]
@@ -306,8 +306,8 @@ pub enum DataDirError {
     },
     /// The marker can't be read, but the rest of a data directory exists.
     #[error(
-        "{path:?} is missing or damaged, and the rest of a data directory is there: put the file back; docs/reference.md, \
-         \"Errors and what to do\", says what is in it. Don't start with another directory: this one has the node's promises"
+        "{path:?} is missing or damaged, and the rest of a data directory is there: put the file back; docs/troubleshooting.md, \
+         \"Error messages\", says what is in it. Don't start with another directory: this one has the node's promises"
     )]
     Marker {
         /// The file.

@@ -1,4 +1,4 @@
-//! The one table of a node's files. Backups, successors, root's handover and `docs/reference.md` all follow it.
+//! The one table of a node's files. Backups, successors, root's handover and `docs/configuration.md` all follow it.
 
 use std::{
     fs,
