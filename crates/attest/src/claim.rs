@@ -270,6 +270,10 @@ impl Claim {
 
     /// Returns the name under which a file is attested. A bare digest has none.
     pub(crate) fn name_of(&self, file: &Path, digest: &Digest) -> Option<SignedName> {
+        if let Some((name, _)) = crate::files::reference(file) {
+            let bound = self.bind(SignedName::Plain(name.into()), digest)?;
+            return Some(if bound.plain().is_some() { bound } else { SignedName::hash_of(file, digest) });
+        }
         let is_digest = checksums::typed(file).as_ref() == Some(digest);
         let name = file.file_name().unwrap_or(file.as_os_str());
         if is_digest || name.is_empty() {

@@ -18,8 +18,11 @@ const EXPECTED: &str = "expected a SHA-256 digest of 64 hex digits and a name, a
 /// A name and its digest.
 type Entry = (PathBuf, Digest);
 
-/// Returns the digest that was typed in place of a file. Bare hex digits mean a file if there is one.
+/// Returns the digest that was typed in place of a file, with or without a name. The path means a file if there is one.
 pub fn typed(path: &Path) -> Option<Digest> {
+    if let Some((_, digest)) = files::reference(path) {
+        return Some(digest);
+    }
     files::parse_digest(path.to_str()?).ok().filter(|_| path.symlink_metadata().is_err())
 }
 

@@ -23,7 +23,7 @@ use crate::{
         pool::Pool,
         sidecar::{Kind, Sidecar, is_aside, is_hidden},
     },
-    files::{located, receipt_path},
+    files::{located, receipt_path, reference},
     manifest::{
         Content, Endorsed, Item, Loaded,
         folder::{Hashes, Progress},
@@ -174,7 +174,7 @@ impl<'a> Matcher<'a> {
                 || !named.manifests.is_empty()
                 || !target.is_open;
             report.receipt = (are_several || !is_obvious).then(|| source.clone());
-            report.renamed &= checksums::typed(file).is_none();
+            report.renamed &= checksums::typed(file).is_none() || reference(file).is_some();
         }
         if assessments.is_empty() {
             assessments.push(Assessment::absent(file, no_receipt(file)));

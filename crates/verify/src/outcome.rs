@@ -16,14 +16,14 @@ use crate::{
     },
     statement::Nature,
     theft::{WAYS_OUT, WAYS_OUT_OF_LINK},
-    withdrawal::Withdrawal,
 };
 
 /// The answer about a file: the first of these that applies.
 ///
 /// A statement is *theirs* if a trusted key signed it, or if it is a finding by a colleague of such a key. It *stands* unless
 /// it was withdrawn, or a thief may have signed it. If they have made a plain statement, one of another kind counts only
-/// for a reader who asks for its type.
+/// for a reader who asks for its type. It doesn't even then if its author has withdrawn a plain statement, and has none that
+/// stands.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize)]
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
@@ -40,7 +40,7 @@ pub enum Outcome {
     Unchecked,
     /// A statement of theirs stands. This says who signed, not what they said.
     Trusted,
-    /// The evidence holds, but none of it is theirs.
+    /// The evidence holds, but none of it is theirs, or [too few](crate::Verifier::require_authors) of them vouch.
     UnknownSigner,
 }
 
@@ -116,12 +116,12 @@ pub(crate) struct Facts {
     pub(crate) has_pins: bool,
     /// True if the reader asks for a type, so that each statement of that type vouches.
     pub(crate) wants_type: bool,
+    /// The number of authors who must vouch. It matters only above 1.
+    pub(crate) min_authors: usize,
     /// Their statements, oldest first.
     pub(crate) theirs: Vec<(Statement, Fate)>,
     /// The captions and findings of their colleagues whom the reader doesn't trust, oldest first. The findings are theirs too.
     pub(crate) colleagues: Vec<(Statement, Fate)>,
-    /// Their plain statements, if the reader asks for another type. These decide no outcome.
-    pub(crate) unwanted_plain: Vec<(Statement, Option<Withdrawal>)>,
     pub(crate) links: Links,
     /// Their findings about sizes that are not firmly tied to the file, oldest first.
     pub(crate) loose_findings: Vec<(Statement, Tie)>,
@@ -191,6 +191,14 @@ impl Facts {
         self.deciding_with(Fate::Stands).min_by_key(|statement| rank(statement))
     }
 
+    /// Returns the best standing statement of each author who vouches as the reader asks.
+    pub(crate) fn vouchers<'a>(&'a self, account: &'a Account) -> impl Iterator<Item = &'a Statement> {
+        account.authors.iter().filter_map(move |author| {
+            let own = self.deciding_with(Fate::Stands).filter(|it| author.has(it));
+            own.filter(|it| self.wants_type || it.is_plain()).min_by_key(|it| rank(it))
+        })
+    }
+
     /// Returns an author's current caption among the standing statements of one rank.
     fn last_word(&self, author: &Author, wanted: Rank) -> Option<&Statement> {
         captioned(self.with(Fate::Stands).filter(|it| rank(it) == wanted && author.has(it))).pop()
@@ -226,6 +234,11 @@ impl Facts {
             return Decision { doubt: Some(doubt), ..decision(Outcome::Unchecked, &reason, standing) };
         }
         if self.has_pins && standing.is_some() {
+            let (found, needed) = (self.vouchers(account).count(), self.min_authors);
+            if needed > 1 && found < needed {
+                let reason = format!("{needed} trusted authors must vouch for it, and it has {found}");
+                return decision(Outcome::UnknownSigner, &reason, standing);
+            }
             return decision(Outcome::Trusted, "a key that you trust signed it", standing);
         }
         decision(

@@ -18,7 +18,7 @@ pub use self::{
     logged::Statement,
     signed_file::{NameCheck, SignedFile, SignedName},
 };
-use crate::names::printable;
+use crate::{files::reference, names::printable};
 
 /// The predicate type of a statement that only vouches for a file.
 pub const PLAIN_TYPE: &str = "urn:jurat:attestation:v1";
@@ -119,8 +119,12 @@ pub fn signed_name<'a>(statement: &'a jurat_log::Statement, sha256: &Digest, fil
     own.or_else(|| statement.subject(sha256)?.name())
 }
 
-/// Returns true if a file's name differs from the signed one. Folders and Unicode normal forms don't count.
+/// Returns true if a file's name differs from the signed one. Unicode normal forms don't count, nor do a file's folders.
+/// The name in `NAME@sha256:HEX` counts whole, since it has an image's registry and repository.
 pub fn is_renamed(signed: &str, file: &Path) -> bool {
+    if let Some((name, _)) = reference(file) {
+        return name.nfc().ne(signed.nfc());
+    }
     file.file_name().is_some_and(|name| comparable_name(&name.to_string_lossy()) != comparable_name(signed))
 }
 

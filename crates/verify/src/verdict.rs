@@ -320,8 +320,12 @@ impl Verdict {
     /// [trusted](Self::trusted_under_any_name), and has its signed name.
     pub fn trusted(&self) -> Result<&Statement, NotTrusted> {
         let statement = self.trusted_under_any_name()?;
-        if statement.is_renamed {
-            return Err(NotTrusted::Renamed(shortened(statement.name().unwrap_or_default())));
+        // One author must not lend the name to the statements of the others.
+        let (renamed, named): (Vec<&Statement>, Vec<_>) =
+            self.facts.vouchers(&self.account).partition(|it| it.is_renamed);
+        let shortfall = renamed.first().copied().filter(|_| named.len() < self.facts.min_authors);
+        if let Some(other) = Some(statement).filter(|it| it.is_renamed).or(shortfall) {
+            return Err(NotTrusted::Renamed(shortened(other.name().unwrap_or_default())));
         }
         Ok(statement)
     }

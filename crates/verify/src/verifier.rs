@@ -32,6 +32,7 @@ pub struct Verifier {
     attestors: Arc<Vec<KeyBytes>>,
     pub(crate) federations: Vec<FederationId>,
     pub(crate) predicate_type: Option<String>,
+    pub(crate) min_authors: usize,
     requires_signer: bool,
     trusts_any_signer: bool,
     pub(crate) log: Option<GivenLog>,
@@ -49,6 +50,7 @@ impl Verifier {
             attestors: Arc::default(),
             federations: Vec::new(),
             predicate_type: None,
+            min_authors: 1,
             requires_signer: false,
             trusts_any_signer: false,
             log: None,
@@ -87,10 +89,19 @@ impl Verifier {
         Self { requires_signer: true, ..self }
     }
 
-    /// Accepts only statements of this predicate type, whatever they say. Findings of any type still count.
+    /// Accepts only statements of this predicate type, whatever they say. Findings of any type still count. So does a
+    /// yank: an author who has withdrawn their plain statements about a file no longer vouches with any type.
     #[must_use]
     pub fn require_type(self, uri: impl Into<String>) -> Self {
         Self { predicate_type: Some(uri.into()), ..self }
+    }
+
+    /// Demands standing statements by at least this many trusted [authors](crate::Author), as `jurat verify --at-least`
+    /// does. All keys of a federation are one author. Only a log or a pack proves that, so without either a number above 1
+    /// leaves a file unchecked. With too few authors, the outcome is [`UnknownSigner`](crate::Outcome::UnknownSigner).
+    #[must_use]
+    pub fn require_authors(self, at_least: usize) -> Self {
+        Self { min_authors: at_least, ..self }
     }
 
     /// The anchor, with the epochs that were learnt from logs.

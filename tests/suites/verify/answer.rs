@@ -151,10 +151,10 @@ fn a_yanked_download_is_called_withdrawn_although_its_provenance_stands() {
     let piped = finish(verify("app --strict"));
     assert!(piped.code == Some(1) && piped.stdout.starts_with("app: WITHDRAWN"), "{piped:?}");
 
-    // A reader who asks for the provenance still gets it, and so does one for whom another plain statement stands.
+    // Another author's provenance still counts, and so does their plain statement.
     let provenance = on_terminal(&verify("app --strict --receipt provenance --type urn:provenance")).unwrap();
     assert!(provenance.success().stdout.starts_with("app: trusted"), "{provenance:?}");
     room.submit("attest app --key namesake.key");
-    assert!(!on_terminal(&verify("app --type urn:sbom")).unwrap().stdout.starts_with("app: WITHDRAWN"));
+    assert!(on_terminal(&verify("app --type urn:sbom")).unwrap().stdout.starts_with("app: WITHDRAWN"));
     assert!(on_terminal(&verify("app --strict")).unwrap().success().stdout.starts_with("app: trusted"));
 }

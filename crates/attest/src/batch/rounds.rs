@@ -470,7 +470,7 @@ fn places(
         (Some(out), [only])
             if request.paths.len() == 1 && !is_list() && only.below.as_os_str().is_empty() =>
         {
-            Ok(vec![place_of(out, &only.file)?])
+            Ok(vec![place_of(out, &only.base())?])
         }
         _ => Ok(bases(files, request, claim, purpose)?.iter().map(|base| Place::beside(base)).collect()),
     }
@@ -488,10 +488,10 @@ fn bases(
     let mut made = PathBuf::new();
     let needs_directories =
         request.out.is_some() || (request.checksums.is_some() && purpose == Purpose::Receipts);
-    for Selected { file, below, .. } in files {
-        let mut base = if claim.has_manifest() { with_own_name(file) } else { file.clone() };
+    for selected in files {
+        let mut base = if claim.has_manifest() { with_own_name(&selected.base()) } else { selected.base() };
         if let Some(out) = &request.out {
-            base = out.join(below).join(base.file_name().unwrap_or_default());
+            base = out.join(&selected.below).join(base.file_name().unwrap_or_default());
         }
         if needs_directories {
             // These paths are all built alike, so their bytes can be compared, which is much faster.

@@ -27,7 +27,7 @@ const MAX_KEY_BYTES: usize = 4096;
 #[derive(Debug, Clone, Default)]
 #[non_exhaustive]
 pub struct Files {
-    /// Files, folders, or digests written as `sha256:HEX`. A folder needs `recursive`, or a claim with a manifest.
+    /// Files, folders, or digests written as `sha256:HEX` or `NAME@sha256:HEX`. A folder needs `recursive`, or a claim with a manifest.
     pub paths: Vec<PathBuf>,
     /// A list such as `SHA256SUMS`, whose digests are attested (`--checksums`). A line fails if its file is at hand, and differs.
     pub checksums: Option<PathBuf>,
@@ -66,6 +66,14 @@ pub(crate) struct Selected {
     pub(crate) below: PathBuf,
     /// The digest, if the user gave it or the file was already read.
     pub(crate) digest: Option<Digest>,
+}
+
+impl Selected {
+    /// Returns the path after which its evidence is named. For `NAME@sha256:HEX`, that is the digest alone.
+    pub(super) fn base(&self) -> PathBuf {
+        files::reference(&self.file)
+            .map_or_else(|| self.file.clone(), |(_, digest)| digest.to_string().into())
+    }
 }
 
 /// The files to attest, and the skipped ones.
@@ -159,11 +167,8 @@ impl Selection {
 
     fn add_named(&mut self, path: &Path, request: &Files, claim: &Claim) -> Result<(), Failure> {
         if let Some(digest) = checksums::typed(path) {
-            self.files.push(Selected {
-                file: digest.to_string().into(),
-                below: PathBuf::new(),
-                digest: Some(digest),
-            });
+            let file = if files::reference(path).is_some() { path.into() } else { digest.to_string().into() };
+            self.files.push(Selected { file, below: PathBuf::new(), digest: Some(digest) });
             return Ok(());
         }
 

@@ -54,7 +54,7 @@ pub(crate) const DEFAULT_PREDICATE_TYPE: &str = jurat_verify::PLAIN_TYPE;
     logs one statement for both sizes, which 'jurat find --similar' finds from a copy.")]
 #[expect(clippy::struct_excessive_bools, reason = "each is a flag")]
 pub(crate) struct Arguments {
-    /// Files to attest, or their digests as sha256:HEX; with -r, --manifest or --private also directories
+    /// Files, digests as [NAME@]sha256:HEX, or - for standard input; with -r, --manifest or --private also directories
     #[arg(value_name = "FILE", required_unless_present_any = ["dsse", "checksums"])]
     files: Vec<PathBuf>,
     /// Attest the digests in a list such as SHA256SUMS; a line fails if its file is at hand, and differs
@@ -180,15 +180,15 @@ impl Arguments {
         signer::open(self.key.as_deref().unwrap_or(Path::new("")), &self.passphrase)
     }
 
-    fn files(&self) -> Files {
-        let mut files = Files::new(&self.files);
+    fn files(&self) -> Result<Files, Failure> {
+        let mut files = Files::new(files::with_input_hashed(&self.files)?);
         files.checksums.clone_from(&self.checksums);
         files.recursive = self.recursive;
         files.exclude.clone_from(&self.exclude);
         files.out.clone_from(&self.out);
         files.accepts_changes = self.accept_changes;
         files.refuses_changes = self.refuse_changed;
-        files
+        Ok(files)
     }
 
     fn claim(&self, output: Output) -> Result<Claim, Failure> {
@@ -302,7 +302,7 @@ fn trust(context: &Context, council: &Council) -> Trust {
 fn print_envelopes(arguments: &Arguments, printer: &Printer, output: Output) -> Result<(), Failure> {
     let signer = arguments.signer()?;
     let claim = arguments.claim(output)?;
-    Batch::sign_only(&signer, &arguments.files(), &claim, &|event| printer.print(event), |attestation| {
+    Batch::sign_only(&signer, &arguments.files()?, &claim, &|event| printer.print(event), |attestation| {
         output.print(&attestation.to_envelope());
     })
 }
@@ -345,7 +345,7 @@ fn submit(
         let warning = open_enrolment(arguments, signer, council);
         awaits_enrolment = warning.is_some();
         output.complain_of(warning);
-        Batch::of_files_trusting(signer, &arguments.files(), &arguments.claim(output)?, trust, &on_event)?
+        Batch::of_files_trusting(signer, &arguments.files()?, &arguments.claim(output)?, trust, &on_event)?
     };
 
     let predicate = arguments.predicate.as_deref().filter(|_| !arguments.writes_manifests());

@@ -17,6 +17,7 @@ mod words;
 
 use std::{
     ffi::{OsStr, OsString},
+    num::NonZeroUsize,
     path::{Path, PathBuf},
 };
 
@@ -35,7 +36,8 @@ use crate::{
 };
 
 /// Flags that are about a file's signers, and so make no sense with a proof that it has none.
-const RECEIPT_FLAGS: [&str; 16] = [
+const RECEIPT_FLAGS: [&str; 17] = [
+    "at_least",
     "any_signer",
     "online",
     "strict",
@@ -55,7 +57,7 @@ const RECEIPT_FLAGS: [&str; 16] = [
 ];
 
 /// Check that a signer you trust vouches for files
-#[derive(Debug, Default, Args)]
+#[derive(Debug, Default, Clone, Args)]
 #[command(override_usage = "jurat verify [OPTIONS] [FILE]...")]
 #[command(after_help = "Example, after 'jurat use URL --attestor desk.pub': jurat verify report.pdf\n\
     reads the receipt in report.pdf.jurat, and asks the log for withdrawals, findings and thefts.\n\
@@ -71,7 +73,7 @@ const RECEIPT_FLAGS: [&str; 16] = [
     give --network.")]
 #[expect(clippy::struct_excessive_bools, reason = "each is a flag")]
 pub(crate) struct Arguments {
-    /// The attested files, their receipts, directories, packs, or digests as sha256:HEX
+    /// The attested files, their receipts, directories, packs, digests as [NAME@]sha256:HEX, or - for standard input
     #[arg(value_name = "FILE", required_unless_present_any = ["leaf", "checksums"])]
     files: Vec<PathBuf>,
     /// Check the files in the directories, except links, hidden files, and unattested thumbnails and files in recycle
@@ -90,6 +92,9 @@ pub(crate) struct Arguments {
     /// Also trust whoever signed the receipt, if you want only a date; anybody can get a receipt
     #[arg(long, conflicts_with = "leaf")]
     any_signer: bool,
+    /// Demand that this many trusted authors vouch for each file; all keys of a federation are one author
+    #[arg(long, value_name = "N", conflicts_with_all = ["leaf", "any_signer"])]
+    at_least: Option<NonZeroUsize>,
     /// Demand a statement of this predicate type, a URI, in place of a plain one
     #[arg(long = "type", value_name = "URI", conflicts_with = "leaf")]
     predicate_type: Option<String>,
@@ -173,8 +178,9 @@ pub(crate) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
     if arguments.receipt.is_some() && arguments.files.len() > 1 {
         return Err(Failure::Usage("--receipt is for one file; several have theirs in FILE.jurat".into()));
     }
+    Trust::new(context, arguments, Demand::Required).check_usage()?;
+    let arguments = &Arguments { files: files::with_input_hashed(&arguments.files)?, ..arguments.clone() };
     let trust = &Trust::new(context, arguments, Demand::Required);
-    trust.check_usage()?;
     if let (Some(leaf), Some(receipt)) = (&arguments.leaf, &arguments.receipt) {
         return leaf::run(leaf, receipt, trust, output);
     }

@@ -2,10 +2,11 @@
 
 use std::{
     io::{self, Read},
-    path::Path,
+    path::{Path, PathBuf},
 };
 
 pub(crate) use jurat_attest::internal::files::*;
+use jurat_crypto::Digest;
 use jurat_log::{Policy, read_saved_text};
 pub(crate) use jurat_verify::internal::files::*;
 
@@ -51,6 +52,26 @@ pub(crate) fn read_policy(path: &Path) -> Result<Policy, Failure> {
     let content = read_bounded(path, jurat_log::MAX_POLICY_BYTES, "policy")?;
     read_saved_text(&content, Policy::parse)
         .map_err(|error| Failure::Unreachable(format!("{} is not a policy: {error}", path.display())))
+}
+
+/// Replaces `-` among the paths with the digest of standard input.
+pub(crate) fn with_input_hashed(paths: &[PathBuf]) -> Result<Vec<PathBuf>, Failure> {
+    let is_input = |path: &PathBuf| path.as_os_str() == "-";
+    if !paths.iter().any(is_input) {
+        return Ok(paths.to_vec());
+    }
+    let digest = digest_of_stream(io::stdin().lock())
+        .map_err(|error| Failure::Unreachable(format!("can't read standard input: {error}")))?;
+    // Once that was attested, every pipe whose writer fails would verify.
+    if digest == Digest::of(b"") {
+        return Err(Failure::Unreachable(
+            "standard input is empty: the command before the pipe may have failed".into(),
+        ));
+    }
+    Ok(paths
+        .iter()
+        .map(|path| if is_input(path) { format!("sha256:{digest}").into() } else { path.clone() })
+        .collect())
 }
 
 /// Reads standard input, which may have at most `limit` bytes.

@@ -45,7 +45,7 @@ fn hash<T>(path: &Path, read: impl FnOnce(&File) -> io::Result<T>) -> Result<T, 
 
 /// Returns the SHA-256 digest of a stream. TLS links `ring` anyway, which is faster on CPUs without SHA instructions.
 #[cfg(feature = "online")]
-pub(crate) fn digest_of_stream(stream: impl Read) -> io::Result<Digest> {
+pub fn digest_of_stream(stream: impl Read) -> io::Result<Digest> {
     let mut hasher = ring::digest::Context::new(&ring::digest::SHA256);
     each_chunk(stream, |chunk| hasher.update(chunk))?;
     hasher.finish().as_ref().try_into().map(Digest::from_bytes).map_err(io::Error::other)
@@ -53,7 +53,7 @@ pub(crate) fn digest_of_stream(stream: impl Read) -> io::Result<Digest> {
 
 /// Returns the SHA-256 digest of a stream, without any C code.
 #[cfg(not(feature = "online"))]
-pub(crate) fn digest_of_stream(stream: impl Read) -> io::Result<Digest> {
+pub fn digest_of_stream(stream: impl Read) -> io::Result<Digest> {
     let mut hasher = sha2::Sha256::new();
     each_chunk(stream, |chunk| hasher.update(chunk))?;
     Ok(Digest::from_bytes(hasher.finalize().into()))
@@ -91,8 +91,18 @@ pub fn parse_digest(text: &str) -> Result<Digest, ParseDigestError> {
     text.strip_prefix("sha256:").unwrap_or(&text).parse()
 }
 
-/// Parses a digest, or else computes that of the file with this name.
+/// Splits `NAME@sha256:HEX`, by which a container image is known, unless a file has that path.
+pub fn reference(path: &Path) -> Option<(&str, Digest)> {
+    let (name, hex) = path.to_str()?.rsplit_once("@sha256:")?;
+    let digest = hex.to_ascii_lowercase().parse().ok()?;
+    (!name.is_empty() && path.symlink_metadata().is_err()).then_some((name, digest))
+}
+
+/// Parses a digest with or without a name, or else computes that of the file with this name.
 pub fn digest_or_hex(what: &OsStr) -> Result<Digest, Failure> {
+    if let Some((_, digest)) = reference(Path::new(what)) {
+        return Ok(digest);
+    }
     match parse_digest(what.to_str().unwrap_or_default()) {
         Ok(digest) => Ok(digest),
         Err(_) if Path::new(what).exists() => digest(Path::new(what)),
@@ -102,7 +112,8 @@ pub fn digest_or_hex(what: &OsStr) -> Result<Digest, Failure> {
 
 /// Returns true if a name begins like a digest, but is none.
 pub(super) fn is_mistyped_digest(name: &str) -> bool {
-    name.to_ascii_lowercase().starts_with("sha256:") && parse_digest(name).is_err()
+    let end = name.rsplit('@').next().unwrap_or(name);
+    end.to_ascii_lowercase().starts_with("sha256:") && parse_digest(end).is_err()
 }
 
 pub(super) fn not_file_or_digest(what: &Path) -> String {

@@ -29,7 +29,7 @@ const MAX_DELAY: Duration = Duration::from_secs(1);
 #[derive(Debug, Clone, Default)]
 #[non_exhaustive]
 pub struct Selection {
-    /// Files, their receipts, directories, or digests as `sha256:HEX`.
+    /// Files, their receipts, directories, or digests as `sha256:HEX` or `NAME@sha256:HEX`.
     pub paths: Vec<PathBuf>,
     /// A list such as `SHA256SUMS`. Each listed file must have its digest; one that isn't there is judged by the digest alone.
     pub checksums: Option<PathBuf>,

@@ -6,8 +6,10 @@ use jurat_crypto::Digest;
 use jurat_log::Attestation;
 use serde::Deserialize;
 use serde_json::{json, value::RawValue};
+use unicode_normalization::UnicodeNormalization as _;
 
-use super::comparable_name;
+use super::{comparable_name, is_renamed};
+use crate::files::reference;
 
 const NAME_HASH_LABEL: &[u8] = b"jurat/v1/file-name\n";
 
@@ -34,7 +36,18 @@ pub enum SignedName {
 impl SignedName {
     /// Hides the name of a file with this content.
     pub fn hash(name: &str, digest: &Digest) -> Self {
-        let name = comparable_name(name);
+        Self::hash_whole(&comparable_name(name), digest)
+    }
+
+    /// Hides the name of a file, or the whole name in `NAME@sha256:HEX`.
+    pub fn hash_of(file: &Path, digest: &Digest) -> Self {
+        match reference(file) {
+            Some((name, _)) => Self::hash_whole(&name.nfc().collect::<String>(), digest),
+            None => Self::hash(&file.file_name().unwrap_or(file.as_os_str()).to_string_lossy(), digest),
+        }
+    }
+
+    fn hash_whole(name: &str, digest: &Digest) -> Self {
         Self::Hashed(Digest::of_parts(&[NAME_HASH_LABEL, digest.as_bytes(), name.as_bytes()]).to_string())
     }
 
@@ -103,12 +116,11 @@ impl SignedFile {
         self.name.as_ref()?.plain()
     }
 
-    /// Returns true if the subject binds this file's name. Folders and Unicode normal forms don't count.
+    /// Returns true if the subject binds this file's name. See [`is_renamed`] for the parts that count.
     pub fn has_name_of(&self, file: &Path) -> bool {
-        let Some(own) = file.file_name().map(|name| name.to_string_lossy()) else { return false };
-        match &self.name {
-            Some(SignedName::Plain(name)) => comparable_name(name) == comparable_name(&own),
-            Some(hash) => self.digest.is_some_and(|digest| *hash == SignedName::hash(&own, &digest)),
+        match self.name.as_ref().filter(|_| file.file_name().is_some()) {
+            Some(SignedName::Plain(name)) => !is_renamed(name, file),
+            Some(hash) => self.digest.is_some_and(|digest| *hash == SignedName::hash_of(file, &digest)),
             None => false,
         }
     }
@@ -156,6 +168,18 @@ mod tests {
             names.map(|name| SignedName::hash(name, &Digest::of(b"the content"))),
             [report, report, cafe, cafe].map(|hex| SignedName::Hashed(hex.into()))
         );
+    }
+
+    #[test]
+    fn the_name_before_a_digest_counts_whole_in_both_forms() {
+        let digest = Digest::of(b"the content");
+        let image = |name: &str| std::path::PathBuf::from(format!("{name}@sha256:{digest}"));
+        let own = "registry.example/acme/app:1.4";
+        for name in [SignedName::Plain(own.into()), SignedName::hash_of(&image(own), &digest)] {
+            let subject = SignedFile::new(&digest, Some(name));
+            let names = [own, "registry.example/other/app:1.4", "app:1.4"];
+            assert_eq!(names.map(|name| subject.has_name_of(&image(name))), [true, false, false]);
+        }
     }
 
     #[test]

@@ -17,6 +17,7 @@ use jurat_trust::KeyBytes;
 
 use crate::{
     Anchor, Statement,
+    files::reference,
     lookup::{Answers, Need},
     statement::{Nature, SignedFile, SignedName},
 };
@@ -205,8 +206,10 @@ impl Group {
         let fates = self.fates.get_or_init(|| self.look_up(answers, anchor));
         // A receipt at hand has its own date, which may be later than the node's.
         let earliest = fates.by_date.iter().find(|index| !at_hand.contains(index));
-        let name = SignedName::hash(&file.file_name().unwrap_or_default().to_string_lossy(), &self.content);
-        let named = self.by_name.get(&name).into_iter().flatten();
+        // A public name is filed under its last part, even if it counts whole.
+        let public = reference(file).map(|(name, _)| SignedName::hash(name, &self.content));
+        let names = public.into_iter().chain([SignedName::hash_of(file, &self.content)]);
+        let named = names.filter_map(|name| self.by_name.get(&name)).flatten();
         fates.always_read.iter().chain(earliest).chain(named).copied().collect()
     }
 

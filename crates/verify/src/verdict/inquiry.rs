@@ -3,6 +3,7 @@
 mod colleagues;
 mod entries;
 mod subjects;
+mod types;
 
 use std::{
     cell::RefCell,
@@ -92,14 +93,14 @@ fn inquire(
     asked: Option<Asked<'_>>,
     federations: &BTreeSet<FederationId>,
 ) -> Facts {
-    let wants_type = case.verifier.predicate_type.is_some();
+    let (wants_type, min_authors) = (case.verifier.predicate_type.is_some(), case.verifier.min_authors);
     let mut inquiry = Inquiry {
         case,
         answers: asked.and_then(|asked| asked.answers.ok()),
         keys: asked.and_then(Asked::keys),
         is_by_pack: asked.is_some_and(|asked| asked.way == Way::Pack),
         federations,
-        facts: Facts { has_pins: case.verifier.has_pins(), wants_type, ..Facts::default() },
+        facts: Facts { has_pins: case.verifier.has_pins(), wants_type, min_authors, ..Facts::default() },
         candidates: BTreeMap::new(),
         strangers: BTreeSet::new(),
         strangers_unread: 0,
@@ -308,28 +309,24 @@ impl Inquiry<'_> {
         }
 
         for (id, (mut statement, withdrawal)) in std::mem::take(&mut self.candidates) {
-            let (index, kind) = (statement.index, statement.predicate_type());
+            let index = statement.index;
             let is_trusted = verifier.trusts(&statement.attestor().key().into(), index, self.keys);
-            let is_other_type = verifier.predicate_type.as_ref().is_some_and(|wanted| wanted != kind);
-            let is_other_type = is_other_type && statement.nature != Nature::Finding;
+            let is_other_type = !self.has_wanted_type(&statement);
             let is_objection = !is_trusted && self.is_objection(&statement);
             let is_theirs = is_trusted || (is_objection && statement.nature == Nature::Finding);
-            self.facts.strangers += usize::from(!is_theirs || is_other_type);
+            let is_dropped = is_other_type && !statement.is_plain();
+            self.facts.strangers += usize::from(!is_theirs || is_dropped);
 
             if is_objection && !is_theirs {
                 let fate = self.fate(&mut statement, withdrawal);
                 self.facts.colleagues.push((statement, fate));
             } else if self.facts.has_pins && !is_theirs {
-                self.facts.near_miss = Some(format!(
-                    "entry {index} was logged before the federation enrolled its key, after the key was retired, or \
-                     after the federation was dissolved, suspended or quarantined"
-                ));
+                self.facts.near_miss = Some(self.outside_term(&statement));
             } else if is_other_type {
                 self.facts.near_miss = Some(format!("entry {index} is not of the type that you asked for"));
-                if statement.is_plain() {
-                    let withdrawal =
-                        withdrawal.or_else(|| Some(self.answers?.withdrawal(&statement.attestation)));
-                    self.facts.unwanted_plain.push((statement, withdrawal));
+                if !is_dropped {
+                    let fate = self.fate(&mut statement, withdrawal);
+                    self.facts.theirs.push((statement, fate));
                 }
             } else {
                 let fate = self.fate(&mut statement, withdrawal);
@@ -341,6 +338,7 @@ impl Inquiry<'_> {
                 }
             }
         }
+        self.select_by_type();
         self.facts.unsettled = self.unsettled.take();
         self.facts.loose_findings.sort_by_key(|(finding, _)| finding.index);
         self.facts.theirs.sort_by_key(|(statement, _)| statement.index);
@@ -361,6 +359,13 @@ impl Inquiry<'_> {
             );
         }
 
+        if self.keys.is_none() && verifier.min_authors > 1 {
+            self.doubt(
+                Doubt::KeyUnproven,
+                "only the log or a pack proves that two keys have different owners",
+            );
+        }
+
         // Without a genuine receipt or a digest to send, there was nothing to ask.
         let has_asked = self.facts.is_searched || !self.signers.is_empty();
         let questions = [
@@ -371,6 +376,20 @@ impl Inquiry<'_> {
         let open = questions.into_iter().filter(|(_, is_asked)| !is_asked);
         self.facts.not_asked = open.map(|(question, _)| question).collect();
         self.facts
+    }
+
+    /// Says why the federation of a statement's key doesn't vouch for it.
+    fn outside_term(&self, statement: &Statement) -> String {
+        let index = statement.index;
+        let key = self.keys.and_then(|keys| keys.standing(statement.attestor().key(), index, None));
+        let when = match key.as_ref().map(|key| (key, &key.shown.federation)) {
+            Some((key, _)) if key.enrolled_later => "before the federation enrolled its key".into(),
+            Some((key, Some(federation))) if key.federation_ended => {
+                format!("after its federation's end: {} is {}", federation.id, federation.status)
+            }
+            _ => "after its key was retired".into(),
+        };
+        format!("entry {index} was logged {when}")
     }
 
     fn fate(&mut self, statement: &mut Statement, withdrawal: Option<Withdrawal>) -> Fate {

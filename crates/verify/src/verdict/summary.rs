@@ -14,7 +14,6 @@ use crate::{
     report::Report,
     statement::{claim_in_words, shortened},
     withdrawal::Status,
-    withdrawal::Withdrawal,
 };
 
 impl Verdict {
@@ -83,22 +82,6 @@ impl Verdict {
         let line = self.lines.iter().find(|line| line.report.index == Some(index))?;
         let withdrawal = line.report.withdrawal.as_ref().filter(|found| found.status == Status::Withdrawn)?;
         Some(withdrawal.describe())
-    }
-
-    /// Returns the last plain statement by a trusted key if all of them were withdrawn, and the reader asks for a type that no
-    /// statement of a trusted key has. It also says for people who withdrew the statement, and why.
-    #[doc(hidden)]
-    pub fn yanked_without_type(&self) -> Option<(&Statement, String)> {
-        let is_withdrawn = |withdrawal: &Withdrawal| withdrawal.status == Status::Withdrawn;
-        let plain = &self.facts.unwanted_plain;
-        let are_all_withdrawn =
-            plain.iter().all(|(_, withdrawal)| withdrawal.as_ref().is_some_and(is_withdrawn));
-        let lacks_type = self.facts.theirs.is_empty() && self.outcome() != Outcome::Invalid;
-        if !self.facts.has_pins || !lacks_type || !are_all_withdrawn {
-            return None;
-        }
-        let (statement, withdrawal) = plain.iter().max_by_key(|(statement, _)| statement.index)?;
-        Some((statement, withdrawal.as_ref()?.describe()))
     }
 
     /// The standing statements of trusted keys that say more than the plain one on which the outcome rests, such as a

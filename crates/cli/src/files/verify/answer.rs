@@ -36,9 +36,6 @@ impl Context<'_> {
 pub(super) fn headline(verdict: &Verdict, context: &Context<'_>) -> String {
     let reason = context.explanation.map_or_else(|| reason(verdict), Into::into);
     let (outcome, reason) = match (verdict.outcome(), &context.refusal) {
-        _ if verdict.yanked_without_type().is_some() => {
-            ("WITHDRAWN (and no statement is of the type that you asked for)".into(), None)
-        }
         (_, None) => (trusted(verdict, context), None),
         (_, Some(refusal @ NotTrusted::NotPlain(_))) => {
             ("REFUSED (no statement vouches for it)".into(), Some(format!("{refusal}; --type accepts it")))
@@ -51,6 +48,9 @@ pub(super) fn headline(verdict: &Verdict, context: &Context<'_>) -> String {
         (Outcome::Disputed, _) => (format!("DISPUTED ({reason})"), None),
         (Outcome::Withdrawn, _) => (format!("WITHDRAWN ({reason})"), None),
         (Outcome::Stolen, _) => (format!("STOLEN KEY ({reason})"), None),
+        (Outcome::UnknownSigner, _) if verdict.statement().is_some() => {
+            (format!("TOO FEW SIGNERS ({reason})"), None)
+        }
         (Outcome::UnknownSigner, _) => (format!("UNKNOWN SIGNER ({reason})"), None),
         _ => ("CAN'T CHECK".into(), Some(reason)),
     };
@@ -71,10 +71,6 @@ fn is_unread(verdict: &Verdict) -> bool {
 /// Describes a verdict: the outcome, the signer, their current words with the date, and what came before.
 pub(super) fn describe(verdict: &Verdict, context: &Context<'_>) -> String {
     let mut text = headline(verdict, context);
-    if let Some((statement, withdrawal)) = verdict.yanked_without_type() {
-        text += &(line("signed by", &signer(statement, true)) + &line("status", &withdrawal));
-        return text.trim_end().into();
-    }
 
     if verdict.outcome() == Outcome::Invalid {
         let paths = verdict.differences().into_iter().map(|(kind, path)| line(kind, &names::shown(path)));
@@ -87,7 +83,7 @@ pub(super) fn describe(verdict: &Verdict, context: &Context<'_>) -> String {
 
     match verdict.outcome() {
         Outcome::Trusted => text.extend(checked(verdict).into_iter().chain(not_checked(verdict))),
-        Outcome::UnknownSigner => text += &context.advice_on_signer(),
+        Outcome::UnknownSigner if verdict.statement().is_none() => text += &context.advice_on_signer(),
         _ => {}
     }
     text.trim_end().into()

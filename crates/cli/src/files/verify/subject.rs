@@ -174,7 +174,8 @@ fn judge_file(
     output: Output,
 ) -> Result<Verdict, Failure> {
     let mut selection = Selection::default();
-    selection.paths.push(if what.is_file() { what.into() } else { format!("sha256:{sha256}").into() });
+    let has_name = what.is_file() || files::reference(what).is_some();
+    selection.paths.push(if has_name { what.into() } else { format!("sha256:{sha256}").into() });
     selection.receipt.clone_from(&trust.arguments.receipt);
     let logs = trust.logs(&trust.arguments.keys()?, Some(anchor), output)?;
 

@@ -115,7 +115,6 @@ impl Summary {
         let captions: BTreeSet<_> = statements.iter().filter_map(Statement::caption).collect();
         let mut withdrawals = verdict.reports().into_iter().filter_map(|report| report.withdrawal);
         let is_ordinary = verdict.statement().is_none()
-            && verdict.yanked_without_type().is_none()
             && !statements.is_empty()
             && statements.iter().all(Statement::is_plain)
             && captions.len() <= 1

@@ -225,6 +225,9 @@ impl<'a> Trust<'a> {
         if self.arguments.any_signer {
             verifier = verifier.trust_any_signer();
         }
+        if let Some(authors) = self.arguments.at_least {
+            verifier = verifier.require_authors(authors.get());
+        }
         let verifier = keys.iter().fold(verifier, Verifier::trust);
         let verifier = federations.into_iter().fold(verifier, Verifier::trust_federation);
         Ok(self.arguments.predicate_type.iter().fold(verifier, Verifier::require_type))
