@@ -36,7 +36,7 @@ pub use photo::Photo;
 pub use signer::Signer;
 pub use trust::Trust;
 pub use warning::Warning;
-pub use withdrawal::{Target, Withdrawal, Withdrawn};
+pub use withdrawal::{Target, Withdrawal, Withdrawn, Yank};
 
 pub use jurat_client::LoggedReceipt;
 pub use jurat_crypto::SecretKey;

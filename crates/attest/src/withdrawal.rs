@@ -2,6 +2,7 @@
 
 mod choice;
 mod federation;
+mod folder;
 mod held;
 
 use std::{
@@ -16,6 +17,7 @@ use jurat_log::{
 use jurat_verify::internal::Need;
 use serde_json::json;
 
+pub use self::folder::Yank;
 use self::{
     choice::{Choice, Chooser},
     held::{Held, Named},

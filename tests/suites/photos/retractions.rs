@@ -69,7 +69,9 @@ fn a_terminal_warns_first_and_ends_with_what_readers_see() {
         let again = format!("withdraw {named} --reason again --key day.key");
         desk.shows(&again, "n", 1, &["is withdrawn already. If your reason is new"]);
     }
-    desk.shows("withdraw archive --reason all --key day.key", "n", 3, &["withdraw its files one by one"]);
+    desk.write("unsigned/note.txt", "no receipt");
+    desk.shows("withdraw unsigned --reason all --key day.key", "n", 3, &["name that receipt, or its files"]);
+    desk.shows("withdraw day --reason all --key day.key", "n", 1, &["day/a.png", "not confirmed"]);
     desk.write("album/may/note.txt", "a note");
     desk.run("attest --manifest album --key day.key").success();
     desk.shows("withdraw album/may --reason all --key day.key", "n", 3, &["album, which has one"]);

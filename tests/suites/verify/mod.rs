@@ -17,6 +17,7 @@ mod outcomes;
 mod outside;
 mod paper;
 mod private_parts;
+mod releases;
 mod saved;
 mod settings;
 mod situations;

@@ -65,7 +65,7 @@ impl Named {
         if receipts.is_empty() && path.is_dir() {
             let advice = match evidence.enclosing(path).first() {
                 Some(above) => format!("withdraw all of {}, which has one", names::shown(&above.folder)),
-                None => "name that receipt, or withdraw its files one by one".into(),
+                None => "name that receipt, or its files".into(),
             };
             return Err(Failure::Unreachable(format!(
                 "{} is a folder, and has no manifest with a receipt beside it: {advice}",

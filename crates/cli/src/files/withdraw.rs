@@ -6,7 +6,7 @@ use std::{
 };
 
 use clap::{Args, builder::NonEmptyStringValueParser};
-use jurat_attest::{Attester, Digest, Target, Vkey, Warning, Withdrawal};
+use jurat_attest::{Attester, Digest, Target, Vkey, Warning, Withdrawal, Yank};
 use jurat_log::Receipt;
 use jurat_text::Command;
 use serde::Serialize;
@@ -14,6 +14,7 @@ use serde::Serialize;
 use crate::{
     Failure,
     files::{attest::warn_of_file_name, readers_view},
+    names,
     shared::{
         confirmation::{ask, can_ask, confirm},
         context::Context,
@@ -24,7 +25,7 @@ use crate::{
     statement::shortened,
 };
 
-/// Withdraw your statements about a file, or one statement, publicly and permanently
+/// Withdraw your statements about files, or one statement, publicly and permanently
 #[derive(Debug, Args)]
 #[command(
     after_help = "Example: jurat withdraw photo.jpg --reason staged --key ana.key --node http://127.0.0.1:8100\n\
@@ -33,14 +34,16 @@ use crate::{
     A photo is withdrawn in all its sizes, with your earlier statements about each. Similar photos, and\n\
     those that share a size, are only listed. If a colleague's statement or a folder's manifest keeps\n\
     the file trusted, the command exits with 1, and prints the command that finishes the job.\n\n\
+    Example: jurat withdraw dist --reason 'Use 1.4.1' --key release.key\n\
+    withdraws the folder's manifest, and each file in it that has a receipt.\n\n\
     To correct a caption, just attest again. To withdraw one statement, name its\n\
     receipt, such as photo.jpg.jurat. Statements stay in the log. 'jurat find' and 'jurat verify'\n\
     show that they were withdrawn."
 )]
 pub(crate) struct Arguments {
-    /// The file, its digest as sha256:HEX, or the receipt of one statement
-    #[arg(value_name = "RECEIPT|FILE")]
-    receipt: PathBuf,
+    /// Files, folders, digests as [NAME@]sha256:HEX, - for standard input, or the receipts of single statements
+    #[arg(value_name = "RECEIPT|FILE", required = true)]
+    files: Vec<PathBuf>,
     /// The reason, which readers are shown; public for ever
     #[arg(long, value_name = "TEXT", value_parser = NonEmptyStringValueParser::new())]
     reason: String,
@@ -64,6 +67,8 @@ pub(crate) struct Arguments {
 /// A logged withdrawal, as `--json` prints it.
 #[derive(Serialize)]
 struct Logged {
+    /// The file, folder, digest or receipt that led to the statement.
+    file: String,
     /// The statement's place in the log.
     withdrawn_index: u64,
     /// The withdrawal's place in the log.
@@ -163,20 +168,71 @@ impl StillStanding {
 
 pub(crate) fn run(context: &Context, arguments: &Arguments, output: Output) -> Result<(), Failure> {
     warn_of_file_name("--reason", &arguments.reason, output);
+    let Yank { paths, left_out, .. } = Yank::of(&files::with_input_hashed(&arguments.files)?)?;
+    if arguments.out.is_some() && paths.len() > 1 {
+        return Err(Failure::Usage("-o is for the withdrawal of one file; nothing was sent".into()));
+    }
+    output.complain_of(left_out.as_ref().map(ToString::to_string));
     let council = context.council(&arguments.node, None)?;
     let attester = Attester::new(signer::open(&arguments.key, &arguments.passphrase)?, council);
-    let (withdrawal, is_offer_taken) = choose(&attester, arguments, output)?;
+    let [path] = paths.as_slice() else { return withdraw_all(&attester, &paths, arguments, output) };
+
+    let (withdrawal, is_offer_taken) = choose(&attester, path, arguments, output)?;
     if let (Some(out), Some(latest)) = (&arguments.out, withdrawal.targets.last()) {
         check_place(out, latest)?;
     }
 
-    submit(&attester, withdrawal, is_offer_taken, arguments, output)
+    let consent = if is_offer_taken { Consent::Given } else { Consent::Needed };
+    submit(&attester, (path, withdrawal), consent, arguments, output)
+}
+
+/// Whether the user has agreed to a withdrawal.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Consent {
+    Needed,
+    Given,
+    /// It was given for a list of files, so each result names its own.
+    GivenForAll,
+}
+
+/// Withdraws several files after one question. A failure doesn't stop the others, since each is a bad download.
+fn withdraw_all(
+    attester: &Attester,
+    paths: &[PathBuf],
+    arguments: &Arguments,
+    output: Output,
+) -> Result<(), Failure> {
+    let list: Vec<_> = paths.iter().map(|path| format!("  {}", names::shown(path))).collect();
+    let whose = if arguments.colleagues { "Your federation's" } else { "Your" };
+    confirm(&format!("{whose} statements about these will be withdrawn, publicly:\n{}", list.join("\n")))?;
+
+    let mut failures = Vec::new();
+    for path in paths {
+        // Each is prepared after the one before is logged, so that a folder's withdrawn manifest no longer counts.
+        let withdrawal = if arguments.colleagues {
+            attester.prepare_retraction(path, &arguments.reason)
+        } else {
+            attester.prepare_withdrawal(path, &arguments.reason)
+        };
+        let result =
+            withdrawal.and_then(|it| submit(attester, (path, it), Consent::GivenForAll, arguments, output));
+        if let Err(failure) = result {
+            output.complain(&format!("{}: {failure}", names::shown(path)));
+            failures.push(failure);
+        }
+    }
+    let summary = format!("{} of {} files were not fully withdrawn", failures.len(), paths.len());
+    match failures.as_slice() {
+        [] => Ok(()),
+        all if all.iter().all(Failure::may_pass) => Err(Failure::Unreachable(summary)),
+        _ => Err(Failure::False(summary)),
+    }
 }
 
 fn submit(
     attester: &Attester,
-    withdrawal: Withdrawal<'_>,
-    is_offer_taken: bool,
+    (path, withdrawal): (&Path, Withdrawal<'_>),
+    consent: Consent,
     arguments: &Arguments,
     output: Output,
 ) -> Result<(), Failure> {
@@ -208,7 +264,7 @@ fn submit(
         Some(caption) if are_several => format!("\n  caption  {}", shortened(caption)),
         _ => String::new(),
     };
-    if !is_offer_taken && !withdrawal.targets.is_empty() {
+    if consent == Consent::Needed && !withdrawal.targets.is_empty() {
         if is_for_person || can_ask() {
             warn_of_old_captions(&withdrawal, output);
         }
@@ -217,8 +273,10 @@ fn submit(
 
     let latest = withdrawal.targets.last().map(|target| target.index);
     let mut receipt_of_latest = None;
+    let label = if consent == Consent::GivenForAll { names::shown(path) + ": " } else { String::new() };
     let submitted = withdrawal.submit(|target, logged| {
         let withdrawn = Logged {
+            file: path.to_string_lossy().into(),
             withdrawn_index: target.index,
             index: logged.index,
             leaf_hash: logged.leaf_hash,
@@ -229,7 +287,12 @@ fn submit(
             withdrawn_receipts: receipts.iter().map(|path| path.to_string_lossy().into()).collect(),
         };
         output.result(&withdrawn, || {
-            format!("entry {} is withdrawn by entry {}{}", target.index, withdrawn.index, words(&target))
+            format!(
+                "{label}entry {} is withdrawn by entry {}{}",
+                target.index,
+                withdrawn.index,
+                words(&target)
+            )
         });
         receipt_of_latest = (Some(target.index) == latest).then_some(logged.receipt);
     });
@@ -265,12 +328,11 @@ fn submit(
     if names_admin {
         output.complain(&format!(
             "to retract it for the whole federation, an admin runs:{}",
-            admins_command(arguments, &digests).line()
+            admins_command(arguments, digests.first(), path).line()
         ));
     }
     if is_for_person {
-        let paths =
-            receipts.iter().map(|receipt| receipt.with_extension("")).chain([arguments.receipt.clone()]);
+        let paths = receipts.iter().map(|receipt| receipt.with_extension("")).chain([path.to_owned()]);
         readers_view::after_withdrawal(attester, &digests, &paths.collect::<Vec<_>>(), output);
     }
     submitted
@@ -279,10 +341,11 @@ fn submit(
 /// Prepares the withdrawal. Also returns true if the user has agreed to a wider one than the command line asks for.
 fn choose<'a>(
     attester: &'a Attester,
+    path: &Path,
     arguments: &Arguments,
     output: Output,
 ) -> Result<(Withdrawal<'a>, bool), Failure> {
-    let Arguments { receipt: path, reason, .. } = arguments;
+    let reason = &arguments.reason;
     if arguments.colleagues {
         return Ok((attester.prepare_retraction(path, reason)?, false));
     }
@@ -348,10 +411,10 @@ fn warn_of_old_captions(withdrawal: &Withdrawal<'_>, output: Output) {
 }
 
 /// Names the file by its digest if that is public, since the admin may not have the file.
-fn admins_command(arguments: &Arguments, digests: &[Digest]) -> Command {
-    let command = match digests.first() {
+fn admins_command(arguments: &Arguments, digest: Option<&Digest>, path: &Path) -> Command {
+    let command = match digest {
         Some(digest) => by_digest(digest),
-        None => Command::new("jurat withdraw").path(&arguments.receipt, "FILE"),
+        None => Command::new("jurat withdraw").path(path, "FILE"),
     };
     with_options(command.flag("--colleagues"), arguments).flag("--key ADMIN.key")
 }
@@ -359,7 +422,7 @@ fn admins_command(arguments: &Arguments, digests: &[Digest]) -> Command {
 /// Returns the command that withdraws the photo with an original, which is the key's own or else a colleague's.
 fn other_photos_command(arguments: &Arguments, original: &Digest, is_own: bool) -> Command {
     if !is_own && !arguments.colleagues {
-        return admins_command(arguments, &[*original]);
+        return admins_command(arguments, Some(original), Path::new(""));
     }
     let command = by_digest(original);
     let command = if arguments.colleagues { command.flag("--colleagues") } else { command };
