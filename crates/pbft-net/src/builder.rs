@@ -39,7 +39,7 @@ pub(crate) enum Mode {
     Join,
 }
 
-/// A step that [`Builder::open`] takes only on request. The README says [when to use which](crate#recovering-from-a-bad-release).
+/// A step that [`Builder::open`] takes only on request. `docs/pbft-net/operating.md` says when to use which.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum Recovery {

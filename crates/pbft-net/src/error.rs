@@ -214,7 +214,7 @@ pub enum StopReason {
     #[error(
         "the state machine is not deterministic: its snapshot at sequence {0} differs from that of other members or \
          of an earlier run; check `apply`, `snapshot`, `restore` and the initial state, or after an upgrade see \
-         \"Recovering from a bad release\" in the README of jurat-pbft-net"
+         \"Recovering from a bad release\" in docs/pbft-net/operating.md"
     )]
     NotDeterministic(u64),
     /// The state machine can't decode a snapshot or a committed update.
@@ -222,8 +222,8 @@ pub enum StopReason {
     Incompatible(String),
     /// The state machine or the node panicked.
     #[error(
-        "the state machine or its node panicked; before you start a fix, see \"Recovering from a bad release\" in the \
-         README of jurat-pbft-net"
+        "the state machine or its node panicked; before you start a fix, see \"Recovering from a bad release\" in \
+         docs/pbft-net/operating.md"
     )]
     Panicked,
     /// Other members know this key with another directory.

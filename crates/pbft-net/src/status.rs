@@ -123,8 +123,8 @@ pub enum Problem {
     /// includes these batches. It waits for one, because applying them again could contradict their receipts.
     #[error(
         "the updates in batches {first} to {last} may have receipts, and no offered snapshot includes them: this node \
-         waits until a quorum of the others has certified one; see \"Recovering from a bad release\" in the README of \
-         jurat-pbft-net"
+         waits until a quorum of the others has certified one; see \"Recovering from a bad release\" in \
+         docs/pbft-net/operating.md"
     )]
     #[non_exhaustive]
     ReceiptsAtRisk {

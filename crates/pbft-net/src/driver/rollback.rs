@@ -4,7 +4,7 @@
 //! only a snapshot that includes every update in its journal. The honest signers of a receipt have its update there, and
 //! every quorum includes one of them, so no quorum applies that update again.
 //!
-//! The README has the operators order batches until there is such a snapshot. If they have not, or if only this member
+//! The runbook has the operators order batches until there is such a snapshot. If they have not, or if only this member
 //! needs a download, an idle cluster would never reach one. The waiting member therefore sends the others empty bundles,
 //! as does any member of a cluster that has certified no snapshot yet. Every release orders those, which matters because
 //! the bad one is already deployed.

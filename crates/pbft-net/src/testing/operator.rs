@@ -1,4 +1,4 @@
-//! The operators, who start, upgrade and replace members as the README says.
+//! The operators, who start, upgrade and replace members as the runbook says.
 
 use super::{
     FailureKind,

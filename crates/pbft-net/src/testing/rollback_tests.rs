@@ -1,4 +1,4 @@
-//! Chosen histories of a bad release: those that the README's recovery must survive, and the limits that it states.
+//! Chosen histories of a bad release: those that the runbook's recovery must survive, and the limits that it states.
 
 use super::{
     customers::Release,
@@ -12,7 +12,7 @@ use crate::{Counter, Problem};
 /// A bad replay of a young cluster, whose receipts no snapshot includes.
 const WRONG_REPLAY: Plan = Plan { flaw: Flaw::WrongReplay, bad_batches: 4, ..Plan::USUAL };
 
-/// Plays a plan and the README's recovery. Returns the number of times that this had to begin again.
+/// Plays a plan and the runbook's recovery. Returns the number of times that this had to begin again.
 fn play(plan: Plan) -> Result<usize, Finding> {
     let mut world = plan.run_bad_release(0)?;
     assert_eq!(world.customers.receipts.is_empty(), !plan.has_receipts);

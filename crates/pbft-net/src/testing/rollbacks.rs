@@ -1,4 +1,4 @@
-//! Histories in which a quorum runs a bad release, and the operators follow the README's recovery.
+//! Histories in which a quorum runs a bad release, and the operators follow the runbook, `docs/pbft-net/operating.md`.
 
 use std::{any::Any, cell::Cell};
 
@@ -241,7 +241,7 @@ impl World {
         Ok(())
     }
 
-    /// Step 1 of the README: returns the release whose results stand.
+    /// Step 1 of the runbook: returns the release whose results stand.
     pub(super) fn choose_release(&self, plan: Plan) -> Version {
         // The ledger has the outputs of the correct release.
         let has_wrong_receipt = self.customers.receipts.iter().any(|receipt| {
@@ -262,7 +262,7 @@ impl World {
         if has_wrong_receipt || has_wrong_checkpoint { wrong_release() } else { correct_release() }
     }
 
-    /// Step 2 of the README: these members run one release, and no member runs another.
+    /// Step 2 of the runbook: these members run one release, and no member runs another.
     pub(super) fn run_only(&mut self, release: Version, hosts: &[usize]) -> Result<(), Finding> {
         for host in MEMBERS {
             if !self.runs(host, release) {
@@ -280,7 +280,7 @@ impl World {
         Ok(())
     }
 
-    /// Step 3 of the README: the members certify a snapshot with every update. Returns the last batch.
+    /// Step 3 of the runbook: the members certify a snapshot with every update. Returns the last batch.
     pub(super) fn certify_snapshot(&mut self, hosts: &[usize], ballast: usize) -> Result<u64, Finding> {
         for _ in 0..32 + 86 * ballast.div_ceil(1 << 20) {
             self.read_at(hosts[0])?;
@@ -297,7 +297,7 @@ impl World {
         self.wait_for("a read", PATIENCE, &mut ordinary(), |_| !response.is_empty())
     }
 
-    /// Step 4 of the README, for one member. Returns false if that keeps waiting.
+    /// Step 4 of the runbook, for one member. Returns false if that keeps waiting.
     pub(super) fn correct(&mut self, host: usize) -> Result<bool, Finding> {
         self.restart(host, correct_release(), Some(Recovery::Download))?;
         self.run_to_instant(DOWNLOAD_PATIENCE, &mut ordinary(), |world| {
@@ -305,7 +305,7 @@ impl World {
         })
     }
 
-    /// Corrects a member that crashes during its download, and again as soon as the README allows a plain `open`.
+    /// Corrects a member that crashes during its download, and again as soon as the runbook allows a plain `open`.
     fn correct_with_crashes(&mut self, host: usize) -> Result<bool, Finding> {
         self.restart(host, correct_release(), Some(Recovery::Download))?;
         let millis = self.random.below(400);
@@ -318,7 +318,7 @@ impl World {
         self.run_until(DOWNLOAD_PATIENCE, &mut ordinary(), |world| world.hosts[host].votes())
     }
 
-    /// Step 4 of the README, for all members. Returns the number of corrected ones if it stalls or a member stops.
+    /// Step 4 of the runbook, for all members. Returns the number of corrected ones if it stalls or a member stops.
     fn correct_all(&mut self, order: [usize; 4], plan: &mut Plan) -> Result<Option<usize>, Finding> {
         for (corrected, host) in order.into_iter().enumerate() {
             if let Some((_, batches)) = plan.interruption.take_if(|(after, _)| *after == corrected) {
@@ -341,7 +341,7 @@ impl World {
         Ok(has_stopped.then_some(order.len()))
     }
 
-    /// Follows the README from step 2 on. Returns the number of times that it began again, which only an interruption excuses.
+    /// Follows the runbook from step 2 on. Returns the number of times that it began again, which only an interruption excuses.
     pub(super) fn recover(&mut self, mut release: Version, mut plan: Plan) -> Result<usize, Finding> {
         let mut order = MEMBERS;
         order.rotate_left(self.random.pick(&MEMBERS).unwrap());

@@ -207,7 +207,7 @@ fn refusals(seed: u64) -> Result<World, Finding> {
     Ok(world)
 }
 
-/// A bad release reaches some of four members, and is rolled back as the README says.
+/// A bad release reaches some of four members, and is rolled back as the runbook says.
 fn bad_release(seed: u64) -> Result<World, Finding> {
     if seed / KINDS.len() as u64 % 4 == 2 {
         return bad_quorum(seed);

@@ -1,4 +1,4 @@
-//! The README's recovery from a bad release.
+//! The runbook's recovery from a bad release.
 
 use std::iter;
 
