@@ -15,7 +15,7 @@ use std::{
 
 use tempfile::TempDir;
 
-use crate::{Finished, Node, binary, command, finish, path, skip, until};
+use crate::{Calendar, Finished, Node, binary, command, finish, path, skip, until};
 
 /// A reader who follows a page, in an empty directory and with settings of their own.
 #[derive(Debug)]
@@ -24,6 +24,7 @@ pub struct Guide {
     // The nodes end before their directories are removed.
     nodes: Vec<(String, Node)>,
     variables: Vec<(String, String)>,
+    calendar: Option<Calendar>,
     dir: TempDir,
 }
 
@@ -32,7 +33,7 @@ impl Guide {
     #[must_use]
     pub fn new(page: &str) -> Self {
         let dir = tempfile::tempdir().expect("a directory can be created");
-        Self { page: page.to_owned(), nodes: Vec::new(), variables: Vec::new(), dir }
+        Self { page: page.to_owned(), nodes: Vec::new(), variables: Vec::new(), calendar: None, dir }
     }
 
     /// Replaces a placeholder throughout the page, such as `https://log.example` or a port.
@@ -45,6 +46,11 @@ impl Guide {
     /// Sets an environment variable for all later commands. `JURAT_CONFIG` switches to another person's settings.
     pub fn set(&mut self, name: &str, value: &str) {
         self.variables.push((name.to_owned(), value.to_owned()));
+    }
+
+    /// Gives all later commands another date.
+    pub fn set_calendar(&mut self, calendar: Calendar) {
+        self.calendar = Some(calendar);
     }
 
     /// Returns the path of a file in the reader's directory.
@@ -148,6 +154,9 @@ impl Guide {
         }
         ours.env("PATH", format!("{}:{}", path(&programs), env::var("PATH").unwrap_or_default()));
         ours.env("XDG_CONFIG_HOME", self.path(".config")).envs(self.variables.iter().cloned());
+        if let Some(calendar) = self.calendar {
+            calendar.give(&mut ours);
+        }
         ours.current_dir(self.dir.path()).stdin(Stdio::null());
         ours
     }

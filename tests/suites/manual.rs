@@ -67,3 +67,36 @@ fn the_page_on_verifying_works() {
     assert!(guide.follow("Searching the log").contains("The scene was staged"));
     guide.follow("Proving that nobody attested a file");
 }
+
+#[cfg(target_os = "linux")]
+#[test]
+fn a_closed_log_still_shows_its_withdrawals() {
+    const A_YEAR: i64 = 365 * 24 * 3600;
+
+    let log = Council::found_with(vec![Place::default()], &["--writers", "open"]);
+    log.run(0);
+    log.until_connected();
+    let node = log.url(0);
+    let mut guide = Guide::new(include_str!("../../docs/closing.md"));
+    guide.replace("http://127.0.0.1:8100", &node);
+    let entries = format!(
+        "export JURAT_NODE={node}
+         for file in report.pdf retracted.pdf; do echo $file > $file; done
+         jurat keygen --name paper.example/desk > desk.pub
+         jurat keygen --name paper.example/admin -o admin.key > admin.pub
+         jurat federation register fed:paper --name Paper --admin admin.pub --key admin.key
+         jurat federation add-attestors desk.pub --as fed:paper --key admin.key --key desk.key
+         jurat attest report.pdf retracted.pdf --key desk.key
+         jurat withdraw retracted.pdf --reason 'The figures were wrong' --key desk.key"
+    );
+    guide.shell(&entries).success();
+
+    guide.follow("Make the final copy");
+    drop(log);
+
+    guide.set_calendar(jurat_tests::Calendar { ahead: A_YEAR });
+    let printed = guide.follow("Checking a closed log");
+    for promised in ["The figures were wrong", "the checkpoint is stale", "paper.example/desk"] {
+        assert!(printed.contains(promised), "{printed}");
+    }
+}
