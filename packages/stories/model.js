@@ -1,4 +1,4 @@
-// What a reader must be told, from docs/verifying.md, docs/behaviour.md and the story alone. It shares no code with a
+// What a reader must be told, from docs/verifying.md, docs/formats.md and the story alone. It shares no code with a
 // verifier.
 //
 // The model has no clock. `at` numbers the events, and the date of a theft is the start of a chapter.

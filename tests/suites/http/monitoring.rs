@@ -9,7 +9,7 @@ use crate::http::{WAIT, ana};
 
 const ALERTS: &str = include_str!("../../../packaging/monitoring/alerts.yml");
 const DASHBOARD: &str = include_str!("../../../packaging/monitoring/dashboard.json");
-const REFERENCE: &str = include_str!("../../../docs/reference.md");
+const MANUAL: &str = include_str!("../../../docs/monitoring.md");
 /// Columns of a dashboard.
 const COLUMNS: u64 = 24;
 
@@ -32,7 +32,7 @@ fn alerts_and_dashboard_look_at_metrics_that_exist() {
     let offered: BTreeSet<&str> = types.collect();
     // A member has no such metrics, so they are looked up in the manual.
     let of_followers: BTreeSet<&str> =
-        REFERENCE.lines().filter(|line| line.contains("| follower only: ")).flat_map(named).collect();
+        MANUAL.lines().filter(|line| line.contains("| follower only: ")).flat_map(named).collect();
     let is_known = |name: &str| {
         let family = ["_total", "_info", "_bucket"]
             .iter()

@@ -1,4 +1,4 @@
-//! Seeded sequences of commands, against a model of the rules in `docs/behaviour.md`. `JURAT_MODEL_SEEDS` sets their
+//! Seeded sequences of commands, against a model of the rules in `docs/formats.md`. `JURAT_MODEL_SEEDS` sets their
 //! number.
 
 use std::{

@@ -34,12 +34,7 @@ const fn stated(
 }
 
 const NUMBERS: &[Stated] = &[
-    stated(
-        "api",
-        "const MAX_RENDITIONS:",
-        1,
-        &[("photos.md", "up to {} times"), ("behaviour.md", "the {} renditions")],
-    ),
+    stated("api", "const MAX_RENDITIONS:", 1, &[("photos.md", "up to {} times")]),
     stated("attest", "const FILES_AT_ONCE:", 1, &[("network.md", "round of {} files")]),
     stated("attest", "const PHOTOS_AT_ONCE:", 1, &[("network.md", "or {} photos")]),
     stated("cli/src/registry", "const DEFAULT_DAYS:", 1, &[("registry.md", "expires after {} days")]),
@@ -50,7 +45,7 @@ const NUMBERS: &[Stated] = &[
         "engine/src/driver",
         "const INTERVAL:",
         MINUTE,
-        &[("messages.md", "every {} minutes"), ("behaviour.md", "every {} minutes, as")],
+        &[("messages.md", "every {} minutes"), ("internals/synchronous-copy.md", "every {} minutes, as")],
     ),
     stated(
         "exchange",
@@ -107,12 +102,7 @@ const NUMBERS: &[Stated] = &[
         HOUR,
         &[("troubleshooting.md", "more than {} hours ahead")],
     ),
-    stated(
-        "verify",
-        "const STALE_AFTER:",
-        MINUTE,
-        &[("network.md", "last {} minutes"), ("behaviour.md", "at most {} minutes old")],
-    ),
+    stated("verify", "const STALE_AFTER:", MINUTE, &[("network.md", "last {} minutes")]),
 ];
 
 /// Each phrase of [`NUMBERS`] is on its page, with the number that the code has.

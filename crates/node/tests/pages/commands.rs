@@ -9,7 +9,7 @@ const HEAD: &str = "# Commands
 <!-- Generated: change the help in crates/cli, and run `JURAT_WRITE_DOCS=1 cargo test --test node pages::`. -->
 
 This page lists every command as `--help` shows it. [Shared options](#shared-options) are described once, at the end.
-Every command also takes [`--json`](json.md), and [client settings](reference.md#client-settings) can replace repeated flags.
+Every command also takes [`--json`](json.md), and [client settings](configuration.md#client-settings) can replace repeated flags.
 ";
 
 const TABLE_HEAD: &str = "\n| argument | meaning |\n|---|---|\n";

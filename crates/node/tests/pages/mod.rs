@@ -25,7 +25,7 @@ fn the_list_of_crates_is_that_of_the_manifests() {
 
 #[test]
 fn the_reference_has_every_file_of_a_node() {
-    keep_current("docs/reference.md", node_files::renew);
+    keep_current("docs/configuration.md", node_files::renew);
 }
 
 fn in_repository(path: &str) -> PathBuf {

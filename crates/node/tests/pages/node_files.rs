@@ -1,4 +1,4 @@
-//! The reference's table of a node's files.
+//! The table of a node's files in `docs/configuration.md`.
 
 use jurat::runtime::internal::layout::{FILES, NodeFile, Place, Transfer};
 
