@@ -265,7 +265,7 @@ export class Desk {
       // One proof settles the usual case, a file's first statement.
       const search = await this.search(lookup, sha256);
       if ((search?.checkpoint.size ?? 0n) < lookup.target) throw unusable("the node is behind another");
-      const staleness = search ? stalenessOf(lookup, search) : undefined;
+      const staleness = search ? stalenessOf(lookup, search, claims.length > 0) : undefined;
       if (!search || search.proven.entries === 0) {
         if (staleness) throw unusable(staleness);
         return { found: { statements: [], entries: 0 } };

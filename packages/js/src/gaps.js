@@ -62,13 +62,17 @@ export async function gapsIn(sha256, { statements, presumed }, passes, key) {
 }
 
 /**
- * Returns a reason if a checkpoint is so old that the node may be holding back a withdrawal or a correction. That of a
- * change may get no date until the next entry, which may be this writer's.
+ * Returns a reason if a checkpoint is so old that the node may be holding back a withdrawal or a correction.
  * @param {Lookup} lookup
  * @param {Search} search
+ * @param {boolean} hasReceipts Whether the writer has receipts of the file.
  */
-export function stalenessOf({ anchor }, { checkpoint, proven: { as_of: time } }) {
+export function stalenessOf({ anchor }, { checkpoint, proven: { as_of: time, entries } }, hasReceipts) {
   if (checkpoint.size < anchor.sizeAtLastChange) return "the node's checkpoint is from before a change of the council";
+  // Earlier releases log nothing after most changes, so the next entry may have to be that of a new file.
+  if (!time && checkpoint.size === anchor.sizeAtLastChange && (hasReceipts || entries !== 0)) {
+    return "too few present members have dated the node's checkpoint since the council changed";
+  }
   if (!time || !isStale(time, Date.now())) return undefined;
   return `the node's checkpoint of ${time} is stale, or this device's clock is wrong`;
 }

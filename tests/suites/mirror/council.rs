@@ -141,8 +141,9 @@ fn a_mirror_goes_along_with_a_council_that_changes() {
     change(joins["change"].as_str().unwrap(), &dirs[..3], &node);
     let _newcomer = Node::start(&[], &paper, &council.dir().join("paper.log"), |_| {});
     // The size at which an epoch ends belongs to that epoch: the next one begins with the next entry.
-    until_receipt(&council, "after one joined");
     until_epoch(&mirror, 1, 22);
+    until_receipt(&council, "after one joined");
+    until_epoch(&mirror, 1, 23);
     // Each signer asks its own node for the council, and a receipt does not need all of them.
     for signer in [council.http(2), council.http(3), Http::new(http.parse().unwrap())] {
         until_true("each signer to be in epoch 1", || {

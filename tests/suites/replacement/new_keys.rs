@@ -84,7 +84,8 @@ fn members_keep_their_names_and_policies_and_pages_follow() {
     attest("last");
     until_true("a checkpoint of the new members", || {
         let note = Note::parse(&council.http(0).get("/checkpoint").unwrap().body).unwrap();
-        policy().check(&note).is_ok_and(|endorsed| endorsed.checkpoint.size().value() == 4)
+        let size = &council.status(1).unwrap()["log_size"];
+        policy().check(&note).is_ok_and(|endorsed| *size == endorsed.checkpoint.size().value())
     });
 
     let early = run("verify first -p DIR/policy");

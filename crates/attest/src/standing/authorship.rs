@@ -193,7 +193,7 @@ impl NodeLog {
         if is_pruned {
             self.note_pruning(digest, &mut gaps);
         }
-        gaps.outage = gaps.outage.or_else(|| self.check_age().err());
+        self.note_age(statements.is_empty() && hidden.is_empty(), &mut gaps);
         let attestations = statements.iter().map(|found| &found.attestation);
         if statements.len() > 1 {
             if matches!(self.federation_of(key), Ok(Some(_))) {

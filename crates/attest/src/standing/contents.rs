@@ -24,9 +24,14 @@ impl NodeLog {
         contents: &BTreeSet<Digest>,
         signer: &Vkey,
     ) -> Result<Answer<BTreeMap<Digest, Retraction>>, Failure> {
-        self.check_age()?;
+        let is_dated = !self.ends_with_undated_change();
+        if is_dated {
+            self.check_age()?;
+        }
         let mut suspects = Suspects::default();
-        let is_read = contents.len() > 1 && suspects.catch_up(&self.lookup, contents.len()).unwrap_or(false);
+        let is_read = is_dated
+            && contents.len() > 1
+            && suspects.catch_up(&self.lookup, contents.len()).unwrap_or(false);
         let doubtful: Vec<_> = contents.iter().filter(|it| !is_read || suspects.include_file(it)).collect();
 
         let mut answer = Answer { value: BTreeMap::new(), is_final: true };

@@ -6,7 +6,7 @@
 //! | the node has pruned the file's first entries | skips the file, unless it only repeats the file's one entry |
 //! | a stolen key's statement is [undecided](super::undecided), and could change what it signs | skips the file |
 //! | a request fails, or its response is stale or false | skips the file and fails, so that it is repeated |
-//! | strangers' hidden entries, or a log without look-ups that can't be read whole | signs only a file without earlier evidence |
+//! | strangers' hidden entries, a log without look-ups that can't be read whole, or one that ends with an undated change | signs only a file without earlier evidence |
 
 use jurat_crypto::VerifyingKey;
 use jurat_log::internal::{Redaction, Tombstone};
@@ -112,12 +112,21 @@ impl NodeLog {
 
     /// Fails if the checkpoint is so old that the node may be holding back a withdrawal or a correction.
     pub(super) fn check_age(&self) -> Result<(), Failure> {
-        // The checkpoint of a change may get no date until the next entry, which may be this writer's.
-        let change = self.anchor.as_ref().and_then(Anchor::size_at_last_change);
-        if self.lookup.superseded.is_some() && change == Some(self.lookup.log.checkpoint.size()) {
-            return Ok(());
-        }
         self.lookup.present_staleness().map_or(Ok(()), |reason| Err(Failure::Unreachable(reason)))
+    }
+
+    /// Returns true if the log ends with a change of the council, which too few present members have dated. Earlier releases
+    /// log nothing after most changes, so the next entry may have to be this writer's.
+    pub(super) fn ends_with_undated_change(&self) -> bool {
+        let change = self.anchor.as_ref().and_then(Anchor::size_at_last_change);
+        self.lookup.superseded.is_some() && change == Some(self.lookup.log.checkpoint.size())
+    }
+
+    /// Notes a checkpoint that is too old. `is_new` says that it shows no entry about the file.
+    pub(super) fn note_age(&self, is_new: bool, gaps: &mut Gaps) {
+        let Err(failure) = self.check_age() else { return };
+        let gap = if is_new && self.ends_with_undated_change() { &mut gaps.reason } else { &mut gaps.outage };
+        gap.get_or_insert(failure);
     }
 }
 

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use jurat_crypto::{Digest, VerifyingKey};
 use jurat_log::{PrivateCommitment, UnixMillis, internal::Redaction};
-use jurat_pbft::{EpochLink, Message, Recipient, ReplicaId, Sequence, max_faulty};
+use jurat_pbft::{EpochLink, Message, Recipient, ReplicaId, Sequence};
 use serde::{Deserialize, Serialize};
 
 use super::{Core, Standing};
@@ -202,15 +202,13 @@ impl<L: Ledger> Core<L> {
         }
     }
 
-    /// Gives a new council its first entry, if too few of its members can cosign the checkpoint of the change. Readers would
-    /// take that checkpoint for stale. This happens when a solo log grows, or gets a new key.
+    /// Gives a new council its first entry, so that the log's head doesn't rest on the signatures of an ended epoch. A rejoin
+    /// needs none, since it leaves the keys that sign checkpoints as they are.
     pub(super) fn take_over(&mut self) {
         let Some(step) = self.history.steps().last().filter(|step| step.size == self.ledger.head().0) else {
             return;
         };
-        let epoch = self.history.epoch();
-        let stayed = self.history.members_of(epoch).filter(|seat| seat.joined < epoch).count();
-        if stayed > max_faulty(self.history.council().size()) {
+        if step.change.rejoin().is_some() {
             return;
         }
         let commitment = step.link.certificate.checkpoint.state.0;

@@ -227,7 +227,7 @@ class Desk:
         search = self._search(lookup, sha256)
         if (search.checkpoint.size if search else 0) < lookup.target:
             raise unusable("the node is behind another")
-        staleness = staleness_of(search) if search else None
+        staleness = staleness_of(search, has_receipts=bool(at_hand)) if search else None
         if not search or search.proven.entries == 0:
             if staleness:
                 raise unusable(staleness)

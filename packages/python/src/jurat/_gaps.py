@@ -69,14 +69,15 @@ def has_pruned(sha256: str, passes: Sequence[Listing]) -> bool:
     return any(each.lacks_indexes and not _is_faulty(each, may_be_pruned=True) for each in about)
 
 
-def staleness_of(search: Search) -> str | None:
-    """A reason if a checkpoint is so old that the node may be holding back a withdrawal or a correction.
-
-    That of a change may get no date until the next entry, which may be this writer's.
-    """
-    if search.checkpoint.size < size_at_last_change(search.lookup.anchor):
+def staleness_of(search: Search, *, has_receipts: bool) -> str | None:
+    """A reason if a checkpoint is so old that the node may be holding back a withdrawal or a correction."""
+    change = size_at_last_change(search.lookup.anchor)
+    if search.checkpoint.size < change:
         return "the node's checkpoint is from before a change of the council"
     time = search.proven.as_of
+    # Earlier releases log nothing after most changes, so the next entry may have to be that of a new file.
+    if not time and search.checkpoint.size == change and (has_receipts or search.proven.entries != 0):
+        return "too few present members have dated the node's checkpoint since the council changed"
     if not time or not is_stale(time, None):
         return None
     return f"the node's checkpoint of {time} is stale, or this computer's clock is wrong"

@@ -197,9 +197,11 @@ async fn execute(
     Ok(history)
 }
 
-/// Names the members that have not reported the new epoch. The keys of the old one can still deceive them.
+/// Gives the new council a moment to certify its first entry, and names the members that have not reported the new epoch.
+/// The keys of the old one can still deceive them.
 async fn name_laggards(client: &Client, history: &CouncilHistory, output: Output) {
     let epoch = history.epoch().0;
+    let size_at_change = history.steps().last().map_or(0, |step| step.size.value());
     let mut laggards = Vec::new();
     for _ in 0..REPORT_POLLS {
         let Ok(NodeStatus { status, recovery, .. }) = status::fetch_whole(client).await else { return };
@@ -212,7 +214,7 @@ async fn name_laggards(client: &Client, history: &CouncilHistory, output: Output
         laggards = recovery.in_older_epoch;
         let may_report =
             status.members.iter().any(|member| member.connected && laggards.contains(&member.name));
-        if status.epoch >= epoch && !may_report {
+        if status.certified_size > size_at_change && !may_report {
             break;
         }
         tokio::time::sleep(POLL).await;
