@@ -1,9 +1,12 @@
 //! The places that `jurat use` is given. They are read side by side, so that one silent node doesn't hold it up.
 
-use std::{ffi::OsString, path::Path, sync::mpsc, thread, time::Instant};
+use std::{collections::BTreeSet, ffi::OsString, path::Path, sync::mpsc, thread, time::Instant};
 
+use jurat_attest::internal::nodes_in;
 use jurat_client::internal::{Lapse, is_url};
 use jurat_member::CouncilHistory;
+use jurat_server::internal::layout;
+use jurat_text::Command;
 use jurat_verify::internal::GRACE;
 
 use super::forget;
@@ -13,6 +16,7 @@ use crate::{
         client::Client,
         context::Context,
         defaults::Defaults,
+        files,
         history::{TypedNetwork, check_network, read_pinned_history},
         node_dir::NodeDir,
     },
@@ -50,8 +54,28 @@ impl Sources {
                 (result, ..) => all.sources.push(result?),
             }
         }
+        if let ([place], [source]) = (typed, &all.sources[..]) {
+            all.notes.extend(offer_members(Path::new(place), source));
+        }
         Ok(all)
     }
+}
+
+/// Offers the other members' URLs to a user who names one node, since only they can contradict it. The history has those of
+/// newcomers, and a member's policy those of the founders too.
+fn offer_members(place: &Path, Source { history, url, .. }: &Source) -> Option<String> {
+    let own = url.as_deref().filter(|own| !own.contains(',') && history.council().size() > 1)?;
+    let policy =
+        NodeDir::at(place).and_then(|dir| files::read_policy(&layout::POLICY.path(&dir.config)).ok());
+    let in_history =
+        history.members_of(history.epoch()).filter_map(|seat| Some(seat.http.as_ref()?.as_str()));
+    let mut others: BTreeSet<&str> = policy.iter().flat_map(nodes_in).chain(in_history).collect();
+    others.retain(|other| other.trim_end_matches('/') != own.trim_end_matches('/'));
+
+    let urls = [own].into_iter().chain(others.iter().copied());
+    let command = urls.fold(Command::new("jurat use"), |command, url| command.operand(url, "URL"));
+    (!others.is_empty())
+        .then(|| format!("to have this node compared with other members, name them too:{}", command.line()))
 }
 
 fn url_in(typed: &OsString) -> Option<&str> {
