@@ -22,6 +22,7 @@ const { JURAT_BIN, JURAT_PYTHON = "python3" } = process.env;
 const ORIGIN = "log.example/council";
 const FOUNDERS = ["node-1", "node-2", "node-3", "node-4"];
 const [RETIRED, FAULTY, HONEST] = FOUNDERS;
+const LONG_AGO = 1_500_000_000;
 const PKCS8_PREFIX = Buffer.from("302e020100300506032b657004220420", "hex");
 
 const beside = (path) => fileURLToPath(new URL(path, import.meta.url));
@@ -39,12 +40,15 @@ after(async () => {
   rmSync(folder, { recursive: true });
 });
 
-/** Runs the command without blocking the relays, whatever its exit code. */
-const command = (line) =>
-  promisify(execFile)(JURAT_BIN, line.split(" "), { cwd: folder }).then(
+/** Runs the command as a new user, without blocking the relays, whatever its exit code. */
+function command(line) {
+  const home = mkdtempSync(join(folder, "home-"));
+  const env = { XDG_CONFIG_HOME: home, XDG_STATE_HOME: home };
+  return promisify(execFile)(JURAT_BIN, line.split(" "), { cwd: folder, env }).then(
     (done) => ({ ...done, code: 0 }),
     (failed) => failed,
   );
+}
 
 async function run(line) {
   const { code, stdout, stderr } = await command(line);
@@ -117,10 +121,13 @@ function redated(document, dates) {
   return document.slice(0, start) + noteOf(document.slice(start, document.indexOf("\n\n", start) + 1), dates);
 }
 
+/** Gives a receipt's batch an early time, which spoils its signatures. */
+const fromLongAgo = (receipt) => receipt.replace(/(?<=^jurat\.batch \d+ \d+ )\d+$/m, `${LONG_AGO}000`);
+
 /** Returns a relay that gives other dates to all checkpoints in the responses of `respond`. */
 const redating = (respond, dates) =>
-  relay(async (path) => {
-    const { status, body } = await respond(path);
+  relay(async (path, submitted) => {
+    const { status, body } = await respond(path, submitted);
     if (status === 200 && path.startsWith("/checkpoint")) return { status, body: redated(String(body), dates) };
     if (status !== 200 || !path.startsWith("/api/v1/subjects/")) return { status, body };
     const change = (_, value) => (typeof value === "string" ? redated(value, dates) : value);
@@ -133,11 +140,25 @@ const learnHistory = async () => write("council.json", (await forward("/api/v1/c
 await learnHistory();
 const sizeAtChange = () => JSON.parse(read("council.json")).epochs[0].after_size;
 
-/** Each client reports on a receipt's date, a file's standing, a saved proof, or a new attestation. */
+/** Shows the log as it was at the change, which is how earlier releases leave it. */
+async function atChange(path, body) {
+  const size = `size=${sizeAtChange()}`;
+  if (path.endsWith("/proof")) return forward(`${path}?${size}`);
+  if (!path.startsWith("/checkpoint")) return forward(path, body);
+  const { proof } = JSON.parse((await forward(`/api/v1/subjects/${"0".repeat(64)}/proof?${size}`)).body);
+  return { status: 200, body: proof.slice(proof.indexOf("\n\n") + 2) };
+}
+
+/** Each client reports on a receipt's date and its backers, a file's standing, a saved proof, or a new attestation. */
 const clients = {
   command: {
     date: async (file, receipt) =>
       (await jsonOf(`verify ${file} --receipt ${receipt} --council council.json`)).no_later_than,
+    async backers(file, node) {
+      const source = node ? `--node ${node}` : "--offline";
+      const { no_later_than, dated_by } = await jsonOf(`verify ${file} --any-signer --council council.json ${source}`);
+      return [no_later_than, dated_by.former_members ?? false];
+    },
     async judge(file, nodes) {
       const line = `verify ${file} --strict --attestor ${key.vkey} --council council.json --node ${nodes}`;
       const { outcome, doubt } = await jsonOf(line);
@@ -154,6 +175,10 @@ const clients = {
   },
   js: {
     date: async (file, receipt) => (await verify(read(file), read(receipt), read("council.json"))).no_later_than,
+    async backers(file, node) {
+      const verdict = await verify(read(file), read(`${file}.jurat`), read("council.json"), node ? { node } : {});
+      return [verdict.no_later_than, verdict.dated_by.former_members ?? false];
+    },
     async judge(file, nodes) {
       const options = { attestors: [key.vkey], node: nodes.split(",") };
       const { outcome, doubt } = await judge(
@@ -243,7 +268,7 @@ async function readPack() {
   return { outcome, as_of, isFormer: lines.find((line) => line.pack).pack.dated_by.former_members };
 }
 
-test("an idle log stays fresh after a change, and saved evidence keeps its dates", async () => {
+test("a change is followed by one entry, and saved evidence keeps its dates", async () => {
   const packed = await readPack();
   const peers = FOUNDERS.map((name) => `--peer-address ${name}=${addressOf(name, "peer")}`).join(" ");
   const own = `--http ${await freeAddress()} --peer ${await freeAddress()}`;
@@ -252,7 +277,8 @@ test("an idle log stays fresh after a change, and saved evidence keeps its dates
   start("node-5");
   await run(`council submit council/node-5/node-5.change --node ${honest} --yes`);
   await learnHistory();
-  await until(async () => String((await forward("/checkpoint?certified")).body).split("\n")[1] === `${sizeAtChange()}`);
+  const size = async () => Number(String((await forward("/checkpoint?certified")).body).split("\n")[1]);
+  await until(async () => (await size()) === sizeAtChange() + 1);
 
   await assertAll("judge", ["photo.txt", honest], "trusted");
   await assertAll("date", ["photo.txt", "photo.txt.jurat"], genuineDate);
@@ -264,7 +290,7 @@ test("an idle log stays fresh after a change, and saved evidence keeps its dates
 
 test("at the change, f + 1 present members make a checkpoint fresh, and a retired key doesn't help", async () => {
   const yesterday = now() - 86_400;
-  const judgeBy = async (dates) => ["photo.txt", await redating(forward, dates)];
+  const judgeBy = async (dates) => ["photo.txt", await redating(atChange, dates)];
   await assertAll("judge", await judgeBy({ [RETIRED]: yesterday, [FAULTY]: now(), [HONEST]: now() }), "trusted");
   await assertAll("judge", await judgeBy({ [RETIRED]: now(), [FAULTY]: now(), [HONEST]: yesterday }), "stale");
   await assertAll("judge", await judgeBy({ [RETIRED]: now(), [FAULTY]: now(), [HONEST]: 0 }), "stale");
@@ -303,6 +329,36 @@ test("f + 1 keys date a genuine receipt no earlier than its batch allows", async
   await assertAll("date", ["photo.txt", "backdated.jurat"], earliest);
 });
 
+test("a date that only former members give is marked, and replaced if a node proves it wrong", async () => {
+  write("dated.txt", read("early.txt"));
+  const genuine = String(read("early.txt.jurat"));
+  const date = await clients.command.date("early.txt", "early.txt.jurat");
+  await assertAll("backers", ["early.txt", ""], [date, false]);
+
+  // The node's own receipt is later, which proves nothing.
+  const seconds = Date.parse(date) / 1000 - 10;
+  write("dated.txt.jurat", redated(genuine, { [RETIRED]: seconds, [FAULTY]: seconds, [HONEST]: 0 }));
+  const possible = await clients.command.date("dated.txt", "dated.txt.jurat");
+  for (const node of ["", honest]) await assertAll("backers", ["dated.txt", node], [possible, true]);
+
+  write("dated.txt.jurat", redated(fromLongAgo(genuine), { [RETIRED]: LONG_AGO, [FAULTY]: LONG_AGO, [HONEST]: 0 }));
+  await assertAll("backers", ["dated.txt", ""], ["2017-07-14T02:40:01Z", true]);
+  const offline = await run("verify dated.txt --any-signer --council council.json --offline");
+  assert.equal(offline.match(/dated by +former members/g).length, 1);
+  const corrected = await clients.command.backers("dated.txt", honest);
+  assert.ok(Date.parse(corrected[0]) > seconds * 1000 && !corrected[1], String(corrected));
+  await assertAll("backers", ["dated.txt", honest], corrected);
+  assert.doesNotMatch(await run(`verify dated.txt --any-signer --council council.json --node ${honest}`), /2017-/);
+});
+
+test("a reader who pins one node is offered the members whose URLs are known", async () => {
+  const offered = async (places) => /jurat use (.*)/.exec((await command(`use ${places}`)).stderr)?.[1].split(" ");
+  const newcomer = JSON.parse(read("council.json")).epochs[0].joined.http;
+  assert.deepEqual(await offered(honest), [honest, newcomer]);
+  assert.equal(await offered(`${honest} ${newcomer}`), undefined);
+  assert.ok((await offered(`council/${HONEST}`)).includes(`http://${addressOf(FAULTY, "http")}`));
+});
+
 test("a pack proves an ended epoch's entry under its own checkpoint, or leaves the file unchecked", async () => {
   await run(`pack early.txt -o early.zip --council council.json --node ${honest}`);
   await promisify(execFile)(JURAT_PYTHON, ["-m", "zipfile", "-e", "early.zip", "."], { cwd: folder });
@@ -331,10 +387,21 @@ test("a writer refuses an old quorum's receipt in a false log, and takes an old 
   }
 });
 
+test("at a change that the present council has not dated, a writer signs only a file without a past", async () => {
+  // The writers would turn to the newcomer.
+  processes.at(-1).kill("SIGKILL");
+  const liar = await redating(atChange, { [RETIRED]: now(), [FAULTY]: now(), [HONEST]: 0 });
+  for (const [name, client] of Object.entries(clients)) {
+    assert.match(String(await client.attest("photo.txt", liar)), /too few present members/, name);
+    write(`new-${name}.txt`, `new by ${name}`);
+    const index = await client.attest(`new-${name}.txt`, liar);
+    assert.ok(index > sizeAtChange(), `${name}: ${index}`);
+  }
+});
+
 test("an old quorum's date for a stolen key's statement counts only if no named node contradicts it", async () => {
-  const longAgo = 1_500_000_000;
-  const earlier = String(read("early.txt.jurat")).replace(/(?<=^jurat\.batch \d+ \d+ )\d+$/m, `${longAgo}000`);
-  const receipt = redated(earlier, { [RETIRED]: longAgo, [FAULTY]: longAgo, [HONEST]: longAgo });
+  const earlier = fromLongAgo(String(read("early.txt.jurat")));
+  const receipt = redated(earlier, { [RETIRED]: LONG_AGO, [FAULTY]: LONG_AGO, [HONEST]: LONG_AGO });
   write("early.txt.jurat", receipt);
   await run(`revoke --key desk.key --stolen-since 2020-01-01 --node ${honest} --yes`);
 

@@ -11,6 +11,9 @@ def call(action: str, file: pathlib.Path, argument: str) -> object:
     key = jurat.read_key("desk.key")
     if action == "date":
         return jurat.verify(file, argument, "council.json").no_later_than
+    if action == "backers":
+        verdict = jurat.verify(file, f"{file}.jurat", "council.json", node=argument or None)
+        return [verdict.no_later_than, verdict.dated_by.former_members]
     if action == "judge":
         judged = jurat.judge(
             file,

@@ -53,6 +53,8 @@ pub struct Rule {
     pub witnesses: Option<Policy>,
     /// The epoch and the network's id, if the council's history is known.
     pub council: Option<(Epoch, String)>,
+    /// The present council's policy, if the epoch has ended. A receipt from before a solo log grew has a caveat of its own.
+    pub(crate) successors: Option<Policy>,
     endorsed: VerifiedNotes,
     witnessed: VerifiedNotes,
 }
@@ -63,6 +65,7 @@ impl Rule {
             policy,
             witnesses,
             council,
+            successors: None,
             endorsed: VerifiedNotes::default(),
             witnessed: VerifiedNotes::default(),
         }
@@ -327,7 +330,10 @@ impl Anchor {
         let council = Some((epoch, history.genesis().network().to_string()));
         let Some(policy) = policy else { return Ok(Err(format!("no policy of epoch {epoch}"))) };
         let witnesses = self.witnesses.as_ref().map(|witnesses| witnesses.policy(&policy)).transpose()?;
-        let rule = Arc::new(Rule::new(policy, witnesses, council));
+        let is_solo_past = history.growth().is_some_and(|step| epoch <= step.change.epoch());
+        let successors =
+            (epoch < history.epoch() && !is_solo_past).then(|| self.present_policy()).transpose()?;
+        let rule = Arc::new(Rule { successors, ..Rule::new(policy, witnesses, council) });
         rules.insert(epoch, rule.clone());
         Ok(Ok(rule))
     }

@@ -9,7 +9,7 @@ use jurat_crypto::Digest;
 use jurat_log::{Attestation, Check, UnixMillis, Verified, internal::CosignedTimes};
 use jurat_trust::KeyBytes;
 
-use crate::{anchor::Rule, manifest, matching::states::States, report::Report, statement::Nature};
+use crate::{DatedBy, anchor::Rule, manifest, matching::states::States, report::Report, statement::Nature};
 
 /// A genuine receipt.
 #[derive(Debug, Clone)]
@@ -21,18 +21,30 @@ pub struct Holds {
     pub claim: Nature,
     /// The digests of the files in the folder, if the verdict is about one.
     pub files: Arc<[Digest]>,
+    /// The time by which the entry was logged: the receipt's, unless a node has disproved that.
+    pub(crate) logged_by: Option<UnixMillis>,
+    pub(crate) dated_by: DatedBy,
 }
 
 impl Holds {
+    pub(crate) fn new(verified: Verified, rule: Arc<Rule>, attestation: Attestation) -> Self {
+        let Verified { statement, endorsement, .. } = &verified;
+        Self {
+            claim: Nature::of(statement.predicate_type(), statement.predicate()),
+            files: Arc::default(),
+            logged_by: CosignedTimes::of(endorsement, &rule.policy).map(|times| times.no_later_than),
+            dated_by: DatedBy::of_entries(endorsement, &rule),
+            verified,
+            rule,
+            attestation,
+        }
+    }
+
     /// Returns true if the statement endorses a manifest's contents. A finding never does, whatever its type.
     pub(crate) fn is_endorsement(&self) -> bool {
         let statement = &self.verified.statement;
         let kind = statement.predicate_type();
         kind == manifest::PREDICATE_TYPE && Nature::of(kind, statement.predicate()) != Nature::Finding
-    }
-
-    pub(crate) fn logged_by(&self) -> Option<UnixMillis> {
-        CosignedTimes::of(&self.verified.endorsement, &self.rule.policy).map(|times| times.no_later_than)
     }
 }
 

@@ -6,7 +6,7 @@ use jurat_api::time::rfc3339_seconds;
 use jurat_log::{Endorsement, Policy, UnixMillis, UnixSeconds, internal::CosignedTimes};
 use serde::Serialize;
 
-use crate::statement::shortened;
+use crate::{Anchor, anchor::Rule, statement::shortened};
 
 /// Those who vouch for a date. Show it wherever you show the date.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
@@ -16,7 +16,7 @@ pub struct DatedBy {
     pub operator: Option<String>,
     /// The outside witnesses that the reader demands, and that have cosigned.
     pub witnesses: Vec<WitnessDate>,
-    /// Present and true if the time up to which a pack or a proof holds is the word of a council that has changed since.
+    /// Present and true if the time is the word of a council that has changed since, and too few present members confirm it.
     /// Its former members could have chosen any time.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub former_members: bool,
@@ -41,18 +41,29 @@ pub(crate) struct Date {
 
 impl Date {
     /// Returns the date that a checkpoint proves for its entries.
-    pub(crate) fn of(endorsement: &Endorsement, policy: &Policy) -> Option<Self> {
-        let times = CosignedTimes::of(endorsement, policy)?;
-        Some(Self { time: times.no_later_than, by: DatedBy::of(endorsement, Some(times)) })
+    pub(crate) fn of(endorsement: &Endorsement, rule: &Rule) -> Option<Self> {
+        let times = CosignedTimes::of(endorsement, &rule.policy)?;
+        Some(Self { time: times.no_later_than, by: DatedBy::of_entries(endorsement, rule) })
     }
 }
 
-/// Returns those who vouch for the dates of a checkpoint that a policy has accepted.
-pub fn dated_by(endorsement: &Endorsement, policy: &Policy) -> DatedBy {
-    DatedBy::of(endorsement, CosignedTimes::of(endorsement, policy))
+/// Returns those who vouch for the date of the entries in a checkpoint that an anchor has accepted.
+#[must_use]
+pub fn dated_by(endorsement: &Endorsement, anchor: &Anchor) -> DatedBy {
+    let rule = anchor.rule(Some(&endorsement.checkpoint)).ok().and_then(Result::ok);
+    rule.map(|rule| DatedBy::of_entries(endorsement, &rule)).unwrap_or_default()
 }
 
 impl DatedBy {
+    /// Of f + 1 present members one is honest, so their dates show that an ended epoch's checkpoint is genuine.
+    pub(crate) fn of_entries(endorsement: &Endorsement, rule: &Rule) -> Self {
+        let lacks_dates = |present: &Policy| CosignedTimes::of(endorsement, present).is_none();
+        Self {
+            former_members: rule.successors.as_ref().is_some_and(lacks_dates),
+            ..Self::of(endorsement, CosignedTimes::of(endorsement, &rule.policy))
+        }
+    }
+
     pub(crate) fn of(endorsement: &Endorsement, times: Option<CosignedTimes>) -> Self {
         let prefix = format!("{}/", endorsement.checkpoint.origin());
         let mut members = BTreeSet::new();
@@ -79,18 +90,18 @@ impl DatedBy {
 
     /// Describes them for people, in labelled lines below the date. A council's date without witnesses needs none.
     pub fn lines(&self) -> Vec<(&'static str, String)> {
-        let mut lines = Vec::new();
-        if let Some(name) = &self.operator {
-            lines.push(("dated by", format!("one operator alone, {}", shortened(name))));
-        }
-        if self.former_members {
-            lines.push((
-                "dated by",
-                "former members: the council of that time, whose members or keys have changed".into(),
-            ));
-        }
-        lines.extend(self.witnesses.iter().map(|witness| ("witnessed", witness.words())));
-        lines
+        let daters = match &self.operator {
+            Some(name) if self.former_members => {
+                Some(format!("a former key of one operator alone, {}", shortened(name)))
+            }
+            Some(name) => Some(format!("one operator alone, {}", shortened(name))),
+            None if self.former_members => {
+                Some("former members: the council of that time, whose members or keys have changed".into())
+            }
+            None => None,
+        };
+        let witnesses = self.witnesses.iter().map(|witness| ("witnessed", witness.words()));
+        daters.map(|words| ("dated by", words)).into_iter().chain(witnesses).collect()
     }
 
     /// Like [`lines`](Self::lines), as clauses that continue a sentence about the date. Each begins with a comma.

@@ -476,6 +476,10 @@ impl Answers for Lookup {
         self.date_of(statement, anchor)
     }
 
+    fn date_if_later(&self, receipt: &Verified, time: UnixMillis, anchor: &Anchor) -> Option<Date> {
+        self.date_after(receipt.index.value(), &receipt.leaf_hash, time, anchor)
+    }
+
     fn timeline(&self) -> &Timeline {
         &self.dates.timeline
     }

@@ -18,7 +18,6 @@ use crate::{
     account::json::AccountShown,
     anchor::Rule,
     assessment::Holds,
-    dated_by::dated_by,
     lookup::AttestorKey,
     manifest::ManifestReport,
     names,
@@ -203,7 +202,7 @@ fn optional_path<S: serde::Serializer>(path: &Option<PathBuf>, serializer: S) ->
 }
 
 impl Report {
-    pub fn good(file: &Path, Holds { verified, rule, attestation, .. }: &Holds) -> Self {
+    pub fn good(file: &Path, Holds { verified, rule, attestation, dated_by, .. }: &Holds) -> Self {
         let Rule { policy, council, .. } = &**rule;
         let checkpoint = &verified.endorsement.checkpoint;
         let digest = verified.subject.sha256();
@@ -220,7 +219,7 @@ impl Report {
             renamed: name_check == Some(NameCheck::Renamed),
             has_signed_name: name_check == Some(NameCheck::Same),
             no_later_than: no_later_than(&verified.endorsement, policy),
-            dated_by: dated_by(&verified.endorsement, policy),
+            dated_by: dated_by.clone(),
             index: Some(verified.index.value()),
             log_size: Some(checkpoint.size().value()),
             origin: Some(checkpoint.origin().to_string()),

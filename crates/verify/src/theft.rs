@@ -10,7 +10,7 @@ use jurat_api::time::parse_rfc3339;
 use jurat_log::UnixMillis;
 use jurat_trust::Revoker;
 
-pub(crate) use self::timeline::{Stamp, Timeline};
+pub(crate) use self::timeline::{Stamp, Timeline, without_skew};
 use crate::{Anchor, Failure, Statement, lookup::Answers};
 
 /// The ways to settle an undecided caption, for the end of a message that names its entry.
@@ -69,13 +69,22 @@ impl dyn Answers + '_ {
 
         let Some(anchor) = anchor else { return Provenance::Undecided(Undecided::Unproven) };
         // The keys of an ended epoch can give its batches any time, which only an honest node's checkpoints contradict.
-        let last_change = anchor.size_at_last_change();
-        if statement.is_before(theft) && last_change.is_none_or(|size| index >= size.value()) {
+        if statement.is_before(theft) && !anchor.has_ended_epoch_of(index) {
             return Provenance::Clean;
         }
         let search = self.date_against(statement, theft, anchor);
+        let has_changed = anchor.size_at_last_change().is_some();
         match (statement.is_before(theft), self.timeline().proves_later(index, theft), search) {
-            (.., Err(failure)) if last_change.is_some() => Provenance::Undecided(Undecided::Failed(failure)),
+            (.., Err(failure)) if has_changed => Provenance::Undecided(Undecided::Failed(failure)),
+            (true, ..)
+                if anchor.has_ended_epoch_of(index)
+                    && self.timeline().proves_later(index, without_skew(theft)) =>
+            {
+                Provenance::Undecided(Undecided::Unproven)
+            }
+            (false, true, _) if has_changed && !self.is_surely_later(index, theft, anchor) => {
+                Provenance::Undecided(Undecided::Unproven)
+            }
             (true, false, _) => Provenance::Clean,
             // A thief can name an early date with the key, and would so undo its owner's corrections and links.
             (false, true, _) if key.shown.revoked_by == Some(Revoker::Itself) => {
@@ -85,5 +94,14 @@ impl dyn Answers + '_ {
             (false, false, Err(failure)) => Provenance::Undecided(Undecided::Failed(failure)),
             (false, false, Ok(())) | (true, true, _) => Provenance::Undecided(Undecided::Unproven),
         }
+    }
+
+    /// Returns false if a proof that an entry is later than a theft may be the work of former members. If it is true, the
+    /// present council's first batch is later still, so keys that were retired before a theft void nothing.
+    fn is_surely_later(&self, index: u64, theft: UnixMillis, anchor: &Anchor) -> bool {
+        let can_confirm =
+            self.has_all_checkpoints() && anchor.size_at_last_change() < Some(self.checkpoint().size());
+        self.timeline().allows_later(index, theft)
+            && (!can_confirm || self.timeline().confirms_later(index, theft, anchor))
     }
 }

@@ -18,7 +18,6 @@ use crate::{
     log::GivenLog,
     lookup::Keys,
     report::Report,
-    statement::Nature,
 };
 
 /// Judges files for a reader who relies on a council, and trusts some keys and federations.
@@ -180,11 +179,8 @@ impl Verifier {
             });
         }
 
-        let claim = Nature::of(verified.statement.predicate_type(), verified.statement.predicate());
         match Attestation::from_envelope(parsed.as_ref().map(Receipt::extra).unwrap_or_default()) {
-            Ok(attestation) => {
-                Judged::Holds(Box::new(Holds { verified, rule, attestation, claim, files: Arc::default() }))
-            }
+            Ok(attestation) => Judged::Holds(Box::new(Holds::new(verified, rule, attestation))),
             Err(error) => unchecked(&error.to_string()),
         }
     }

@@ -122,20 +122,23 @@ export function describePolicy(anchor) {
 /**
  * Returns the time at which a checkpoint was the log's latest. The keys of an ended epoch may have leaked since, and can
  * cosign a genuine checkpoint with today's date. So `asOf` rests on present members alone, and the word of the others
- * is only good for a saved proof, as `formerAsOf`.
+ * is only good for a saved proof, as `formerAsOf`. `isFormer` says that the date of its entries rests on them too.
  * @param {Anchor} anchor
  * @param {Checkpoint} checkpoint
  * @param {ReturnType<typeof endorse>} endorsed
- * @returns {{ asOf: string | null, formerAsOf: string | null }}
+ * @returns {{ asOf: string | null, formerAsOf: string | null, isFormer: boolean }}
  */
 function recency({ history, policy, sizeAtLastChange }, checkpoint, { asOf, cosigned, isAgreed }) {
   const { size } = checkpoint;
-  if (sizeAtLastChange === 0n || size > sizeAtLastChange) return { asOf, formerAsOf: null };
+  if (sizeAtLastChange === 0n || size > sizeAtLastChange) return { asOf, formerAsOf: null, isFormer: false };
 
-  // An idle log's head stays in the ended epoch, and the members that have stayed keep cosigning it.
-  const present = size === sizeAtLastChange ? provenTimes(policy, checkpoint, cosigned, isAgreed).asOf : null;
+  // Of f + 1 present members one is honest, so their dates show that the checkpoint is genuine.
+  const confirmed = provenTimes(policy, checkpoint, cosigned, isAgreed).asOf;
+  // Until the next entry, the head is of the ended epoch, and the members that have stayed keep cosigning it.
+  const present = size === sizeAtLastChange ? confirmed : null;
   // The one key of a grown log's founder can sign any tree for the solo days, so its date is not even reported.
-  return { asOf: present, formerAsOf: present || soleOperator(history, size) ? null : asOf };
+  const isSolo = Boolean(soleOperator(history, size));
+  return { asOf: present, formerAsOf: present || isSolo ? null : asOf, isFormer: !confirmed && !isSolo };
 }
 
 /**
@@ -184,8 +187,19 @@ function endorse(note, checkpoint, policy, hint = "", required = null) {
     cosigners: lines.map(({ name }) => name),
     cosignatures: lines.map(({ name, time }) => ({ name, time: time ? formatSeconds(time) : null })),
   };
-  return { fields, isAgreed, cosigned: [...cosigned], ...times, formerAsOf: /** @type {string | null} */ (null) };
+  const formerAsOf = /** @type {string | null} */ (null);
+  return { fields, isAgreed, cosigned: [...cosigned], ...times, formerAsOf, isFormer: false };
 }
+
+/**
+ * Returns the date that a checkpoint proves for its entries.
+ * @param {{ noLaterThan: string | null, fields: { dated_by: api.DatedBy }, isFormer: boolean }} endorsed
+ * @returns {Pick<api.Valid, "no_later_than" | "dated_by">}
+ */
+export const dateOf = ({ noLaterThan, fields, isFormer }) => ({
+  no_later_than: noLaterThan,
+  dated_by: { ...fields.dated_by, ...(isFormer && { former_members: true }) },
+});
 
 /** @param {string} check @returns {(key: { text: string }) => Failure} */
 const refusal = (check) => (key) => new Failure(check, `the signature in the name of ${key.text} does not verify`);

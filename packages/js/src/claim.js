@@ -1,5 +1,6 @@
 // One receipt, checked: everything between a file's content and the signatures of a log's members.
 
+import { dateOf } from "./anchor.js";
 import { toBytes } from "./bytes.js";
 import { parseCheckpoint } from "./checkpoint.js";
 import { digest } from "./digest.js";
@@ -203,7 +204,7 @@ async function checkReceipt(file, receipt, anchor, options) {
   if (!isIncluded({ ...checkpoint, leaf: leafHash(attestation), index, hashes })) {
     throw new Failure("inclusion", "the entry is not in the checkpoint's tree");
   }
-  const { fields, council, noLaterThan } = endorse(note);
+  const endorsed = endorse(note);
   const { pinned, standing, unwanted } = new Pins(options).identify(attestor, Number(index));
   const operator = soleOperator(anchor.history, checkpoint.size);
 
@@ -224,9 +225,9 @@ async function checkReceipt(file, receipt, anchor, options) {
     subject_name: subject.name,
     renamed: subject.renamed,
     index: Number(index),
-    no_later_than: noLaterThan,
-    ...fields,
-    ...council,
+    ...endorsed.fields,
+    ...dateOf(endorsed),
+    ...endorsed.council,
     ...(operator && { sole_operator: operator }),
   };
   const signed = { id: withdrawalSubject(attestation), index: Number(index), attestation, checkpoint };

@@ -117,8 +117,8 @@ export interface DatedBy {
   /** The outside witnesses that you demand, by their keys' names, each with its own date if it gives one. */
   witnesses: { name: string; time: string | null }[];
   /**
-   * Present and true if the time up to which a saved proof holds is the word of a council that has changed since. Its
-   * former members could have chosen any time.
+   * Present and true if the time is the word of a council that has changed since, and too few present members confirm
+   * it. Its former members could have chosen any time.
    */
   former_members?: boolean;
 }

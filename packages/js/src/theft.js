@@ -3,6 +3,7 @@
 // A receipt proves only that an entry existed by some time. A late one therefore says nothing about a theft, and a node
 // can always make one. The proof of "after" is a batch's own time, which honest members accept only near their clocks.
 
+import { dateOf } from "./anchor.js";
 import { equal, hex, utf8 } from "./bytes.js";
 import { parseCheckpoint } from "./checkpoint.js";
 import { refusalIn, reportOf } from "./failure.js";
@@ -16,9 +17,10 @@ import { Tiles } from "./tiles.js";
 /** @import { Standing } from "./index.js" */
 /** @import { Lookup, Search } from "./lookup.js" */
 /** @import { Source } from "./source.js" */
-/** @typedef {{ size: number, sequence: bigint, time: number, loggedBy?: string | null }} Stamp The batch that made the log grow to a size. */
+/** @typedef {{ size: number, sequence: bigint, time: number, date?: ReturnType<typeof dateOf> }} Stamp The batch that made the log grow to a size. */
 /** @typedef {Pick<Lookup, "source" | "anchor">} Node */
 /** @typedef {Pick<Search, "checkpoint" | "tiles">} Tree */
+/** @typedef {{ batches: Batches, node: Node, tree: Tree }} AtNode */
 /**
  * @typedef {object} Dating What the log's batches say about a signature.
  * @property {"clean" | "void" | "undecided"} status Hiding evidence can only make it undecided.
@@ -37,6 +39,9 @@ const stampOf = ({ size, batch }) =>
 
 /** @param {Stamp} stamp @param {string} since */
 const isLate = ({ time }, since) => time >= Date.parse(since) + SKEW_MS;
+
+/** Returns the time that every batch dated `since` or later is proven to come after. @param {string} since */
+const withoutSkew = (since) => new Date(Date.parse(since) - SKEW_MS).toJSON();
 
 /**
  * @param {Standing | undefined} standing That of the signature's key.
@@ -62,7 +67,7 @@ export class Batches {
   receipts = new Map();
   /** For each date of a theft, the first index that is proven to come after it. @type {Map<string, number>} */
   bounds = new Map();
-  /** What each node has proven, if all are asked. @type {Map<Source, { batches: Batches, tiles: Tiles }>} */
+  /** What each node has proven, if all are asked. @type {Map<Source, AtNode>} */
   byNode = new Map();
 
   /** Takes the batch of a receipt that is known to be of the log's history. @param {Genuine} claim */
@@ -135,34 +140,79 @@ export class Batches {
    * @param {number} index
    * @returns {Promise<Dating>}
    */
-  async seekAtEveryNode({ source: own, others, anchor }, { checkpoint, tiles: ownTiles }, standing, time, index) {
+  async seekAtEveryNode({ source: own, others, anchor }, search, standing, time, index) {
     const since = standing.stolen_since;
-    let isAfter = this.proveLate(index, since);
+    const atNodes = [own, ...others].map((source) => this.at({ source, anchor }, search, source === own));
     const times = [time];
-    /** @param {Source} source */
-    const ask = async (source) => {
-      // Each node's own tiles prove its checkpoints, so that no other can keep them out.
-      const fresh = () => ({
-        batches: new Batches(),
-        tiles: source === own ? ownTiles : new Tiles(source, checkpoint),
-      });
-      const { batches, tiles } = this.byNode.get(source) ?? fresh();
-      this.byNode.set(source, { batches, tiles });
-      try {
-        const stamp = await batches.fetch({ source, anchor }, { checkpoint, tiles }, index);
-        if (!stamp || stamp.size <= index) return false;
-        times.push(stamp.loggedBy ?? null);
-        await batches.fetchAround({ source, anchor }, { checkpoint, tiles }, index, since);
+    /** @param {AtNode} atNode */
+    const ask = async ({ batches, node, tree }) => {
+      const stamp = await batches.fetch(node, tree, index);
+      if (!stamp || stamp.size <= index) return false;
+      times.push(stamp.date?.no_later_than ?? null);
+      if (!isLate(stamp, since)) {
+        // The start of its batch contradicts a false date from before the theft.
+        if (index < anchor.sizeAtLastChange) await batches.fetchAround(node, tree, index, withoutSkew(since));
         return true;
-      } catch (error) {
-        return reportOf(error) && false;
-      } finally {
-        isAfter ||= batches.proveLate(index, since);
       }
+      await batches.fetchAround(node, tree, index, since);
+      if (!confirmsLate([batches], node, tree, index, since)) await batches.fetch(node, tree, firstOfCouncil(node));
+      return true;
     };
-    const hasSucceeded = (await Promise.all([own, ...others].map(ask))).includes(true);
-    if (!hasSucceeded) return { status: "undecided", isOpen: true, hasFailed: true };
-    return datingOf(standing, times.filter(Boolean).sort()[0] ?? null, isAfter, false);
+    const results = await Promise.all(atNodes.map((atNode) => ask(atNode).catch((error) => reportOf(error) && false)));
+    if (!results.includes(true)) return { status: "undecided", isOpen: true, hasFailed: true };
+
+    const all = [this, ...atNodes.map(({ batches }) => batches)];
+    const earliest = times.filter(Boolean).sort()[0] ?? null;
+    const isBefore = !mayBeStolen(standing, earliest);
+    const isAfter = all.some((batches) => batches.proveLate(index, since));
+    const isContradicted = isBefore
+      ? index < anchor.sizeAtLastChange && all.some((batches) => batches.proveLate(index, withoutSkew(since)))
+      : !all.every((batches) => batches.allowLate(index, since)) ||
+        !confirmsLate(all, { anchor }, search, index, since);
+    if (isContradicted) return { status: "undecided", isOpen: true, hasFailed: false };
+    return datingOf(standing, earliest, isAfter, false);
+  }
+
+  /** Whether no batch that covers an entry denies that it came after a time. @param {number} index @param {string} since */
+  allowLate(index, since) {
+    return [...this.stamps.values()].every((stamp) => stamp.size <= index || isLate(stamp, since));
+  }
+
+  /**
+   * Returns what one node has proven. Its own tiles prove its checkpoints, so that no other can keep them out.
+   * @param {Node} node
+   * @param {Tree} search
+   * @param {boolean} isSearched Whether the search is this node's.
+   */
+  at(node, { checkpoint, tiles }, isSearched) {
+    const known = this.byNode.get(node.source) ?? {
+      batches: new Batches(),
+      node,
+      tree: { checkpoint, tiles: isSearched ? tiles : new Tiles(node.source, checkpoint) },
+    };
+    this.byNode.set(node.source, known);
+    return known;
+  }
+
+  /**
+   * Returns the node's date for a receipt's entry, if it proves that the entry was ordered after the receipt's date. A
+   * later receipt alone proves nothing, since any node can make one.
+   * @param {Lookup} lookup
+   * @param {Search} search
+   * @param {Genuine} claim
+   */
+  async dateIfLater(lookup, search, { signed: { index }, verdict: { no_later_than: time, dated_by } }) {
+    if (!time || !search.proof) return null;
+    const { batches, node, tree } = this.at(lookup, search, true);
+    const fetchAll = async () => {
+      const own = await batches.fetch(node, tree, index);
+      await batches.fetchAround(node, tree, index, time);
+      return own;
+    };
+    const own = await fetchAll().catch((error) => reportOf(error) && null);
+    if (!own?.date?.no_later_than || own.size <= index || !isLate(own, time)) return null;
+    if (!batches.proveLate(index, time)) return null;
+    return { ...own.date, dated_by: { ...own.date.dated_by, witnesses: dated_by.witnesses } };
   }
 
   /** Gets an entry's batch, and bisects the earlier entries for the one before. @param {Node} lookup @param {Tree} search @param {number} index @param {string} since */
@@ -194,13 +244,34 @@ export class Batches {
     const { note } = readReceipt(utf8(textOf(answer.receipt)));
     const checkpoint = parseCheckpoint(note.text);
     const { origin, size, root } = checkpoint;
-    const { isAgreed, noLaterThan } = anchor.requiring(null).ruleFor(checkpoint)(note);
-    const batch = isAgreed && stampOf(checkpoint);
-    const stamp = batch && { ...batch, loggedBy: noLaterThan };
+    const endorsed = anchor.requiring(null).ruleFor(checkpoint)(note);
+    const batch = endorsed.isAgreed && stampOf(checkpoint);
+    const stamp = batch && { ...batch, date: dateOf(endorsed) };
     if (!stamp || origin !== head.origin || size === 0n || size > head.size) return null;
     if (!equal(await tiles.rootAt(size), root)) return null;
     this.add(stamp);
     this.receipts.set(index, stamp);
     return stamp;
   }
+}
+
+/** @param {Pick<Node, "anchor">} node */
+const firstOfCouncil = ({ anchor }) => Number(anchor.sizeAtLastChange);
+
+/**
+ * Whether the present council's own batches prove an entry to come after a theft. For an entry of an ended epoch, they must
+ * prove that of the council's first entry, if it has one. So keys that were retired before a theft void nothing.
+ * @param {Batches[]} all
+ * @param {Pick<Node, "anchor">} node
+ * @param {Tree} tree
+ * @param {number} index
+ * @param {string} since
+ */
+function confirmsLate(all, node, { checkpoint }, index, since) {
+  const first = firstOfCouncil(node);
+  if (checkpoint.size <= first) return true;
+  const present = new Batches();
+  present.add({ size: first, sequence: node.anchor.history?.epochs.slice(-1)[0].sequence ?? 0n, time: 0 });
+  for (const stamp of all.flatMap(({ stamps }) => [...stamps.values()])) if (stamp.size > first) present.add(stamp);
+  return present.proveLate(Math.max(index, first), since);
 }

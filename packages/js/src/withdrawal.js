@@ -70,7 +70,9 @@ export async function consult(lookup, claim, isAtHand, context) {
       verdict.no_later_than,
       context.first,
     );
-    known = { ...claim, verdict, dating };
+    const isDoubtful = isAtHand && !claim.unwanted && !lookup.isForWriter && verdict.dated_by.former_members;
+    const later = isDoubtful && (await context.batches.dateIfLater(lookup, search, claim));
+    known = { ...claim, verdict: { ...verdict, ...later }, dating };
     const found = await findWithdrawal(keys, known, context, standing);
     return { ...found, areKeysProven: keys.areProven && standing !== undefined };
   } catch (error) {

@@ -49,6 +49,11 @@ impl Anchor {
         Some(self.history()?.steps().last()?.size)
     }
 
+    /// Returns true if an entry is from before the last change of the council.
+    pub(crate) fn has_ended_epoch_of(&self, index: u64) -> bool {
+        self.size_at_last_change().is_some_and(|size| index < size.value())
+    }
+
     /// Returns the time at which a checkpoint that this anchor has accepted was the log's latest.
     pub fn recency(&self, endorsement: &Endorsement) -> Recency {
         let checkpoint = &endorsement.checkpoint;
@@ -60,7 +65,7 @@ impl Anchor {
             None | Some(Ordering::Greater) => {
                 return Recency { time: by_own_epoch.map(|times| times.as_of), dated_by, superseded: None };
             }
-            // An idle log's head stays in the ended epoch, and the members that have stayed keep cosigning it.
+            // Until the next entry, the head is of the ended epoch, and the members that have stayed keep cosigning it.
             Some(Ordering::Equal) => {
                 let present = self.present_policy().ok();
                 match present.and_then(|present| CosignedTimes::of(endorsement, &present)) {

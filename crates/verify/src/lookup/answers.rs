@@ -68,6 +68,16 @@ pub(crate) trait Answers {
     /// Returns the time by which a statement was logged, if the source has a receipt that proves one.
     fn logged_by(&self, statement: &Statement, anchor: &Anchor) -> Option<Date>;
 
+    /// Returns the source's own date for a receipt's entry, if it proves that the entry was ordered after a time.
+    fn date_if_later(&self, _receipt: &Verified, _time: UnixMillis, _anchor: &Anchor) -> Option<Date> {
+        None
+    }
+
+    /// Returns false if this source can't be asked for further checkpoints. Only a pack has such a limit.
+    fn has_all_checkpoints(&self) -> bool {
+        true
+    }
+
     /// The checkpoints so far that are proven to be in the log's history.
     fn timeline(&self) -> &Timeline;
 

@@ -8,8 +8,8 @@ use std::{cell::RefCell, collections::BTreeMap};
 use jurat_council::internal::standing_subject;
 use jurat_crypto::Digest;
 use jurat_log::{
-    Endorsement, Entry, Nodes as _, Note, Receipt, SubjectProof, UnixMillis,
-    internal::{CosignedTimes, verify_leaf_with},
+    Endorsement, Entry, Nodes as _, Note, Receipt, SubjectProof, TreeSize, UnixMillis,
+    internal::verify_leaf_with,
 };
 use jurat_trust::internal::Topic;
 
@@ -19,7 +19,7 @@ use crate::{
     anchor::checkpoint,
     dated_by::Date,
     source::SharedSource,
-    theft::{Stamp, Timeline},
+    theft::{Stamp, Timeline, without_skew},
     tiles::Tiles,
 };
 
@@ -87,9 +87,26 @@ impl Lookup {
         let covering =
             fetched.values().chain(from_spares.iter()).filter(|checkpoint| checkpoint.size > statement.index);
         let latest =
-            anchor.endorse(&self.log.note).ok().and_then(|(endorsement, times)| date_in(&endorsement, times));
+            anchor.endorse(&self.log.note).ok().and_then(|(endorsement, _)| date_in(&endorsement, anchor));
         let dates = covering.filter_map(|checkpoint| checkpoint.date.clone()).chain(latest);
         self.witnessed(dates.min_by_key(|date| date.time)?, anchor)
+    }
+
+    /// Returns the node's date for an entry, if it proves that the entry was ordered after a time. A later receipt alone proves
+    /// nothing, since any node can make one.
+    pub(super) fn date_after(
+        &self,
+        index: u64,
+        leaf: &Digest,
+        time: UnixMillis,
+        anchor: &Anchor,
+    ) -> Option<Date> {
+        if self.replayed().is_some() {
+            return None;
+        }
+        let own = self.first_covering(leaf, anchor).ok()?.filter(|own| own.is_after(time))?;
+        self.search_before(index, time, anchor).ok()?;
+        own.date.filter(|_| self.dates.timeline.proves_later(index, time))
     }
 
     /// A node's earlier checkpoints have no witnesses. They vouch for an entry only since they cosigned the whole log.
@@ -143,7 +160,24 @@ impl Lookup {
             Failure::Unreachable(format!("the node gives no valid receipt of entry {index}"))
         })?;
         statement.date(own.date.clone().and_then(|date| self.witnessed(date, anchor)));
-        if own.is_after(theft) { self.search_before(index, theft, anchor) } else { Ok(()) }
+        if own.is_after(theft) {
+            self.search_before(index, theft, anchor)?;
+            if self.dates.timeline.proves_later(index, theft)
+                && !self.dates.timeline.confirms_later(index, theft, anchor)
+            {
+                self.fetch_first_of_council(anchor)?;
+            }
+        } else if anchor.has_ended_epoch_of(index) && own.is_after(without_skew(theft)) {
+            // The start of its batch contradicts a false date from before the theft.
+            self.search_before(index, without_skew(theft), anchor)?;
+        }
+        Ok(())
+    }
+
+    /// Fetches the present council's first checkpoint, if the council has changed and logged anything since.
+    fn fetch_first_of_council(&self, anchor: &Anchor) -> Result<(), Failure> {
+        let change = anchor.size_at_last_change().map(TreeSize::value).filter(|change| *change < self.size());
+        change.map_or(Ok(()), |change| self.at_least_of_size(change + 1, anchor).map(drop))
     }
 
     /// Searches around a theft at one node after the other, as far as a statement needs. Fails if every search does.
@@ -206,7 +240,8 @@ impl Lookup {
     /// one before that.
     fn search_around(&self, theft: UnixMillis, anchor: &Anchor) -> Result<(), Failure> {
         let last_before = self.last_size_with(0, anchor, |checkpoint| checkpoint.is_before(theft))?;
-        self.last_size_with(last_before, anchor, |checkpoint| !checkpoint.is_after(theft)).map(drop)
+        self.last_size_with(last_before, anchor, |checkpoint| !checkpoint.is_after(theft))?;
+        self.fetch_first_of_council(anchor)
     }
 
     /// Bisects the sizes above `known` for the last checkpoint that has a property.
@@ -256,7 +291,7 @@ impl Lookup {
         let note = Note::parse(proof.checkpoint()?.as_bytes()).ok()?;
         let rule = anchor.rule(checkpoint(proof.checkpoint()?).as_ref()).ok()?.ok()?;
         let endorsement = rule.check(&note).ok()?;
-        self.certified(&endorsement, Date::of(&endorsement, &rule.policy)).filter(|found| found.size == size)
+        self.certified(&endorsement, Date::of(&endorsement, &rule)).filter(|found| found.size == size)
     }
 
     /// Like [`in_proof`](Self::in_proof), for a node that proves nothing at old sizes. The size chooses the receipts, so
@@ -264,8 +299,8 @@ impl Lookup {
     fn in_receipts(&self, size: u64, anchor: &Anchor) -> Result<Option<Certified>, Failure> {
         for index in (size.saturating_sub(1)..).take(MAX_WITHOUT_RECEIPT) {
             if index >= self.size() {
-                let (endorsement, times) = anchor.endorse(&self.log.note)?;
-                return Ok(self.certified(&endorsement, date_in(&endorsement, times)));
+                let (endorsement, _) = anchor.endorse(&self.log.note)?;
+                return Ok(self.certified(&endorsement, date_in(&endorsement, anchor)));
             }
             let leaf = self.log.reader.node(0, index).map_err(Failure::unreachable)?;
             if let Some(found) = self.first_covering(&leaf, anchor)? {
@@ -287,7 +322,7 @@ impl Lookup {
             let rule = anchor.rule(Some(&checkpoint)).ok()?.ok()?;
             let verified =
                 verify_leaf_with(receipt.as_bytes(), leaf, &rule.policy, &|note| rule.check(note)).ok()?;
-            self.certified(&verified.endorsement, Date::of(&verified.endorsement, &rule.policy))
+            self.certified(&verified.endorsement, Date::of(&verified.endorsement, &rule))
         };
         Ok(self.log.source.receipt(leaf)?.and_then(certify))
     }
@@ -307,8 +342,9 @@ fn asks_every_node(anchor: &Anchor) -> bool {
     anchor.size_at_last_change().is_some()
 }
 
-fn date_in(endorsement: &Endorsement, times: Option<CosignedTimes>) -> Option<Date> {
-    Some(Date { time: times?.no_later_than, by: DatedBy::of(endorsement, times) })
+fn date_in(endorsement: &Endorsement, anchor: &Anchor) -> Option<Date> {
+    let rule = anchor.rule(Some(&endorsement.checkpoint)).ok()?.ok()?;
+    Date::of(endorsement, &rule)
 }
 
 fn leaf_of(statement: &Statement) -> Digest {

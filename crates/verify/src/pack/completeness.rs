@@ -186,9 +186,8 @@ impl Recording {
             self.lists.entry(Tombstone::key_of(&subject)).or_default().push(verified.index);
         }
         self.timeline.add(&verified.endorsement);
-        let logged_by = Date::of(&verified.endorsement, &rule.policy);
-        let claim = Nature::of(statement.predicate_type(), statement.predicate());
-        let holds = Holds { verified, rule, attestation, claim, files: Arc::default() };
+        let logged_by = Date::of(&verified.endorsement, &rule);
+        let holds = Holds::new(verified, rule, attestation);
         self.entries.insert(index, Recorded { holds, logged_by });
         Ok(())
     }

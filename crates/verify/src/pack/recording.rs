@@ -122,6 +122,10 @@ impl Answers for Recording {
         self.entries.get(&statement.index)?.logged_by.clone()
     }
 
+    fn has_all_checkpoints(&self) -> bool {
+        false
+    }
+
     fn timeline(&self) -> &Timeline {
         &self.timeline
     }

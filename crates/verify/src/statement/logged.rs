@@ -15,8 +15,8 @@ use serde_json::value::RawValue;
 use super::{NameCheck, Nature, PLAIN_TYPE, claim, compact, shortened, signed_name};
 use crate::{
     DatedBy,
-    assessment::Assessment,
-    dated_by::{Date, dated_by},
+    assessment::{Assessment, Holds},
+    dated_by::Date,
 };
 
 /// Something that a key said about a file, and that the log contains. If a manifest lists the file, the name and the
@@ -172,8 +172,8 @@ impl Statement {
                 .manifest
                 .as_ref()
                 .map(|it| Endorsed { is_private: it.private, is_of_folder: it.folder }),
-            logged_by: holds.logged_by(),
-            dated_by: dated_by(&holds.verified.endorsement, &holds.rule.policy),
+            logged_by: holds.logged_by,
+            dated_by: holds.dated_by.clone(),
             name: name.clone(),
             predicate_type: predicate_type.into(),
             predicate: predicate.map(Into::into),
@@ -203,6 +203,12 @@ impl Statement {
     /// Returns true if it is proven to be older than a time. If not, it may still be older.
     pub(crate) fn is_before(&self, time: UnixMillis) -> bool {
         self.logged_by.is_some_and(|logged_by| logged_by < time)
+    }
+
+    /// Takes the date of its receipt as the log has left it.
+    pub(crate) fn take_date_of(&mut self, holds: &Holds) {
+        self.logged_by = holds.logged_by;
+        self.dated_by = holds.dated_by.clone();
     }
 
     /// Keeps the earlier of two proven dates.

@@ -7,6 +7,8 @@ use std::{
 
 use jurat_log::{BatchStamp, Endorsement, UnixMillis};
 
+use crate::Anchor;
+
 /// Time by which a batch may be dated ahead of an honest member's clock, in milliseconds. Members refuse to order one
 /// that is further ahead.
 const MAX_CLOCK_SKEW: u64 = 30_000;
@@ -37,6 +39,11 @@ impl Stamp {
 
 const fn is_later(batch: UnixMillis, time: UnixMillis) -> bool {
     batch.0.saturating_sub(MAX_CLOCK_SKEW) >= time.0
+}
+
+/// Returns the time that every batch dated `time` or later is proven to come after.
+pub(crate) const fn without_skew(time: UnixMillis) -> UnixMillis {
+    UnixMillis(time.0.saturating_sub(MAX_CLOCK_SKEW))
 }
 
 /// The stamps of checkpoints that are proven to be in one log's history.
@@ -91,6 +98,27 @@ impl Timeline {
     /// Returns true if the entry at an index can't have been ordered before a time.
     pub(crate) fn proves_later(&self, index: u64, time: UnixMillis) -> bool {
         self.bounds.borrow().range(..=index).rev().any(|(_, batch)| is_later(*batch, time))
+    }
+
+    /// Returns true if no checkpoint that covers an entry denies that it was ordered after a time. Batch times only rise, so
+    /// only former members can make such a checkpoint beside a proof of the opposite.
+    pub(crate) fn allows_later(&self, index: u64, time: UnixMillis) -> bool {
+        self.stamps.borrow().iter().all(|stamp| stamp.size <= index || stamp.is_later_than(time))
+    }
+
+    /// Returns true if the present council's own checkpoints prove an entry to be later than a time. For an entry of an ended
+    /// epoch, they must prove that of the council's first entry.
+    pub(crate) fn confirms_later(&self, index: u64, time: UnixMillis, anchor: &Anchor) -> bool {
+        let Some(step) = anchor.history().and_then(|history| history.steps().last()) else {
+            return self.proves_later(index, time);
+        };
+        let change = Stamp { sequence: step.link.sequence().0, size: step.size.value(), time: UnixMillis(0) };
+        let present = Self::default();
+        present.insert(change);
+        for stamp in self.stamps.borrow().iter().filter(|stamp| stamp.size > change.size) {
+            present.insert(*stamp);
+        }
+        present.proves_later(index.max(change.size), time)
     }
 }
 

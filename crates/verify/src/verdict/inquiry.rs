@@ -166,7 +166,10 @@ impl Inquiry<'_> {
     }
 
     fn add_receipt(&mut self, given: &Assessment, answered: &Assessment) {
-        let Some((holds, statement)) = given.holds.as_ref().zip(Statement::of_receipt(given)) else { return };
+        let Some((holds, mut statement)) = answered.holds.as_ref().zip(Statement::of_receipt(given)) else {
+            return;
+        };
+        statement.take_date_of(holds);
         match self.answers.map(|answers| answers.has_in_history(&holds.verified.endorsement.checkpoint)) {
             None | Some(Ok(true)) => {
                 self.read.insert(statement.index);

@@ -4,9 +4,11 @@ use jurat_api::time::rfc3339_seconds;
 
 use super::{Asked, Way};
 use crate::{
-    Failure, Verifier,
+    Anchor, DatedBy, Failure, Verifier,
     advice::Advice,
     assessment::{Assessment, Holds},
+    dated_by::Date,
+    lookup::Answers,
     report::Report,
     withdrawal::Withdrawal,
 };
@@ -45,6 +47,10 @@ pub(super) fn answer(given: &Assessment, verifier: &Verifier, asked: Option<Aske
         (None, None) => {}
     }
 
+    if let Some(answers) = answers.filter(|_| line.report.index.is_some()) {
+        correct_date(&mut line, answers, &verifier.anchor);
+    }
+
     // A report of a failed check has no index, and says nothing about the receipt.
     if let Some(operator) = verifier.anchor.sole_operator(checkpoint).filter(|_| line.report.index.is_some())
     {
@@ -56,6 +62,17 @@ pub(super) fn answer(given: &Assessment, verifier: &Verifier, asked: Option<Aske
     line
 }
 
+/// Replaces a date that only former members give, if the log proves that the entry was ordered later.
+fn correct_date(line: &mut Assessment, answers: &dyn Answers, anchor: &Anchor) {
+    let Some(holds) = line.holds.as_mut().filter(|holds| holds.dated_by.former_members) else { return };
+    let later = holds.logged_by.and_then(|time| answers.date_if_later(&holds.verified, time, anchor));
+    let Some(Date { time, by }) = later else { return };
+    holds.logged_by = Some(time);
+    holds.dated_by = DatedBy { witnesses: std::mem::take(&mut holds.dated_by.witnesses), ..by };
+    line.report.no_later_than = Some(rfc3339_seconds(time.0 / 1000));
+    line.report.dated_by = holds.dated_by.clone();
+}
+
 fn looked_up(mut report: Report, holds: &Holds, asked: Asked<'_>) -> Report {
     let manifest = report.manifest.take();
     let extended = asked.answers.map_err(Failure::clone).and_then(|answers| {
@@ -65,7 +82,7 @@ fn looked_up(mut report: Report, holds: &Holds, asked: Asked<'_>) -> Report {
     match extended {
         Ok(Some(answers)) => {
             report.attestor_key = answers.keys().and_then(|keys| {
-                keys.standing(holds.verified.attestor.key(), holds.verified.index.value(), holds.logged_by())
+                keys.standing(holds.verified.attestor.key(), holds.verified.index.value(), holds.logged_by)
             });
             report.erased_by = answers.erased_by(&holds.verified);
             report = report.with_withdrawal(answers.withdrawal(&holds.attestation));

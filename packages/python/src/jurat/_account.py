@@ -22,7 +22,7 @@ class DatedBy:
     witnesses: tuple[WitnessDate, ...] = ()
     """The outside witnesses that you demand, and that have cosigned."""
     former_members: bool = False
-    """`True` if the time up to which a saved proof holds is the word of a council that has changed since.
+    """`True` if the time is the word of a council that has changed since, and too few present members confirm it.
 
     Its former members could have chosen any time.
     """

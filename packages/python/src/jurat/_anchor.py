@@ -40,6 +40,13 @@ class Endorsement:
     epoch: int | None = None
     former_as_of: str | None = None
     """In place of `as_of`, the word of an ended epoch's members. It is only good for a saved proof."""
+    is_former: bool = False
+    """Whether the date of its entries rests on former members alone."""
+
+    @property
+    def entries_dated_by(self) -> DatedBy:
+        """Those who vouch for `no_later_than`."""
+        return replace(self.dated_by, former_members=self.is_former)
 
 
 class Anchor:
@@ -113,6 +120,11 @@ def size_at_last_change(anchor: Anchor) -> int:
     return anchor._history.epochs[-1].size if anchor._history else 0
 
 
+def sequence_at_last_change(anchor: Anchor) -> int:
+    """The sequence of the batch with the last change of the council, or 0 if it has never changed."""
+    return anchor._history.epochs[-1].sequence if anchor._history else 0
+
+
 def sole_operator(anchor: Anchor, checkpoint: Checkpoint) -> str | None:
     return anchor._history.sole_operator(checkpoint.size) if anchor._history else None
 
@@ -146,13 +158,15 @@ def _with_recency(anchor: Anchor, checkpoint: Checkpoint, endorsed: Endorsement)
     change = size_at_last_change(anchor)
     if not change or checkpoint.size > change:
         return endorsed
-    if checkpoint.size == change:
-        # An idle log's head stays in the ended epoch, and the members that have stayed keep cosigning it.
-        _, as_of = proven_times(anchor._policy, checkpoint, endorsed.cosigned, endorsed.is_agreed)
-        if as_of:
-            return replace(endorsed, as_of=as_of)
+    # Of f + 1 present members one is honest, so their dates show that the checkpoint is genuine.
+    _, confirmed = proven_times(anchor._policy, checkpoint, endorsed.cosigned, endorsed.is_agreed)
+    if confirmed and checkpoint.size == change:
+        # Until the next entry, the head is of the ended epoch, and the members that have stayed keep cosigning it.
+        return replace(endorsed, as_of=confirmed)
     # The one key of a grown log's founder can sign any tree for the solo days, so its date is not even reported.
-    return replace(endorsed, as_of=None, former_as_of=None if sole_operator(anchor, checkpoint) else endorsed.as_of)
+    if sole_operator(anchor, checkpoint):
+        return replace(endorsed, as_of=None)
+    return replace(endorsed, as_of=None, former_as_of=endorsed.as_of, is_former=not confirmed)
 
 
 def _endorse(

@@ -209,7 +209,7 @@ class Checker:
             origin=checkpoint.origin,
             batch_time=endorsement.batch_time,
             no_later_than=endorsement.no_later_than,
-            dated_by=endorsement.dated_by,
+            dated_by=endorsement.entries_dated_by,
             cosignatures=endorsement.cosignatures,
             epoch=endorsement.epoch,
             network=self.anchor.network,

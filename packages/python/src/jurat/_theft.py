@@ -5,11 +5,13 @@ can always make one. The proof of "after" is a batch's own time, which honest me
 """
 
 import contextlib
+import datetime
 from collections.abc import Iterable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Literal, NamedTuple
 
-from ._anchor import requiring, rule_for, size_at_last_change
+from ._account import DatedBy
+from ._anchor import requiring, rule_for, sequence_at_last_change, size_at_last_change
 from ._checkpoint import BATCH, Checkpoint, parse_checkpoint
 from ._identity import Standing, may_be_stolen
 from ._json import object_in, text_of
@@ -17,6 +19,7 @@ from ._lookup import Search
 from ._receipt import read_receipt
 from ._text import Failure
 from ._time import format_milliseconds, is_before
+from ._verdict import Verdict
 
 # Time by which honest members let a batch be dated ahead of their clocks.
 SKEW_MS = 30_000
@@ -43,6 +46,7 @@ class _Stamp(NamedTuple):
     earliest: str
     """No honest member accepted the batch before this time."""
     logged_by: str | None = None
+    dated_by: DatedBy = DatedBy()
 
     def is_late(self, since: str) -> bool:
         # A date that can't be read is before no other, and must void nothing.
@@ -54,6 +58,15 @@ def _stamp_of(checkpoint: Checkpoint) -> _Stamp | None:
         return None
     _, sequence, _ = checkpoint.extensions[0].removeprefix(BATCH).split(" ")
     return _Stamp(checkpoint.size, int(sequence), format_milliseconds(max(0, checkpoint.batch_time - SKEW_MS)))
+
+
+def _without_skew(since: str) -> str:
+    """The time that every batch dated `since` or later is proven to come after."""
+    try:
+        time = datetime.datetime.fromisoformat(since.replace("Z", "+00:00"))
+    except ValueError:
+        return since
+    return format_milliseconds(max(0, round(time.timestamp() * 1000) - SKEW_MS))
 
 
 def _dating_of(standing: Standing | None, time: str | None, *, is_late: bool, lacks_receipt: bool) -> Dating:
@@ -132,21 +145,80 @@ class Batches:
         Former members can sign a true tree with another time, so no node's word is final. One that is down contradicts
         nothing.
         """
-        if not self._by_node:
-            self._by_node = [(Batches(), each) for each in (search, *map(search.at, search.lookup.others))]
+        is_ended = index < size_at_last_change(search.lookup.anchor)
         times = [time]
         has_succeeded = False
-        for batches, at_node in self._by_node:
+        for batches, at_node in self._at_nodes(search):
             with contextlib.suppress(Failure):
                 stamp = batches._fetch(at_node, index)
-                if stamp and stamp.size > index:
-                    times.append(stamp.logged_by)
+                if not stamp or stamp.size <= index:
+                    continue
+                times.append(stamp.logged_by)
+                if stamp.is_late(since):
                     batches._fetch_around(at_node, index, since)
-                    has_succeeded = True
+                    if not Batches._confirm_late([batches], search, index, since):
+                        batches._fetch(at_node, size_at_last_change(search.lookup.anchor))
+                elif is_ended:
+                    # The start of its batch contradicts a false date from before the theft.
+                    batches._fetch_around(at_node, index, _without_skew(since))
+                has_succeeded = True
         if not has_succeeded:
             return Dating("undecided", is_open=True, has_failed=True)
-        is_late = any(each._prove_late(index, since) for each in (self, *(batches for batches, _ in self._by_node)))
-        return _dating_of(standing, min(filter(None, times), default=None), is_late=is_late, lacks_receipt=False)
+
+        everywhere = [self, *(batches for batches, _ in self._by_node)]
+        earliest = min(filter(None, times), default=None)
+        if may_be_stolen(standing, earliest):
+            is_allowed = all(each._allow_late(index, since) for each in everywhere)
+            is_contradicted = not (is_allowed and Batches._confirm_late(everywhere, search, index, since))
+        else:
+            is_contradicted = is_ended and any(each._prove_late(index, _without_skew(since)) for each in everywhere)
+        if is_contradicted:
+            return Dating("undecided", is_open=True)
+        is_late = any(each._prove_late(index, since) for each in everywhere)
+        return _dating_of(standing, earliest, is_late=is_late, lacks_receipt=False)
+
+    def _at_nodes(self, search: Search) -> "list[tuple[Batches, Search]]":
+        """What each node has proven, beginning with the one that was searched."""
+        if not self._by_node:
+            self._by_node = [(Batches(), each) for each in (search, *map(search.at, search.lookup.others))]
+        return self._by_node
+
+    def _allow_late(self, index: int, since: str) -> bool:
+        """Whether no batch that covers an entry denies that it came after a time."""
+        return all(stamp.size <= index or stamp.is_late(since) for stamp in self._stamps.values())
+
+    @staticmethod
+    def _confirm_late(everywhere: "Iterable[Batches]", search: Search, index: int, since: str) -> bool:
+        """Whether the present council's own batches prove an entry to come after a theft.
+
+        For an entry of an ended epoch, they must prove that of the council's first entry, if it has one. So keys that
+        were retired before a theft void nothing.
+        """
+        anchor = search.lookup.anchor
+        change = _Stamp(size_at_last_change(anchor), sequence_at_last_change(anchor), format_milliseconds(0))
+        if search.checkpoint.size <= change.size:
+            return True
+        later = (stamp for each in everywhere for stamp in each._stamps.values() if stamp.size > change.size)
+        present = Batches()
+        present._stamps = {stamp.sequence: stamp for stamp in (change, *later)}
+        return present._prove_late(max(index, change.size), since)
+
+    def with_true_date(self, search: Search, verdict: Verdict, index: int) -> Verdict:
+        """Gives a receipt the node's date, if the node proves that its entry was ordered after the receipt's date.
+
+        A later receipt alone proves nothing, since any node can make one.
+        """
+        time = verdict.no_later_than
+        if not time or not search.proof:
+            return verdict
+        batches, at_node = self._at_nodes(search)[0]
+        with contextlib.suppress(Failure):
+            own = batches._fetch(at_node, index)
+            batches._fetch_around(at_node, index, time)
+            if own and own.logged_by and own.size > index and own.is_late(time) and batches._prove_late(index, time):
+                dated_by = replace(own.dated_by, witnesses=verdict.dated_by.witnesses)
+                return replace(verdict, no_later_than=own.logged_by, dated_by=dated_by)
+        return verdict
 
     def _fetch_around(self, search: Search, index: int, since: str) -> None:
         """Gets an entry's batch, and bisects the earlier entries for the one before."""
@@ -184,5 +256,7 @@ class Batches:
         is_covered = checkpoint.origin == head.origin and 0 < checkpoint.size <= head.size
         if endorsed.is_agreed and is_covered and search.tiles.root_at(checkpoint.size) == checkpoint.root:
             stamp = self.note(checkpoint)
-            self._receipts[index] = stamp and stamp._replace(logged_by=endorsed.no_later_than)
+            self._receipts[index] = stamp and stamp._replace(
+                logged_by=endorsed.no_later_than, dated_by=endorsed.entries_dated_by
+            )
         return self._receipts[index]

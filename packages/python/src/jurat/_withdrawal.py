@@ -64,6 +64,8 @@ def consult(lookup: Lookup, claim: Genuine, first: int, context: Context, *, is_
         standing = _credible(keys.standing(claim.attestation.attestor.key), verdict.attestor_key)
         verdict = with_standing(verdict, standing)
         dating = context.batches.seek(search, verdict.attestor_key, verdict.no_later_than, first)
+        if is_at_hand and not claim.unwanted and lookup.passes is None and verdict.dated_by.former_members:
+            verdict = context.batches.with_true_date(search, verdict, claim.index)
         known = replace(claim, verdict=verdict, dating=dating)
         was_enrolled = _was_enrolled(search, standing, first, context.pins)
         found = _find_withdrawal(keys, known, standing, was_enrolled, context.batches)

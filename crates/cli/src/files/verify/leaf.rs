@@ -69,7 +69,7 @@ pub(super) fn run(leaf: &Digest, receipt: &Path, trust: &Trust<'_>, output: Outp
         dated_by: DatedBy::default(),
         cosigners: Vec::new(),
     };
-    let (verified, policy, _) = match verified {
+    let (verified, policy, anchor) = match verified {
         Ok(verified) => verified,
         Err(failed) => {
             let complaint = complaint(&leaf.to_string(), failed.checked, failed.check, &failed.reason);
@@ -90,10 +90,11 @@ pub(super) fn run(leaf: &Digest, receipt: &Path, trust: &Trust<'_>, output: Outp
     verdict.origin = Some(origin.to_string());
     verdict.batch_time = verified.batch.map(|batch| rfc3339(batch.time.0));
     verdict.no_later_than = no_later_than(endorsement, &policy);
-    verdict.dated_by = dated_by(endorsement, &policy);
+    verdict.dated_by = dated_by(endorsement, &anchor);
     verdict.cosigners = endorsement.cosigners.iter().map(|cosigner| name(cosigner, &policy)).collect();
     output.result(&verdict, || {
-        let (ordered, cosigned) = (ordered(endorsement, &policy), cosigned_by(endorsement, &policy));
+        let ordered = ordered(endorsement, verdict.no_later_than.as_deref(), &verdict.dated_by);
+        let cosigned = cosigned_by(endorsement, &policy);
         let origin = names::printable(origin.as_str());
         format!("{leaf}: valid\n{ordered}  log          {origin}, entry {index} of {size}\n{cosigned}")
     });

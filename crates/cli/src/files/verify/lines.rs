@@ -28,9 +28,8 @@ pub(super) fn backers(dated_by: &DatedBy) -> String {
 }
 
 /// Returns the lines with the time by which the entry was ordered.
-pub(super) fn ordered(endorsement: &Endorsement, policy: &Policy) -> String {
-    let dated_by = dated_by(endorsement, policy);
-    let time = match no_later_than(endorsement, policy) {
+pub(super) fn ordered(endorsement: &Endorsement, no_later_than: Option<&str>, dated_by: &DatedBy) -> String {
+    let time = match no_later_than {
         Some(time) if dated_by.operator.is_some() => line("ordered", &format!("no later than {time}")),
         Some(time) => line("ordered", &format!("no later than {time}, by the members' clocks")),
         None if endorsement.checkpoint.extension_lines().next().is_some() => line(
@@ -39,7 +38,7 @@ pub(super) fn ordered(endorsement: &Endorsement, policy: &Policy) -> String {
         ),
         None => String::new(),
     };
-    time + &backers(&dated_by)
+    time + &backers(dated_by)
 }
 
 pub(super) fn cosigned_by(endorsement: &Endorsement, policy: &Policy) -> String {

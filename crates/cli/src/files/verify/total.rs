@@ -154,6 +154,9 @@ impl Trusted {
         let check = verdict.as_of().zip(answer::checked(verdict));
         self.oldest_check = self.oldest_check.take().into_iter().chain(check).min();
         self.caveats.extend(verdict.vouchers().map(|words| line("backed by", &words)));
+        if verdict.statement().is_some_and(|it| it.dated_by().former_members) {
+            self.caveats.insert(line("dated by", "former members or keys alone, for one or more files"));
+        }
         self.caveats.extend(answer::not_checked(verdict));
         let types = verdict.further_statements().map(|it| shortened(it.predicate_type()));
         self.caveats.extend(types.map(|kind| line("also states", &kind)));

@@ -78,7 +78,7 @@ fn genuine(report: &Report, Holds { verified, rule, .. }: &Holds) -> String {
     text += &statement(report, verified);
 
     let checkpoint = &verified.endorsement.checkpoint;
-    text += &ordered(&verified.endorsement, &rule.policy);
+    text += &ordered(&verified.endorsement, report.no_later_than.as_deref(), &report.dated_by);
     text +=
         &line("log", &format!("{}, entry {} of {}", checkpoint.origin(), verified.index, checkpoint.size()));
     if let Some(decision) = report.erased_by {
