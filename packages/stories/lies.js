@@ -52,14 +52,14 @@ const isReplaced = ({ account }, mayBeDoubtful) =>
   account?.authors.some((author) => author.replaced_by || (mayBeDoubtful && author.doubtful_correction));
 
 /** @param {Answer} answer */
-const gistOf = (answer) => ({
+export const gistOf = (answer) => ({
   outcome: answer.outcome,
   isYes: Boolean(answer.isYes),
   words: answer.outcome === "trusted" ? wordsIn(answer) : null,
 });
 
 /** @param {Answer} answer @param {Answer} honest */
-function isBetter(answer, honest) {
+export function isBetter(answer, honest) {
   if (answer.outcome !== "trusted" && !answer.isYes) return false;
   if (isReplaced(honest, false) && !isReplaced(answer, true)) return true;
   const [one, other] = [answer, honest].map(gistOf);
@@ -92,7 +92,11 @@ export class Trial {
     const { t, stage } = this;
     this.liar ??= await new Liar().start(t, stage.url);
     this.honest ??= await new Liar().start(t, stage.url);
-    for (const relay of [this.liar, this.honest]) relay.replies.clear();
+    for (const relay of [this.liar, this.honest]) {
+      // A solo log moves when it gets a new key.
+      relay.node = stage.url;
+      relay.replies.clear();
+    }
     const checkpoint = await get(`${stage.url}/checkpoint?certified`);
     this.states.push({ size: sizeOf(checkpoint), checkpoint, model });
   }

@@ -3,7 +3,6 @@
 
 import assert from "node:assert/strict";
 import { execFile, spawn } from "node:child_process";
-import { createPrivateKey, hkdfSync, sign } from "node:crypto";
 import { once } from "node:events";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
@@ -17,13 +16,13 @@ import { promisify } from "node:util";
 import { attest, judge, readKey, verify, verifyProof } from "../js/src/index.js";
 import { leafHash, parseAttestation } from "../js/src/statement.js";
 import { freeAddress } from "../js/test/ports.js";
+import { signedNote } from "./node-keys.js";
 
 const { JURAT_BIN, JURAT_PYTHON = "python3" } = process.env;
 const ORIGIN = "log.example/council";
 const FOUNDERS = ["node-1", "node-2", "node-3", "node-4"];
 const [RETIRED, FAULTY, HONEST] = FOUNDERS;
 const LONG_AGO = 1_500_000_000;
-const PKCS8_PREFIX = Buffer.from("302e020100300506032b657004220420", "hex");
 
 const beside = (path) => fileURLToPath(new URL(path, import.meta.url));
 const get = (url, options) => fetch(url, { headers: { connection: "close" }, ...options });
@@ -94,24 +93,11 @@ function start(name) {
   processes.push(spawn(JURAT_BIN, ["run", `council/${name}`], { cwd: folder, stdio: "ignore" }));
 }
 
-/** Returns a founder's signature by its key for the log or for cosigning, with the key's id. */
-function signAs(name, use, message) {
-  const seed = Buffer.from(/^JURAT\+SEED\+[^+]*\+(.*)$/m.exec(read(`council/${name}/node.key`))[1], "base64");
-  const secret = Buffer.from(hkdfSync("sha256", seed, "", `jurat/v1/key/${use}`, 32));
-  const key = createPrivateKey({ key: Buffer.concat([PKCS8_PREFIX, secret]), format: "der", type: "pkcs8" });
-  const member = JSON.parse(read("council/genesis.json")).members.find((member) => member.name === name);
-  return { id: Buffer.from(member[use].split("+")[1], "hex"), signature: sign(null, Buffer.from(message), key) };
-}
-
 /** Returns a checkpoint's note with one cosignature for each founder in `dates`, in seconds. */
 function noteOf(text, dates) {
-  const line = (name, ...parts) => `\u2014 ${name} ${Buffer.concat(parts).toString("base64")}\n`;
-  const log = signAs(FAULTY, "log", text);
-  const cosignatures = Object.entries(dates).map(([name, seconds]) => {
-    const { id, signature } = signAs(name, "cosign", `cosignature/v1\ntime ${seconds}\n${text}`);
-    return line(`${ORIGIN}/${name}`, id, Buffer.from(seconds.toString(16).padStart(16, "0"), "hex"), signature);
-  });
-  return `${text}\n${line(ORIGIN, log.id, log.signature)}${cosignatures.join("")}`;
+  const keyOf = (name) => read(`council/${name}/node.key`);
+  const cosigners = Object.entries(dates).map(([name, seconds]) => ({ name, key: keyOf(name), seconds }));
+  return signedNote(text, keyOf(FAULTY), cosigners);
 }
 
 /** Replaces the signatures of the note with which a receipt, a proof or a checkpoint ends. */

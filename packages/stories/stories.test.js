@@ -6,8 +6,10 @@ import { after, before, describe, mock, test } from "node:test";
 import { isDeepStrictEqual } from "node:util";
 import { digest, fingerprint } from "../js/src/index.js";
 import { skip } from "../js/test/log.js";
+import { ChangingStage } from "./changes.js";
 import { Desk } from "./desk.js";
 import { drawStory, FORMS, PLOTS, WEIGHTS, WRITERS } from "./draw.js";
+import { drawChanges, Forgeries } from "./forgeries.js";
 import { Trial } from "./lies.js";
 import { isFolder, modelOf } from "./model.js";
 import { Month, warnings } from "./month.js";
@@ -27,9 +29,12 @@ import { Week } from "./week.js";
 /** These few stories reach all that is wanted. After a change of draw.js, it may take other seeds. */
 const DEFAULT_SEEDS = [3, 4, 7, 12, 25, 26, 41, 95];
 const DEFAULT_THEFTS = [26, 8, 58, 96, 224];
+/** Thefts at a log that changes its keys: a solo log for an odd seed, and a council for an even one. */
+const DEFAULT_CHANGES = [26, 53, 743];
 /** From this number on, any seed is very likely to reach everything. */
 const MANY_STORIES = 200;
 const MAX_WEEKS = 30;
+const MAX_CHANGING = 40;
 
 const { JURAT_STORY_SEED, JURAT_STORIES, JURAT_BIN, JURAT_PYTHON = "python3" } = process.env;
 const first = Number(JURAT_STORY_SEED ?? 1);
@@ -38,6 +43,7 @@ assert.ok(Number.isSafeInteger(first) && Number.isSafeInteger(count) && count > 
 const isDefault = JURAT_STORY_SEED === undefined && JURAT_STORIES === undefined;
 const seeds = isDefault ? DEFAULT_SEEDS : Array.from({ length: count }, (_, offset) => first + offset);
 const thefts = isDefault ? DEFAULT_THEFTS : seeds;
+const changing = isDefault ? DEFAULT_CHANGES : seeds.slice(0, MAX_CHANGING);
 
 /** Some questions must have these traits, and some events these kinds. */
 const WANTED = [
@@ -75,6 +81,15 @@ const WANTED_OF_THEFTS = ["a clean", "an undecided", "a void"].flatMap((standing
   `${standing} caption of a stolen key is the last`,
   `${standing} link of a stolen key leads to a finding`,
 ]);
+
+/** These effects show that the forger's signatures hold. */
+const WANTED_OF_FORGERIES = [
+  "a council at a change is stale",
+  "a lone forger misdates a statement in a council",
+  "a lone forger misdates a statement in a solo log",
+  "a pack's entry is replaced",
+  "a solo log at a change is stale",
+];
 
 /** Returns the event that logged an entry, provided that the date beside it is that entry's, or may be later. */
 function eventOf({ index, no_later_than: shown }, stage, mayBeLate = () => false) {
@@ -172,14 +187,27 @@ const briefly = (fields) =>
     .map(([name, value]) => (value === true ? name : `${name}=${value}`))
     .join(" ");
 
-/** Returns all faults, with the story up to the last of them. */
-async function play(t, seed, plot, python) {
-  const stage = new Stage(python);
+/**
+ * Returns all faults, with the story up to the last of them.
+ * @param {ReturnType<typeof drawChanges>} changes The moments at which the log changes its keys.
+ */
+async function play(t, seed, plot, python, changes = []) {
+  const hasChanges = changes.length > 0;
+  const stage = hasChanges ? new ChangingStage(python, seed % 2 === 1) : new Stage(python);
+  const forgeries = new Forgeries(t, stage, seed);
   const trial = new Trial(t, stage, seed);
   const chapters = drawStory(seed, plot);
   const told = [];
   const played = [];
   const faults = [];
+  let changedAt = 0;
+  async function changeAt(moment) {
+    if (!changes.includes(moment)) return;
+    told.push(stage.isSolo ? "  the log gets a new key" : "  the council replaces a member");
+    await stage.change();
+    changedAt = Date.now();
+    await trial.remember(modelOf(played));
+  }
   try {
     await stage.start();
     stage.write("council.json", stage.anchor);
@@ -187,6 +215,7 @@ async function play(t, seed, plot, python) {
       await stage.beginChapter(isLate);
       told.push(`chapter ${chapter}${isLate ? ", after the allowed skew" : ""}`);
       for (const event of events) {
+        if (event === chapters.at(-1).events.at(-1)) await changeAt("before the report");
         const { kind, chapter: _, chaptersPast: __, ...details } = event;
         told.push(`  ${stage.at + 1}: ${kind} ${briefly(details)}`);
         // On a slow machine, more time passes than was drawn.
@@ -197,21 +226,31 @@ async function play(t, seed, plot, python) {
         await trial.remember(modelOf(played));
       }
 
+      await changeAt(chapter);
+
       const model = modelOf(played);
       for (const [number, { traits, ...question }] of questions.entries()) {
         const reader = new Reader(stage, question, `reader-${chapter}-${number}`);
         await reader.prepare((held) => isFolder(model.statements[held]));
         const found = await faultsOf(t, reader, model);
         const isCrucial = plot.endsInTheft && traits.some((trait) => /a clean|reaches new sizes/.test(trait));
-        found.push(...(await trial.lieToReader(reader, isCrucial)));
+        found.push(...(await trial.lieToReader(reader, isCrucial && !hasChanges)));
+        if (hasChanges) {
+          const { key, since } = played.at(-1);
+          const time = Date.parse(stage.dates[since ?? 0]);
+          const indexes = model.statements.flatMap((one) => (one.key === key ? stage.evidence[one.number].index : []));
+          const isDecisive = traits.some((trait) => trait.includes("of a stolen key"));
+          found.push(...(await forgeries.lieToReader(reader, { time, indexes, isLast: changedAt < time }, isDecisive)));
+        }
         if (found.length > 0) told.push(`  ASK ${briefly(question)}`, ...found.map(({ line }) => `    ${line}`));
         faults.push(...found);
       }
     }
     const hasCrucialCaption = chapters.at(-1).questions.some(({ traits }) => /(clean|undecided) caption/.test(traits));
     const found = [
-      ...(await trial.lieToWriters(plot.endsInTheft && hasCrucialCaption)),
-      ...(await trial.lieToSearches(plot.endsInTheft)),
+      // After a change, a writer would turn to the newcomer, and so log what the relay keeps back.
+      ...(hasChanges ? [] : await trial.lieToWriters(plot.endsInTheft && hasCrucialCaption)),
+      ...(await trial.lieToSearches(plot.endsInTheft && !hasChanges)),
     ];
     told.push(...found.map(({ line }) => `  ${line}`));
     faults.push(...found);
@@ -237,14 +276,18 @@ describe("generated stories", { skip, concurrency: availableParallelism() + 1 },
     ...thefts.map((seed) => [`the theft of seed ${seed}`, seed, PLOTS.theft]),
     ...seeds.map((seed) => [`seed ${seed}`, seed, PLOTS.any]),
   ];
-  for (const [name, seed, plot] of stories) {
-    test(name, async (t) => {
-      const report = await play(t, seed, plot, python);
-      const settings = `JURAT_STORY_SEED=${seed} JURAT_STORIES=1 JURAT_BIN=${JURAT_BIN} JURAT_PYTHON=${JURAT_PYTHON}`;
-      const again = `To repeat it: ${settings} node --test packages/stories/stories.test.js`;
-      if (report.length > 0) throw new Error([...report, "", again].join("\n"));
-    });
+  async function check(t, seed, plot, changes) {
+    const report = await play(t, seed, plot, python, changes);
+    const settings = `JURAT_STORY_SEED=${seed} JURAT_STORIES=1 JURAT_BIN=${JURAT_BIN} JURAT_PYTHON=${JURAT_PYTHON}`;
+    const again = `To repeat it: ${settings} node --test packages/stories/stories.test.js`;
+    if (report.length > 0) throw new Error([...report, "", again].join("\n"));
   }
+
+  test("a liar with retired keys", async (t) => {
+    for (const seed of changing) await t.test(`seed ${seed}`, (t) => check(t, seed, PLOTS.theft, drawChanges(seed)));
+    if (isDefault) assert.deepEqual([...Forgeries.reached].sort(), WANTED_OF_FORGERIES);
+  });
+  for (const [name, seed, plot] of stories) test(name, (t) => check(t, seed, plot));
 
   test("a thief's caption in the middle of a batch is void", (t) => batchOfThief(t, python));
   test("a liar hides no theft from a reader without pins beside an honest node", (t) =>
