@@ -122,10 +122,11 @@ pub fn main() -> ExitCode {
             print(panic);
         }
     }));
+    jurat_verify::internal::Advice::use_wording(shared::advice::with_flags);
     #[cfg_attr(not(unix), expect(unused_variables, reason = "files have no owners there"))]
     let (arguments, matches, context) = match read_arguments() {
         Ok(read) => read,
-        Err(error) => return explain(&error),
+        Err(error) => return explain(&with_printable_words(error)),
     };
     #[cfg(unix)]
     let _handover = shared::handover::Handover::begin(&matches);
@@ -231,6 +232,20 @@ fn without_empty_variables(command: clap::Command) -> clap::Command {
         |arg: &clap::Arg| arg.get_env().and_then(std::env::var_os).is_some_and(|value| value.is_empty());
     let command = command.mut_args(|arg| if is_empty(&arg) { arg.env(None::<&'static str>) } else { arg });
     command.mut_subcommands(without_empty_variables)
+}
+
+/// Escapes the typed words that an error quotes. A wildcard may have put a stranger's file name among them.
+fn with_printable_words(mut error: clap::Error) -> clap::Error {
+    for kind in [ContextKind::InvalidArg, ContextKind::InvalidValue, ContextKind::InvalidSubcommand] {
+        if let Some(ContextValue::String(word)) = error.get(kind).cloned()
+            && word.contains('\n')
+        {
+            error.insert(kind, ContextValue::String(names::printable(&word)));
+            // The tip repeats the word.
+            error.remove(ContextKind::Suggested);
+        }
+    }
+    error
 }
 
 /// Prints help, the version, or an error in the arguments; the exit code for errors is 2, by clap's own

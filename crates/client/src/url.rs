@@ -2,8 +2,9 @@
 
 use std::net::IpAddr;
 
-use hyper::Uri;
 pub use jurat_api::url::{escape, unescape};
+
+use crate::outgoing::reticulum::host_of;
 
 /// Refuses a URL whose host is a mistyped onion name or Reticulum destination.
 pub fn check_onion(url: &str) -> Result<(), String> {
@@ -22,10 +23,6 @@ pub fn check_peer(address: &str) -> Result<(), String> {
         return Err(format!("{address} is a URL: members reach each other at HOST:PORT, such as {rest}"));
     }
     check_host(address, address.rsplit_once(':').map_or(address, |(host, _)| host))
-}
-
-fn host_of(url: &str) -> Option<String> {
-    url.parse::<Uri>().ok().and_then(|url| url.host().map(str::to_owned))
 }
 
 fn check_host(address: &str, host: &str) -> Result<(), String> {

@@ -2,7 +2,7 @@
 
 use std::{fmt, path::Path};
 
-use crate::printable;
+use crate::{built, printable};
 
 /// The start of a command's line.
 pub(crate) const INDENT: &str = "    ";
@@ -80,7 +80,9 @@ impl Command {
     /// Returns the command indented on a line of its own, to end a message with.
     #[must_use]
     pub fn line(&self) -> String {
-        format!("\n{INDENT}{self}")
+        let line = format!("{INDENT}{self}");
+        built::insert(&line);
+        format!("\n{line}")
     }
 }
 

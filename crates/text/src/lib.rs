@@ -2,6 +2,7 @@
 //!
 #![cfg_attr(any(doc, doctest), doc = include_str!("../README.md"))]
 
+mod built;
 mod command;
 mod message;
 mod terminal;

@@ -3,17 +3,18 @@
 use std::{fmt, path::Path};
 
 use crate::{
-    Command,
+    Command, built,
     command::{INDENT, NODE_DIR, quoted, quoted_path},
     printable,
 };
 
-/// The programs whose commands count in a message. Its text may come from a stranger's node.
+/// The programs that a node advises. The node may be a stranger's.
 const PROGRAMS: &[&str] = &["jurat", "chmod", "chown", "journalctl", "systemctl", "touch"];
 
-/// A message that was read back from its text, as after an error or a node's status has carried it.
+/// A message that was read back from its text, as after an error has carried it.
 ///
-/// Only a line as [`Command::line`] writes it is a command, and is changed word by word. All other text stays as it is.
+/// Only a line that [`Command::line`] has returned in this process is a command, and is changed word by word. All other
+/// text stays as it is, even if it looks like a command.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[must_use]
 pub struct Message(Vec<Line>);
@@ -31,6 +32,12 @@ impl Message {
         Self(text.split('\n').map(Line::parse).collect())
     }
 
+    /// Lets the commands in a node's advice count like those of this process.
+    pub fn adopt(advice: &str) {
+        let is_advised = |line: &&str| words(line).is_some_and(|words| PROGRAMS.contains(&words[0].as_str()));
+        advice.split('\n').filter(is_advised).for_each(built::insert);
+    }
+
     /// Returns true if one of the commands begins with these words.
     #[must_use]
     pub fn has_command(&self, start: &str) -> bool {
@@ -40,7 +47,7 @@ impl Message {
 
     /// Adds a command at the end.
     pub fn push(&mut self, command: &Command) {
-        self.0.push(Line::parse(&format!("{INDENT}{command}")));
+        self.0.push(Line::parse(command.line().trim_start_matches('\n')));
     }
 
     /// Puts a node's directory in the place of the placeholder `DIR`, also at the start of a path.
@@ -53,7 +60,7 @@ impl Message {
                 *word = format!("{dir}{rest}");
             }
         }
-        self
+        self.rebuilt()
     }
 
     /// Changes the value of an option in all commands that have it.
@@ -64,7 +71,7 @@ impl Message {
                 old.clone_from(&value);
             }
         }
-        self
+        self.rebuilt()
     }
 
     /// Returns the prose, and apart from it the lines of the commands, to end another text with.
@@ -99,6 +106,14 @@ impl Message {
         text
     }
 
+    /// Lets the changed commands count when the message is read back again.
+    fn rebuilt(self) -> Self {
+        for command in self.0.iter().filter(|line| matches!(line, Line::Command(_))) {
+            built::insert(&command.to_string());
+        }
+        self
+    }
+
     fn commands(&mut self) -> impl Iterator<Item = &mut Vec<String>> {
         self.0.iter_mut().filter_map(|line| if let Line::Command(words) = line { Some(words) } else { None })
     }
@@ -112,9 +127,7 @@ impl fmt::Display for Message {
 
 impl Line {
     fn parse(line: &str) -> Self {
-        let words = line.strip_prefix(INDENT).and_then(words);
-        let words = words.filter(|words| PROGRAMS.contains(&words[0].as_str()));
-        words.map_or_else(|| Self::Prose(line.into()), Self::Command)
+        words(line).filter(|_| built::contains(line)).map_or_else(|| Self::Prose(line.into()), Self::Command)
     }
 }
 
@@ -127,12 +140,12 @@ impl fmt::Display for Line {
     }
 }
 
-/// Splits a command into at least one word, unless a shell would run more than that command. Unlike `shlex`, this keeps
-/// the quotes, which tell a value from a placeholder.
-fn words(command: &str) -> Option<Vec<String>> {
+/// Splits a command's line into at least one word, unless a shell would do more than run that command. Unlike `shlex`,
+/// this keeps the quotes, which tell a value from a placeholder.
+fn words(line: &str) -> Option<Vec<String>> {
     let (mut words, mut word) = (Vec::new(), String::new());
     let mut quote = None;
-    let mut characters = command.chars();
+    let mut characters = line.strip_prefix(INDENT)?.chars();
     while let Some(c) = characters.next() {
         match (quote, c) {
             (None, ' ') => {
@@ -140,7 +153,8 @@ fn words(command: &str) -> Option<Vec<String>> {
                 continue;
             }
             (None, '\'' | '"') => quote = Some(c),
-            (None, _) if !c.is_ascii_alphanumeric() && !"+,-./:=@[]_*>".contains(c) => return None,
+            (None, '>') if is_public_key_file(characters.as_str()) => {}
+            (None, _) if !c.is_ascii_alphanumeric() && !"+,-./:=@[]_*".contains(c) => return None,
             (Some(open), _) if open == c => quote = None,
             (Some('"'), '$' | '`' | '!') => return None,
             _ => {}
@@ -152,6 +166,11 @@ fn words(command: &str) -> Option<Vec<String>> {
     }
     words.push(word);
     quote.is_none().then_some(words)
+}
+
+/// Returns true for the only target of a redirection that advice needs. A shell might run any other file later.
+fn is_public_key_file(rest: &str) -> bool {
+    rest.strip_prefix(' ').and_then(|file| file.strip_suffix(".pub")).is_some_and(|stem| !stem.contains(' '))
 }
 
 #[cfg(test)]
@@ -186,11 +205,30 @@ mod tests {
     }
 
     #[test]
-    fn no_other_text_gets_a_line() {
-        for line in
-            ["jurat: ok", "    sh -c x", "    jurat x; id", "    jurat \"$(id)\"", "    jurat 'x", "    "]
-        {
+    fn a_line_that_only_looks_like_a_command_stays_prose_until_it_is_adopted() {
+        let text = "can't read a\n    jurat forged DIR > a.pub";
+        assert_eq!(Message::parse(text).printable(), r"can't read a\n    jurat forged DIR > a.pub");
+        assert_eq!(Message::parse(text).with_dir("node".as_ref()).split(), (text.into(), String::new()));
+
+        Message::adopt(text);
+        let completed = Message::parse(text).with_dir("node".as_ref()).to_string();
+        assert_eq!(Message::parse(&completed).printable(), "can't read a\n    jurat forged node > a.pub");
+    }
+
+    #[test]
+    fn a_node_advises_only_single_commands_of_known_programs() {
+        for line in [
+            "jurat: ok",
+            "    sh -c x",
+            "    jurat x; id",
+            "    jurat x > .profile",
+            "    jurat x > .profile a.pub",
+            "    jurat \"$(id)\"",
+            "    jurat 'x",
+            "    ",
+        ] {
             let text = format!("a\n{line}");
+            Message::adopt(&text);
             assert_eq!(Message::parse(&text).printable(), format!("a\\n{line}"));
             assert_eq!(Message::parse(&text).to_string(), text);
         }

@@ -1,6 +1,9 @@
-//! Remedies that messages suggest. They name no flags; the command replaces each with its own wording.
+//! Remedies that messages suggest. They name no flags; the command has its own wording.
 
-use std::fmt;
+use std::{fmt, sync::OnceLock};
+
+/// The wording of the whole process, if it has its own.
+static WORDING: OnceLock<fn(Advice) -> &'static str> = OnceLock::new();
 
 /// A remedy at the end of a message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -25,9 +28,14 @@ pub enum Advice {
     OtherSource,
 }
 
-impl fmt::Display for Advice {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
+impl Advice {
+    /// Sets the wording of all later messages. Only the first call counts.
+    pub fn use_wording(wording: fn(Self) -> &'static str) {
+        WORDING.get_or_init(|| wording);
+    }
+
+    const fn without_flags(self) -> &'static str {
+        match self {
             Self::NewerHistory => "any source of the log has a newer history",
             Self::UseHistory => "verify with the council's history instead of a policy",
             Self::AddHistory => "require the policy's witnesses on top of the council's history",
@@ -37,6 +45,12 @@ impl fmt::Display for Advice {
             Self::IsProof => "this is a proof about a subject, not a receipt",
             Self::ReadFiles => "search the log's files instead of a node's index",
             Self::OtherSource => "try another node, or the log's files",
-        })
+        }
+    }
+}
+
+impl fmt::Display for Advice {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(WORDING.get().map_or_else(|| self.without_flags(), |wording| wording(*self)))
     }
 }

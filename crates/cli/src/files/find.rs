@@ -25,8 +25,8 @@ use crate::{
     manifest::NOT_DISCOVERED,
     names,
     shared::{
-        advice::with_flags, context::Context, files, log_source, operation_arguments::federation_id,
-        output::Output, signers, target::Demand,
+        context::Context, files, log_source, operation_arguments::federation_id, output::Output, signers,
+        target::Demand,
     },
 };
 
@@ -162,9 +162,9 @@ impl Arguments {
 fn print(found: &Found, output: Output) {
     match found {
         Found::Statement(listing) if std::io::stdout().is_terminal() => {
-            output.result(listing, || with_flags(&format!("{listing:#}")));
+            output.result(listing, || format!("{listing:#}"));
         }
-        Found::Statement(listing) => output.result(listing, || with_flags(&listing.to_string())),
+        Found::Statement(listing) => output.result(listing, || listing.to_string()),
         Found::Missing(missing) => output.result(missing, || missing.to_string()),
         Found::Operation(index) => {
             let show = jurat_text::Command::new("jurat log entry").operand(index, "INDEX");

@@ -108,15 +108,16 @@ impl Finding {
     }
 
     fn describe(&self) -> String {
+        let shown = |text: &str| jurat_text::Message::parse(text).printable();
         let mark = match self.verdict {
             Verdict::Ok => "ok     ",
             Verdict::Warning if self.needs_person => "warning",
             Verdict::Warning => "note   ",
             Verdict::Wrong => "WRONG  ",
         };
-        let mut text = format!("{mark}  {:<13} {}", self.check, self.found);
+        let mut text = format!("{mark}  {:<13} {}", self.check, shown(&self.found));
         if let Some(advice) = &self.advice {
-            text += &format!("\n{:25}{advice}", "");
+            text += &format!("\n{:25}{}", "", shown(advice));
         }
         text
     }

@@ -94,6 +94,9 @@ pub(crate) async fn fetch_whole(client: &Client) -> Result<NodeStatus, Failure> 
 /// Returns a node's list of problems. For an earlier program, it is derived from the node's other answers.
 pub(crate) async fn problems(client: &Client, whole: &NodeStatus) -> Vec<Trouble> {
     if let Some(problems) = &whole.problems {
+        for problem in problems {
+            Message::adopt(&problem.advice);
+        }
         return problems.clone();
     }
     let mut problems = problems_of_older_node(&whole.status, &whole.recovery);

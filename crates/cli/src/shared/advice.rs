@@ -6,30 +6,25 @@ use jurat_server::internal::completed;
 use jurat_text::Message;
 use jurat_verify::internal::Advice;
 
-const WORDINGS: &[(Advice, &str)] = &[
-    (
-        Advice::NewerHistory,
-        "'jurat council show URL --keep council.json' gets a newer one from a node's /api/v1/council",
-    ),
-    (
-        Advice::UseHistory,
-        "verify with --council COUNCIL.json, from a node's /api/v1/council, instead of --policy",
-    ),
-    (Advice::AddHistory, "add --council COUNCIL.json, from a node's /api/v1/council, beside --policy"),
-    (
-        Advice::AskWitnesses,
-        "'jurat witness ask' gets them for a receipt, and a node with http.checkpoint_policy for its checkpoint",
-    ),
-    (Advice::KeepBoth, "keep both with 'jurat council show SOURCE --keep council.json'"),
-    (Advice::Replay, "'jurat verify --registry' reads the whole log"),
-    (Advice::IsProof, "this is a proof from 'jurat find --prove', not a receipt: give it with --proof"),
-    (Advice::ReadFiles, "use --log instead of --node"),
-    (Advice::OtherSource, "try another node, or --log"),
-];
-
-/// Rewords the advice in a message of the library.
-pub(crate) fn with_flags(message: &str) -> String {
-    WORDINGS.iter().fold(message.into(), |text, (advice, wording)| text.replace(&advice.to_string(), wording))
+/// Words the library's advice for a user of the command.
+pub(crate) const fn with_flags(advice: Advice) -> &'static str {
+    match advice {
+        Advice::NewerHistory => {
+            "'jurat council show URL --keep council.json' gets a newer one from a node's /api/v1/council"
+        }
+        Advice::UseHistory => {
+            "verify with --council COUNCIL.json, from a node's /api/v1/council, instead of --policy"
+        }
+        Advice::AddHistory => "add --council COUNCIL.json, from a node's /api/v1/council, beside --policy",
+        Advice::AskWitnesses => {
+            "'jurat witness ask' gets them for a receipt, and a node with http.checkpoint_policy for its checkpoint"
+        }
+        Advice::KeepBoth => "keep both with 'jurat council show SOURCE --keep council.json'",
+        Advice::Replay => "'jurat verify --registry' reads the whole log",
+        Advice::IsProof => "this is a proof from 'jurat find --prove', not a receipt: give it with --proof",
+        Advice::ReadFiles => "use --log instead of --node",
+        Advice::OtherSource => "try another node, or --log",
+    }
 }
 
 /// Completes the commands in a message about the node in a directory.

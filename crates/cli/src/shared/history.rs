@@ -6,7 +6,7 @@ pub(crate) mod spoken_id;
 use std::{ffi::OsStr, path::Path, time::Duration};
 
 pub(crate) use jurat_attest::internal::fetch_history;
-use jurat_client::internal::without_passwords;
+use jurat_client::internal::{is_url, without_passwords};
 use jurat_member::{CouncilHistory, MAX_HISTORY_BYTES};
 use jurat_verify::internal::parse_history;
 
@@ -22,8 +22,7 @@ const TIMEOUT: Duration = Duration::from_secs(10);
 /// directory with one of them or with a published log. If the node of a directory is running, it is asked, since it knows more.
 pub(crate) fn read_history(source: impl AsRef<OsStr>) -> Result<CouncilHistory, Failure> {
     let source = source.as_ref();
-    let is_url = |text: &&str| ["http://", "https://", "rns:"].iter().any(|scheme| text.starts_with(scheme));
-    if let Some(url) = source.to_str().filter(is_url) {
+    if let Some(url) = source.to_str().filter(|text| is_url(text)) {
         return history_at(&Context::default(), url);
     }
     let path = Path::new(source);

@@ -114,8 +114,7 @@ impl Output {
     /// Prints a message on standard error. Whatever the names in it contain, only its commands get lines of their own.
     #[expect(clippy::unused_self, reason = "as with `print_bytes`")]
     pub(crate) fn complain(self, message: &str) {
-        let message = without_passwords(&without_values(&crate::shared::advice::with_flags(message)));
-        let text = Message::parse(&message).printable();
+        let text = without_passwords(&without_values(&Message::parse(message).printable()));
         let _ = writeln!(io::stderr().lock(), "jurat: {}", without_secrets(&text));
     }
 

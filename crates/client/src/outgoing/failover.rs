@@ -149,7 +149,8 @@ impl Servers {
     pub fn parse(list: &str) -> Result<Self, String> {
         // A comma may also be part of a path or a password.
         let starts_url = |text: &str| {
-            ["http://", "https://", "rns:"].iter().any(|scheme| text.trim_start().starts_with(scheme))
+            let text = text.trim_start().to_ascii_lowercase();
+            ["http://", "https://", "rns:"].iter().any(|scheme| text.starts_with(scheme))
         };
         let commas = list.match_indices(',').map(|(at, _)| at).filter(|at| starts_url(&list[at + 1..]));
 
@@ -196,7 +197,7 @@ impl Servers {
     /// Adds the nodes of a log if one of them was named. A user who names another server, such as a mirror of their
     /// own, may not want the log's nodes to see the request.
     fn add_stand_ins(&mut self, nodes: &[String]) {
-        if nodes.iter().any(|node| self.position(node.trim_end_matches('/')).is_some()) {
+        if nodes.iter().any(|node| self.position(&base_url(node)).is_some()) {
             self.add_hints(nodes, Role::StandIn);
         }
     }
@@ -234,6 +235,9 @@ impl Servers {
         }
         // `Uri` takes a mistyped port for the usual one.
         url::Url::parse(url).map_err(|error| format!("{shown:?} is not a URL: {error}"))?;
+        if uri.query().is_some() {
+            return Err("a node's URL can't have a query, since paths are appended to it".into());
+        }
         check_onion(url)?;
 
         if let Some(known) = self.position(url) {

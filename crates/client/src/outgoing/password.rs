@@ -12,7 +12,7 @@ use hyper::{
 };
 use percent_encoding::percent_decode_str;
 
-use super::reticulum::is_private_url;
+use super::reticulum::{base_url, is_private_url};
 
 /// True if the process has checked its passwords by rules of its own.
 static ARE_CHECKED: AtomicBool = AtomicBool::new(false);
@@ -35,6 +35,7 @@ pub fn is_insecure_url(url: &str) -> bool {
 
 /// Refuses a URL whose password anybody on the way could read, unless that is allowed.
 pub fn check_password(url: &str) -> Result<(), String> {
+    let url = &*base_url(url);
     let public = without_passwords(url);
     if public == url
         || !is_insecure_url(url)

@@ -17,7 +17,7 @@ use percent_encoding::percent_decode_str;
 
 use super::{
     password::basic_login,
-    reticulum::{http_url, is_destination},
+    reticulum::{base_url, host_of, is_destination},
 };
 
 /// The proxy of the whole process. It is global so that no part of a command can forget it.
@@ -42,7 +42,7 @@ impl Proxy {
 
     /// Sends all later requests to the server of a URL through this proxy, unless the process has one for everything.
     pub fn use_for_server(&self, url: &str) {
-        let route = http_url(url).parse().ok().map(|url| (server_of(&url), self.clone()));
+        let route = base_url(url).parse().ok().map(|url| (server_of(&url), self.clone()));
         OF_SERVERS.lock().unwrap_or_else(PoisonError::into_inner).extend(route);
     }
 
@@ -212,7 +212,7 @@ pub(super) fn address_of(host: &str) -> Option<IpAddr> {
 
 /// Returns true if a URL leads to this machine.
 pub fn is_loopback_url(url: &str) -> bool {
-    url.parse::<Uri>().is_ok_and(|url| url.host().is_some_and(is_loopback))
+    host_of(url).is_some_and(|host| is_loopback(&host))
 }
 
 /// Returns true if the host of a URL stands for this machine.

@@ -2,8 +2,8 @@
 
 use std::{borrow::Cow, time::Duration};
 
-use hyper::Uri;
 use jurat_link::internal::{check_private, is_private_host};
+use url::Url;
 
 const SCHEME: &str = "rns:";
 const DOMAIN: &str = ".rns";
@@ -30,12 +30,22 @@ pub fn http_url(text: &str) -> Cow<'_, str> {
     format!("http://{}{DOMAIN}{path}", destination.to_ascii_lowercase()).into()
 }
 
-/// Returns a typed URL in the form to which paths are appended. One that was copied from a node's page ends with a
-/// fragment, which would swallow them.
-pub fn base_url(text: &str) -> Cow<'_, str> {
+/// Returns a typed URL as a browser spells it, and in the form to which paths are appended. One that was copied from a
+/// node's page ends with a fragment, which would swallow them.
+pub fn base_url(text: &str) -> String {
     // A password that was cut short would not be recognised, and would be printed.
-    let page = text.split_once("/#").filter(|(_, fragment)| !fragment.contains('@'));
-    http_url(page.map_or(text, |(url, _)| url).trim_end_matches('/'))
+    let Some(mut url) =
+        parsed(text).filter(|url| url.fragment().is_none_or(|fragment| !fragment.contains('@')))
+    else {
+        return http_url(text).trim_end_matches('/').into();
+    };
+    url.set_fragment(None);
+    url.as_str().trim_end_matches('/').into()
+}
+
+/// Parses the URL of a server or a destination.
+fn parsed(text: &str) -> Option<Url> {
+    Url::parse(&http_url(text)).ok().filter(|_| is_url(text))
 }
 
 /// Returns true if a host is meant as a destination.
@@ -53,8 +63,8 @@ pub(crate) fn check_destination(host: &str) -> Result<(), String> {
     Ok(())
 }
 
-fn host_of(url: &str) -> Option<String> {
-    Some(http_url(url).parse::<Uri>().ok().filter(|url| url.scheme().is_some())?.host()?.into())
+pub(crate) fn host_of(url: &str) -> Option<String> {
+    parsed(url)?.host_str().map(String::from)
 }
 
 /// Returns true if a URL names an onion service, a Reticulum destination or this machine.
@@ -96,6 +106,21 @@ impl Line {
 mod tests {
     use super::*;
     use crate::internal::Servers;
+
+    #[test]
+    fn a_url_is_read_as_a_browser_reads_it() {
+        for (typed, read) in [
+            ("HTTPS://Log.Example:443/", "https://log.example"),
+            ("https://bücher.example/mein log/", "https://xn--bcher-kva.example/mein%20log"),
+            ("https://log.example/jurat#check", "https://log.example/jurat"),
+            ("http://ana:sé@127.1:8100/#check", "http://ana:s%C3%A9@127.0.0.1:8100"),
+        ] {
+            assert_eq!(Servers::parse(&format!("{typed},{typed}")).unwrap().named(), [read]);
+        }
+        for wrong in ["https://log.example/?a", "https://log.example:8o", "log.example:8100"] {
+            assert!(Servers::parse(wrong).is_err(), "{wrong}");
+        }
+    }
 
     #[test]
     fn a_destination_is_a_server_on_a_slow_line() {

@@ -6,6 +6,7 @@ use jurat_council::internal::MAX_REJOINS;
 use jurat_crypto::{Digest, KeyUse, Seed, VerifyingKey};
 use jurat_log::TreeSize;
 use jurat_pbft::{Epoch, Recipient, Sequence};
+use jurat_text::Command;
 use jurat_trust::RulesVersion;
 
 use super::{Core, disaster::Muster, renewal::entry_of};
@@ -71,8 +72,9 @@ pub enum Absence {
     },
     /// A survivor has accepted another roster in this epoch.
     #[error(
-        "a survivor's journal has other stand-ins for this epoch: if this member is one of them, run 'jurat council \
-         rejoin' again with --lost {lost} --stand-ins {stand_ins}; otherwise wait for them"
+        "a survivor's journal has other stand-ins for this epoch: {stand_ins}. Wait for them, or if this member is one \
+         of them, stop it and rejoin again with these names and your other options:{}",
+        rejoin_command(.lost, .stand_ins).line()
     )]
     OtherRoster {
         /// The members that the roster takes for lost.
@@ -95,6 +97,14 @@ pub enum Absence {
          other one is gone, run 'jurat council rejoin'; if it isn't yours, have the member replaced"
     )]
     Superseded,
+}
+
+fn rejoin_command(lost: &str, stand_ins: &str) -> Command {
+    Command::new("jurat council rejoin DIR").option("--lost", lost, "NAMES").option(
+        "--stand-ins",
+        stand_ins,
+        "NAMES",
+    )
 }
 
 impl Absence {

@@ -179,7 +179,8 @@ fn a_survivor_journals_one_roster_and_only_without_a_quorum() {
     }
     net.start(0, new_journal(&net, &[0, 3]));
     net.run(3_000);
-    assert!(net.cores[&0].absence().unwrap().to_string().contains("--lost node-1,node-4 --stand-ins node-4"));
+    let command = "\n    jurat council rejoin DIR --lost 'node-1,node-4' --stand-ins node-4";
+    assert!(net.cores[&0].absence().unwrap().to_string().ends_with(command));
 }
 
 #[test]

@@ -199,7 +199,8 @@ impl ExchangeThread {
         if !self.is_stolen(&self.own) {
             alarms.extend(exchange.gates().stranded().map(|gate| self.way_back(&gate)));
         }
-        alarms
+        // The owner's command adopts the commands in an alarm, so no quoted text may look like one.
+        alarms.iter().map(|alarm| jurat_text::Message::parse(alarm).printable()).collect()
     }
 
     /// Returns the advice for a gate that lacks a change.

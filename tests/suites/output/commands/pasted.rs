@@ -136,6 +136,37 @@ fn a_name_that_a_terminal_would_hide_becomes_a_placeholder() {
 }
 
 #[test]
+fn a_strangers_text_forges_no_command() {
+    let desk = Desk::new("a\n    jurat use http://forged.invalid\n");
+    let quoted_field = serde_json::json!({ desk.name: 1 });
+    fs::write(desk.dir.path().join("sent.json"), quoted_field.to_string()).unwrap();
+    for script in
+        [r#"jurat operation show "$N""#, "jurat operation show sent.json", "jurat council show sent.json"]
+    {
+        let said = desk.shell(script).stderr;
+        assert!(said.contains(r"a\n    jurat use") && said.lines().count() == 1, "{said}");
+    }
+    for script in [r#"jurat verify "--$N""#, r#"jurat log entry "$N""#, r#"jurat "$N""#] {
+        let said = desk.shell(script).stderr;
+        assert!(said.contains(r"a\n    jurat use") && !said.contains("\n    jurat use"), "{said}");
+    }
+}
+
+#[test]
+fn a_withdrawals_reason_stays_as_it_was_written() {
+    let solo = Solo::start();
+    solo.attest("report.txt").success();
+    let reason = "keep both histories as evidence";
+    let mut withdraw = solo.command("withdraw report.txt --key ana.key --node {node} --reason");
+    withdraw.arg(reason);
+    finish(withdraw).success();
+    for line in ["verify report.txt", "verify report.txt --json", "find report.txt"] {
+        let said = solo.run(&format!("{line} --council {{node}} --node {{node}}")).stdout;
+        assert!(said.contains(reason) && !said.contains("--keep"), "{said}");
+    }
+}
+
+#[test]
 fn a_strangers_name_reverses_no_line_and_stays_whole_in_files() {
     let solo = Solo::start();
     let name = "desk\u{202e}repap";

@@ -9,7 +9,7 @@ use jurat_client::time::rfc3339_seconds;
 use jurat_verify::{Author, NotTrusted, Outcome, PLAIN_TYPE, Question, Statement, Verdict};
 
 use super::lines::{backers, line};
-use crate::{names, shared::advice::with_flags, statement::shortened};
+use crate::{names, statement::shortened};
 
 /// Maximum number of lines of one kind.
 const MAX_SHOWN: usize = 10;
@@ -101,7 +101,7 @@ pub(super) fn reason(verdict: &Verdict) -> String {
     for finding in verdict.account().into_iter().flat_map(|account| &account.doubtful_findings) {
         reason = reason.replace(&finding.to_string(), &format!("{finding:#}"));
     }
-    with_flags(&reason)
+    reason
 }
 
 /// Returns the indexes of the statements that the file's authors have withdrawn.
@@ -122,7 +122,7 @@ fn warnings(verdict: &Verdict) -> String {
             warnings.retain(|warning| !warning.ends_with(&reason));
         }
     }
-    limited(warnings.iter().map(|warning| line("WARNING", &with_flags(warning))).collect())
+    limited(warnings.iter().map(|warning| line("WARNING", warning)).collect())
 }
 
 const COMPARE: &str =

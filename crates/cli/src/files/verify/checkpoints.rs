@@ -7,10 +7,7 @@ use jurat_verify::{
 };
 
 use super::Trust;
-use crate::{
-    Failure,
-    shared::{advice::with_flags, keys::secrets::without_values},
-};
+use crate::{Failure, shared::keys::secrets::without_values};
 
 /// The thing that was verified, with the policy that applied, and the anchor that it is from.
 type Checked<T> = Result<(T, Policy, Anchor), FailedCheck>;
@@ -66,11 +63,10 @@ fn check_in<T: Endorsed>(
         Ok(rule) => rule,
         Err(reason) => return Ok(Err(FailedCheck { check: "epoch", reason, checked: true })),
     };
-    let checked = match verify(&rule.policy) {
+    Ok(match verify(&rule.policy) {
         Ok(mut verified) => rule
             .check_witnesses(note, verified.endorsement())
             .map(|()| (verified, rule.policy.clone(), anchor.clone())),
         Err(failed) => Err(anchor.explain(&failed, checkpoint.as_ref())),
-    };
-    Ok(checked.map_err(|failed| FailedCheck { reason: with_flags(&failed.reason), ..failed }))
+    })
 }

@@ -7,7 +7,7 @@ use jurat_verify::{Doubt, Outcome, Question, Tally, Verdict, internal::Report};
 use super::{Arguments, Trust, answer, indirect, total::Total, words};
 use crate::{
     Failure, names,
-    shared::{advice::with_flags, network::tell_once, output::Output},
+    shared::{network::tell_once, output::Output},
 };
 
 const ONE_EPOCH: &str = "a policy holds for one epoch: if the council has changed since the receipt, verify with --council COUNCIL.json";
@@ -91,7 +91,7 @@ impl<'a> Printer<'a> {
         let mut lines = verdict.lines();
         for line in &mut lines {
             line.report.conclusion.valid = context.refusal.is_none();
-            add_advice(&mut line.report);
+            advise(&line.report);
         }
 
         if self.output.is_json() || self.arguments.details {
@@ -139,7 +139,7 @@ impl<'a> Printer<'a> {
             report.conclusion.not_asked = vec![Question::Findings, Question::Withdrawals, Question::Keys];
             self.tally.refuse(outcome);
         }
-        add_advice(&mut report);
+        advise(&report);
         self.printed += 1;
         self.output.result(&report, || text.unwrap_or_else(|| words::refusal(&report)));
     }
@@ -164,10 +164,7 @@ impl<'a> Printer<'a> {
     }
 }
 
-fn add_advice(report: &mut Report) {
-    for reason in report.reason.iter_mut().chain(&mut report.conclusion.outcome_reason) {
-        *reason = with_flags(reason);
-    }
+fn advise(report: &Report) {
     if report.may_need_history {
         tell_once(ONE_EPOCH);
     }

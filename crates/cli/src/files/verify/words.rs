@@ -13,7 +13,7 @@ use super::{
     lines::{complaint, cosigned_by, line, ordered},
     manifest_report,
 };
-use crate::{names, shared::advice::with_flags, statement::claim};
+use crate::{names, statement::claim};
 
 /// Describes a file: its headline, each reported receipt, and the grounds of its outcome.
 pub(super) fn describe(verdict: &Verdict, lines: &[Assessment], context: &Context<'_>) -> String {
@@ -157,7 +157,7 @@ fn statement(report: &Report, verified: &Verified) -> String {
         text += &line("says", &claim);
     }
     if let Some(withdrawal) = &report.withdrawal {
-        text += &line("status", &with_flags(&withdrawal.describe()));
+        text += &line("status", &withdrawal.describe());
     }
     text
 }

@@ -247,7 +247,7 @@ async fn advise(client: &Client, change: &CouncilChange, output: Output) {
     }
     output.say("note: give readers the new history or policy, and make your own pages again");
     for Trouble { found, advice, .. } in registry::upkeep(client).await {
-        output.say(&format!("note: {found}; {}", for_url(&advice, &client.to_string())));
+        output.say(&format!("note: {}; {}", printable(&found), for_url(&advice, &client.to_string())));
     }
 }
 

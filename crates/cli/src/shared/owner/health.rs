@@ -4,6 +4,7 @@ use std::path::Path;
 
 use jurat_api::internal::counts;
 use jurat_server::internal::{Health, ReaderAnswer, ReaderRequest};
+use jurat_text::Message;
 
 use super::{Unserved, ask_reader, other_answer};
 use crate::{Failure, shared::output::Output};
@@ -11,7 +12,12 @@ use crate::{Failure, shared::output::Output};
 /// Returns the health of a node, unless its version reports none.
 pub(crate) fn health(dir: &Path) -> Result<Option<Health>, Unserved> {
     match ask_reader(dir, &ReaderRequest::Health) {
-        Ok(ReaderAnswer::Health(health)) => Ok(Some(health)),
+        Ok(ReaderAnswer::Health(health)) => {
+            for alarm in &health.alarms {
+                Message::adopt(alarm);
+            }
+            Ok(Some(health))
+        }
         Ok(_) => Err(other_answer().into()),
         Err(Unserved::UnknownRequest(_)) => Ok(None),
         Err(unserved) => Err(unserved),

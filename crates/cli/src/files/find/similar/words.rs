@@ -5,7 +5,7 @@ use std::path::Path;
 use jurat_verify::{Outcome, Resemblance, Searched, SignedPhoto, Similar};
 
 use super::pixels::PixelComparison;
-use crate::{files::verify::lines::line, names, shared::advice::with_flags, statement::shortened};
+use crate::{files::verify::lines::line, names, statement::shortened};
 
 /// Maximum number of lines about earlier and withdrawn words.
 const MAX_HISTORY: usize = 10;
@@ -122,7 +122,7 @@ fn in_full(Resemblance { signed, distance, compared, .. }: &Resemblance, is_earl
     text += &line(label, &format!("{name}sha256:{}", signed.digest()));
     text += &match &signed.detail {
         Some(withdrawal) if signed.outcome == Outcome::Withdrawn => line("status", withdrawal),
-        Some(reason) => line("status", status) + &line("reason", &with_flags(reason)),
+        Some(reason) => line("status", status) + &line("reason", reason),
         None => line("status", status),
     };
     text + &match compared {
@@ -148,7 +148,7 @@ fn in_brief(Resemblance { signed, distance, compared, .. }: &Resemblance, is_ear
         Err(_) => format!("not compared, {distance} bits away"),
     });
     parts.extend(words(signed));
-    parts.extend(signed.detail.as_deref().map(with_flags));
+    parts.extend(signed.detail.clone());
     line(State::of(signed).label, &parts.join("; "))
 }
 
