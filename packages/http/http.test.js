@@ -47,8 +47,13 @@ function run([program, ...words], home, variables) {
 for (const [client, lineOf] of Object.entries(CLIENTS)) {
   for (const [number, [name, row]] of Object.entries(situations()).entries()) {
     test(`${client}: ${name}`, async () => {
-      const { url = "https://log.example", env, writes, isInsecure, way = "direct", fails } = row;
-      Object.assign(network, { requests: [], proxied: [], answer: (...request) => row.answer?.(...request) });
+      const { url = "https://log.example", env, writes, isInsecure, way = "direct", socksDelay = 0, fails } = row;
+      Object.assign(network, {
+        requests: [],
+        proxied: [],
+        socksDelay,
+        answer: (...request) => row.answer?.(...request),
+      });
       const own = `${client}-${number}`;
       log.write(`${own}.txt`, own);
       const line = writes ? lineOf("attest", `${own}.txt`, url) : lineOf("verify", "report", url, isInsecure);

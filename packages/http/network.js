@@ -10,6 +10,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pipeline } from "node:stream";
 import { buffer } from "node:stream/consumers";
+import { setTimeout as sleep } from "node:timers/promises";
 
 const PUBLIC = "192.0.2.1";
 const PRIVATE = "10.0.0.1";
@@ -51,6 +52,8 @@ export class Network {
   proxied = [];
   /** Returns a web server's own response, or nothing to pass a request on. `fetchBody` asks the node. */
   answer = () => undefined;
+  /** Milliseconds that the SOCKS5 proxy needs for its next connection. */
+  socksDelay = 0;
   roots = join(process.env.JURAT_NETWORK, "root.pem");
 
   /** @param {string} node */
@@ -135,6 +138,8 @@ export class Network {
     if ((await take(4))[3] !== 3) throw new Error("the request has an address");
     this.proxied.push({ host: String(await takeField()), login });
     const port = (await take(2)).readUInt16BE();
+    await sleep(this.socksDelay);
+    this.socksDelay = 0;
     socket.write(Buffer.of(5, 0, 0, 1, 0, 0, 0, 0, 0, 0));
     relay(socket, port, WAYS.socks);
   }

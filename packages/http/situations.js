@@ -57,6 +57,13 @@ export const situations = () => ({
     way: "socks",
     check: proxyLearns("log.example", "ana:p/w"),
   },
+  "a SOCKS5 proxy is as slow as Tor": { env: { ALL_PROXY: SOCKS }, socksDelay: 6000, way: "socks" },
+  "a certificate behind SOCKS5 is for another name": {
+    url: "https://other.example",
+    env: { ALL_PROXY: SOCKS },
+    way: null,
+    fails: /certificate/,
+  },
   "a scheme's variable comes before ALL_PROXY": { env: { HTTPS_PROXY: HTTP, all_proxy: SOCKS }, way: "http" },
   "lower case comes first": { env: { all_proxy: SOCKS, ALL_PROXY: DOWN }, way: "socks" },
   "an empty variable hides no other": { env: { all_proxy: "", ALL_PROXY: HTTP }, way: "http" },
@@ -88,6 +95,7 @@ export const situations = () => ({
     fails: /onion/,
   },
 
+  "a URL is copied from a node's page": { url: "HTTPS://Log.Example:443/#check" },
   "a certificate is for another name": { url: "https://other.example", way: null, fails: /certificate/ },
   "a password would travel unencrypted": { url: "http://ana:secret@log.example", way: null, fails: /password/ },
   "a password may travel unencrypted": { url: "http://ana:secret@log.example", isInsecure: true },
@@ -95,6 +103,10 @@ export const situations = () => ({
     url: "https://ana:secret@log.example",
     answer: moved(""),
     check: none(({ headers }) => headers.authorization !== `Basic ${btoa("ana:secret")}`),
+  },
+  "a password has an accent and a percent sign": {
+    url: "https://ana:sécret%x@log.example",
+    check: none(({ headers }) => headers.authorization !== `Basic ${Buffer.from("ana:sécret%x").toString("base64")}`),
   },
   "a password doesn't follow to another server": {
     url: "http://ana:secret@localhost",

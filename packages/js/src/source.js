@@ -1,7 +1,7 @@
 // Requests to a node or a published copy, bounded in time, size and number. No error quotes the URL.
 
 import { send } from "#http";
-import { fromUtf8, toBase64, utf8 } from "./bytes.js";
+import { fromUtf8 } from "./bytes.js";
 import { Unreachable, Unreadable, unusable } from "./failure.js";
 import { fieldsOf, parseJson, textOf } from "./json.js";
 
@@ -36,7 +36,11 @@ export function urlsOf(nodes) {
 export class Source {
   /** @param {string | URL} url @param {AbortSignal} [signal] */
   constructor(url, signal) {
-    this.url = String(url).endsWith("/") ? String(url) : `${url}/`;
+    // A URL that was copied from a node's page has a fragment, which would swallow the paths.
+    const base = String(url)
+      .trim()
+      .replace(/#[^@]*$/, "");
+    this.url = base.endsWith("/") ? base : `${base}/`;
     this.signal = signal;
     /** The number of requests that got no response, or one that asks to try again. */
     this.outages = 0;
@@ -144,7 +148,7 @@ async function exchange(address, body, signal) {
   /** @type {Record<string, string>} */
   const sent = body ? { "content-type": "application/json" } : {};
   if (url.username || url.password) {
-    sent.authorization = `Basic ${toBase64(utf8(decodeURIComponent(`${url.username}:${url.password}`)))}`;
+    sent.authorization = `Basic ${btoa(octetsOf(`${url.username}:${url.password}`))}`;
     Object.assign(url, { username: "", password: "" });
   }
   const response = await send(url, { method: body ? "POST" : "GET", headers: sent, body, signal });
@@ -163,6 +167,10 @@ async function exchange(address, body, signal) {
   const { status, headers } = response;
   return { status, headers, body: new Uint8Array(await new Blob(pieces).arrayBuffer()) };
 }
+
+/** Unlike `decodeURIComponent`, this keeps a `%` that begins no escape. @param {string} escaped */
+const octetsOf = (escaped) =>
+  escaped.replace(/%([\da-f]{2})/gi, (_, hex) => String.fromCharCode(Number.parseInt(hex, 16)));
 
 /** @param {unknown} error */
 const causeOf = (error) => /** @type {{ cause?: { code?: string, message?: string } }} */ (error)?.cause ?? {};

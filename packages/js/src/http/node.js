@@ -13,7 +13,7 @@ const REDIRECTS = [301, 302, 303, 307, 308];
 /** Only these repeat a request with its body. */
 const EXACT_REDIRECTS = [307, 308];
 
-/** The connections through each proxy. @type {Map<string, import("undici").ProxyAgent>} */
+/** The connections through each proxy. @type {Map<string, Promise<import("undici").Dispatcher>>} */
 const agents = new Map();
 
 /** Whether a client that is told to ask one URL would leave its proxy by asking another. @param {string} named @param {string} other */
@@ -51,13 +51,20 @@ async function sendOnce(url, request) {
 
   // Node's own `fetch` is this library without its proxies. Most programs never have to load it.
   const undici = await import("undici");
-  const [username, password] = [proxy.username, proxy.password].map(decodeURIComponent);
-  const dispatcher =
-    agents.get(proxy.href) ??
-    new undici.ProxyAgent(Object.assign({ uri: proxy.href, proxyTunnel: false }, { username, password }));
-  agents.set(proxy.href, dispatcher);
+  if (!agents.has(proxy.href)) agents.set(proxy.href, agentFor(proxy));
+  const dispatcher = await agents.get(proxy.href);
   // @ts-expect-error: the library declares its own copies of the types of `fetch`
   return undici.fetch(url, { ...request, dispatcher });
+}
+
+/** @param {URL} proxy */
+async function agentFor(proxy) {
+  if (proxy.protocol === "socks5:") {
+    const { socksAgent } = await import("./socks.js");
+    return socksAgent(proxy, decodeURIComponent(proxy.username), decodeURIComponent(proxy.password));
+  }
+  const { ProxyAgent } = await import("undici");
+  return new ProxyAgent({ uri: proxy.href, proxyTunnel: false });
 }
 
 /** @param {URL} from @param {Response} response */

@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from ._identity import fingerprint
 from ._reader import Reader
 from ._source import unusable
-from ._text import from_utf8, sha256
+from ._text import from_utf8, quoted, sha256
 from ._tiles import Tiles
 
 DECISION = b"\x01\x06"
@@ -59,8 +59,7 @@ def _key_of(digest: str) -> bytes:
 
 
 def _withheld(index: int, text: str) -> Redacted:
-    words = "".join(filter(str.isprintable, text[:MAX_REASON_CHARACTERS]))
-    return Redacted(index=index, reason=f"withheld: {words}")
+    return Redacted(index=index, reason=f"withheld: {quoted(text, MAX_REASON_CHARACTERS)}")
 
 
 def _read_tombstone(reader: Reader, index: int) -> tuple[bytes, list[bytes]]:

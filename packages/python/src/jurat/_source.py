@@ -2,6 +2,7 @@
 
 import contextlib
 import math
+import re
 import ssl
 import time
 from collections.abc import Callable, Collection
@@ -12,7 +13,7 @@ from urllib3.exceptions import HTTPError, InvalidHeader, ProtocolError
 
 from ._http import send
 from ._json import object_in, text_of
-from ._text import Unreadable
+from ._text import Unreadable, quoted
 from ._text import unusable as unusable
 
 # A node waits up to 30 seconds for a receipt.
@@ -51,8 +52,8 @@ class Answer:
     def success(self, refusals: Collection[int] = ()) -> bytes:
         if self.status == 200:
             return self.body
-        detail = text_of(object_in(self.body).get("detail"))[:MAX_DETAIL_CHARACTERS]
-        reason = f"the log answers {self.status}: {''.join(filter(str.isprintable, detail))}".removesuffix(": ")
+        detail = quoted(text_of(object_in(self.body).get("detail")), MAX_DETAIL_CHARACTERS)
+        reason = f"the log answers {self.status}: {detail}".removesuffix(": ")
         if not detail or self.status not in refusals:
             raise unusable(reason)
         refusal = Refusal("registry", reason)
@@ -84,7 +85,8 @@ class Responses:
 class Source:
     def __init__(self, url: str, patience: float | None = None, responses: Responses | None = None) -> None:
         """With `patience`, the source is given up once it fails, or is silent or busy for so many seconds."""
-        self._url = url.removesuffix("/")
+        # A URL that was copied from a node's page has a fragment, which would swallow the paths.
+        self._url = re.sub("#[^@]*$", "", url.strip()).removesuffix("/")
         self._patience = patience
         self._responses = responses
         self.is_given_up = False

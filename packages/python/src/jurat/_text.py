@@ -6,6 +6,8 @@ import re
 import unicodedata
 
 MAX_QUOTED_CHARACTERS = 200
+# Persian, Indic scripts and emoji are spelt with these.
+JOINERS = "\u200c\u200d"
 
 
 class Failure(Exception):
@@ -85,6 +87,6 @@ def sha256(*parts: bytes) -> bytes:
     return hashlib.sha256(b"".join(parts)).digest()
 
 
-def quoted(text: str | None) -> str:
+def quoted(text: str | None, limit: int = MAX_QUOTED_CHARACTERS) -> str:
     """A message may be printed, so it has no control characters."""
-    return "".join(each if each.isprintable() else " " for each in (text or "")[:MAX_QUOTED_CHARACTERS])
+    return "".join(each if each.isprintable() or each in JOINERS else " " for each in (text or "")[:limit])
