@@ -67,6 +67,10 @@ class Client(unittest.TestCase):
         self.assert_has(self.find(self.photo), checked=True, complete=False, absent=False, redacted=redacted)
         self.assert_has(self.find(neighbour), entries=1, complete=True)
 
+    def test_a_reason_keeps_its_joiners_and_reverses_no_line(self):
+        self.log.run("log withhold log 0 --reason می\u200cشود\u202e!")
+        self.assertEqual([each.reason for each in self.find(self.photo).redacted], ["withheld: می\u200cشود !"])
+
     def test_erased_entries_are_proven_and_a_withdrawal_outlasts_its_statement(self):
         jurat.withdraw(self.receipt, "libel", DESK, self.log.url, self.log.anchor)
         self.log.run("log withhold log 1 --reason order")
@@ -96,6 +100,15 @@ class Client(unittest.TestCase):
         damaging = self.log.proxy("receipts", lambda body: body.replace(b"index 1", b"index 0"))
         mended = self.find(self.photo, damaging)
         self.assertEqual((mended.complete, [bool(each) for each in mended.attestations]), (True, [True, True]))
+
+    def test_find_is_true_only_for_a_trusted_file(self):
+        pinned = [DESK.vkey, NAMESAKE.vkey]
+        jurat.attest(b"plain", DESK, self.log.url, self.log.anchor)
+        self.assertTrue(self.find(b"plain", attestors=pinned))
+        self.assertFalse(self.find(b"plain"))
+        jurat.attest(b"plain", NAMESAKE, self.log.url, self.log.anchor, finding="staged")
+        disputed = self.find(b"plain", attestors=pinned)
+        self.assertEqual((bool(disputed), disputed.outcome), (False, "disputed"))
 
     def test_absence_needs_a_proof_about_that_file(self):
         nothing = self.find(b"never attested")

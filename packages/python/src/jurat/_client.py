@@ -72,7 +72,7 @@ STATUS_WARNINGS: dict[Status, str] = {
 
 @dataclass(frozen=True)
 class Attested:
-    """A receipt, for `save_receipt`, and the verdict on it. It is true only if the verdict is."""
+    """A receipt, for `save_receipt`, and the verdict on it. It is true if no check of the receipt has failed."""
 
     receipt: bytes
     verdict: Verdict
@@ -102,7 +102,7 @@ class StillTrusted(Failure):
 
 @dataclass(frozen=True, kw_only=True)
 class Found(Proven, Judgement):
-    """A file's attestations. It is true only if one of them is valid; `outcome` is the answer about the file."""
+    """A file's attestations. It is true only if the file is `valid`; `outcome` says why not."""
 
     proof: bytes | None = None
     """The proof, for `verify_proof` or `jurat verify --proof`. A published copy gives none."""
@@ -114,7 +114,7 @@ class Found(Proven, Judgement):
     """The erased and withheld statements. Show them beside the others."""
 
     def __bool__(self) -> bool:
-        return any(self.attestations)
+        return self.valid
 
 
 def attest(
