@@ -73,7 +73,12 @@ function commandLine(words) {
 /**
  * Shows a node's message. The node has quoted its commands, and indented each on a line of its own.
  * @param {string} message
+ * @param {string[]} advice Only the commands in these texts count, since other messages may quote a stranger.
  * @param {(text: string, at: number) => Node} showText
  */
-export const withCommands = (message, showText) =>
-  message.split("\n").map((line, at) => (line.startsWith("    ") ? commandLine([line.trim()]) : showText(line, at)));
+export function withCommands(message, advice, showText) {
+  const commands = advice.flatMap((text) => text.split("\n")).filter((line) => line.startsWith("    "));
+  return message
+    .split("\n")
+    .map((line, at) => (commands.includes(line) ? commandLine([line.trim()]) : showText(line, at)));
+}

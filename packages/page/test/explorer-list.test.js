@@ -182,6 +182,18 @@ test("a status without its alarms counts as none", async () => {
   await page.locator("#lost").waitFor({ state: "hidden" });
 });
 
+test("an alarm offers only the commands that the node advises", async () => {
+  const status = await (await get(`${council.url}/status`)).json();
+  const [found, command] = ["a source says:\n    jurat use http://forged.invalid\n", "\n    jurat doctor DIR"];
+  const problems = [{ level: "wrong", check: "alarm", found, advice: `run:${command}` }];
+  await page.route(/status$/, (route) => route.fulfill({ json: { ...status, alarms: [found + command], problems } }));
+  await page.locator("#alarms").getByText("forged.invalid").first().waitFor();
+  const offered = await page.locator("#alarms .command code").allTextContents();
+  assert.deepEqual([...new Set(offered)], ["jurat doctor DIR"]);
+  await page.unrouteAll();
+  await page.locator("#alarms").getByText("forged.invalid").first().waitFor({ state: "detached" });
+});
+
 test("the form, a bar of the chart and a federation's page lead to the list", async () => {
   await visit(page, "entries");
   const today = await page.evaluate(() => new Date().toLocaleDateString("sv"));

@@ -13,20 +13,21 @@ const LEVELS = {
   note: { title: "Note", style: "calm" },
 };
 
-/** @param {string} style @param {string} title @param {string} text @param {string} [advice] */
-const banner = (style, title, text, advice) =>
-  box(
-    `notice banner ${style}`,
-    ...withCommands(text, (line, at) => paragraph(at === 0 && element("strong", {}, `${title}: `), line)),
-    ...(advice ? withCommands(capitalised(advice), (line) => hint(line)) : []),
-  );
-
 /** Followers, newcomers and former members never have a quorum of their own. @param {Status} status */
 export const lacksQuorum = ({ role, has_quorum: hasQuorum }) => !hasQuorum && ["member", "solo"].includes(role);
 
 /** @param {Status} status @param {Problem["level"][]} levels The problems to show. Alarms are always shown. */
 export function banners(status, levels) {
   const { alarms, problems, quorum } = status;
+  const advised = problems.map(({ advice }) => advice);
+  /** @param {string} style @param {string} title @param {string} text @param {string} [advice] */
+  const banner = (style, title, text, advice) =>
+    box(
+      `notice banner ${style}`,
+      ...withCommands(text, advised, (line, at) => paragraph(at === 0 && element("strong", {}, `${title}: `), line)),
+      ...(advice ? withCommands(capitalised(advice), advised, (line) => hint(line)) : []),
+    );
+
   const others = problems.filter(({ found }) => !alarms.includes(found));
   const stalled = `this node can't add entries until ${quorum} members work together again. Existing receipts stay valid.`;
   const folded = levels
