@@ -5,6 +5,7 @@ use std::cmp::Reverse;
 
 use percent_encoding::percent_decode_str;
 use unicode_normalization::{UnicodeNormalization as _, char::is_combining_mark};
+use url::{Position, Url};
 
 /// Maximum number of words that are compared. Each costs a pass over the text, and the longest say the most.
 const MAX_WORDS: usize = 32;
@@ -17,13 +18,36 @@ pub(super) struct Words {
     /// Folded words, each of which has to occur.
     folded: Vec<String>,
     /// The whole text, if it is a URL.
-    address: Option<String>,
+    address: Option<Address>,
+}
+
+/// A URL in one spelling, since browsers show and copy it with or without escapes, and its host in Unicode or Punycode.
+#[derive(Debug)]
+struct Address {
+    scheme: Option<String>,
+    /// The host, the port and the path.
+    bare: String,
+    /// The bare address with its query and fragment.
+    whole: String,
+}
+
+impl Address {
+    fn parse(text: &str) -> Option<Self> {
+        let full = Url::parse(text).ok().filter(|url| matches!(url.scheme(), "http" | "https"));
+        let scheme = full.as_ref().map(|url| url.scheme().to_owned());
+        let url =
+            full.or_else(|| Url::parse(&format!("https://{text}")).ok().filter(|_| begins_with_host(text)))?;
+        Some(Self {
+            scheme,
+            bare: decoded(&url[Position::BeforeHost..Position::AfterPath]),
+            whole: decoded(&url[Position::BeforeHost..]),
+        })
+    }
 }
 
 impl Words {
     pub(super) fn parse(query: &str) -> Self {
-        let text = query.trim();
-        let is_address = without_scheme(text).is_some() || begins_with_host(text);
+        let address = Address::parse(query.trim());
         let query = fold(query);
         let mut words: Vec<_> = query.split(|letter: char| !letter.is_alphanumeric()).collect();
         words.retain(|word| !word.is_empty());
@@ -34,7 +58,7 @@ impl Words {
         words.sort_unstable_by_key(|word| (Reverse(word.len()), *word));
         words.dedup();
         let folded = words.into_iter().take(MAX_WORDS).map(String::from).collect();
-        Self { folded, address: is_address.then(|| text.to_owned()) }
+        Self { folded, address }
     }
 
     pub(super) const fn is_empty(&self) -> bool {
@@ -62,16 +86,13 @@ impl Words {
 
     /// Returns true if the search is a photo's logged address, or that of a folder which contains it.
     pub(super) fn match_address(&self, logged: &str) -> bool {
-        let Some(sought) = self.address.as_deref() else { return false };
-        let logged = match without_scheme(sought) {
-            Some(_) => logged,
-            None => without_scheme(logged).unwrap_or(logged),
-        };
+        let Some(sought) = &self.address else { return false };
+        let Some(logged) = Address::parse(logged) else { return false };
+        let is_inside = |rest: &str| sought.whole.ends_with('/') || rest.starts_with('/');
         // Sites add queries and fragments to the addresses that readers copy.
-        let bare = sought.split(['?', '#']).next().unwrap_or(sought);
-        let [logged, sought, bare] = [logged, sought, bare].map(decoded);
-        let is_inside = |rest: &str| sought.ends_with('/') || rest.starts_with('/');
-        logged == sought || logged == bare || logged.strip_prefix(sought.as_str()).is_some_and(is_inside)
+        let is_same = logged.whole == sought.whole || logged.whole == sought.bare;
+        (sought.scheme.is_none() || sought.scheme == logged.scheme)
+            && (is_same || logged.whole.strip_prefix(sought.whole.as_str()).is_some_and(is_inside))
     }
 }
 
@@ -91,14 +112,9 @@ const fn is_unspaced(letter: char) -> bool {
     )
 }
 
-/// Returns an address in one spelling, since browsers show and copy it with or without escapes.
+/// Returns a part of an address without escapes, and with its accents composed.
 fn decoded(address: &str) -> String {
     percent_decode_str(address).decode_utf8_lossy().chars().nfc().collect()
-}
-
-/// Returns the rest of a URL after its scheme, or `None` if the text doesn't begin with one.
-fn without_scheme(text: &str) -> Option<&str> {
-    text.strip_prefix("https://").or_else(|| text.strip_prefix("http://"))
 }
 
 /// Returns true if a text looks like `HOST/PATH`, as browsers show an address. A host alone looks like a file's name.
@@ -124,6 +140,8 @@ fn fold(text: &str) -> String {
             'đ' => folded.push('d'),
             'ı' => folded.push('i'),
             'ς' => folded.push('σ'),
+            // Text from a web page has invisible hints for hyphenation, line breaks and direction.
+            '\u{ad}' | '\u{200b}' | '\u{200e}' | '\u{200f}' | '\u{2060}' | '\u{feff}' => {}
             _ => folded.push(letter),
         }
     }
@@ -159,6 +177,8 @@ mod tests {
             ("lodz strasse tromso", "Łódź, Straße, Tromsø"),
             ("istanbul diyarbakir", "İstanbul, Diyarbakır"),
             ("ΟΔΟΣ", "οδός"),
+            ("Erd\u{ad}beben", "Erdbeben"),
+            ("Erdbeben", "Erd\u{ad}beben"),
             ("東京", "東京都の写真"),
             ("🌊", "The \"flood\" 🌊"),
             ("01234567", ""),
@@ -216,6 +236,15 @@ mod tests {
         for (logged, sought) in spellings.into_iter().flat_map(|one| spellings.map(|other| (one, other))) {
             let words = Words::parse(&format!("paper.example/{sought}"));
             assert!(words.match_address(&format!("https://paper.example/{logged}")), "{sought} in {logged}");
+        }
+    }
+
+    #[test]
+    fn a_host_matches_in_any_case_and_in_punycode() {
+        let hosts = ["zürich.example", "Zürich.Example", "xn--zrich-kva.example"];
+        for (logged, sought) in hosts.into_iter().flat_map(|one| hosts.map(|other| (one, other))) {
+            let words = Words::parse(&format!("Https://{sought}/lake.jpg"));
+            assert!(words.match_address(&format!("https://{logged}/lake.jpg")), "{sought} in {logged}");
         }
     }
 
