@@ -5,6 +5,7 @@ import { hex } from "../../js/src/bytes.js";
 import { parseVkey } from "../../js/src/vkey.js";
 import { localTime, sentences } from "./dom.js";
 import { say } from "./language.js";
+import { revocationOf } from "./revocation.js";
 import { settings } from "./settings.js";
 
 /** @import { Standing, Valid } from "jurat" */
@@ -112,18 +113,23 @@ export const dateOfTheft = ({ stolen_since: time }) => (Date.parse(time ?? "") >
 /** Says how a key's use ended, if it did. @param {Standing | null | undefined} standing */
 export function describeRevocation(standing) {
   if (!standing?.revoked_at) return null;
-  const { revoked_at: time, stolen_since: theft, federation } = standing;
+  const { revoked_at: end, revoked_by: revoker, stolen_since: theft, federation } = standing;
+  if (!revoker) return say("key.replaced", { time: localTime(end) });
+
   const name = federation ? federationName(federation) : null;
+  const { time, wasRotated } = revocationOf(standing) ?? {};
+  const [dated, undated] = wordsOfRevocation(standing);
   return sentences(
-    say(endOfUse(standing), { name, time: localTime(time) }),
+    Date.parse(time ?? "") !== Date.parse(end) &&
+      say(wasRotated ? "key.replaced" : "key.ended", { time: localTime(end) }),
+    time ? say(dated, { name, time: localTime(time) }) : say(undated, { name }),
     theft && (dateOfTheft(standing) ? say("key.stolenSince", { time: localTime(theft) }) : say("key.stolen")),
   );
 }
 
-/** @param {Standing} standing @returns {Key} */
-function endOfUse({ revoked_by: revoker, stolen_since: theft, federation }) {
-  if (!revoker) return "key.replaced";
-  if (revoker === "itself") return "key.revokedByHolder";
-  if (!federation) return "key.revoked";
-  return theft ? "key.revokedBy" : "key.retiredBy";
+/** Returns the sentence with a date, and that without. @param {Standing} standing @returns {[Key, Key]} */
+function wordsOfRevocation({ revoked_by: revoker, stolen_since: theft, federation }) {
+  if (revoker === "itself") return ["key.revokedByHolder", "key.revokedByHolder.undated"];
+  if (!federation) return ["key.revoked", "key.revoked.undated"];
+  return theft ? ["key.revokedBy", "key.revokedBy.undated"] : ["key.retiredBy", "key.retiredBy.undated"];
 }

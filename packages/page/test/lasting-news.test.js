@@ -52,6 +52,16 @@ test("a saved copy of a withdrawn file stays withdrawn", async () => {
   await expectVerdict(reader, "withdrawn", /Staged/);
 });
 
+test("a withdrawal stays when the log falls silent", async (t) => {
+  await follow("staged.txt");
+  await expectVerdict(reader, "withdrawn");
+  await reader.route("**/api/**", (route) => route.abort());
+  t.after(() => reader.unrouteAll());
+  await choose("offline.txt", "staged.txt");
+  await reader.locator('[data-path="offline.txt"]').waitFor();
+  await expectVerdict(reader, "withdrawn", /can't be reached.*Ask again.*Staged/s);
+});
+
 test("a doctored copy stays red in another language, and a reload doesn't bring the link back", async () => {
   await follow("sound.txt");
   await expectVerdict(reader, "good");
@@ -98,22 +108,33 @@ test("the explorer names a withheld finding or withdrawal, in a history and in f
   }
 });
 
+test("a saved copy is not green while the log withholds its withdrawal", async () => {
+  await follow("poll.txt");
+  await expectVerdict(reader, "unchecked");
+  await choose("saved.txt", "poll.txt");
+  await reader.locator('[data-path="saved.txt"]').waitFor();
+  await expectVerdict(reader, "unchecked", /Can't check whether this was withdrawn/);
+});
+
 test("a search takes a whole caption, the starts of words, and an address in any spelling", async () => {
   const quake = attest("quake.txt", `--caption '${CAPTION}'`);
   council.write("Café Müller.png", png(draw(2, 240, 160)));
   const [{ index: cafe }] = council.submit(
-    "attest --photo 'Café Müller.png' --url https://post.example --key desk.key",
+    "attest --photo 'Café Müller.png' --url https://zürich.example --key desk.key",
   );
   await page.reload();
   for (const [term, indexes] of [
     [CAPTION, [quake]],
     ["Tiran", [quake]],
+    ["earth\u00adquake", [quake]],
     ["Iran", []],
-    ["https://post.example/Café Müller.png", [cafe]],
-    ["post.example/Caf%c3%a9%20M%c3%bcller.png", [cafe]],
+    ["https://zürich.example/Café Müller.png", [cafe]],
+    ["xn--zrich-kva.example/Caf%c3%a9%20M%c3%bcller.png", [cafe]],
   ]) {
     assert.deepEqual(await listed(`search/${encodeURIComponent(term)}`), indexes, term);
   }
+  assert.match(await visit(page, "search/pos"), /Organisations.*fed:post/s);
+  assert.doesNotMatch(await visit(page, "search/ost"), /fed:post/);
 });
 
 test("a filtered list updates, and drops an erased caption", async () => {
@@ -143,9 +164,10 @@ test("the form matches the list in a shared link, and after Back", async () => {
 });
 
 test("a stolen key's page has its operations, the keys that it brought in, and its federation's date", async () => {
-  const [spare] = ["spare", "mole", "heir"].map((key) => council.makeKey(key, key));
+  const [spare] = ["spare", "mole", "heir", "board"].map((key) => council.makeKey(key, key));
   council.submit("federation add-keys spare.pub --threshold 1 --as fed:post --key admin.key --key spare.key");
   council.submit("federation add-attestors mole.pub --as fed:post --key spare.key --key mole.key");
+  council.submit("federation add-team board --member board.pub --as fed:post --key spare.key --key board.key");
   council.submit("federation rotate-key spare.pub heir.pub --as fed:post --key spare.key --key heir.key");
   // Proven times are whole seconds.
   await pause(1100);
@@ -155,10 +177,46 @@ test("a stolen key's page has its operations, the keys that it brought in, and i
   await page.reload();
   const text = await visit(page, `key/${encodeURIComponent(spare)}`);
   assert.match(text, /0 statements by this key since the theft, and \d operations.*brought in/s);
+  // The mole, the team's member and the heir.
+  assert.equal(await page.locator(".notice", { hasText: "brought in" }).locator("a[href^='#key/']").count(), 3);
   assert.match(text, /Operations that a thief may have signed.*replaced the key.*enrolled/s);
   assert.match(text, /was replaced on .*Post revoked the key on .*Replaced by/s);
   const dates = await page.locator(".panel .notice time").evaluateAll((all) => all.map((one) => one.dateTime));
   assert.ok(new Date(dates[0]) < revoking && new Date(dates[1]) >= revoking, String(dates));
+});
+
+test("a card dates a revocation by itself, whatever happened to the key before or after", async () => {
+  const asAdmin = (line) => council.submit(`federation ${line} --as fed:post --key admin.key`);
+  const keys = ["rotated", "retired", "burnt", "answered"];
+  for (const key of [...keys, "next"]) council.makeKey(key, key);
+  for (const key of keys) {
+    desk.enrol(key);
+    attest(`${key}.txt`, "", key);
+  }
+  council.submit("federation rotate-key rotated.pub next.pub --as fed:post --key rotated.key --key next.key");
+  asAdmin("retire-key retired.pub");
+  council.submit("revoke --key burnt.key");
+  const start = new Date();
+  for (const key of keys) asAdmin(`revoke-key ${key}.pub --stolen-since 2020-01-01`);
+  const end = new Date();
+  council.submit("revoke --key answered.key");
+
+  await page.goto(`${council.url}/#who`);
+  await page.reload();
+  const card = page.locator("#found figure", { hasText: "revoked the key" });
+  for (const [at, before] of ["was replaced on", "out of use since", "out of use since", "^"].entries()) {
+    await desk.check(`${keys[at]}.txt`);
+    assert.match(await card.innerText(), RegExp(`${before}.*Post revoked the key on`), keys[at]);
+    const dates = await card.locator("time").evaluateAll((all) => all.map((one) => one.dateTime));
+    const revoked = new Date(dates.at(-2));
+    assert.ok(start <= revoked && revoked <= end, `${keys[at]}: ${dates}`);
+  }
+
+  // A page that has only the key's standing gives the revocation no date.
+  council.page(`--federation fed:post --lookup ${council.url}`);
+  await reader.goto(`${site.url}/verify.html`);
+  await reader.locator("#document").setInputFiles(["rotated.txt", "rotated.txt.jurat"].map(council.path));
+  await expectVerdict(reader, "revoked", /out of use since .*Post revoked the key\. /);
 });
 
 test("a follower says that it can't filter by date", async (t) => {

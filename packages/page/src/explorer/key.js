@@ -3,7 +3,7 @@
 import { hex, parseHexHash } from "../../../js/src/bytes.js";
 import { fingerprintOf, mayBeStolen } from "../../../js/src/identity.js";
 import { LOG, parseVkey, writeVkey } from "../../../js/src/vkey.js";
-import { code, definitions, hint, isolated, sentences } from "../dom.js";
+import { code, definitions, hint, isolated } from "../dom.js";
 import { notice } from "../explain.js";
 import { dateOfTheft, describeRevocation, nameIn } from "../signer.js";
 import { count } from "../text.js";
@@ -31,7 +31,7 @@ import {
 } from "./parts.js";
 import { standingTags } from "./registry.js";
 import { entryList } from "./rows.js";
-import { checkInclusion, dateOfEntry, replacementOfKey, standingOfKey } from "./verification.js";
+import { replacementOfKey, standingOfKey } from "./verification.js";
 
 /** @import { Standing } from "jurat" */
 /** @import { Entry } from "./data.js" */
@@ -67,31 +67,19 @@ export function vkeysOf(key, enrolledName, rows = []) {
 /** @param {Entry} entry */
 const keysIn = ({ bytes }) => optional(() => keysInOperation(bytes));
 
-/** Returns the operations that a key signed, or in which its federation revoked it. @param {string} key */
+/** Returns the operations that a key signed. @param {string} key */
 function operationsOf(key) {
   /** @param {Entry[]} rows */
-  const sift = (rows) => rows.filter((row) => keysIn(row)?.signers.includes(key) || keysIn(row)?.revoked === key);
+  const sift = (rows) => rows.filter((row) => keysIn(row)?.signers.includes(key));
   return search({ kind: "governance" }, COUNTED_STATEMENTS, { minAge: SEARCH_MS, sift });
-}
-
-/** The record of a key that was rotated keeps that date, even if the key is revoked later. @param {Standing} standing */
-function describeRotation(standing) {
-  const rotation = describeRevocation({ ...standing, revoked_by: null, stolen_since: null });
-  const revocation = optional(() => {
-    const entry = operationsOf(standing.key).rows.find((row) => keysIn(row)?.revoked === standing.key);
-    return entry && checkInclusion(entry) && dateOfEntry(entry.index).time;
-  });
-  const undated = describeRevocation({ ...standing, revoked_by: null });
-  return revocation ? sentences(rotation, describeRevocation({ ...standing, revoked_at: revocation })) : undated;
 }
 
 /** @param {Standing} standing @param {Uint8Array | null} [replacement] */
 function showStanding(standing, replacement) {
   const { federation, role, enrolled_index: enrolled, ended_index: ended } = standing;
   const successor = replacement ?? standing.successor;
-  const isRevokedLater = successor && standing.revoked_by === "federation";
   return [
-    standing.revoked_at && notice(isRevokedLater ? describeRotation(standing) : describeRevocation(standing)),
+    standing.revoked_at && notice(describeRevocation(standing)),
     definitions([
       ["State", keyState(standing)],
       [
@@ -117,10 +105,8 @@ function afterTheft(standing, status) {
   const when = from ? "since the theft" : `in all${theft ? "" : ", and no date of the theft is known"}`;
 
   const found = operationsOf(key);
-  const signed = found.rows.filter(
-    (row) => keysIn(row)?.signers.includes(key) && !(Date.parse(row.time) < Date.parse(from ?? "")),
-  );
-  const added = [...new Set(signed.flatMap((row) => keysIn(row)?.added ?? []))];
+  const signed = found.rows.filter(({ time }) => !(Date.parse(time) < Date.parse(from ?? "")));
+  const added = [...new Set(signed.flatMap((row) => keysIn(row)?.added ?? []))].filter((other) => other !== key);
   const operations = `${found.next === null ? "" : "at least "}${count(signed.length, "operation")}`;
   return [
     notice(

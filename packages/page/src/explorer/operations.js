@@ -172,23 +172,35 @@ function readRequest(reader) {
 /** @param {Reader} signed */
 const readSigners = (signed) => readList(signed, () => signed.bytes(32 + 64).subarray(0, 32));
 
-/** Returns the keys that signed an accepted operation, that it brought in, and that a federation revoked in it. @param {Uint8Array} entry */
+/** @param {Reader} reader */
+function readTeamKeys(reader) {
+  reader.text();
+  return readKeySet(reader).keys;
+}
+
+/** Each function reads the keys that an operation brings in, by its kind. @type {Record<number, (reader: Reader) => Uint8Array[]>} */
+const ADDED_KEYS = {
+  1: (reader) => [...readKeySet(reader).keys, ...readList(reader, readTeamKeys).flat()],
+  3: readTeamKeys,
+  6(reader) {
+    readGroup(reader);
+    return readKeys(reader);
+  },
+  7: readKeys,
+  8: (reader) => [reader.bytes(64).subarray(32)],
+};
+
+/** Returns the keys that signed an accepted operation, and those that it brought in. @param {Uint8Array} entry */
 export function keysInOperation(entry) {
   const signed = new Reader(entry, "registry");
   if (signed.number(2) !== 0x0102) return undefined;
   const reader = new Reader(signed.block(4), "registry");
   const [, kind] = reader.bytes(2);
   const _federation = reader.text();
-  const isByFederation = reader.u64() !== 0n;
-
-  if (kind === 6) readGroup(reader);
-  const ended = kind === 8 || kind === 9 ? hex(reader.bytes(32)) : undefined;
-  const listed = kind === 6 || kind === 7 ? readKeys(reader) : [];
-  const added = kind === 8 ? [reader.bytes(32)] : listed;
+  const _sequence = reader.u64();
   return {
     signers: readSigners(signed).map((key) => hex(key)),
-    added: added.map((key) => hex(key)),
-    revoked: kind === 9 && isByFederation ? ended : undefined,
+    added: (ADDED_KEYS[kind]?.(reader) ?? []).map((key) => hex(key)),
   };
 }
 

@@ -78,14 +78,29 @@ function searchedRegistry(status) {
 }
 
 /** @param {string} text */
-const folded = (text) => text.normalize("NFKD").replace(/\p{M}/gu, "").toLowerCase();
+const folded = (text) =>
+  text
+    .normalize("NFKD")
+    .replace(/[\p{M}\p{Cf}]/gu, "")
+    .toLowerCase();
+
+/** The scripts that put no spaces between words. */
+const UNSPACED = /[\p{sc=Thai}\p{sc=Lao}\p{sc=Tibetan}\p{sc=Myanmar}\p{sc=Khmer}\p{scx=Han}\p{scx=Hira}\p{scx=Kana}]/u;
+
+/** Whether a word of a text begins with some letters, as in the node's search of statements. @param {string} text @param {string} start */
+function hasWordStart(text, start) {
+  const isInWord = (/** @type {string} */ letter) => /\p{L}/u.test(letter) && !UNSPACED.test(letter);
+  const before = text.split(start).slice(0, -1);
+  return before.some((part) => !isInWord(part.slice(-1)) || !isInWord(start[0]));
+}
 
 /** Returns the federations, keys and proposals that match. @param {string} term @param {Status} status */
 function registryResults(term, status) {
-  const wanted = folded(term).split(/\s+/);
+  const wanted = folded(term).split(/\s+/).filter(Boolean);
   const digits = wanted.join("").replaceAll("\u2026", "");
   /** @param {(string | null | undefined)[]} texts */
-  const hasWords = (...texts) => wanted.every((word) => folded(texts.join(" ")).includes(word));
+  const hasWords = (...texts) =>
+    wanted.length > 0 && wanted.every((word) => hasWordStart(folded(texts.join(" ")), word));
   /** @param {string | null} id */
   const hasPrefix = (id) => HEX_PREFIX.test(digits) && id?.replaceAll(" ", "").startsWith(digits);
 

@@ -4,9 +4,11 @@ import { concat, hash, hex } from "../../../js/src/bytes.js";
 import { inquire } from "../../../js/src/inquiry.js";
 import { provenStanding } from "../../../js/src/lookup.js";
 import { Reader } from "../../../js/src/reader.js";
-import { readFederation, subjectOf, topics } from "../../../js/src/records.js";
+import { Records, readFederation, subjectOf, topics } from "../../../js/src/records.js";
 import { readStandIn } from "../../../js/src/redaction.js";
 import { Source } from "../../../js/src/source.js";
+import { Tiles } from "../../../js/src/tiles.js";
+import { dateRevocation, dateRevocations } from "../revocation.js";
 import { dateOfTheft, pins } from "../signer.js";
 import { noteProvenSize, refreshHistory } from "../trust.js";
 import { FOR_EVER, optional, Pending } from "./cache.js";
@@ -99,6 +101,13 @@ export const mayPrecedeTheft = (standing, notBefore) =>
 /** @param {number} index */
 export const dateOfEntry = (index) => check(`date ${index}`, (prover) => dateOf(prover, index));
 
+/** Returns records that are read from tiles, which is cheaper for the entries of a whole batch. @param {Prover} prover */
+function tiledRecords(prover) {
+  const { source } = new ProvenLookup(prover);
+  const { checkpoint } = prover.head;
+  return new Records(source, checkpoint, new Tiles(source, checkpoint));
+}
+
 /** Returns the ruling on a file, with the proven times of its withdrawals by index. @param {Prover} prover @param {string} sha256 */
 const judgeFile = (prover, sha256) =>
   prover.once(`file ${sha256}`, async () => {
@@ -134,7 +143,12 @@ const judgeFile = (prover, sha256) =>
   });
 
 /** @param {string} sha256 */
-export const checkFile = (sha256) => check(`file ${sha256}`, (prover) => judgeFile(prover, sha256));
+export const checkFile = (sha256) =>
+  check(`dated file ${sha256}`, async (prover) => {
+    const file = await judgeFile(prover, sha256);
+    await dateRevocations(file.ruling, tiledRecords(prover));
+    return file;
+  });
 
 /** @param {Prover} prover @param {Uint8Array} key */
 async function standingAt(prover, key) {
@@ -211,7 +225,12 @@ export function checkInclusion(entry) {
 }
 
 /** Returns a key's standing, if the log proves it. @param {Uint8Array} key */
-export const standingOfKey = (key) => check(`key ${hex(key)}`, (prover) => standingAt(prover, key));
+export const standingOfKey = (key) =>
+  check(`key ${hex(key)}`, async (prover) => {
+    const standing = await standingAt(prover, key);
+    if (standing) await dateRevocation(standing, tiledRecords(prover));
+    return standing;
+  });
 
 /** Returns the key that a rotation put in a key's place, even if that one has ended too. @param {Uint8Array} key */
 export const replacementOfKey = (key) =>

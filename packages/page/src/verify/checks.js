@@ -67,8 +67,8 @@ export async function checkAll(chosen, task, { signal, sources, asksLog }) {
     const demands = { ...pins(asked.has(one)), signal, name: one.path };
     /** @param {Lookup | null} lookup */
     const question = (lookup) => checkMatch(one, { pack, isPrivate: isPrivate(one) }, lookup, demands);
-    const result = await (sources && asked.has(one) ? sources.ask(question) : question(null));
-    if (result && asked.has(one)) news.note(one, result);
+    const answer = await (sources && asked.has(one) ? sources.ask(question) : question(null));
+    const result = answer && asked.has(one) ? news.note(one, answer) : answer;
     if (result) results.push({ ...result, picture: one.sha256 ? pictures.get(one.sha256) : undefined });
   }
   const known =

@@ -1,7 +1,10 @@
 // The files against which the log has had news during this visit. A receipt alone would show them in a better light.
 
+/** @import { Ruling } from "../../../js/src/inquiry.js" */
 /** @import { Result } from "../headline.js" */
 /** @import { Match } from "./matching.js" */
+
+const BAD_OUTCOMES = ["withdrawn", "disputed", "stolen"];
 
 /** @param {Match} match */
 const contentOf = ({ sha256, contents = [] }) => sha256 ?? contents.map((file) => file.sha256).join();
@@ -11,8 +14,9 @@ function hasNews({ ruling, objections = [] }) {
   const authors = ruling?.account?.authors ?? [];
   return (
     objections.length > 0 ||
-    ["withdrawn", "disputed", "stolen"].includes(ruling?.outcome ?? "") ||
+    BAD_OUTCOMES.includes(ruling?.outcome ?? "") ||
     ["voided-finding", "erased"].includes(ruling?.doubt ?? "") ||
+    (ruling?.doubt === "incomplete" && ruling.list?.checked !== false) ||
     authors.some((one) => one.replaced.length > 0 || one.replaced_by || one.doubtful_correction)
   );
 }
@@ -22,12 +26,27 @@ export class BadNews {
   /** @type {Set<string>} */
   contents = new Set();
 
-  /** @param {Match} match @param {Result} result */
+  /** The log's last proven rulings, where they were bad. @type {Map<string, Ruling>} */
+  rulings = new Map();
+
+  /** Records the log's answer, and returns the result to show. @param {Match} match @param {Result} result @returns {Result} */
   note(match, result) {
-    if (!hasNews(result)) return;
-    this.contents.add(contentOf(match));
-    const sizes = result.ruling?.account?.authors.flatMap((author) => author.sizes) ?? [];
-    for (const { sha256 } of sizes) this.contents.add(sha256);
+    const content = contentOf(match);
+    const { ruling } = result;
+    if (ruling?.list?.checked === false && ruling.outcome === "unchecked") {
+      // A log that has fallen silent has taken nothing back.
+      const earlier = this.rulings.get(content);
+      if (earlier) return { ...result, ruling: { ...earlier, list: ruling.list } };
+    }
+    if (ruling && BAD_OUTCOMES.includes(ruling.outcome)) this.rulings.set(content, ruling);
+    else if (ruling?.outcome === "trusted") this.rulings.delete(content);
+
+    if (hasNews(result)) {
+      this.contents.add(content);
+      const sizes = ruling?.account?.authors.flatMap((author) => author.sizes) ?? [];
+      for (const { sha256 } of sizes) this.contents.add(sha256);
+    }
+    return result;
   }
 
   /** @param {Match} match */

@@ -1,6 +1,7 @@
 // Findings by seated or admitted federations. They are shown whomever the page pins, but don't change its outcome.
 
 import { inquire } from "../../../js/src/inquiry.js";
+import { dateRevocations } from "../revocation.js";
 import { settings } from "../settings.js";
 
 /** @import { Claim, Genuine } from "../../../js/src/claim.js" */
@@ -25,6 +26,7 @@ export const inquireWithObjections = async (evidence, lookup, options) =>
  * @returns {Promise<Pick<Result, "objections" | "mayLackObjections"> & { ruling: Ruling }>}
  */
 export async function withObjections(ruling, evidence, lookup, options) {
+  if (lookup) await dateRevocations(ruling, lookup.records);
   if (!lookup || options.admitted || !mayHaveObjections(ruling, evidence)) return { ruling };
 
   const wider = await inquire(evidence, lookup, { ...options, admitted: true, limit: 0 });
