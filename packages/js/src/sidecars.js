@@ -6,14 +6,11 @@ import { openAsBlob } from "node:fs";
 import { readdir, readFile, realpath, stat } from "node:fs/promises";
 // @ts-expect-error: the package is checked without the types of Node.js
 import { basename, dirname } from "node:path";
-import { equal } from "./bytes.js";
+import { compareWithReceipts } from "./beside.js";
 import { Failure } from "./failure.js";
-import { publicKey } from "./identity.js";
 import { MAX_MANIFEST_BYTES, parseManifest, unedited } from "./manifest.js";
 import { MAX_RECEIPT_BYTES, readReceipt } from "./receipt.js";
 import { parseAttestation } from "./statement.js";
-
-/** @import { Notice } from "./index.js" */
 
 /** What follows a file's name in that of its manifest. */
 const MANIFEST_SUFFIX = /^(\.[0-9a-f]{8})?\.jurat\.json$/;
@@ -101,32 +98,12 @@ export async function refusePrivate(path) {
   }
 }
 
-/**
- * Compares a file with its receipts: those of the writer's key if there are any, since only they can accept a change.
- * @param {string} path
- * @param {string} sha256
- * @param {string} vkey
- * @param {boolean} refusesChange
- * @returns {Promise<{ notices: Notice[], published: string[], payloads: Uint8Array[] }>} `published` has the digests under
- * which the log knows this content: its own, or else those of the key's manifests. `payloads` has the key's statements about it.
- */
+/** Compares a file with the receipts beside it. @param {string} path @param {string} sha256 @param {string} vkey @param {boolean} refusesChange */
 export async function whatReceiptsShow(path, sha256, vkey, refusesChange) {
-  const all = [];
+  const neighbours = [];
   for (const { place, attestation, manifest } of await receiptsBeside(path)) {
     const listing = manifest ? await manifestAt(manifest) : attestation.statement;
-    const isOwn = equal(attestation.attestor.key, publicKey(vkey));
-    const isSame = listing?.subjects.some((one) => one.sha256 === sha256);
-    const { payload, statement } = attestation;
-    if (listing) all.push({ place, manifest, isOwn, isSame, payload, subject: statement.subjects[0].sha256 });
+    if (listing) neighbours.push({ place, attestation, isOfManifest: manifest !== null, subjects: listing.subjects });
   }
-  const same = all.filter(({ isSame }) => isSame);
-  const ofManifests = same.flatMap(({ isOwn, subject }) => (isOwn && subject) || []);
-  const published = same.some(({ manifest }) => !manifest) ? [sha256] : ofManifests;
-  const payloads = same.filter(({ isOwn, manifest }) => isOwn && !manifest).map(({ payload }) => payload);
-  const counted = all.some(({ isOwn }) => isOwn) ? all.filter(({ isOwn }) => isOwn) : all;
-  if (counted.length === 0 || counted.some(({ isSame }) => isSame)) return { notices: [], published, payloads };
-
-  const message = `the file has changed since ${counted[0].place} was made`;
-  if (!refusesChange) return { notices: [{ kind: "changed", message }], published, payloads };
-  throw new Failure("subject", `${message}, so nothing was sent; restore it, or give the option acceptChanges`);
+  return compareWithReceipts(neighbours, sha256, vkey, refusesChange);
 }

@@ -185,6 +185,15 @@ export class Task {
     }
   }
 
+  /** Like `run`, for work that disables its own button. The progress gets the focus, so Stop is one key away. @type {Task["run"]} */
+  runInSight(work, done, failed) {
+    const running = this.run(work, done, failed);
+    Object.assign(this.place, { hidden: false, tabIndex: -1 });
+    this.place.focus({ preventScroll: true });
+    this.place.scrollIntoView({ block: "center" });
+    return running;
+  }
+
   showWait() {
     const waited = Date.now() - this.reportedAt;
     if (waited < SLOW_MS) return;

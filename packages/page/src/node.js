@@ -4,7 +4,7 @@ import { byId, field } from "./dom.js";
 import { Explorer } from "./explorer.js";
 import { onChoice, onDrop, onPaste } from "./files.js";
 import { translatePage } from "./language.js";
-import { choose, showAttesting } from "./node/attesting.js";
+import { choose, dropVerdicts, showAttesting } from "./node/attesting.js";
 import { editorsTools } from "./node/editor.js";
 import { introduce } from "./node/front.js";
 import { listTopics, showTopics } from "./node/topics.js";
@@ -41,13 +41,14 @@ byId("unsupported").remove();
 byId("insecure").hidden = isSecureContext;
 loadAnchor();
 introduce();
-showAttesting();
+// What the editor publishes in one view outdates the verdicts in the other.
+showAttesting(() => checker.clear());
 showTopics();
 showView();
 addEventListener("hashchange", showView);
 
 const explorer = new Explorer(check);
-const checker = new Checker(byId("found"), editorsTools);
+const checker = new Checker(byId("found"), (askAgain, signal) => editorsTools(askAgain, dropVerdicts, signal));
 for (const id of ["file", "folder"]) onChoice(field(id), check);
 onDrop(document.documentElement, async (files) => {
   if (currentView() === "attest") return choose(files);

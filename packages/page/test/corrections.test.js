@@ -295,6 +295,7 @@ test("the Attest form corrects every size, and asks before a replaced caption re
   await expectReaders(2, /A witness.*in place of.*The suspect/s);
 
   await editor.locator("#caption").fill("The suspect");
+  await editor.locator("#attested").setInputFiles(council.path("man-480.png"));
   const [question] = await Promise.all([answer(editor, false), press(editor, "Attest 1 photo")]);
   assert.match(question, /The suspect.*replaced by.*A witness/);
   await editor.getByText("Nothing was published").waitFor();

@@ -85,6 +85,31 @@ test("no dropped request lets the page vouch for a withdrawn photo without askin
   await page.getByText("Nothing was published").waitFor();
 });
 
+test("the Attest form captions all sizes or none, whichever request is dropped", async () => {
+  async function attest() {
+    await press("Attest 1 photo");
+    await page.locator("#attested-result > *").waitFor();
+  }
+  const hasReceipt = async () => (await page.locator("#attested-result a[download]").count()) > 0;
+  await page.getByLabel("These are photos").check();
+  for (let number = 1, isLast = false; !isLast; number += 1) {
+    await desk.choose(publish());
+    const { length } = await desk.statements();
+    const logged = async () => (await desk.statements()).slice(0, -length);
+    await page.locator("#caption").fill("Tuesday");
+    let methods = await withDropped(number, attest);
+    while (!(await hasReceipt()) && (await logged()).length === 0) {
+      number += 1;
+      methods = await withDropped(number, attest);
+    }
+    if (await hasReceipt()) isLast = number > methods.lastIndexOf("POST") + REQUESTS_AFTER_WRITE;
+    else await attest();
+    assert.ok(await hasReceipt(), `request ${number}`);
+    const said = (await logged()).map(({ subject, predicate }) => [subject.length, predicate.caption]);
+    assert.deepEqual(said, [[2, "Tuesday"]], `request ${number}`);
+  }
+});
+
 test("a correction is logged once and for all sizes, whichever request is dropped", () =>
   failInTurn(
     async () => {

@@ -140,7 +140,7 @@ test("files that are dropped for attesting send nothing, and a refusal loses no 
   assert.deepEqual(sent, []);
 
   await page.route(/wait=/, (route) => route.fulfill({ status: 403, json: { detail: "not today" } }), { times: 1 });
-  await page.getByRole("button", { name: "Attest 3 files" }).click();
+  await page.getByRole("button", { name: "Dispute 3 files" }).click();
   await expectVerdict(page, "disputed", /2 of 3 files with a finding/, /1 not confirmed/, /finding: fabricated/);
   await save(page.getByRole("link", { name: "Save 2 files" }), join(folder, "two.zip"));
   assert.ok(readFileSync(join(folder, "two.zip")).includes("2/image.jpg.jurat"));
@@ -163,6 +163,7 @@ test("a statement is withdrawn in the browser, and attesting it again doesn't hi
   await page.getByRole("button", { name: "Withdraw for good" }).click();
   await page.locator("#found .withdrawn").getByText("Wrong date").waitFor();
   await goTo(page, "Attest");
+  await dropPaths(page, [join(folder, "error.txt")]);
   const [question] = await Promise.all([answer(page, true), attest()]);
   assert.match(question, /withdrawn.*Wrong date.*Vouch for it again/);
   await page.locator("#attested-result .good").first().waitFor();

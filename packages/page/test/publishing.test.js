@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { after, before, test } from "node:test";
+import { digest } from "jurat";
 import { answer, expectVerdict, goTo } from "./browser.js";
 import { Desk, PHONE } from "./desk.js";
 import { draw, png } from "./drawing.js";
@@ -38,7 +39,7 @@ test("Enter in a field sends nothing, the log gets only a name's hash, and the w
   await page.getByLabel("Caption").fill("This is a fake");
   await page.getByLabel("This is a finding").press("Enter");
   await page.getByLabel("This is a finding").check();
-  await press("Attest 1 file");
+  await press("Dispute 1 file");
   await result();
   const [{ subject, predicate }, ...others] = await desk.statements();
   assert.deepEqual([predicate.finding, subject[0].name, others], ["This is a fake", undefined, []]);
@@ -52,6 +53,66 @@ test("Enter in a field sends nothing, the log gets only a name's hash, and the w
   council.write("renamed.txt", "real.txt");
   await desk.check("renamed.txt");
   await expectVerdict(page, "good", /signed under another name\./);
+});
+
+test("a finding's box doesn't outlast it, even if the next caption is typed first", async () => {
+  await desk.useKey("desk");
+  await desk.choose(...write("first.txt", "second.txt"));
+  await page.getByLabel("Caption").fill("Forged");
+  await page.getByLabel("This is a finding").check();
+  await page.route(/wait=/, (route) => route.fulfill({ status: 403, json: { detail: "not now" } }), { times: 1 });
+  await press("Dispute 2 files");
+  assert.match(await result(), /1 file got no receipt/);
+  assert.ok(await page.getByLabel("Caption").isDisabled());
+  await press("Dispute 2 files");
+  await page.locator("#preview").waitFor({ state: "hidden" });
+
+  await page.getByLabel("Caption").fill("The harbour");
+  await desk.choose(...write("harbour.txt"));
+  await press("Attest 1 file");
+  await result();
+  const predicates = (await desk.statements()).slice(0, 3).map(({ predicate }) => predicate);
+  assert.deepEqual(
+    predicates.map(({ caption, finding }) => [caption, finding]),
+    [["The harbour", undefined], ...Array(2).fill([undefined, "Forged"])],
+  );
+});
+
+test("what an editor publishes in one view leaves no green verdict in the other", async () => {
+  await desk.check("harbour.txt");
+  await page.getByText("Withdraw your").click();
+  await withdraw("Mistaken");
+  await page.getByText("Readers now see").waitFor();
+  assert.equal(await page.locator(".verdict.good").count(), 0);
+
+  await desk.check("real.txt");
+  await goTo(page, "Attest");
+  await desk.choose("real.txt");
+  await page.locator("#caption").fill("Not real after all");
+  await page.getByLabel("This is a finding").check();
+  await press("Dispute 1 file");
+  await result();
+  assert.equal(await page.locator("#found .verdict").count(), 0);
+});
+
+test("a folder's files are not attested if they have changed, or if their manifest was withdrawn", async () => {
+  write("archive/emptied.txt", "archive/sound.txt", "archive/album/forged.txt", "archive/roll/edited.txt");
+  council.submit("attest archive/emptied.txt archive/sound.txt --key desk.key");
+  for (const folder of ["album", "roll"]) council.submit(`attest --manifest archive/${folder} --key desk.key`);
+  council.submit("withdraw archive/album.jurat.json.jurat --reason Forged --key desk.key");
+  council.write("archive/emptied.txt", "");
+  council.write("archive/roll/edited.txt", "edited");
+  write("archive/new.txt");
+  const { length } = await desk.statements();
+
+  await desk.useKey("desk");
+  await page.locator("#attested-folder").setInputFiles(council.path("archive"));
+  await press("Attest 5 files");
+  const text = await result();
+  for (const file of ["emptied", "edited"]) assert.match(text, RegExp(`${file}.txt: The file has changed since`));
+  assert.match(text, /forged.txt: .*withdrawn.*Forged/);
+  const added = (await desk.statements()).slice(0, -length).map(({ subject }) => subject[0].digest.sha256);
+  assert.deepEqual(added, [await digest(council.read("archive/new.txt"))]);
 });
 
 test("a mistaken endorsement is withdrawn without the finding beside it", async () => {
@@ -162,7 +223,10 @@ test("a writer and a reader see that a node hangs, and can stop", async () => {
   await page.route(/wait=/, (route) => ++writes === 1 && route.continue());
   await press("Attest 2 files");
   await page.locator("#attested-busy", { hasText: /Attesting 2 of 2.*Still waiting/s }).waitFor();
-  await press("Stop");
+  const { y, height } = await page.getByRole("button", { name: "Stop" }).boundingBox();
+  assert.ok(y >= 0 && y + height <= PHONE.viewport.height, String(y));
+  await page.keyboard.press("Tab");
+  await page.keyboard.press("Enter");
   assert.match(await result(), /1 file got no receipt. You stopped this.*Save one.txt.jurat/s);
 
   await page.route(/subjects/, () => {});

@@ -1,7 +1,8 @@
 // Attesting files: whatever becomes public is shown before anything is sent.
 
-import { attest } from "jurat";
+import { compareWithReceipts } from "../../../js/src/beside.js";
 import { checkFile } from "../../../js/src/claim.js";
+import { attestWith } from "../../../js/src/client.js";
 import { Failure, isOutage } from "../../../js/src/failure.js";
 import { inquire } from "../../../js/src/inquiry.js";
 import { Source } from "../../../js/src/source.js";
@@ -35,14 +36,16 @@ import { enrolmentNotice, offerEnrolment, standingOf } from "./enrolment.js";
 import { asSentence, whyFailed } from "./failure.js";
 import { onPublish } from "./form.js";
 import { ownKey, showKey } from "./key.js";
+import { neighboursAmong } from "./neighbours.js";
 import { confirmRevival, hasOtherSizes } from "./past.js";
 import { clashAmong, describePhotos, flawOf, photoOptions, readPhotos, rootOf, warningsAbout } from "./photos.js";
 import { readersNowSee } from "./readers.js";
 import { offerCrop } from "./screenshot.js";
 
 /** @import { Demands, Key, Standing } from "jurat" */
+/** @import { Neighbour } from "../../../js/src/beside.js" */
 /** @import { Picked } from "../files.js" */
-/** @import { Result } from "../headline.js" */
+/** @import { Headline, Result } from "../headline.js" */
 /** @import { Hashed, Photo } from "./photos.js" */
 /** @import { Screenshot } from "./screenshot.js" */
 
@@ -50,44 +53,38 @@ import { offerCrop } from "./screenshot.js";
 const MAX_FAILURES_IN_A_ROW = 3;
 
 const STOPPED = "You stopped this. It is safe to try again: nothing is logged twice.";
+const CHANGED = "Restore it, or choose it without its receipt to attest it as it is now.";
+/** @type {Headline} */
+const REFUSED = { tone: "bad", title: "Changed since its receipt, and not attested" };
 const TOO_EARLY =
-  "This very statement was logged before your key was enrolled, so it doesn't count as your organisation's. Attest the file with another caption.";
+  "This very statement was logged before your key was enrolled, so it doesn't count as your organisation's. Choose the file again, and attest it with another caption.";
 
 const task = new Task(byId("attested-busy"));
 const builtInPins = settings.attestors;
 
+/** @type {Promise<Picked[]>} */
+const NONE = Promise.resolve([]);
+
 /** The reader's choices, which are read again when they become photos. */
-const picks = { files: none(), renditions: none() };
+const picks = { files: NONE, renditions: NONE };
 
-/** The files that are ready to be attested. @type {(Hashed & { photo?: Photo, screenshot?: Screenshot | null })[]} */
+/** The files that are ready to be attested. @type {(Hashed & { neighbours?: Neighbour[], photo?: Photo, screenshot?: Screenshot | null })[]} */
 let chosen = [];
-
-/** Whether the words in the form were published, and so are not meant for the next files. */
-let areWordsSpent = false;
-
-/** @returns {Promise<Picked[]>} */
-async function none() {
-  return [];
-}
 
 const isPhoto = () => field("is-photo").checked;
 
-export function showAttesting() {
+/** @param {() => void} onSend Called before statements are sent. */
+export function showAttesting(onSend) {
   onChoice(field("attested"), choose);
   onChoice(field("attested-folder"), choose);
   onChoice(field("renditions"), chooseRenditions);
-  byId("drop-renditions").addEventListener("click", () => chooseRenditions(none()));
+  byId("drop-renditions").addEventListener("click", () => chooseRenditions(NONE));
   for (const id of ["caption", "with-name", "prefix", "serves-original"]) {
     byId(id).addEventListener("input", preview);
   }
-  byId("is-photo").addEventListener("input", readPicks);
-  byId("is-finding").addEventListener("input", () => (isPhoto() ? readPicks() : preview()));
-  for (const id of ["caption", "is-finding"]) {
-    byId(id).addEventListener("input", () => {
-      areWordsSpent = false;
-    });
-  }
-  onPublish(byId("attest-form"), submit);
+  byId("is-photo").addEventListener("input", readAgain);
+  byId("is-finding").addEventListener("input", () => (isPhoto() ? readAgain() : preview()));
+  onPublish(byId("attest-form"), () => submit(onSend));
   showKey(useKey);
 }
 
@@ -111,16 +108,40 @@ async function checkEnrolment() {
 /** @param {unknown} error */
 const showProblem = (error) => reveal(byId("attested-result"), problem(error));
 
+/** Once some files have their statement, the words are fixed for the others, and go when these do. @param {boolean} isLocked */
+function lockWords(isLocked) {
+  for (const id of ["caption", "is-finding"]) field(id).disabled = isLocked;
+}
+
+function clearWords() {
+  lockWords(false);
+  field("caption").value = "";
+  field("is-finding").checked = false;
+}
+
+/** Empties the form, so that nothing which was said about one file is taken over for the next. */
+function clearForm() {
+  clearWords();
+  chosen = [];
+  Object.assign(picks, { files: NONE, renditions: NONE });
+  for (const id of ["attested", "attested-folder", "renditions"]) field(id).value = "";
+  byId("attested-count").textContent = "";
+  byId("rendition-choice").hidden = byId("original-choice").hidden = true;
+  preview();
+}
+
+/** Removes the verdicts on the attested files, but not their receipts. */
+export function dropVerdicts() {
+  for (const shown of byId("attested-result").querySelectorAll(".verdict, .readers")) shown.remove();
+}
+
 /** @param {Promise<Picked[]>} picked */
 export function choose(picked) {
   if (field("statement").disabled) return;
-  if (areWordsSpent) {
-    field("caption").value = "";
-    field("is-finding").checked = areWordsSpent = false;
-  }
+  if (field("caption").disabled) clearWords();
   picks.files = picked;
   byId("rendition-choice").hidden = true;
-  chooseRenditions(none());
+  chooseRenditions(NONE);
 }
 
 /** @param {Promise<Picked[]>} picked */
@@ -128,6 +149,9 @@ function chooseRenditions(picked) {
   picks.renditions = picked;
   readPicks();
 }
+
+/** Without files, the last receipts stay in sight. */
+const readAgain = () => (picks.files === NONE ? preview() : readPicks());
 
 /** Nothing can be attested while files are read, least of all those chosen before. */
 function readPicks() {
@@ -140,7 +164,7 @@ function readPicks() {
     async (signal) => {
       const { files, skipped } = await read(await picks.files, signal);
       const { files: renditions } = await read(await picks.renditions, signal);
-      showCounts(files.length, skipped.length, renditions.length);
+      showCounts(files.length, skipped, renditions.length);
       return isPhoto() ? readPhotos(files, renditions, task, signal, field("is-finding").checked) : files;
     },
     (files) => {
@@ -156,7 +180,7 @@ function readPicks() {
 function offerCrops() {
   /** @param {Promise<Picked>} cropped */
   function add(cropped) {
-    areWordsSpent = false;
+    lockWords(false);
     choose(Promise.all([...chosen.map(({ path, file }) => ({ path, file })), cropped]));
   }
   const offers = chosen.flatMap((one) => (one.screenshot ? offerCrop(one, one.screenshot, add) : []));
@@ -178,15 +202,18 @@ function showCounts(files, skipped, renditions) {
 /** @param {Picked[]} picked @param {AbortSignal} signal */
 async function read(picked, signal) {
   const { wanted, skipped } = withoutClutter(picked);
-  const files = (await task.hash(wanted, signal)).map(({ sha256, ...one }) => {
+  const neighbours = await neighboursAmong(picked);
+  const lists = new Set(picked.length > 1 ? wanted.filter(isNamedAsManifest) : []);
+  const documents = wanted.filter((one) => !lists.has(one));
+  const files = (await task.hash(documents, signal)).map(({ sha256, ...one }) => {
     if (sha256 === null) throw new Error(`${one.path} can't be read. Choose the files again.`);
-    return { ...one, sha256 };
+    return { ...one, sha256, neighbours: neighbours.get(one.path) };
   });
 
   const secret = files.find(await privacyOf(picked.filter(isNamedAsManifest)));
   if (secret)
     throw new Error(`${secret.path} was attested privately. To make it public, choose it without its manifest.`);
-  return { files, skipped };
+  return { files, skipped: skipped.length + lists.size };
 }
 
 /** @param {string} path */
@@ -232,7 +259,7 @@ function preview() {
   byId("public").replaceChildren(facts);
   const warnings = photos.flatMap((photo) => warningsAbout(photo, shown));
   fill(byId("photo-warnings"), warnings, (texts) => texts.map((text) => notice(text)));
-  const verb = isPhoto() && field("is-finding").checked ? "Dispute" : "Attest";
+  const verb = field("is-finding").checked ? "Dispute" : "Attest";
   byId("submit").textContent = `${verb} ${count(chosen.length, isPhoto() ? "photo" : "file")}`;
 }
 
@@ -244,7 +271,8 @@ const fateOfNames = () =>
 /** One statement is about all of these. @param {(typeof chosen)[number]} one @returns {Hashed[]} */
 const filesOf = (one) => [one, ...(one.photo?.renditions ?? [])];
 
-async function submit() {
+/** @param {() => void} onSend */
+async function submit(onSend) {
   const key = ownKey();
   if (!key || chosen.length === 0) return;
   if (field("is-finding").checked && !predicate().finding) return showProblem("Write your finding first.");
@@ -252,8 +280,9 @@ async function submit() {
   const place = byId("attested-result");
   const steps = ["key", "statement", "preview"].map(field);
   place.replaceChildren();
+  onSend();
   for (const step of steps) step.disabled = true;
-  await task.run(
+  await task.runInSight(
     (signal) => attestAll(key, signal),
     (shown) => reveal(place, shown),
     (error) => showProblem(whyFailed(error)),
@@ -287,12 +316,12 @@ async function attestAll(key, signal) {
     if (failures < MAX_FAILURES_IN_A_ROW) {
       try {
         await task.step(signal, "progress.attesting", results.length, chosen.length);
-        const { receipt, ruling, notes } = await attestOne(one, run);
+        const { receipt, ruling, instead, notes } = await attestOne(one, run);
         remarks.push(...notes.map((text) => `${path}: ${text}`));
-        results.push({ path, ruling });
+        results.push({ path, ruling, instead });
         failures = 0;
         if (!receipt) continue;
-        const authors = ruling.account?.authors ?? [];
+        const authors = ruling?.account?.authors ?? [];
         if (authors.some(({ replaced, withdrawals }) => replaced.length + withdrawals.length > 0)) corrected.push(one);
         attested.push(...filesOf(one).map(({ path, file }) => ({ path, file, receipt })));
         continue;
@@ -305,7 +334,8 @@ async function attestAll(key, signal) {
     results.push({ path, instead: { tone: "unchecked", title: "No receipt", advice: cause } });
     missing.set(cause, (missing.get(cause) ?? 0) + 1);
   }
-  areWordsSpent = attested.length > 0;
+  if (attested.length > 0 && missing.size === 0) clearForm();
+  else if (attested.length > 0) lockWords(true);
 
   return element(
     "div",
@@ -325,8 +355,14 @@ async function attestAll(key, signal) {
  * @param {(typeof chosen)[number]} one
  * @param {{ key: Key, standing?: Standing, vouchAgain: boolean, signal: AbortSignal }} run
  */
-async function attestOne({ path, sha256, photo }, { key, standing, vouchAgain, signal }) {
+async function attestOne(one, { key, standing, vouchAgain, signal }) {
+  const { path, sha256, photo } = one;
   const { caption, finding } = predicate();
+  const beside = compareWithReceipts(one.neighbours ?? [], sha256, key.vkey, false);
+  // A finding is often about a changed file.
+  if (beside.notices.length > 0 && !finding) {
+    return { notes: [`${asSentence(beside.notices[0].message)} ${CHANGED}`], instead: REFUSED };
+  }
   const shown = publicity();
   const federations = standing?.federation ? [standing.federation.id] : [];
   const pins = { attestors: [key.vkey], federations };
@@ -337,7 +373,7 @@ async function attestOne({ path, sha256, photo }, { key, standing, vouchAgain, s
 
   let logged;
   try {
-    logged = await attest({ sha256 }, key, ".", anchor(), {
+    logged = await attestWith({ ...beside, notices: [] }, { sha256 }, key, ".", anchor(), {
       name: baseName(path),
       names: shown.withNames || undefined,
       caption,

@@ -18,11 +18,12 @@ import { offerWithdrawal } from "./withdrawal.js";
  * @property {Standing} [standing]
  * @property {(verdict: Verdict) => boolean} isOwn
  * @property {(verdict: Verdict) => boolean} isOurs Whether she or a colleague signed.
+ * @property {() => void} onSend Called before statements are sent.
  * @property {(remarks: Child[]) => void} askAgain
  */
 
-/** @param {Editor["askAgain"]} askAgain @param {AbortSignal} signal @returns {Promise<Tools>} */
-export async function editorsTools(askAgain, signal) {
+/** @param {Editor["askAgain"]} askAgain @param {Editor["onSend"]} onSend @param {AbortSignal} signal @returns {Promise<Tools>} */
+export async function editorsTools(askAgain, onSend, signal) {
   const key = ownKey();
   if (!key) return { forFile: ({ ruling }) => isKeyLocked() && ruling?.decisive && unlockHint(), forAll: () => null };
 
@@ -36,7 +37,7 @@ export async function editorsTools(askAgain, signal) {
   /** @param {Verdict} verdict */
   const isOurs = (verdict) => isOwn(verdict) || provenFederation(verdict) === standing?.federation?.id;
 
-  const editor = { key, standing, isOwn, isOurs, askAgain };
+  const editor = { key, standing, isOwn, isOurs, askAgain, onSend };
   return {
     forFile: (result) => element("div", {}, offerCorrection(result, editor), offerGoingBack(result, editor)),
     forAll: (results) => offerWithdrawal(results, editor, signal),

@@ -27,7 +27,7 @@ export function onPublish(form, publish) {
  * @param {(signal: AbortSignal) => Promise<Child[]>} publish Returns the remarks to show with the new verdict.
  * @param {Child[]} fields
  */
-export function editorsForm({ key, standing, askAgain }, submit, publish, ...fields) {
+export function editorsForm({ key, standing, askAgain, onSend }, submit, publish, ...fields) {
   const busy = element("div", { hidden: true });
   const message = element("div", { role: "status" });
   const form = element("form", {}, ...fields, submit, busy, message);
@@ -36,6 +36,7 @@ export function editorsForm({ key, standing, askAgain }, submit, publish, ...fie
   /** @param {AbortSignal} signal */
   function work(signal) {
     if (key !== ownKey()) throw new Error("The key was forgotten or changed. Unlock a key, and check the file again.");
+    onSend();
     return publish(signal);
   }
   /** @param {unknown} error */
@@ -49,8 +50,9 @@ export function editorsForm({ key, standing, askAgain }, submit, publish, ...fie
   onPublish(form, async () => {
     submit.disabled = true;
     message.replaceChildren();
-    await task.run(work, askAgain, failed);
+    await task.runInSight(work, askAgain, failed);
     submit.disabled = false;
+    submit.focus({ preventScroll: true });
   });
   return form;
 }

@@ -100,6 +100,14 @@ export class Checker {
     return results.length > 0 ? reportWithoutFile(results[0], absence) : null;
   }
 
+  /** Removes the verdicts. */
+  clear() {
+    this.task.cancel();
+    document.body.classList.remove("checking");
+    this.place.hidden = true;
+    this.place.replaceChildren();
+  }
+
   /** @param {Child[]} remarks They stand above the answer. */
   ask(remarks = []) {
     if (this.link) return this.follow(this.link);
@@ -164,7 +172,7 @@ export class Checker {
       place.replaceChildren(element("div", {}, ...parts));
       place.hidden = false;
       if (place.offsetParent) scrollTo(0, 0);
-      if (hadFocus) place.focus({ preventScroll: true });
+      if (hadFocus || this.task.isStopped) place.focus({ preventScroll: true });
     };
     /** @param {unknown} error */
     const failed = (error) => {
