@@ -59,7 +59,7 @@ use crate::{
 pub(crate) use answers::{Answers, lacked_by_pack};
 pub use attestor_key::{AttestorKey, describe_federation};
 pub(crate) use cache::Cache;
-pub(crate) use keys::{InTerm, Keys, ending_at};
+pub(crate) use keys::{InTerm, Keys, term_of};
 pub(crate) use node::MAX_LISTED;
 pub use node::{EntryList, Hit, Node, Shortfall, by_attestor};
 pub(crate) use partial::Partial;

@@ -85,7 +85,9 @@ export class Records {
     // The admins of a federation that has ended can't be relied on to retire a key or report it stolen.
     const end = last && federation && federation.status !== "active" ? await this.end(federation.id, last) : Infinity;
     if (end === null) return undefined;
-    const retired = Math.min(record.term.retired_index ?? Infinity, end);
+    // A grace period belongs to the term, and no index ends it: the log itself refuses the key's entries afterwards.
+    const hasGrace = revocation && revocation.at <= revocation.until;
+    const retired = Math.min((hasGrace ? null : record.term.retired_index) ?? Infinity, end);
 
     const now = Math.max(Date.parse(asOf ?? "") || 0, Number(this.checkpoint.batch?.time));
     const revoked = revocation && (now <= revocation.until ? "in-grace" : "revoked");

@@ -1,6 +1,7 @@
 //! `jurat federation`
 
 mod enrolment;
+mod expiry;
 mod keys;
 mod list;
 mod register;

@@ -16,7 +16,9 @@ use std::path::Path;
 use clap::Subcommand;
 use jurat_crypto::Digest;
 
-pub(crate) use asking::{AskArguments, adoption_of, ask, ask_with_requests, client_of, history_of};
+pub(crate) use asking::{
+    AskArguments, Request, adoption_of, ask, ask_as, ask_with_requests, client_of, history_of,
+};
 pub(crate) use words::{action_in_words, resolution_in_words};
 
 use crate::{

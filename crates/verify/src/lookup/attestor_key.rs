@@ -67,10 +67,11 @@ impl AttestorKey {
     }
 
     /// Names the kind of revocation, as it bears on the attestation.
-    const fn label(&self) -> &'static str {
+    fn label(&self) -> &'static str {
         match (self.signed_after_theft, self.shown.stolen_since.is_some()) {
             (true, _) => "STOLEN KEY",
             (false, true) => "REVOKED KEY",
+            (false, false) if self.shown.standing == "in-grace" => "expiring key",
             (false, false) => "RETIRED KEY",
         }
     }

@@ -9,7 +9,10 @@ use jurat_api::{
 };
 use jurat_crypto::{Digest, VerifyingKey};
 use jurat_log::{Checkpoint, UnixMillis};
-use jurat_trust::{FederationId, KeyBytes, KeyRole, Revoker, Status, internal::Term};
+use jurat_trust::{
+    FederationId, KeyBytes, KeyRole, Revoker, Status,
+    internal::{KeyRecord, Term},
+};
 
 use super::{AttestorKey, Node, Partial, Records, partial::Gaps};
 use crate::{Failure, Statement, replay::Replayed};
@@ -43,10 +46,15 @@ pub(crate) enum InTerm {
     IfBefore(UnixMillis),
 }
 
-/// Returns a key's term, given the end of its federation: the first of its trailing records that are not active. Its admins
-/// can't be relied on to retire a key or report it stolen from then on, so the key counts as retired.
-pub(crate) fn ending_at(term: Term, end_of_federation: Option<u64>) -> Term {
-    Term { retired: term.retired.into_iter().chain(end_of_federation).min(), ..term }
+/// Returns the term in which a key's federation vouches for it.
+///
+/// A grace period belongs to the term, and no index ends it: the log itself refuses the key's entries afterwards. The end of a
+/// federation is the first of its trailing records that are not active. Its admins can't be relied on to retire a key or
+/// report it stolen from then on, so the key counts as retired.
+pub(crate) fn term_of(record: &KeyRecord, end_of_federation: Option<u64>) -> Term {
+    let has_grace = record.revocation.is_some_and(|end| end.revoked_at <= end.grace_until);
+    let retired = record.term.retired.filter(|_| !has_grace);
+    Term { retired: retired.into_iter().chain(end_of_federation).min(), ..record.term }
 }
 
 impl Keys {

@@ -16,7 +16,7 @@ use jurat_trust::{
 };
 
 use super::{
-    keys::{Membership, ending_at},
+    keys::{Membership, term_of},
     node::entries_in,
     record_proof::record_in,
 };
@@ -97,7 +97,7 @@ impl Records {
                 end = Some(proven?);
             }
         }
-        Some(Membership { term: ending_at(record.term, end), holder: record.holder })
+        Some(Membership { term: term_of(&record, end), holder: record.holder })
     }
 
     /// Returns the whole standing of a key, at the time for which the members vouch.

@@ -12,7 +12,7 @@ use jurat_trust::{
     internal::{Occasion, Standing, Term, Topic},
 };
 
-use crate::lookup::ending_at;
+use crate::lookup::term_of;
 
 #[derive(Default)]
 pub(super) struct Standings {
@@ -35,7 +35,7 @@ impl Standings {
         let Some(Standing::Key(record)) = self.logged.last(&topic).or(self.unlogged.last(&topic)) else {
             return Term::default();
         };
-        ending_at(record.term, record.holder.as_ref().and_then(|(id, _)| self.ended.get(id).copied()))
+        term_of(record, record.holder.as_ref().and_then(|(id, _)| self.ended.get(id).copied()))
     }
 
     pub(super) fn after_time(

@@ -110,7 +110,9 @@ class Records:
         # Under the fifth rules, a log without records has accepted no operation.
         if not start or not (start.body or start.are_fifth) or not (record := self._key(key, start)):
             return None
-        federation, retired = None, record.retired
+        # A grace period belongs to the term, and no index ends it: the log itself refuses the key's entries afterwards.
+        has_grace = record.revocation is not None and record.revocation[0] <= record.revocation[1]
+        federation, retired = None, None if has_grace else record.retired
         if record.holder:
             last = self._last(FEDERATION + prefixed(record.holder[0]))
             if not last or not last.body:

@@ -11,10 +11,10 @@ use jurat_client::registry_json::{FederationShown, Query};
 use jurat_crypto::{NetworkId, VerifyingKey};
 use jurat_log::internal::fingerprint;
 use jurat_text::Command;
-use jurat_trust::{Act, EnrolmentRequest, FederationId, MAX_KEYS, RulesVersion};
+use jurat_trust::{Act, EnrolmentRequest, FederationId, MAX_KEYS, OrderedTime, RulesVersion};
 use serde::Serialize;
 
-use super::{keys::sorted, request_file::RequestFile};
+use super::{expiry, keys::sorted, request_file::RequestFile};
 use crate::{
     Failure, names,
     registry::operation::{AskArguments, ask_with_requests, client_of, history_of},
@@ -140,12 +140,17 @@ pub(crate) fn show_request(
     Colleagues write their requests with 'jurat federation enrol', and 'jurat operation show FILE' shows\n\
     one. A key without a request has to sign too. Before version 5 of the rules, that is the only way:\n\
     name the public key, add --sign-only ana.json, and have its holder run 'jurat operation submit\n\
-    ana.json --sign ana.key --node URL'."
+    ana.json --sign ana.key --node URL'.\n\
+    --until takes a second operation. If several admins sign, use 'jurat federation retire-key --until'."
 )]
 pub(crate) struct AddArguments {
     /// A request to enrol, whose name becomes public for ever; or a vkey, hex, or a file with either
     #[arg(value_name = "KEY", value_parser = Attestor::read, required = true)]
     attestors: Vec<Attestor>,
+    /// The last moment at which the keys can sign, such as 2027-06-30T12:00:00Z; at most a year ahead
+    #[arg(long, value_name = "TIME", value_parser = expiry::time)]
+    #[arg(conflicts_with_all = ["sign_only", "sequence", "receipt"])]
+    until: Option<OrderedTime>,
     #[command(flatten)]
     by: By,
     #[command(flatten)]
@@ -170,7 +175,7 @@ impl Attestor {
 }
 
 pub(super) fn add(context: &Context, arguments: &AddArguments, output: Output) -> Result<(), Failure> {
-    let AddArguments { attestors, by, ask } = arguments;
+    let AddArguments { attestors, until, by, ask } = arguments;
     let (mut signers, mut files) = (Vec::new(), Vec::new());
     for attestor in attestors {
         match attestor {
@@ -185,7 +190,8 @@ pub(super) fn add(context: &Context, arguments: &AddArguments, output: Output) -
         let keys: Vec<_> =
             requests.iter().map(|request| request.key).chain(signers.iter().copied()).collect();
         let act = Act::AddAttestors { keys: sorted(&keys) };
-        ask_with_requests(context, &by.federation, act, requests, ask, output).map(drop)
+        ask_with_requests(context, &by.federation, act, requests, ask, output)?;
+        until.map_or(Ok(()), |until| expiry::set(context, &by.federation, &keys, until, ask, output))
     };
     if signers.is_empty() && requests.is_empty() {
         Err(Failure::False("no request is new, so nothing has changed".into()))
@@ -200,7 +206,7 @@ pub(super) fn add(context: &Context, arguments: &AddArguments, output: Output) -
 fn new_requests(
     context: &Context,
     files: &[(&str, &RequestFile)],
-    AddArguments { by, ask, .. }: &AddArguments,
+    AddArguments { by, ask, until, .. }: &AddArguments,
     output: Output,
 ) -> Result<Vec<EnrolmentRequest>, Failure> {
     let client = ask.client(context)?;
@@ -218,6 +224,11 @@ fn new_requests(
         }
         for known in OpenRegistry::Node(client).attestors(&by.federation)?.answer.attestors {
             if let Some((path, _)) = requests.remove(&known.key) {
+                if until.is_some() && known.revoked_at.is_none() {
+                    return Err(Failure::False(format!(
+                        "{path} is enrolled already, without an end: use 'jurat federation retire-key --until'"
+                    )));
+                }
                 let standing = known.revocation_in_words().unwrap_or_else(|| "enrolled already".into());
                 output.complain(&format!("{path} is left out: its key was {standing}"));
             }

@@ -133,7 +133,7 @@ fn describe(
 }
 
 fn describe_attestors(attestors: &[KeyShown], names: &KeyNames) -> String {
-    let in_use = attestors.iter().filter(|attestor| attestor.revoked_at.is_none()).count();
+    let in_use = attestors.iter().filter(|attestor| attestor.standing != "revoked").count();
     let mut text = format!("\n  attestors    {in_use} in use, {} out of use", attestors.len() - in_use);
     for attestor in attestors {
         text += &format!("\n    {}", names.describe(&attestor.key));

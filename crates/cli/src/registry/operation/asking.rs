@@ -15,7 +15,7 @@ use jurat_client::{
     Refusal,
     registry_json::{AsOf, FederationShown, Query, Summary},
 };
-use jurat_crypto::Digest;
+use jurat_crypto::{Digest, VerifyingKey};
 use jurat_member::CouncilHistory;
 use jurat_server::internal::KnownAdmins;
 use jurat_text::Command;
@@ -319,6 +319,25 @@ pub(crate) fn ask_with_requests(
     arguments: &AskArguments,
     output: Output,
 ) -> Result<Digest, Failure> {
+    ask_as(context, Request { by, act, enrolments: requests, bystanders: &[] }, arguments, output)
+}
+
+/// An act, with all that its signers need to know.
+pub(crate) struct Request<'a> {
+    pub(crate) by: &'a FederationId,
+    pub(crate) act: Act,
+    pub(crate) enrolments: &'a [EnrolmentRequest],
+    /// Keys that were given for another operation of the command. The registry would refuse their signatures.
+    pub(crate) bystanders: &'a [VerifyingKey],
+}
+
+/// Signs and delivers a request, and returns the operation's id.
+pub(crate) fn ask_as(
+    context: &Context,
+    Request { by, act, enrolments, bystanders }: Request<'_>,
+    arguments: &AskArguments,
+    output: Output,
+) -> Result<Digest, Failure> {
     let client = arguments.client(context)?;
     let network = arguments.history(context)?.genesis().network();
     let mut operation = Operation { federation: by.clone(), sequence: 0, act };
@@ -336,13 +355,13 @@ pub(crate) fn ask_with_requests(
     operation.sequence = arguments.sequence(client.as_ref(), &operation)?.max(earliest);
     let signed = SignedOperation::new(operation).map_err(|error| Failure::Usage(error.to_string()))?;
     let mut file = OperationFile { network, signed };
-    for request in requests {
+    for request in enrolments {
         file.signed.add_request(request.clone()).map_err(Failure::unreachable)?;
     }
     if arguments.keys.is_empty() {
         sign_by_default(context, &mut file, client.as_ref(), &arguments.passphrase, output)?;
     } else {
-        sign(&mut file, &arguments.keys, &arguments.passphrase)?;
+        sign_except(&mut file, &arguments.keys, bystanders, &arguments.passphrase)?;
     }
     arguments.deliver(context, &mut file, client, output).map(|()| file.id())
 }
@@ -372,11 +391,23 @@ pub(super) fn sign(
     keys: &[PathBuf],
     passphrase: &PassphraseArguments,
 ) -> Result<(), Failure> {
-    keys.iter().try_for_each(|path| {
-        file.sign(&signer::open(path, passphrase)?)?;
-        note_new_admins(path, &file.operation().act);
-        Ok(())
-    })
+    sign_except(file, keys, &[], passphrase)
+}
+
+fn sign_except(
+    file: &mut OperationFile,
+    keys: &[PathBuf],
+    bystanders: &[VerifyingKey],
+    passphrase: &PassphraseArguments,
+) -> Result<(), Failure> {
+    for path in keys {
+        let signer = signer::open(path, passphrase)?;
+        if !bystanders.contains(&signer.verifying_key()) {
+            file.sign(&signer)?;
+            note_new_admins(path, &file.operation().act);
+        }
+    }
+    Ok(())
 }
 
 /// Tells a node that signs for new admin keys that they are its operator's, and no thief's.
