@@ -21,6 +21,7 @@ pub(crate) mod owner;
 pub(crate) mod registry;
 pub(crate) mod remains;
 pub(crate) mod seats;
+pub(crate) mod shell;
 pub(crate) mod signers;
 pub(crate) mod target;
 mod toml_values;

@@ -89,7 +89,7 @@ pub use source::Source;
 pub use statement::{PLAIN_TYPE, Statement};
 pub use verdict::{NotTrusted, Verdict, tally::Tally};
 pub use verifier::Verifier;
-pub use watch::{Sighting, Watch};
+pub use watch::{Audit, KeyChange, Sighting, Watch, Watched};
 
 #[cfg(feature = "online")]
 pub use jurat_client::Refusal;

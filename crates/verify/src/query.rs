@@ -12,7 +12,7 @@ use jurat_crypto::{Digest, Vkey};
 
 pub use self::{listing::Listing, missing::Missing};
 use crate::{
-    Anchor, Failure, Source,
+    Anchor, Failure, KeyChange, Source,
     anchor::history_at,
     lookup::{Claims, Lookup},
     search::What,
@@ -43,6 +43,8 @@ pub enum Found {
     Missing(Missing),
     /// The index of an operation on the registry that a watched key signed, such as a thief's rotation.
     Operation(u64),
+    /// A watched key was added, replaced, retired or revoked.
+    Change(Box<KeyChange>),
     /// A reason not to rely on the results alone.
     Warning(Warning),
 }
@@ -57,7 +59,7 @@ pub enum Warning {
     Undated,
     /// Results may be missing.
     Incomplete(String),
-    /// The watched key was rotated, revoked or reported stolen.
+    /// The first watched key was rotated, revoked or reported stolen.
     Revoked(String),
 }
 
@@ -82,7 +84,7 @@ pub struct Extent {
 
 /// The age of a search's checkpoint, as far as it is known.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Age {
+pub(crate) enum Age {
     Fresh,
     /// The log is empty, or the reader's policy accepts the checkpoint without a date.
     Undatable,
@@ -105,6 +107,11 @@ impl Age {
             let recency = own.recency(&endorsement);
             (lookup.as_of, lookup.superseded) = (recency.by_present_council(), recency.superseded);
         }
+        Self::against(lookup, anchor, report)
+    }
+
+    /// Judges a checkpoint by the date that it has, and warns unless it is fresh.
+    pub(crate) fn against(lookup: &Lookup, anchor: Option<&Anchor>, report: &mut dyn FnMut(Found)) -> Self {
         if !warn_if_stale(lookup, report) {
             return Self::Doubtful;
         }
@@ -122,7 +129,7 @@ impl Age {
     }
 
     /// Returns the extent of a search. `is_whole` says that the source left out nothing up to its checkpoint.
-    fn extent(self, count: usize, is_cut: bool, has_gap: bool, is_whole: bool) -> Extent {
+    pub(crate) fn extent(self, count: usize, is_cut: bool, has_gap: bool, is_whole: bool) -> Extent {
         let is = |age| is_whole && !has_gap && self == age;
         Extent { count, is_cut, has_gap, is_proven: is(Self::Fresh), lacks_only_date: is(Self::Undatable) }
     }
@@ -149,7 +156,8 @@ impl Query {
         Self { anchor: Some(anchor), ..self }
     }
 
-    /// Stops at this number of results, the oldest first. The default is 100.
+    /// Stops at this number of results; the default is 100. A key's newest statements come first, and a file's oldest, since
+    /// anyone can add more about a file.
     #[must_use]
     pub fn limit(self, limit: usize) -> Self {
         Self { limit, ..self }

@@ -1,6 +1,6 @@
 //! Search for attestations in the files of a log, without a node.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, VecDeque};
 
 use jurat_api::internal::RedactionList;
 use jurat_crypto::{Digest, Vkey};
@@ -49,7 +49,7 @@ impl What {
         }
     }
 
-    /// Returns the first matches in a log. Afterwards the lookup knows the withdrawals that were passed.
+    /// Returns a file's first matches in a log, or a key's last. Afterwards the lookup knows the withdrawals that were passed.
     pub fn search(&self, lookup: &mut Lookup, limit: usize) -> Result<Matches, Failure> {
         match self {
             Self::File(digest) => by_subject(lookup, digest, limit),
@@ -79,16 +79,18 @@ fn by_key(lookup: &mut Lookup, attestor: &Vkey, limit: usize) -> Result<Matches,
     let mut matches = Matches::default();
     let mut seen = Seen::default();
     let what = What::Attestor(attestor.clone());
+    let mut newest = VecDeque::new();
     scan::each_entry(&mut lookup.log, 0, |index, entry| {
         seen.note(index, entry);
         matches.note_redacted(entry, &what);
-        if !matches.is_cut
-            && let Some(attestation) = scan::signed_by(attestor.key(), entry)
-        {
-            matches.add(index, attestation, limit);
+        if let Some(attestation) = scan::signed_by(attestor.key(), entry) {
+            newest.push_front((index, attestation));
+            matches.is_cut |= newest.len() > limit;
+            newest.truncate(limit);
         }
         Ok(())
     })?;
+    matches.entries = newest.into();
     lookup.claims = Claims::All(seen);
     Ok(matches)
 }

@@ -1,5 +1,7 @@
-//! A monitor of one key. It reads every entry, so that no source can leave one out.
+//! A monitor of a key or a federation. It reads every entry, so that no source can leave one out.
 
+mod audit;
+mod keys;
 mod position;
 
 use std::{
@@ -12,10 +14,17 @@ use std::{
 use jurat_api::time::rfc3339;
 use jurat_council::internal::standing_in;
 use jurat_crypto::VerifyingKey;
-use jurat_log::{internal::Redaction, validate_attestation};
+use jurat_log::validate_attestation;
 use jurat_trust::{KeyBytes, OrderedTime, Revoker, internal::Standing};
 
-use self::position::Position;
+pub use self::{
+    audit::Audit,
+    keys::{KeyChange, Watched},
+};
+use self::{
+    keys::{Concern, KeySet},
+    position::Position,
+};
 use crate::{
     Anchor, Failure, Found, Listing, Missing, Source, Statement, Warning, lookup::Lookup, names::printable,
     query::warn_if_stale, source::SharedSource, statement::system_time, tiles::scan, view::View,
@@ -24,10 +33,10 @@ use crate::{
 /// Number of entries after which a long pass saves its position.
 const SAVE_EVERY: u64 = 1 << 17;
 
-/// Reports everything that a key signs in a log, under any name, and the key's revocation. This is `jurat find --follow`.
+/// Reports everything that a key and its successors sign in a log, or a federation's keys, and each change of these keys.
+/// This is `jurat find --follow`.
 pub struct Watch {
     anchor: Anchor,
-    key: VerifyingKey,
     source: SharedSource,
     position: Position,
     /// The file that keeps the position. It may be a directory until the log has named its origin.
@@ -49,18 +58,19 @@ pub enum Sighting {
     Erased(u64),
     /// An entry that the source withholds. Nothing proves whose it is, so look for it in another copy of the log.
     Withheld(u64),
-    /// The key was rotated, revoked or reported stolen, as these words say. A watch reports it once, and again if it changes.
+    /// A watched key was added, replaced, retired or revoked.
+    Change(Box<KeyChange>),
+    /// The first key was rotated, revoked or reported stolen, as these words say. A watch reports it once, and again if it changes.
     Revoked(String),
 }
 
 impl Watch {
     /// Creates a watch that begins with the log's first entry.
-    pub fn new(anchor: Anchor, key: &VerifyingKey, source: impl Source) -> Self {
+    pub fn new(anchor: Anchor, watched: impl Into<Watched>, source: impl Source) -> Self {
         Self {
             anchor,
-            key: *key,
             source: Arc::new(source),
-            position: Position::new(key),
+            position: Position::new(KeySet::new(watched.into())),
             file: None,
             is_restored: false,
             reported: None,
@@ -70,14 +80,14 @@ impl Watch {
     /// Keeps the position and the latest checkpoint in a file, and continues from there if it exists. So a fork is noticed
     /// across a restart. After a crash, an entry may be reported twice, but none is skipped.
     ///
-    /// In a directory, the file is named after the key and the log, so all sources of a log share it.
+    /// In a directory, the file is named after what is watched and the log, so all sources of a log share it.
     #[must_use]
     pub fn remembering(self, file_or_directory: impl Into<PathBuf>) -> Self {
         Self { file: Some(file_or_directory.into()), is_restored: false, ..self }
     }
 
     /// Continues from the [position](Self::position) of an earlier watch. A fork before that position goes unnoticed,
-    /// so prefer [`remembering`](Self::remembering).
+    /// and so do the keys that were added before it, so prefer [`remembering`](Self::remembering).
     #[must_use]
     pub fn starting_at(mut self, position: u64) -> Self {
         self.position.next = position;
@@ -124,7 +134,8 @@ impl Watch {
         self.restore(&lookup)?;
         let is_news = self.position.advance(&lookup, self.anchor.network(), self.file.as_deref())?;
 
-        let (key, file, position) = (&self.key, &self.file, &mut self.position);
+        let (file, position) = (&self.file, &mut self.position);
+        let key = position.keys.watched.key().copied();
         let mut save = |position: &mut Position| match file {
             Some(file) if !position.is_saved => flush(file).and_then(|()| position.save(file)),
             _ => Ok(()),
@@ -133,9 +144,8 @@ impl Watch {
         save(position)?;
         if is_news {
             let scanned = scan::each_entry(&mut lookup.log, position.next, |index, entry| {
-                if let Some(found) = by_key(key, index, entry) {
-                    report(found);
-                } else if let Some(words) = recorded_revocation(key, index, entry) {
+                position.keys.read(index, entry, |concern| report(found(index, concern)));
+                if let Some(words) = key.and_then(|key| recorded_revocation(&key, index, entry)) {
                     position.revocation = Some(words);
                 }
                 position.next = index + 1;
@@ -146,11 +156,14 @@ impl Watch {
         }
 
         warn_if_stale(&lookup, &mut report);
+        if let Some(lack) = position.keys.lack() {
+            report(Found::Warning(Warning::Incomplete(lack)));
+        }
         if lookup.as_of.is_none() {
             report(Found::Warning(Warning::Undated));
         }
         // No source can hide a record. Logs under earlier rules have none, and only their nodes can tell.
-        let told = || lookup.key(key)?.answer.revocation_in_words();
+        let told = || lookup.key(&key?)?.answer.revocation_in_words();
         if let Some(words) = position.revocation.clone().or_else(told) {
             report(Found::Warning(Warning::Revoked(printable(&format!("the key was {words}")))));
         }
@@ -165,25 +178,22 @@ impl Watch {
         }
         let origin = lookup.log.checkpoint.origin();
         if file.is_dir() {
-            file.push(Position::file_name(&self.key, origin));
+            file.push(self.position.file_name(origin));
         }
         if file.exists() {
-            self.position = Position::read(file, &self.key, origin)?;
+            self.position.restore(file, origin)?;
         }
         self.is_restored = true;
         Ok(())
     }
 }
 
-/// Describes an entry if the key signed it, or may have.
-fn by_key(key: &VerifyingKey, index: u64, entry: &[u8]) -> Option<Found> {
-    if let Some(attestation) = scan::signed_by(key, entry) {
-        return Some(Listing::of_entry(index, &attestation).into());
-    }
-    match Redaction::decode(entry) {
-        Some(erased) if erased.decision().is_some() && erased.tombstone.signer != *key.as_bytes() => None,
-        Some(redaction) => Some(Found::Missing(Missing::of(&redaction))),
-        None => scan::is_operation_by(key, entry).then_some(Found::Operation(index)),
+fn found(index: u64, concern: Concern) -> Found {
+    match concern {
+        Concern::Statement(attestation) => Listing::of_entry(index, &attestation).into(),
+        Concern::Missing(redaction) => Found::Missing(Missing::of(&redaction)),
+        Concern::Operation => Found::Operation(index),
+        Concern::Change(change) => Found::Change(Box::new(change)),
     }
 }
 
@@ -208,7 +218,7 @@ fn recorded_revocation(key: &VerifyingKey, index: u64, entry: &[u8]) -> Option<S
 impl fmt::Debug for Watch {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Watch")
-            .field("key", &self.key)
+            .field("watched", &self.position.keys.watched)
             .field("next", &self.position.next)
             .finish_non_exhaustive()
     }
@@ -221,6 +231,7 @@ impl Sighting {
             Found::Missing(missing) if missing.is_erased() => Self::Erased(missing.index()),
             Found::Missing(missing) => Self::Withheld(missing.index()),
             Found::Operation(index) => Self::Operation(index),
+            Found::Change(change) => Self::Change(change),
             Found::Warning(Warning::Revoked(words)) => Self::Revoked(words),
             Found::Warning(_) => return None,
         })
@@ -242,6 +253,7 @@ impl fmt::Display for Sighting {
             Self::Operation(index) => write!(f, "entry {index} is an operation on the registry"),
             Self::Erased(index) => write!(f, "entry {index} was erased"),
             Self::Withheld(index) => write!(f, "entry {index} is withheld, and could be anyone's"),
+            Self::Change(change) => f.write_str(change.to_string().trim_start()),
             Self::Revoked(words) => f.write_str(words),
         }
     }

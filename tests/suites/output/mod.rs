@@ -2,6 +2,7 @@
 
 #![expect(clippy::unwrap_used, reason = "a suite fails by panicking")]
 
+mod audits;
 mod commands;
 mod defaults;
 mod evidence;

@@ -1,5 +1,6 @@
 //! `jurat find`
 
+mod audit;
 mod follow;
 mod similar;
 
@@ -11,11 +12,11 @@ use std::{
 };
 
 use clap::Args;
-use jurat_crypto::{Digest, Vkey};
+use jurat_crypto::{Digest, KeyName, SignatureType, Vkey};
 use jurat_log::SubjectProof;
 use jurat_trust::FederationId;
 use jurat_verify::{
-    Anchor, Extent, Found, Query,
+    Anchor, Extent, Found, Query, Watched,
     internal::{Evidence, FetchedProof, ProofAt, View, evidence::privacy::Private, fetch_proof},
 };
 
@@ -25,8 +26,8 @@ use crate::{
     manifest::NOT_DISCOVERED,
     names,
     shared::{
-        context::Context, files, log_source, operation_arguments::federation_id, output::Output, signers,
-        target::Demand,
+        context::Context, files, keys::public_key::PublicKey, log_source, operation_arguments::federation_id,
+        output::Output, signers, target::Demand,
     },
 };
 
@@ -43,12 +44,16 @@ use crate::{
     Example: jurat find --similar screenshot.png --files-from https://images.example\n\
     lists the signed photos and the disputed pictures that a copy resembles. The copy and its hash stay\n\
     on this machine. A resemblance never verifies a copy, and a miss proves nothing.\n\n\
+    Example: jurat find fed:lab --expect SHA256SUMS --node http://127.0.0.1:8100\n\
+    proves that nothing else stands in this name. Exit code 1 lists the statements that do; 3 means\n\
+    that the node withholds an entry, or can't show that it is up to date.\n\n\
     Example: jurat find ana.pub --follow --node http://127.0.0.1:8100 --council council.json\n\
-    shows everything that this key signs, under any name. A search for a key reads the whole log.")]
+    shows everything that this key and its successors sign, and each change of these keys.\n\
+    A search for a key or a federation reads the whole log, and lists the newest first.")]
 #[expect(clippy::struct_excessive_bools, reason = "they are flags")]
 pub(crate) struct Arguments {
-    /// A file, a SHA-256 digest in hex, or an attestor's vkey
-    #[arg(value_name = "FILE|DIGEST|ATTESTOR")]
+    /// A file, a SHA-256 digest in hex, an attestor's vkey or public key file, or a federation's id
+    #[arg(value_name = "FILE|DIGEST|KEY|FEDERATION")]
     what: OsString,
     /// The node to query, such as http://127.0.0.1:8100
     #[arg(long, value_name = "URL", required_unless_present = "log")]
@@ -62,12 +67,20 @@ pub(crate) struct Arguments {
     /// Verify the checkpoint against this council history; --policy adds its outside witnesses
     #[arg(short = 'c', long, value_name = "COUNCIL.json", conflicts_with = "size")]
     council: Option<PathBuf>,
-    /// Monitor a key's attestations, resuming where the last run stopped; the key may be in a file
+    /// Prove that a key or federation vouches for nothing but the digests in this list
+    #[arg(long, value_name = "SHA256SUMS", conflicts_with_all = PROOF_FLAGS, conflicts_with_all = MOMENT_FLAGS)]
+    #[arg(conflicts_with_all = ["limit", "similar"])]
+    expect: Option<PathBuf>,
+    /// Monitor a key or a federation, resuming where the last run stopped
     #[arg(short, long, conflicts_with_all = PROOF_FLAGS, conflicts_with_all = RANGE_FLAGS)]
     follow: bool,
     /// Where --follow keeps its position [default: in ~/.local/state/jurat]
     #[arg(long, value_name = "FILE", requires = "follow", conflicts_with_all = PROOF_FLAGS, conflicts_with_all = RANGE_FLAGS)]
     position: Option<PathBuf>,
+    /// With --follow: run this shell command for each result, with its JSON on standard input
+    #[arg(long, value_name = "COMMAND", requires = "follow", conflicts_with_all = PROOF_FLAGS, conflicts_with_all = RANGE_FLAGS)]
+    #[arg(conflicts_with_all = ["expect", "similar"])]
+    exec: Option<String>,
     /// Only attestations ordered at this time or later, such as 2026-11-20 or 2026-11-20T08:00:00Z
     #[arg(long, value_name = "TIME", value_parser = time)]
     since: Option<SystemTime>,
@@ -110,7 +123,6 @@ const PROOF_FLAGS: [&str; 3] = ["prove", "out", "size"];
 const RANGE_FLAGS: [&str; 3] = ["since", "until", "limit"];
 /// Flags that select entries by when they are logged, which a search for photos doesn't do.
 const MOMENT_FLAGS: [&str; 4] = ["follow", "position", "since", "until"];
-const MAX_VKEY_FILE_BYTES: usize = 1024;
 
 fn time(text: &str) -> Result<SystemTime, String> {
     let millis = crate::shared::operation_arguments::time(text)?.0;
@@ -123,11 +135,40 @@ enum Term {
     Attestor(Vkey),
 }
 
+/// The name under which a key without one is first looked up. The search finds its real names.
+const NO_NAME: &str = "unnamed";
+
 impl Arguments {
     /// Returns the anchor for the node or the copy that is searched, if one applies.
     fn anchor(&self, context: &Context) -> Result<Option<Anchor>, Failure> {
         let typed = signers::read(self.policy.as_deref(), self.council.as_deref(), None)?;
         context.target(self.log.as_deref().or(self.node.as_deref().map(OsStr::new)), typed, self.demand())
+    }
+
+    /// Returns the anchor that applies, or else the history that the source names.
+    fn any_anchor(&self, context: &Context, place: &OsStr, output: Output) -> Result<Anchor, Failure> {
+        if let Some(anchor) = self.anchor(context)? {
+            return Ok(anchor);
+        }
+        let history = context.history(place)?;
+        let network = history.genesis().network();
+        output.complain(&format!("trusting network {network}, which the source names; --council pins one"));
+        Ok(history.into())
+    }
+
+    /// Returns the federation that is named, unless there is a file of that name. Ids needn't begin with `fed:`, so where no
+    /// document is meant, any word counts that looks like neither a key nor a key's file.
+    fn federation(&self) -> Option<FederationId> {
+        let id = self.what.to_str().filter(|id| !Path::new(id).exists())?;
+        let is_word = !id.contains(['.', '/', '+']) && !PublicKey::is_written_out(id);
+        let is_meant = id.starts_with("fed:") || (is_word && (self.follow || self.expect.is_some()));
+        FederationId::new(id).ok().filter(|_| is_meant)
+    }
+
+    /// Returns the federation or the key for a flag that takes no document.
+    fn watched(&self, flag: &str) -> Result<Watched, Failure> {
+        let key = || crate::files::verify::public_key(flag, &self.what).map(|key| Watched::Key(key.key));
+        self.federation().map_or_else(key, |id| Ok(id.into()))
     }
 
     /// Fails if a node would learn the digest of a private file.
@@ -166,6 +207,7 @@ fn print(found: &Found, output: Output) {
         }
         Found::Statement(listing) => output.result(listing, || listing.to_string()),
         Found::Missing(missing) => output.result(missing, || missing.to_string()),
+        Found::Change(change) => output.result(change, || change.to_string()),
         Found::Operation(index) => {
             let show = jurat_text::Command::new("jurat log entry").operand(index, "INDEX");
             output.complain(&format!("the key signed a registry operation:{}", show.line()));
@@ -185,13 +227,10 @@ pub(crate) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
         return prove(context, arguments, node, out, output);
     }
     if arguments.follow {
-        return follow::run(
-            context,
-            arguments,
-            place,
-            &crate::files::verify::public_key("--follow", &arguments.what)?.key,
-            output,
-        );
+        return follow::run(context, arguments, place, output);
+    }
+    if arguments.expect.is_some() || arguments.federation().is_some() {
+        return audit::run(context, arguments, place, output);
     }
 
     let what = read_term(&arguments.what)?;
@@ -205,7 +244,8 @@ pub(crate) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
         None => query.in_log(log_source::source_in(context, place)?, report)?,
     };
     if is_cut {
-        output.complain(&format!("the list stops at the oldest {count}; raise --limit for more"));
+        let end = if matches!(what, Term::File(_)) { "oldest" } else { "newest" };
+        output.complain(&format!("the list stops at the {end} {count}; raise --limit for more"));
     }
     if count > 0 {
         if node.is_some() && std::io::stdout().is_terminal() {
@@ -219,10 +259,6 @@ pub(crate) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
         ));
     }
 
-    if is_vkey_file(Path::new(&arguments.what)) {
-        let file = names::shown(Path::new(&arguments.what));
-        output.complain(&format!("{file} was looked up as a document; to find what its key attested, give the vkey that it contains"));
-    }
     output.complain_of(advice_on_copy(Path::new(&arguments.what)));
     let has_range = arguments.since.is_some() || arguments.until.is_some();
     Err(match what {
@@ -246,10 +282,12 @@ pub(crate) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
     })
 }
 
-/// Returns true if a file holds a vkey and nothing else.
-fn is_vkey_file(path: &Path) -> bool {
-    let is_vkey = |text: Vec<u8>| String::from_utf8_lossy(&text).trim().parse::<Vkey>().is_ok();
-    path.is_file() && files::read_text(path, MAX_VKEY_FILE_BYTES, "key").is_ok_and(is_vkey)
+/// Returns the key in a key's file. Bare hex digits are more often a checksum, so they need the extension `.pub`.
+fn key_in(path: &Path) -> Option<Vkey> {
+    let PublicKey { key, name, .. } = path.is_file().then(|| PublicKey::read(path))?.ok()?;
+    let is_public_half = path.extension().is_some_and(|extension| extension == "pub");
+    let name = name.or_else(|| KeyName::new(NO_NAME).ok().filter(|_| is_public_half))?;
+    Some(Vkey::new(name, SignatureType::Ed25519, key))
 }
 
 /// Fetches the node's proof about a file and writes it.
@@ -306,7 +344,7 @@ fn read_term(what: &OsStr) -> Result<Term, Failure> {
     if let Ok(digest) = files::parse_digest(text) {
         return Ok(Term::File(digest));
     }
-    if let Ok(attestor) = text.parse() {
+    if let Some(attestor) = text.parse().ok().or_else(|| key_in(Path::new(what))) {
         return Ok(Term::Attestor(attestor));
     }
     if !Path::new(what).exists() {

@@ -3,6 +3,7 @@
 use std::{
     collections::BTreeMap,
     fs,
+    io::{BufRead as _, BufReader},
     ops::Deref,
     path::Path,
     process::{Child, Command, Stdio},
@@ -82,6 +83,7 @@ pub(crate) fn all_commands() -> BTreeMap<&'static str, Vec<Printed>> {
     status_of_running(dir, open);
     let bulletins = bulletins(dir, &node, open);
     let witnessed = witnessed(dir, &node, open);
+    let key_change = key_change(dir, open);
     drop(other);
 
     let outputs = [
@@ -139,6 +141,7 @@ pub(crate) fn all_commands() -> BTreeMap<&'static str, Vec<Printed>> {
         ),
         ("jurat find", vec![jurat(dir, &format!("find report.txt --node {node} --json"))]),
         ("jurat find --log", vec![jurat(dir, &format!("find report.txt {log}"))]),
+        ("jurat find --follow", vec![key_change]),
         ("jurat find --prove", vec![proven]),
         (
             "jurat verify --proof",
@@ -416,6 +419,18 @@ fn lines(dir: &Path, arguments: &str) -> Vec<Printed> {
     let complaint = String::from_utf8_lossy(&output.stderr);
     assert!(output.status.success() || !text.is_empty(), "jurat {arguments}: {complaint}");
     text.lines().map(|line| Printed::new(line, dir)).collect()
+}
+
+/// Returns the line that a monitor prints when its key revokes itself.
+fn key_change(dir: &Path, node: &str) -> Printed {
+    jurat(dir, "keygen --name lab.example/lost -o lost.key --json");
+    jurat(dir, &format!("revoke --key lost.key --node {node} --yes --json"));
+    let follow = format!("find lost.key --follow --position lost.position --node {node} --json");
+    let mut monitor = command(dir, &follow).stdout(Stdio::piped()).spawn().unwrap();
+    let line = BufReader::new(monitor.stdout.take().unwrap()).lines().next();
+    monitor.kill().unwrap();
+    monitor.wait().unwrap();
+    Printed::new(&line.unwrap().unwrap(), dir)
 }
 
 fn command(dir: &Path, arguments: &str) -> Command {

@@ -8,6 +8,7 @@ use jurat_api::{
 use jurat_crypto::{Digest, Vkey};
 use jurat_log::{Checkpoint, LeafIndex, SubjectEntries, SubjectProof, SubjectRoot};
 use serde::de::DeserializeOwned;
+use std::collections::VecDeque;
 
 use crate::{Failure, source::SharedSource};
 
@@ -17,6 +18,8 @@ const MAX_PAGE: usize = 1000;
 pub(crate) const MAX_LISTED: usize = 10_000;
 /// Maximum number of pages without a result in one search. Each covers thousands of entries.
 const MAX_EMPTY_PAGES: usize = 1000;
+/// Number of results after which a search for the last ones gives up, since a node could send them for ever.
+const MAX_PASSED: usize = 1 << 22;
 
 /// A blocking client of a node.
 #[derive(Clone)]
@@ -86,13 +89,44 @@ impl Node {
         self.search_keeping(query, limit, |hit| hit)
     }
 
+    /// Returns the last results of a search, oldest first. The node's index can only be read forwards, from `after` on.
+    pub(crate) fn search_last(
+        &self,
+        query: &str,
+        after: Option<u64>,
+        limit: usize,
+    ) -> Result<Vec<Hit>, Failure> {
+        let mut last = VecDeque::new();
+        let count = self.each_hit(query, after, MAX_PASSED, |hit| {
+            last.push_back(hit);
+            if last.len() > limit {
+                last.pop_front();
+            }
+        })?;
+        if count == MAX_PASSED {
+            return Err(Failure::Usage(format!("over {MAX_PASSED} entries match: search a shorter period")));
+        }
+        Ok(last.into())
+    }
+
     /// Like [`search`](Self::search), but keeps only a part of each result.
     fn search_keeping<T>(&self, query: &str, limit: usize, part: fn(Hit) -> T) -> Result<Vec<T>, Failure> {
         let mut results = Vec::new();
-        let mut after = None;
-        let mut empty_pages = 0;
-        while results.len() < limit {
-            let wanted = (limit - results.len()).min(MAX_PAGE);
+        self.each_hit(query, None, limit, |hit| results.push(part(hit)))?;
+        Ok(results)
+    }
+
+    /// Visits the results after an index in order, up to a limit, and returns their number.
+    fn each_hit(
+        &self,
+        query: &str,
+        mut after: Option<u64>,
+        limit: usize,
+        mut visit: impl FnMut(Hit),
+    ) -> Result<usize, Failure> {
+        let (mut count, mut empty_pages) = (0, 0);
+        while count < limit {
+            let wanted = (limit - count).min(MAX_PAGE);
             let from = after.map_or_else(String::new, |after: u64| format!("&after={after}"));
             let SearchAnswer { found: page, redacted } =
                 self.get(&format!("/api/v1/attestations?{query}&limit={wanted}{from}"))?;
@@ -100,7 +134,8 @@ impl Node {
             hits.extend(redacted.into_iter().map(Hit::Redacted));
             hits.sort_by_key(Hit::index);
             empty_pages += usize::from(hits.is_empty());
-            results.extend(hits.into_iter().take(wanted).map(part));
+            count += hits.len().min(wanted);
+            hits.into_iter().take(wanted).for_each(&mut visit);
 
             if page.next.is_none() {
                 break;
@@ -110,7 +145,7 @@ impl Node {
             }
             after = page.next;
         }
-        Ok(results)
+        Ok(count)
     }
 
     /// Returns the node's proof about a subject, unchecked.

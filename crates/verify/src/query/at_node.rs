@@ -1,6 +1,6 @@
 //! Search for attestations in a node's index. Its results are compared with the log's entries.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use jurat_api::{internal::RedactedEntry, log_json::FoundAttestation, time::rfc3339, url::escape};
 use jurat_crypto::{Digest, Vkey};
@@ -27,10 +27,11 @@ const NOT_PROVEN: &str = "this list is not proven complete: entries may be missi
 struct Uses {
     /// One query for each name under which the key signed.
     queries: BTreeSet<String>,
-    /// The first entries that the key signed.
-    indexes: Vec<u64>,
-    /// The first stand-ins that name the key, or are withheld.
+    /// The last entries that the key signed.
+    indexes: VecDeque<u64>,
+    /// The last stand-ins that name the key, or are withheld.
     redacted: BTreeMap<u64, Redaction>,
+    has_withheld: bool,
 }
 
 /// The worth of one node's results.
@@ -112,9 +113,7 @@ fn search_at(
     let is_whole = match (what, &lookup) {
         (_, Err(_)) => age == Age::Undatable && found.is_empty(),
         // The scan has found the key's entries, but only the node knows their times.
-        (What::Attestor(_), Ok(_)) => {
-            gap.is_none() && uses.indexes.iter().all(|index| found.contains_key(index))
-        }
+        (What::Attestor(_), Ok(_)) => gap.is_none() && uses.left_out(&found, query.limit).is_none(),
         // An empty list claims nothing, so its proof only decides whether another node is asked.
         (What::File(_), Ok(_)) if is_cut || query.has_range() || (found.is_empty() && view.count() == 1) => {
             false
@@ -127,10 +126,13 @@ fn search_at(
             is_whole
         }
     };
-    let has_gap = uses.redacted.values().any(|redaction| redaction.decision().is_none());
-    let extent = age.extent(found.len().min(query.limit), is_cut, has_gap, is_whole);
+    let extent = age.extent(found.len().min(query.limit), is_cut, uses.has_withheld, is_whole);
 
-    let hits = found.into_values().take(query.limit);
+    let mut hits: Vec<_> = found.into_values().collect();
+    if matches!(what, What::Attestor(_)) {
+        hits.reverse();
+    }
+    let hits = hits.into_iter().take(query.limit);
     let mut doubt = None;
     let confirmed = Lookup::relied_on(lookup.as_ref().ok(), || report_all(hits, what, &lookup, report))
         .noting_gap(&mut doubt)?;
@@ -156,7 +158,7 @@ fn report_all(
         confirmed += usize::from(match &result {
             Found::Statement(listing) => listing.is_confirmed(),
             Found::Missing(missing) => missing.is_erased(),
-            Found::Operation(_) | Found::Warning(_) => false,
+            Found::Operation(_) | Found::Change(_) | Found::Warning(_) => false,
         });
         report(result);
     }
@@ -216,16 +218,21 @@ impl Uses {
         let mut seen = Seen::default();
         each_entry(&mut lookup.log, 0, |index, entry| {
             seen.note(index, entry);
-            if let Some(redaction) = Redaction::decode(entry).filter(|_| self.redacted.len() <= limit)
+            if let Some(redaction) = Redaction::decode(entry)
                 && (redaction.decision().is_none()
                     || redaction.tombstone.signer == *attestor.key().as_bytes())
             {
+                self.has_withheld |= redaction.decision().is_none();
                 self.redacted.insert(index, redaction);
+                if self.redacted.len() - 1 > limit {
+                    self.redacted.pop_first();
+                }
             }
             if let Some(attestation) = signed_by(attestor.key(), entry) {
                 self.queries.insert(by_attestor(attestation.attestor()));
-                if self.indexes.len() <= limit {
-                    self.indexes.push(index);
+                self.indexes.push_back(index);
+                if self.indexes.len() - 1 > limit {
+                    self.indexes.pop_front();
                 }
             }
             Ok(())
@@ -243,21 +250,34 @@ impl Uses {
             .collect();
         let limit = query.limit.saturating_add(1);
 
+        // The scan has shown where the key's last entries begin. Only the node knows which are in a period.
+        let first = self.indexes.front().filter(|_| times.is_empty() && self.indexes.len() == limit);
+        let after = first.and_then(|index| index.checked_sub(1));
+
         let mut found = BTreeMap::new();
         for term in &self.queries {
-            found.extend(
-                node.search(&format!("{term}{times}"), limit)?.into_iter().map(|one| (one.index(), one)),
-            );
+            let term = format!("{term}{times}");
+            let hits = match query.what {
+                What::File(_) => node.search(&term, limit)?,
+                What::Attestor(_) => node.search_last(&term, after, limit)?,
+            };
+            found.extend(hits.into_iter().map(|one| (one.index(), one)));
             while found.len() > limit {
-                found.pop_last();
+                found.pop_first();
             }
         }
-        match self.indexes.iter().find(|index| times.is_empty() && !found.contains_key(index)) {
+        match self.left_out(&found, query.limit).filter(|_| times.is_empty()) {
             Some(index) => Err(Failure::False(format!(
                 "the node leaves out entry {index}, which this key signed: {}",
                 Advice::ReadFiles
             ))),
             None => Ok(found),
         }
+    }
+
+    /// Returns an entry of the key that the results lack, unless newer results fill the list.
+    fn left_out(&self, found: &BTreeMap<u64, Hit>, limit: usize) -> Option<u64> {
+        let oldest = found.keys().next().filter(|_| found.len() > limit);
+        self.indexes.iter().copied().find(|index| Some(index) >= oldest && !found.contains_key(index))
     }
 }

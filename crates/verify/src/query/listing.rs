@@ -83,6 +83,11 @@ impl Listing {
         }
     }
 
+    /// Returns true if the log itself shows whether the statement was withdrawn.
+    pub(crate) fn has_proven_status(&self) -> bool {
+        self.withdrawal.as_ref().is_some_and(|found| found.status != Status::Unknown && !found.is_hearsay)
+    }
+
     pub(super) const fn is_confirmed(&self) -> bool {
         !self.unconfirmed
     }
@@ -132,7 +137,7 @@ impl Listing {
     }
 
     /// Describes an entry with its withdrawal and the standing of its key.
-    pub(super) fn looked_up(
+    pub(crate) fn looked_up(
         index: u64,
         attestation: &Attestation,
         batch_time: Option<String>,
@@ -165,8 +170,13 @@ impl fmt::Display for Listing {
             .filter(|withdrawal| withdrawal.status != Status::NotWithdrawn || withdrawal.is_hearsay);
         let notes =
             self.attestor_key.iter().flat_map(AttestorKey::notes).chain(withdrawal.map(Withdrawal::describe));
-        let names: Vec<&str> =
-            self.subjects.iter().map(|subject| subject.name.as_deref().unwrap_or("(unnamed)")).collect();
+        // Without a name, only the digest tells a monitor which file was signed.
+        let name = |FoundSubject { name, sha256 }: &FoundSubject| match (name, sha256) {
+            (Some(name), _) => name.clone(),
+            (None, Some(digest)) => format!("(unnamed) sha256:{digest}"),
+            (None, None) => "(unnamed)".into(),
+        };
+        let names: Vec<String> = self.subjects.iter().map(name).collect();
 
         let mut cells = vec![format!("{:>8}", self.index)];
         if self.unconfirmed {

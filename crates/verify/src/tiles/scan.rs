@@ -9,9 +9,7 @@ use jurat_crypto::VerifyingKey;
 use jurat_log::{
     Attestation, Entry, TILE_WIDTH,
     internal::{Redaction, key_and_payload, may_have_redactions},
-    is_attestation,
 };
-use jurat_trust::SignedOperation;
 
 use crate::{Failure, threads::concurrency, tiles::OpenedLog};
 
@@ -68,13 +66,4 @@ pub fn signed_by(key: &VerifyingKey, entry: &[u8]) -> Option<Attestation> {
         Ok(Entry::Attestation(attestation)) => Some(attestation),
         _ => None,
     }
-}
-
-/// Returns true if an entry is a registry operation that this key signed, and that took effect.
-pub(crate) fn is_operation_by(key: &VerifyingKey, entry: &[u8]) -> bool {
-    if is_attestation(entry) {
-        return false;
-    }
-    let Ok(Entry::RegistryOperation(operation)) = Entry::decode(entry) else { return false };
-    SignedOperation::decode(operation.as_bytes()).is_ok_and(|operation| operation.signers().contains(key))
 }

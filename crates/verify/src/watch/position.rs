@@ -2,63 +2,85 @@
 
 use std::path::Path;
 
+use data_encoding::HEXLOWER;
 use jurat_api::internal::counts;
-use jurat_crypto::{Digest, VerifyingKey};
-use jurat_log::{MAX_NOTE_BYTES, Origin, internal::fingerprint};
+use jurat_crypto::Digest;
+use jurat_log::{MAX_NOTE_BYTES, Origin};
+use jurat_trust::KeyBytes;
 use serde::{Deserialize, Serialize};
 
+use super::keys::{KeySet, Watched};
 use crate::{Failure, anchor::checkpoint, files, lookup::Lookup, names};
 
-/// Maximum size of a position's file, in bytes. JSON's escapes make a note longer.
-const MAX_BYTES: usize = 2 * MAX_NOTE_BYTES;
+/// Maximum size of a position's file, in bytes. JSON's escapes make a note longer, and a federation can have many keys.
+const MAX_BYTES: usize = 2 * MAX_NOTE_BYTES + (64 << 20);
 
 /// The progress of a watch.
-#[derive(Serialize, Deserialize)]
 pub(super) struct Position {
-    fingerprint: String,
+    /// The keys that are watched from the next entry on.
+    pub(super) keys: KeySet,
     /// The network whose members signed, if a council's history was used.
     network: Option<String>,
     /// The latest signed checkpoint. Every later one must extend it, and it is evidence if one doesn't.
     checkpoint: Option<String>,
     /// Index of the first unread entry.
     pub(super) next: u64,
-    /// The latest revocation of the key among the entries that were read, in words.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    /// The latest revocation of the first key among the entries that were read, in words.
     pub(super) revocation: Option<String>,
-    #[serde(skip)]
     pub(super) is_saved: bool,
 }
 
+/// A position as its file has it.
+#[derive(Serialize, Deserialize)]
+struct Saved {
+    /// Of the first key, or else the federation's id.
+    fingerprint: String,
+    network: Option<String>,
+    checkpoint: Option<String>,
+    next: u64,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    revocation: Option<String>,
+    /// In hex. Absent in the files of releases that followed no successor.
+    keys: Option<Vec<String>>,
+}
+
 impl Position {
-    pub(super) fn new(key: &VerifyingKey) -> Self {
-        Self {
-            fingerprint: fingerprint(key),
-            network: None,
-            checkpoint: None,
-            next: 0,
-            revocation: None,
-            is_saved: false,
-        }
+    pub(super) const fn new(keys: KeySet) -> Self {
+        Self { keys, network: None, checkpoint: None, next: 0, revocation: None, is_saved: false }
     }
 
-    pub(super) fn file_name(key: &VerifyingKey, origin: &Origin) -> String {
-        format!("{}.position", Digest::of_parts(&[key.as_bytes(), origin.as_str().as_bytes()]))
+    pub(super) fn file_name(&self, origin: &Origin) -> String {
+        let watched: &[u8] = match &self.keys.watched {
+            Watched::Key(key) => key.as_bytes(),
+            Watched::Federation(id) => id.as_str().as_bytes(),
+        };
+        format!("{}.position", Digest::of_parts(&[watched, origin.as_str().as_bytes()]))
     }
 
-    /// Reads a saved position. Any other file is refused, so that it is never overwritten.
-    pub(super) fn read(file: &Path, key: &VerifyingKey, origin: &Origin) -> Result<Self, Failure> {
-        let foreign =
-            || Failure::Usage(format!("{} is not a position of this key in this log", names::shown(file)));
+    /// Continues from a saved position. Any other file is refused, so that it is never overwritten.
+    pub(super) fn restore(&mut self, file: &Path, origin: &Origin) -> Result<(), Failure> {
+        let foreign = || {
+            let what = if self.keys.watched.key().is_some() { "key" } else { "federation" };
+            Failure::Usage(format!("{} is not a position of this {what} in this log", names::shown(file)))
+        };
         let saved = files::read_up_to(file, MAX_BYTES, "position")?;
-        let saved: Self = serde_json::from_slice(&saved).map_err(|_| foreign())?;
+        let saved: Saved = serde_json::from_slice(&saved).map_err(|_| foreign())?;
         let known = saved.checkpoint.as_deref().and_then(checkpoint).ok_or_else(foreign)?;
-        if saved.fingerprint != fingerprint(key)
+        if saved.fingerprint != self.keys.watched.to_string()
             || known.origin() != origin
             || saved.next > known.size().value()
         {
             return Err(foreign());
         }
-        Ok(saved)
+        let key = |hex: &String| Some(KeyBytes(HEXLOWER.decode(hex.as_bytes()).ok()?.try_into().ok()?));
+        let keys: Vec<_> = saved.keys.iter().flatten().map(key).collect::<Option<_>>().ok_or_else(foreign)?;
+
+        // If the key may have a successor that nobody followed, the log is read again.
+        self.next = if saved.keys.is_none() && saved.revocation.is_some() { 0 } else { saved.next };
+        self.keys.keys.extend(keys);
+        (self.network, self.checkpoint, self.revocation) =
+            (saved.network, saved.checkpoint, saved.revocation);
+        Ok(())
     }
 
     /// Moves on to a log's checkpoint, if that extends the known one. Returns true if there are unread entries.
@@ -97,7 +119,15 @@ impl Position {
 
     /// Replaces the file, or the target of a link, whole or not at all.
     pub(super) fn save(&mut self, file: &Path) -> Result<(), Failure> {
-        let json = serde_json::to_vec(&*self).map_err(Failure::unreachable)?;
+        let saved = Saved {
+            fingerprint: self.keys.watched.to_string(),
+            network: self.network.clone(),
+            checkpoint: self.checkpoint.clone(),
+            next: self.next,
+            revocation: self.revocation.clone(),
+            keys: Some(self.keys.keys.iter().map(ToString::to_string).collect()),
+        };
+        let json = serde_json::to_vec(&saved).map_err(Failure::unreachable)?;
         files::replace(file, &json, files::Access::default())
             .map_err(|error| Failure::Unreachable(format!("can't write {}: {error}", names::shown(file))))?;
         self.is_saved = true;

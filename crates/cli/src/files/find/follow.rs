@@ -1,15 +1,18 @@
-//! `jurat find KEY --follow`
+//! `jurat find KEY|FEDERATION --follow`
+
+mod alerts;
 
 use std::{
+    cell::RefCell,
     ffi::OsStr,
     path::{Path, PathBuf},
     thread,
     time::{Duration, Instant},
 };
 
-use jurat_crypto::VerifyingKey;
-use jurat_verify::{Anchor, Found, Watch};
+use jurat_verify::{Found, Watch};
 
+use self::alerts::Alerts;
 use super::{Arguments, print};
 use crate::{
     Failure, names,
@@ -27,21 +30,23 @@ const POLL: Duration = Duration::from_secs(2);
 /// Time after which a warning that still applies is repeated.
 const REMIND_AFTER: Duration = Duration::from_hours(1);
 
-/// Prints everything that a key signs, until the process is interrupted or the log proves false.
+/// Prints everything that is signed in a name, until the process is interrupted or the log proves false.
 pub(super) fn run(
     context: &Context,
     arguments: &Arguments,
     place: &OsStr,
-    key: &VerifyingKey,
     output: Output,
 ) -> Result<(), Failure> {
-    let anchor = arguments.anchor(context)?.map_or_else(|| history_of_source(context, place, output), Ok)?;
+    let watched = arguments.watched("--follow")?;
+    let anchor = arguments.any_anchor(context, place, output)?;
+    let alerts = RefCell::new(arguments.exec.as_deref().map(|command| Alerts::new(command, output)));
     let position = arguments.position.clone().map_or_else(default_position, Ok)?;
     let flush = |file: &Path| {
         if arguments.position.is_none() {
             tell_once(&format!("the position is kept in {}; remove it to start over", names::shown(file)));
         }
-        output.stored()
+        output.stored()?;
+        alerts.borrow_mut().as_mut().map_or(Ok(()), |alerts| alerts.keep_beside(file))
     };
 
     // A directory with the log may appear later.
@@ -49,12 +54,19 @@ pub(super) fn run(
     let mut poll = |warnings: &mut Vec<String>| {
         let watch = match &mut opened {
             Some(watch) => watch,
-            None => opened
-                .insert(Watch::new(anchor.clone(), key, source_in(context, place)?).remembering(&position)),
+            None => opened.insert(
+                Watch::new(anchor.clone(), watched.clone(), source_in(context, place)?)
+                    .remembering(&position),
+            ),
         };
         let report = |found| match found {
             Found::Warning(warning) => warnings.push(warning.to_string()),
-            found => print(&found, output),
+            found => {
+                print(&found, output);
+                if let Some(alerts) = alerts.borrow_mut().as_mut() {
+                    alerts.send(&found);
+                }
+            }
         };
         watch.read(report, flush)
     };
@@ -73,6 +85,7 @@ pub(super) fn run(
             polled => drop(polled?),
         }
         output.written()?;
+        alerts.borrow_mut().as_mut().map_or(Ok(()), Alerts::retry)?;
         for warning in warnings.iter().filter(|warning| !reported.contains(*warning)) {
             output.complain(warning);
         }
@@ -80,13 +93,6 @@ pub(super) fn run(
         thread::sleep(POLL);
         context.expire_views();
     }
-}
-
-fn history_of_source(context: &Context, place: &OsStr, output: Output) -> Result<Anchor, Failure> {
-    let history = context.history(place)?;
-    let network = history.genesis().network();
-    output.complain(&format!("trusting network {network}, which the source names; --council pins one"));
-    Ok(history.into())
 }
 
 fn default_position() -> Result<PathBuf, Failure> {

@@ -1,14 +1,9 @@
 //! Commands that are run for each message or post.
 
-use std::{
-    io,
-    process::{Command, Stdio},
-};
-
 use crate::{
     Failure,
     mail::common::{received::Received, text::short_id},
-    shared::output::Output,
+    shared::{output::Output, shell},
 };
 
 /// Facts about a message that a command finds in its environment.
@@ -25,17 +20,13 @@ pub(crate) struct Head<'a> {
     pub(crate) reply_to: Option<&'a str>,
 }
 
-/// Runs a command as a shell reads it. The text is on its standard input and the head in the environment: what
-/// others wrote is never part of a command line. Returns false if the command fails.
+/// Runs a command with the text on its standard input, and the head in its environment. Returns false if it fails.
 pub(crate) fn handle(
     command: &str,
     head: &Head<'_>,
     content: &Received,
     output: Output,
 ) -> Result<bool, Failure> {
-    let failed = |error: std::io::Error| Failure::Unreachable(format!("can't run the command: {error}"));
-    let mut shell = Command::new("sh");
-    shell.args(["-c", command]).stdin(Stdio::piped());
     let variables = [
         ("JURAT_ID", head.id),
         ("JURAT_FROM", head.from),
@@ -45,19 +36,8 @@ pub(crate) fn handle(
         ("JURAT_FILE", head.file.unwrap_or_default()),
         ("JURAT_REPLY_TO", head.reply_to.unwrap_or_default()),
     ];
-    // A variable can't hold a zero byte.
-    shell.envs(variables.map(|(name, value)| (name, value.replace('\0', ""))));
-    let mut content = content.open().map_err(Failure::unreachable)?;
-    let mut child = shell.spawn().map_err(failed)?;
-    let given = child.stdin.take().map(|mut stdin| io::copy(&mut content, &mut stdin));
-    let status = child.wait().map_err(failed)?;
-
-    // A command need not read all of it.
-    if let Some(Err(error)) = given
-        && error.kind() != io::ErrorKind::BrokenPipe
-    {
-        return Err(failed(error));
-    }
+    let status = shell::run(command, variables, content.open().map_err(Failure::unreachable)?)
+        .map_err(|error| Failure::Unreachable(format!("can't run the command: {error}")))?;
     if !status.success() {
         output.complain(&format!("the command failed on {} ({status})", short_id(head.id)));
     }

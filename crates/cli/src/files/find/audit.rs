@@ -1,0 +1,52 @@
+//! `jurat find FEDERATION`, and `jurat find KEY|FEDERATION --expect SHA256SUMS`
+
+use std::ffi::OsStr;
+
+use jurat_verify::{Audit, Extent, internal::checksums};
+
+use super::{Arguments, print};
+use crate::{
+    Failure, names,
+    shared::{context::Context, log_source::source_in, output::Output},
+};
+
+pub(super) fn run(
+    context: &Context,
+    arguments: &Arguments,
+    place: &OsStr,
+    output: Output,
+) -> Result<(), Failure> {
+    if arguments.since.is_some() || arguments.until.is_some() {
+        return Err(Failure::Usage("--since and --until take a key or a file, and no federation".into()));
+    }
+    let watched = arguments.watched("--expect")?;
+    let lines = arguments.expect.as_deref().map(checksums::read).transpose()?;
+    let audit = Audit::new(arguments.any_anchor(context, place, output)?, watched.clone());
+    let audit = match lines {
+        Some(lines) => audit.expecting(lines.iter().map(|line| line.digest)),
+        None => audit.limit(arguments.limit),
+    };
+
+    let Extent { count, is_cut, has_gap, is_proven, .. } =
+        audit.run(source_in(context, place)?, |found| print(&found, output))?;
+    if is_cut {
+        output.complain(&format!("the list stops at the newest {count}; raise --limit for more"));
+    }
+    match (arguments.expect.as_deref().map(names::shown), count) {
+        (Some(list), 1..) => Err(Failure::False(format!(
+            "statements that stand for {watched}, and that {list} lacks: {count}"
+        ))),
+        (None, 1..) => Ok(()),
+        _ if has_gap => {
+            Err(Failure::Unreachable("a withheld entry may match; search another copy of the log".into()))
+        }
+        _ if !is_proven => Err(Failure::Unreachable(format!(
+            "can't tell what {watched} has signed lately: the log is not proven to be up to date; try another node"
+        ))),
+        (Some(list), _) => {
+            output.say(&format!("nothing stands for {watched} besides the digests in {list}"));
+            Ok(())
+        }
+        (None, _) => Err(Failure::False("nothing found for this federation".into())),
+    }
+}
