@@ -92,11 +92,22 @@ impl<L: Ledger> Core<L> {
         }
         let epochs = (self.replica.council().epoch(), self.present_council().epoch());
         if self.confirmation.as_ref().is_none_or(|earlier| earlier.epochs != epochs) {
-            self.confirmation = Some(Confirmation::new(epochs, self.now.elapsed));
+            let earlier = self.confirmation.replace(Confirmation::new(epochs, self.now.elapsed));
+            self.take_over_download(earlier);
             // The replica has forgotten its undelivered decisions.
             self.drop_unverified();
         }
         self.confirmation.as_mut()
+    }
+
+    /// Continues the download of a confirmation that newer steps have outdated, unless they outdate the download too.
+    pub(super) fn take_over_download(&mut self, earlier: Option<Confirmation>) {
+        if let Some(Confirmation { rehearsal, .. }) = earlier
+            && self.may_continue(&rehearsal)
+            && let Some(state) = self.confirmation()
+        {
+            state.rehearsal = rehearsal;
+        }
     }
 
     /// Handles a decision without entries. Returns true if it was only needed as a report: the batch itself is copied with

@@ -83,13 +83,14 @@ impl<L: Ledger> Core<L> {
     fn load_known_steps(&mut self) {
         let Some(given) = &self.known_steps.given else { return };
         self.replica.trust_chain(given.chain());
-        self.confirmation = None;
+        let outdated = self.confirmation.take();
 
         let base = given.council().base();
         let mut early = std::mem::take(&mut self.known_steps.early);
         early.retain(|link| link.sequence() > base);
         self.recall_links(early);
         self.known_steps.early.retain(|link| self.replica.links_ahead().any(|held| is_same_link(held, link)));
+        self.take_over_download(outdated);
     }
 
     /// Loads the given links again if this node has changed its voting key, and so needs more of them.

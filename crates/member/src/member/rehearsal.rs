@@ -12,7 +12,7 @@ use std::collections::BTreeSet;
 
 use jurat_crypto::Digest;
 use jurat_log::internal::Redaction;
-use jurat_pbft::{EpochLink, Recipient, ReplicaId, Sequence};
+use jurat_pbft::{Checkpoint, EpochLink, Recipient, ReplicaId, Sequence};
 
 pub(crate) use self::proven::{JournaledBatch, ProvenBatches};
 use self::trial::{Failure, Trial};
@@ -58,6 +58,8 @@ pub struct RehearsalProgress {
 struct Download {
     /// The last sequence that was executed when the trial began.
     after: Sequence,
+    /// The end of the epoch, to which the trial must lead.
+    end: Checkpoint,
     trial: Trial,
     /// Time of the open request, if there is one.
     asked_at: Option<u64>,
@@ -101,7 +103,7 @@ impl Rehearsal {
 
 impl<L: Ledger> Core<L> {
     /// Returns the progress of a rehearsal that is worth waiting for: its source has sent batches, and never any that were
-    /// refused. A restart or a newer history would discard the download.
+    /// refused. A restart would discard the download.
     #[must_use]
     pub fn rehearsal(&self) -> Option<RehearsalProgress> {
         let Rehearsal { download, source, refused, .. } = &self.confirmation.as_ref()?.rehearsal;
@@ -150,6 +152,16 @@ impl<L: Ledger> Core<L> {
         count + present.max_faulty() >= present.quorum()
     }
 
+    /// Returns true if a download is as good as a new one, after this node has learned more about later councils. Their
+    /// members may be able to confirm the batches, and the council that has proven an erasure may be retired.
+    pub(super) fn may_continue(&self, rehearsal: &Rehearsal) -> bool {
+        rehearsal.download.as_ref().is_some_and(|download| {
+            self.known_end() == Some(download.end)
+                && !download.has_later_erasure
+                && self.is_last_resort(rehearsal.source, download.end.sequence)
+        })
+    }
+
     /// Asks the next neighbour in turn that claims to have the whole epoch. It needn't be a member.
     fn begin_download(&mut self, rehearsal: &mut Rehearsal, last: Sequence) {
         let after = self.replica.executed();
@@ -164,10 +176,11 @@ impl<L: Ledger> Core<L> {
         });
         let Some(source) = sources.min_by_key(|id| (*id <= rehearsal.source, *id)) else { return };
         rehearsal.source = source;
-        let Some(trial) = self.begin_trial() else {
+        let Some((trial, end)) = self.begin_trial().zip(self.known_end()) else {
             return rehearsal.fail(self.now.elapsed.saturating_add(self.limits.overdue));
         };
-        let download = Download { after, trial, asked_at: None, repeats_left: 0, has_later_erasure: false };
+        let download =
+            Download { after, end, trial, asked_at: None, repeats_left: 0, has_later_erasure: false };
         self.continue_download(rehearsal, Box::new(download), last);
     }
 

@@ -363,6 +363,28 @@ fn a_rehearsal_shows_its_progress_until_its_source_has_lied() {
 }
 
 #[test]
+fn a_longer_history_discards_a_download_only_if_its_members_may_confirm_the_batches() {
+    for lags_alone in [true, false] {
+        let mut scene = Scene::new();
+        scene.send_links();
+        if !lags_alone {
+            scene.report_lag(4);
+        }
+        scene.offer_source(TRAITOR);
+        scene.send(TRAITOR, Frame::Batches(scene.batches[..1].to_vec()));
+        let progress = scene.laggard().rehearsal().unwrap();
+
+        let core = &mut scene.world.processes.get_mut(&LAGGARD).unwrap().core;
+        assert_eq!(core.extend_history(&scene.history), Ok(true));
+        assert_eq!(core.rehearsal(), (!lags_alone).then_some(progress));
+        scene.send(TRAITOR, Frame::Batches(scene.batches[1..].to_vec()));
+        scene.world.run(100);
+        assert_eq!(scene.laggard().history().epoch() == Epoch(0), lags_alone);
+        scene.assert_catches_up();
+    }
+}
+
+#[test]
 fn a_running_node_takes_only_a_history_that_extends_its_own() {
     let mut scene = Scene::new();
     let mut outdated = founded();

@@ -40,7 +40,7 @@ impl Labelled for JournaledBatch {
 }
 
 impl<L: Ledger> Core<L> {
-    fn known_end(&self) -> Option<Checkpoint> {
+    pub(super) fn known_end(&self) -> Option<Checkpoint> {
         self.replica.closing_link().map(|link| link.certificate.checkpoint)
     }
 
