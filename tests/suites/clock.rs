@@ -363,6 +363,29 @@ fn a_solo_node_signs_nothing_while_its_clock_has_jumped() {
 }
 
 #[test]
+fn a_quiet_logs_registry_answers_for_the_believed_time() {
+    let council = Council::found_at(vec![Place::default()]);
+    let calendar = council.dir().join("calendar");
+    council.run_with(0, |command| Calendar::give_from(&calendar, command));
+    council.until_answers(0);
+    let hours_ahead = || {
+        let answer = council.http(0).get("/api/v1/registry").unwrap().json();
+        let time = jurat_client::time::parse_rfc3339(answer["time"].as_str().unwrap()).unwrap() / 1000;
+        time.saturating_sub(SystemTime::UNIX_EPOCH.elapsed().unwrap().as_secs()) / 3600
+    };
+
+    YEAR.put(&calendar);
+    until_true("the jump", || council.status(0).unwrap()["clock"].to_string().contains(JUMPED));
+    assert_eq!(hours_ahead(), 0);
+
+    // A step of less than a day is believed, and so is its correction.
+    Calendar { ahead: 12 * 3600 }.put(&calendar);
+    until_true("the step", || (11..=12).contains(&hours_ahead()));
+    Calendar { ahead: 0 }.put(&calendar);
+    until_true("the correction", || hours_ahead() == 0);
+}
+
+#[test]
 fn members_whose_clocks_have_jumped_count_as_down_and_resume_by_themselves() {
     let council = Council::found();
     let calendar = |member: usize| council.dir().join(format!("calendar-{member}"));

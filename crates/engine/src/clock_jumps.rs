@@ -4,9 +4,15 @@
 //! compare their clocks, but may all have the same time server. So each node also compares its calendar with the time that
 //! has passed.
 
-use std::fmt;
+use std::{
+    fmt,
+    sync::{Mutex, PoisonError},
+};
 
+use jurat_log::UnixMillis;
 use jurat_pbft::Now;
+
+use crate::Clock;
 
 /// Largest step ahead that is believed at once, in milliseconds. Readers accept answers that are this far ahead.
 const MAX_STEP: u64 = 24 * 60 * 60 * 1_000;
@@ -36,10 +42,36 @@ impl fmt::Display for ClockJump {
     }
 }
 
+/// A node's clock, with the watch on its jumps.
+pub(crate) struct WatchedClock {
+    clock: Clock,
+    jumps: Mutex<JumpWatch>,
+}
+
+impl WatchedClock {
+    /// Believes the setting at the clock's start. The recovery since may have taken long, and the clock may have jumped.
+    pub(crate) fn new(clock: Clock) -> Self {
+        Self { clock, jumps: JumpWatch::new(Now { wall: clock.steady(), ..clock.now() }, uptime()).into() }
+    }
+
+    pub(crate) fn read(&self) -> (Now, Option<ClockJump>) {
+        // Reading under the lock keeps the readings of all threads in order.
+        let mut jumps = self.jumps.lock().unwrap_or_else(PoisonError::into_inner);
+        let now = self.clock.now();
+        (now, jumps.check(now, uptime).err())
+    }
+
+    /// Returns the calendar time without a jump.
+    pub(crate) fn believed(&self) -> UnixMillis {
+        let (now, jump) = self.read();
+        UnixMillis(now.wall.0.saturating_sub(jump.map_or(0, |jump| jump.ahead)))
+    }
+}
+
 /// Compares settings of the clock. A *setting* is the calendar time less the time that has passed, asleep or awake. So
 /// it changes only if somebody sets the clock.
 #[derive(Debug)]
-pub(crate) struct JumpWatch {
+struct JumpWatch {
     believed: i128,
     latest: i128,
     /// The elapsed time at which the latest setting was first seen.
@@ -50,14 +82,14 @@ pub(crate) struct JumpWatch {
 
 impl JumpWatch {
     /// Begins by believing the clock.
-    pub(crate) fn new(now: Now, uptime: Option<u64>) -> Self {
+    fn new(now: Now, uptime: Option<u64>) -> Self {
         let uncounted = uncounted(now, uptime);
         let setting = setting(now, uncounted);
         Self { believed: setting, latest: setting, since: now.elapsed, uncounted }
     }
 
     /// Judges a reading of the clocks. It asks for the machine's uptime only if they have moved apart.
-    pub(crate) fn check(&mut self, now: Now, uptime: impl FnOnce() -> Option<u64>) -> Result<(), ClockJump> {
+    fn check(&mut self, now: Now, uptime: impl FnOnce() -> Option<u64>) -> Result<(), ClockJump> {
         if self.has_moved(now) {
             self.uncounted = self.uncounted.map(|known| uncounted(now, uptime()).unwrap_or(known));
         }
@@ -92,14 +124,14 @@ fn setting(now: Now, uncounted: Option<i128>) -> i128 {
 
 /// Returns the time since the machine started, including its sleep, in milliseconds.
 #[cfg(not(target_os = "macos"))]
-pub(crate) fn uptime() -> Option<u64> {
+fn uptime() -> Option<u64> {
     let text = std::fs::read_to_string("/proc/uptime").ok()?;
     text.split('.').next()?.parse::<u64>().ok()?.checked_mul(1_000)
 }
 
 /// Returns the time since the machine started, including its sleep, in milliseconds.
 #[cfg(target_os = "macos")]
-pub(crate) fn uptime() -> Option<u64> {
+fn uptime() -> Option<u64> {
     // Unlike the clock behind `Instant`, this one goes on while a Mac sleeps.
     let time = rustix::time::clock_gettime(rustix::time::ClockId::Monotonic);
     u64::try_from(time.tv_sec).ok()?.checked_mul(1_000)
@@ -107,8 +139,6 @@ pub(crate) fn uptime() -> Option<u64> {
 
 #[cfg(test)]
 mod tests {
-    use jurat_log::UnixMillis;
-
     use super::*;
 
     const MINUTE: u64 = 60_000;

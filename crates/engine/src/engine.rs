@@ -5,7 +5,6 @@ use std::{collections::BTreeMap, io, pin::Pin, sync::Arc, thread::JoinHandle, ti
 use jurat_crypto::{KeyUse, Seed};
 use jurat_link::Dialer;
 use jurat_member::{Core, CouncilHistory, MemberName, PeerAddress};
-use jurat_pbft::Now;
 use jurat_store::{DataDir, Journal};
 use tokio::{
     net::TcpListener,
@@ -17,7 +16,7 @@ use crate::{
     BulletinSink, Clock, Detail, Handle, Peers, Receipts, RegistryView, Stopped, StoredLedger,
     admission::Admission,
     checker::Checker,
-    clock_jumps::{JumpWatch, uptime},
+    clock_jumps::WatchedClock,
     disk_threads::{start_journal, start_store},
     driver::{Driver, LoopState, QueuedEvent, Watermark},
     driver_thread::DriverThread,
@@ -102,7 +101,8 @@ impl Engine {
         let (history_sender, history) = watch::channel(shown.unwrap_or_else(|| core.history().clone()));
         let addresses = Arc::new(Addresses::open(dir, history.clone(), seed.clone(), announced));
         let (reader, keeper) = (core.ledger().reader().clone(), EvidenceKeeper::new(dir));
-        let registry = Arc::new(RegistryView::new(&core));
+        let watched_clock = Arc::new(WatchedClock::new(clock));
+        let registry = Arc::new(RegistryView::new(&core, &watched_clock));
         let admission = Admission {
             network,
             registry: registry.clone(),
@@ -118,8 +118,7 @@ impl Engine {
             history,
             peers,
             clock,
-            // The recovery may have taken long, and the clock may have jumped meanwhile.
-            jumps: JumpWatch::new(Now { wall: clock.steady(), ..clock.now() }, uptime()).into(),
+            watched_clock,
             is_held: watch::Sender::new(false),
             accepted: Arc::default(),
             checker_stats: Arc::default(),

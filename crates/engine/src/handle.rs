@@ -2,7 +2,7 @@
 
 use std::{
     fmt,
-    sync::{Arc, Mutex, OnceLock, PoisonError, atomic::AtomicU64},
+    sync::{Arc, OnceLock, atomic::AtomicU64},
     time::Duration,
 };
 
@@ -18,7 +18,7 @@ use crate::{
     RegistryView,
     admission::Admission,
     checker::Job,
-    clock_jumps::{ClockJump, JumpWatch, uptime},
+    clock_jumps::{ClockJump, WatchedClock},
     driver::{DateRequest, DiskReport, Request},
     entrance::Entrance,
     histograms::Histograms,
@@ -66,7 +66,7 @@ pub struct Handle {
     /// The replication of a solo log that has a published copy.
     #[doc(hidden)]
     pub replication: Option<Arc<Replication>>,
-    pub(crate) jumps: Mutex<JumpWatch>,
+    pub(crate) watched_clock: Arc<WatchedClock>,
     /// True while the driver waits for the end of a jump.
     pub(crate) is_held: watch::Sender<bool>,
     pub(crate) requests: mpsc::Sender<Request>,
@@ -95,10 +95,7 @@ impl Handle {
     /// Reads the clocks, and says if the node must not sign with that time.
     #[doc(hidden)]
     pub fn read_clock(&self) -> (Now, Option<ClockJump>) {
-        // Reading under the lock keeps the readings of all threads in order.
-        let mut jumps = self.jumps.lock().unwrap_or_else(PoisonError::into_inner);
-        let now = self.clock.now();
-        (now, jumps.check(now, uptime).err())
+        self.watched_clock.read()
     }
 
     /// Returns the jump of the clock that keeps the node from signing.

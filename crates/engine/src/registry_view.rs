@@ -7,7 +7,7 @@
 //! An update waits for the copy's readers, and later readers wait for the update. Admission therefore has a copy of its
 //! own, which no query holds.
 
-use std::sync::{Mutex, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
+use std::sync::{Arc, Mutex, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
 use jurat_crypto::Digest;
 use jurat_log::TreeSize;
@@ -16,9 +16,9 @@ use jurat_store::{LogError, LogReader};
 use jurat_trust::{KeyBytes, OrderedTime, Registry, internal::Roster};
 use tracing::error;
 
-use crate::clock::unix_millis;
+use crate::clock_jumps::WatchedClock;
 
-/// Maximum age of the time for which queries are answered, in milliseconds. An update has to wait for
+/// Maximum distance between the clock and the time for which queries are answered, in milliseconds. An update has to wait for
 /// readers.
 const FRESH_MS: u64 = 1_000;
 
@@ -47,12 +47,16 @@ pub struct RegistryCopy {
     pending: Mutex<Vec<RegistryStep>>,
     /// The present members, whose votes the answers count.
     roster: Mutex<Roster>,
+    clock: Arc<WatchedClock>,
 }
 
 impl RegistryView {
     /// Copies the core's present registry.
-    pub(crate) fn new<L: Ledger>(core: &Core<L>) -> Self {
-        Self { queries: RegistryCopy::new(core), admission: RegistryCopy::new(core) }
+    pub(crate) fn new<L: Ledger>(core: &Core<L>, clock: &Arc<WatchedClock>) -> Self {
+        Self {
+            queries: RegistryCopy::new(core, clock.clone()),
+            admission: RegistryCopy::new(core, clock.clone()),
+        }
     }
 
     const fn copies(&self) -> [&RegistryCopy; 2] {
@@ -109,12 +113,12 @@ impl RegistryView {
 }
 
 impl RegistryCopy {
-    fn new<L: Ledger>(core: &Core<L>) -> Self {
+    fn new<L: Ledger>(core: &Core<L>, clock: Arc<WatchedClock>) -> Self {
         let (size, root) = core.view().head;
         let roster = core.history().roster(core.history().epoch());
         let mut seen = Seen { registry: core.registry().clone(), size, root };
         seen.registry.set_roster(roster.clone());
-        Self { seen: RwLock::new(seen), pending: Mutex::default(), roster: Mutex::new(roster) }
+        Self { seen: RwLock::new(seen), pending: Mutex::default(), roster: Mutex::new(roster), clock }
     }
 
     fn roster(&self) -> Roster {
@@ -154,8 +158,10 @@ impl RegistryCopy {
     pub fn read(&self) -> RwLockReadGuard<'_, Seen> {
         let is_behind = !self.pending.lock().unwrap_or_else(PoisonError::into_inner).is_empty();
         let seen = self.seen.read().unwrap_or_else(PoisonError::into_inner);
-        let is_stale = seen.registry.now().0 + FRESH_MS < unix_millis()
-            || seen.registry.roster() != Some(&self.roster());
+        // The clock may have been set back, but no answer is for a time before the last batch.
+        let now = self.clock.believed().0.max(seen.registry.time().0);
+        let is_stale =
+            seen.registry.now().0.abs_diff(now) > FRESH_MS || seen.registry.roster() != Some(&self.roster());
         drop(seen);
 
         if is_behind || is_stale {
@@ -189,7 +195,7 @@ impl RegistryCopy {
         }
         seen.registry.set_roster(self.roster());
         seen.registry.settle();
-        seen.registry.answer_as_of(OrderedTime(unix_millis()));
+        seen.registry.answer_as_of(OrderedTime(self.clock.believed().0));
     }
 }
 
