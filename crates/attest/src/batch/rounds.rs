@@ -25,6 +25,8 @@ use crate::{
     event::Reporter,
     files::{self, directory_of, receipt_path},
     manifests::{self, Provisional},
+    names,
+    naming::SignedFile,
     place::{Place, Sent, note_vacancies, retain_writable},
     revision::Reviser,
     sidecar::{Sidecar, with_own_name},
@@ -47,6 +49,7 @@ pub(super) enum Rounds<'a> {
 pub(super) struct Unsigned<'a> {
     signer: &'a Signer,
     claim: Claim,
+    purpose: Purpose,
     guard: Guard,
     photos: Photos,
     revival: Revival,
@@ -169,6 +172,7 @@ impl<'a> Rounds<'a> {
             Unsigned {
                 signer,
                 claim,
+                purpose,
                 guard,
                 photos,
                 revival,
@@ -371,6 +375,12 @@ impl Unsigned<'_> {
             return Err(files::unreadable(&prepared.file, &error));
         }
         prepared.prefer_receipt();
+        if self.purpose == Purpose::Envelopes
+            && let Err(refusal) = refuse_unasked_names(&prepared, claim, &digest)
+        {
+            reporter.fail(refusal);
+            return Ok(None);
+        }
         prepared.changed = changed;
         prepared.replaced = replaced;
         prepared.revivals = revivals;
@@ -386,6 +396,20 @@ impl Unsigned<'_> {
         }
         Ok(Some(prepared))
     }
+}
+
+/// Refuses an envelope with names that only a receipt has brought in, since it may go to any log. A new statement without
+/// them could undo a withdrawal or a correction in the receipt's log, so the user has to choose.
+fn refuse_unasked_names(prepared: &Prepared, claim: &Claim, digest: &Digest) -> Result<(), Failure> {
+    let is_asked = claim.name_of(&prepared.file, digest).is_some_and(|name| name.plain().is_some());
+    if is_asked || SignedFile::all_in(&prepared.attestation).iter().all(|it| it.plain_name().is_none()) {
+        return Ok(());
+    }
+    Err(Failure::Usage(format!(
+        "{} has a receipt with its name, and an envelope can go to any log: give --names for that receipt's log, or \
+         -o with a new directory for another",
+        names::shown(&prepared.file)
+    )))
 }
 
 /// Returns the place that `-o` gives for one receipt: a file, or a directory for `NAME.jurat`. A name that ends with a
