@@ -6,6 +6,7 @@
 //! [trusted](crate::Trust) signer can accept a change.
 
 mod losses;
+mod neighbours;
 mod others;
 mod records;
 
@@ -18,6 +19,7 @@ use jurat_log::Attestation;
 
 pub(crate) use self::{
     losses::{Absent, Deviation, Fate, skeleton},
+    neighbours::Neighbour,
     others::Scope,
     records::{Entry, Finder, Line, Past, State},
 };

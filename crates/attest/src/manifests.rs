@@ -99,9 +99,13 @@ impl Writer<'_> {
         let mut changes = self.compare(&manifest, &states, &selected.file, base);
         let strays = self.lost_strays(&manifest, &states, &selected.file, base);
         let settles_strays = !strays.is_empty();
-        changes.missing.extend(strays);
-        changes.missing.sort();
-        changes.missing.dedup();
+        let (changed, missing): (Vec<_>, _) =
+            strays.into_iter().partition(|it| it.symlink_metadata().is_ok());
+        for (files, more) in [(&mut changes.changed, changed), (&mut changes.missing, missing)] {
+            files.extend(more);
+            files.sort();
+            files.dedup();
+        }
         changes.damaged.extend(self.finder.damaged(&known, parent(base), file));
         changes.judge(self.refuses_changes, self.finder.inquiry, self.reporter)?;
         self.identify(&mut manifest, &known, file, settles_strays)?;
@@ -134,7 +138,7 @@ impl Writer<'_> {
     }
 
     /// Returns the public things that a manifest with this digest vouches for, and the earlier contents of its changed files.
-    /// A private manifest has only its predecessor, since a question about its files would tell the node what its entry is about.
+    /// A private manifest has no earlier contents, since a question about them would tell the node what its entry is about.
     fn past_in_log(
         &mut self,
         manifest: &Manifest<'_>,
@@ -155,7 +159,7 @@ impl Writer<'_> {
         if let Some(digest) = states.first().map(|latest| latest.manifest.trimmed_digest) {
             let listed = contents(states.first());
             if manifest.subjects.iter().any(|item| listed.contains(&item.content)) {
-                public.push(Public { path: root.into(), digest, listed_by: None });
+                public.push(Public { path: root.into(), digest, listed_by: None, unnamed_from: None });
             } else {
                 earlier.push((root.into(), digest));
             }
@@ -164,20 +168,21 @@ impl Writer<'_> {
         let last = own.next();
         let listed = contents(last);
         let changed: HashSet<_> = changed.iter().collect();
-        for item in manifest.subjects.iter().filter(|_| !self.claim.is_private()) {
+        for item in &manifest.subjects {
             let (file, base) = match manifest.exclusions {
                 Some(_) => (root.join(item.name()), stored(root, base, item)),
                 None => (root.into(), base.into()),
             };
             let (Content::File(digest) | Content::Link(digest)) = item.content;
             let past = self.finder.for_manifest(&file, &base, None);
-            if changed.contains(&file) {
+            if changed.contains(&file) && !self.claim.is_private() {
                 let contents = past.replaced_by(&digest).into_iter().flat_map(|replaced| replaced.earlier);
                 earlier.extend(contents.map(|(content, _)| (file.clone(), content)));
             }
-            if past.publishes(&digest) {
+            if let Some(index) = past.publication(&digest) {
                 let listed_by = last.filter(|_| listed.contains(&item.content)).map(State::index);
-                public.push(Public { path: file, digest, listed_by });
+                let unnamed_from = self.claim.is_private().then_some(index);
+                public.push(Public { path: file, digest, listed_by, unnamed_from });
             }
         }
         (public, earlier)
@@ -378,8 +383,18 @@ fn source(folder: &Path, dir: &Path, exclusions: &Exclusions) -> Result<Option<S
         )));
     }
 
-    // The label stays the same if the folder and the directory move together.
+    Ok(label(folder, &dir))
+}
+
+/// Returns true if a manifest has the label of a folder, which need not exist.
+pub(crate) fn has_source(manifest: &Loaded, folder: &Path) -> bool {
+    let dir = directory_of(&manifest.path).canonicalize();
+    matches!((&manifest.parsed, dir), (Ok(parsed), Ok(dir)) if parsed.source == label(folder, &dir))
+}
+
+/// Returns a folder's label in a canonical directory. It stays the same if the two move together.
+fn label(folder: &Path, dir: &Path) -> Option<String> {
     let place = files::located(folder).unwrap_or_default();
     let way = dir.ancestors().find_map(|common| place.strip_prefix(common).ok()).unwrap_or(&place);
-    Ok((parent(&place) != dir).then(|| Digest::of(paths::spell(way).as_bytes()).to_string()[..8].into()))
+    (parent(&place) != dir).then(|| Digest::of(paths::spell(way).as_bytes()).to_string()[..8].into())
 }

@@ -4,6 +4,7 @@ mod acceptance;
 pub(crate) mod admission;
 pub(crate) mod authorship;
 pub(crate) mod contents;
+mod discretion;
 pub(crate) mod family;
 mod gaps;
 mod look_alikes;

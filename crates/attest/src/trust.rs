@@ -136,6 +136,18 @@ impl Inquiry {
         Ok(self.ask_once(|log| log.retractions(contents, &self.signer))?.unwrap_or_default())
     }
 
+    /// Like [`retractions`](Self::retractions), but reads the log from the entry `start` on. The node learns only the
+    /// contents of which a statement is withdrawn or hidden.
+    pub(crate) fn retractions_by_reading(
+        &self,
+        contents: &BTreeSet<Digest>,
+        start: u64,
+    ) -> Result<BTreeMap<Digest, Retraction>, Failure> {
+        Ok(self
+            .ask_once(|log| log.retractions_by_reading(contents, start, &self.signer))?
+            .unwrap_or_default())
+    }
+
     /// Like [`ask`](Self::ask), but the first failure is the answer to all later questions.
     fn ask_once<T>(
         &self,

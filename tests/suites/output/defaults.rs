@@ -355,3 +355,113 @@ fn a_duplicate_or_an_empty_file_excuses_no_damage_in_a_move() {
         ["changed new/deeper/old/a/ledger", "changed new/deeper/old/b/scan", "missing new/a/ledger"]
     );
 }
+
+#[test]
+fn a_leftover_manifest_counts_only_for_a_folder_with_its_files() {
+    let solo = Solo::start();
+    for (top, flags) in [("beside", ""), ("stored", " -o store")] {
+        let attest = |dir: &str| solo.attest(&format!("--manifest {top}/{dir}{flags}"));
+        let fill =
+            |dir: &str| solo.files(&["a", "b", "c", "d"].map(|it| format!("{top}/{dir}/{it}")).join(" "));
+        for dir in ["deleted", "renamed"] {
+            fill(dir);
+            attest(dir).success();
+        }
+        fs::remove_dir_all(solo.path().join(top).join("deleted")).unwrap();
+        fill("new");
+        attest("new").success();
+
+        solo.rename(&format!("{top}/renamed"), &format!("{top}/moved"));
+        solo.write(&format!("{top}/moved/a"), "damage");
+        solo.remove(&format!("{top}/moved/b"));
+        assert_eq!(
+            refused(&attest("moved")),
+            [format!("changed {top}/moved/a"), format!("missing {top}/moved/b")]
+        );
+        attest("moved --accept-changes").success();
+        fill("newer");
+        for dir in ["newer", "moved", "new"] {
+            assert_eq!(attest(dir).success().stderr, "", "{top}/{dir}");
+        }
+    }
+
+    // A store is one job's, whose folder may have lost everything on its way.
+    solo.rename("stored/newer", "stored/emptied");
+    ["a", "b", "c", "d"].iter().for_each(|it| solo.write(&format!("stored/emptied/{it}"), ""));
+    assert_eq!(refused(&solo.attest("--manifest stored/emptied -o store")).len(), 4);
+}
+
+#[test]
+fn a_copy_of_a_folder_is_compared_with_its_original_in_the_same_store() {
+    let solo = Solo::start();
+    for (top, mode) in [("public", "--manifest"), ("private", "--private")] {
+        let attest = |dir: &str| solo.attest(&format!("{mode} {top}/{dir} -o {top}-store"));
+        for (dir, name) in
+            ["original", "copy"].into_iter().flat_map(|dir| ["a", "b", "c"].map(|it| (dir, it)))
+        {
+            solo.write(&format!("{top}/{dir}/{name}"), format!("{top} {name}"));
+        }
+        attest("original").success();
+        solo.write(&format!("{top}/copy/a"), "damage");
+        assert_eq!(refused(&attest("copy")), [format!("changed {top}/copy/a")]);
+        solo.write(&format!("{top}/copy/a"), format!("{top} a"));
+        attest("copy").success();
+
+        // From then on, each has its own history.
+        solo.files(&format!("{top}/original/more"));
+        for dir in ["original", "copy"] {
+            attest(dir).success();
+        }
+    }
+}
+
+#[test]
+fn a_private_manifest_revives_nothing_and_names_no_standing_file_to_the_node() {
+    let solo = Solo::start();
+    let relay = Relay::before(solo.url.trim_start_matches("http://").parse().unwrap());
+    let attest =
+        |job: &str| solo.run(&format!("attest --private {job} --key ana.key --node {} --json", relay.url));
+    solo.files("dist/withdrawn dist/standing dist/secret");
+    solo.attest("dist/withdrawn dist/standing").success();
+    solo.withdraw("dist/withdrawn").success();
+
+    let size = solo.size();
+    for job in ["dist", "dist/withdrawn"] {
+        assert_eq!(refused(&attest(job)), ["withdrawn dist/withdrawn"]);
+    }
+    assert_eq!(solo.size(), size);
+    assert_says(&attest("dist --vouch-again"), 0, "vouches for it again");
+    solo.files("dist/more");
+    attest("dist").success();
+
+    let asked = relay.asked().concat();
+    for file in ["dist/standing", "dist/secret"] {
+        assert!(!asked.contains(&jurat_crypto::Digest::of(file.as_bytes()).to_string()), "{file}: {asked}");
+    }
+}
+
+#[test]
+fn an_envelope_takes_no_name_from_a_receipt_unasked() {
+    let solo = Solo::start();
+    solo.write("source.png", Drawing::new(1, 192, 128).png());
+    for (job, first) in [("report.txt", "--names"), ("--photo source.png", "--url https://images.example/")] {
+        solo.attest(&format!("{job} {first}")).success();
+        let sign = |flags: &str| solo.run(&format!("attest {job} {flags} --key ana.key --print-dsse"));
+        let run = sign("");
+        assert_says(&run, 2, "--names");
+        assert_eq!(run.stdout, "");
+
+        for (flags, is_new) in [("--names", false), ("-o other/", true)] {
+            let size = solo.size();
+            solo.write("envelope", &sign(flags).success().stdout);
+            let name = job.trim_start_matches("--photo ");
+            solo.run("attest --dsse envelope --node {node}").success();
+            let last = solo.run("log tail -n 1 --node {node} --json");
+            assert_eq!(
+                (solo.size() != size, !last.success().stdout.contains(name)),
+                (is_new, is_new),
+                "{job} {flags}"
+            );
+        }
+    }
+}

@@ -177,6 +177,7 @@ fn pruning_lets_no_changed_file_undo_its_retraction_in_silence() {
         assert_eq!(run.stderr.matches("may vouch for a withdrawn file").count(), warnings, "{run:?}");
     }
     assert_eq!(desk.size(), size + 3);
+    desk.refuses("attest --private old/000", 0, "may vouch for a withdrawn file");
 }
 
 #[test]

@@ -8,7 +8,7 @@ use std::{
 
 use jurat_verify::internal::{Omissions, clutter, evidence::parent};
 
-use super::{Absent, Changes, Deviation, Finder, Line, Past, State};
+use super::{Absent, Changes, Deviation, Finder, Line, Neighbour, Past, State};
 use crate::{
     batch::Selected,
     files,
@@ -97,20 +97,20 @@ impl Finder<'_> {
         absent
     }
 
-    /// Returns the files that a folder would have if the other evidence in `dir`, the place of its manifest, were about it.
-    /// Beside the folder, only the manifests of folders that are gone count.
-    pub(crate) fn absent_around(&mut self, root: &Path, dir: &Path) -> Vec<Absent> {
-        let known = if self.evidence.store().is_some() {
-            self.known_in_store(&[root], &[]).into_iter().map(|(_, known)| known).collect()
-        } else {
-            let listing = self.evidence.listing(dir);
-            let is_orphan = |it: &&Sidecar| it.kind == Kind::Manifest && !it.owner(&it.path).exists();
-            let mut known = self.known_by(listing.all.iter().filter(is_orphan), root);
-            known.retain(|(_, line)| line.is_some());
-            known
-        };
+    /// Returns the files that a folder lacks if the store's evidence is about it, apart from the manifests of its neighbours.
+    pub(crate) fn absent_in_store(&mut self, root: &Path, neighbours: &[Neighbour]) -> Vec<Absent> {
+        let gone: Vec<_> = neighbours.iter().filter(|it| it.is_gone).map(|it| root.join(&it.name)).collect();
+        let mut known: Vec<_> = self.known_in_store(&[root], &[]).into_iter().map(|(_, it)| it).collect();
+        known.retain(|(file, line)| {
+            let is_neighbours = line.is_some() && gone.iter().any(|folder| file.starts_with(folder));
+            !is_neighbours && file.symlink_metadata().is_err()
+        });
+        self.with_traces(root, known)
+    }
+
+    pub(super) fn with_traces(&mut self, root: &Path, known: Vec<Known>) -> Vec<Absent> {
         let mut absent = Vec::new();
-        for (file, line) in known.into_iter().filter(|(file, _)| file.symlink_metadata().is_err()) {
+        for (file, line) in known {
             let base = self.base_of(&file, parent(file.strip_prefix(root).unwrap_or(&file)));
             let traces = self.for_receipt(&file, &Place::beside(&base)).with(line).traces(self.inquiry);
             absent.push(Absent { file, traces });
@@ -206,7 +206,7 @@ impl Finder<'_> {
 
 /// Returns true if a manifest was not made from `folder`, but from one that is still in its place: the one `beside` it, one
 /// above `folder`, or a neighbour of those. The evidence of the folders above is found from their files.
-fn is_of_other_folder(manifest: &Loaded, beside: &Path, folder: &Path) -> bool {
+pub(super) fn is_of_other_folder(manifest: &Loaded, beside: &Path, folder: &Path) -> bool {
     let fits = |folder: &Path| folder.is_dir() && manifests::was_made_from(manifest, folder);
     if beside == folder || fits(beside) {
         return beside != folder;
@@ -217,14 +217,14 @@ fn is_of_other_folder(manifest: &Loaded, beside: &Path, folder: &Path) -> bool {
 }
 
 /// Returns the files in a directory that the latest state lists, except receipts. `prefix` is the start of their names.
-fn listed(dir: &Path, states: &[State], prefix: &str) -> Vec<Known> {
+pub(super) fn listed(dir: &Path, states: &[State], prefix: &str) -> Vec<Known> {
     let Some(latest) = states.first() else { return Vec::new() };
     let items = latest.manifest.below(prefix).iter();
     let known = items.map(|item| (dir.join(&item.name()[prefix.len()..]), Some(latest.line(item.content))));
     known.filter(|(file, _)| Sidecar::of(file).is_none()).collect()
 }
 
-fn name_of(path: &Path) -> &std::ffi::OsStr {
+pub(super) fn name_of(path: &Path) -> &std::ffi::OsStr {
     path.file_name().unwrap_or_default()
 }
 

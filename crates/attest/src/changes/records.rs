@@ -102,6 +102,10 @@ impl State {
         inquiry.is_own(&self.entry)
     }
 
+    pub(crate) fn may_be_authors(&self, inquiry: &Inquiry) -> bool {
+        inquiry.may_be_authors(&self.entry)
+    }
+
     /// Returns the line about a name in the first of a folder's states that lists it.
     pub(crate) fn last_line(states: &[Self], name: &str) -> Option<Line> {
         states.iter().find_map(|state| Some(state.line(state.manifest.at(name)?.content)))
@@ -206,10 +210,10 @@ impl Past {
             .collect()
     }
 
-    /// Returns true if one of the name's receipts has made a digest public.
-    pub(crate) fn publishes(&self, digest: &Digest) -> bool {
-        let mut entries = self.receipt_paths().filter_map(|path| Entry::read(path));
-        entries.any(|entry| digests_in(&entry.attestation).contains(digest))
+    /// Returns the first entry among the name's receipts that has made a digest public.
+    pub(crate) fn publication(&self, digest: &Digest) -> Option<u64> {
+        let entries = self.receipt_paths().filter_map(|path| Entry::read(path));
+        entries.filter(|entry| digests_in(&entry.attestation).contains(digest)).map(|entry| entry.index).min()
     }
 
     /// Returns the other contents that the file has had in public statements, even those whose receipts were set aside.

@@ -2,6 +2,7 @@
 
 use std::{
     collections::HashSet,
+    ffi::OsStr,
     path::{Path, PathBuf},
     rc::Rc,
 };
@@ -11,7 +12,7 @@ use jurat_verify::internal::evidence::parent;
 use super::{Writer, stored};
 use crate::{
     Failure,
-    changes::{Absent, Changes, Fate, Line, State},
+    changes::{Absent, Changes, Fate, Line, Neighbour, State},
     manifest::{Content, Item, Loaded, Manifest},
     sidecar::{Sidecar, with_own_name},
 };
@@ -93,15 +94,20 @@ impl Writer<'_> {
         base: &Path,
     ) -> Vec<PathBuf> {
         let Some(exclusions) = &manifest.exclusions else { return Vec::new() };
-        let mut absent = self.finder.absent_around(root, parent(base));
+        let contents = manifest.subjects.iter().map(|item| item.content).collect();
+        let named: Vec<_> = self.named.iter().map(|it| with_own_name(&it.file)).collect();
+        let is_named = |name: Option<&OsStr>| named.iter().any(|other| other.file_name() == name);
+
+        let mut neighbours = self.finder.neighbours(root, parent(base));
+        let mut absent = self.finder.absent_in_store(root, &neighbours);
+        absent.retain(|it| !is_named(it.file.strip_prefix(root).ok().and_then(|name| name.iter().next())));
+        neighbours.retain(|it| !is_named(Some(&it.name)));
+        if let Some(origin) = self.origin_among(&neighbours, &contents, states) {
+            absent.extend(self.finder.inherited(root, origin));
+        }
         for Absent { traces, .. } in &mut absent {
             traces.retain(|trace| states.first().is_none_or(|latest| trace.entry.index > latest.index()));
         }
-        let named: Vec<_> = self.named.iter().map(|it| with_own_name(&it.file)).collect();
-        absent.retain(|it| {
-            let first = it.file.strip_prefix(root).ok().and_then(|name| name.iter().next());
-            named.iter().all(|other| other.file_name() != first)
-        });
         let new = manifest.subjects.iter().filter(|item| State::last_line(states, item.name()).is_none());
         let new_evidence: Vec<_> = new.filter_map(|item| Sidecar::of(&root.join(item.name()))).collect();
         absent.extend(self.finder.absent_beside(&new_evidence));
@@ -109,8 +115,25 @@ impl Writer<'_> {
         let top = self.omissions.enter(root);
         let mut is_excluded = |name: &Path| self.omissions.cover(&top, name) || exclusions.cover_path(name);
         absent.retain(|it| !it.traces.is_empty() && !it.file.strip_prefix(root).is_ok_and(&mut is_excluded));
-        let fates = self.fates(&mut absent, &manifest.subjects.iter().map(|item| item.content).collect());
+        let fates = self.fates(&mut absent, &contents);
         absent.into_iter().zip(fates).filter(|(_, fate)| *fate == Fate::Lost).map(|(it, _)| it.file).collect()
+    }
+
+    /// Returns the neighbour that a folder was renamed or copied from: the most alike, or else the one that a store's job
+    /// attested last, if that is gone. Once it has a manifest, a copy has a history of its own.
+    fn origin_among<'n>(
+        &self,
+        neighbours: &'n [Neighbour],
+        contents: &HashSet<Content>,
+        states: &[State],
+    ) -> Option<&'n Neighbour> {
+        let is_open =
+            |it: &Neighbour| states.first().is_none_or(|own| it.is_gone && it.latest.index() > own.index());
+        let alike =
+            neighbours.iter().filter(|it| is_open(it)).filter_map(|it| Some((it, it.likeness(contents)?)));
+        let authors = alike.filter(|(it, _)| it.latest.may_be_authors(self.finder.inquiry));
+        let closest = authors.max_by_key(|(_, likeness)| *likeness).map(|(it, _)| it);
+        closest.or_else(|| neighbours.last().filter(|it| it.is_gone && self.finder.has_store()))
     }
 
     /// Explains absent names. For a private manifest, the node learns of none of its files.

@@ -1,7 +1,7 @@
 //! The check that keeps a new manifest from vouching for a withdrawn file.
 
 use std::{
-    collections::BTreeSet,
+    collections::{BTreeMap, BTreeSet},
     fs,
     path::{Path, PathBuf},
 };
@@ -37,6 +37,8 @@ pub(super) struct Public {
     pub(super) digest: Digest,
     /// The entry of the signer's last manifest, if that lists it too. An older withdrawal was overruled then.
     pub(super) listed_by: Option<u64>,
+    /// If the manifest is private: the file's first entry. The log is read from there, so that no request names the file.
+    pub(super) unnamed_from: Option<u64>,
 }
 
 impl Written {
@@ -67,13 +69,25 @@ impl Written {
         refused.map_or(Ok(None), |(_, obstacle)| Err(obstacle.refusal()))
     }
 
+    fn retractions(&self, inquiry: &Inquiry) -> Result<BTreeMap<Digest, Retraction>, Failure> {
+        let (unnamed, named): (Vec<_>, Vec<_>) = self.public.iter().partition(|it| it.unnamed_from.is_some());
+        let mut contents: BTreeSet<_> = named.iter().map(|it| it.digest).collect();
+        contents.extend(self.earlier.iter().map(|(_, content)| *content));
+        let mut found = inquiry.retractions(&contents)?;
+        if let Some(start) = unnamed.iter().filter_map(|it| it.unnamed_from).min() {
+            found.extend(
+                inquiry.retractions_by_reading(&unnamed.iter().map(|it| it.digest).collect(), start)?,
+            );
+        }
+        Ok(found)
+    }
+
     fn obstacles(
         &self,
         inquiry: &Inquiry,
         reporter: &Reporter<'_>,
     ) -> Result<Vec<(&Path, Warning)>, Failure> {
-        let contents = self.public.iter().map(|it| it.digest).chain(self.earlier.iter().map(|(_, it)| *it));
-        let retractions = inquiry.retractions(&contents.collect()).map_err(|failure| {
+        let retractions = self.retractions(inquiry).map_err(|failure| {
             if failure.may_pass() { unknown_past(&self.root, &failure) } else { failure }
         })?;
 
@@ -90,7 +104,7 @@ impl Written {
         }
 
         let mut obstacles = Vec::new();
-        for Public { path, digest, listed_by } in &self.public {
+        for Public { path, digest, listed_by, .. } in &self.public {
             let (index, reason) = match retractions.get(digest) {
                 Some(Retraction::Withdrawn { by, reason }) => (by, reason.clone()),
                 Some(Retraction::Hidden { index, is_erased }) => (

@@ -28,6 +28,11 @@ pub(super) struct Suspects {
 }
 
 impl Suspects {
+    /// Leaves out the statements before an entry.
+    pub(super) fn starting_at(index: u64) -> Self {
+        Self { read: index, ..Self::default() }
+    }
+
     /// Reads the entries that are new, unless questions about this many files cost less. Returns true if it did.
     pub(super) fn catch_up(&mut self, lookup: &Lookup, files: usize) -> Result<bool, Failure> {
         lookup.lag().map_or(Ok(()), Err)?;
