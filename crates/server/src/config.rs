@@ -9,7 +9,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use jurat_client::{key_file, outgoing::OutgoingConfig, url::check_peer};
+use jurat_client::{internal::check_private, key_file, outgoing::OutgoingConfig, url::check_peer};
 use jurat_crypto::{NetworkId, SecretKey, Seed};
 use jurat_log::{Origin, Policy, decode_text, read_saved_text, restore_text};
 use jurat_member::{CouncilHistory, Genesis, Member, MemberName, PeerAddress};
@@ -167,6 +167,11 @@ impl Config {
     /// Returns the settings of a member's links. Fails on a follower.
     pub fn links(&self) -> Result<&PeerConfig, ConfigError> {
         self.peer.as_ref().ok_or_else(|| ConfigError::Follower(self.follow.clone().unwrap_or_default()))
+    }
+
+    /// Returns true if the node must not publish its paths, which often have a user's name.
+    pub(crate) fn hides_location(&self) -> bool {
+        self.outgoing.proxy.is_some() || check_private("public.example").is_err()
     }
 
     /// Returns the changed address to announce to the other members, if there is one.

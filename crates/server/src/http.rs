@@ -129,13 +129,13 @@ pub(crate) fn router(shared: Arc<Shared>, visitors: &Arc<VisitorFilter>) -> Rout
         .fold(Router::new(), |router, (path, methods)| router.route(path, methods))
         .fallback(read::not_found)
         .method_not_allowed_fallback(read::wrong_method)
-        .with_state(shared);
-    visitors.apply(router)
+        .with_state(shared.clone());
+    visitors.apply(router, shared.mirrors.clone())
 }
 
 /// Creates a router for a server that only mirrors. It has a subset of a node's routes.
-pub(crate) fn mirror_router(mirrors: Mirrors) -> Router {
-    Router::new()
+pub(crate) fn mirror_router(mirrors: Mirrors, visitors: &Arc<VisitorFilter>) -> Router {
+    let router = Router::new()
         .route("/logs", get(mirrors::list))
         .route("/logs/{origin}/checkpoint", get(mirrors::checkpoint))
         .route("/logs/{origin}/api/v1/council", get(mirrors::council))
@@ -144,7 +144,8 @@ pub(crate) fn mirror_router(mirrors: Mirrors) -> Router {
         .route("/metrics", get(mirror_metrics::metrics))
         .fallback(mirrors::not_found)
         .method_not_allowed_fallback(read::wrong_method)
-        .with_state(mirrors)
+        .with_state(mirrors.clone());
+    visitors.apply(router, mirrors)
 }
 
 #[cfg(test)]

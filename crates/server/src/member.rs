@@ -20,7 +20,7 @@ use crate::{
         council_files,
         data_watch::DataWatch,
         last_backup::LastBackup,
-        last_run::LastRun,
+        last_run::{self, LastRun},
         last_stop::{self, Suspect},
         run_mark,
     },
@@ -97,7 +97,8 @@ pub async fn run_with(
     }
     let directory = OwnDirectory::new(&config, &later, record.as_ref());
     let visitors = http::VisitorFilter::new(&config, record.as_ref(), listening.http);
-    let _record = record.and_then(|record| record.keep(listening.http, &config.data));
+    let record = record.map(|record| record.with_size(&files, core.view().certified.value()));
+    let record = record.and_then(|record| record.keep(listening.http, &config.data));
     let NodeFiles { genesis, council, seed, member: own } = files;
     let (name, addresses) = (own.name.clone(), links.addresses);
     let setup = Setup { name, seed: seed.clone(), clock, council, addresses, announced, dialer };
@@ -112,7 +113,10 @@ pub async fn run_with(
 
     let (data_watch, stop) = DataWatch::start(&config.data, stop)?;
     tokio::spawn(call_off.clone().watch(member.clone(), stopped.clone()));
-    tokio::spawn(council_files::watch_history(config.council.clone(), member.clone(), stopped.clone()));
+    let size_task = record
+        .map(|record| tokio::spawn(last_run::keep_size(record, member.reader.clone(), stopped.clone())));
+    let ignored_history =
+        council_files::watch_history(config.council.clone(), member.clone(), stopped.clone());
     let outgrown = member.outgrown.clone();
 
     let reader = member.reader.clone();
@@ -166,7 +170,7 @@ pub async fn run_with(
         link_key: seed.signing_key(KeyUse::Link),
         waiting_votes: 0.into(),
         invitations: Invitations::new(call_off),
-        problems: MemberProblems::new(&config, &dir, directory),
+        problems: MemberProblems::new(&config, &dir, directory, ignored_history),
         http_stats: stats,
         requests,
     });
@@ -187,7 +191,6 @@ pub async fn run_with(
     let owner_task = tokio::spawn(owner_access.serve(dir.path(), bulletins.clone(), stopped.clone())?);
     tokio::spawn(council_files::keep_current(config.council.clone(), history, stopped.clone()));
     last_stop::clear(&config);
-    RestoreDate::of(&config.data).clear();
     let mirror_task = tokio::spawn(mirrors.run(stopped.clone()));
     let outside_task = tokio::spawn(OutsideWitnesses::run(outside, stopped.clone()));
     let photos_task = tokio::spawn(photos.keep_current(stopped.clone()));
@@ -199,6 +202,7 @@ pub async fn run_with(
     let problems_task = tokio::spawn(keep_logging(look, stopped.clone()));
     let run = async {
         compared?;
+        RestoreDate::of(&config.data).clear();
         supply_routes(router);
         info!(name = %own.name, http = %listening.http, %peer, network = %genesis.network(), "node runs");
         ready(listening);
@@ -219,6 +223,7 @@ pub async fn run_with(
         photos_task,
         deferred_task
     );
+    let _record = if let Some(task) = size_task { task.await.ok() } else { None };
     let _ = tokio::task::spawn_blocking(move || bulletins_thread.join()).await;
     Publisher::join(publisher_thread).await;
     info!("node stopped");

@@ -26,12 +26,13 @@ pub async fn serve_mirrors(
     max_connections: usize,
     mut stop: watch::Receiver<bool>,
 ) -> Result<(), RunError> {
-    let mirrors = Mirrors::new(dir, config, outgoing);
     let listener = listen("HTTP", address, "--listen")?;
     let address = local_address(&listener)?;
+    let visitors = http::VisitorFilter::of_mirror(&dir, address);
+    let mirrors = Mirrors::new(dir, config, outgoing);
     let (stop_tasks, stopped) = watch::channel(false);
     let mirror_task = tokio::spawn(mirrors.clone().run(stopped.clone()));
-    let router = http::mirror_router(mirrors);
+    let router = http::mirror_router(mirrors, &visitors);
     let http_task = tokio::spawn(serve_with(
         listener,
         router.into(),

@@ -14,7 +14,7 @@ use tracing::warn;
 
 use crate::{
     Config, NodeFiles, RunError, add_council_proofs, bulletins,
-    directory::run_mark,
+    directory::{council_files::check_proofs, run_mark},
     losses, old_data,
     publisher::Place,
     salvage::{RestoreDate, Salvage},
@@ -119,6 +119,7 @@ pub(crate) fn recover(
     let core =
         recover_with(files.genesis.clone(), limits, files.seed.clone(), ledger, state, records, clock)?;
     old_data::check_recovered(config, &core, published)?;
+    check_proofs(config, files, core.history())?;
     old_data::check_not_outgrown(config, &core, files)?;
     let further = |given: &&CouncilHistory| given.steps().len() > core.history().steps().len();
     config.check_addresses(files.council.as_ref().filter(further).unwrap_or(core.history()))?;
@@ -198,6 +199,7 @@ fn check_on(
         }
         run_mark::check_first_start(config, files)?;
         let first = CouncilHistory::new(files.genesis.clone()).map_err(RecoverError::from)?;
+        check_proofs(config, files, &first)?;
         config.check_addresses(files.council.as_ref().unwrap_or(&first))?;
         return Ok(None);
     }

@@ -60,3 +60,24 @@ fn only_a_direct_request_from_the_nodes_machine_shows_paths_and_safeguards() {
         }
     }
 }
+
+/// Behind a forwarder that adds no header, a visitor's request can be the same as the operator's.
+#[test]
+fn a_node_that_hides_its_location_shows_its_paths_to_nobody() {
+    let solo = found_publishing("to = '../../public'\nsynchronous = true");
+    solo.run_with(0, |node| _ = node.arg("--outgoing-private-only"));
+    solo.until_connected();
+    let http = solo.http(0);
+    let attest = |file| http.post(WAIT, JSON, ana().attest(file).to_envelope().as_bytes()).unwrap();
+    assert_eq!(attest("one").status, 200);
+    fs::create_dir_all(solo.dir().join("public/staging/full")).unwrap();
+    attest("two");
+    until_true("the outage", || http.get("/readyz").unwrap().text().contains("staging/full"));
+
+    let status = http.get("/status").unwrap();
+    assert!(status.text().contains("no writer is enrolled"), "the operator needs this: {}", status.text());
+    for answer in [status, http.get("/readyz").unwrap(), attest("three")] {
+        let said = answer.text();
+        assert!(said.contains("staging/full") && !said.contains(path(solo.dir())), "{said}");
+    }
+}

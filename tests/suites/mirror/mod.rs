@@ -225,6 +225,25 @@ fn a_node_mirrors_a_directory_of_tiles() {
 }
 
 #[test]
+fn visitors_see_neither_a_mirrors_directory_nor_those_of_its_sources() {
+    let mut mirror = Mirror::new();
+    let source = mirror.path().join("source");
+    TiledLog::new(10, "").write(&source);
+    mirror.add(&tiled_policy(mirror.path()), &[path(&source)]).success();
+    // The copy can't be written, and the error has its path.
+    fs::write(mirror.copy(TILED_ORIGIN).join("tile"), "").unwrap();
+    mirror.start();
+    until_true("the error", || mirror.shown()["error"].to_string().contains(path(mirror.path())));
+    assert_eq!(mirror.shown()["sources"][0]["source"], path(&source));
+
+    for route in ["/logs?public", "/metrics?public"] {
+        let answer = mirror.http.get(route).unwrap();
+        let said = answer.text();
+        assert!(said.contains(TILED_ORIGIN) && !said.contains(path(mirror.path())), "{said}");
+    }
+}
+
+#[test]
 fn sources_that_misbehave_are_named_and_stop_nobody() {
     let log = TiledLog::new(5_000, "");
     for (trick, reason, said) in [

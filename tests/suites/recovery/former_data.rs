@@ -2,7 +2,7 @@
 
 use std::{fs, os::unix::fs::symlink};
 
-use jurat_tests::{Council, Place};
+use jurat_tests::{Council, Place, until_true};
 
 use super::{assert_refused, attest, copy, run, start};
 
@@ -38,6 +38,35 @@ fn a_solo_log_moves_to_a_complete_copy_and_never_back() {
     symlink(solo.dir().join("former"), &data).unwrap();
     assert_refused(&solo, "run council/node-1", "would fork the log");
     assert_refused(&solo, "doctor --strict council/node-1", "would fork the log");
+}
+
+#[test]
+fn a_solo_log_does_not_start_on_former_data_while_its_last_folder_is_away() {
+    let solo = solo_with_copied_data();
+    let (dir, volume, away) = (&solo.members()[0].dir, solo.dir().join("copy"), solo.dir().join("away"));
+    solo.run_with(0, |node| _ = node.env("JURAT_DATA", &volume));
+    solo.until_connected();
+    attest(&solo, 0, "second");
+    until_true("the record", || fs::read_to_string(dir.join("last-run")).unwrap().contains("size = 2 "));
+    solo.kill(0);
+    fs::rename(&volume, &away).unwrap();
+    for line in ["run council/node-1 --check", "run council/node-1"] {
+        assert_refused(&solo, line, "this node had 2 when it last ran, so a start would fork the log");
+    }
+
+    // A complete move needs no trace of the former place.
+    fs::rename(dir.join("data"), solo.dir().join("former")).unwrap();
+    fs::rename(&away, dir.join("data")).unwrap();
+    start(&solo, 0);
+    attest(&solo, 0, "third");
+    solo.stop(0);
+
+    // A volume may have been mounted over the former data. Only a restore gives the later entries up.
+    fs::rename(dir.join("data"), &away).unwrap();
+    fs::rename(solo.dir().join("former"), dir.join("data")).unwrap();
+    assert_refused(&solo, "run council/node-1", "this node had 3 when it last ran");
+    run(&solo, "council rejoin council/node-1 --accept-risk").success();
+    run(&solo, "run council/node-1 --check").success();
 }
 
 #[test]

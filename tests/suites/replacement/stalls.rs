@@ -63,16 +63,30 @@ fn a_member_without_a_quorum_asks_for_the_newest_history_and_takes_it_while_it_r
     assert!(shown.contains("waiting for node-1, node-2, node-3") && !file.exists(), "{shown}");
 
     let ignored = || council.log(3).matches("history in this file is ignored").count();
+    let is_listed = || council.status(3).unwrap()["problems"].to_string().contains("ignores its file");
     let elsewhere = Scene::new(1).council.http(0).get("/api/v1/council").unwrap().text().to_owned();
     for (before, bad) in
         [&newest[..newest.len() / 2], &elsewhere, &without_proof(&newest)].into_iter().enumerate()
     {
         council.give_history(3, bad);
-        until_true("a warning", || ignored() > before);
+        until_true("a warning", || ignored() > before && is_listed());
         assert!(council.status(3).unwrap()["newest_epoch"].is_null());
     }
 
+    // A start is as strict.
+    council.stop(3);
+    for flags in [&[][..], &["--check"]] {
+        let refused = jurat(["run", path(dir)].iter().chain(flags));
+        assert!(refused.code == Some(3) && refused.stderr.contains("nothing proves"), "{refused:?}");
+    }
     std::fs::remove_file(&file).unwrap();
+    council.run(3);
+    council.until_answers(3);
+    council.give_history(3, &elsewhere);
+    until_true("the problem", is_listed);
+    std::fs::remove_file(&file).unwrap();
+    until_true("the problem to end", || !is_listed());
+
     jurat(["council", "show", &scene.newcomer_url(), "--keep", path(&file)]).success();
     until_true("the member to take it", || council.status(3).unwrap()["newest_epoch"] == 1);
     let status = council.status(3).unwrap();

@@ -8,7 +8,7 @@ use jurat_api::internal::counts;
 use jurat_store::{DataDir, StdFs};
 
 use super::{last_run::LastRun, last_stop::LastStop};
-use crate::{Config, NodeFiles, RunError, old_data::published_size, salvage::Salvage};
+use crate::{Config, NodeFiles, RunError, examine, old_data::published_size, salvage::Salvage};
 
 /// Refuses a solo log whose data is shorter than the records in the node's directory show. Nothing is changed.
 pub fn check_latest_data(dir: &Path, config: &Config, files: &NodeFiles) -> Result<(), RunError> {
@@ -18,6 +18,24 @@ pub fn check_latest_data(dir: &Path, config: &Config, files: &NodeFiles) -> Resu
         return Ok(());
     }
     check_former_data(dir, config, files, 0)?;
+    check_loss(config, files)?;
+
+    let size = LastRun::size_reached(dir, files);
+    if published_size(config, files).unwrap_or(0) >= size {
+        return Ok(());
+    }
+    // Data that is missing, damaged or half restored has a more exact refusal.
+    examine(config, files)?;
+    let own = log_size(config, files);
+    if own >= size {
+        return Ok(());
+    }
+    let remedy = "mount or put back its latest data, or restore the log with 'jurat council rejoin'";
+    Err(refusal(config, own, &format!("this node had {size} when it last ran"), remedy))
+}
+
+/// Refuses data that is shorter than the log of a node that has stopped because its files were gone.
+fn check_loss(config: &Config, files: &NodeFiles) -> Result<(), RunError> {
     let Some(size) = LastStop::size_before_loss(config) else { return Ok(()) };
     let own = log_size(config, files);
     if own >= size {

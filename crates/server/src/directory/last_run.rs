@@ -6,24 +6,31 @@
 use std::{
     collections::BTreeMap,
     fs::{self, File, TryLockError},
-    io::{self, ErrorKind},
+    io::{self, ErrorKind, Seek as _, SeekFrom, Write as _},
     net::SocketAddr,
     path::{self, Path, PathBuf},
+    sync::Arc,
+    time::Duration,
 };
 
+use jurat_store::LogReader;
 use serde::{Deserialize, Serialize};
+use tokio::{sync::watch, task::spawn_blocking, time::timeout};
 use tracing::warn;
 
 use super::{
     layout::{LAST_RUN, Setting, named_files},
     new_copy::NewCopy,
     replacement::{Kind, replace},
+    run_mark,
 };
-use crate::{Config, config::read_bounded};
+use crate::{Config, NodeFiles, config::read_bounded};
 
 const HEADING: &str = "# Written by 'jurat run', so that other commands find this node's files.\n";
 /// The key under which a bucket's URL is among the paths. Under `publish.to`, commands would take it for a directory.
 const BUCKET: &str = "publish.bucket";
+/// Time between two updates of the log's size.
+const SIZE_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The places that a node uses, or last used.
 #[derive(Debug, Serialize, Deserialize)]
@@ -36,6 +43,12 @@ pub struct LastRun {
     /// The data's canonical path. A link in the settings may lead elsewhere by the next start.
     #[serde(default)]
     resolved_data: Option<PathBuf>,
+    /// The member, by its key and network, whose log had `size` entries.
+    #[serde(default)]
+    member: Option<String>,
+    /// The number of certified entries. It has a [line](size_line) of its own.
+    #[serde(default, skip_serializing)]
+    size: u64,
     http: Choice<SocketAddr>,
     /// The paths by their keys in `node.toml`, absolute or relative to the directory.
     paths: BTreeMap<String, Choice<PathBuf>>,
@@ -72,6 +85,8 @@ impl LastRun {
             dir: dir.canonicalize()?,
             reads_backup_details: true,
             resolved_data: None,
+            member: None,
+            size: 0,
             http,
             paths,
             is_running: false,
@@ -161,6 +176,23 @@ impl LastRun {
         used.filter(|used| data.canonicalize().ok().as_ref() != Some(used)).collect()
     }
 
+    /// Returns the size that a member's log had when it last ran in `dir`, or 0 if that is unknown.
+    pub(crate) fn size_reached(dir: &Path, files: &NodeFiles) -> u64 {
+        let record = Self::read(dir).ok().flatten();
+        record.filter(|it| it.member == Some(run_mark::id(files))).map_or(0, |it| it.size)
+    }
+
+    /// Forgets the size of a stopped node's log, once a restore has decided how the log goes on.
+    pub fn forget_size(dir: &Path) -> io::Result<()> {
+        let record = Self::read(dir).ok().flatten().filter(|it| it.size > 0);
+        record.map_or(Ok(()), |record| Self { size: 0, ..record }.write(dir).map(drop))
+    }
+
+    /// Adds the size with which a member's log starts.
+    pub(crate) fn with_size(self, files: &NodeFiles, size: u64) -> Self {
+        Self { member: Some(run_mark::id(files)), size, ..self }
+    }
+
     /// Returns the place of the published copy, in a form that can be compared.
     fn copy(&self) -> Option<PathBuf> {
         let place = self.paths.get(Setting::PublishTo.key()).or_else(|| self.paths.get(BUCKET))?;
@@ -187,9 +219,41 @@ impl LastRun {
 
     fn write(&self, folder: &Path) -> io::Result<File> {
         let text = toml::to_string(self).map_err(io::Error::other)?;
+        let content = format!("{HEADING}{}{text}", size_line(self.size));
         // Everyone who may read the settings needs the record too.
-        replace(&folder.join(LAST_RUN), format!("{HEADING}{text}").as_bytes(), Kind::Locked)
+        replace(&folder.join(LAST_RUN), content.as_bytes(), Kind::Locked)
     }
+}
+
+/// Keeps the size in a [kept](LastRun::keep) record current until `stop` changes, and returns the record's lock.
+pub(crate) async fn keep_size(record: File, log: LogReader, mut stop: watch::Receiver<bool>) -> Arc<File> {
+    let record = Arc::new(record);
+    let mut written = 0;
+    loop {
+        let is_last = timeout(SIZE_INTERVAL, stop.changed()).await.is_ok();
+        let (file, log) = (record.clone(), log.clone());
+        let update = move || {
+            // A crash may undo the entries that no checkpoint has.
+            let size = log.latest_checkpoint().ok()??.0.min(log.public_size()).value();
+            (size > written && overwrite_size(&file, size).is_ok()).then_some(size)
+        };
+        // A size that is too small only weakens the check at the next start.
+        written = spawn_blocking(update).await.ok().flatten().unwrap_or(written);
+        if is_last {
+            return record;
+        }
+    }
+}
+
+/// Writes in place, since a command that had opened a replaced record would find it unlocked, and the node stopped.
+fn overwrite_size(mut record: &File, size: u64) -> io::Result<()> {
+    record.seek(SeekFrom::Start(HEADING.len() as u64))?;
+    record.write_all(size_line(size).as_bytes())
+}
+
+/// Returns the line after the heading, which has the same length for all sizes.
+fn size_line(size: u64) -> String {
+    format!("size = {size:<20}\n")
 }
 
 /// Makes a path independent of the working directory.

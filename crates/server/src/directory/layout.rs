@@ -72,7 +72,7 @@ pub const FILES: &[NodeFile] = &[
     RELEASED.file("the entries that were released from that list"),
     WITHHELD_LOCK.file("the lock of `log withhold`"),
 
-    file(LAST_RUN, Directory, "the places that the node last used"),
+    file(LAST_RUN, Directory, "the places that the node last used, and the size of its log"),
     file(LAST_RUN, InData, "that record, if the directory is read-only"),
     LAST_BACKUP.file("the record of the last backup").only_read(),
     LAST_STOP.file("the reason why the node stopped by itself"),

@@ -41,9 +41,14 @@ pub(crate) fn write(config: &Config, files: &NodeFiles) {
 /// Returns the place beside the key, which is present whenever the node can sign, and another for keys in read-only
 /// directories.
 fn places(config: &Config, files: &NodeFiles) -> [PathBuf; 2] {
-    let id = Digest::of_parts(&[files.genesis.network().0.as_bytes(), files.member.link.key().as_bytes()]);
-    let name = format!("has-run-{}", &id.to_string()[..16]);
+    let name = format!("has-run-{}", id(files));
     [&config.key, &config.witness].map(|path| path.with_file_name(&name))
+}
+
+/// Returns a short name for a key in a network.
+pub(super) fn id(files: &NodeFiles) -> String {
+    let id = Digest::of_parts(&[files.genesis.network().0.as_bytes(), files.member.link.key().as_bytes()]);
+    id.to_string()[..16].into()
 }
 
 fn create(path: &Path) -> io::Result<()> {

@@ -82,8 +82,8 @@ pub(crate) fn router(following: Arc<Following>, visitors: &Arc<VisitorFilter>) -
         .route("/openapi.json", get(read::openapi))
         .fallback(not_found)
         .method_not_allowed_fallback(read::wrong_method)
-        .with_state(following);
-    visitors.apply(router)
+        .with_state(following.clone());
+    visitors.apply(router, following.mirrors.clone())
 }
 
 /// Serves a tile of a mirrored log. The followed log is one of them, and hides entries here, too.

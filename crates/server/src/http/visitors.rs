@@ -1,7 +1,8 @@
 //! The node's reports and errors, as visitors see them: without the machine's paths and the missing safeguards.
 //!
 //! A reverse proxy connects from this machine too, so the peer's address alone doesn't show who asks. The operator's
-//! request also names the node's own address as its host, and has no trace of a proxy.
+//! request also names the node's own address as its host, and has no trace of a proxy. Behind a plain TCP forwarder a
+//! visitor can send the same bytes, so a node that hides its location shows its paths to nobody.
 
 use std::{
     borrow::Cow,
@@ -30,6 +31,7 @@ use crate::{
         last_run::LastRun,
         layout::{Setting, named_files},
     },
+    mirror::Mirrors,
 };
 
 /// The checks whose problems say how the node or its keys could be lost or stolen.
@@ -42,8 +44,12 @@ const NDJSON: &str = "application/x-ndjson";
 const ERROR_LINE: &str = r#"{"error":"#;
 
 /// Removes the private parts from the responses to visitors.
+#[derive(Clone)]
 pub(crate) struct VisitorFilter {
     listen: SocketAddr,
+    hides_location: bool,
+    /// False for a request that seems to be the operator's.
+    hides_safeguards: bool,
     /// Each spelling of a private path with its placeholder, the longest first.
     paths: Vec<(String, String)>,
 }
@@ -59,8 +65,27 @@ impl VisitorFilter {
             let path = setting.get(config).filter(|path| !is_covered(path));
             named.extend(path.map(|path| (path, format!("<{}>", setting.key()))));
         }
+        Arc::new(Self::hiding(named, listen, config.hides_location()))
+    }
 
-        let mut paths = Vec::new();
+    /// Creates the filter of a server that only mirrors.
+    pub(crate) fn of_mirror(dir: &Path, listen: SocketAddr) -> Arc<Self> {
+        let placeholder = format!("<{}>", Setting::Mirrors.key());
+        Arc::new(Self::hiding([(dir, placeholder)], listen, false))
+    }
+
+    fn hiding<'a>(
+        named: impl IntoIterator<Item = (&'a Path, String)>,
+        listen: SocketAddr,
+        hides_location: bool,
+    ) -> Self {
+        let mut filter = Self { listen, hides_location, hides_safeguards: true, paths: Vec::new() };
+        filter.hide(named);
+        filter
+    }
+
+    fn hide<'a>(&mut self, named: impl IntoIterator<Item = (&'a Path, String)>) {
+        let paths = &mut self.paths;
         // A single name reveals nothing, and may be an ordinary word.
         for (path, placeholder) in named.into_iter().filter(|(path, _)| path.components().count() > 1) {
             let plain = path.display().to_string();
@@ -69,12 +94,21 @@ impl VisitorFilter {
             paths.extend(spellings.map(|spelling| (spelling, placeholder.clone())));
         }
         paths.sort_by_key(|(path, _)| Reverse(path.len()));
-        Arc::new(Self { listen, paths })
+    }
+
+    /// Returns the filter for one report. Mirrored directories can be added while the server runs.
+    fn for_report(&self, mirrors: &Mirrors, is_operator: bool) -> Self {
+        let logs = mirrors.shown().logs;
+        let sources = logs.iter().flat_map(|log| &log.sources).map(|it| it.source.as_str());
+        let directories = sources.filter(|source| !source.contains("://")).map(Path::new);
+        let mut filter = Self { hides_safeguards: !is_operator, ..self.clone() };
+        filter.hide(directories.zip((1..).map(|number: u64| format!("<directory {number}>"))));
+        filter
     }
 
     /// Filters the node's reports, and its own errors on every route.
-    pub(crate) fn apply(self: &Arc<Self>, router: Router) -> Router {
-        router.layer(from_fn_with_state(self.clone(), filter))
+    pub(crate) fn apply(self: &Arc<Self>, router: Router, mirrors: Mirrors) -> Router {
+        router.layer(from_fn_with_state((self.clone(), mirrors), filter))
     }
 
     fn is_operator(&self, request: &Request) -> bool {
@@ -116,7 +150,9 @@ impl VisitorFilter {
     }
 
     fn filter_json(&self, value: &mut Value) {
-        if let Some(Value::Array(problems)) = value.get_mut("problems") {
+        if self.hides_safeguards
+            && let Some(Value::Array(problems)) = value.get_mut("problems")
+        {
             problems.retain(|problem| !PRIVATE_CHECKS.iter().any(|check| problem["check"] == *check));
         }
         match value {
@@ -140,14 +176,18 @@ impl VisitorFilter {
     }
 }
 
-async fn filter(State(filter): State<Arc<VisitorFilter>>, request: Request, next: Next) -> Response {
+async fn filter(
+    State((filter, mirrors)): State<(Arc<VisitorFilter>, Mirrors)>,
+    request: Request,
+    next: Next,
+) -> Response {
     let is_operator = filter.is_operator(&request);
     let is_report = OPERATORS_PATHS.contains(&request.uri().path());
     let response = next.run(request).await;
     let media_type = response.headers().get(header::CONTENT_TYPE);
     let has_lines = media_type.is_some_and(|media_type| media_type == NDJSON);
     let may_be_private = is_report || has_lines || response.status().is_server_error();
-    if is_operator || !may_be_private || media_type == Some(&HTML) {
+    if (is_operator && !filter.hides_location) || !may_be_private || media_type == Some(&HTML) {
         return response;
     }
     let (mut head, body) = response.into_parts();
@@ -156,6 +196,7 @@ async fn filter(State(filter): State<Arc<VisitorFilter>>, request: Request, next
         Err(error) => return Problem::internal(&error).into_response(),
     };
     let body = String::from_utf8_lossy(&body);
+    let filter = if is_report { filter.for_report(&mirrors, is_operator).into() } else { filter };
     let body = if has_lines { filter.filter_lines(&body) } else { filter.filter_whole(&body) };
     head.headers.remove(header::CONTENT_LENGTH);
     Response::from_parts(head, Body::from(body))

@@ -8,7 +8,7 @@ use std::{
 use jurat_api::internal::{NodeStatus, Trouble, Urgency};
 use jurat_log::LeafIndex;
 use jurat_store::DataDir;
-use tokio::{task::spawn_blocking, time::timeout};
+use tokio::{sync::watch, task::spawn_blocking, time::timeout};
 
 use super::{
     Alarm, DiskWatch, OwnDirectory, Position, Safeguards, of_mirrors, of_registry::of_federation,
@@ -60,18 +60,25 @@ pub(crate) struct MemberProblems {
     admins: KnownAdmins,
     succession: Succession,
     directory: OwnDirectory,
+    ignored_history: watch::Receiver<Option<Trouble>>,
     of_registry: LastLook,
     of_files: LastLook,
 }
 
 impl MemberProblems {
-    pub(crate) fn new(config: &Config, dir: &DataDir, directory: OwnDirectory) -> Self {
+    pub(crate) fn new(
+        config: &Config,
+        dir: &DataDir,
+        directory: OwnDirectory,
+        ignored_history: watch::Receiver<Option<Trouble>>,
+    ) -> Self {
         Self {
             disk: DiskWatch::new(dir),
             deferred: DeferredProblems::default(),
             admins: KnownAdmins::of(config),
             succession: Succession::of(config),
             directory,
+            ignored_history,
             of_registry: LastLook::default(),
             of_files: LastLook::default(),
         }
@@ -193,6 +200,7 @@ impl Shared {
         }
         problems.extend(self.member.entrance.look().1.and_then(problem_of_disk));
         problems.extend(of_mirrors(&self.mirrors, &status.origin));
+        problems.extend(self.problems.ignored_history.borrow().clone());
         problems.extend(self.problems.succession.not_carried_over());
         problems.extend(self.publishing.as_ref().and_then(|copy| copy.problem_of_withheld(&self.log)));
         problems.extend_from_slice(&self.problems.of_files.problems());

@@ -3,7 +3,6 @@
 use std::path::PathBuf;
 
 use jurat_api::internal::NodeStatus;
-use jurat_client::internal::check_private;
 
 use super::{Position, Safeguards, complete_problem, completed};
 use crate::{Config, config::later::LaterSettings, directory::last_run::LastRun};
@@ -20,10 +19,8 @@ pub(crate) struct OwnDirectory {
 impl OwnDirectory {
     /// Describes the directory of a node that is starting. An application may run one without a `record`.
     pub(crate) fn new(config: &Config, later: &LaterSettings, record: Option<&LastRun>) -> Self {
-        // A path often has a user's name, which a node that hides its location must not publish.
-        let is_hidden = config.outgoing.proxy.is_some() || check_private("public.example").is_err();
         let path = record.map(LastRun::dir);
-        let is_public = path.is_some() && !is_hidden;
+        let is_public = path.is_some() && !config.hides_location();
         let path = path.map_or_else(|| config.council.with_file_name(""), PathBuf::from);
         Self { path, config: config.clone(), later: later.clone(), is_public }
     }

@@ -14,8 +14,8 @@ use jurat_member::{CouncilHistory, MemberName};
 use jurat_server::{
     Config, NodeFiles,
     internal::{
-        KeptData, LastStop, Plan, Published, ReadFailure, Remains, Restoration, Restored, Salvage, SoloNode,
-        check_former_data, layout,
+        KeptData, LastRun, LastStop, Plan, Published, ReadFailure, Remains, Restoration, Restored, Salvage,
+        SoloNode, check_former_data, layout,
     },
 };
 use serde::Serialize;
@@ -203,6 +203,8 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         prepare(&config, &files, &history, lost, &mut remains, plan, output).map_err(Failure::unreachable)?;
     LastStop::resolve(&config)
         .map_err(|error| Failure::Unreachable(format!("can't remove the file last-stop: {error}")))?;
+    LastRun::forget_size(&arguments.dir)
+        .map_err(|error| files::unwritable(&arguments.dir.join(layout::LAST_RUN), &error))?;
     if let Some(restored) = &restored {
         prepared.remaining = finish_restore(restored, &arguments.dir, output)?;
     }
