@@ -153,6 +153,7 @@ impl Guide {
             symlink(binary(), programs.join("jurat")).expect("a link can be created");
         }
         ours.env("PATH", format!("{}:{}", path(&programs), env::var("PATH").unwrap_or_default()));
+        ours.env("XDG_STATE_HOME", self.path(".state"));
         ours.env("XDG_CONFIG_HOME", self.path(".config")).envs(self.variables.iter().cloned());
         if let Some(calendar) = self.calendar {
             calendar.give(&mut ours);

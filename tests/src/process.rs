@@ -62,8 +62,8 @@ fn command_of(build: &Path, under: &[String]) -> Command {
             command.env_remove(name);
         }
     }
-    // A test must not get the user's own defaults.
-    command.env("JURAT_CONFIG", "/dev/null").stdin(Stdio::null());
+    // A test must not get the user's own defaults, or leave anything in their state folder.
+    command.env("JURAT_CONFIG", "/dev/null").env("XDG_STATE_HOME", "/dev/null").stdin(Stdio::null());
     command
 }
 

@@ -51,6 +51,7 @@ impl User {
         let mut command = command();
         command
             .env_remove("JURAT_CONFIG")
+            .env_remove("XDG_STATE_HOME")
             .env("XDG_CONFIG_HOME", self.path("config"))
             .env("HOME", self.0.path());
         command.current_dir(self.0.path()).args(line.split_whitespace());

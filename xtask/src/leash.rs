@@ -33,8 +33,8 @@ pub(crate) fn run(line: &CommandLine, directory: &Path, limit: Duration) -> io::
     let mut process = Command::new(this_program()?);
     process.arg(WORD).args(line.words()).current_dir(directory);
     process.stdin(Stdio::piped()).process_group(0);
-    // No test, in any language, may read the developer's settings or update their pinned history.
-    process.env("JURAT_CONFIG", "/dev/null");
+    // No test, in any language, may read the developer's settings or update their pinned history and checkpoints.
+    process.env("JURAT_CONFIG", "/dev/null").env("XDG_STATE_HOME", "/dev/null");
     line.set_environment(&mut process);
     let mut child = process.spawn()?;
     let leash = child.stdin.take();

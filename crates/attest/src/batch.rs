@@ -221,7 +221,10 @@ impl<'a> Batch<'a> {
         if rounds.has_photos() {
             reporter.warn(Warning::PublicOutlines);
         }
-        let log = council.check(signer)?;
+        let mut log = council.check(signer)?;
+        if !rounds.reviser().is_some_and(|reviser| reviser.claim.vouches_again) {
+            log = council.demand_entries_of(first.iter().map(|it| &it.place), &log)?.unwrap_or(log);
+        }
         for prepared in &mut first {
             prepared.keep_names_out_of(&log);
         }

@@ -2,6 +2,7 @@
 
 pub(crate) mod checked_log;
 pub(crate) mod checks;
+mod receipts;
 
 use std::{
     sync::{Arc, Mutex, MutexGuard, PoisonError},

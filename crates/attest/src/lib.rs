@@ -40,7 +40,7 @@ pub use withdrawal::{Target, Withdrawal, Withdrawn, Yank};
 
 pub use jurat_client::LoggedReceipt;
 pub use jurat_crypto::SecretKey;
-pub use jurat_verify::{Anchor, Digest, Failure, FederationId, Refusal, Vkey};
+pub use jurat_verify::{Anchor, Digest, Failure, FederationId, Memory, Refusal, Vkey};
 
 /// Items for the other commands of the program, which also read keys and write receipts. They may change in any version.
 #[doc(hidden)]

@@ -175,6 +175,7 @@ pub fn main() -> ExitCode {
         }
         Command::Manual(arguments) => program::manual::run(arguments, output),
     });
+    context.save_memories();
     let outcome = match (outcome, output.written()) {
         (Err(failure), Err(unwritten)) => {
             if failure.message() != unwritten.message() {

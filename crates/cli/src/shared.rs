@@ -11,6 +11,7 @@ pub(crate) mod handover;
 pub(crate) mod history;
 pub(crate) mod keys;
 pub(crate) mod log_source;
+pub(crate) mod memory;
 pub(crate) mod needs;
 pub(crate) mod network;
 pub(crate) mod node_data;

@@ -26,6 +26,8 @@ pub enum Advice {
     ReadFiles,
     /// A node's index may leave out entries.
     OtherSource,
+    /// The log has fewer entries than the client knows of.
+    AcceptLoss,
 }
 
 impl Advice {
@@ -45,6 +47,7 @@ impl Advice {
             Self::IsProof => "this is a proof about a subject, not a receipt",
             Self::ReadFiles => "search the log's files instead of a node's index",
             Self::OtherSource => "try another node, or the log's files",
+            Self::AcceptLoss => "call accept_loss on the anchor's Memory",
         }
     }
 }

@@ -1,5 +1,6 @@
 //! The signatures that count: always the same, or those of the members of the checkpoint's epoch.
 
+pub(crate) mod memory;
 mod recency;
 mod verified_notes;
 
@@ -15,8 +16,8 @@ use jurat_log::{
 };
 use jurat_pbft::Epoch;
 
-pub use self::recency::Recency;
 use self::verified_notes::VerifiedNotes;
+pub use self::{memory::Memory, recency::Recency};
 use crate::{Failure, Source, advice::Advice, secrets::without_values, witnesses::Witnesses};
 
 const HISTORY_MEMBER: &[u8] = b"\"genesis\"";
@@ -32,6 +33,7 @@ pub struct Anchor {
     witnesses: Option<Arc<Witnesses>>,
     /// The rule of each epoch so far. Clones share them while their witnesses are the same, and their histories too.
     rules: Arc<Mutex<BTreeMap<Epoch, Arc<Rule>>>>,
+    memory: Option<Memory>,
 }
 
 /// The signers that a receipt must have.
@@ -134,7 +136,12 @@ impl FailedCheck {
 
 impl From<Policy> for Anchor {
     fn from(policy: Policy) -> Self {
-        Self { signers: Arc::new(Signers::Policy(policy)), witnesses: None, rules: Arc::default() }
+        Self {
+            signers: Arc::new(Signers::Policy(policy)),
+            witnesses: None,
+            rules: Arc::default(),
+            memory: None,
+        }
     }
 }
 
@@ -144,6 +151,7 @@ impl From<CouncilHistory> for Anchor {
             signers: Arc::new(Signers::Council(Box::new(history))),
             witnesses: None,
             rules: Arc::default(),
+            memory: None,
         }
     }
 }

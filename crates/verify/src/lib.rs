@@ -70,7 +70,7 @@ mod view;
 mod withdrawal;
 
 pub use account::{Account, Author, Retraction, Size};
-pub use anchor::Anchor;
+pub use anchor::{Anchor, Memory};
 pub use dated_by::{DatedBy, WitnessDate};
 pub use failure::Failure;
 pub use log::Log;
@@ -106,7 +106,10 @@ pub mod internal {
     pub use crate::{
         account::json::AccountShown,
         advice::Advice,
-        anchor::{FailedCheck, Recency, Rule, Signers, checkpoint, first_conflict, parse_history},
+        anchor::{
+            FailedCheck, Recency, Rule, Signers, checkpoint, first_conflict, memory::shorter_log,
+            parse_history,
+        },
         assessment::{Assessment, Holds},
         dated_by::dated_by,
         lookup::{

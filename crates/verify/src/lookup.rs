@@ -44,7 +44,7 @@ use self::{
 use crate::{
     Anchor, Failure, Statement,
     advice::Advice,
-    anchor::Recency,
+    anchor::{Recency, memory::shorter_log},
     dated_by::Date,
     replay::Replayed,
     search::Search,
@@ -86,6 +86,8 @@ pub struct Lookup {
     pub superseded: Option<&'static str>,
     /// The size that the log is known to have, from the checkpoints of all nodes.
     target: u64,
+    /// The size that the client knows from before, if no node has shown as much.
+    pub(crate) remembered: u64,
     /// The answers that the source has refused, withheld or failed to prove.
     gaps: Gaps,
     /// The bundle that was read last, with its index. A failure is kept too, so that it is not repeated for each entry.
@@ -149,6 +151,7 @@ impl Lookup {
             takeover: OnceCell::new(),
             dates: Dates::default(),
             target: 0,
+            remembered: 0,
             copies: Arc::default(),
             has_prefetch_failed: Cell::new(false),
             gaps: Gaps::default(),
@@ -208,8 +211,11 @@ impl Lookup {
         self
     }
 
-    /// Returns the reason why no answer is complete, if another node has shown a larger checkpoint.
+    /// Returns the reason why no answer is complete, if the log is known to have a larger checkpoint.
     pub fn lag(&self) -> Option<Failure> {
+        if let Some(reason) = self.setback() {
+            return Some(Failure::Unreachable(reason));
+        }
         (self.size() < self.target).then(|| {
             Failure::Unreachable(format!(
                 "the node shows {}, but the log has at least {}; try again, or ask another node",
@@ -217,6 +223,11 @@ impl Lookup {
                 self.target
             ))
         })
+    }
+
+    /// Returns a warning if the log is shorter than the client remembers.
+    pub(crate) fn setback(&self) -> Option<String> {
+        (self.size() < self.remembered).then(|| shorter_log(self.size(), self.remembered))
     }
 
     /// Returns the result of some work, which is partial if another node might give one of its answers in full.
@@ -250,10 +261,13 @@ impl Lookup {
         self.as_of.map(|time| rfc3339_seconds(time.0 / 1000))
     }
 
-    /// Returns a warning if the checkpoint's date doesn't show that it is recent.
+    /// Returns a warning if the checkpoint's date or size doesn't show that it is recent.
     pub fn staleness(&self, now: UnixMillis) -> Option<String> {
         if let Some(reason) = self.superseded {
             return Some(reason.into());
+        }
+        if let Some(reason) = self.setback() {
+            return Some(reason);
         }
         let is_stale = is_stale(self.as_of?, now);
         let as_of = self.as_of().filter(|_| is_stale)?;

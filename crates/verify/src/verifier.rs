@@ -179,6 +179,8 @@ impl Verifier {
             });
         }
 
+        self.anchor.remember_receipt_text(note);
+
         match Attestation::from_envelope(parsed.as_ref().map(Receipt::extra).unwrap_or_default()) {
             Ok(attestation) => Judged::Holds(Box::new(Holds::new(verified, rule, attestation))),
             Err(error) => unchecked(&error.to_string()),

@@ -18,7 +18,7 @@ use jurat_log::{Checkpoint, Note};
 
 use crate::{
     Anchor, Failure, Source,
-    anchor::history_at,
+    anchor::{history_at, memory::shorter_log},
     lookup::{Cache, Claims, Lookup, Need, Snapshot},
     source::SharedSource,
     tiles::scan::each_entry,
@@ -43,6 +43,8 @@ struct State {
     target: AtomicU64,
     /// The largest size in this poll or an earlier one of the same command.
     polled_size: AtomicU64,
+    /// The size in the anchor's memory when the nodes were polled.
+    remembered: u64,
     is_expired: AtomicBool,
 }
 
@@ -56,6 +58,8 @@ pub(crate) struct Ranking {
     pub(crate) size: u64,
     /// The offered histories of the anchor's network, or else the first one of another.
     pub(crate) histories: Vec<CouncilHistory>,
+    /// True if the nodes that have answered show no checkpoint with entries.
+    pub(crate) is_empty: bool,
 }
 
 /// One node of a view.
@@ -146,7 +150,7 @@ impl Candidate {
 
 impl Ranking {
     pub(crate) const fn of(only: Candidate) -> Self {
-        Self { first: only, others: Vec::new(), size: 0, histories: Vec::new() }
+        Self { first: only, others: Vec::new(), size: 0, histories: Vec::new(), is_empty: false }
     }
 }
 
@@ -171,13 +175,18 @@ impl View {
             let mut ours = ranking.histories.iter().filter(|offered| offered.genesis().network() == network);
             conflict = ours.find_map(|offered| anchor.extend(offered.clone()).err());
         }
-        let [target, polled_size] = [ranking.size; 2].map(AtomicU64::new);
+        if let (Some(anchor), Some(note), None) = (&anchor, ranking.first.note.get(), &conflict) {
+            anchor.remember(note);
+        }
+        let remembered = anchor.as_ref().map_or(0, Anchor::remembered_size);
+        let [target, polled_size] = [ranking.size.max(remembered); 2].map(AtomicU64::new);
         Self(Arc::new(State {
             ranking,
             anchor,
             conflict,
             target,
             polled_size,
+            remembered,
             is_expired: AtomicBool::new(false),
         }))
     }
@@ -190,7 +199,9 @@ impl View {
             _ if self.0.is_expired.load(Ordering::Relaxed) => None,
             (None, None) => Some(self.clone()),
             (Some(wanted), Some((learnt, given))) if wanted.is_same(given) || wanted.is_same(learnt) => {
-                Some(self.clone())
+                // A receipt that was read since the poll may prove more entries.
+                (wanted.has_memory_of(learnt) && learnt.remembered_size() <= self.target())
+                    .then(|| self.clone())
             }
             // A caller without an anchor takes any log, so a single node needs no second poll.
             (None, Some((learnt, _)))
@@ -223,7 +234,7 @@ impl View {
         &self.0.ranking.histories
     }
 
-    /// The size of the largest checkpoint in any poll, or 0 if there was nothing to compare.
+    /// The size of the largest checkpoint in any poll or in the anchor's memory, or 0 if there was nothing to compare.
     pub fn polled_size(&self) -> u64 {
         self.0.polled_size.load(Ordering::Relaxed)
     }
@@ -236,6 +247,12 @@ impl View {
     #[cfg(feature = "online")]
     pub(crate) fn raise_target(&self, size: u64) {
         self.0.target.fetch_max(size, Ordering::Relaxed);
+    }
+
+    /// Makes every answer about fewer entries incomplete, in this view and those that follow it.
+    pub fn hold_to(&self, size: u64) {
+        self.0.target.fetch_max(size, Ordering::Relaxed);
+        self.0.polled_size.fetch_max(size, Ordering::Relaxed);
     }
 
     /// Keeps this view from going back behind an earlier one, whose best node may be gone.
@@ -306,10 +323,27 @@ impl View {
 
     /// Like [`open`](Self::open). The first call also begins to fetch what the caller needs next, in the same round trip.
     pub fn open_for(&self, node: &Candidate, needs: &[Need]) -> Result<Lookup, Failure> {
-        let opened = node.opened.get_or_init(|| Ok(node.open_under(self.anchor()?, needs)?.snapshot()));
+        let opened = node.opened.get_or_init(|| match node.open_under(self.anchor()?, needs) {
+            Ok(lookup) => Ok(self.compare_with_memory(lookup).snapshot()),
+            Err(_) if self.0.ranking.is_empty && self.0.remembered > 0 => {
+                Err(Failure::Unreachable(shorter_log(0, self.0.remembered)))
+            }
+            Err(failure) => Err(failure),
+        });
         let others = self.nodes().filter(|other| other.rank != node.rank).map(|other| other.source.clone());
         let lookup = opened.as_ref().map_err(Failure::clone)?.open()?;
         Ok(lookup.with_target(self.target()).with_spares(others.collect()))
+    }
+
+    /// Remembers a log that has grown, and marks one that has shrunk. A node that merely lags behind another has not.
+    fn compare_with_memory(&self, mut lookup: Lookup) -> Lookup {
+        if let Ok(Some(anchor)) = self.anchor() {
+            anchor.remember(&lookup.log.note);
+        }
+        if self.0.ranking.size < self.0.remembered {
+            lookup.remembered = self.0.remembered;
+        }
+        lookup
     }
 
     /// Opens the files of the log at the first node that shows the target, for a reader who asks for no proofs. A replay
@@ -319,7 +353,7 @@ impl View {
         open: impl Fn(SharedSource) -> Result<Lookup, Failure>,
     ) -> Result<Lookup, Failure> {
         self.read(
-            |node| Ok(open(node.source.clone())?.with_target(self.target())),
+            |node| Ok(self.compare_with_memory(open(node.source.clone())?).with_target(self.target())),
             |lookup| lookup.lag().is_none() && lookup.replayed().is_none_or(|all| all.withheld.is_none()),
         )
     }

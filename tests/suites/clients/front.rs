@@ -32,6 +32,12 @@ pub(super) enum Conduct {
     Swapping(Http),
     /// It leaves this field out of its proofs, as a node of an earlier release does.
     Omitting(&'static str),
+    /// It shows the checkpoint of this other node when it is first asked for one.
+    Lagging(Http),
+    /// It has this other node answer all but submissions.
+    Lending(Http),
+    /// It has nothing at the paths that contain one of these texts, but passes submissions on.
+    Lacking(&'static [&'static str]),
     /// It finds nothing in any search.
     Hiding,
     /// It gives this response, from the status on, to the requests that contain the first text.
@@ -92,6 +98,7 @@ fn serve(
     let field = |name: &str| head.iter().find_map(|line| line.strip_prefix(name));
     let mut body = vec![0; field("content-length: ").map_or(0, |length| length.parse().unwrap())];
     reader.read_exact(&mut body)?;
+    let is_first = requests.lock().unwrap().iter().all(|(known, _)| known != path);
     requests.lock().unwrap().push((path.into(), !body.is_empty()));
 
     if matches!(conduct, Conduct::FalteringAt(part) if path.contains(part)) {
@@ -111,6 +118,11 @@ fn serve(
         (Conduct::Responding(part, response), _) if path.contains(part) => {
             return write!(client, "HTTP/1.1 {}", response.replacen("\r\n", "\r\nConnection: close\r\n", 1));
         }
+        (Conduct::Lacking(parts), _) if body.is_empty() && parts.iter().any(|part| path.contains(part)) => {
+            return write!(client, "HTTP/1.1 404 -\r\nConnection: close\r\n\r\n");
+        }
+        (Conduct::Lagging(other), _) if path.starts_with("/checkpoint") && is_first => other,
+        (Conduct::Lending(other), _) if body.is_empty() => other,
         (Conduct::Diverting(other), true) => other,
         (Conduct::Swapping(other), _) if !matches!(path, "/api/v1/council" | "/checkpoint?certified") => {
             other

@@ -4,6 +4,7 @@
 
 mod costs;
 mod front;
+mod memory;
 mod meter;
 mod pins;
 mod refusals;
@@ -110,7 +111,8 @@ impl Scene {
         let mut command = command();
         command
             .env_remove("JURAT_CONFIG")
-            .env("XDG_CONFIG_HOME", self.dir.path().join(format!("{user}.home")));
+            .env("XDG_CONFIG_HOME", self.dir.path().join(format!("{user}.home")))
+            .env("XDG_STATE_HOME", self.dir.path().join(format!("{user}.state")));
         command.args(line.split(' ')).current_dir(&self.dir);
         command
     }

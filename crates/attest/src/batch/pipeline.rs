@@ -211,6 +211,14 @@ impl<'a> Pipeline<'a> {
                 Ok(round) => round,
                 Err(failure) => return self.fail(failure),
             };
+            match self.council.demand_entries_of(round.iter().map(|it| &it.place), self.log) {
+                Ok(None) => {}
+                // A log that seemed to be empty was not asked about any file.
+                Ok(Some(later)) => {
+                    sieve = Sieve::new(self.council, &later, rounds.revival(), rounds.reviser())
+                }
+                Err(failure) => return self.fail(failure),
+            }
         }
     }
 

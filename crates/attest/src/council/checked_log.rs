@@ -8,13 +8,13 @@ use std::{
 
 use jurat_client::{Client, LoggedReceipt};
 use jurat_council::CouncilHistory;
-use jurat_log::{Checkpoint, Note, Origin, Receipt};
+use jurat_log::{Checkpoint, Note, Origin, Receipt, TreeSize};
 use jurat_verify::{
     Location,
     internal::{Candidate, Lookup, Node, Tiles, View},
 };
 
-use super::{checks, client_of};
+use super::{checks, client_of, receipts::LargestReceipt};
 use crate::{Anchor, Digest, Failure};
 
 const WRONG: &str = "the node's receipt is wrong";
@@ -30,6 +30,7 @@ pub struct CheckedLog {
     tree: Mutex<Option<Result<Lookup, Failure>>>,
     /// The node's tree, once an earlier receipt has been compared with it.
     present: Mutex<Option<Result<Lookup, Failure>>>,
+    largest_receipt: LargestReceipt,
 }
 
 impl CheckedLog {
@@ -45,6 +46,7 @@ impl CheckedLog {
             view,
             tree: Mutex::default(),
             present: Mutex::default(),
+            largest_receipt: LargestReceipt::default(),
         })
     }
 
@@ -57,6 +59,15 @@ impl CheckedLog {
     /// repetition with the old receipt.
     pub(crate) const fn had(&self, index: u64) -> bool {
         index < self.size
+    }
+
+    pub(super) const fn size(&self) -> u64 {
+        self.size
+    }
+
+    /// Keeps the call's later look-ups from accepting a shorter log.
+    pub(super) fn hold_to(&self, size: u64) {
+        self.view.hold_to(size);
     }
 
     /// Returns the log's origin, unless the log is empty.
@@ -132,6 +143,7 @@ impl CheckedLog {
                 })
             })?;
             proven_size = endorsement.checkpoint.size().value();
+            self.largest_receipt.note(proven_size, note, anchor);
         }
         if !self.had(line.index) {
             self.location.expire_view(proven_size);
@@ -188,7 +200,8 @@ fn size_by_other_routes(view: &View) -> u64 {
         let route = format!("/api/v1/subjects/{}/proof", Digest::of(b""));
         Node::new(source.clone()).get::<serde_json::Value>(&route).ok()?.get("log_size")?.as_u64()
     };
-    served().or_else(proven).unwrap_or(0).max(view.polled_size())
+    let change = view.anchor().ok().flatten().and_then(Anchor::size_at_last_change).map(TreeSize::value);
+    served().or_else(proven).max(change).unwrap_or(0).max(view.polled_size())
 }
 
 #[cfg(test)]

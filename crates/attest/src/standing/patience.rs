@@ -17,7 +17,7 @@ pub(crate) struct Patience(Arc<OnceLock<Instant>>);
 
 impl Patience {
     /// Pauses before another attempt. Returns false if the time is used up.
-    pub(super) fn pause(&self) -> bool {
+    pub(crate) fn pause(&self) -> bool {
         let has_time = Instant::now() < *self.0.get_or_init(|| Instant::now() + MAX_WAIT);
         if has_time {
             sleep(PAUSE);

@@ -31,6 +31,7 @@ use crate::{
         files,
         history::{TypedNetwork, anchor},
         keys::{passphrase::PassphraseArguments, public_key::PublicKey},
+        memory,
         network::allows_insecure_http,
         operation_arguments::federation_id,
         output::Output,
@@ -46,6 +47,8 @@ const OWN_SIGNERS: &str =
     "each log has its own signers, so name those of this one with --key, --attestor or --federation";
 const NODES_WORD: &str =
     "the network is pinned on the node's word: compare its id or its words with a member's";
+const LOSS_ACCEPTED: &str = "forgot the log's earlier checkpoints: repeat the withdrawals and revocations that it has lost, \
+    before you attest the lost files again";
 const ASKS: &str =
     "'jurat verify' asks this node, which so learns the public files that you check; --offline sends nothing";
 
@@ -87,6 +90,9 @@ pub(crate) struct Arguments {
     /// Stop trusting a key or federation in all logs, or unpin a log; takes a name, id or file; repeatable
     #[arg(long, value_name = "SIGNER|LOG")]
     forget: Vec<OsString>,
+    /// Accept that a restore has lost entries of the default log, and forget its larger checkpoints
+    #[arg(long)]
+    accept_loss: bool,
     #[command(flatten)]
     passphrase: PassphraseArguments,
 }
@@ -102,6 +108,10 @@ pub(crate) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
         || invocation.proxy.is_some();
     if has_values || *names || *no_names || invocation.is_insecure {
         remember(context, arguments, &path, output)?;
+    }
+    if arguments.accept_loss {
+        memory::accept_loss(&Defaults::read_if_present(&path)?.default_pin())?;
+        output.complain(LOSS_ACCEPTED);
     }
     settings::print(&path, &Defaults::with_environment(Defaults::read_if_present(&path)?), output)
 }

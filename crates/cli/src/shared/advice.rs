@@ -24,6 +24,9 @@ pub(crate) const fn with_flags(advice: Advice) -> &'static str {
         Advice::IsProof => "this is a proof from 'jurat find --prove', not a receipt: give it with --proof",
         Advice::ReadFiles => "use --log instead of --node",
         Advice::OtherSource => "try another node, or --log",
+        Advice::AcceptLoss => {
+            "run 'jurat use --accept-loss', or 'jurat use URL --accept-loss' if this is not your default log"
+        }
     }
 }
 

@@ -12,13 +12,14 @@ use jurat_client::{
     internal::{KnownNodes, Notice, is_url},
 };
 use jurat_member::CouncilHistory;
-use jurat_verify::Location;
+use jurat_verify::{Anchor, Location};
 
 use crate::{
     Failure,
     shared::{
         defaults::{Defaults, Invocation},
         history::{history_at, read_history},
+        memory::Memories,
         network::{tell_once, tell_wait},
         target::Sighting,
     },
@@ -37,6 +38,7 @@ pub(crate) struct Context {
     known: Arc<KnownNodes>,
     /// One location for each list of nodes. Each polls when its view is first needed.
     locations: Arc<Mutex<Vec<Location>>>,
+    memories: Arc<Memories>,
 }
 
 impl Context {
@@ -55,6 +57,18 @@ impl Context {
 
     pub(crate) fn invocation(&self) -> &Invocation {
         &self.invocation
+    }
+
+    /// Holds an anchor's sources to the largest checkpoint so far, if its log is pinned.
+    pub(crate) fn remembering(&self, anchor: Anchor) -> Anchor {
+        match self.settings.pin_of(&anchor, false) {
+            Ok(Some((_, pin))) => self.memories.attach(anchor, pin),
+            _ => anchor,
+        }
+    }
+
+    pub(crate) fn save_memories(&self) {
+        self.memories.save();
     }
 
     /// Returns the sources that were compared with the pins so far.

@@ -60,6 +60,15 @@ impl Context {
         typed: Option<Anchor>,
         demand: Demand,
     ) -> Result<Option<Anchor>, Failure> {
+        Ok(self.choose_anchor(source, typed, demand)?.map(|anchor| self.remembering(anchor)))
+    }
+
+    fn choose_anchor(
+        &self,
+        source: Option<&OsStr>,
+        typed: Option<Anchor>,
+        demand: Demand,
+    ) -> Result<Option<Anchor>, Failure> {
         let pins = &self.settings().pins;
         let sighted = source.map(|source| self.sight(source)).transpose()?;
         if typed.is_some() {
@@ -112,7 +121,8 @@ impl Context {
         // The founder of a grown log can still sign receipts alone, and could escape the pin by hiding its history.
         if anchor.is_none() && !self.sight(nodes.as_ref())?.shows_history {
             let mut histories = self.settings().pins.iter().filter_map(|pin| pin.history().ok()?);
-            anchor = histories.find(|history| history.growth().is_some()).map(Anchor::from);
+            anchor =
+                histories.find(|history| history.growth().is_some()).map(|it| self.remembering(it.into()));
         }
         Ok(anchor)
     }
@@ -230,7 +240,8 @@ impl Context {
             return Vec::from_iter(self.history(source));
         }
         // The command's view begins with this poll, which so costs no round trip.
-        let view = source_in(self, source).and_then(|source| View::of(source, Some(&known.clone().into())));
+        let anchor = self.remembering(known.clone().into());
+        let view = source_in(self, source).and_then(|source| View::of(source, Some(&anchor)));
         view.map(|view| view.histories().to_vec()).unwrap_or_default()
     }
 

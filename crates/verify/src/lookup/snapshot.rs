@@ -23,6 +23,7 @@ pub(crate) struct Snapshot {
     as_of: Option<UnixMillis>,
     superseded: Option<&'static str>,
     target: u64,
+    remembered: u64,
     proves_keys: bool,
     bundles: Arc<Bundles>,
     redactions: Option<Arc<Redactions>>,
@@ -41,6 +42,7 @@ impl Snapshot {
         Ok(Lookup {
             claims: Claims::Node,
             superseded: self.superseded,
+            remembered: self.remembered,
             bundles: self.bundles.clone(),
             redactions: self.redactions.clone(),
             copies: self.copies.clone(),
@@ -60,6 +62,7 @@ impl Lookup {
             as_of: self.as_of,
             superseded: self.superseded,
             target: self.target,
+            remembered: self.remembered,
             proves_keys: self.keys.records.is_some(),
             bundles: self.bundles.clone(),
             redactions: self.redactions.clone(),

@@ -5,7 +5,7 @@
 
 use std::{
     cmp::Reverse,
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     time::{Duration, SystemTime},
 };
 
@@ -31,6 +31,10 @@ use crate::{
 pub const GRACE: Duration = Duration::from_millis(1400);
 /// Time that a preferred node gets to reach the target. The members of a busy council are always a little apart.
 const MOMENT: Duration = Duration::from_millis(400);
+/// Time that the nodes get if none shows as much as the client remembers. A follower asks its sources every two seconds.
+const CATCHING_UP: Duration = Duration::from_secs(5);
+/// Pause between the requests in that time.
+const CATCHING_UP_PAUSE: Duration = Duration::from_millis(250);
 /// Pause before a node that is behind is asked again.
 const PAUSE: Duration = Duration::from_millis(50);
 /// Time without an answer after which the spares are asked too, or a chosen node gives way to an equal one.
@@ -75,6 +79,8 @@ struct Poll<'a> {
     histories: Vec<CouncilHistory>,
     /// The least that a node must show once the council has changed. It certifies that checkpoint just after the change.
     last_change: Option<Head>,
+    /// The least that a node must show, by the anchor's memory.
+    remembered: u64,
     /// Time that the first good answer took.
     latency: Duration,
 }
@@ -102,6 +108,7 @@ pub(super) async fn rank(
         heads: BTreeMap::new(),
         histories: Vec::new(),
         last_change: None,
+        remembered: 0,
         latency: Duration::ZERO,
     };
     if own.len() + spares.len() < 2 {
@@ -120,6 +127,7 @@ pub(super) async fn rank(
         poll.ask(&spares, None).await;
     }
 
+    poll.await_remembered().await;
     let target = poll.best();
     poll.await_preferred(target.max(poll.last_change)).await;
     poll.finish(target)
@@ -132,10 +140,11 @@ impl Poll<'_> {
             let offer = Offer::fetch(self.client, self.anchor.cloned()).await?;
             self.offers.insert(0, Some(Ok(offer)));
             self.judge();
+            self.await_remembered().await;
             self.await_preferred(self.last_change).await;
         }
         let only = self.candidate(0, 0, self.client, self.best());
-        Ok(Ranking { histories: self.offered_histories(), ..Ranking::of(only) })
+        Ok(Ranking { histories: self.offered_histories(), is_empty: self.is_empty(), ..Ranking::of(only) })
     }
 
     fn offered_histories(&self) -> Vec<CouncilHistory> {
@@ -167,11 +176,18 @@ impl Poll<'_> {
         self.heads.values().copied().max()
     }
 
+    fn is_empty(&self) -> bool {
+        let has_entries =
+            |note: &Note| !Checkpoint::parse(note.text()).is_ok_and(|it| it.size().value() == 0);
+        let mut answers = self.offers.values().flatten().flatten().peekable();
+        answers.peek().is_some() && answers.all(|offer| !offer.note.as_ref().is_some_and(has_entries))
+    }
+
     /// A node that may serve another log has not failed. The anchor may be the mistake, and its members must get nothing.
     fn needs_spares(&self) -> bool {
         if let Some(head) = self.best() {
             // A member that was cut off a minute ago still looks fresh.
-            return !head.is_fresh || self.location.compares_all;
+            return !head.is_fresh || head.size < self.remembered || self.location.compares_all;
         }
         let ours = self.anchor.and_then(Anchor::history).map(CouncilHistory::genesis);
         let is_ours = |offer: &Offer| offer.history.as_ref().is_some_and(|it| Some(it.genesis()) == ours);
@@ -223,6 +239,20 @@ impl Poll<'_> {
         }
     }
 
+    /// Asks the nodes that lag again, until one shows as much as the client remembers.
+    async fn await_remembered(&mut self) {
+        let deadline = Instant::now() + CATCHING_UP + self.latency;
+        let mut asked = BTreeSet::new();
+        while self.best().is_some_and(|head| head.size < self.remembered) {
+            let lagging: Vec<_> = self.heads.keys().copied().filter(|node| asked.insert(*node)).collect();
+            for node in lagging {
+                self.request(node, CATCHING_UP_PAUSE);
+            }
+            let Some(node) = self.receive(Some(deadline)).await else { return };
+            asked.remove(&node);
+        }
+    }
+
     /// Gives the user's first working node a moment to reach the target, unless it has missed the last one too.
     async fn await_preferred(&mut self, target: Option<Head>) {
         let servers = self.client.servers();
@@ -239,8 +269,8 @@ impl Poll<'_> {
         }
     }
 
-    /// Notes the next answer. Returns `None` if none is left, or none comes in time.
-    async fn receive(&mut self, deadline: Option<Instant>) -> Option<()> {
+    /// Notes the next answer, and returns its node. Returns `None` if none is left, or none comes in time.
+    async fn receive(&mut self, deadline: Option<Instant>) -> Option<usize> {
         let next = self.requests.join_next();
         let ended = match deadline {
             Some(deadline) => timeout_at(deadline, next).await.ok()?,
@@ -249,7 +279,7 @@ impl Poll<'_> {
         let (node, offer) = ended?.ok()?;
         self.offers.insert(node, Some(offer));
         self.judge();
-        Some(())
+        Some(node)
     }
 
     /// Judges all offers again, since one node's history can show that another's signers have left the council.
@@ -266,6 +296,7 @@ impl Poll<'_> {
                 let _ = anchor.extend(history.clone());
             }
         }
+        self.remembered = anchor.as_ref().map_or(0, Anchor::remembered_size);
         let last_change = anchor.as_ref().and_then(Anchor::size_at_last_change);
         self.last_change = last_change.map(|size| Head { size: size.value(), is_fresh: false });
         self.heads = offers.filter_map(|(node, offer)| Some((node, offer.head(anchor.as_ref())?))).collect();
@@ -299,6 +330,7 @@ impl Poll<'_> {
             let client = self.client.among(servers.select(0, &order[1..]));
             return Ok(Ranking {
                 histories: self.offered_histories(),
+                is_empty: self.is_empty(),
                 ..Ranking::of(self.location.candidate(0, &client))
             });
         };
@@ -328,7 +360,13 @@ impl Poll<'_> {
         let stand_ins = servers.with_role(Role::StandIn);
         let is_worth_asking = |node: usize| rank(node) < Rank::Silent && !stand_ins.contains(&node);
         let others = (1..order.len()).filter(|place| is_worth_asking(order[*place])).map(node_at).collect();
-        Ok(Ranking { first: node_at(0), others, size, histories: self.histories.clone() })
+        Ok(Ranking {
+            first: node_at(0),
+            others,
+            size,
+            histories: self.histories.clone(),
+            is_empty: self.is_empty(),
+        })
     }
 }
 

@@ -28,6 +28,7 @@ fn only_the_present_councils_log_confirms_or_disowns_an_old_receipt() {
             location: Location::new(unused.path()).unwrap(),
             tree: Mutex::default(),
             present: Mutex::default(),
+            largest_receipt: LargestReceipt::default(),
         };
 
         let receipt = telling.text("receipt");

@@ -18,7 +18,7 @@ use crate::{
     Failure, names,
     shared::{
         context::Context,
-        defaults::places::{create_directory, user_directory},
+        defaults::places::{create_directory, state_directory},
         log_source::source_in,
         network::tell_once,
         output::Output,
@@ -96,8 +96,7 @@ pub(super) fn run(
 }
 
 fn default_position() -> Result<PathBuf, Failure> {
-    let folder = user_directory("XDG_STATE_HOME", ".local/state");
-    folder
+    state_directory()
         .filter(|folder| create_directory(folder).is_ok())
         .ok_or_else(|| Failure::Usage("there is no directory for the position: give --position FILE".into()))
 }

@@ -218,7 +218,7 @@ impl<'a> Trust<'a> {
             (keys, federations)
         };
 
-        let mut verifier = Verifier::new(choice.anchor.clone());
+        let mut verifier = Verifier::new(self.context.remembering(choice.anchor.clone()));
         if self.names_signers() || self.uses_remembered_signers() {
             verifier = verifier.require_signer();
         }

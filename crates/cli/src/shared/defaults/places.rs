@@ -19,9 +19,13 @@ pub(crate) fn config_path() -> Option<(PathBuf, bool)> {
 /// Returns this program's directory below an XDG variable, or else below its default in the home directory.
 ///
 /// A relative path is ignored, as the XDG specification demands: a downloaded folder could supply what is found there.
-pub(crate) fn user_directory(variable: &str, in_home: &str) -> Option<PathBuf> {
+fn user_directory(variable: &str, in_home: &str) -> Option<PathBuf> {
     let named = env::var_os(variable).map(PathBuf::from).filter(|path| path.is_absolute());
     Some(named.or_else(|| Some(home()?.join(in_home)))?.join("jurat"))
+}
+
+pub(crate) fn state_directory() -> Option<PathBuf> {
+    user_directory("XDG_STATE_HOME", ".local/state")
 }
 
 pub(super) fn home() -> Option<PathBuf> {

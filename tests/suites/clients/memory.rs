@@ -1,0 +1,192 @@
+//! A client never goes back to a shorter log than it has seen, or than its receipts prove.
+
+use std::{fs, path::PathBuf, thread};
+
+use jurat_tests::{Finished, finish};
+use jurat_verify::Memory;
+
+use super::{
+    COPY, FOUNDER, GONE, Scene,
+    front::{Conduct, Front},
+};
+
+const STEP: &str = "jurat use --accept-loss";
+
+impl Scene {
+    fn at(&self, name: &str) -> PathBuf {
+        self.dir.path().join(name)
+    }
+
+    fn memory_file(&self, user: &str) -> PathBuf {
+        let mut logs = fs::read_dir(self.at(&format!("{user}.state/jurat/checkpoints"))).unwrap();
+        logs.next().unwrap().unwrap().path().join("council.json")
+    }
+
+    fn remembered_size(&self, user: &str) -> u64 {
+        let stored: serde_json::Value =
+            serde_json::from_slice(&fs::read(self.memory_file(user)).unwrap()).unwrap();
+        stored["checkpoint"].as_str().unwrap().lines().nth(1).unwrap().parse().unwrap()
+    }
+
+    fn size(&self, place: u16) -> u64 {
+        self.http(place).get("/status").unwrap().json()["log_size"].as_u64().unwrap()
+    }
+}
+
+#[track_caller]
+fn assert_stale(finished: &Finished) {
+    let said = format!("{}{}", finished.stdout, finished.stderr);
+    assert!(finished.code == Some(3) && said.contains("is stale") && said.contains(STEP), "{finished:?}");
+}
+
+#[test]
+fn a_reader_who_saw_a_withdrawal_trusts_no_older_state_until_the_loss_is_accepted() {
+    let scene = Scene::new();
+    let copy = scene.url(COPY);
+    scene.run("desk", "withdraw retracted --reason staged").success();
+    scene.pin("reader", &[&scene.url(FOUNDER)]);
+    scene.assert_outcomes("reader", "retracted --online", &["withdrawn"]);
+    assert_eq!(scene.remembered_size("reader"), scene.size(FOUNDER));
+
+    // Scripts pin their nodes in every run, so that forgets nothing.
+    scene.pin("reader", &[&copy]);
+    assert_stale(&scene.run("reader", "verify retracted"));
+    scene.assert_outcomes("reader", "early retracted --registry copy", &["withdrawn", "unchecked"]);
+    assert_eq!(scene.remembered_size("reader"), scene.size(FOUNDER));
+    // The author has only the receipt of the withdrawal to go by.
+    assert_stale(&scene.run("desk", &format!("verify retracted --node {copy}")));
+
+    scene.run("reader", "use --accept-loss").success();
+    scene.assert_outcomes("reader", "retracted --online", &["trusted"]);
+    assert_eq!(scene.remembered_size("reader"), scene.size(COPY));
+}
+
+#[test]
+fn a_receipt_at_hand_shows_that_the_log_is_stale_for_other_files_too() {
+    let scene = Scene::new();
+    scene.run("desk", "withdraw retracted --reason staged").success();
+    scene.attest("desk", "late").success();
+    scene.pin("reader", &[&scene.url(COPY)]);
+    scene.assert_outcomes("reader", "late --offline", &["trusted"]);
+    assert_stale(&scene.run("reader", "verify retracted"));
+}
+
+#[test]
+fn a_node_that_lags_gets_time_to_catch_up() {
+    let scene = Scene::new();
+    scene.attest("desk", "late").success();
+    let lagging = Front::start(scene.http(FOUNDER), Conduct::Lagging(scene.http(COPY))).url;
+    scene.assert_outcomes("desk", &format!("kept --node {lagging}"), &["trusted"]);
+}
+
+#[test]
+fn lost_files_are_attested_again_only_after_the_loss_is_accepted() {
+    let scene = Scene::new();
+    fs::create_dir(scene.at("dist")).unwrap();
+    for file in ["dist/one", "dist/two"] {
+        scene.attest("desk", file).success();
+    }
+    let size = scene.size(COPY);
+
+    // One writer remembers the longer log, and the other has only its receipts.
+    for user in ["desk", "newcomer"] {
+        scene.pin(user, &[&scene.url(COPY)]);
+        assert_stale(&scene.run(user, "attest -r dist"));
+    }
+    assert_eq!(scene.size(COPY), size);
+
+    scene.run("newcomer", "use --accept-loss").success();
+    scene.run("newcomer", "attest -r dist").success();
+    scene.assert_outcomes("newcomer", "dist/one dist/two --online", &["trusted", "trusted"]);
+}
+
+#[test]
+fn no_node_that_hides_its_entries_gets_a_routine_run_to_revive_a_file() {
+    let scene = &Scene::new();
+    let founder = scene.url(FOUNDER);
+    let front = |conduct| Front::start(scene.http(FOUNDER), conduct).url;
+    let empty =
+        front(Conduct::Lacking(&["/checkpoint", "/tile/", "/api/v1/subjects", "/api/v1/attestations?"]));
+    let blind = front(Conduct::Lacking(&["/tile/entries", "/api/v1/subjects", "/api/v1/attestations?"]));
+    let older = front(Conduct::Lending(scene.http(COPY)));
+    let ways = [
+        empty.clone(),
+        blind.clone(),
+        older,
+        format!("{empty},{}", scene.url(GONE)),
+        format!("{blind},{}", front(Conduct::Frozen)),
+    ];
+    scene.run("desk", &format!("council show {founder} --keep council.json")).success();
+
+    let play = |number: usize, nodes: &str| {
+        let folder = format!("archive-{number}");
+        fs::create_dir(scene.at(&folder)).unwrap();
+        scene.attest("desk", &format!("{folder}/a")).success();
+        scene.run("desk", &format!("withdraw {folder}/a --reason staged")).success();
+        for suffix in ["", ".jurat"] {
+            let [old, new] = ["a", "b"].map(|name| scene.at(&format!("{folder}/{name}{suffix}")));
+            fs::rename(old, new).unwrap();
+        }
+
+        // This writer has no pin, and so no memory.
+        let line = format!("attest -r {folder} --key desk.key --council council.json --node {nodes}");
+        let run = scene.run("nightly", &line);
+        assert_eq!(run.code, Some(3), "{nodes}: {run:?}");
+        scene.assert_outcomes("desk", &format!("{folder}/b --online"), &["withdrawn"]);
+    };
+    thread::scope(|scope| {
+        for (number, nodes) in ways.iter().enumerate() {
+            scope.spawn(move || play(number, nodes));
+        }
+    });
+
+    // A memory protects a file that has lost its receipt too.
+    fs::remove_file(scene.at("archive-0/b.jurat")).unwrap();
+    assert_stale(&scene.run("desk", &format!("attest -r archive-0 --node {empty}")));
+    scene.assert_outcomes("desk", "archive-0/b --online", &["withdrawn"]);
+}
+
+#[test]
+fn a_state_folder_that_is_unusable_costs_only_the_memory() {
+    let scene = Scene::new();
+    let mut blocked = scene.command("desk", "verify kept");
+    blocked.env("XDG_STATE_HOME", scene.at("kept"));
+    assert_eq!(finish(blocked).success().stderr, scene.run("desk", "verify kept").success().stderr);
+
+    // A checkpoint that the council hasn't signed locks nobody out.
+    let file = scene.memory_file("desk");
+    let size = scene.size(FOUNDER);
+    let forged = fs::read_to_string(&file).unwrap().replacen(&format!("\\n{size}\\n"), "\\n999\\n", 1);
+    assert!(forged.contains("\\n999\\n") && forged.parse::<Memory>().is_ok());
+    for damaged in ["{", &forged] {
+        fs::write(&file, damaged).unwrap();
+        scene.run("desk", "verify kept").success();
+        assert_eq!(scene.remembered_size("desk"), size);
+    }
+}
+
+#[test]
+fn commands_that_run_side_by_side_leave_the_largest_checkpoint() {
+    let scene = &Scene::new();
+    thread::scope(|scope| {
+        for number in 0..8 {
+            scope.spawn(move || assert_eq!(scene.attest("desk", &format!("file-{number}")).code, Some(0)));
+        }
+    });
+    assert_eq!(scene.remembered_size("desk"), scene.size(FOUNDER));
+}
+
+#[test]
+fn a_change_of_the_council_drops_what_the_former_one_has_signed_beyond_it() {
+    let mut scene = Scene::new();
+    let digests: Vec<_> = (0..40).map(|number| format!("sha256:{number:064x}")).collect();
+    scene.pin("misled", &[&scene.url(COPY)]);
+    scene.run("misled", &format!("attest {}", digests.join(" "))).success();
+    let forked = scene.remembered_size("misled");
+
+    scene.grow();
+    scene.attest("desk", "late").success();
+    scene.pin("misled", &[&scene.url(FOUNDER)]);
+    scene.assert_outcomes("misled", "late --online", &["trusted"]);
+    assert!(scene.remembered_size("misled") < forked);
+}
