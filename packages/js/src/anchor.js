@@ -12,6 +12,7 @@ import { Witnesses } from "./witnesses.js";
 /** @import { Checkpoint } from "./checkpoint.js" */
 /** @import { History } from "./history.js" */
 /** @import * as api from "./index.js" */
+/** @import { Memory } from "./memory.js" */
 /** @import { Policy, Witness } from "./policy.js" */
 /** @typedef {ReturnType<typeof import("./note.js").parseNote>} Note */
 
@@ -41,6 +42,13 @@ export class Anchor {
     this.fewest = missing(this.policy, new Map());
     /** @type {Witnesses | null} The reader's demand on top of a history. */
     this.required = null;
+    /** @type {Memory | null} */
+    this.memory = null;
+  }
+
+  /** @param {Memory | null} memory @returns {Anchor} */
+  remembering(memory) {
+    return memory === this.memory ? this : Object.assign(Object.create(Anchor.prototype), this, { memory });
   }
 
   /** Returns this history with another demand for witnesses. @param {Witnesses | null} required @returns {Anchor} */
@@ -100,8 +108,12 @@ export function updateAnchor(anchor, history) {
 
   const epoch = firstConflict(known.history, offered.history);
   if (epoch >= 0) throw new Failure("history", `the histories conflict from epoch ${epoch} on: keep both as evidence`);
-  return offered.history.epochs.length > known.history.epochs.length ? offered.requiring(known.required) : known;
+  if (offered.history.epochs.length <= known.history.epochs.length) return known;
+  return offered.requiring(known.required).remembering(known.memory);
 }
+
+/** @param {api.Text | api.Anchor} anchor @param {Memory} memory */
+export const withMemory = (anchor, memory) => readAnchor(anchor).remembering(memory);
 
 /** @param {api.Text | api.Anchor} history @param {api.Text | api.Anchor} policy */
 export function requireWitnesses(history, policy) {

@@ -12,6 +12,7 @@ import { fingerprint, Pins, withStanding } from "./identity.js";
 import { fieldsOf, textOf, valueOrText } from "./json.js";
 import { receiptFromTiles } from "./lookup.js";
 import { compareFolder, MANIFEST_TYPE, MAX_MANIFEST_BYTES, ownSubjects, parseManifest, unedited } from "./manifest.js";
+import { rememberReceipt } from "./memory.js";
 import { natureOf } from "./nature.js";
 import { QUESTIONS } from "./outcome.js";
 import { readReceipt } from "./receipt.js";
@@ -205,6 +206,7 @@ async function checkReceipt(file, receipt, anchor, options) {
     throw new Failure("inclusion", "the entry is not in the checkpoint's tree");
   }
   const endorsed = endorse(note);
+  rememberReceipt(anchor, { note, checkpoint });
   const { pinned, standing, unwanted } = new Pins(options).identify(attestor, Number(index));
   const operator = soleOperator(anchor.history, checkpoint.size);
 

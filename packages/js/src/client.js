@@ -55,6 +55,7 @@ import { WriterNodes } from "./writer-nodes.js";
 /** @import { Family } from "./family.js" */
 /** @import { Lookup } from "./lookup.js" */
 /** @import * as api from "./index.js" */
+/** @import { Signed } from "./memory.js" */
 /** @import { Subject } from "./photo.js" */
 /** @import { Call, Draft, Naming } from "./revision.js" */
 /** @import { Attestation } from "./statement.js" */
@@ -88,12 +89,12 @@ export class StillTrusted extends Failure {
 /** @type {typeof api.attest} */
 export async function attest(file, key, node, anchor, options = {}) {
   refuseUnknown("attest", options);
-  return attestWith({ notices: [], published: [], payloads: [] }, file, key, node, anchor, options);
+  return attestWith({ notices: [], published: [], payloads: [], checkpoints: [] }, file, key, node, anchor, options);
 }
 
 /**
- * @param {{ notices: api.Notice[], published: string[], payloads: Uint8Array[] }} beside What the receipts beside the
- * file show.
+ * @param {{ notices: api.Notice[], published: string[], payloads: Uint8Array[], checkpoints: Signed[] }} beside What the
+ * receipts beside the file show.
  * @param {api.Content} file
  * @param {api.Key} key
  * @param {api.Nodes} node
@@ -105,6 +106,7 @@ export async function attestWith(beside, file, key, node, anchor, options) {
   const trust = readAnchor(anchor, options);
   const writer = new Writer(key, new WriterNodes(node, trust, options.signal, options.routine));
   const { type = PLAIN_TYPE, routine = false, vouchAgain = false } = options;
+  if (!vouchAgain) writer.nodes.receipts = beside.checkpoints;
   let predicate = predicateOf(options);
   const naming = namingOf(options);
   if (options.renditions && !options.photo) throw new TypeError("renditions need the option photo");

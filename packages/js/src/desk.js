@@ -79,10 +79,12 @@ export const captionIn = ({ claim }) => wordsIn(claim.verdict).caption;
 /** Says why a statement of the author may be missing. @param {Glimpse} glimpse */
 export const gapIn = ({ found, outage }) => found.gap ?? outage;
 
-/** Whether a node says that its log has no entries. @param {Lookup} lookup */
-async function isEmpty({ source }) {
+/** Whether a node says that its log has no entries. Throws if the writer knows better. @param {Lookup} lookup */
+async function isEmpty({ source, floor }) {
   const checkpoint = await source.file("checkpoint");
-  return checkpoint !== null && fromUtf8(checkpoint)?.split("\n")[1] === "0";
+  const saysSo = checkpoint !== null && fromUtf8(checkpoint)?.split("\n")[1] === "0";
+  if (saysSo && floor?.size) throw floor.failure(0n);
+  return saysSo;
 }
 
 export class Desk {

@@ -735,6 +735,26 @@ export function readAnchor(anchor: Text | Anchor, options?: { network?: string }
  */
 export function requireWitnesses(history: Text | Anchor, policy: Text | Anchor): Anchor;
 
+/**
+ * The largest checkpoint that you have seen of one log. Nothing is stored for you: keep `String(memory)`, and give it as
+ * `saved` in the next run. An anchor that requires witnesses needs a memory of its own, since their checkpoint lags.
+ */
+export class Memory {
+  constructor(saved?: string);
+  /**
+   * Forgets the checkpoint, and stops counting earlier receipts. Call it only if the log's operator has told you that a
+   * restore has lost entries: their withdrawals are lost too.
+   */
+  acceptLoss(): void;
+  toString(): string;
+}
+
+/**
+ * Holds every source to the largest checkpoint in a memory, and adds to it those of nodes and receipts. A node that shows
+ * fewer entries gets a few seconds to catch up. Then no file is trusted or vouched for on its word.
+ */
+export function withMemory(anchor: Text | Anchor, memory: Memory): Anchor;
+
 /** Returns the longer of two histories. Throws if they are of different networks, or conflict. */
 export function updateAnchor(anchor: Text | Anchor, history: Text | Anchor): Anchor;
 

@@ -5,6 +5,7 @@ import { parseCheckpoint } from "./checkpoint.js";
 import { Failure, reportOf } from "./failure.js";
 import { dateOf, readStanding } from "./identity.js";
 import { fieldsOf, itemsOf, textOf } from "./json.js";
+import { remember } from "./memory.js";
 import { parseNote } from "./note.js";
 import { atMost, MOMENT_MS, PAUSE_MS } from "./poll.js";
 import { checkProof, UNPROVEN } from "./proof.js";
@@ -20,6 +21,7 @@ import { Tiles, WIDTH } from "./tiles.js";
 /** @import { Anchor } from "./anchor.js" */
 /** @import { Checkpoint } from "./checkpoint.js" */
 /** @import { DatedStanding, Redacted, Text } from "./index.js" */
+/** @import { Floor } from "./memory.js" */
 /** @import { Source } from "./source.js" */
 /** @import { Attestation } from "./statement.js" */
 /** @import { Vkey } from "./vkey.js" */
@@ -52,6 +54,8 @@ export class Lookup {
     this.source = source;
     this.anchor = anchor;
     this.target = target;
+    /** What the client knows of the log's size from before. @type {Floor | null} */
+    this.floor = null;
     /** The log's other nodes, which are asked only for the times of batches. @type {Source[]} */
     this.others = [];
     /** The tiles of the last checkpoint, which the next search usually shares. @type {Tiles | null} */
@@ -86,6 +90,13 @@ export class Lookup {
       this.mayWait = performance.now() < deadline;
       head = await this.headFor(sha256);
     }
+    while (!first && this.floor && head.checkpoint.size < this.floor.size) {
+      // Another node has shown enough, so this one only lags. Its bad news still counts.
+      if (this.target >= this.floor.size) break;
+      await this.floor.pause(head.checkpoint.size);
+      head = await this.headFor(sha256);
+    }
+    remember(this.anchor, head.note);
 
     const { size, root, extensions } = head.checkpoint;
     if (this.tiles?.size !== size || !equal(this.tiles.root, root)) {

@@ -31,7 +31,8 @@ export async function attestFile(path, key, node, anchor, options = {}) {
   const refusesChange = (options.refuseChanged || options.routine) && !options.acceptChanges;
   const beside = await whatReceiptsShow(path, sha256, key.vkey, Boolean(refusesChange));
   const { name = basename(path) } = options;
-  return attestWith(beside, { sha256 }, key, node, anchor, { ...options, name });
+  const checkpoints = (await receiptsBeside(path)).map(({ signed }) => signed);
+  return attestWith({ ...beside, checkpoints }, { sha256 }, key, node, anchor, { ...options, name });
 }
 
 /** @type {typeof import("./node.js").saveReceipt} */

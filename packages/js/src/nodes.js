@@ -6,12 +6,14 @@ import { bestOf, FINAL } from "./answers.js";
 import { equal, hash } from "./bytes.js";
 import { reportOf } from "./failure.js";
 import { Lookup } from "./lookup.js";
+import { Floor } from "./memory.js";
 import { atMost, event, GRACE_MS, PATIENCE_MS, Poll } from "./poll.js";
 import { failureOf, Refusal, Source, unusable, urlsOf } from "./source.js";
 
 /** @import { Anchor } from "./anchor.js" */
 /** @import { Grade } from "./answers.js" */
 /** @import * as api from "./index.js" */
+/** @import { Signed } from "./memory.js" */
 /** @import { Trust } from "./poll.js" */
 /** @import { Responses } from "./responses.js" */
 /**
@@ -62,12 +64,13 @@ class Contact extends Source {
     }
   }
 
-  /** @template T @param {(lookup: Lookup) => Promise<T>} question @param {Anchor} anchor @param {bigint} target @param {Contact[]} all */
-  async ask(question, anchor, target, all) {
+  /** @template T @param {(lookup: Lookup) => Promise<T>} question @param {Anchor} anchor @param {bigint} target @param {Contact[]} all @param {Floor} floor */
+  async ask(question, anchor, target, all, floor) {
     this.silence = event();
     this.isBusy = true;
     try {
       if (this.lookup?.anchor !== anchor) this.lookup = new Lookup(this, anchor, target);
+      this.lookup.floor = floor;
       this.lookup.others = all.filter((other) => other !== this);
       return await question(this.lookup);
     } finally {
@@ -109,6 +112,10 @@ export class Nodes {
     this.current = [];
     /** The size that the log is known to have. An answer about fewer entries is incomplete. */
     this.target = 0n;
+    /** The checkpoints of a writer's receipts at hand. @type {Signed[]} */
+    this.receipts = [];
+    /** It is set at the first question, when a reader's receipts are in the memory. @type {Floor | undefined} */
+    this.floor = undefined;
     /** @type {Promise<void> | undefined} */
     this.chosen = undefined;
   }
@@ -123,7 +130,8 @@ export class Nodes {
   async poll() {
     const poll = new Poll(this.trust, Number(this.now ?? Date.now()));
     const stop = () => poll.control.abort();
-    const choose = () => poll.choose(this.own, this.spares, this.comparesAll);
+    const known = () => new Floor(this.trust.anchor(), this.receipts).size;
+    const choose = () => poll.choose(this.own, this.spares, this.comparesAll, known);
     const { order, current, silent, target } = await this.unlessStopped(stop, choose).finally(stop);
     this.contacts = order.map((url) => new Contact(url, PATIENCE_MS + ROUND_TRIPS * poll.latency, this.responses));
     this.current = current;
@@ -170,6 +178,7 @@ export class Nodes {
     /** @type {unknown[]} */
     const errors = [];
     const attempts = [];
+    this.floor ??= new Floor(this.trust.anchor(), this.receipts, this.responses);
     const settled = event();
     const usable = event();
     const refusal = () => errors.find((error) => error instanceof Refusal);
@@ -183,7 +192,7 @@ export class Nodes {
       // Nothing proves a refusal, but only a node that knows as much may overrule it.
       if (refusal() && !this.current.includes(contact.url)) continue;
       if (this.silent.includes(contact.url) && answers.some(({ grade }) => grade.isUsable)) continue;
-      const attempt = contact.ask(question, this.trust.anchor(), this.target, this.contacts).then(
+      const attempt = contact.ask(question, this.trust.anchor(), this.target, this.contacts, this.floor).then(
         (result) => {
           const grade = gradeOf(result);
           answers.push({ result, grade, contact });

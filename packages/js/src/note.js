@@ -28,7 +28,7 @@ export function parseNote(note) {
   if (lines.pop() !== "") throw malformed("the note's last line has no line feed; the receipt may be cut off");
   if (lines.length === 0) throw malformed("the note has no signature");
   if (lines.length > MAX_SIGNATURES) throw malformed(`a note has at most ${MAX_SIGNATURES} signatures`);
-  return { text, signatures: lines.map(parseLine) };
+  return { text, signatures: lines.map(parseLine), whole: note };
 }
 
 function parseLine(line) {

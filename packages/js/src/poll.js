@@ -85,12 +85,14 @@ export class Poll {
    * @param {string[]} own
    * @param {string[]} spares They are asked only if the others fail or are stale.
    * @param {boolean} comparesAll A member that was cut off a minute ago still looks fresh, but may lack a withdrawal.
+   * @param {() => bigint} known Returns the size that the client knows from before.
    */
-  async choose(own, spares, comparesAll) {
+  async choose(own, spares, comparesAll, known = () => 0n) {
     await this.ask(own, spares.length > 0);
     // If a node has another log, the anchor may be the mistake, and its members must get nothing.
     const best = this.best();
-    const needsSpares = spares.length > 0 && (best ? !best.isFresh || comparesAll : !this.hasOtherLog);
+    const needsSpares =
+      spares.length > 0 && (best ? !best.isFresh || comparesAll || best.size < known() : !this.hasOtherLog);
     if (needsSpares) await this.ask(spares, false);
     const asked = needsSpares ? [...own, ...spares] : own;
 

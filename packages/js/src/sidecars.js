@@ -7,6 +7,7 @@ import { readdir, readFile, realpath, stat } from "node:fs/promises";
 // @ts-expect-error: the package is checked without the types of Node.js
 import { basename, dirname } from "node:path";
 import { compareWithReceipts } from "./beside.js";
+import { parseCheckpoint } from "./checkpoint.js";
 import { Failure } from "./failure.js";
 import { MAX_MANIFEST_BYTES, parseManifest, unedited } from "./manifest.js";
 import { MAX_RECEIPT_BYTES, readReceipt } from "./receipt.js";
@@ -66,8 +67,11 @@ export async function receiptsBeside(path) {
     const parts = RECEIPT_SUFFIX.exec(suffix);
     if (!parts) continue;
     const place = path + suffix;
-    const attestation = await parsed(place, MAX_RECEIPT_BYTES, (bytes) => parseAttestation(readReceipt(bytes).extra));
-    if (attestation) receipts.push({ place, attestation, manifest: parts[1] ? path + parts[1] : null });
+    const content = await parsed(place, MAX_RECEIPT_BYTES, (bytes) => {
+      const { extra, note } = readReceipt(bytes);
+      return { attestation: parseAttestation(extra), signed: { note, checkpoint: parseCheckpoint(note.text) } };
+    });
+    if (content) receipts.push({ place, ...content, manifest: parts[1] ? path + parts[1] : null });
   }
   return receipts;
 }

@@ -9,6 +9,7 @@ from ._federation import fetch_federation
 from ._identity import Federation, Standing, Voucher, fingerprint
 from ._key import Key, generate_key, read_key
 from ._manifest import Manifest
+from ._memory import Memory, with_memory
 from ._outcome import Doubt, Outcome, Question
 from ._photo import Photo, Rendition
 from ._place import save_receipt, withdrawn_receipts
@@ -36,6 +37,7 @@ __all__ = [
     "Key",
     "Logged",
     "Manifest",
+    "Memory",
     "NotTrusted",
     "Notice",
     "Outcome",
@@ -71,6 +73,7 @@ __all__ = [
     "update_anchor",
     "verify",
     "verify_proof",
+    "with_memory",
     "withdraw",
     "withdraw_all",
     "withdrawn_receipts",

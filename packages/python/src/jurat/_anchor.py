@@ -3,6 +3,7 @@
 import copy
 from collections.abc import Callable
 from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING
 
 from ._account import DatedBy
 from ._checkpoint import Checkpoint
@@ -16,6 +17,9 @@ from ._time import dated_by, format_milliseconds, format_seconds, proven_times
 from ._verdict import Cosignature
 from ._vkey import Vkey
 from ._witnesses import Witnesses
+
+if TYPE_CHECKING:
+    from ._memory import Memory
 
 # Bytes of white space, byte-order marks and UTF-16 that may come before a history's opening brace.
 PADDING = b"\0\t\n\r \xbb\xbf\xef\xfe\xff"
@@ -59,6 +63,7 @@ class Anchor:
         self._history = history
         self._policy = history.policy_of(-1) if history else read_policy(data)
         self._required: Witnesses | None = None
+        self._memory: Memory | None = None
         self.network = history.network if history else None
         self.epoch = history.epochs[-1].number if history else None
 
@@ -82,7 +87,11 @@ def update_anchor(anchor: Content | Anchor, history: Content | Anchor) -> Anchor
     epoch = known._history.first_conflict(offered._history)
     if epoch is not None:
         raise Failure("history", f"the histories conflict from epoch {epoch} on: keep both as evidence")
-    return requiring(offered, known._required) if len(offered._history.epochs) > len(known._history.epochs) else known
+    if len(offered._history.epochs) <= len(known._history.epochs):
+        return known
+    longer = copy.copy(requiring(offered, known._required))
+    longer._memory = known._memory
+    return longer
 
 
 def require_witnesses(history: Content | Anchor, policy: Content | Anchor) -> Anchor:

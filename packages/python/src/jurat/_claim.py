@@ -22,6 +22,7 @@ from ._manifest import (
     parse_manifest,
     unedited,
 )
+from ._memory import Signed, remember_receipt
 from ._nature import nature_of
 from ._receipt import read_receipt
 from ._statement import Attestation, parse_attestation, withdrawal_subject
@@ -189,6 +190,7 @@ class Checker:
         if not receipt.includes(attestation.leaf_hash(), checkpoint):
             raise Failure("inclusion", "the entry is not in the checkpoint's tree")
         endorsement = endorse(receipt.note)
+        remember_receipt(self.anchor, Signed(receipt.note, checkpoint))
         signer = fingerprint_of(attestor.key)
         plain, finding = nature_of(statement.predicate_type, statement.predicate)
 

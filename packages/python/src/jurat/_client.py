@@ -180,13 +180,14 @@ def attest(
     known: dict[str, Past] = {}
     is_published = sidecars.is_published(sha256)
     manifests = [] if is_published or vouch_again or finding else sidecars.manifests_of(sha256, key.vkey)
+    receipts = [] if vouch_again else [each.signed for each in sidecars.receipts()]
 
     if private:
         listed = without_name(named) if naming == "none" else named
         manifest = _write_statement([listed | {"annotations": {"salt": secrets.token_hex(SALT_BYTES)}}], type, words)
         # A manifest that readers would refuse is not logged.
         parse_manifest(manifest)
-        nodes = WriterNodes(node, checker.anchor, is_routine=routine)
+        nodes = WriterNodes(node, checker.anchor, is_routine=routine, receipts=receipts)
         desk = Desk(key.vkey, nodes)
         refuse_withdrawn_manifests(manifests, desk)
         # The log has the digest of a file with a public receipt already.
@@ -204,7 +205,7 @@ def attest(
     if naming != "plain":
         subjects = list(map(with_hashed_name if naming == "hashed" else without_name, subjects))
     given = subjects[0]
-    nodes = WriterNodes(node, checker.anchor, is_routine=routine)
+    nodes = WriterNodes(node, checker.anchor, is_routine=routine, receipts=receipts)
     desk = Desk(key.vkey, nodes)
     refuse_withdrawn_manifests(manifests, desk)
     look_up = functools.partial(pasts_of, known=known, desk=desk, vouch_again=vouch_again)

@@ -165,9 +165,11 @@ class Desk:
         try:
             return Search(lookup, sha256)
         except Failure:
-            if (lookup.source.file("checkpoint") or b"").split(b"\n")[1:2] == [b"0"]:
-                return None
-            raise
+            if (lookup.source.file("checkpoint") or b"").split(b"\n")[1:2] != [b"0"]:
+                raise
+        if lookup.floor and lookup.floor.size:
+            raise lookup.floor.failure(0)
+        return None
 
     def entries_about(self, sha256: str, index: int) -> int | None:
         """The proven number of entries about a digest, or `None` if the node is behind another, or lacks an index."""

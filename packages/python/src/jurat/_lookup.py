@@ -13,6 +13,7 @@ from ._anchor import Anchor, requiring, rule_for, size_at_last_change, sole_oper
 from ._checkpoint import Checkpoint, parse_checkpoint
 from ._identity import Standing, read_standing
 from ._json import fields_of, items_of, object_in, text_of
+from ._memory import Floor, remember
 from ._note import parse_note
 from ._poll import MOMENT_SECONDS, PAUSE_SECONDS
 from ._proof import Proven, check_proof
@@ -58,6 +59,8 @@ class Lookup:
         self.source = source
         self.anchor = anchor
         self.target = target
+        # What the client knows of the log's size from before.
+        self.floor: Floor | None = None
         # The log's other nodes, which are asked only for the times of batches.
         self.others: list[Source] = []
         # The size of the log in each answer so far.
@@ -136,6 +139,11 @@ class Search:
             time.sleep(PAUSE_SECONDS)
             lookup.may_wait = time.monotonic() < deadline
             self._read_head(None)
+        # If another node has shown enough, this one only lags, and its bad news still counts.
+        while not first and lookup.floor and max(self.checkpoint.size, lookup.target) < lookup.floor.size:
+            lookup.floor.pause(self.checkpoint.size)
+            self._read_head(None)
+        remember(lookup.anchor, self._note)
 
         self.tiles = lookup.tiles(self.checkpoint)
         # Only with a proof is it known that the members vouch for the subject map.

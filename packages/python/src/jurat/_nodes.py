@@ -6,6 +6,7 @@ from typing import Generic, TypeVar
 
 from ._anchor import Anchor
 from ._lookup import Lookup
+from ._memory import Floor, Signed
 from ._poll import PATIENCE_SECONDS, Poll, extend, history_at
 from ._proxy import goes_around
 from ._source import Refusal, Responses, Source, unusable
@@ -54,6 +55,9 @@ class Nodes:
     """Chooses the node, and learns the council's later epochs. Raises `Failure` only if two histories conflict."""
 
     _responses: Responses | None = None
+    _receipts: Sequence[Signed] = ()
+    # It is set at the first question, when a reader's receipts are in the memory.
+    _floor: Floor | None = None
 
     def __init__(self, urls: Urls, anchor: Anchor, spares: Sequence[str] = (), *, compares_all: bool = False) -> None:
         """With `compares_all`, no node is used before its checkpoint was compared with the others'."""
@@ -64,7 +68,9 @@ class Nodes:
 
         self._poll = Poll(anchor)
         if len(own + spares) > 1:
-            self._order = self._poll.choose(own, spares, compares_all=compares_all)
+            self._order = self._poll.choose(
+                own, spares, compares_all=compares_all, known=Floor(anchor, self._receipts).size
+            )
             self.anchor = self._poll.anchor
         else:
             self._order = own
@@ -73,6 +79,7 @@ class Nodes:
     def ask(self, question: Callable[[Lookup], T], grade_of: Callable[[T], Grade] = lambda _: Grade()) -> T:
         """Asks one source after the other until an answer is proven and leaves nothing undecided. Returns the best."""
         target = self._poll.target.size
+        self._floor = self._floor or Floor(self.anchor, self._receipts, self._responses)
         haste = PATIENCE_SECONDS + ROUND_TRIPS * self._poll.latency if len(self._order) > 1 else None
         turns = [(url, haste) for url in self._order] + [(url, None) for url in self._poll.silent]
         best: _Answer[T] | None = None
@@ -85,6 +92,7 @@ class Nodes:
             if patience is None and has_current_answer:
                 break
             lookup = Lookup(Source(url, patience, self._responses), self.anchor, target)
+            lookup.floor = self._floor
             lookup.others = [Source(other, None, self._responses) for other in self._order if other != url]
             try:
                 self._admit(url, lookup.source)

@@ -34,6 +34,7 @@ class Note:
 
     text: str
     lines: list[Line]
+    whole: str
 
 
 def parse_note(note: str) -> Note:
@@ -52,7 +53,7 @@ def parse_note(note: str) -> Note:
         raise _malformed("the note's last line has no line feed; the receipt may be cut off")
     if not 0 < len(lines) <= MAX_SIGNATURES:
         raise _malformed(f"a note has 1 to {MAX_SIGNATURES} signatures")
-    return Note(text, [_parse_line(line) for line in lines])
+    return Note(text, [_parse_line(line) for line in lines], note)
 
 
 def _parse_line(line: str) -> Line:

@@ -59,16 +59,17 @@ class Poll:
         self._heads: dict[str, Head] = {}
         self._has_other_log = False
 
-    def choose(self, own: list[str], spares: list[str], *, compares_all: bool) -> list[str]:
+    def choose(self, own: list[str], spares: list[str], *, compares_all: bool, known: int = 0) -> list[str]:
         """The nodes that work, in the order in which to ask them. Spares count if the others fail or are stale.
 
         A member that was cut off a minute ago still looks fresh, but may lack a withdrawal. `compares_all` notices.
+        So does `known`, the size that the client knows from before.
         """
         self._ask(own, PATIENCE_SECONDS if spares else None)
         unasked = spares
         # If a node has another log, the anchor may be the mistake, and its members must get nothing.
         best = max(self._heads.values(), default=None)
-        if spares and (not best.is_fresh or compares_all if best else not self._has_other_log):
+        if spares and (not best.is_fresh or compares_all or best.size < known if best else not self._has_other_log):
             self._ask(spares, None)
             unasked = []
         if not self._heads:

@@ -11,6 +11,7 @@ from ._content import Content, own_path, read
 from ._correction import Notice
 from ._identity import public_key
 from ._manifest import MAX_MANIFEST_BYTES, parse_manifest
+from ._memory import Signed
 from ._receipt import MAX_RECEIPT_BYTES, read_receipt
 from ._statement import Attestation, parse_attestation
 from ._text import Failure
@@ -29,6 +30,7 @@ class Sidecar(NamedTuple):
     place: str
     attestation: Attestation
     manifest: str | None
+    signed: Signed
 
 
 class Sidecars:
@@ -49,8 +51,9 @@ class Sidecars:
             place = self._path + suffix
             if (parts := re.fullmatch(RECEIPT_SUFFIX, suffix)) and os.path.isfile(place):
                 with contextlib.suppress(Failure, OSError):
-                    attestation = parse_attestation(read_receipt(read(place, MAX_RECEIPT_BYTES)).extra)
-                    yield Sidecar(place, attestation, parts[1] and self._path + parts[1])
+                    receipt = read_receipt(read(place, MAX_RECEIPT_BYTES))
+                    manifest = parts[1] and self._path + parts[1]
+                    yield Sidecar(place, parse_attestation(receipt.extra), manifest, Signed.parse(receipt.note.whole))
 
     def is_published(self, sha256: str) -> bool:
         """Whether a receipt shows that the log has the file's digest."""

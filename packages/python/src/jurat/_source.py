@@ -71,8 +71,7 @@ class Responses:
     def get(self, url: str, send: Callable[[], Answer], *, is_write: bool) -> Answer:
         """Returns a kept response, or else sends the request. After a write, any response may be outdated."""
         if is_write:
-            self._kept.clear()
-            self._bytes = 0
+            self.forget()
             return send()
         answer = self._kept.get(url) or send()
         size = len(url) + len(answer.body)
@@ -80,6 +79,10 @@ class Responses:
             self._kept[url] = answer
             self._bytes += size
         return answer
+
+    def forget(self) -> None:
+        self._kept.clear()
+        self._bytes = 0
 
 
 class Source:

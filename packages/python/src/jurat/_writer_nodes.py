@@ -1,13 +1,20 @@
 """A writer's nodes. None learns a digest or gets a statement before it has shown the right log."""
 
+from collections.abc import Sequence
+
 from ._anchor import Anchor, requiring, solo_size, update_anchor
+from ._memory import Signed
 from ._nodes import Nodes, Urls
 from ._source import Responses, Source, unusable
 from ._text import Failure, from_utf8, parse_decimal
 
 
 class WriterNodes(Nodes):
-    def __init__(self, urls: Urls, anchor: Anchor, *, is_routine: bool = False) -> None:
+    def __init__(
+        self, urls: Urls, anchor: Anchor, *, is_routine: bool = False, receipts: Sequence[Signed] = ()
+    ) -> None:
+        """`receipts` are the checkpoints of those at hand, which the log must reach."""
+        self._receipts = receipts
         members = anchor._history.epochs[-1].members if anchor._history else ()
         spares = [member.http for member in members if member.http]
         self._checked: set[str] = set()

@@ -1,0 +1,102 @@
+// A client never goes back to a shorter log than it has seen, or than its receipts prove.
+
+import assert from "node:assert/strict";
+import { cpSync, readFileSync, renameSync } from "node:fs";
+import { test } from "node:test";
+import { attest, digest, generateKey, Memory, updateAnchor, verify, withdraw, withMemory } from "../src/index.js";
+import { attestFile, saveReceipt } from "../src/node.js";
+import { Log, skip } from "./log.js";
+
+const STALE = /the log is stale.*acceptLoss/;
+const key = generateKey("desk.example");
+const sizeIn = (memory) => Number(JSON.parse(String(memory)).checkpoint?.split("\n")[1]);
+
+async function started(t) {
+  const log = new Log();
+  await log.start();
+  t.after(() => log.remove());
+  return log;
+}
+
+test("a rollback revives nothing until the loss is accepted", { skip }, async (t) => {
+  const log = await started(t);
+  const { receipt } = await attest("app", key, log.url, log.anchor);
+  await log.stop();
+  cpSync(log.path("log"), log.path("snapshot"), { recursive: true, filter: (path) => !path.endsWith("socket") });
+  await log.start();
+  await withdraw(receipt, "back door", key, log.url, log.anchor);
+  log.write("lost", "lost");
+  await saveReceipt(log.path("lost"), await attestFile(log.path("lost"), key, log.url, log.anchor));
+
+  const read = (memory) =>
+    verify("app", receipt, withMemory(log.anchor, memory), { node: log.url, attestors: [key.vkey] });
+  const first = new Memory();
+  assert.equal((await read(first)).outcome, "withdrawn");
+  await log.stop();
+  await log.start("snapshot");
+
+  const memory = new Memory(String(first));
+  const write = (anchor) => attestFile(log.path("lost"), key, log.url, anchor, { caption: "again" });
+  const [verdict] = await Promise.all([read(memory), assert.rejects(write(log.anchor), STALE)]);
+  assert.equal(verdict.outcome, "unchecked");
+  assert.match(JSON.stringify(verdict), STALE);
+  assert.equal(String(memory), String(first));
+
+  memory.acceptLoss();
+  assert.equal((await read(memory)).outcome, "trusted");
+  const again = await write(withMemory(log.anchor, new Memory(String(memory))));
+  assert.equal(again.status, "stands");
+});
+
+test("a node that poses as an empty log gets no withdrawn file signed", { skip }, async (t) => {
+  const log = await started(t);
+  log.write("a", "staged");
+  const attested = await attestFile(log.path("a"), key, log.url, log.anchor);
+  await saveReceipt(log.path("a"), attested);
+  const anchor = withMemory(log.anchor, new Memory());
+  await withdraw(attested.receipt, "staged", key, log.url, anchor);
+  for (const suffix of ["", ".jurat"]) renameSync(log.path(`a${suffix}`), log.path(`b${suffix}`));
+
+  const empty = await log.proxy(t, /checkpoint|\/subjects\/[^0]/, (bytes, { url }) =>
+    url.includes("checkpoint") ? String(bytes).replace(/\n\d+\n/, "\n0\n") : 404,
+  );
+  await assert.rejects(attestFile(log.path("b"), key, empty, log.anchor, { routine: true }), STALE);
+  await assert.rejects(attest("staged", key, empty, anchor, { routine: true, caption: "new" }), STALE);
+});
+
+test("a node that lags gets time to catch up", { skip }, async (t) => {
+  const log = await started(t);
+  const anchor = withMemory(log.anchor, new Memory());
+  let lags = true;
+  await attest("first", key, log.url, anchor);
+  const sha256 = await digest("first");
+  const old = await (await fetch(`${log.url}/api/v1/subjects/${sha256}/proof`)).text();
+  await attest("late", key, log.url, anchor);
+  const lagging = await log.proxy(t, new RegExp(`${sha256}/proof$`), (bytes) => {
+    const shown = lags ? old : bytes;
+    lags = false;
+    return shown;
+  });
+  assert.equal((await attest("first", key, lagging, anchor, { caption: "words" })).status, "stands");
+  assert.equal(lags, false);
+});
+
+test("only the present council's checkpoints are kept", async () => {
+  const { history, receipts } = JSON.parse(
+    readFileSync(new URL("../../receipts/changed-council.json", import.meta.url)),
+  );
+  const memory = new Memory();
+  const early = withMemory(JSON.stringify({ ...history, epochs: [] }), memory);
+  const whole = updateAnchor(early, JSON.stringify(history));
+  const verdicts = [];
+  for (const [file, receipt] of Object.entries(receipts)) {
+    const alone = new Memory();
+    const verdict = await verify(file, receipt, withMemory(whole, alone));
+    const isPresent = verdict.log_size >= whole.sizeAtLastChange;
+    assert.equal(sizeIn(alone), isPresent ? verdict.log_size : NaN);
+    verdicts.push(await verify(file, receipt, whole));
+  }
+  // A shorter history can't judge the checkpoint, and so leaves it alone.
+  for (const [file, receipt] of Object.entries(receipts)) await verify(file, receipt, early);
+  assert.equal(sizeIn(memory), Math.max(...verdicts.map(({ log_size }) => log_size)));
+});

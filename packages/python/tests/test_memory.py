@@ -1,0 +1,105 @@
+"""A client never goes back to a shorter log than it has seen, or than its receipts prove."""
+
+import hashlib
+import json
+import os
+import pathlib
+import re
+import shutil
+import unittest
+
+import jurat
+from real_log import Log
+
+COUNCIL = json.loads((pathlib.Path(__file__).parents[2] / "receipts" / "changed-council.json").read_bytes())
+STALE = "the log is stale.*accept_loss"
+KEY = jurat.generate_key("desk.example")
+
+
+def size_in(memory):
+    checkpoint = json.loads(str(memory))["checkpoint"]
+    return checkpoint and int(checkpoint.split("\n")[1])
+
+
+class Epochs(unittest.TestCase):
+    def test_only_the_present_councils_checkpoints_are_kept(self):
+        memory = jurat.Memory()
+        early = jurat.with_memory(json.dumps({**COUNCIL["history"], "epochs": []}).encode(), memory)
+        whole = jurat.update_anchor(early, json.dumps(COUNCIL["history"]).encode())
+        receipts = [(file.encode(), receipt.encode()) for file, receipt in COUNCIL["receipts"].items()]
+        sizes = []
+        for file, receipt in receipts:
+            alone = jurat.Memory()
+            size = jurat.verify(file, receipt, jurat.with_memory(whole, alone)).log_size
+            self.assertEqual(size_in(alone), size if size >= whole._history.epochs[-1].size else None)
+            sizes.append(jurat.verify(file, receipt, whole).log_size)
+        # A shorter history can't judge the checkpoint, and so leaves it alone.
+        for file, receipt in receipts:
+            jurat.verify(file, receipt, early)
+        self.assertEqual(size_in(memory), max(sizes))
+
+
+@unittest.skipUnless({"JURAT_BIN", "JURAT_NO_SKIPPING"} & os.environ.keys(), "JURAT_BIN names no program")
+class Rollbacks(unittest.TestCase):
+    def setUp(self):
+        self.log = Log(self.addCleanup)
+        self.log.start()
+
+    def test_a_rollback_revives_nothing_until_the_loss_is_accepted(self):
+        log = self.log
+        receipt = jurat.attest(b"app", KEY, log.url, log.anchor).receipt
+        log.stop()
+        shutil.copytree(log.folder / "log", log.folder / "snapshot", ignore=shutil.ignore_patterns("socket"))
+        log.start()
+        jurat.withdraw(receipt, "back door", KEY, log.url, log.anchor)
+        lost = log.write("lost", b"lost")
+        jurat.save_receipt(lost, jurat.attest(lost, KEY, log.url, log.anchor))
+
+        def read(memory):
+            anchor = jurat.with_memory(log.anchor, memory)
+            return jurat.verify(b"app", receipt, anchor, node=log.url, attestors=[KEY.vkey])
+
+        first = jurat.Memory()
+        self.assertEqual(read(first).outcome, "withdrawn")
+        log.stop()
+        log.start("snapshot")
+
+        memory = jurat.Memory(str(first))
+        verdict = read(memory)
+        self.assertEqual(verdict.outcome, "unchecked")
+        self.assertRegex(repr(verdict), STALE)
+        self.assertEqual(str(memory), str(first))
+        with self.assertRaisesRegex(jurat.Failure, STALE):
+            jurat.attest(lost, KEY, log.url, log.anchor, caption="again")
+
+        memory.accept_loss()
+        self.assertEqual(read(memory).outcome, "trusted")
+        anchor = jurat.with_memory(log.anchor, jurat.Memory(str(memory)))
+        self.assertEqual(jurat.attest(lost, KEY, log.url, anchor, caption="again").status, "stands")
+
+    def test_a_node_that_poses_as_an_empty_log_gets_no_withdrawn_file_signed(self):
+        log = self.log
+        file = log.write("a", b"staged")
+        attested = jurat.attest(file, KEY, log.url, log.anchor)
+        jurat.save_receipt(file, attested)
+        anchor = jurat.with_memory(log.anchor, jurat.Memory())
+        jurat.withdraw(attested.receipt, "staged", KEY, log.url, anchor)
+
+        def as_empty(body):
+            return 404 if body.startswith(b"{") else re.sub(rb"\n\d+\n", b"\n0\n", body, count=1)
+
+        empty = log.proxy(["checkpoint", hashlib.sha256(b"staged").hexdigest()], as_empty)
+        for content, trusted in (file, log.anchor), (b"staged", anchor):
+            with self.assertRaisesRegex(jurat.Failure, STALE):
+                jurat.attest(content, KEY, empty, trusted, routine=True, caption="new")
+
+    def test_a_node_that_lags_gets_time_to_catch_up(self):
+        log = self.log
+        anchor = jurat.with_memory(log.anchor, jurat.Memory())
+        jurat.attest(b"first", KEY, log.url, anchor)
+        route = f"/api/v1/subjects/{hashlib.sha256(b'first').hexdigest()}/proof"
+        old = [log.ask(route)[1]]
+        jurat.attest(b"late", KEY, log.url, anchor)
+        lagging = log.proxy(route, lambda body: old.pop() if old else body)
+        self.assertEqual(jurat.attest(b"first", KEY, lagging, anchor, caption="words").status, "stands")
+        self.assertEqual(old, [])
