@@ -89,11 +89,11 @@ export class StillTrusted extends Failure {
 /** @type {typeof api.attest} */
 export async function attest(file, key, node, anchor, options = {}) {
   refuseUnknown("attest", options);
-  return attestWith({ notices: [], published: [], payloads: [], checkpoints: [] }, file, key, node, anchor, options);
+  return attestWith({ notices: [], published: [], payloads: [] }, file, key, node, anchor, options);
 }
 
 /**
- * @param {{ notices: api.Notice[], published: string[], payloads: Uint8Array[], checkpoints: Signed[] }} beside What the
+ * @param {{ notices: api.Notice[], published: string[], payloads: Uint8Array[], checkpoints?: Signed[] }} beside What the
  * receipts beside the file show.
  * @param {api.Content} file
  * @param {api.Key} key
@@ -106,7 +106,7 @@ export async function attestWith(beside, file, key, node, anchor, options) {
   const trust = readAnchor(anchor, options);
   const writer = new Writer(key, new WriterNodes(node, trust, options.signal, options.routine));
   const { type = PLAIN_TYPE, routine = false, vouchAgain = false } = options;
-  if (!vouchAgain) writer.nodes.receipts = beside.checkpoints;
+  if (!vouchAgain) writer.nodes.receipts = beside.checkpoints ?? [];
   let predicate = predicateOf(options);
   const naming = namingOf(options);
   if (options.renditions && !options.photo) throw new TypeError("renditions need the option photo");
