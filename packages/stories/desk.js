@@ -69,7 +69,8 @@ export class Desk {
   /** @param {Size} file */
   isRetracted(file) {
     const all = this.about([file]);
-    return [all, all.filter(this.isVouched)].some(
+    const plain = all.filter(isPlain);
+    return [all, all.filter(this.isVouched), plain, plain.filter(this.isVouched)].some(
       (some) => some.some(this.isWithdrawn) && !some.filter(this.counts).some(this.stands),
     );
   }

@@ -115,9 +115,12 @@ export class Desk {
    * @param {Past} past
    */
   isRetracted({ statements, presumed = [] }) {
-    /** @param {Known[]} some */
-    const areTakenBack = (some) =>
-      some.some(({ withdrawn }) => withdrawn !== "no") && !some.filter(this.counts).some(stands);
+    /** As for readers, a provenance doesn't stand in for a withdrawn plain statement. @param {Known[]} some */
+    const areTakenBack = (some) => {
+      const withdrawn = some.filter((one) => one.withdrawn !== "no");
+      const deciding = withdrawn.some(({ isPlain }) => isPlain) ? some.filter(({ isPlain }) => isPlain) : some;
+      return withdrawn.length > 0 && !deciding.filter(this.counts).some(stands);
+    };
     return [statements, [...statements, ...presumed]].every((all) => [all, all.filter(isVouched)].some(areTakenBack));
   }
 

@@ -51,6 +51,7 @@ fn one_command_yanks_a_folder_for_readers_of_any_type() {
 
     // A job that is run again succeeds, and a new plain statement brings the provenance back.
     room.submit("withdraw dist --reason corrupt --key desk.key");
+    assert_eq!(room.run("attest moved.zip --names --key desk.key --node {node}").code, Some(1));
     room.submit("attest dist/arm/app.tar --vouch-again --key desk.key");
     assert_eq!(judged(&room, &format!("{} {DESK}", readers[3])), "0 trusted");
 }

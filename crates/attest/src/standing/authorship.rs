@@ -164,8 +164,11 @@ impl Authorship {
     }
 }
 
-fn is_taken_back<'a>(mut statements: impl Iterator<Item = &'a Authored> + Clone) -> bool {
-    !statements.clone().any(Authored::stands) && statements.any(|it| it.state == State::Withdrawn)
+/// As for readers, a provenance doesn't stand in for a withdrawn plain statement.
+fn is_taken_back<'a>(statements: impl Iterator<Item = &'a Authored> + Clone) -> bool {
+    let only_plain = statements.clone().any(|it| it.is_plain && it.is_withdrawn());
+    let mut deciding = statements.filter(move |it| it.is_plain || !only_plain);
+    !deciding.clone().any(Authored::stands) && deciding.any(Authored::is_withdrawn)
 }
 
 impl NodeLog {

@@ -102,8 +102,11 @@ class Desk:
         )
 
     def _are_taken_back(self, statements: Sequence[Known]) -> bool:
-        has_withdrawn = any(each.withdrawn != "no" for each in statements)
-        return has_withdrawn and not any(each.stands and self.counts(each) for each in statements)
+        """As for readers, a provenance doesn't stand in for a withdrawn plain statement."""
+        withdrawn = [each for each in statements if each.withdrawn != "no"]
+        only_plain = any(each.is_plain for each in withdrawn)
+        deciding = (each for each in statements if each.is_plain or not only_plain)
+        return bool(withdrawn) and not any(each.stands and self.counts(each) for each in deciding)
 
     def current(self, past: Past) -> Known | None:
         """The statement with the author's current words."""
