@@ -400,6 +400,9 @@ async function magazine(log) {
   /** @param {string} name @param {string} [base] */
   async function keep(name, base) {
     const answers = await answersOf(log.url, Object.values(log.receipts), [await digest("indexed-photo\n")]);
+    // Older nodes prove only the last record, so readers ask them for each earlier one.
+    const route = topicRoute(topics.federation("fed:paper"));
+    answers[route] = JSON.stringify({ ...JSON.parse(answers[route]), before: undefined });
     keepSource(name, { ...answers, ...earlier }, base);
   }
 
@@ -439,6 +442,35 @@ async function magazine(log) {
 
   log.run(`log withhold log ${held} --reason order`);
   await keep("holds-back", "dissolved");
+}
+
+/** Downloads with a provenance, which a project may have yanked and others rebuilt. @param {Newsroom} log */
+async function releases(log) {
+  await log.start();
+  files["project.json"] = log.anchor;
+  await log.found();
+  const provenance = { type: "urn:example:provenance", predicate: { builder: "ci" } };
+
+  for (const file of ["shipped", "yanked", "reissued", "disowned-build", "rebuilt", "in-house", "misbuilt"]) {
+    await log.say(file, "desk");
+  }
+  for (const file of ["shipped", "reissued"]) await log.say(`${file}.provenance`, "desk", provenance);
+  await log.say("yanked.provenance", "laptop", provenance);
+  await log.say("disowned-build.provenance", "loner", provenance);
+  for (const file of ["yanked", "reissued", "disowned-build"]) await log.retract(file, "desk");
+  await log.say("reissued.again", "desk", { caption: "It was fine" });
+
+  await log.say("rebuilt.outside", "loner");
+  await log.say("rebuilt.renamed", "hermit", { name: "other.jpg" });
+  await log.say("in-house.colleague", "laptop");
+  await log.say("misbuilt.outside", "loner");
+  await log.retract("misbuilt.outside", "loner");
+  await log.say("misbuilt.provenance", "hermit", provenance);
+
+  keepSource("project", await answersOf(log.url, Object.values(log.receipts)));
+  const proofOf = (/** @type {string} */ id) =>
+    `/api/v1/subjects/${withdrawalSubject(attestationIn(files[`${id}.jurat`]))}/proof`;
+  keepSource("hides-yank", { [proofOf("yanked")]: recorded.sources.project.answers[proofOf("shipped")] }, "project");
 }
 
 /** A log that begins under version 4 of the rules, and adopts version 5. @param {Newsroom} log */
@@ -528,6 +560,7 @@ for (const [story, Stage] of [
   [newsroom, Newsroom],
   [flood, Newsroom],
   [magazine, Newsroom],
+  [releases, Newsroom],
   [adoption, Newsroom],
   [replacements, Council],
 ]) {

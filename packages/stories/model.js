@@ -277,8 +277,15 @@ export class Model {
 
     /** @param {Statement} one */
     const isTrusted = (one) => this.isByTrustedKey(one, pins);
+    const plain = seen.filter((one) => isPlain(one) && isTrusted(one));
+    const withdrawn = plain.filter((one) => knowledge.withdrawalsOf(one).length > 0);
+    /** Whether its author has withdrawn a plain statement, and has none that stands. @param {Statement} one */
+    const isYanked = (one) =>
+      withdrawn.some((other) => knowledge.haveOneAuthor(one, other)) &&
+      !plain.some((other) => knowledge.stands(other) && knowledge.haveOneAuthor(one, other));
     const about = [...new Set([...seen, ...linked.filter(namesOneOf(firmSizesIn(links)))])].filter(
-      (one) => !question.wantsReview || one.says === "review" || isFinding(one),
+      (one) =>
+        !question.wantsReview || isFinding(one) || (isYanked(one) ? withdrawn.includes(one) : one.says === "review"),
     );
     const isByColleague = this.colleaguesOf(hasPins && !isOffline ? about.filter(isTrusted) : []);
     /** @param {Statement} one */
@@ -287,7 +294,8 @@ export class Model {
     const corrections = about.filter((one) => one.says === "caption" && !isTrusted(one) && isByColleague(one));
 
     // Beside a plain statement, a remark or a review decides nothing.
-    const deciding = theirs.filter((one) => !theirs.some(isPlain) || isPlain(one) || isFinding(one));
+    const skipsOthers = !question.wantsReview && theirs.some(isPlain);
+    const deciding = theirs.filter((one) => !skipsOthers || isPlain(one) || isFinding(one));
     const kept = deciding.filter((one) => knowledge.withdrawalsOf(one).length === 0);
     const standing = deciding.filter(knowledge.stands);
     const allStanding = theirs.filter(knowledge.stands);

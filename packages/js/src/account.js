@@ -85,6 +85,9 @@ const leaderAmong = (standing) => [...standing].sort(byPrecedence)[0];
 /** Returns the statement that a strict reader gets. @param {Known[]} standing At least one. */
 export const voucherAmong = (standing) => lastWord(leaderAmong(standing), standing);
 
+/** Returns the best statement of each author. @param {Known[]} standing */
+export const bestByAuthor = (standing) => groups(standing, ({ author }) => author).map(leaderAmong);
+
 /** Whether a statement would put other words in the place of its author's, if it stood. @param {Known} one @param {Known} [other] */
 export function wouldReplace(one, other) {
   const { caption } = wordsIn(one.claim.verdict);

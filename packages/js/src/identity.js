@@ -38,7 +38,13 @@ export class Pins {
    * @param {api.Demands & { standings?: api.Standing[] }} demands
    * @param {Scope} [scope]
    */
-  constructor({ attestors, federations, admitted = false, strangers, standings = [] }, scope = "attestors") {
+  constructor(
+    { attestors, federations, admitted = false, strangers, atLeast = 1, standings = [] },
+    scope = "attestors",
+  ) {
+    if (!Number.isInteger(atLeast) || atLeast < 1) throw new TypeError("atLeast is a number of authors: 1 or more");
+    /** The number of authors who must vouch. */
+    this.atLeast = atLeast;
     /** A pin's term is a range of the log. @type {Map<string, { from?: number, to?: number, standing?: api.DatedStanding }>} */
     this.keys = new Map();
     /** The keys that are trusted whatever their federation. @type {Set<string>} */

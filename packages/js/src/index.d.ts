@@ -45,7 +45,7 @@ export type Outcome =
   | "unchecked"
   // A pinned key's statement stands. This says who signed, not what they said.
   | "trusted"
-  // The evidence holds, but none of it is by a pinned key and of the type that you asked for.
+  // The evidence holds, but none of it is by a pinned key and of the type that you asked for, or too few authors vouch.
   | "unknown-signer";
 
 /** Why an outcome is `unchecked`. The first that applies is given, so the last means that no other does. */
@@ -372,7 +372,12 @@ export interface Demands extends NetworkOptions {
   admitted?: boolean;
   /** With "accept", a key that is not pinned gives a valid verdict with `pinned: false`. */
   strangers?: "refuse" | "accept";
-  /** Accepts only this predicate type. */
+  /**
+   * The number of trusted authors who must vouch; with fewer, the outcome is `unknown-signer`. All keys of a federation are
+   * one author. Only the log proves that, so without a node a number above 1 leaves the file `unchecked`.
+   */
+  atLeast?: number;
+  /** Accepts only this predicate type, and not from an author who has withdrawn their plain statements about the file. */
   type?: string;
   /** The file's present name; by default that of a `File`. */
   name?: string | null;

@@ -1,6 +1,6 @@
 // Gathers all statements about a file, from its receipts and from the log, and has the rules decide.
 
-import { accountOf, authorOf, lastWord, pivotalAmong, voucherAmong, wordsIn } from "./account.js";
+import { accountOf, authorOf, bestByAuthor, lastWord, pivotalAmong, voucherAmong, wordsIn } from "./account.js";
 import { toBytes } from "./bytes.js";
 import { checkLogged, withManifest, withPins } from "./claim.js";
 import { Colleagues } from "./colleagues.js";
@@ -20,6 +20,7 @@ import { linksOf, photosAmong, sizesOf, withLooseFindings } from "./sizes.js";
 import { withdrawalSubject } from "./statement.js";
 import { Batches } from "./theft.js";
 import { checkHistory, consult } from "./withdrawal.js";
+import { withYanks } from "./yank.js";
 
 /** @import { Known } from "./account.js" */
 /** @import { Claim, Genuine } from "./claim.js" */
@@ -406,7 +407,9 @@ class Inquiry {
       const known = earliest.get(claim.signed.id);
       if (!known || isEarlier(claim, known)) earliest.set(claim.signed.id, claim);
     }
-    return Array.from(earliest.values(), (claim) => this.describe(claim)).sort((one, other) => one.index - other.index);
+    const known = Array.from(earliest.values(), (claim) => this.describe(claim));
+    known.sort((one, other) => one.index - other.index);
+    return typeof this.options.type === "string" ? withYanks(known, !this.pins.isEmpty) : known;
   }
 
   /** Returns the strangers' statements whose receipts were not fetched. @param {Known[]} known @returns {Statement[]} */
@@ -437,6 +440,7 @@ class Inquiry {
       isJudged,
       isTheirs: isJudged && !this.pins.isEmpty,
       isByColleague,
+      isOfOtherType: matters && !isWanted,
       isFinding: verdict.finding,
       isPlain: verdict.plain,
       isStolen: status !== "clean",
@@ -450,8 +454,10 @@ class Inquiry {
    * this list and not from what the rules keep, so that no failed look-up can drop a statement unnoticed.
    */
   consulted() {
-    const judged = this.known().filter(({ isJudged, isByColleague }) => isJudged || isByColleague);
-    const ofOtherTypes = this.nearStatements().filter(({ isJudged }) => !isJudged);
+    // A plain statement of any type may have been yanked.
+    const isRead = (/** @type {Known} */ one) => one.isJudged || (one.isPlain && one.isOfOtherType);
+    const judged = this.known().filter((one) => isRead(one) || one.isByColleague);
+    const ofOtherTypes = this.nearStatements().filter((one) => !isRead(one));
     return [...judged, ...photosAmong(ofOtherTypes), ...this.farStatements()];
   }
 
@@ -482,6 +488,8 @@ class Inquiry {
     for (const statement of consulted) this.noteDoubts(statement);
     const signers = [...this.seen, ...this.erased.map(({ fingerprint }) => fingerprint)];
     if (signers.some((signer) => this.pins.isOpen(signer ?? "", this.isAsked))) this.doubts.push("key-unproven");
+    // Only the log proves that two keys have different owners.
+    if (this.pins.atLeast > 1 && !this.isAsked) this.doubts.push("key-unproven");
     // Anyone can leave a private manifest beside a file, and only its own signer vouches without a search.
     const privateStands = known.some((one) => one.isTheirs && stands(one) && one.claim.verdict.manifest?.private);
     if (this.isSilenced && !this.pins.isEmpty && !privateStands) this.doubts.push("incomplete");
@@ -503,8 +511,11 @@ class Inquiry {
     const wantsType = typeof this.options.type === "string";
     const deciding = decidingAmong(known, wantsType);
     const facts = { statements, isRefuted: Boolean(refuting), erased, doubts: this.doubts, wantsType };
-    const decision = decide({ ...facts, pivotal: pivotalAmong(deciding) });
+    const vouchers = bestByAuthor(deciding.filter((one) => stands(one) && (wantsType || one.isPlain)));
+    const authors = { found: vouchers.length, needed: this.pins.atLeast };
+    const decision = decide({ ...facts, authors, pivotal: pivotalAmong(deciding) });
     const voucher = decision.outcome === "trusted" ? voucherAmong(deciding.filter(stands)) : undefined;
+    const named = vouchers.filter(({ claim }) => !claim.verdict.renamed);
     const chosen = known.find((one) => one === decision.decisive);
     const leading = chosen?.isJudged ? lastWord(chosen, judged) : chosen;
     const decisive = refuting ?? (decision.doubt === "no-evidence" ? flawed[0] : leading?.claim);
@@ -520,6 +531,8 @@ class Inquiry {
       ...decision,
       /** The statement that vouches best for a trusted file. */
       voucher,
+      /** A statement under another name, if too few authors vouch without it. One must not lend the name to the others. */
+      renamed: named.length < this.pins.atLeast ? vouchers.find((one) => !named.includes(one)) : undefined,
       valid: voucher !== undefined && (voucher.isPlain || wantsType),
       decisive,
       /** The decisive claim, then theirs, then all others. */

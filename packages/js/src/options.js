@@ -2,7 +2,7 @@
 
 const READING = ["progress", "signal"];
 const NETWORK = [...READING, "network"];
-const DEMANDS = [...NETWORK, "attestors", "federations", "admitted", "strangers", "type", "name", "now"];
+const DEMANDS = [...NETWORK, "attestors", "federations", "admitted", "strangers", "atLeast", "type", "name", "now"];
 const VERIFYING = [...DEMANDS, "node"];
 const STATING = ["name", "names", "type", "predicate", "caption", "finding", "private", "photo", "renditions"];
 const ATTESTING = [...NETWORK, ...STATING, "routine", "vouchAgain"];

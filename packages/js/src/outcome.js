@@ -8,6 +8,7 @@
  * @property {boolean} isTheirs Whether a trusted key signed it, or it is a colleague's finding.
  * @property {boolean} [isByColleague] Whether it is a finding or a caption by a colleague whom the reader doesn't trust.
  * @property {boolean} isJudged Whether its withdrawal or theft counts: it is theirs, or without pins a receipt's signer's.
+ * @property {boolean} [isOfOtherType] Whether its signer counts, but the reader asks for another type.
  * @property {boolean} isFinding
  * @property {boolean} [isLoose] Whether it is a trusted key's finding that no standing statement links to the file.
  * @property {"withdrawn" | "undecided"} [linkedBy] The best statement that links such a finding.
@@ -26,6 +27,7 @@
  * @property {number[]} [erased] Indexes of their erased statements.
  * @property {Doubt[]} [doubts] Gaps in the evidence, and in the log's answer.
  * @property {boolean} [wantsType] Whether the reader asks for a type, so that each statement of that type vouches.
+ * @property {{ found: number, needed: number }} [authors] The numbers of those who vouch, and who must if that is above 1.
  * @property {T} [pivotal] An undecided statement that would change what the file says.
  */
 
@@ -109,7 +111,7 @@ export function isDoubtful(one) {
  * @param {Facts<T>} facts
  * @returns {{ outcome: Outcome, reason: string, doubt: Doubt | null, decisive?: T }}
  */
-export function decide({ statements, isRefuted, erased = [], doubts = [], wantsType, pivotal }) {
+export function decide({ statements, isRefuted, erased = [], doubts = [], wantsType, authors, pivotal }) {
   /** @param {keyof typeof REASONS} outcome @param {T} [decisive] */
   const settled = (outcome, decisive) => ({ outcome, reason: REASONS[outcome], doubt: null, decisive });
   if (isRefuted) return settled("invalid");
@@ -148,5 +150,9 @@ export function decide({ statements, isRefuted, erased = [], doubts = [], wantsT
     return { outcome: "unchecked", reason: `${problem}; ${WAYS_OUT}`, doubt, decisive };
   }
   if (doubt) return { outcome: "unchecked", reason: DOUBTS[doubt], doubt, decisive };
+  if (standing.length > 0 && authors && authors.needed > 1 && authors.found < authors.needed) {
+    const reason = `${authors.needed} trusted authors must vouch for it, and it has ${authors.found}`;
+    return { ...settled("unknown-signer", decisive), reason };
+  }
   return settled(standing.length > 0 ? "trusted" : "unknown-signer", decisive);
 }

@@ -31,10 +31,12 @@ export async function trusted(file, evidence, anchor, options = {}) {
   if (!ruling.voucher) {
     const { reason, refusal } = ruling.list ?? {};
     const cause = reason ? `: ${reason}` : "";
-    throw new NotTrusted("outcome", `${outcome}: ${outcome_reason}${cause}`, { ...judgement, refusal });
+    const refuted = outcome === "invalid" ? ruling.decisive?.verdict : undefined;
+    const fault = refuted && "reason" in refuted ? refuted.reason : null;
+    throw new NotTrusted("outcome", `${outcome}: ${fault ?? outcome_reason + cause}`, { ...judgement, refusal });
   }
 
-  const { verdict } = ruling.voucher.claim;
+  const { verdict } = (ruling.renamed ?? ruling.voucher).claim;
   const statement = statementIn(/** @type {api.Valid} */ ({ ...verdict, ...judgement }));
   if (verdict.renamed) {
     const name = statement.name === null ? "" : `: ${quoted(statement.name)}`;

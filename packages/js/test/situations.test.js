@@ -3,17 +3,20 @@
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
 import { answerTo, recorded, serve, situations } from "../../situations/table.js";
-import { digest, find, judge, readAnchor, verify, verifyFolder } from "../src/index.js";
+import { digest, find, judge, readAnchor, trusted, verify, verifyFolder } from "../src/index.js";
 
 const council = readAnchor(recorded.files["council.json"]);
 const server = await serve();
 after(() => server.close());
 
 /** Returns a call of each function that can answer a situation. */
-function callsFor({ files, check, anchor: history, attestors, federations, source, now }, url = server.url) {
+function callsFor(
+  { files, check, anchor: history, attestors, federations, type, at_least, source, now },
+  url = server.url,
+) {
   const anchor = history === recorded.files["council.json"] ? council : history;
   const node = source && `${url}/${source}`;
-  const demands = { attestors, federations, now, name: check };
+  const demands = { attestors, federations, type, atLeast: at_least, now, name: check };
   const options = { ...demands, node };
   const evidence = Object.keys(files)
     .filter((path) => path.endsWith(".jurat"))
@@ -68,6 +71,23 @@ test("a wanted type leaves out other statements, but no finding", async () => {
     verdicts.map(({ outcome }) => outcome),
     ["unknown-signer", "disputed"],
   );
+});
+
+test("`trusted` counts a yank under a type, and the authors who have signed the name", async () => {
+  const ask = (words, more) => {
+    const { files, anchor, attestors, federations, type, at_least: atLeast, source, now } = named(words);
+    const options = { attestors, federations, type, atLeast, now, name: "photo.jpg", node: `${server.url}/${source}` };
+    return trusted(files["photo.jpg"], files["photo.jpg.jurat"], anchor, { ...options, ...more });
+  };
+  assert.equal((await ask("a project and a rebuilder")).attestor, recorded.keys.desk);
+  await assert.rejects(
+    ask("a yank by a colleague"),
+    ({ account }) => account.authors[0].withdrawals[0].reason === "a mistake",
+  );
+  await assert.rejects(ask("two keys of one federation"), /2 trusted authors must vouch for it, and it has 1/);
+  await assert.rejects(ask("one has signed another name"), { kind: "renamed", message: /other\.jpg/ });
+  for (const atLeast of [0, Number.NaN, "2"])
+    await assert.rejects(ask("a project and a rebuilder", { atLeast }), TypeError);
 });
 
 test("a copy under another name is as plain as the statement", async () => {

@@ -83,7 +83,7 @@ const WORDS = {
   incomplete: /Can't check wh|A published copy/,
 };
 
-for (const situation of situations) {
+for (const situation of situations.filter(({ type, at_least }) => !type && !at_least)) {
   // Both pages share their checks, so a node's page repeats only the rows without receipts.
   const isSearch = situation.source && Object.keys(situation.files).length === 1;
   for (const name of isSearch ? ["verify", "node"] : ["verify"]) {

@@ -87,6 +87,7 @@ class Situations(unittest.TestCase):
         options = {
             "attestors": [RECORDED["keys"][name] for name in situation.get("attestors", ())] or None,
             "federations": [id if source else federation(id) for id in situation.get("federations", ())] or None,
+            **{name: situation[name] for name in ("type", "at_least") if name in situation},
             "now": datetime.datetime.fromtimestamp(seconds, datetime.timezone.utc),
         }
 
@@ -114,6 +115,22 @@ class Situations(unittest.TestCase):
         ruling, found = (call() for call in self.calls_for(named("110 statements")))
         self.assertEqual((ruling.strangers, ruling.decisive.predicate["finding"]), (110, "fabricated"))
         self.assertEqual([each.verdict.failed for each in found.attestations], ["attestor", None])
+
+    def test_trusted_counts_a_yank_under_a_type_and_the_authors_who_have_signed_the_name(self):
+        def ask(words, **more):
+            call = next(self.calls_for(named(words)))
+            return jurat.trusted(*call.args, **call.keywords | more)
+
+        self.assertEqual(ask("a project and a rebuilder").attestor, RECORDED["keys"]["desk"])
+        for words, message in (
+            ("a yank by a colleague", "^withdrawn"),
+            ("two keys of one federation", "2 trusted authors must vouch for it, and it has 1"),
+            ("one has signed another name", "another name: other.jpg"),
+        ):
+            with self.assertRaisesRegex(jurat.NotTrusted, message):
+                ask(words)
+        with self.assertRaises(ValueError):
+            ask("a project and a rebuilder", at_least=0)
 
     def test_a_copy_under_another_name_is_as_plain_as_the_statement(self):
         names = ("before-enrolment", "before-enrolment.copy.jurat", "council.json")

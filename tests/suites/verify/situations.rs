@@ -172,6 +172,8 @@ fn the_library_gives_the_outcomes_of_the_table() {
             .map(|id| FederationId::new(id).unwrap())
             .fold(verifier, Verifier::trust_federation);
         verifier = run.row["type"].as_str().into_iter().fold(verifier, Verifier::require_type);
+        let at_least = run.row["at_least"].as_u64().map(|count| count.try_into().unwrap());
+        verifier = at_least.into_iter().fold(verifier, Verifier::require_authors);
         let log = run.source().map(|(source, now)| {
             (if run.is_replay { verifier.replay(source) } else { verifier.ask(source) }, now)
         });
@@ -197,6 +199,7 @@ fn the_command_gives_the_outcomes_of_the_table() {
         command.args(run.list("attestors").flat_map(|name| ["--attestor", recorded("keys", name)]));
         command.args(run.list("federations").flat_map(|id| ["--federation", id]));
         command.args(run.row["type"].as_str().map(|uri| format!("--type={uri}")));
+        command.args(run.row["at_least"].as_u64().map(|count| format!("--at-least={count}")));
         if let Some((source, now)) = run.source() {
             command.arg(if run.is_replay { "--registry" } else { "--node" }).arg(source.serve());
             jurat_tests::Calendar::showing(now).give(&mut command);

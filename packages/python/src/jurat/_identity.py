@@ -87,9 +87,14 @@ class Pins:
         attestors: Sequence[str] | None = None,
         federations: Sequence[str | Federation] | None = None,
         *,
+        at_least: int = 1,
         all_keys: bool = False,
     ) -> None:
         """A writer asks about `all_keys` of a federation, in any role and at any time."""
+        if not isinstance(at_least, int) or at_least < 1:
+            raise ValueError("at_least is a number of authors: 1 or more")
+        # The number of authors who must vouch.
+        self.at_least = at_least
         self._trusts_all_keys = all_keys
         lists = [pin for pin in federations or () if not isinstance(pin, str)]
         # The federations whose keys the log decides, if it is asked.

@@ -10,7 +10,7 @@ from ._colleagues import Colleagues
 from ._identity import Pins, fingerprint_of
 from ._json import fields_of, value_or_text
 from ._known import Known
-from ._last_word import account_of, last_word, pivotal_among, voucher_among
+from ._last_word import account_of, best_by_author, last_word, pivotal_among, voucher_among
 from ._lookup import MAX_LISTED_ENTRIES, Entry, Listing, Lookup, Search
 from ._manifest import MANIFEST_TYPE
 from ._nature import nature_of
@@ -24,6 +24,7 @@ from ._text import Failure
 from ._time import is_before, is_stale
 from ._verdict import Judgement
 from ._withdrawal import Context, check_history, consult
+from ._yank import with_yanks
 
 # A digest is that of the file, of a file of the folder or photo, or of the manifest with this claim.
 About = Literal["file", "part"] | Genuine
@@ -55,6 +56,8 @@ class Conclusion:
     """Whether the source's answer is incomplete, unproven or stale, even if that didn't decide the outcome."""
     undecided: int
     """The number of statements whose date or withdrawal another node may prove."""
+    renamed: Known | None
+    """A statement under another name, if too few authors vouch without it. One must not lend the name to the others."""
 
 
 class Inquiry:
@@ -153,7 +156,8 @@ class Inquiry:
     def _known(self) -> list[Known]:
         """Each statement once, by its earliest receipt, the oldest first."""
         known = (self._describe(claim, self._firsts[id]) for id, claim in _earliest(self._genuine()).items())
-        return sorted(known, key=lambda each: each.index)
+        ordered = sorted(known, key=lambda each: each.index)
+        return ordered if self._type is None else with_yanks(ordered, has_pins=not self._pins.is_empty)
 
     def _far_statements(self) -> list[Known]:
         return [each for each in self._far.values() if each]
@@ -279,6 +283,7 @@ class Inquiry:
             index=index,
             is_judged=is_judged,
             is_theirs=is_judged and not self._pins.is_empty,
+            is_of_other_type=matters and not is_wanted,
             is_finding=verdict.finding,
             is_plain=verdict.plain,
             is_stolen=dating.status != "clean",
@@ -293,8 +298,13 @@ class Inquiry:
         The doubts come from this list and not from what the rules keep, so that no failed look-up can drop a statement
         unnoticed.
         """
-        judged = [each for each in self._known() if each.is_judged or each.is_by_colleague]
-        of_other_types = (each for each in self._near_statements() if not each.is_judged)
+
+        def is_read(one: Known) -> bool:
+            # A plain statement of any type may have been yanked.
+            return one.is_judged or (one.is_plain and one.is_of_other_type)
+
+        judged = [each for each in self._known() if is_read(each) or each.is_by_colleague]
+        of_other_types = (each for each in self._near_statements() if not is_read(each))
         return judged + photos_among(of_other_types) + self._far_statements()
 
     def _note_doubts(self, claim: Genuine) -> None:
@@ -335,6 +345,10 @@ class Inquiry:
         signers = self._signers | {gap.fingerprint for gap in self._erased}
         if any(self._pins.is_open(signer, self._is_asked) for signer in signers):
             self._doubts.add("key-unproven")
+        # Only the log proves that two keys have different owners.
+        at_least = self._pins.at_least
+        if at_least > 1 and not self._is_asked:
+            self._doubts.add("key-unproven")
         # Anyone can leave a private manifest beside a file, and only its own signer vouches without a search.
         manifests = (each.claim.verdict.manifest for each in known if each.is_theirs and each.stands)
         if self._is_silenced and not self._pins.is_empty and not any(each and each.private for each in manifests):
@@ -357,7 +371,18 @@ class Inquiry:
         wants_type = self._type is not None
         deciding = deciding_among(known, wants_type)
         pivotal = pivotal_among(deciding)
-        decision = decide(statements, refuting is not None, erased, self._doubts, pivotal, wants_type=wants_type)
+        vouchers = best_by_author([each for each in deciding if each.stands and (wants_type or each.is_plain)])
+        renamed = [each for each in vouchers if each.claim.verdict.renamed]
+        decision = decide(
+            statements,
+            refuting is not None,
+            erased,
+            self._doubts,
+            pivotal,
+            wants_type=wants_type,
+            authors=len(vouchers),
+            at_least=at_least,
+        )
         voucher = voucher_among([each for each in deciding if each.stands]) if decision.outcome == "trusted" else None
         chosen = decision.decisive
         leading = last_word(chosen, judged if chosen.is_judged else ()).claim if isinstance(chosen, Known) else None
@@ -382,7 +407,15 @@ class Inquiry:
         has_gaps = lacks_keys or not self._doubts.isdisjoint(("incomplete", "key-unproven", "stale"))
         undecided = sum(each.is_withdrawal_open or bool(each.dating and each.dating.is_open) for each in consulted)
         return Conclusion(
-            judgement, voucher, decisive, list(ordered), known, self._far_statements(), has_gaps, undecided
+            judgement,
+            voucher,
+            decisive,
+            list(ordered),
+            known,
+            self._far_statements(),
+            has_gaps,
+            undecided,
+            renamed[0] if renamed and len(vouchers) - len(renamed) < at_least else None,
         )
 
 

@@ -35,6 +35,12 @@ def voucher_among(standing: Sequence[Known]) -> Known:
     return last_word(min(standing, key=_precedence_of), standing)
 
 
+def best_by_author(standing: Sequence[Known]) -> list[Known]:
+    """The best statement of each author."""
+    authors = dict.fromkeys(each.author for each in standing)
+    return [min((each for each in standing if each.author == author), key=_precedence_of) for author in authors]
+
+
 def would_replace(one: Known, other: Known | None) -> bool:
     """Whether a statement would put other words in the place of its author's, if it stood."""
     present = other.said.caption if other else None

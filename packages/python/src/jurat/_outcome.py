@@ -52,6 +52,8 @@ class Facts:
     """Whether a trusted key signed it, or it is a colleague's finding."""
     is_by_colleague: bool = False
     """Whether it is a finding or a caption by a colleague whom the reader doesn't trust."""
+    is_of_other_type: bool = False
+    """Whether its signer counts, but the reader asks for another type."""
     is_finding: bool = False
     linked_by: Literal["withdrawn", "undecided"] | None = None
     """Set for a trusted key's finding that no standing statement links to the file: the best one that does."""
@@ -98,9 +100,12 @@ class Decision:
     doubt: Doubt | None = None
     loose_finding: Facts | None = None
     pivotal: Facts | None = None
+    shortfall: str | None = None
 
     @property
     def reason(self) -> str:
+        if self.shortfall:
+            return self.shortfall
         if self.doubt == "voided-finding" and self.loose_finding:
             links = f"links the file to the finding in entry {self.loose_finding.index}"
             if self.loose_finding.linked_by == "undecided":
@@ -136,11 +141,13 @@ def decide(
     pivotal: Facts | None = None,
     *,
     wants_type: bool = False,
+    authors: int = 0,
+    at_least: int = 1,
 ) -> Decision:
     """Applies the first rule that fits.
 
     `erased` has the indexes of their erased statements. `pivotal` is an undecided statement that would change what the
-    file says.
+    file says. `authors` is the number of those who vouch, which matters only if `at_least` is above 1.
     """
     if is_refuted:
         return Decision("invalid")
@@ -170,4 +177,7 @@ def decide(
     decisive = leading[0] if leading else None
     if doubt := next((known for known in DOUBTS if known in raised), None):
         return Decision("unchecked", decisive, doubt, loose, pivotal)
+    if standing and at_least > 1 and authors < at_least:
+        shortfall = f"{at_least} trusted authors must vouch for it, and it has {authors}"
+        return Decision("unknown-signer", decisive, shortfall=shortfall)
     return Decision("trusted" if standing else "unknown-signer", decisive)

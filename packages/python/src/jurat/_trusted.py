@@ -74,6 +74,7 @@ def trusted(
     *,
     attestors: Sequence[str] | None = None,
     federations: Sequence[str | Federation] | None = None,
+    at_least: int = 1,
     type: str | None = None,
     network: str | None = None,
     name: str | None = None,
@@ -87,16 +88,18 @@ def trusted(
     manifest. Of one author's equally good statements it returns the current one, which may not be the receipt's.
     `evidence` is one receipt, or a list, which may be empty if there is a `node`. See `verify` for the options.
     """
-    question = Question(file, name, Pins(attestors, federations), type)
+    question = Question(file, name, Pins(attestors, federations, at_least=at_least), type)
     inquiry = question.inquire(_list_of(evidence, manifest), anchor, network, node)
     conclusion = inquiry.conclude(now)
     judgement = conclusion.judgement
     if not conclusion.voucher:
         cause = f": {inquiry.answer}" if isinstance(inquiry.answer, Failure) else ""
-        message = f"{judgement.outcome}: {judgement.outcome_reason}{cause}"
+        refuting = conclusion.decisive if judgement.outcome == "invalid" else None
+        fault = refuting.verdict.reason if refuting else None
+        message = f"{judgement.outcome}: {fault or f'{judgement.outcome_reason}{cause}'}"
         raise NotTrusted(message, "outcome", judgement.outcome, judgement.doubt, judgement.account)
 
-    best = judged(conclusion.voucher.claim.verdict, judgement)
+    best = judged((conclusion.renamed or conclusion.voucher).claim.verdict, judgement)
     statement = _statement_in(best)
     if best.renamed:
         signed = "" if statement.name is None else f": {quoted(statement.name)}"

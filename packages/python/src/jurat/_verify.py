@@ -48,6 +48,7 @@ def verify(
     *,
     attestors: Sequence[str] | None = None,
     federations: Sequence[str | Federation] | None = None,
+    at_least: int = 1,
     type: str | None = None,
     network: str | None = None,
     name: str | None = None,
@@ -62,7 +63,10 @@ def verify(
 
     - `attestors` and `federations` accept only these keys. An empty list accepts nobody.
       A federation can be an id such as "fed:desk", whose attestors a `node` proves under version 5 of the rules.
-    - `type` accepts only this predicate type, and `network` only the history with this id.
+    - `at_least` is the number of trusted authors who must vouch; with fewer, the outcome is `unknown-signer`. All keys
+      of a federation are one author. Only a `node` proves that, so without one a number above 1 gives `unchecked`.
+    - `type` accepts only this predicate type, and not from an author who has withdrawn their plain statements.
+    - `network` accepts only the history with this id.
     - `name` is the file's present name, by default that in its path.
     - `manifest` lists the file, or describes the folder at the path `file`. The receipt is then the manifest's.
     - `node` asks this node or published copy for findings, withdrawals and thefts, and whether the receipt is of its
@@ -70,7 +74,7 @@ def verify(
       Without it, nothing is sent anywhere.
     - `now` is the time against which the age of the log's answer is measured, by default the present.
     """
-    question = Question(file, name, Pins(attestors, federations), type)
+    question = Question(file, name, Pins(attestors, federations, at_least=at_least), type)
     evidence = Evidence(read(receipt, MAX_RECEIPT_BYTES), manifest)
     inquiry = question.inquire([evidence], policy, network, node)
     return judged(inquiry.at_hand[0].demanded, inquiry.conclude(now).judgement)
@@ -83,6 +87,7 @@ def judge(
     *,
     attestors: Sequence[str] | None = None,
     federations: Sequence[str | Federation] | None = None,
+    at_least: int = 1,
     type: str | None = None,
     network: str | None = None,
     name: str | None = None,
@@ -90,7 +95,7 @@ def judge(
     now: datetime.datetime | None = None,
 ) -> Ruling:
     """Gives the outcome for a file with any number of receipts, and the statement that decides. See `verify`."""
-    question = Question(file, name, Pins(attestors, federations), type)
+    question = Question(file, name, Pins(attestors, federations, at_least=at_least), type)
     conclusion = question.inquire(evidence, anchor, network, node).conclude(now)
     verdicts = tuple(judged(claim.verdict, conclusion.judgement) for claim in conclusion.claims)
     return Ruling(
