@@ -124,7 +124,7 @@ export async function checkLogged(lookup, search, entry, options) {
   try {
     const claim = search.proof && (await check(await lookup.receipt(entry)));
     // A receipt from after the search's checkpoint couldn't be proven to be of its history.
-    const isCovered = claim && claim.signed.checkpoint.size <= search.checkpoint.size;
+    const isCovered = claim && (search.isPacked || claim.signed.checkpoint.size <= search.checkpoint.size);
     if (isCovered && claim.signed.index === Number(entry.index)) return claim;
   } catch (error) {
     if (!(error instanceof Failure)) throw error;

@@ -16,9 +16,9 @@ import { readReceipt } from "./receipt.js";
  * @param {Lookup} lookup
  * @param {Search} search
  */
-export async function councilSince({ anchor, source }, { checkpoint, note, tiles }) {
+export async function councilSince({ anchor, source }, { checkpoint, note, tiles, isPacked }) {
   const first = soloSize(anchor.history);
-  if (first === undefined || checkpoint.size <= first) return undefined;
+  if (isPacked || first === undefined || checkpoint.size <= first) return undefined;
   const times = [anchor.ruleFor(checkpoint)(parseNote(note)).noLaterThan];
   try {
     // A node has the first checkpoint of the council in the receipt of its first entry.

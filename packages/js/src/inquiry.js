@@ -36,6 +36,7 @@ import { withYanks } from "./yank.js";
  * @property {Claim[]} claims
  * @property {string | null} [sha256] The file's digest. A folder has none.
  * @property {boolean} [isPrivate] Whether a private manifest without a receipt may list the file.
+ * @property {string[]} [unread] The digests of manifests that list the file, and whose entries are erased or withheld.
  * @property {Pack} [pack]
  */
 /**
@@ -117,6 +118,7 @@ class Inquiry {
     /** The log's answer about the file's own digest. @type {List | undefined} */
     this.list = undefined;
     this.isAsked = false;
+    this.isByPack = false;
     /** Whether the log was searched for statements about the file, or about the files of the folder. */
     this.isSearched = false;
     /** Whether a private manifest has prevented that search. */
@@ -168,10 +170,13 @@ class Inquiry {
     const { sha256, claims } = this.evidence;
     const genuine = claims.filter(isGenuine);
     this.isAsked = true;
+    this.isByPack = lookup.isPack;
+    this.batches = lookup.knownBatches();
 
     // The receipt of a manifest, even of a public one, has only the manifest's digest.
     const isPublished = genuine.some(({ verdict }) => !verdict.manifest);
-    const isPrivate = !isPublished && (this.evidence.isPrivate || claims.some((claim) => claim.isPrivate));
+    const mayBePrivate = this.evidence.isPrivate || claims.some((claim) => claim.isPrivate);
+    const isPrivate = !isPublished && !this.isByPack && mayBePrivate;
     if (sha256 && !isPrivate && (genuine.length > 0 || claims.length === 0)) {
       // If no receipt holds, one may belong to a private manifest that the reader left out.
       this.list = await this.read(lookup, sha256);
@@ -180,8 +185,10 @@ class Inquiry {
     for (const [digest, claim] of new Map(genuine.map((claim) => [claim.verdict.manifest?.sha256, claim]))) {
       if (digest) await this.read(lookup, digest, claim);
     }
+    for (const digest of this.evidence.unread ?? []) await this.read(lookup, digest, "part");
 
-    const parts = new Set(this.pins.isEmpty ? [] : genuine.flatMap((claim) => claim.parts ?? []));
+    // Without pins no finding decides anything, and only a pack has the answers at no cost.
+    const parts = new Set(this.pins.isEmpty && !this.isByPack ? [] : genuine.flatMap((claim) => claim.parts ?? []));
     if (isPrivate) this.isSilenced = Boolean(sha256) || parts.size > 0;
     else await this.readParts(lookup, parts);
 
@@ -275,15 +282,15 @@ class Inquiry {
 
   /** Looks for findings against the files of a folder or a photo. @param {Lookup} lookup @param {Set<string>} parts */
   async readParts(lookup, parts) {
-    if (parts.size > MAX_LISTED_ENTRIES) {
+    if (parts.size > MAX_LISTED_ENTRIES && !this.isByPack) {
       this.doubts.push("incomplete");
       return;
     }
     for (const part of parts) {
       this.isSearched = true;
-      // A source that fails would do so for each of thousands of files.
+      // A source that fails would do so for each of thousands of files. A pack shows all the bad news that it proves.
       const { complete, redacted } = await this.read(lookup, part, "part");
-      if (!complete && redacted.length === 0) return;
+      if (!complete && redacted.length === 0 && !this.isByPack) return;
     }
   }
 
@@ -391,12 +398,6 @@ class Inquiry {
       if (isWithheld) this.doubts.push("incomplete");
       this.erased.push(...erased);
     }
-
-    // A pack may be old, so it never overrules the log.
-    if (this.colleagues.federations.size === 0) this.colleagues = new Colleagues(this.known());
-    for (const [signer, standing] of pack.standings ?? []) {
-      if (!this.colleagues.standings.has(signer)) this.colleagues.learn(signer, standing);
-    }
   }
 
   /** Returns each statement once, by its earliest receipt, the oldest first. */
@@ -494,7 +495,7 @@ class Inquiry {
     const privateStands = known.some((one) => one.isTheirs && stands(one) && one.claim.verdict.manifest?.private);
     if (this.isSilenced && !this.pins.isEmpty && !privateStands) this.doubts.push("incomplete");
     const now = Number(this.options.now ?? Date.now());
-    if (this.times.some((time) => isStale(time, now))) this.doubts.push("stale");
+    if (!this.isByPack && this.times.some((time) => isStale(time, now))) this.doubts.push("stale");
 
     // Beside a receipt that holds, those of earlier content or of another log say nothing against the file.
     const atHand = this.claims.slice(0, this.evidence.claims.length);

@@ -16,6 +16,7 @@ import { restoreText } from "./saved.js";
 import { objectIn, unusable } from "./source.js";
 import { envelopeOf, leafHash, parseAttestation } from "./statement.js";
 import { chainOf } from "./subject-map.js";
+import { Batches } from "./theft.js";
 import { Tiles, WIDTH } from "./tiles.js";
 
 /** @import { Anchor } from "./anchor.js" */
@@ -69,6 +70,18 @@ export class Lookup {
     this.hasGarbledList = false;
     /** A node that is behind a change of the council is waited for only once. */
     this.mayWait = true;
+    /** Whether the answers are a pack's: as of its date, free of requests, and about receipts that are proven already. */
+    this.isPack = false;
+  }
+
+  /** Returns the batches from which the dating of signatures starts. */
+  knownBatches() {
+    return new Batches();
+  }
+
+  /** Whether only former members vouch for one of the entries about a digest. A node proves each. @param {string} _sha256 */
+  lacksInclusion(_sha256) {
+    return false;
   }
 
   /** A reader can answer that it doesn't know. A writer would sign, so it makes every effort to read a list whole. */
@@ -107,7 +120,7 @@ export class Lookup {
     if (this.records?.checkpoint.extensions.join("\n") !== extensions.join("\n")) this.records = null;
     // Only with a proof is it known that the members vouch for the subject map.
     if (head.proof !== null) this.records ??= new Records(this.source, head.checkpoint, this.tiles);
-    return { ...head, sha256, tiles: this.tiles, records: this.records };
+    return { ...head, sha256, tiles: this.tiles, records: this.records, isPacked: this.isPack };
   }
 
   /** @param {string} sha256 @param {Head} [first] */
@@ -352,8 +365,8 @@ export class Listing {
 
   /** Whether the source is known to have left an index out of its list, or to lack entries that another has. */
   get lacksIndexes() {
-    const { chain, checkpoint } = this.search;
-    if (checkpoint.size < this.lookup.target) return true;
+    const { chain, checkpoint, sha256 } = this.search;
+    if (checkpoint.size < this.lookup.target || this.lookup.lacksInclusion(sha256)) return true;
     return this.isCutShort || (chain !== null && !equal(chainOf(this.indexes), chain));
   }
 

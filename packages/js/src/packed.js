@@ -1,11 +1,12 @@
-// What the files of an unpacked pack add to receipts: withdrawals, keys' standings, and stand-ins for entries that it lacks.
+// What further receipts add to those of a file: withdrawals, findings about other sizes, and stand-ins for entries. Unlike
+// a whole pack, they don't prove that there are no others.
 
-import { isSuspect, withStanding } from "./identity.js";
+import { isSuspect } from "./identity.js";
 import { fieldsOf, textOf } from "./json.js";
 import { BLANK, withWithdrawal } from "./withdrawal.js";
 
 /** @import { Genuine } from "./claim.js" */
-/** @import { DatedStanding, Valid } from "./index.js" */
+/** @import { Valid } from "./index.js" */
 /** @import { List } from "./inquiry.js" */
 
 /** @typedef {NonNullable<ReturnType<typeof import("./redaction.js").readStandIn>>} StandIn */
@@ -14,22 +15,13 @@ import { BLANK, withWithdrawal } from "./withdrawal.js";
  * @property {{ sha256: string, verdict: Valid }[]} withdrawals The verified withdrawals, each with its subject.
  * @property {Genuine[]} [findings] The verified findings. One about any file of a photo disputes them all.
  * @property {Genuine[]} [photos] Verified photo statements, which may link the file to further sizes.
- * @property {Map<string | null, DatedStanding>} [standings] What its records prove about keys, by fingerprint.
  * @property {StandIn[]} standIns They only raise doubts, so they need no proof.
  */
 
 const OTHER_KEY = "another key has signed a withdrawal, and only the log can tell whether it had the right";
 
 /** @param {Genuine} claim @param {Pack} pack @returns {Genuine} */
-export function applyPacked(claim, pack) {
-  const { verdict } = claim;
-  // A pack may be old, so it never overrules the log or a pin.
-  const standing = verdict.attestor_key ? undefined : pack.standings?.get(verdict.fingerprint);
-  return applyWithdrawals(standing ? { ...claim, verdict: withStanding(verdict, standing) } : claim, pack);
-}
-
-/** @param {Genuine} claim @param {Pack} pack @returns {Genuine} */
-function applyWithdrawals(claim, { withdrawals, standIns }) {
+export function applyPacked(claim, { withdrawals, standIns }) {
   const { withdrawal, fingerprint, attestor_key: standing } = claim.verdict;
   if (withdrawal?.status === "withdrawn") return claim;
 

@@ -39,6 +39,16 @@ export async function redactionAbout(sha256, index, item, tiles) {
   return { index: Number(index), decision: Number(decision), reason, fingerprint: standIn.fingerprint };
 }
 
+/**
+ * Returns the leaf that proves a stand-in: that of its decision or, if it is only withheld, the entry's own.
+ * @param {NonNullable<ReturnType<typeof readStandIn>>} standIn
+ */
+export function provingLeaf({ index, isWithheld, leaf, tombstone, cause }) {
+  if (isWithheld) return { index, leaf };
+  const reader = new Reader(cause, "registry");
+  return { index: reader.u64(), leaf: hash([0], DECISION, reader.bytes(32), tombstone) };
+}
+
 /** @param {bigint} index @param {string} text @returns {api.Redacted} */
 function withheld(index, text) {
   const reason = `withheld: ${text.slice(0, MAX_REASON_CHARACTERS).replace(/\p{C}/gu, " ")}`;
@@ -51,8 +61,10 @@ export function readStandIn(item) {
   const reader = new Reader(item.subarray(2), "registry");
   const start = reader.rest;
   const index = reader.u64();
-  // A search needs neither the entry's kind, length and hashes, nor the digest of its vkey.
-  reader.bytes(2 + 2 + 32 + 32);
+  // A reader needs neither the entry's kind, length and other hash, nor the digest of its vkey.
+  reader.bytes(2 + 2);
+  const leaf = reader.bytes(32);
+  reader.bytes(32);
   const signer = reader.bytes(32);
   reader.bytes(32);
 
@@ -61,6 +73,9 @@ export function readStandIn(item) {
     index,
     isWithheld: item[1] === WITHHELD,
     fingerprint: fingerprint(hex(signer)),
+    leaf,
+    /** Its subjects' keys in the subject map. */
+    keys,
     tombstone: reader.since(start),
     cause: reader.rest,
     files: keys.length,

@@ -62,7 +62,7 @@ export function parseAttestation(bytes) {
   if (!PAYLOAD_TYPES.test(payloadType) || utf8(payloadType).length > 255 || /[\p{Cc}\p{Cs}]/u.test(payloadType)) {
     throw refused("the payload type is not that of in-toto Statements");
   }
-  if (entry(attestation).length > MAX_ENTRY_BYTES) throw refused("the attestation is too long for the log");
+  if (entryOf(attestation).length > MAX_ENTRY_BYTES) throw refused("the attestation is too long for the log");
   return { ...attestation, statement: parseStatement(attestation.payload, attestor) };
 }
 
@@ -75,9 +75,10 @@ export const withdrawalSubject = (attestation) =>
   hex(hash(utf8("jurat/v1/withdrawal\n"), attestation.attestor.key, hash(signedMessage(attestation))));
 
 /** The hash of the attestation as a leaf of the log. */
-export const leafHash = (attestation) => hash([0], entry(attestation));
+export const leafHash = (attestation) => hash([0], entryOf(attestation));
 
-function entry({ attestor, payloadType, payload, signature }) {
+/** The attestation as an entry of the log. */
+export function entryOf({ attestor, payloadType, payload, signature }) {
   const [name, type] = [utf8(attestor.name), utf8(payloadType)];
   return concat([1, 1, name.length], name, [LOG], attestor.key, signature, [type.length], type, payload);
 }

@@ -109,8 +109,10 @@ function credible(said, pinned) {
 }
 
 /** @param {Search} search @param {Checkpoint} receipt */
-export async function checkHistory({ checkpoint, tiles }, { origin, size, root }) {
+export async function checkHistory({ checkpoint, tiles, isPacked }, { origin, size, root }) {
   if (checkpoint.origin !== origin) throw unusable(`the log is ${checkpoint.origin}, and the receipt is of ${origin}`);
+  // A pack has no proofs of consistency. Its lists have a gap unless each of their entries is proven.
+  if (isPacked) return;
   if (checkpoint.size < size) throw unusable(`the log ends at size ${checkpoint.size}, before the receipt's ${size}`);
   if (!equal(await tiles.rootAt(size), root)) {
     throw new Failure("history", `the log has another root at size ${size}: keep the receipt as evidence of a fork`);

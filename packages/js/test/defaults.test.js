@@ -5,8 +5,6 @@ import { createReadStream, mkdirSync, openAsBlob, symlinkSync } from "node:fs";
 import { buffer } from "node:stream/consumers";
 import { after, before, describe, mock, test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
-import { readAnchor } from "../src/anchor.js";
-import { checkFile } from "../src/claim.js";
 import {
   attest,
   digest,
@@ -19,7 +17,6 @@ import {
   withdraw,
   withdrawAll,
 } from "../src/index.js";
-import { inquire } from "../src/inquiry.js";
 import { attestFile, saveReceipt } from "../src/node.js";
 import { subjectsIn } from "../src/photo.js";
 import { readReceipt } from "../src/receipt.js";
@@ -137,17 +134,6 @@ describe("a writer's defaults", { skip }, () => {
 
     await sign("searched", { caption: "first" });
     await attest("searched", desk, await log.proxy(context, /proof/, () => 404), log.anchor, { caption: "second" });
-  });
-
-  test("a pack's records show that a finding is a colleague's", async () => {
-    const receipts = [await sign("packed"), await sign("packed", { finding: "staged" }, night)];
-    const demands = { attestors: [desk.vkey] };
-    const anchor = readAnchor(log.anchor);
-    const claims = await Promise.all(receipts.map(({ receipt }) => checkFile("packed", { receipt }, anchor, demands)));
-    const { attestations } = await find("packed", log.url, log.anchor, { federations: ["fed:lab"] });
-    const standings = new Map(attestations.map(({ verdict }) => [verdict.fingerprint, verdict.attestor_key]));
-    const pack = { withdrawals: [], standIns: [], standings };
-    assert.equal((await inquire({ claims, sha256: await digest("packed"), pack }, null, demands)).outcome, "disputed");
   });
 
   test("a withdrawn file is revived only on request, even by a private statement", async () => {
