@@ -6,6 +6,7 @@ mod collector;
 mod completeness;
 #[doc(hidden)]
 pub mod contents;
+mod disputes;
 mod inclusion;
 #[doc(hidden)]
 pub mod linked;

@@ -34,7 +34,7 @@ const TAIL_BYTES: u64 = 66_000;
 
 const DECLARATION: &str = "bagit.txt";
 const CHECKSUMS: &str = "manifest-sha256.txt";
-const INFO: &str = "bag-info.txt";
+pub(super) const INFO: &str = "bag-info.txt";
 const PAYLOAD: &str = "data/";
 
 /// Writes a bag.

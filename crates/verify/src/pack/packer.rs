@@ -14,7 +14,7 @@ use jurat_council::CouncilHistory;
 
 use super::{
     Pack,
-    bag::BagWriter,
+    bag::{BagWriter, INFO},
     collector::Collector,
     contents::{Contents, PAGE, SUMMARY},
     records,
@@ -331,11 +331,13 @@ impl Draft {
         let contents = &self.pack.contents;
         let mut bag = BagWriter::new(&file, &paths::spell(name.as_ref()))?;
         contents.write(&mut bag, |name| &self.sources[name].path)?;
+        let info = contents.linked_lines() + &records::to_lines(&contents.records)?;
         if let Some(page) = page {
-            bag.add_bytes(PAGE, page.as_bytes())?;
+            // A browser can't look above the folder that its reader chooses, and the page lies in `data`.
+            bag.add_bytes(PAGE, format!("{page}\n<!-- {INFO}\n{info}-->\n").as_bytes())?;
         }
-        bag.add_bytes(SUMMARY, summary::of(&self.pack, &self.verdicts).as_bytes())?;
-        bag.finish(&(contents.linked_lines() + &records::to_lines(&contents.records)?))?;
+        bag.add_bytes(SUMMARY, summary::of(&self.pack, &self.verdicts, page.is_some()).as_bytes())?;
+        bag.finish(&info)?;
 
         file.sync_all()?;
         Contents::read(zip).map(drop)

@@ -4,7 +4,11 @@ use std::{collections::BTreeMap, path::Path};
 
 use serde_json::value::RawValue;
 
-use super::{Pack, records::mark_of};
+use super::{
+    Pack,
+    disputes::{Dispute, Disputes},
+    records::mark_of,
+};
 use crate::{
     Statement, Verdict,
     assessment::Assessment,
@@ -13,25 +17,39 @@ use crate::{
     names,
     pack_scope::{LABEL_WIDTH, line},
     report::Report,
-    statement::compact,
+    statement::{Nature, compact},
     withdrawal::Status,
 };
 
+const WITH_PAGE: &str = "\
+To check the evidence in a browser, unpack the archive and open verify.html, which lies beside this
+summary in the folder 'data'. Press 'Choose a folder' there, and choose 'data' or the folder that
+holds it. No network is needed. That page came with the archive and knows no signer, so prefer the
+publisher's own page if there is one.
+
+";
 const INSTRUCTIONS: &str = "\
-This summary is not signed. To check the evidence, get the council's history and the signer's key
-from a source that you trust, not from this archive, and run:
+This summary is not signed. To check the evidence with the program, get the council's history and
+the signer's key from a source that you trust, not from this archive, and run:
     jurat verify --pack ARCHIVE.zip --council council.json --attestor SIGNER.pub
 A valid statement shows that a key signed a file's digest by a certain time. It does not show that
 the file is true, or who holds the key: anyone can give a key any name.";
 
-pub(super) fn of(pack: &Pack, verdicts: &[Verdict]) -> String {
+pub(super) fn of(pack: &Pack, verdicts: &[Verdict], has_page: bool) -> String {
     let mark = mark_of(&pack.contents.records);
+    let with_page = if has_page { WITH_PAGE } else { "" };
     let mut text = format!(
-        "EVIDENCE FROM A JURAT LOG\n{mark}\n{}\n{INSTRUCTIONS}\n\nFILES, BY SHA-256\n\n",
+        "EVIDENCE FROM A JURAT LOG\n{mark}\n{}\n{with_page}{INSTRUCTIONS}\n\nFILES, BY SHA-256\n\n",
         pack.scope()
     );
     for (name, digest) in &pack.contents.files {
         text += &format!("{digest}  {}\n", names::shown(name.as_ref()));
+    }
+
+    let disputes = Disputes::of(pack);
+    let findings: String = disputes.all().map(|dispute| finding(pack, dispute)).collect();
+    if !findings.is_empty() {
+        text += &format!("\nFINDINGS\n\nAnyone can log a finding, so look at who has signed it.\n{findings}");
     }
 
     let changes: String = verdicts.iter().map(changes).collect();
@@ -40,10 +58,30 @@ pub(super) fn of(pack: &Pack, verdicts: &[Verdict]) -> String {
     }
 
     text += "\nSTATEMENTS\n";
-    for assessment in verdicts.iter().flat_map(Verdict::lines) {
-        text += &format!("\n{}", describe(&assessment));
+    for verdict in verdicts {
+        // A finding in a manifest is not among the log's entries about the file.
+        let is_disputed = disputes.concern(verdict.path()) || verdict.finding().is_some();
+        for assessment in verdict.lines() {
+            text += &format!("\n{}", describe(&assessment, is_disputed));
+        }
     }
     text
+}
+
+fn finding(pack: &Pack, Dispute { file, finding, link }: &Dispute<'_>) -> String {
+    let mut text = format!("\n{}: DISPUTED\n", names::shown(file.as_ref()));
+    if let Some(link) = link {
+        text += &line("about", &format!("another size of this photo, according to entry {link}"));
+    }
+    text += &line("attested by", &finding.attestor().to_string());
+    text += &line("fingerprint", &finding.fingerprint());
+    let keys = pack.recording.keys.as_ref();
+    let key = keys.and_then(|keys| keys.standing(finding.attestor().key(), finding.index, finding.logged_by));
+    for (label, value) in key.iter().flat_map(AttestorKey::lines) {
+        text += &line(label, &value);
+    }
+    text.extend(finding.predicate().map(|predicate| words(predicate, finding)));
+    text + &line("log", &format!("{}, entry {}", pack.scope().origin, finding.index))
 }
 
 /// Gives the account of each author who has replaced or withdrawn words about a file.
@@ -68,10 +106,12 @@ fn changes(verdict: &Verdict) -> String {
     text
 }
 
-fn describe(assessment: &Assessment) -> String {
+fn describe(assessment: &Assessment, is_disputed: bool) -> String {
     let report = &assessment.report;
-    let mut text = format!("{}: {}\n", names::shown(&report.file), headline(report));
-    match Statement::of_receipt(assessment) {
+    let statement = Statement::of_receipt(assessment);
+    let is_finding = statement.as_ref().is_some_and(|statement| statement.nature == Nature::Finding);
+    let mut text = format!("{}: {}\n", names::shown(&report.file), headline(report, is_finding, is_disputed));
+    match statement {
         Some(statement) => text += &genuine(report, &statement),
         None => text += &line("reason", report.reason.as_deref().unwrap_or_default()),
     }
@@ -82,11 +122,15 @@ fn describe(assessment: &Assessment) -> String {
     text
 }
 
-fn headline(report: &Report) -> &'static str {
+fn headline(report: &Report, is_finding: bool, is_disputed: bool) -> &'static str {
     let is_suspect = report.attestor_key.as_ref().is_some_and(|key| key.signed_after_theft);
     match report.withdrawal.as_ref().map(|withdrawal| withdrawal.status) {
         Some(Status::Withdrawn) => "WITHDRAWN",
         _ if !report.valid => "can't check",
+        _ if is_finding && is_suspect => "a FINDING against it, whose key may have been STOLEN",
+        _ if is_finding => "a FINDING against it",
+        _ if is_disputed && is_suspect => "DISPUTED, and its key may have been STOLEN",
+        _ if is_disputed => "signed, but DISPUTED",
         _ if is_suspect => "valid, but its key may have been STOLEN",
         _ => "valid",
     }
