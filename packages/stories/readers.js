@@ -4,6 +4,7 @@ import { existsSync } from "node:fs";
 import { basename } from "node:path";
 import { NotTrusted, trusted } from "../js/src/index.js";
 import { saveReceipt } from "../js/src/node.js";
+import { assertPageAgrees } from "./packed-page.js";
 import { ALBUM, PATHS, REVIEW_TYPE } from "./stage.js";
 
 /** @import { Question, Source } from "./model.js" */
@@ -88,6 +89,8 @@ export class Reader {
       hasPins ? "--strict" : "",
     ];
     const { code, objects, said } = await stage.command(`verify ${words.join(" ")} --council council.json`);
+    const [, pack] = what.split("--pack ");
+    if (pack) await assertPageAgrees(stage.path(pack), stage.anchor, this.options("pack"), objects);
     // A pack also judges the photo in an album, and a manifest whose entry is erased. They count for the exit code.
     const all = objects.filter(({ outcome }) => outcome);
     const verdicts = all.filter(({ file }) => basename(file) === basename(target));

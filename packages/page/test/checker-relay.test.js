@@ -7,7 +7,7 @@ import { execFileSync } from "node:child_process";
 import { cpSync, readdirSync } from "node:fs";
 import { after, before, test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
-import { launch } from "./browser.js";
+import { expectVerdict, launch } from "./browser.js";
 import { Council } from "./council.js";
 import { draw, png } from "./drawing.js";
 import { get } from "./explored.js";
@@ -195,28 +195,20 @@ for (const [file, truth] of Object.entries(STORIES)) {
 }
 
 for (const file of ["corrected.txt", "withdrawn.txt", "small.png"]) {
-  test(`no missing member of a pack makes the verdict on ${file} better`, async () => {
+  test(`a pack of ${file} that lacks any member is damaged`, async () => {
     council.submit(`pack ${file} sound.txt -o ${file}.zip --council council.json`);
     execFileSync("python3", ["-m", "zipfile", "-e", `${file}.zip`, `${file}.whole`], { cwd: council.folder });
     const whole = council.path(`${file}.whole`);
     const members = readdirSync(whole, { recursive: true }).filter((name) => /receipts.\d|bag-info/.test(name));
     assert.ok(members.length > 2, String(members));
 
-    const [outcome, words] = STORIES[file].split(": ");
     const page = pages.reader;
-    const row = `[data-path$="/${file}"]`;
-    lies = [];
     for (const [number, member] of shuffled(members, `${SEED} ${file}`, String).slice(0, SINGLES).entries()) {
       const spoiled = council.path(`${file}.${number}`);
       cpSync(whole, spoiled, { recursive: true, filter: (path) => !path.endsWith(member) });
       await page.reload();
       await page.getByLabel("Choose a folder").setInputFiles(spoiled);
-      // A page takes no pack for complete, so it says that the log wasn't asked.
-      await page.locator(`.unasked ${row}`).waitFor();
-      await page.locator("#ask").click();
-      await page.locator(".unasked").waitFor({ state: "detached" });
-      assert.equal(await page.locator(row).getAttribute("data-outcome"), outcome, member);
-      if (outcome === "trusted") assert.ok((await page.locator(row).innerText()).includes(words), member);
+      await expectVerdict(page, "bad", /This pack is damaged/);
     }
   });
 }

@@ -158,9 +158,12 @@ test("a pack's own page gives colleagues one account, if its records prove them"
   const forge = (record) => btoa(atob(record).replace(/"entry":"[^"]*/, (entry) => `${entry.slice(0, -4)}BBBB`));
   const info = String(council.read(`${bag}/bag-info.txt`));
   council.write(`${bag}/bag-info.txt`, info.replace(/(?<=Jurat-Record: ).*/g, forge));
-  council.write(`${bag}/data/files/SUMMARY.txt`, "planted");
   assert.deepEqual((await row()).match(/On S\w+/g), ["On Sunday", "On Saturday"]);
-  await expectVerdict(page, "unsure", /1 not confirmed/);
+
+  council.write(`${bag}/data/files/SUMMARY.txt`, "planted");
+  await page.reload();
+  await page.getByLabel("Choose a folder").setInputFiles(council.path(bag));
+  await expectVerdict(page, "bad", /This pack is damaged/);
 });
 
 test("the day desk can't repeat its words, and learns what its withdrawal leaves standing", async () => {

@@ -431,18 +431,12 @@ test("an archive's recycle bin and thumbnails are left out", async () => {
   await page.getByText(/1 file chosen.*left out: 2/).waitFor();
 });
 
-test("a finding about one size disputes another, also in a pack", async () => {
+test("a finding about one size disputes another", async () => {
   council.submit(`attest abroad.png --finding 'Generated' --key agency.key -o generated.jurat`);
   await page.goto(`${site}/verify.html`);
   const files = ["abroad-small.png", "abroad-small.png.jurat", "generated.jurat"];
   await page.locator("#document").setInputFiles(files.map(council.path));
   await expectVerdict(page, "disputed", /Disputed by The Agency/, /another size of the same photo/);
-
-  // A pack keeps what concerns only its other sizes in this file, whose long lines an archive may fold.
-  const linked = `Jurat-Linked: receipts/9.jurat:${council.read("generated.jurat").toString("base64")}\n`;
-  council.write("bag-info.txt", linked.replace(/.{70}/g, "$&\r\n "));
-  await page.locator("#document").setInputFiles([files[0], files[1], "bag-info.txt"].map(council.path));
-  assert.equal(await page.locator('[data-path="abroad-small.png"]').getAttribute("data-outcome"), "disputed");
 });
 
 test("a published log is searched, and sources that are down or have no lists are named", async () => {

@@ -120,10 +120,11 @@ export class Checker {
     if (!council.anchor && !hasOwnAnchor) return [notice(say("form.nextPolicy"))];
 
     const sources = sourcesFor(signal);
-    const { results, skipped, isAsked } = await checkAll(chosen, this.task, { signal, sources, asksLog });
+    const checked = await checkAll(chosen, this.task, { signal, sources, asksLog });
+    const { results, skipped, isAsked } = checked;
     for (const result of results) result.offerSearch = () => offerSearch(result, signal);
     if (results.length === 0) return [report(results, skipped), notice(say("form.nextFiles"))];
-    if (!isAsked) return [element("div", { className: "unasked" }, report(results, skipped, this.unasked(results)))];
+    if (!isAsked) return [element("div", { className: "unasked" }, report(results, skipped, this.unasked(checked)))];
 
     const failed = results.map(({ ruling }) => ruling?.list).find((list) => list?.checked === false);
     this.cause = paragraph(this.isBlocked ? say("log.blocked") : logFailure(failed?.outage));
@@ -133,18 +134,21 @@ export class Checker {
     return [report(results, skipped, retry), await tools?.forAll(results)];
   }
 
-  /** @param {Result[]} results */
-  unasked(results) {
-    if (results.length === 1 && isUnknownPicture(results[0])) {
+  /** @param {Awaited<ReturnType<typeof checkAll>>} checked */
+  unasked({ results, packs, arePacked }) {
+    // No answer of the log repairs a pack.
+    if (arePacked && packs.length === 0) return null;
+    if (!arePacked && results.length === 1 && isUnknownPicture(results[0])) {
       const privacy = hint(say("log.privacyOfPicture", { hosts: listOf(logHosts) }));
       const ask = this.askButton(say("button.ask"), "");
       return element("div", { className: "reservation second" }, paragraph(say("log.mayKnowPicture")), ask, privacy);
     }
 
     const hasReceipt = results.some(({ ruling }) => ruling?.decisive);
-    const words = paragraph(
-      sentences(stressed("log.unasked"), say(hasReceipt ? "log.mayHaveNews" : "log.mayHaveReceipt")),
-    );
+    const unasked = sentences(stressed("log.unasked"), say(hasReceipt ? "log.mayHaveNews" : "log.mayHaveReceipt"));
+    const scopes = packs.flatMap((pack) => pack.describe(!arePacked || packs.length > 1));
+    const words =
+      packs.length > 0 ? element("div", {}, ...scopes, !arePacked && paragraph(unasked)) : paragraph(unasked);
     if (logAddresses.length === 0) return reservationNote(words, hint(say("log.none")));
 
     const [{ host }, ...spares] = logAddresses;

@@ -6,13 +6,14 @@ import { digestsOfPhoto } from "../../../js/src/photo.js";
 import { WITHDRAWAL_TYPE } from "../../../js/src/withdrawal.js";
 import { unchecked } from "../headline.js";
 import { say } from "../language.js";
+import { bagsAmong } from "../pack/bag.js";
 import { privacyOf } from "../privacy.js";
 import { pins } from "../signer.js";
 import { underAnchor } from "../trust.js";
-import { linkedReceipts, packedStandings } from "./bag.js";
 import { match } from "./matching.js";
 import { BadNews } from "./news.js";
 import { inquireWithObjections } from "./objections.js";
+import { checkPacks } from "./packs.js";
 import { identifySigners, sortRevisions } from "./revisions.js";
 import { withOwnLastWord } from "./stranger.js";
 
@@ -23,9 +24,9 @@ import { withOwnLastWord } from "./stranger.js";
 /** @import { Task } from "../files.js" */
 /** @import { Result } from "../headline.js" */
 /** @import { Evidence, Match } from "./matching.js" */
-/** @import { Checked } from "./revisions.js" */
 /** @import { Chosen, Receipt } from "./selection.js" */
 /** @import { Sources } from "./sources.js" */
+/** @typedef {{ claim: Claim, evidence: Evidence }} Checked */
 
 const news = new BadNews();
 
@@ -36,11 +37,17 @@ const news = new BadNews();
  * about the files against which they have had news.
  */
 export async function checkAll(chosen, task, { signal, sources, asksLog }) {
-  const unread = chosen.filter(({ sha256, receipt }) => sha256 === undefined && !receipt);
+  const bags = bagsAmong(chosen.filter(({ isLeftOver }) => !isLeftOver));
+  /** @param {{ path: string }} file */
+  const isPacked = ({ path }) => bags.some((bag) => path.startsWith(bag.path));
+  const unread = chosen.filter((one) => one.sha256 === undefined && (!one.receipt || isPacked(one)));
   for (const [at, { sha256 }] of (await task.hash(unread, signal)).entries()) unread[at].sha256 = sha256;
 
-  const { matches, orphans, skipped, manifests } = await match(chosen);
-  const receipts = [...chosen.flatMap(({ receipt }) => receipt ?? []), ...(await linkedReceipts(chosen))];
+  // A pack's evidence counts only as a whole. Its files may still have further receipts, or lie in an attested folder.
+  const found = await match(chosen.map((one) => (isPacked(one) ? asDocument(one) : one)));
+  const { orphans, manifests } = found;
+  const matches = found.matches.filter((one) => !isPacked(one));
+  const receipts = chosen.flatMap((one) => (!isPacked(one) && one.receipt) || []);
   const standIns = receipts.flatMap(({ standIn }) => standIn ?? []);
   // A single file and a single receipt are meant for each other, whatever their names.
   if (matches.length === 1 && matches[0].evidence.length === 0 && orphans.length === 1 && standIns.length === 0) {
@@ -48,7 +55,6 @@ export async function checkAll(chosen, task, { signal, sources, asksLog }) {
   }
   const pack = {
     standIns,
-    standings: await packedStandings(chosen, receipts),
     withdrawals: await withdrawalsIn(receipts),
     findings: await genuineAmong(receipts.filter(({ isFinding }) => isFinding)),
     photos: await genuineAmong(resized(receipts)),
@@ -75,7 +81,7 @@ export async function checkAll(chosen, task, { signal, sources, asksLog }) {
     orphans.length > 0 ? results.flatMap(({ ruling }) => (ruling ? [...ruling.statements, ...ruling.far] : [])) : [];
   const sizes = new Set(known.flatMap(({ claim }) => digestsOfPhoto(claim.signed.attestation)));
   for (const { source } of orphans) {
-    // A pack has the findings about all sizes of a photo, but only the files that were packed.
+    // A finding about another size of a photo is shown with the size that was chosen.
     if (source.receipt?.isFinding && source.receipt.digests.some((digest) => sizes.has(digest))) continue;
     results.push({
       path: source.path,
@@ -84,7 +90,36 @@ export async function checkAll(chosen, task, { signal, sources, asksLog }) {
         : unchecked("absent.file", "absent.file.advice"),
     });
   }
-  return { results: matches.length > 0 ? results : [], skipped, isAsked: asked.size === matches.length };
+
+  const further = new Map(found.matches.map((one) => [one.path, one]));
+  const packed = await checkPacks(bags, {
+    task,
+    signal,
+    loose: pack,
+    sourcesFor: (file) => (asksLog || news.concerns(file) ? sources : undefined),
+    claimsFor: (path, options) => furtherClaims(further.get(path), options),
+  });
+  for (const result of packed.results) {
+    const picture = result.sha256 ? pictures.get(result.sha256) : undefined;
+    results.push({ ...(result.isAsked ? news.note(result, result) : result), picture });
+  }
+  return {
+    results: matches.length + bags.length > 0 ? results : [],
+    skipped: found.skipped.filter((path) => !isPacked({ path })),
+    isAsked: asked.size === matches.length && packed.results.every(({ isAsked = asksLog }) => isAsked),
+    packs: packed.packs,
+    /** Whether nothing was chosen besides packs. */
+    arePacked: matches.length === 0 && bags.length > 0,
+  };
+}
+
+/** @param {Chosen} chosen @returns {Chosen} */
+const asDocument = (chosen) => ({ ...chosen, kind: "document", receipt: undefined });
+
+/** Checks the receipts that were chosen beside a packed file, and that are about its content. @param {Match | undefined} match @param {Demands} options */
+async function furtherClaims(match, options) {
+  const claims = match ? await Promise.all(match.evidence.map((one) => checkEvidence(match, one, options))) : [];
+  return claims.filter(({ isUnrelated }) => !isUnrelated);
 }
 
 /** Returns the genuine withdrawals whose receipts the reader has. @param {Receipt[]} receipts */

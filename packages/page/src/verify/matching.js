@@ -4,7 +4,6 @@ import { digest } from "jurat";
 import { MANIFEST_TYPE, MAX_MANIFEST_BYTES, parseManifest, unedited } from "../../../js/src/manifest.js";
 import { WITHDRAWAL_TYPE } from "../../../js/src/withdrawal.js";
 import { baseName, isHidden } from "../files.js";
-import { bookkeepingAmong } from "./bag.js";
 import { beginning, isDocument, MANIFEST_SUFFIX, RECEIPT_SUFFIX } from "./selection.js";
 
 /** @import { Chosen } from "./selection.js" */
@@ -65,7 +64,6 @@ export async function match(chosen) {
   const ownOf = ownership(chosen, evidence, folders);
   const byListedName = indexBy(evidence, listedNames);
   const covered = new Set(folders.flatMap(({ contents }) => contents));
-  const bookkeeping = bookkeepingAmong(chosen);
   const sources = new Set(evidence.map(({ source }) => source));
   const present = new Set(chosen.map(({ path }) => path));
   /** A receipt that is named after no chosen file may be a finding about an unchanged one. @param {Evidence} one */
@@ -87,7 +85,6 @@ export async function match(chosen) {
     else if (!isUnchanged && (sources.has(file) || !needsReceipt)) continue;
     else if (isUnchanged) matches.push({ path, sha256, evidence: [...new Set([...own, ...alike.filter(isStray)])] });
     else if (own.length > 0) matches.push({ path, sha256, evidence: own, foreign: alike[0] });
-    else if (bookkeeping.has(path)) skipped.push(path);
     else if (isHidden(file) || byTarget.has(unsent.get(file)?.normalize())) skipped.push(path);
     else matches.push({ path, sha256, evidence: byListedName.get(baseName(path).normalize()) ?? [] });
   }

@@ -2,11 +2,11 @@
 
 /** @import { Ruling } from "../../../js/src/inquiry.js" */
 /** @import { Result } from "../headline.js" */
-/** @import { Match } from "./matching.js" */
+/** @typedef {{ sha256?: string | null, contents?: { sha256?: string | null }[] }} Content That of a file, or of a folder. */
 
 const BAD_OUTCOMES = ["withdrawn", "disputed", "stolen"];
 
-/** @param {Match} match */
+/** @param {Content} match */
 const contentOf = ({ sha256, contents = [] }) => sha256 ?? contents.map((file) => file.sha256).join();
 
 /** @param {Result} result */
@@ -29,7 +29,7 @@ export class BadNews {
   /** The log's last proven rulings, where they were bad. @type {Map<string, Ruling>} */
   rulings = new Map();
 
-  /** Records the log's answer, and returns the result to show. @param {Match} match @param {Result} result @returns {Result} */
+  /** Records the log's answer, and returns the result to show. @param {Content} match @param {Result} result @returns {Result} */
   note(match, result) {
     const content = contentOf(match);
     const { ruling } = result;
@@ -49,6 +49,6 @@ export class BadNews {
     return result;
   }
 
-  /** @param {Match} match */
+  /** @param {Content} match */
   concerns = (match) => this.contents.has(contentOf(match));
 }

@@ -27,7 +27,8 @@ export const inquireWithObjections = async (evidence, lookup, options) =>
  */
 export async function withObjections(ruling, evidence, lookup, options) {
   if (lookup) await dateRevocations(ruling, lookup.records);
-  if (!lookup || options.admitted || !mayHaveObjections(ruling, evidence)) return { ruling };
+  // A second ruling costs requests, except at a pack.
+  if (!lookup || options.admitted || !(lookup.isPack || mayHaveObjections(ruling, evidence))) return { ruling };
 
   const wider = await inquire(evidence, lookup, { ...options, admitted: true, limit: 0 });
   const own = idsOf(ruling.claims.filter(({ verdict }) => verdict.pinned));

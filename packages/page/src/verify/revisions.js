@@ -10,7 +10,8 @@ import { parseAttestation } from "../../../js/src/statement.js";
 /** @import { Lookup } from "../../../js/src/lookup.js" */
 /** @import { Claim } from "../../../js/src/claim.js" */
 /** @import { Evidence } from "./matching.js" */
-/** @typedef {{ claim: Claim, evidence: Evidence }} Checked */
+/** @typedef {Pick<Evidence, "receipt" | "subjects" | "origin" | "isSetAside">} Revision */
+/** @typedef {{ claim: Claim, evidence: Revision }} Checked */
 
 /**
  * Asks the log which of the manifests are by trusted keys, since a page doesn't list a federation's later colleagues.
@@ -39,8 +40,9 @@ export async function identifySigners(checked, lookup, options) {
 
 /**
  * Returns the claims that count, and the outdated manifest that the folder matches, if it matches no current one.
- * @param {Checked[]} checked
- * @returns {{ counted: Checked[], outdated?: Checked }}
+ * @template {Checked} T
+ * @param {T[]} checked
+ * @returns {{ counted: T[], outdated?: T }}
  */
 export function sortRevisions(checked) {
   const damaged = checked.filter(({ claim }) => !claim.logged);
@@ -52,7 +54,7 @@ export function sortRevisions(checked) {
       (one.claim.logged?.index ?? 0) - (other.claim.logged?.index ?? 0),
   );
 
-  /** @param {Checked} match */
+  /** @param {T} match */
   const successors = (match) =>
     revisions
       .slice(revisions.indexOf(match) + 1)
@@ -64,7 +66,7 @@ export function sortRevisions(checked) {
   return { counted: [...(outdated ? successors(outdated) : revisions).slice(-1), ...damaged], outdated };
 }
 
-/** Manifests that are stored away from their folders may share a name. @param {Evidence} one @param {Evidence} other */
+/** Manifests that are stored away from their folders may share a name. @param {Revision} one @param {Revision} other */
 function areOfTwoFolders(one, other) {
   if (!one.origin || !other.origin) return false;
   const known = new Set(one.subjects.flatMap(({ name, sha256 }) => [name, sha256]).filter(Boolean));

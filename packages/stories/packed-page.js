@@ -1,0 +1,79 @@
+// The outcomes that the checker page gives an unpacked pack, without a browser, and those of `jurat verify --pack`.
+
+import assert from "node:assert/strict";
+import { execFile } from "node:child_process";
+import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { promisify } from "node:util";
+import { readAnchor } from "../js/src/anchor.js";
+import { reportOf } from "../js/src/failure.js";
+import { digest } from "../js/src/index.js";
+import { inquire } from "../js/src/inquiry.js";
+import { bagsAmong } from "../page/src/pack/bag.js";
+import { casesOf, evidenceOf, needsVerdict } from "../page/src/pack/cases.js";
+import { Recording } from "../page/src/pack/completeness.js";
+import { readContents } from "../page/src/pack/contents.js";
+import { PackLookup } from "../page/src/pack/lookup.js";
+
+/** @import { Demands } from "../js/src/index.js" */
+/** @typedef {Record<string, string>} Outcomes By file. A pack that is refused has only one, under the name "". */
+
+/** @param {string} zip @param {string} folder */
+export const unzip = (zip, folder) => promisify(execFile)("python3", ["-m", "zipfile", "-e", zip, folder]);
+
+/** @param {string} folder @param {string} zip */
+export const zip = (folder, zip) => promisify(execFile)("python3", ["-m", "zipfile", "-c", zip, folder]);
+
+/** Returns the files of a ZIP as a reader would choose them after unpacking it. @param {string} zip */
+async function chosenFrom(zip) {
+  const folder = mkdtempSync(join(tmpdir(), "jurat-pack-"));
+  try {
+    await unzip(zip, folder);
+    const chosen = [];
+    for (const path of readdirSync(folder, { recursive: true })) {
+      if (statSync(join(folder, path)).isDirectory()) continue;
+      const bytes = readFileSync(join(folder, path));
+      chosen.push({ path, file: new Blob([bytes]), sha256: await digest(bytes) });
+    }
+    return chosen;
+  } finally {
+    rmSync(folder, { recursive: true });
+  }
+}
+
+/** @param {string} zip @param {string} history @param {Demands} demands @returns {Promise<Outcomes>} */
+export async function outcomesInPage(zip, history, demands) {
+  const [bag] = bagsAmong(await chosenFrom(zip));
+  let recording;
+  try {
+    recording = await Recording.of(await readContents(bag), readAnchor(history));
+  } catch (error) {
+    return { "": reportOf(error).checked ? "invalid" : "unchecked" };
+  }
+
+  const lookup = new PackLookup(recording, []);
+  const outcomes = {};
+  for (const packed of casesOf(recording)) {
+    const ruling = await inquire(await evidenceOf(packed, recording, lookup, demands), lookup, demands);
+    if (needsVerdict(packed, ruling)) outcomes[packed.name.replace(/\/$/, "")] = ruling.outcome;
+  }
+  return outcomes;
+}
+
+/** @param {object[]} lines What `jurat --json verify --pack` printed. @returns {Outcomes} */
+export function outcomesIn([pack, ...lines]) {
+  if (lines.length === 0 && !pack.pack) return { "": pack.checked ? "invalid" : "unchecked" };
+  const verdicts = lines.filter(({ outcome }) => outcome);
+  return Object.fromEntries(verdicts.map(({ file, outcome }) => [file.slice(pack.file.length + 1), outcome]));
+}
+
+/** @param {string} zip @param {string} history @param {Demands} demands @param {object[]} lines */
+export async function assertPageAgrees(zip, history, demands, lines) {
+  const [page, command] = [await outcomesInPage(zip, history, demands), outcomesIn(lines)];
+  assert.deepEqual(
+    page,
+    command,
+    `the page gives a pack ${JSON.stringify(page)}, the command ${JSON.stringify(command)}`,
+  );
+}
