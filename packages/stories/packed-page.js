@@ -45,6 +45,7 @@ async function chosenFrom(zip) {
 /** @param {string} zip @param {string} history @param {Demands} demands @returns {Promise<Outcomes>} */
 export async function outcomesInPage(zip, history, demands) {
   const [bag] = bagsAmong(await chosenFrom(zip));
+  if (!bag) return {};
   let recording;
   try {
     recording = await Recording.of(await readContents(bag), readAnchor(history));
@@ -70,10 +71,10 @@ export function outcomesIn([pack, ...lines]) {
 
 /** @param {string} zip @param {string} history @param {Demands} demands @param {object[]} lines */
 export async function assertPageAgrees(zip, history, demands, lines) {
-  const [page, command] = [await outcomesInPage(zip, history, demands), outcomesIn(lines)];
-  assert.deepEqual(
-    page,
-    command,
-    `the page gives a pack ${JSON.stringify(page)}, the command ${JSON.stringify(command)}`,
-  );
+  const said = lines.map(({ file, outcome_reason }) => `${file}: ${outcome_reason}`).join("\n");
+  const page = await outcomesInPage(zip, history, demands);
+  const message = `the page gives a pack ${JSON.stringify(page)}; the command says\n${said}`;
+  // Without its history or its files, a ZIP is no pack for the command. The page may still call it a damaged one.
+  if (lines[0].pack || lines[0].failed === "pack") assert.deepEqual(page, outcomesIn(lines), message);
+  else assert.deepEqual(Object.keys(page).filter(Boolean), [], message);
 }

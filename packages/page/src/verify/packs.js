@@ -127,7 +127,7 @@ export class Pack {
         ),
       ),
       datedBy.former_members && hint(say("time.formerKeepers")),
-      datedBy.operator && hint(say("time.alone", { operator: named(datedBy.operator) })),
+      datedBy.operator && hint(say("time.alone", { operator: datedBy.operator })),
     ];
   }
 }
