@@ -124,10 +124,14 @@ export class Batches {
     const sizeAtChange = lookup.anchor.sizeAtLastChange;
     const isSettled = !mayBeStolen(standing, time) && index >= sizeAtChange;
     if (!since || isSettled) return this.date(standing, time, index);
-    if (sizeAtChange > 0n)
-      return this.seekAtEveryNode(lookup, search, { ...standing, stolen_since: since }, time, index);
-    if (search.proof) await this.fetchAround(lookup, search, index, since).catch(reportOf);
-    return this.date(standing, time, index);
+    if (sizeAtChange === 0n) {
+      if (search.proof && !search.isPacked) await this.fetchAround(lookup, search, index, since).catch(reportOf);
+      return this.date(standing, time, index);
+    }
+    const stolen = { ...standing, stolen_since: since };
+    // A pack has only the batches of its receipts, so it needs no confirmation by the council's first one.
+    if (search.isPacked) return datingAfterChange([this], lookup, stolen, time, index, true);
+    return this.seekAtEveryNode(lookup, search, stolen, time, index);
   }
 
   /**
@@ -163,14 +167,8 @@ export class Batches {
 
     const all = [this, ...atNodes.map(({ batches }) => batches)];
     const earliest = times.filter(Boolean).sort()[0] ?? null;
-    const isBefore = !mayBeStolen(standing, earliest);
-    const isAfter = all.some((batches) => batches.proveLate(index, since));
-    const isContradicted = isBefore
-      ? index < anchor.sizeAtLastChange && all.some((batches) => batches.proveLate(index, withoutSkew(since)))
-      : !all.every((batches) => batches.allowLate(index, since)) ||
-        !confirmsLate(all, { anchor }, search, index, since);
-    if (isContradicted) return { status: "undecided", isOpen: true, hasFailed: false };
-    return datingOf(standing, earliest, isAfter, false);
+    const isConfirmed = confirmsLate(all, { anchor }, search, index, since);
+    return datingAfterChange(all, { anchor }, standing, earliest, index, isConfirmed);
   }
 
   /** Whether no batch that covers an entry denies that it came after a time. @param {number} index @param {string} since */
@@ -253,6 +251,26 @@ export class Batches {
     this.receipts.set(index, stamp);
     return stamp;
   }
+}
+
+/**
+ * Dates a signature by batches of which former members may have signed some. One that contradicts leaves it undecided.
+ * @param {Batches[]} all
+ * @param {Pick<Node, "anchor">} node
+ * @param {Standing & { stolen_since: string }} standing
+ * @param {string | null} time
+ * @param {number} index
+ * @param {boolean} isConfirmed Whether a proof that it is late needs no further word of the present council.
+ * @returns {Dating}
+ */
+function datingAfterChange(all, { anchor }, standing, time, index, isConfirmed) {
+  const since = standing.stolen_since;
+  const isAfter = all.some((batches) => batches.proveLate(index, since));
+  const isContradicted = mayBeStolen(standing, time)
+    ? !isConfirmed || !all.every((batches) => batches.allowLate(index, since))
+    : index < anchor.sizeAtLastChange && all.some((batches) => batches.proveLate(index, withoutSkew(since)));
+  if (isContradicted) return { status: "undecided", isOpen: true, hasFailed: false };
+  return datingOf(standing, time, isAfter, false);
 }
 
 /** @param {Pick<Node, "anchor">} node */

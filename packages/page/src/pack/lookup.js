@@ -25,7 +25,7 @@ export class PackLookup extends Lookup {
     this.recording = recording;
     this.tiles = new PackedTiles(this.source, recording);
     this.records = new PackedRecords(this.source, recording.head.checkpoint, this.tiles, pinned);
-    this.batches = new PackedBatches();
+    this.batches = new Batches();
     for (const claim of recording.entries.values()) this.batches.note(claim);
   }
 
@@ -114,13 +114,5 @@ class PackedRecords extends Records {
   last(topic) {
     this.failures = 0;
     return super.last(topic);
-  }
-}
-
-/** The batches of all receipts in a pack. There are no others to ask for. */
-class PackedBatches extends Batches {
-  /** @type {Batches["seek"]} */
-  async seek(_lookup, _search, standing, time, index) {
-    return this.date(standing, time, index);
   }
 }
