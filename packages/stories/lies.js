@@ -211,7 +211,9 @@ export class Trial {
     const { stage, dice } = this;
     const { key, files } = dice.pick(this.model.statements.filter(({ form }) => form === "entry")) ?? {};
     if (!key) return [];
-    const path = `${stage.newFolder()}/${PATHS[files[0]]}`;
+    // The last writer's folder may have a private manifest, beside which nothing is searched for.
+    stage.writeAlbum("searcher");
+    const path = `searcher/${PATHS[files[0]]}`;
     /** @param {string} target @param {Urls} urls */
     async function byCommand(target, urls) {
       const { code, objects, said } = await stage.command(`find ${target} ${nodeFlags(urls)} --council council.json`);
