@@ -124,7 +124,8 @@ export function backers(verdict) {
   const witnesses = verdict.dated_by.witnesses.map(({ name, time }) =>
     hint(say(time ? "time.witnessed" : "time.witnessUndated", { name: named(name), time: time && localTime(time) })),
   );
-  return [soleOperator(verdict) ?? [], witnesses].flat();
+  const former = verdict.dated_by.former_members ? hint(say("time.formerKeepers")) : [];
+  return [soleOperator(verdict) ?? [], former, witnesses].flat();
 }
 
 /** Says whose word the dates on a statement's card are. @param {Valid} verdict */
