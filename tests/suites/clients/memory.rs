@@ -67,7 +67,7 @@ fn a_receipt_at_hand_shows_that_the_log_is_stale_for_other_files_too() {
     scene.run("desk", "withdraw retracted --reason staged").success();
     scene.attest("desk", "late").success();
     scene.pin("reader", &[&scene.url(COPY)]);
-    scene.assert_outcomes("reader", "late --offline", &["trusted"]);
+    scene.assert_outcomes("reader", "late", &["trusted"]);
     assert_stale(&scene.run("reader", "verify retracted"));
 }
 
@@ -107,7 +107,12 @@ fn no_node_that_hides_its_entries_gets_a_routine_run_to_revive_a_file() {
     let front = |conduct| Front::start(scene.http(FOUNDER), conduct).url;
     let empty =
         front(Conduct::Lacking(&["/checkpoint", "/tile/", "/api/v1/subjects", "/api/v1/attestations?"]));
-    let blind = front(Conduct::Lacking(&["/tile/entries", "/api/v1/subjects", "/api/v1/attestations?"]));
+    let blind = front(Conduct::Lacking(&[
+        "/tile/entries",
+        "/tile/redacted",
+        "/api/v1/subjects",
+        "/api/v1/attestations?",
+    ]));
     let older = front(Conduct::Lending(scene.http(COPY)));
     let ways = [
         empty.clone(),
