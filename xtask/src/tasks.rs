@@ -291,6 +291,7 @@ pub(crate) fn packages_beside(builds: Vec<Step>) -> Vec<Step> {
         Step::new("old keys", in_both_packages("stories/old-keys")),
         Step::new("requests", in_both_packages("stories/requests")),
         Step::new("failed requests", in_both_packages("stories/failures")),
+        Step::new("the packages' command", in_both_packages("command/command")),
         Step::new("HTTP situations", in_both_packages("http/http")),
         // A step on one core waits for the background, and so for the altered receipts.
         with_cases("JavaScript", "npm --prefix packages test --workspace js").on_one_core(),

@@ -1,0 +1,148 @@
+"""The command `jurat verify`, for those who have Python and not the program. `trusted` decides."""
+
+import argparse
+import os
+import re
+import sys
+from collections.abc import Sequence
+from pathlib import Path
+
+from ._anchor import Anchor, read_anchor
+from ._content import Digest, digest
+from ._identity import fingerprint
+from ._sidecars import Sidecars
+from ._source import Source
+from ._text import Failure
+from ._trusted import NotTrusted, trusted
+from ._verify import Evidence
+
+TRUSTED, NOT_TRUSTED, UNCHECKED = 0, 1, 3
+# Persian, Indic scripts and emoji need these.
+JOINERS = "\u200c\u200d"
+
+
+def _printable(text: str) -> str:
+    """Names and reasons are other people's text."""
+    return "".join(each if each.isprintable() or each in JOINERS else " " for each in text)
+
+
+def _is_url(source: str | None) -> bool:
+    return (source or "").startswith(("http://", "https://"))
+
+
+def _key_in(given: str) -> str:
+    try:
+        key = Path(given).read_text("utf-8-sig") if os.path.exists(given) else given
+        fingerprint(key)
+    except (OSError, ValueError) as error:
+        raise argparse.ArgumentTypeError(str(error)) from error
+    return key
+
+
+def _count(given: str) -> int:
+    if not re.fullmatch(r"[1-9][0-9]*", given):
+        raise argparse.ArgumentTypeError("it takes a number above 0")
+    return int(given)
+
+
+def _parse(arguments: Sequence[str] | None) -> argparse.Namespace:
+    program = argparse.ArgumentParser(prog="jurat", allow_abbrev=False)
+    summary = "Check that a signer you trust vouches for files"
+    parser = program.add_subparsers(required=True, metavar="verify").add_parser(
+        "verify",
+        help=summary,
+        description=summary,
+        epilog="The exit code is 0 if all files are trusted, 3 if one can't be checked, and otherwise 1.",
+        allow_abbrev=False,
+    )
+    add = parser.add_argument
+    add("files", metavar="FILE", nargs="+")
+    add("--attestor", metavar="VKEY", type=_key_in, action="append", help="Trust this vkey, or the one in this file")
+    add("--federation", metavar="ID", action="append", help="Trust the attestors of this federation")
+    add("--at-least", metavar="N", type=_count, default=1, help="Demand that this many trusted authors vouch")
+    add("--strict", action="store_true", help="Also demand that each file has its signed name")
+    add("--type", metavar="URI", help="Demand a statement of this predicate type, in place of a plain one")
+    add("--receipt", metavar="FILE", help="The receipt, if it is not in FILE.jurat")
+    add("--network", metavar="ID", help="Require this network id, in hex; a URL needs it")
+    add("--online", action="store_true", help="Also ask about files without a receipt; the node learns their digests")
+    add("--node", metavar="URL", help="Like --online, with this node")
+    add("--offline", action="store_true", help="Send nothing, and so miss withdrawals, findings and thefts")
+    add = parser.add_mutually_exclusive_group().add_argument
+    add("-c", "--council", metavar="SOURCE", help="The council's history: a file, or a node's URL, which is then asked")
+    add("-p", "--policy", metavar="FILE", help="The council's policy, in place of its history")
+
+    flags = program.parse_args(arguments)
+    if not flags.attestor and not flags.federation:
+        parser.error("say whom you trust: --attestor VKEY, or --federation ID")
+    if not (flags.council or flags.policy) or (_is_url(flags.council) and not flags.network):
+        parser.error("say which log you trust: --council FILE, or --council URL with --network ID")
+    flags.online = flags.online or bool(flags.node)
+    flags.node = flags.node or (flags.council if _is_url(flags.council) else None)
+    if flags.offline and flags.node:
+        parser.error("--offline can't be used with a URL")
+    if flags.online and not flags.node:
+        parser.error("--online needs a node: give --node URL")
+    if flags.receipt and len(flags.files) > 1:
+        parser.error("--receipt takes one file")
+    return flags
+
+
+def _anchor_of(flags: argparse.Namespace) -> Anchor:
+    """A history proves itself to whoever knows the network's id, so any node can supply it."""
+    source = flags.council or flags.policy
+    history = Source(source).request("api/v1/council", None).success() if _is_url(flags.council) else source
+    return read_anchor(history, network=flags.network)
+
+
+def _check(path: str, flags: argparse.Namespace, anchor: Anchor) -> tuple[int, str]:
+    """A file's exit code, and the words for it."""
+    try:
+        if os.path.isdir(path):
+            return UNCHECKED, "unchecked: this command checks only files"
+        beside = (Evidence(each.place, each.manifest) for each in Sidecars(path).receipts())
+        evidence = [Evidence(flags.receipt)] if flags.receipt else list(beside)
+        if not evidence and not flags.online:
+            return UNCHECKED, "unchecked: it has no receipt; add --online to ask the log"
+        statement = trusted(
+            Digest(digest(path)),
+            evidence,
+            anchor,
+            attestors=flags.attestor,
+            federations=flags.federation,
+            at_least=flags.at_least,
+            type=flags.type,
+            name=os.path.basename(path) if flags.strict else None,
+            node=flags.node,
+        )
+    except NotTrusted as refusal:
+        words: list[str | None] = [str(refusal)]
+        if account := refusal.account:
+            words += [withdrawal.reason for author in account.authors for withdrawal in author.withdrawals]
+            words += [each.finding for each in account.findings]
+        return UNCHECKED if refusal.outcome == "unchecked" else NOT_TRUSTED, "; ".join(filter(None, words))
+    except (Failure, OSError, ValueError) as error:
+        return UNCHECKED, f"unchecked: {error}"
+
+    date = f", logged no later than {statement.no_later_than}" if statement.no_later_than else ""
+    scope = "" if flags.node else "; offline, so withdrawals, findings and thefts are not checked"
+    return TRUSTED, f"trusted: signed by {statement.attestor}{date}{scope}"
+
+
+def main(arguments: Sequence[str] | None = None) -> int:
+    flags = _parse(arguments)
+    try:
+        anchor = _anchor_of(flags)
+    except (Failure, OSError, ValueError) as error:
+        print(_printable(f"jurat: {error}"), file=sys.stderr)
+        return UNCHECKED
+
+    codes = []
+    for path in flags.files:
+        code, words = _check(path, flags, anchor)
+        print(_printable(f"{path}: {words}"))
+        codes.append(code)
+    return NOT_TRUSTED if NOT_TRUSTED in codes else max(codes)
+
+
+if __name__ == "__main__":
+    sys.exit(main())
