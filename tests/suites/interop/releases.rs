@@ -140,6 +140,7 @@ fn the_release_guide_works() {
     guide.follow("Admit a rebuilder");
     guide.follow("Verify two of three");
 
+    assert!(guide.follow("Check that nothing else was signed").contains("nothing stands"));
     guide.follow("Withdraw (yank) a release");
     let verify = "jurat verify dist/app-1.4.zip --attestor release.pub";
     let scripts = [
