@@ -61,8 +61,11 @@ fn a_key_counts_until_its_end_and_cannot_escape_it() {
     }
     enrol(&in_millis(30 * DAY)).success();
     ask(&log, "attest early --key ci.key").success();
-    let verify = |flags: &str| log.run(&format!("verify early --federation fed:node-1 {LOG} {flags}")).code;
-    assert_eq!([verify(""), verify("--replay")], [Some(0); 2]);
+    let verify = |source: &str| {
+        log.run(&format!("verify early --federation fed:node-1 -c council/genesis.json {source} {{node}}"))
+            .code
+    };
+    assert_eq!([verify("--node"), verify("--registry")], [Some(0); 2]);
 
     let rotation = "federation rotate-key ci.pub next.pub --as fed:node-1 --key ci.key --key next.key";
     assert_eq!(ask(&log, rotation).code, Some(1));
@@ -77,7 +80,7 @@ fn a_key_counts_until_its_end_and_cannot_escape_it() {
         log.write(&format!("late-{attempts}"), attempts.to_string());
         ask(&log, &format!("attest late-{attempts} --key ci.key")).code == Some(1)
     });
-    assert_eq!([verify(""), verify("--replay")], [Some(0); 2]);
+    assert_eq!([verify("--node"), verify("--registry")], [Some(0); 2]);
 }
 
 #[test]

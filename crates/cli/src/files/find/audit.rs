@@ -33,13 +33,14 @@ pub(super) fn run(
         output.complain(&format!("the list stops at the newest {count}; raise --limit for more"));
     }
     match (arguments.expect.as_deref().map(names::shown), count) {
-        (Some(list), 1..) => Err(Failure::False(format!(
-            "statements that stand for {watched}, and that {list} lacks: {count}"
-        ))),
         (None, 1..) => Ok(()),
+        // It may be a further statement, or the withdrawal of a listed one.
         _ if has_gap => {
             Err(Failure::Unreachable("a withheld entry may match; search another copy of the log".into()))
         }
+        (Some(list), 1..) => Err(Failure::False(format!(
+            "statements that stand for {watched}, and that {list} lacks: {count}"
+        ))),
         _ if !is_proven => Err(Failure::Unreachable(format!(
             "can't tell what {watched} has signed lately: the log is not proven to be up to date; try another node"
         ))),
