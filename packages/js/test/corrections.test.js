@@ -122,6 +122,14 @@ describe("corrections", { skip }, () => {
     assert.equal((await sign("k", day, { ...sizes, vouchAgain: true })).status, "stands");
   });
 
+  test("a provenance doesn't let a writer revive a yanked file unasked", async () => {
+    await sign("yanked", day);
+    await sign("yanked", day, { type: "urn:example:provenance" });
+    await retract("yanked", day);
+    await assert.rejects(sign("yanked", night), { check: "withdrawn" });
+    assert.equal((await sign("yanked", day, { vouchAgain: true })).status, "stands");
+  });
+
   test("a routine run doesn't bring back a caption whose correction added a size", async () => {
     const monday = await publish("h", "Sunday", ["h 640"]);
     await sign("h", night, { caption: "Saturday", photo, renditions: [{ file: "h 500" }] });

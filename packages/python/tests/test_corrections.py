@@ -133,6 +133,13 @@ class Corrections(unittest.TestCase):
         self.assertRaisesRegex(jurat.Failure, "skipped", self.sign, b"k", DAY, **sizes)
         self.assertEqual(self.sign(b"k", DAY, **sizes, vouch_again=True).status, "stands")
 
+    def test_a_provenance_does_not_let_a_writer_revive_a_yanked_file_unasked(self):
+        self.sign(b"yanked", DAY)
+        self.sign(b"yanked", DAY, type="urn:example:provenance")
+        self.retract(b"yanked", DAY)
+        self.assertRaisesRegex(jurat.Failure, "withdrawn", self.sign, b"yanked", NIGHT)
+        self.assertEqual(self.sign(b"yanked", DAY, vouch_again=True).status, "stands")
+
     def test_a_routine_run_does_not_bring_back_a_caption_whose_correction_added_a_size(self):
         monday = self.publish(b"h", "Sunday", b"h 640")
         self.sign(b"h", NIGHT, caption="Saturday", photo=PHOTO, renditions=[jurat.Rendition(b"h 500")])
