@@ -195,6 +195,23 @@ test("a statement from before the key's enrolment is not shown as its organisati
   assert.equal(await page.locator("#attested-result .good").count(), 0);
 });
 
+test("a refusal keeps its cause when the node's advice names a flag", async () => {
+  council.makeKey("visitor", "visitor");
+  await desk.useKey("visitor");
+  for (const [freeText, cause] of Object.entries({
+    no: /accepts no free text/,
+    yes: /larger than .* daily allowance/,
+  })) {
+    const terms = `--writers limited --allowance strangers=1KiB --free-text ${freeText}`;
+    council.submit(`proposal create ${terms} --description Terms --key council`);
+    await desk.choose(...write("letter.txt"));
+    await page.getByLabel("Caption").fill("word ".repeat(400));
+    await press("Attest 1 file");
+    assert.match(await result(), cause);
+    assert.doesNotMatch(await result(), / --|no reason/);
+  }
+});
+
 test("a retired key, an unenrolled one and a lost network each get their own advice on the first screen", async () => {
   council.makeKey("stranger", "stranger");
   council.submit("federation retire-key late.pub --as fed:post --key admin.key");

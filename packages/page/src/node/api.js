@@ -14,11 +14,16 @@ export class Declined extends Error {
   }
 }
 
-/** Drops the parts of a message that are meant for programs and terminals. @param {string} message */
+/** A flag, a route, a command or a package's option. */
+const FOR_PROGRAMS = /(^|[\s('`])(--\w|\/\w|jurat \w|the option )/;
+
+/** Drops the parts of a message that are meant for programs and terminals, but keeps the cause before them. @param {string} message */
 export const forVisitors = (message) =>
   message
+    .replace(/ \([^()]*\)/g, (aside) => (FOR_PROGRAMS.test(aside) ? "" : aside))
     .split(/; |\n| {4,}/)
-    .filter((part) => part && !/(^|[\s('`])(--\w|\/\w|jurat \w|the option )/.test(part))
+    .map((part) => part.split(": ").filter((clause) => !FOR_PROGRAMS.test(clause)).join(": "))
+    .filter(Boolean)
     .join("; ");
 
 /** Returns an answer's JSON. An error has the node's own explanation. @param {string} path @param {AbortSignal} [signal] */
