@@ -94,8 +94,10 @@ export class Forgeries {
           if (forgery.end && alone.doubt === "stale") Forgeries.reached.add(`${kind} at a change is stale`);
           continue;
         }
-        if (theft.isLast || forgery.end) blame("alone", alone);
-        Forgeries.reached.add(`a lone forger misdates a statement in ${kind}`);
+        // A lone node may show the log as it was a moment ago, if present members have dated that.
+        const wasTrue = !stage.isSolo && forgery.end === stage.changes.at(-1);
+        if (forgery.end ? !wasTrue : theft.isLast) blame("alone", alone);
+        if (!forgery.end) Forgeries.reached.add(`a lone forger misdates a statement in ${kind}`);
 
         const isFirst = dice.chance(0.8);
         const both = await ask.call(reader, source, isFirst ? [forger.url, stage.url] : [stage.url, forger.url]);

@@ -30,7 +30,7 @@ import { Week } from "./week.js";
 const DEFAULT_SEEDS = [3, 4, 7, 12, 25, 26, 41, 95, 153];
 const DEFAULT_THEFTS = [26, 8, 58, 96, 224];
 /** Thefts at a log that changes its keys: a solo log for an odd seed, and a council for an even one. */
-const DEFAULT_CHANGES = [26, 53, 743];
+const DEFAULT_CHANGES = [26, 49, 743];
 /** From this number on, any seed is very likely to reach everything. */
 const MANY_STORIES = 200;
 const MAX_WEEKS = 30;
