@@ -348,6 +348,18 @@ fn attesting_again_after_a_lossy_restore_keeps_the_dead_receipt_as_evidence() {
     fs::write(at("council/node-1/new-copy"), "").unwrap();
     start(&solo, 0);
 
+    // A writer who names the log's signers must first accept that its receipts prove more entries.
+    let as_writer = |line: &str| {
+        let mut writer = jurat_tests::command();
+        writer.env("JURAT_CONFIG", at("writer/config.toml")).env("XDG_STATE_HOME", at("writer"));
+        writer.args(line.split_whitespace()).current_dir(solo.dir());
+        jurat_tests::finish(writer)
+    };
+    let refused =
+        as_writer(&format!("attest noon --key ana.key --node {} --policy council/policy", solo.url(0)));
+    assert!(refused.code == Some(3) && refused.stderr.contains("use URL --accept-loss"), "{refused:?}");
+    as_writer(&format!("use {} --accept-loss", solo.url(0))).success();
+
     // The restoration has taken one index, so "noon" gets its old one again. Other statements follow: one while
     // the log is shorter than its dead receipt says, and one that only the node can tell from it.
     for (file, flags) in [
@@ -361,10 +373,10 @@ fn attesting_again_after_a_lossy_restore_keeps_the_dead_receipt_as_evidence() {
         let dead = fs::read(at(&format!("{file}.jurat"))).unwrap();
         let evidence = format!(".{file}.jurat.{}.fork", &Digest::of(&dead).to_string()[..8]);
 
-        assert!(run(&solo, &again).success().stderr.contains(&evidence));
+        assert!(as_writer(&again).success().stderr.contains(&evidence));
         run(&solo, &verify).success();
         assert_ne!(run(&solo, &format!("{verify} --receipt {evidence}")).code, Some(0));
-        assert!(!run(&solo, &again).success().stderr.contains("evidence"));
+        assert!(!as_writer(&again).success().stderr.contains("evidence"));
         assert_eq!(fs::read(at(&evidence)).unwrap(), dead);
     }
     run(&solo, &format!("attest night --caption new --key ana.key --node {}", solo.url(0))).success();

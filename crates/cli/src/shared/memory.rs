@@ -28,6 +28,8 @@ use crate::{
 
 /// The file for an anchor that is a history alone.
 const COUNCIL_FILE: &str = "council.json";
+/// The file with the last accepted loss, which outranks the earlier checkpoints in all others.
+const LOSS_FILE: &str = "loss.json";
 /// Maximum size of a file, in bytes. JSON's escapes lengthen a checkpoint.
 const MAX_BYTES: usize = 2 * MAX_NOTE_BYTES;
 
@@ -49,6 +51,7 @@ impl Memories {
         let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let loaded = all.entry(folder.join(name_for(&anchor))).or_insert_with_key(|file| {
             let memory = read(file);
+            memory.merge(&read(&folder.join(LOSS_FILE)));
             Loaded { before: memory.to_string(), memory }
         });
         anchor.with_memory(&loaded.memory)
@@ -61,7 +64,7 @@ impl Memories {
                 continue;
             }
             let _ = update(file, |stored| {
-                // Another command may have seen more meanwhile, or have accepted a loss.
+                // Another command may have seen more meanwhile.
                 if stored.to_string() != *before {
                     memory.merge(&stored);
                 }
@@ -71,25 +74,21 @@ impl Memories {
     }
 }
 
-/// Accepts that a pinned log has lost entries, under each policy by which it was read.
+/// Accepts that a pinned log has lost entries, under whichever policy it is read.
 pub(crate) fn accept_loss(pin: &Pin) -> Result<(), Failure> {
-    let anchor = pin.anchor(Demand::Required)?.ok_or_else(|| {
-        Failure::Usage("--accept-loss applies to a pinned log: name a node's URL too".into())
-    })?;
+    if pin.anchor(Demand::Required)?.is_none() {
+        return Err(Failure::Usage("--accept-loss applies to a pinned log: name a node's URL too".into()));
+    }
     let folder = folder_of(pin).ok_or_else(|| {
         Failure::Usage("there is no home directory: name a folder with XDG_STATE_HOME".into())
     })?;
 
-    let mut all: Vec<_> = fs::read_dir(&folder).into_iter().flatten().flatten().map(|it| it.path()).collect();
-    all.retain(|file| file.extension().is_some_and(|extension| extension == "json"));
-    all.extend([folder.join(COUNCIL_FILE), folder.join(name_for(&anchor))]);
-    all.sort();
-    all.dedup();
-    all.iter().try_for_each(|file| {
-        update(file, |stored| {
-            stored.accept_loss(SystemTime::now());
-            stored
-        })
+    update(&folder.join(LOSS_FILE), |loss| {
+        for entry in fs::read_dir(&folder).into_iter().flatten().flatten() {
+            loss.merge(&read(&entry.path()));
+        }
+        loss.accept_loss(SystemTime::now());
+        loss
     })
 }
 
