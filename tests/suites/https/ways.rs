@@ -169,6 +169,19 @@ fn commands_get_past_busy_dead_and_moved_nodes() {
 }
 
 #[test]
+fn a_source_from_a_browser_is_listed_and_can_be_removed_before_the_first_sync() {
+    let council = council();
+    let copied = format!("{}/#check", council.url(0));
+    run(&council, &format!("mirror add mirror {copied} {} -p POLICY", council.url(1))).success();
+    let count = || run(&council, "peer list mirror --json").success().json_lines().len();
+    assert_eq!(count(), 2);
+
+    run(&council, &format!("peer remove mirror {copied}")).success();
+    assert_eq!(count(), 1);
+    assert_eq!(run(&council, &format!("peer remove mirror {copied}")).code, Some(1));
+}
+
+#[test]
 fn a_proxy_carries_everything_or_the_command_fails() {
     let council = council();
     let node = council.members()[0].http;

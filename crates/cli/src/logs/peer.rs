@@ -216,7 +216,8 @@ fn chosen(arguments: &LogArguments) -> Result<(MirrorDir, MirroredLog), Failure>
 
 fn parsed(text: &str) -> Result<Address, Failure> {
     let text = without_passwords(text);
-    text.parse().map_err(|error| Failure::Usage(format!("{text:?}: {error}")))
+    text.parse()
+        .or_else(|error| Peers::address_of(&text).ok_or_else(|| Failure::Usage(format!("{text:?}: {error}"))))
 }
 
 /// Returns true if a log can be read at such an address.
@@ -301,28 +302,21 @@ fn replace_source(
 fn remove(arguments: &RemoveArguments, output: Output) -> Result<(), Failure> {
     let (dir, log) = chosen(&arguments.log)?;
     let key = PeerKey { bucket: arguments.bucket.into(), address: parsed(&arguments.address)? };
+    // Before the first sync, a source has no record among the peers.
+    let mut was_source = false;
     if key.bucket == Bucket::Sync {
         let without = replace_source(&log, &key.address, None)?;
+        was_source = without.sources().len() < log.sources().len();
         dir.put_sources(&without).map_err(Failure::unreachable)?;
     }
     let peers = Peers { dir: &dir, log: &log };
-    match peers.change(|peers| Ok(peers.remove(&key))).map_err(failed)? {
-        Some(_) => {
-            output.say(&format!(
-                "{} is no longer a {} peer of {}",
-                key.address,
-                name(key.bucket),
-                log.origin()
-            ));
-            Ok(())
-        }
-        None => Err(Failure::False(format!(
-            "{} is not a {} peer of {}",
-            key.address,
-            name(key.bucket),
-            log.origin()
-        ))),
+    let had_record = peers.change(|peers| Ok(peers.remove(&key))).map_err(failed)?.is_some();
+    let role = format!("a {} peer of {}", name(key.bucket), log.origin());
+    if !had_record && !was_source {
+        return Err(Failure::False(format!("{} is not {role}", key.address)));
     }
+    output.say(&format!("{} is no longer {role}", key.address));
+    Ok(())
 }
 
 fn list(arguments: &LogArguments, output: Output) -> Result<(), Failure> {

@@ -4,7 +4,7 @@
 
 use std::{path::PathBuf, thread::sleep, time::Duration};
 
-use jurat_client::internal::without_passwords;
+use jurat_client::internal::{base_url, without_passwords};
 use jurat_engine::unix_millis;
 use jurat_gossip::{
     Address, Bucket, Failure, PeerFileError, PeerKey, PeerStore, PeersFull, Role, Source, SourceState,
@@ -59,7 +59,9 @@ impl Peers<'_> {
     #[doc(hidden)]
     #[must_use]
     pub fn address_of(source: &str) -> Option<Address> {
-        without_passwords(source).parse().ok()
+        let source = without_passwords(source);
+        // Addresses have one spelling, but a source may have been copied from a browser.
+        source.parse().or_else(|_| base_url(&source).parse()).ok()
     }
 
     /// Reads all known peers.
