@@ -24,8 +24,12 @@ const KNOWN = {
 
 const MAX_QUOTED_CHARACTERS = 200;
 
-/** A message may be printed, so it has no control characters. @param {string | null} text */
-export const quoted = (text) => (text ?? "").slice(0, MAX_QUOTED_CHARACTERS).replace(/\p{C}/gu, " ");
+/**
+ * A message may be printed, so it has no control characters. Persian, Indic scripts and emoji keep their joiners.
+ * @param {string | null} text
+ */
+export const quoted = (text, limit = MAX_QUOTED_CHARACTERS) =>
+  (text ?? "").slice(0, limit).replace(/(?!\p{Join_Control})\p{C}/gu, " ");
 
 /** @param {string} message */
 export const warn = (message) => console.warn(`jurat: ${message}`);

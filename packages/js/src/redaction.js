@@ -2,6 +2,7 @@
 
 import { concat, fromUtf8, hash, hex, parseHexHash } from "./bytes.js";
 import { fingerprint } from "./identity.js";
+import { quoted } from "./options.js";
 import { Reader } from "./reader.js";
 import { unusable } from "./source.js";
 
@@ -51,7 +52,7 @@ export function provingLeaf({ index, isWithheld, leaf, tombstone, cause }) {
 
 /** @param {bigint} index @param {string} text @returns {api.Redacted} */
 function withheld(index, text) {
-  const reason = `withheld: ${text.slice(0, MAX_REASON_CHARACTERS).replace(/\p{C}/gu, " ")}`;
+  const reason = `withheld: ${quoted(text, MAX_REASON_CHARACTERS)}`;
   return { index: Number(index), decision: null, reason, fingerprint: null };
 }
 

@@ -4,6 +4,7 @@ import { send } from "#http";
 import { fromUtf8 } from "./bytes.js";
 import { Unreachable, Unreadable, unusable } from "./failure.js";
 import { fieldsOf, parseJson, textOf } from "./json.js";
+import { quoted } from "./options.js";
 
 /** A node waits up to 30 seconds for a receipt. */
 const TIMEOUT_MS = 45_000;
@@ -131,7 +132,7 @@ export function failureOf({ status, headers, body }, refusals = []) {
 }
 
 /** @param {unknown} text */
-const printable = (text) => textOf(text).slice(0, MAX_DETAIL_CHARACTERS).replace(/\p{C}/gu, " ");
+const printable = (text) => quoted(textOf(text), MAX_DETAIL_CHARACTERS);
 
 /** Returns the seconds that a response asks for, as a number or a date (RFC 9110, section 10.2.3). @param {Headers} headers */
 function retryAfterIn(headers) {

@@ -84,6 +84,13 @@ describe("with a node", { skip }, () => {
     assert.match(describePolicy(relabelled).witnesses[0], /^\ufeff/);
   });
 
+  test("a reason keeps its joiners, and reverses no line", async (t) => {
+    const { index } = readReceipt(Buffer.from(await signed("joined")));
+    log.run(`log withhold log ${index} --reason می\u200cشود\u202e!`);
+    t.after(() => log.run(`log withhold log ${index} --undo`));
+    assert.equal((await find("joined", log.url, log.anchor)).redacted[0].reason, "withheld: می\u200cشود !");
+  });
+
   test("a withheld entry is not absent, and its neighbour is found", async (t) => {
     const { index } = readReceipt(Buffer.from(await signed("withheld")));
     await signed("neighbour");
