@@ -8,10 +8,10 @@ import { isOutage, refusalIn, reportOf } from "./failure.js";
 import { fingerprintOf, Pins } from "./identity.js";
 import { fieldsOf, parseJson } from "./json.js";
 import { entryAt, Listing, MAX_LISTED_ENTRIES, onlyIndexIn, provenStanding } from "./lookup.js";
+import { applyLoose, gapsInLoose } from "./loose.js";
 import { MANIFEST_TYPE } from "./manifest.js";
 import { natureOf } from "./nature.js";
 import { decide, decidingAmong, isStale, QUESTIONS, stands } from "./outcome.js";
-import { applyPacked, gapsInPack } from "./packed.js";
 import { digestsOfPhoto } from "./photo.js";
 import { UNPROVEN } from "./proof.js";
 import { readReceipt } from "./receipt.js";
@@ -28,7 +28,7 @@ import { withYanks } from "./yank.js";
 /** @import * as api from "./index.js" */
 /** @import { Entry, Lookup, Search } from "./lookup.js" */
 /** @import { Statement } from "./outcome.js" */
-/** @import { Pack } from "./packed.js" */
+/** @import { Loose } from "./loose.js" */
 /** @import { Attestation } from "./statement.js" */
 
 /**
@@ -37,7 +37,7 @@ import { withYanks } from "./yank.js";
  * @property {string | null} [sha256] The file's digest. A folder has none.
  * @property {boolean} [isPrivate] Whether a private manifest without a receipt may list the file.
  * @property {string[]} [unread] The digests of manifests that list the file, and whose entries are erased or withheld.
- * @property {Pack} [pack]
+ * @property {Loose} [loose]
  */
 /**
  * @typedef {object} Extras
@@ -54,7 +54,7 @@ export async function inquire(evidence, lookup, options, scope) {
   const inquiry = new Inquiry(evidence, options, scope);
   if (lookup) await inquiry.ask(lookup);
   else inquiry.takeBatchesAtHand();
-  if (evidence.pack) inquiry.unpack(evidence.pack);
+  if (evidence.loose) inquiry.addLoose(evidence.loose);
   return inquiry.conclude();
 }
 
@@ -159,8 +159,8 @@ class Inquiry {
 
   /** Without a log to compare them with, the receipts at hand are its history. */
   takeBatchesAtHand() {
-    const { claims, pack } = this.evidence;
-    for (const claim of [...claims.filter(isGenuine), ...(pack?.photos ?? []), ...(pack?.findings ?? [])]) {
+    const { claims, loose } = this.evidence;
+    for (const claim of [...claims.filter(isGenuine), ...(loose?.photos ?? []), ...(loose?.findings ?? [])]) {
       this.batches.note(claim);
     }
   }
@@ -378,23 +378,23 @@ class Inquiry {
     if (isFirst && (finding || hasCaption || endorsed)) this.deferred.push({ search, index, key, listing });
   }
 
-  /** @param {Pack} pack */
-  unpack(pack) {
-    this.claims = this.claims.map((claim) => (isGenuine(claim) ? applyPacked(claim, pack) : claim));
+  /** @param {Loose} loose */
+  addLoose(loose) {
+    this.claims = this.claims.map((claim) => (isGenuine(claim) ? applyLoose(claim, loose) : claim));
     this.findOriginals();
-    for (const photo of pack.photos ?? []) {
+    for (const photo of loose.photos ?? []) {
       const { id, index, attestation } = photo.signed;
-      if (this.isFar(attestation) && this.matters(attestation, index)) this.far.set(id, applyPacked(photo, pack));
+      if (this.isFar(attestation) && this.matters(attestation, index)) this.far.set(id, applyLoose(photo, loose));
     }
 
     const sizes = new Set(this.otherSizes());
-    for (const finding of pack.findings ?? []) {
+    for (const finding of loose.findings ?? []) {
       const { subjects } = finding.signed.attestation.statement;
-      if (subjects.some(({ sha256 }) => sizes.has(sha256 ?? ""))) this.claims.push(applyPacked(finding, pack));
+      if (subjects.some(({ sha256 }) => sizes.has(sha256 ?? ""))) this.claims.push(applyLoose(finding, loose));
     }
 
     for (const sha256 of [this.evidence.sha256, ...sizes]) {
-      const { isWithheld, erased } = gapsInPack(pack, sha256, this.list);
+      const { isWithheld, erased } = gapsInLoose(loose, sha256, this.list);
       if (isWithheld) this.doubts.push("incomplete");
       this.erased.push(...erased);
     }

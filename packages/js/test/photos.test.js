@@ -48,9 +48,9 @@ describe("photos", { skip }, () => {
     assert.ok((await find("a small", log.url, log.anchor, pins)).complete);
 
     const claim = (file, { receipt }) => checkFile(file, { receipt }, readAnchor(log.anchor), pins);
-    const pack = { withdrawals: [], standIns: [], findings: [await claim("a", finding)] };
-    const packed = { claims: [await claim("a small", first)], sha256: await digest("a small"), pack };
-    assert.equal((await inquire(packed, null, pins)).outcome, "disputed");
+    const loose = { withdrawals: [], standIns: [], findings: [await claim("a", finding)] };
+    const atHand = { claims: [await claim("a small", first)], sha256: await digest("a small"), loose };
+    assert.equal((await inquire(atHand, null, pins)).outcome, "disputed");
 
     await withdraw(first.receipt, "wrong size", desk, log.url, log.anchor);
     assert.deepEqual(await outcomes("a small"), ["unchecked"]);

@@ -20,7 +20,7 @@ import { withOwnLastWord } from "./stranger.js";
 /** @import { Demands } from "jurat" */
 /** @import { Claim } from "../../../js/src/claim.js" */
 /** @import { Lookup } from "../../../js/src/lookup.js" */
-/** @import { Pack } from "../../../js/src/packed.js" */
+/** @import { Loose } from "../../../js/src/loose.js" */
 /** @import { Task } from "../files.js" */
 /** @import { Result } from "../headline.js" */
 /** @import { Evidence, Match } from "./matching.js" */
@@ -37,7 +37,7 @@ const news = new BadNews();
  * about the files against which they have had news.
  */
 export async function checkAll(chosen, task, { signal, sources, asksLog }) {
-  const bags = bagsAmong(chosen.filter(({ isLeftOver }) => !isLeftOver));
+  const bags = bagsAmong(chosen);
   /** @param {{ path: string }} file */
   const isPacked = ({ path }) => bags.some((bag) => path.startsWith(bag.path));
   const unread = chosen.filter((one) => one.sha256 === undefined && (!one.receipt || isPacked(one)));
@@ -53,7 +53,7 @@ export async function checkAll(chosen, task, { signal, sources, asksLog }) {
   if (matches.length === 1 && matches[0].evidence.length === 0 && orphans.length === 1 && standIns.length === 0) {
     matches[0].evidence = orphans.splice(0);
   }
-  const pack = {
+  const loose = {
     standIns,
     withdrawals: await withdrawalsIn(receipts),
     findings: await genuineAmong(receipts.filter(({ isFinding }) => isFinding)),
@@ -72,7 +72,7 @@ export async function checkAll(chosen, task, { signal, sources, asksLog }) {
     await task.step(signal, "progress.checking", results.length, matches.length);
     const demands = { ...pins(asked.has(one)), signal, name: one.path };
     /** @param {Lookup | null} lookup */
-    const question = (lookup) => checkMatch(one, { pack, isPrivate: isPrivate(one) }, lookup, demands);
+    const question = (lookup) => checkMatch(one, { loose, isPrivate: isPrivate(one) }, lookup, demands);
     const answer = await (sources && asked.has(one) ? sources.ask(question) : question(null));
     const result = answer && asked.has(one) ? news.note(one, answer) : answer;
     if (result) results.push({ ...result, picture: one.sha256 ? pictures.get(one.sha256) : undefined });
@@ -95,7 +95,7 @@ export async function checkAll(chosen, task, { signal, sources, asksLog }) {
   const packed = await checkPacks(bags, {
     task,
     signal,
-    loose: pack,
+    loose,
     sourcesFor: (file) => (asksLog || news.concerns(file) ? sources : undefined),
     claimsFor: (path, options) => furtherClaims(further.get(path), options),
   });
@@ -157,7 +157,7 @@ async function genuineAmong(receipts) {
 
 /**
  * @param {Match} match
- * @param {{ pack: Pack, isPrivate: boolean }} context
+ * @param {{ loose: Loose, isPrivate: boolean }} context
  * @param {Lookup | null} lookup
  * @param {Demands} options
  * @returns {Promise<Result | null>} Nothing for a subfolder that the verdicts on its files describe.

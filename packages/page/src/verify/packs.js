@@ -33,7 +33,7 @@ import { withOwnLastWord } from "./stranger.js";
  * @property {AbortSignal} signal
  * @property {(content: Content) => Sources | undefined} sourcesFor Those that are asked about a file, if any.
  * @property {(path: string, options: Options) => Promise<Claim[]>} claimsFor Checks a file's receipts from outside the pack.
- * @property {Evidence["pack"]} loose What such receipts add.
+ * @property {Evidence["loose"]} loose What such receipts add.
  */
 /** @typedef {Result & Content & { isAsked?: boolean }} Packed */
 
@@ -103,7 +103,7 @@ export class Pack {
     const path = this.bag.data + FILES + packed.name;
     const options = { ...pins(true), signal, name: path };
     const own = await evidenceOf(packed, this.recording, lookup, options);
-    const evidence = { ...own, claims: [...own.claims, ...(await claimsFor(path, options))], pack: loose };
+    const evidence = { ...own, claims: [...own.claims, ...(await claimsFor(path, options))], loose };
     const found = await inquireWithObjections(evidence, lookup, options);
     return { path, ...found, ruling: await withOwnLastWord(found.ruling, evidence, lookup, options) };
   }

@@ -11,7 +11,7 @@ import { BLANK, withWithdrawal } from "./withdrawal.js";
 
 /** @typedef {NonNullable<ReturnType<typeof import("./redaction.js").readStandIn>>} StandIn */
 /**
- * @typedef {object} Pack
+ * @typedef {object} Loose
  * @property {{ sha256: string, verdict: Valid }[]} withdrawals The verified withdrawals, each with its subject.
  * @property {Genuine[]} [findings] The verified findings. One about any file of a photo disputes them all.
  * @property {Genuine[]} [photos] Verified photo statements, which may link the file to further sizes.
@@ -20,8 +20,8 @@ import { BLANK, withWithdrawal } from "./withdrawal.js";
 
 const OTHER_KEY = "another key has signed a withdrawal, and only the log can tell whether it had the right";
 
-/** @param {Genuine} claim @param {Pack} pack @returns {Genuine} */
-export function applyPacked(claim, { withdrawals, standIns }) {
+/** @param {Genuine} claim @param {Loose} loose @returns {Genuine} */
+export function applyLoose(claim, { withdrawals, standIns }) {
   const { withdrawal, fingerprint, attestor_key: standing } = claim.verdict;
   if (withdrawal?.status === "withdrawn") return claim;
 
@@ -49,12 +49,12 @@ export function applyPacked(claim, { withdrawals, standIns }) {
 }
 
 /**
- * Returns the statements about a file that a pack lacks, and that the log's list doesn't cover.
- * @param {Pack} pack
+ * Returns the statements about a file that have only stand-ins, and that the log's list doesn't cover.
+ * @param {Loose} loose
  * @param {string | null} [sha256]
  * @param {List} [list]
  */
-export function gapsInPack({ standIns }, sha256, list) {
+export function gapsInLoose({ standIns }, sha256, list) {
   const covered = list?.complete ? (list.log_size ?? 0) : 0;
   const gaps = standIns.filter(({ index, isAbout }) => sha256 && index >= covered && isAbout(sha256));
   return {
