@@ -69,7 +69,7 @@ pub(super) fn of(pack: &Pack, verdicts: &[Verdict], has_page: bool) -> String {
 }
 
 fn finding(pack: &Pack, Dispute { file, finding, link }: &Dispute<'_>) -> String {
-    let mut text = format!("\n{}: DISPUTED\n", names::shown(file.as_ref()));
+    let mut text = format!("\n{}: DISPUTED\n", names::shown(&pack.root.join(file)));
     if let Some(link) = link {
         text += &line("about", &format!("another size of this photo, according to entry {link}"));
     }
