@@ -161,9 +161,10 @@ for (const [name, pins, good] of [
 test("the summary says what to open, and calls no disputed file valid", () => {
   const summary = String(council.read("whole/whole/data/SUMMARY.txt"));
   assert.match(summary, /open verify\.html/);
-  assert.match(summary, /^sound\.txt: valid$/m);
-  assert.doesNotMatch(summary, /^(disputed\.txt|small\.png): valid/m);
-  assert.match(summary, /^small\.png: DISPUTED\n +about +another size(.*\n)+? +FINDING +Staged$/m);
+  assert.match(summary, /^files\/sound\.txt: valid$/m);
+  assert.doesNotMatch(summary, /(disputed\.txt|small\.png): valid/);
+  assert.match(summary, /^files\/small\.png: signed, but DISPUTED$/m);
+  assert.match(summary, /^files\/small\.png: DISPUTED\n +about +another size(.*\n)+? +FINDING +Staged$/m);
 });
 
 test("what an archive or a file manager adds spoils no pack", async () => {
@@ -207,6 +208,19 @@ test("the log brings a pack up to date, and a silent one takes no bad news away"
   await choose(page, "early");
   assert.deepEqual(await outcomesOn(page), { "sound.txt": "trusted", "stolen.txt": "trusted" });
   assert.deepEqual(await ask(), { "sound.txt": "trusted", "stolen.txt": "stolen" });
+});
+
+test("a pack's receipts don't stay behind for the next file", async () => {
+  await choose(pages.publisher, "whole");
+  await pages.publisher.getByLabel("Choose files").setInputFiles(council.path("stolen.txt"));
+  await pages.publisher.getByText("No receipt for this file").waitFor();
+});
+
+test("a page of another log refuses the pack, and doesn't call it damaged", async () => {
+  council.run("council new other --origin log.example/other");
+  const { page } = await open(browser, council.page("--attestor day.pub", "other/council.json"));
+  await choose(page, "whole");
+  await expectVerdict(page, "bad", /doesn't know this record/);
 });
 
 test("a page that is newer than a pack adds the thefts that it knows", async () => {

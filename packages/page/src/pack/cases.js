@@ -50,7 +50,7 @@ function ownersOf({ name }) {
 const hasName = ({ signed }, name, content) =>
   signed.attestation.statement.subjects.some(({ sha256, name: plain, nameHash }) => {
     if (!sha256 || sha256 !== (content ?? sha256)) return false;
-    return plain === null ? nameHash === hashOfName(sha256, name) : baseName(plain) === baseName(name);
+    return plain === null ? nameHash && nameHash === hashOfName(sha256, name) : baseName(plain) === baseName(name);
   });
 
 /** Returns the cases of a pack: its folders, and then its files. @param {Recording} recording */
@@ -101,8 +101,9 @@ class Sorter {
   applyManifests() {
     /** @type {Map<string, Listing[]>} */
     const folders = new Map();
+    const present = new Set([...this.files.keys()].flatMap(foldersAbove));
     for (const listing of this.listings()) {
-      const folder = ownersOf(listing).find((owner) => filesBelow(this.recording, `${owner}/`).length > 0);
+      const folder = ownersOf(listing).find((owner) => present.has(owner));
       if (listing.endorsements.length === 0) this.noteUnread(listing);
       else if (folder !== undefined && listing.parsed.summary.folder) append(folders, `${folder}/`, listing);
       else this.applyToFiles(listing);
@@ -185,6 +186,9 @@ function append(lists, key, item) {
 
 /** @param {Listing["parsed"]} manifest */
 const contentsOf = ({ subjects }) => [...new Set(subjects.flatMap(({ sha256 }) => sha256 ?? []))];
+
+/** @param {string} path */
+const foldersAbove = (path) => Array.from(path.matchAll(/\//g), ({ index }) => path.slice(0, index));
 
 /** @param {Recording} recording @param {string} folder */
 const filesBelow = ({ contents }, folder) => [...contents.files].filter(([name]) => name.startsWith(folder));

@@ -1,10 +1,10 @@
 // The proof that a pack has every statement about its files. Its checksums prove nothing, since anyone can write them
 // again; the subject map in a signed checkpoint does.
 
-import { updateAnchor } from "../../../js/src/anchor.js";
+import { readAnchor, updateAnchor } from "../../../js/src/anchor.js";
 import { equal, hash, hex, parseHexHash, utf8 } from "../../../js/src/bytes.js";
 import { checkFile } from "../../../js/src/claim.js";
-import { Failure, Unreadable } from "../../../js/src/failure.js";
+import { Failure, reportOf, Unreadable, Unrelated } from "../../../js/src/failure.js";
 import { digestsOfPhoto } from "../../../js/src/photo.js";
 import { checkSavedProof } from "../../../js/src/proof.js";
 import { readReceipt } from "../../../js/src/receipt.js";
@@ -41,6 +41,17 @@ function reading(part, read) {
   }
 }
 
+/** @param {Contents} contents */
+function historyIn({ history }) {
+  try {
+    const offered = readAnchor(history);
+    if (offered.history) return offered;
+  } catch (error) {
+    reportOf(error);
+  }
+  throw damaged(`its ${HISTORY} is missing or not valid`);
+}
+
 /** All statements about the files of a pack, and all withdrawals of these, at one checkpoint. */
 export class Recording {
   /** The entries whose receipts hold. @type {Map<bigint, Genuine>} */
@@ -59,9 +70,12 @@ export class Recording {
   /** Verifies the checkpoint as of which a pack claims to be complete. @param {Contents} contents @param {Anchor} anchor */
   constructor(contents, anchor) {
     this.contents = contents;
-    if (contents.history.length === 0) throw damaged(`it has no ${HISTORY}`);
+    const offered = historyIn(contents);
+    if (anchor.history && anchor.network !== offered.network) {
+      throw new Unrelated("log-signature", "the pack belongs to another network");
+    }
     // The pack's history can only continue the reader's, by steps that the reader's council signed.
-    this.anchor = anchor.history ? updateAnchor(anchor, contents.history) : anchor;
+    this.anchor = anchor.history ? updateAnchor(anchor, offered) : anchor;
 
     const [first] = [...contents.proofs].sort(([one], [other]) => (one < other ? -1 : 1));
     if (!first) throw damaged("it has no proofs");

@@ -6,9 +6,10 @@ import { readReceipt } from "../../../js/src/receipt.js";
 import { readStandIn } from "../../../js/src/redaction.js";
 import { encodingOf } from "../../../js/src/saved.js";
 import { parseAttestation } from "../../../js/src/statement.js";
+import { bagsAmong } from "../pack/bag.js";
 import { pictureOf } from "../picture.js";
 
-/** @import { StandIn } from "../../../js/src/packed.js" */
+/** @import { StandIn } from "../../../js/src/loose.js" */
 /** @import { Picked } from "../files.js" */
 
 /**
@@ -103,6 +104,8 @@ export function extend(earlier, added) {
   if (!added.some(isDocument) || !earlier.some(isDocument)) return [...kept, ...added];
   if (added.some(({ receipt }) => receipt)) return added;
 
-  const leftOver = kept.filter((chosen) => !isDocument(chosen)).map((chosen) => ({ ...chosen, isLeftOver: true }));
-  return [...leftOver, ...added];
+  // Without the rest of their pack, its receipts would show a file in a better light.
+  const bags = bagsAmong(earlier);
+  const loose = kept.filter((chosen) => !isDocument(chosen) && !bags.some(({ path }) => chosen.path.startsWith(path)));
+  return [...loose.map((chosen) => ({ ...chosen, isLeftOver: true })), ...added];
 }
