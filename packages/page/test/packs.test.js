@@ -216,9 +216,11 @@ test("a pack's receipts don't stay behind for the next file", async () => {
   await pages.publisher.getByText("No receipt for this file").waitFor();
 });
 
-test("a page of another log refuses the pack, and doesn't call it damaged", async () => {
-  council.run("council new other --origin log.example/other");
-  const { page } = await open(browser, council.page("--attestor day.pub", "other/council.json"));
+test("a page of another log refuses the pack, and doesn't call it damaged", async (t) => {
+  const other = new Council();
+  await other.startSolo("log.example/other");
+  t.after(() => other.remove());
+  const { page } = await open(browser, other.page(""));
   await choose(page, "whole");
   await expectVerdict(page, "bad", /doesn't know this record/);
 });
