@@ -205,7 +205,11 @@ fn a_copy_under_another_name_is_found_and_withdrawn() {
         let found = room.run(&format!("find {} {source} {{node}} -n {limit} --json", ana.vkey()));
         let rows = found.success().json_lines();
         assert_eq!((rows.len(), found.stderr.contains("--limit")), (limit, limit < 3));
-        assert_eq!(rows[0]["attestor"], alias.to_string());
-        assert_eq!(rows[0]["withdrawal"]["status"], "withdrawn");
+        // The copy is the oldest of three entries.
+        let copy = rows.iter().find(|row| row["attestor"] == alias.to_string());
+        assert_eq!(
+            copy.map(|row| row["withdrawal"]["status"].clone()),
+            (limit == 3).then(|| "withdrawn".into())
+        );
     }
 }
