@@ -407,7 +407,7 @@ fn refuse_unasked_names(prepared: &Prepared, claim: &Claim, digest: &Digest) -> 
     }
     Err(Failure::Usage(format!(
         "{} has a receipt with its name, and an envelope can go to any log: give --names for that receipt's log, or \
-         -o with a new directory for another",
+         move the receipt away for another",
         names::shown(&prepared.file)
     )))
 }
