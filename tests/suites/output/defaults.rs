@@ -2,7 +2,7 @@
 
 use std::{fs, path::Path};
 
-use jurat_attest::{Attester, Claim, Council, Signer};
+use jurat_attest::{Anchor, Attester, Claim, Council, Signer};
 use jurat_photo::internal::Drawing;
 use jurat_tests::{Finished, Relay};
 use serde_json::Value;
@@ -100,36 +100,38 @@ fn an_archive_with_names_logs_nothing_new_and_a_correction_reaches_every_name() 
 
 #[test]
 fn a_log_without_free_text_gets_no_hash() {
+    let solo = Solo::founded_with("--writers limited --free-text no");
+    solo.files("dir/a dir/b");
+    for _ in 0..2 {
+        assert_eq!(solo.attest("-r dir -c council/genesis.json").success().json_lines().len(), 2);
+        solo.attest("report.txt -c council/genesis.json").success();
+    }
+    let anchor = Anchor::parse(solo.read("council/genesis.json")).unwrap();
+    let desk = Attester::new(
+        Signer::open(solo.path().join("ana.key")).unwrap(),
+        Council::new(anchor, &solo.url).unwrap(),
+    );
+    drop(desk.attest_bytes("upload", b"upload", &Claim::plain()).unwrap());
+    assert_says(&solo.attest("report.txt --names -c council/genesis.json"), 1, "no free text");
+}
+
+#[test]
+fn a_nodes_word_gets_no_second_statement() {
+    // To a writer, terms that have changed since the genesis look like a lie.
     let solo = Solo::start();
     solo.run("proposal create --writers limited --free-text no --description spam --key council/node-1 --node {node}")
         .success();
-    solo.files("dir/a dir/b");
-    for _ in 0..2 {
-        assert_eq!(solo.attest("-r dir").success().json_lines().len(), 2);
-        solo.attest("report.txt").success();
+    let size = solo.size();
+    for job in ["report.txt", "report.txt -c council/genesis.json"] {
+        assert_says(&solo.attest(job), 1, "--no-names");
     }
     let desk = Attester::new(
         Signer::open(solo.path().join("ana.key")).unwrap(),
         Council::unpinned(&solo.url).unwrap(),
     );
-    drop(desk.attest_bytes("upload", b"upload", &Claim::plain()).unwrap());
-    assert_says(&solo.attest("report.txt --names"), 1, "no free text");
-}
-
-#[test]
-fn a_nodes_word_gets_no_second_statement_from_a_writer_who_knows_the_genesis() {
-    let terms = "--writers limited --free-text no";
-    let pinned = "report.txt -c council/genesis.json";
-    Solo::founded_with(terms).attest(pinned).success();
-
-    // To a writer, terms that have changed since look like a lie.
-    let solo = Solo::start();
-    solo.run(&format!("proposal create {terms} --description spam --key council/node-1 --node {{node}}"))
-        .success();
-    let size = solo.size();
-    assert_says(&solo.attest(pinned), 1, "--no-names");
-    assert_eq!(solo.size(), size);
-    solo.attest(&format!("{pinned} --no-names")).success();
+    let refusal = desk.attest_bytes("upload", b"upload", &Claim::plain()).err().unwrap();
+    assert!(refusal.message().contains("no free text") && solo.size() == size, "{refusal}");
+    solo.attest("report.txt --no-names").success();
 }
 
 #[test]
@@ -451,17 +453,18 @@ fn an_envelope_takes_no_name_from_a_receipt_unasked() {
         assert_says(&run, 2, "--names");
         assert_eq!(run.stdout, "");
 
-        for (flags, is_new) in [("--names", false), ("-o other/", true)] {
+        let submit = |flags: &str| {
             let size = solo.size();
             solo.write("envelope", &sign(flags).success().stdout);
-            let name = job.trim_start_matches("--photo ");
             solo.run("attest --dsse envelope --node {node}").success();
-            let last = solo.run("log tail -n 1 --node {node} --json");
-            assert_eq!(
-                (solo.size() != size, !last.success().stdout.contains(name)),
-                (is_new, is_new),
-                "{job} {flags}"
-            );
-        }
+            solo.size() != size
+        };
+        assert!(!submit(first), "{job}: the same statement is no new entry");
+        let name = job.trim_start_matches("--photo ");
+        solo.remove(&format!("{name}.jurat"));
+        assert!(
+            submit("") && !solo.run("log tail -n 1 --node {node} --json").success().stdout.contains(name),
+            "{job}"
+        );
     }
 }

@@ -92,9 +92,9 @@ impl CheckedLog {
 
     /// Returns true if a node is believed when it refuses the hash of a name as free text. A liar would get a statement
     /// that binds no name, and could log the refused one after the other is withdrawn. Only the genesis proves the terms
-    /// without a replay, and without an anchor everything is the node's word.
+    /// without a replay.
     pub(crate) fn may_refuse_hashes(&self) -> bool {
-        self.anchor.as_ref().is_none_or(|it| it.history().is_some_and(|it| !it.genesis().writers().free_text))
+        self.anchor.as_ref().and_then(Anchor::history).is_some_and(|it| !it.genesis().writers().free_text)
     }
 
     /// Returns the node that gets the next submission.
