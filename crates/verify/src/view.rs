@@ -249,6 +249,14 @@ impl View {
         self.0.target.fetch_max(size, Ordering::Relaxed);
     }
 
+    /// Returns true if the poll has found fewer entries than the anchor's memory proves.
+    pub fn has_shrunk(&self) -> bool {
+        let Ranking { first, is_empty, .. } = &self.0.ranking;
+        let shown = first.note.get().and_then(|note| Checkpoint::parse(note.text()).ok());
+        let size = shown.map(|it| it.size().value()).or(is_empty.then_some(0));
+        size.is_some_and(|size| size < self.0.remembered)
+    }
+
     /// Makes every answer about fewer entries incomplete, in this view and those that follow it.
     pub fn hold_to(&self, size: u64) {
         self.0.target.fetch_max(size, Ordering::Relaxed);

@@ -100,7 +100,8 @@ impl Reader {
     /// Returns false if all nodes refuse look-ups for good, so that waiting for an outage to end would be in vain.
     pub(crate) fn offers_lookups(&self) -> bool {
         let Ok(view) = &self.view else { return true };
-        *self.offers_lookups.get_or_init(|| view.nodes().any(gaps::offers_lookups))
+        // A node that poses as an empty log refuses them too, and the writer knows better.
+        view.has_shrunk() || *self.offers_lookups.get_or_init(|| view.nodes().any(gaps::offers_lookups))
     }
 
     /// Returns the federation that has enrolled a key as an attestor.

@@ -245,7 +245,7 @@ impl Arguments {
             context.check_source(nodes.as_ref(), None)?;
         }
         let client = with_spares(context.client(&nodes, TIMEOUT)?, &anchor)?;
-        Ok(Council::at(context.location_of(&client)?, Some(anchor)))
+        Ok(Council::at(context.location_of(&client)?, Some(context.remembering(anchor))))
     }
 }
 
