@@ -181,7 +181,8 @@ fn a_change_that_another_overtook_is_dropped() {
     net.run(10_000);
     for member in 0..4 {
         let core = &net.cores[member];
-        assert_eq!((net.epoch(member), net.size(member), core.view().waiting_entries), (1, 1, 0));
+        // The log has the other change, and the new council's first entry.
+        assert_eq!((net.epoch(member), net.size(member), core.view().waiting_entries), (1, 2, 0));
         assert_eq!(core.replica().view().0, 0);
     }
 }

@@ -67,7 +67,8 @@ fn a_removed_member_executes_its_journal_after_a_crash() {
     net.submit_change(0, &signed(&history, leave(&history, 4), 4));
     net.run(1_000);
     let again = net.recovered(4, net.cores[4].live_records());
-    assert_eq!((again.view().head, again.history().epoch().0), (net.cores[0].view().head, 1));
+    let change = &net.cores[0].history().steps()[0];
+    assert_eq!((again.view().head, again.history().epoch().0), ((change.size, change.root), 1));
     assert_eq!(again.standing(), Standing::Former);
 }
 
