@@ -122,6 +122,41 @@ fn a_damaged_list_releases_nothing_that_a_stopped_member_withholds() {
 }
 
 #[test]
+fn a_nodes_directory_gives_out_no_withheld_entry() {
+    let council = Council::found();
+    start_publishing(&council, &[]);
+    let run = |command: &str| run(&council, command);
+    let dir = path(&council.members()[0].dir);
+    submit(council.http(0), &Attestor::named("eve").attest(MARKER));
+    attest(council.http(0), 1..2);
+    until_true("the stored log", || run(&format!("log entry 1 --log {dir}")).code == Some(0));
+    // The second call changes the reason.
+    for reason in ["request", "order"] {
+        run(&format!("log withhold {dir} 0 --reason {reason}")).success();
+    }
+    council.stop(0);
+
+    let log = format!("--log {dir} --policy {}", path(council.policy_path()));
+    assert!(run(&format!("log export copy {log}")).success().stderr.contains("entry 0 is withheld: order"));
+    assert_eq!(marked_files(&council.dir().join("copy")), [] as [PathBuf; 0]);
+    assert!(run("log entry 1 --log copy").success().stdout.contains("file 1"));
+    for line in
+        ["log entry 0".into(), "log prove 0".into(), format!("find {}", Digest::of(MARKER.as_bytes()))]
+    {
+        let said = run(&format!("{line} {log}"));
+        let text = format!("{}{}", said.stdout, said.stderr);
+        assert!(text.contains("withheld: order") && !text.contains(MARKER), "{said:?}");
+    }
+
+    run(&format!("log withhold {dir} 0 --undo")).success();
+    run(&format!("log export whole {log}")).success();
+    assert_eq!(marked_files(&council.dir().join("whole")).len(), 1);
+
+    fs::write(Path::new(dir).join("withheld"), "one order").unwrap();
+    assert_eq!(run(&format!("log export unsure {log}")).code, Some(3));
+}
+
+#[test]
 fn a_withheld_entry_is_served_nowhere_by_its_node_and_everywhere_else() {
     let (council, bucket) = (Council::found(), Bucket::start());
     start_publishing(&council, &[&bucket.url, &bucket.url]);

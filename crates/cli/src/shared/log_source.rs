@@ -1,5 +1,6 @@
 //! The flags that name a log: a URL, a directory of tiles, or a node's directory.
 
+mod node_files;
 pub(crate) mod redactions;
 
 use std::{
@@ -20,12 +21,13 @@ use jurat_verify::{
     internal::{Lookup, View},
 };
 
+use self::node_files::NodeFiles;
+pub(crate) use self::node_files::stored_log;
 use crate::{
     Failure, names,
     shared::{
         context::Context,
         files,
-        history::read_history,
         network::tell_once,
         node_dir::NodeDir,
         operation_arguments::now,
@@ -215,38 +217,19 @@ pub(crate) fn source_in(context: &Context, log: &OsStr) -> Result<Arc<dyn Source
         _ => {}
     }
 
-    let mut dir = PathBuf::from(log);
-    let is_of_node = NodeDir::exists(&dir);
-    if is_of_node {
-        dir = NodeDir::locate(&dir, |config| config.data.join("log"))?;
-    }
+    let dir = Path::new(log);
+    Ok(if NodeDir::exists(dir) { Arc::new(NodeFiles::open(dir)?) } else { Arc::new(directory(dir)?) })
+}
+
+/// Opens a directory of tiles.
+fn directory(dir: &Path) -> Result<Location, Failure> {
     if matches!(dir.try_exists(), Ok(false)) {
-        let dir = without_passwords(&names::shown(&dir));
+        let dir = without_passwords(&names::shown(dir));
         return Err(Failure::Unreachable(format!(
             "there is no checkpoint: the directory {dir} does not exist"
         )));
     }
-    let tiles = Location::new(dir)?;
-    Ok(if is_of_node { Arc::new(NodeFiles { dir: log.into(), tiles }) } else { Arc::new(tiles) })
-}
-
-/// A node's directory, which has the council's history apart from the log.
-struct NodeFiles {
-    dir: PathBuf,
-    tiles: Location,
-}
-
-impl Source for NodeFiles {
-    fn get(&self, path: &str, limit: usize) -> Result<Option<Vec<u8>>, Failure> {
-        if path == "api/v1/council" {
-            return Ok(Some(read_history(&self.dir)?.to_json().into()));
-        }
-        self.tiles.get(path, limit)
-    }
-
-    fn ask(&self, path: &str) -> Result<Vec<u8>, Failure> {
-        self.tiles.ask(path)
-    }
+    Location::new(dir.to_path_buf())
 }
 
 pub(crate) fn tiles(context: &Context, log: &OsStr) -> Result<Tiles, Failure> {

@@ -19,7 +19,7 @@ use crate::{
     shared::{
         files,
         history::read_history,
-        log_source::{LogArguments, Tiles, read_checkpoint, source},
+        log_source::{LogArguments, Tiles, read_checkpoint, source, stored_log},
         node_dir::NodeDir,
         output::Output,
     },
@@ -65,8 +65,9 @@ fn add(remains: &mut Remains, place: &Path, history: &CouncilHistory, output: Ou
         return remains.add_backup(place, history, &warner(output)).map(drop).map_err(stopped);
     }
 
-    let mut tiles = Tiles::new(source(place.as_os_str())?);
-    let (note, tiles) = match LogArguments::latest_of(place).open_certified() {
+    let stored = stored_log(place)?;
+    let mut tiles = Tiles::new(source(stored.as_os_str())?);
+    let (note, tiles) = match LogArguments::latest_of(stored).open_certified() {
         Ok(log) => (log.note, log.source),
         // Another copy may have the tiles that this one lacks.
         Err(failure) => (tiles.latest().map_err(|_| failure)?, tiles),

@@ -24,7 +24,7 @@ use crate::{
         advice,
         client::Client,
         files,
-        log_source::{LogArguments, redactions::warn_of_tile_readers},
+        log_source::{LogArguments, redactions::warn_of_tile_readers, stored_log},
         node_dir::NodeDir,
         output::Output,
         remains::kept_history,
@@ -183,7 +183,7 @@ fn await_copy(node: &NodeDir, index: LeafIndex) -> Result<(), Failure> {
 
 /// Fails unless the node's log has the entry, and it may be withheld.
 fn check_entry(dir: &Path, index: u64) -> Result<(), Failure> {
-    let tiles = LogArguments::latest_of(dir);
+    let tiles = LogArguments::latest_of(stored_log(dir)?);
     tiles.await_size(index.saturating_add(1), || Ok(()))?;
 
     let log = tiles.open(None)?;
