@@ -77,6 +77,14 @@ impl Startup {
             Some(_) => Role::Follower(self.config.read_seed(passphrase)?),
             None => {
                 let files = self.config.read_files(passphrase)?;
+                if files
+                    .council
+                    .as_ref()
+                    .map_or(files.genesis.members().len(), |known| known.council().size())
+                    == 1
+                {
+                    self.later.check_synchronous(&self.dir, &self.config)?;
+                }
                 check_latest_data(&self.dir, &self.config, &files)?;
                 Role::Member(Box::new(files))
             }

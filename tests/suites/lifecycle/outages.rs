@@ -205,11 +205,20 @@ fn a_missing_copy_is_an_error_until_the_operator_starts_a_new_one() {
 }
 
 #[test]
-fn a_checkpoint_policy_keeps_the_copy_asynchronous_and_says_so() {
+fn a_checkpoint_policy_needs_an_asynchronous_copy() {
     let mut world = World::new();
+    let refused = world.run("run HOME --check --http-checkpoint-policy policy");
+    assert!(refused.code == Some(3) && refused.stderr.contains("can't have both"), "{refused:?}");
+
     world.set_disk(Disk::Full);
+    world.reconfigure("synchronous = true", "synchronous = false");
     world.reconfigure("[http]\n", "[http]\ncheckpoint_policy = 'policy'\n");
     world.attest();
-    assert!(world.log().contains("the copy stays asynchronous"));
-    assert!(world.run("doctor HOME").stdout.contains("copy stays asynchronous"));
+
+    world.stop();
+    let settings = fs::read_to_string(world.path("HOME/node.toml")).unwrap();
+    fs::write(world.path("HOME/node.toml"), settings.replace("synchronous = false", "synchronous = true"))
+        .unwrap();
+    assert!(world.run("run HOME").stderr.contains("can't have both"));
+    assert!(world.run("doctor HOME").stdout.contains("can't start with both"));
 }

@@ -83,6 +83,16 @@ impl LaterSettings {
         matches!(self.synchronous, Some(true)) && config.http.checkpoint_policy.is_none()
     }
 
+    /// Refuses a solo log's settings if they ask for a synchronous copy that it can't have.
+    pub(crate) fn check_synchronous(&self, dir: &Path, config: &Config) -> Result<(), ConfigError> {
+        if config.publish.is_none() || self.synchronous != Some(true) || self.is_synchronous(config) {
+            return Ok(());
+        }
+        let reason = "a solo log can't have both publish.synchronous and http.checkpoint_policy, whose copy waits for the \
+                      witnesses: remove the policy, or set 'synchronous = false' if a lost disk may lose the latest receipts";
+        Err(ConfigError::Kind { path: dir.join(SETTINGS), reason })
+    }
+
     /// Returns the way in which the log is replicated while it is solo, if it has a copy.
     pub(crate) fn replication(&self, config: &Config) -> Option<ReplicationMode> {
         config.publish.as_ref()?;

@@ -172,8 +172,8 @@ impl Safeguards<'_> {
         let is_wanted = later.synchronous == Some(true);
         if is_wanted && !later.is_synchronous(config) {
             note(
-                "its copy stays asynchronous, since http.checkpoint_policy makes it wait for the witnesses",
-                "losing the disk can lose the latest receipts: docs/recovery.md, \"What you can lose\"",
+                "it can't start with both publish.synchronous and http.checkpoint_policy",
+                "remove the policy, or set 'synchronous = false': docs/recovery.md, \"What you can lose\"",
             );
         } else if config.publish.is_some() && config.http.checkpoint_policy.is_none() && !is_wanted {
             note(
