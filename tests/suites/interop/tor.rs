@@ -31,7 +31,7 @@ const TOR_PATIENCE: Duration = Duration::from_mins(5);
 
 /// The places in the manual's recipe for an onion service.
 const MANUAL_DIR: &str = "/var/lib/tor/jurat";
-const MANUAL_ADDRESS: &str = "127.0.0.1:8100";
+const MANUAL_ADDRESS: &str = "127.0.0.1:8180";
 
 /// A Tor network, which ends with this.
 struct TorNetwork {
