@@ -99,4 +99,5 @@ fn a_closed_log_still_shows_its_withdrawals() {
     for promised in ["The figures were wrong", "the checkpoint is stale", "paper.example/desk"] {
         assert!(printed.contains(promised), "{printed}");
     }
+    assert!(!printed.contains("--offline"), "{printed}");
 }

@@ -65,8 +65,8 @@ impl<'a> Printer<'a> {
             self.advice_on_copy = crate::files::find::advice_on_copy(verdict.path());
         }
         self.advice.extend(match verdict.doubt().filter(|_| verdict.log_asked()) {
-            Some(Doubt::Stale) => Some(OFFLINE),
-            Some(Doubt::Incomplete) if verdict.as_of().is_none() => Some(OFFLINE),
+            // Even an old response shows more than none.
+            Some(Doubt::Stale | Doubt::Incomplete) if verdict.as_of().is_none() => Some(OFFLINE),
             Some(Doubt::NoEvidence) if !self.asks_about_any_file => {
                 verdict.reports().iter().all(|report| report.is_absent).then_some(ONLINE)
             }
