@@ -1,6 +1,7 @@
 //! A monitor of a key or a federation. It reads every entry, so that no source can leave one out.
 
 mod audit;
+mod expected;
 mod keys;
 mod position;
 

@@ -119,6 +119,40 @@ fn an_audit_names_each_standing_statement_that_the_list_lacks() {
 }
 
 #[test]
+fn an_audit_notices_a_listed_file_under_a_further_name() {
+    let log = with_keys("ci");
+    log.files("app-1.0 labelled");
+    log.write("app-2.0", "app-1.0");
+    let [old, labelled, image] = ["app-1.0", "labelled", "image"].map(|name| Digest::of(name.as_bytes()));
+    let mut list = format!("{old}  dist/app-1.0\n{labelled}  a label\n{image}  registry.example/app:1.0\n");
+    let unexpected = |list: &str| {
+        log.write("SIGNED", list);
+        let run = log.run(&format!("find ci.pub --expect SIGNED {LOG} --json"));
+        (run.code.unwrap(), run.json_lines().len())
+    };
+    play(
+        &log,
+        &format!(
+            "attest app-1.0 labelled registry.example/app:1.0@sha256:{image} --key ci.key
+             attest app-1.0 --names --type urn:example:review --key ci.key -o reviews/"
+        ),
+    );
+    assert_eq!(unexpected(&list), (0, 0));
+
+    // Each of these would pass `verify --strict` as a newer release.
+    for (forged, line) in [
+        ("app-2.0".into(), format!("{old}  app-2.0")),
+        (format!("registry.example/app:2.0@sha256:{image}"), format!("{image}  registry.example/app:2.0")),
+        (format!("sha256:{old}"), format!("{old}  -")),
+    ] {
+        ask(&log, &format!("attest {forged} --key ci.key -o forged/")).success();
+        assert_eq!(unexpected(&list), (1, 1), "{forged}");
+        list = format!("{list}{line}\n");
+        assert_eq!(unexpected(&list), (0, 0), "{forged}");
+    }
+}
+
+#[test]
 fn a_signers_list_shows_the_newest_first() {
     let log = with_keys("ci");
     log.files("a b c d e");

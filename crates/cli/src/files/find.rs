@@ -67,7 +67,7 @@ pub(crate) struct Arguments {
     /// Verify the checkpoint against this council history; --policy adds its outside witnesses
     #[arg(short = 'c', long, value_name = "COUNCIL.json", conflicts_with = "size")]
     council: Option<PathBuf>,
-    /// Prove that a key or federation vouches for nothing but the digests in this list
+    /// Prove that a key or federation vouches for nothing but the files in this list
     #[arg(long, value_name = "SHA256SUMS", conflicts_with_all = PROOF_FLAGS, conflicts_with_all = MOMENT_FLAGS)]
     #[arg(conflicts_with_all = ["limit", "similar"])]
     expect: Option<PathBuf>,

@@ -1,14 +1,14 @@
 //! One pass over a whole log, for all that was signed in one name.
 
-use std::{
-    collections::{BTreeSet, VecDeque},
-    sync::Arc,
-};
+use std::{collections::VecDeque, path::PathBuf, sync::Arc};
 
 use jurat_crypto::Digest;
-use jurat_log::{Attestation, internal::WITHDRAWAL_TYPE, validate_attestation};
+use jurat_log::Attestation;
 
-use super::keys::{Concern, KeySet, Watched};
+use super::{
+    expected::Expected,
+    keys::{Concern, KeySet, Watched},
+};
 use crate::{
     Anchor, Extent, Failure, Found, Listing, Missing, Source,
     lookup::{Claims, Lookup},
@@ -25,7 +25,7 @@ use crate::{
 pub struct Audit {
     anchor: Anchor,
     watched: Watched,
-    expected: Option<BTreeSet<Digest>>,
+    expected: Option<Expected>,
     limit: usize,
 }
 
@@ -35,11 +35,13 @@ impl Audit {
         Self { anchor, watched: watched.into(), expected: None, limit: usize::MAX }
     }
 
-    /// Lists only the statements that stand, and that name something besides these SHA-256 digests. If there is none and the
-    /// [extent is proven](Extent::is_proven), nothing else stands in this name.
+    /// Lists only the statements that stand, and that are about something besides these files, each a name and a SHA-256
+    /// digest. If there is none and the [extent is proven](Extent::is_proven), nothing else stands in this name.
+    ///
+    /// Once a file was signed under a listed name, each further name of it has to be listed too, and `-` stands for none.
     #[must_use]
-    pub fn expecting(self, digests: impl IntoIterator<Item = Digest>) -> Self {
-        Self { expected: Some(digests.into_iter().collect()), ..self }
+    pub fn expecting(self, files: impl IntoIterator<Item = (PathBuf, Digest)>) -> Self {
+        Self { expected: Some(Expected::new(files)), ..self }
     }
 
     /// Stops at this number of results.
@@ -90,11 +92,13 @@ impl Audit {
     fn scan(&self, lookup: &mut Lookup) -> Result<(VecDeque<(u64, Attestation)>, Vec<Missing>), Failure> {
         let (mut statements, mut withheld) = (VecDeque::new(), Vec::new());
         let (mut keys, mut seen) = (KeySet::new(self.watched.clone()), Seen::default());
+        let mut expected = self.expected.clone();
         scan::each_entry(&mut lookup.log, 0, |index, entry| {
             seen.note(index, entry);
             keys.read(index, entry, |concern| match concern {
-                Concern::Statement(statement) if !self.is_expected(&statement) => {
-                    statements.push_back((index, statement));
+                Concern::Statement(statement) => {
+                    let is_expected = expected.as_mut().is_some_and(|list| list.read(&statement));
+                    statements.extend((!is_expected).then_some((index, statement)));
                 }
                 Concern::Missing(redaction) if redaction.decision().is_none() => {
                     withheld.push(Missing::of(&redaction));
@@ -109,15 +113,5 @@ impl Audit {
         })?;
         lookup.claims = Claims::All(seen);
         keys.lack().map_or(Ok((statements, withheld)), |lack| Err(Failure::Usage(lack)))
-    }
-
-    /// A withdrawal vouches for nothing, so it needs no line in the list.
-    fn is_expected(&self, attestation: &Attestation) -> bool {
-        let Some(expected) = &self.expected else { return false };
-        validate_attestation(attestation).is_ok_and(|statement| {
-            let mut digests = statement.subjects().iter().map(jurat_log::Subject::sha256);
-            statement.predicate_type() == WITHDRAWAL_TYPE
-                || digests.all(|digest| digest.is_some_and(|digest| expected.contains(&digest)))
-        })
     }
 }

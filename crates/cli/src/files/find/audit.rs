@@ -23,7 +23,7 @@ pub(super) fn run(
     let lines = arguments.expect.as_deref().map(checksums::read).transpose()?;
     let audit = Audit::new(arguments.any_anchor(context, place, output)?, watched.clone());
     let audit = match lines {
-        Some(lines) => audit.expecting(lines.iter().map(|line| line.digest)),
+        Some(lines) => audit.expecting(lines.into_iter().map(|line| (line.name, line.digest))),
         None => audit.limit(arguments.limit),
     };
 
@@ -45,7 +45,7 @@ pub(super) fn run(
             "can't tell what {watched} has signed lately: the log is not proven to be up to date; try another node"
         ))),
         (Some(list), _) => {
-            output.say(&format!("nothing stands for {watched} besides the digests in {list}"));
+            output.say(&format!("nothing stands for {watched} besides the files in {list}"));
             Ok(())
         }
         (None, _) => Err(Failure::False("nothing found for this federation".into())),
