@@ -1,11 +1,12 @@
 // The packages' `jurat verify` gives the program's exit codes.
 
 import assert from "node:assert/strict";
-import { spawnSync } from "node:child_process";
+import { execFileSync, spawnSync } from "node:child_process";
+import { createHash } from "node:crypto";
 import { copyFileSync, mkdirSync } from "node:fs";
 import { after, test } from "node:test";
 import { fileURLToPath } from "node:url";
-import { readAnchor } from "../js/src/index.js";
+import { attest, readAnchor, readKey } from "../js/src/index.js";
 import { Log } from "../js/test/log.js";
 
 const log = new Log();
@@ -28,6 +29,9 @@ ask("attest good --key rebuilder.key -o rebuilt/");
 ask("attest foreign --key stranger.key");
 ask("attest disputed --finding Malware\u202e --key release.key -o findings/");
 ask("withdraw yanked --reason Broken --key release.key --yes");
+const image = (name, content) => `${name}@sha256:${createHash("sha256").update(content).digest("hex")}`;
+ask(`attest ${image("registry.example/acme/app:1", "public")} --names --key release.key`);
+ask(`attest ${image("registry.example/acme/app:2", "hashed")} --key release.key`);
 log.write("changed", "something else");
 mkdirSync(log.path("bare"));
 for (const name of ["good", "renamed"]) copyFileSync(log.path("good"), log.path(`bare/${name}`));
@@ -64,6 +68,14 @@ const ROWS = [
   [`good --type urn:example:review ${KEY} ${ONLINE}`, 1],
   [`good --at-least 2 ${KEY} --attestor ${rebuilder} ${ONLINE}`, 0],
   [`good --at-least 2 ${KEY} --attestor ${stranger} ${ONLINE}`, 1],
+  [`${image("registry.example/acme/app:1", "public")} --strict ${KEY} ${ASKING}`, 0],
+  [`${image("registry.example/other/app:1", "public")} --strict ${KEY} ${ASKING}`, 1],
+  [`${image("registry.example/acme/app:2", "hashed")} --strict ${KEY} ${ONLINE}`, 0],
+  [`${image("registry.example/other/app:2", "hashed")} --strict ${KEY} ${ONLINE}`, 1],
+  [`${image("app:2", "hashed")} --strict ${KEY} ${ONLINE}`, 1],
+  [`- --strict --receipt good.jurat ${KEY} ${ASKING}`, 0, /trusted/, "good"],
+  [`- ${KEY} ${ONLINE}`, 1, /Broken/, "yanked"],
+  [`- ${KEY} ${ONLINE}`, 3, /empty/, ""],
   [`good --attestor nobody ${ONLINE}`, 2],
   [`good ${KEY} ${ONLINE} --frobnicate`, 2],
 ];
@@ -71,8 +83,8 @@ const ROWS = [
 for (const [name, [program, ...start]] of Object.entries(COMMANDS)) {
   test(`exit codes of ${name}`, () => {
     const env = { PATH, HOME: log.path(name), PYTHONPATH: beside("../python/src") };
-    const results = ROWS.map(([line, code, words = /./]) => {
-      const options = { cwd: log.folder, env, encoding: "utf8" };
+    const results = ROWS.map(([line, code, words = /./, input]) => {
+      const options = { cwd: log.folder, env, input, encoding: "utf8" };
       const { status, stdout, stderr } = spawnSync(program, [...start, "verify", ...line.split(" ")], options);
       const isRight = status === code && words.test(stdout + stderr) && (code !== 0 || stderr === "");
       return isRight ? [] : `${line}: ${status}, not ${code}: ${stdout}${stderr}`;
@@ -80,3 +92,30 @@ for (const [name, [program, ...start]] of Object.entries(COMMANDS)) {
     assert.deepEqual(results.flat(), []);
   });
 }
+
+test("the libraries attest an image under its whole name", async () => {
+  const key = await readKey(log.read("release.key"));
+  const inPython = `
+import sys, jurat
+name, node, names = sys.argv[1:]
+key = jurat.read_key("release.key")
+jurat.attest(jurat.Digest(name[-64:]), key, node, "council.json", name=name, names=names == "true" or None)`;
+  const writers = {
+    JavaScript: (name, names) =>
+      attest({ sha256: name.slice(-64) }, key, log.url, log.anchor, { name, names: names || undefined }),
+    Python(name, names) {
+      const env = { PATH, PYTHONPATH: beside("../python/src") };
+      execFileSync(JURAT_PYTHON, ["-c", inPython, name, log.url, String(names)], { cwd: log.folder, env });
+    },
+  };
+  for (const [writer, write] of Object.entries(writers)) {
+    for (const names of [true, false]) {
+      const of = (owner) => image(`registry.example/${owner}/app:3`, `${writer} ${names}`);
+      for (const owner of ["acme", "mirror"]) {
+        await write(of(owner), names);
+        log.run(`verify ${of(owner)} --strict ${KEY} ${ONLINE}`);
+      }
+      log.run(`verify ${of("other")} --strict ${KEY} ${ONLINE}`, 1);
+    }
+  }
+});

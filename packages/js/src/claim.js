@@ -6,7 +6,7 @@ import { parseCheckpoint } from "./checkpoint.js";
 import { digest } from "./digest.js";
 import { holds } from "./ed25519.js";
 import { Failure, reportOf, Unreadable, Unrelated, Unwitnessed } from "./failure.js";
-import { hashOfName } from "./file-name.js";
+import { binds } from "./file-name.js";
 import { soleOperator } from "./history.js";
 import { fingerprint, Pins, withStanding } from "./identity.js";
 import { fieldsOf, textOf, valueOrText } from "./json.js";
@@ -295,15 +295,11 @@ function withType(claim, { type }) {
  * @param {string | null} name
  */
 function subjectFor(subjects, sha256, name) {
-  const names = subjects
-    .filter((subject) => subject.sha256 === sha256)
-    .map(({ name: signed, nameHash = null }) => ({
-      signed,
-      bound: signed === null ? nameHash : hashOfName(sha256, signed),
-    }));
-  if (names.length === 0) {
+  const copies = subjects.filter((subject) => subject.sha256 === sha256);
+  if (copies.length === 0) {
     throw new Unrelated("subject", `the attestation is not about this file, whose SHA-256 digest is ${sha256}`);
   }
-  const same = name === null ? names[0] : names.find(({ bound }) => bound === hashOfName(sha256, name));
-  return { name: (same ?? names[0]).signed, renamed: !same && names[0].bound !== null };
+  const [first] = copies;
+  const same = name === null ? first : copies.find((copy) => binds(copy, sha256, name));
+  return { name: (same ?? first).name, renamed: !same && typeof (first.name ?? first.nameHash) === "string" };
 }

@@ -21,7 +21,7 @@ import { digest } from "./digest.js";
 import { checkLeadsToPresent } from "./ended-epoch.js";
 import { Failure, refusalIn } from "./failure.js";
 import { filesIn } from "./family.js";
-import { isRenamed, nameHashIn, withHashedName, withoutName } from "./file-name.js";
+import { isRenamed, nameHashIn, withHashedName, withImageName, withoutName } from "./file-name.js";
 import { fieldsOf } from "./json.js";
 import { receiptIn } from "./lookup.js";
 import { MANIFEST_TYPE, parseManifest } from "./manifest.js";
@@ -113,7 +113,8 @@ export async function attestWith(beside, file, key, node, anchor, options) {
   if (options.photo && options.private)
     throw new TypeError("a photo's hash reveals its outlines, so it can't be private");
 
-  const named = await subjectOf(file, options);
+  let named = await subjectOf(file, options);
+  if (fieldsOf(file).sha256) named = withImageName(named, naming === "hashed" && !options.private);
   const { sha256 } = named.digest;
   const desk = writer.desk();
   /** @type {Map<string, Past>} */

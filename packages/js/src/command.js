@@ -12,6 +12,7 @@ import process from "node:process";
 // @ts-expect-error: the package is checked without the types of Node.js
 import { parseArgs } from "node:util";
 import { readAnchor } from "./anchor.js";
+import { digest } from "./digest.js";
 import { fingerprint } from "./identity.js";
 import { receiptsBeside } from "./sidecars.js";
 import { bodyOf, Source } from "./source.js";
@@ -22,6 +23,8 @@ import { NotTrusted, trusted } from "./trusted.js";
 const HELP = `Check that a signer you trust vouches for files
 
 Usage: jurat verify [OPTIONS] FILE...
+
+FILE can also be - for standard input, sha256:HEX, or an image as NAME@sha256:HEX.
 
   --attestor VKEY      Trust this vkey, or the one in this file; repeatable
   --federation ID      Trust the attestors of this federation; repeatable
@@ -101,6 +104,27 @@ async function anchorOf({ council, policy, network }) {
   return readAnchor(text, { network });
 }
 
+/**
+ * Returns the content that an argument stands for, its name, and the path beside which its receipts lie.
+ * @param {string} given
+ * @returns {Promise<{ content: api.Content, name: string | null, path: string }>}
+ */
+async function subjectOf(given) {
+  if (given === "-") {
+    const sha256 = await digest(process.stdin);
+    if (sha256 === (await digest("")))
+      throw new Error("standard input is empty: the command before the pipe may have failed");
+    return { content: { sha256 }, name: null, path: sha256 };
+  }
+  const typed = existsSync(given) ? null : /^(.+@)?sha256:([0-9a-fA-F]{64})$/s.exec(given);
+  if (typed) {
+    const sha256 = typed[2].toLowerCase();
+    return { content: { sha256 }, name: typed[1] ? given : null, path: sha256 };
+  }
+  if (!(await stat(given)).isFile()) throw new Error("this command checks only files");
+  return { content: await openAsBlob(given), name: basename(given), path: given };
+}
+
 /** @param {string} path @param {string} [receipt] @returns {Promise<api.Evidence[]>} */
 async function evidenceOf(path, receipt) {
   const places = receipt ? [{ place: receipt, manifest: null }] : await receiptsBeside(path);
@@ -114,24 +138,24 @@ async function evidenceOf(path, receipt) {
 
 /**
  * Returns a file's exit code, and the words for it.
- * @param {string} path
+ * @param {string} given
  * @param {Flags} flags
  * @param {api.Anchor} anchor
  * @param {string[] | undefined} attestors
  * @returns {Promise<[number, string]>}
  */
-async function check(path, flags, anchor, attestors) {
+async function check(given, flags, anchor, attestors) {
   const { federation: federations, type, strict, receipt } = flags;
   const node = nodeOf(flags);
   try {
-    if (!(await stat(path)).isFile()) return [UNCHECKED, "unchecked: this command checks only files"];
-    const evidence = await evidenceOf(path, receipt);
+    const subject = await subjectOf(given);
+    const evidence = await evidenceOf(subject.path, receipt);
     if (evidence.length === 0 && !flags.online && !flags.node)
       return [UNCHECKED, "unchecked: it has no receipt; add --online to ask the log"];
 
-    const name = strict ? basename(path) : null;
+    const name = strict ? subject.name : null;
     const options = { attestors, federations, type, node, name, atLeast: Number(flags["at-least"]) };
-    const statement = await trusted(await openAsBlob(path), evidence, anchor, options);
+    const statement = await trusted(subject.content, evidence, anchor, options);
     const date = statement.no_later_than ? `, logged no later than ${statement.no_later_than}` : "";
     const scope = node ? "" : "; offline, so withdrawals, findings and thefts are not checked";
     return [TRUSTED, `trusted: signed by ${statement.attestor}${date}${scope}`];

@@ -10,8 +10,42 @@ import { fieldsOf } from "./json.js";
 export const baseName = (path) => path.slice(path.lastIndexOf("/") + 1).normalize();
 
 /** @param {string} sha256 @param {string} name */
-export const hashOfName = (sha256, name) =>
-  hex(hash(utf8("jurat/v1/file-name\n"), hexToBytes(sha256), utf8(baseName(name))));
+const hashOfWholeName = (sha256, name) =>
+  hex(hash(utf8("jurat/v1/file-name\n"), hexToBytes(sha256), utf8(name.normalize())));
+
+/** @param {string} sha256 @param {string} name */
+export const hashOfName = (sha256, name) => hashOfWholeName(sha256, baseName(name));
+
+/**
+ * Returns the name in `NAME@sha256:HEX`. It counts whole, since it has an image's registry and repository.
+ * @param {string} name
+ * @param {string} sha256
+ */
+function imageIn(name, sha256) {
+  const [, image, digest] = /^(.+)@sha256:([0-9a-fA-F]{64})$/s.exec(name) ?? [];
+  return digest?.toLowerCase() === sha256 ? image : null;
+}
+
+/**
+ * Whether a signed subject with this digest binds the name of a file or an image.
+ * @param {{ name: string | null, nameHash?: string | null }} subject
+ * @param {string} sha256
+ * @param {string} name
+ */
+export function binds({ name: signed, nameHash }, sha256, name) {
+  /** @param {typeof hashOfName} hashOf @param {string} own */
+  const isBound = (hashOf, own) => (signed === null ? nameHash : hashOf(sha256, signed)) === hashOf(sha256, own);
+  const image = imageIn(name, sha256);
+  return isBound(hashOfName, name) || (image !== null && isBound(hashOfWholeName, image));
+}
+
+/** Binds the whole name of a subject that is named as an image. @param {Subject} subject @param {boolean} isHashed @returns {Subject} */
+export function withImageName(subject, isHashed) {
+  const { digest } = subject;
+  const name = imageIn(subject.name ?? "", digest.sha256);
+  if (name === null) return subject;
+  return isHashed ? { digest, annotations: { nameHash: hashOfWholeName(digest.sha256, name) } } : { name, digest };
+}
 
 /** @param {unknown} annotations */
 export function nameHashIn(annotations) {

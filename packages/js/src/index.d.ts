@@ -379,7 +379,7 @@ export interface Demands extends NetworkOptions {
   atLeast?: number;
   /** Accepts only this predicate type, and not from an author who has withdrawn their plain statements about the file. */
   type?: string;
-  /** The file's present name; by default that of a `File`. */
+  /** The file's present name; by default that of a `File`. Folders don't count, except in an image's `NAME@sha256:HEX`. */
   name?: string | null;
   /** The time against which the age of the log's answer is measured; by default the present. */
   now?: Date;
@@ -393,7 +393,10 @@ export interface VerifyOptions extends Demands {
 }
 
 export interface AttestOptions extends NetworkOptions {
-  /** The file's name; by default that of a `File`. The log gets a hash of it. `null` leaves it out. */
+  /**
+   * The file's name; by default that of a `File`. The log gets a hash of it. `null` leaves it out. For an image, give its
+   * digest as the file, and `NAME@sha256:HEX` here.
+   */
   name?: string | null;
   /**
    * `true` publishes the names of the file and its renditions for ever, as an address does. `false` leaves out their

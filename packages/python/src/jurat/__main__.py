@@ -1,6 +1,7 @@
 """The command `jurat verify`, for those who have Python and not the program. `trusted` decides."""
 
 import argparse
+import hashlib
 import os
 import re
 import sys
@@ -8,7 +9,7 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from ._anchor import Anchor, read_anchor
-from ._content import Digest, digest
+from ._content import PIECE_BYTES, Digest, digest
 from ._identity import fingerprint
 from ._sidecars import Sidecars
 from ._source import Source
@@ -56,7 +57,7 @@ def _parse(arguments: Sequence[str] | None) -> argparse.Namespace:
         allow_abbrev=False,
     )
     add = parser.add_argument
-    add("files", metavar="FILE", nargs="+")
+    add("files", metavar="FILE", nargs="+", help="A file, - for standard input, sha256:HEX or NAME@sha256:HEX")
     add("--attestor", metavar="VKEY", type=_key_in, action="append", help="Trust this vkey, or the one in this file")
     add("--federation", metavar="ID", action="append", help="Trust the attestors of this federation")
     add("--at-least", metavar="N", type=_count, default=1, help="Demand that this many trusted authors vouch")
@@ -94,24 +95,40 @@ def _anchor_of(flags: argparse.Namespace) -> Anchor:
     return read_anchor(history, network=flags.network)
 
 
-def _check(path: str, flags: argparse.Namespace, anchor: Anchor) -> tuple[int, str]:
+def _subject_of(given: str) -> tuple[Digest, str | None, str]:
+    """The content that an argument stands for, its name, and the path beside which its receipts lie."""
+    if given == "-":
+        hasher = hashlib.sha256()
+        while piece := sys.stdin.buffer.read(PIECE_BYTES):
+            hasher.update(piece)
+        if (sha256 := hasher.hexdigest()) == digest(b""):
+            raise ValueError("standard input is empty: the command before the pipe may have failed")
+        return Digest(sha256), None, sha256
+    if not os.path.exists(given) and (typed := re.fullmatch(r"(?s)(.+@)?sha256:([0-9a-fA-F]{64})", given)):
+        sha256 = typed[2].lower()
+        return Digest(sha256), given if typed[1] else None, sha256
+    if os.path.isdir(given):
+        raise ValueError("this command checks only files")
+    return Digest(digest(given)), os.path.basename(given), given
+
+
+def _check(given: str, flags: argparse.Namespace, anchor: Anchor) -> tuple[int, str]:
     """A file's exit code, and the words for it."""
     try:
-        if os.path.isdir(path):
-            return UNCHECKED, "unchecked: this command checks only files"
+        content, name, path = _subject_of(given)
         beside = (Evidence(each.place, each.manifest) for each in Sidecars(path).receipts())
         evidence = [Evidence(flags.receipt)] if flags.receipt else list(beside)
         if not evidence and not flags.online:
             return UNCHECKED, "unchecked: it has no receipt; add --online to ask the log"
         statement = trusted(
-            Digest(digest(path)),
+            content,
             evidence,
             anchor,
             attestors=flags.attestor,
             federations=flags.federation,
             at_least=flags.at_least,
             type=flags.type,
-            name=os.path.basename(path) if flags.strict else None,
+            name=name if flags.strict else None,
             node=flags.node,
         )
     except NotTrusted as refusal:

@@ -9,7 +9,7 @@ from ._anchor import Anchor, requiring, rule_for, sole_operator
 from ._checkpoint import Checkpoint, parse_checkpoint
 from ._content import Path, digest
 from ._ed25519 import holds
-from ._file_name import hash_of_name
+from ._file_name import binds
 from ._identity import Pins, fingerprint_of
 from ._json import value_or_text
 from ._lookup import Entry, Search
@@ -254,14 +254,10 @@ def _subject_for(
 
     Each subject comes with the hash of a name in its annotations.
     """
-    names = [
-        (signed, name_hash if signed is None else hash_of_name(sha256, signed))
-        for (listed, signed), name_hash in subjects
-        if listed == sha256
-    ]
+    names = [(signed, name_hash) for (listed, signed), name_hash in subjects if listed == sha256]
     if not names:
         raise Unrelated("subject", f"the attestation is not about this file, whose SHA-256 digest is {sha256}")
-    for signed, bound in names:
-        if name is None or bound == hash_of_name(sha256, name):
+    for signed, name_hash in names:
+        if name is None or binds(signed, name_hash, sha256, name):
             return signed, False
-    return names[0][0], names[0][1] is not None
+    return names[0][0], names[0] != (None, None)

@@ -13,7 +13,7 @@ from typing import Literal
 from ._account import Said
 from ._anchor import Anchor, began_without_free_text, read_anchor, requiring
 from ._claim import Checker, Genuine, failed
-from ._content import Content, digest, name_of, read
+from ._content import Content, Digest, digest, name_of, read
 from ._correction import (
     Notice,
     inherit,
@@ -28,7 +28,7 @@ from ._correction import (
 )
 from ._desk import Desk, Glimpse, Past, is_vouched
 from ._family import Family
-from ._file_name import digest_of, is_renamed, name_hash_in, with_hashed_name, without_name
+from ._file_name import digest_of, is_renamed, name_hash_in, with_hashed_name, with_image_name, without_name
 from ._identity import Federation, Pins
 from ._inquiry import Inquiry
 from ._key import Key
@@ -172,6 +172,8 @@ def attest(
 
     sha256 = digest(file)
     named = subject_of(sha256, name_of(file) if isinstance(name, EllipsisType) else name)
+    if isinstance(file, Digest):
+        named = with_image_name(named, is_hashed=naming == "hashed" and not private)
     sidecars = Sidecars(file)
     if not private and not public:
         for each in (sidecars, *(Sidecars(rendition.file) for rendition in renditions)):

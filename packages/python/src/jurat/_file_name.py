@@ -1,6 +1,7 @@
 """How a subject binds its file's name: in plain text, or by a hash that keeps it out of the log (docs/formats.md)."""
 
 import hashlib
+import re
 import unicodedata
 from collections.abc import Iterable
 
@@ -13,10 +14,40 @@ def base_name(path: str) -> str:
     return unicodedata.normalize("NFC", path.rpartition("/")[2])
 
 
-def hash_of_name(sha256: str, name: str) -> str:
+def _hash_of_whole_name(sha256: str, name: str) -> str:
     # Half a character, which a name from `os.listdir` may have, must not pass for any other.
-    encoded = base_name(name).encode(errors="surrogatepass")
+    encoded = unicodedata.normalize("NFC", name).encode(errors="surrogatepass")
     return hashlib.sha256(b"jurat/v1/file-name\n" + bytes.fromhex(sha256) + encoded).hexdigest()
+
+
+def hash_of_name(sha256: str, name: str) -> str:
+    return _hash_of_whole_name(sha256, base_name(name))
+
+
+def _image_in(name: str, sha256: str) -> str | None:
+    """The name in `NAME@sha256:HEX`. It counts whole, since it has an image's registry and repository."""
+    parts = re.fullmatch(r"(?s)(.+)@sha256:([0-9a-fA-F]{64})", name)
+    return parts[1] if parts and parts[2].lower() == sha256 else None
+
+
+def binds(signed: str | None, name_hash: str | None, sha256: str, name: str) -> bool:
+    """Whether a subject with this digest binds the name of a file or an image, in plain text or by a hash."""
+    return any(
+        (name_hash if signed is None else hash_of(sha256, signed)) == hash_of(sha256, own)
+        for hash_of, own in ((hash_of_name, name), (_hash_of_whole_name, _image_in(name, sha256)))
+        if own is not None
+    )
+
+
+def with_image_name(subject: Subject, *, is_hashed: bool) -> Subject:
+    """Binds the whole name of a subject that is named as an image."""
+    sha256 = digest_of(subject)
+    name = _image_in(text_of(subject.get("name")), sha256)
+    if name is None:
+        return subject
+    if is_hashed:
+        return without_name(subject) | {"annotations": {"nameHash": _hash_of_whole_name(sha256, name)}}
+    return subject | {"name": name}
 
 
 def name_hash_in(annotations: object) -> str | None:

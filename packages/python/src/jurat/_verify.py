@@ -67,7 +67,8 @@ def verify(
       of a federation are one author. Only a `node` proves that, so without one a number above 1 gives `unchecked`.
     - `type` accepts only this predicate type, and not from an author who has withdrawn their plain statements.
     - `network` accepts only the history with this id.
-    - `name` is the file's present name, by default that in its path.
+    - `name` is the file's present name, by default that in its path. Folders don't count, except in an image's
+      `NAME@sha256:HEX`.
     - `manifest` lists the file, or describes the folder at the path `file`. The receipt is then the manifest's.
     - `node` asks this node or published copy for findings, withdrawals and thefts, and whether the receipt is of its
       history. Of a list of URLs, the first with the largest checkpoint is asked, and the next if that one fails.
