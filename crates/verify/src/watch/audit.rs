@@ -18,6 +18,9 @@ use crate::{
     withdrawal::Seen,
 };
 
+/// Statements with their indexes in the log.
+type Statements = VecDeque<(u64, Attestation)>;
+
 /// Lists what a key and its successors, or a federation, have signed, the newest first. This is `jurat find --expect`.
 ///
 /// It reads every entry, so no source can leave one out.
@@ -89,7 +92,7 @@ impl Audit {
     }
 
     /// Returns the statements that may be listed and the withheld entries, the oldest first.
-    fn scan(&self, lookup: &mut Lookup) -> Result<(VecDeque<(u64, Attestation)>, Vec<Missing>), Failure> {
+    fn scan(&self, lookup: &mut Lookup) -> Result<(Statements, Vec<Missing>), Failure> {
         let (mut statements, mut withheld) = (VecDeque::new(), Vec::new());
         let (mut keys, mut seen) = (KeySet::new(self.watched.clone()), Seen::default());
         let mut expected = self.expected.clone();
