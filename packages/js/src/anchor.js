@@ -51,6 +51,18 @@ export class Anchor {
     return memory === this.memory ? this : Object.assign(Object.create(Anchor.prototype), this, { memory });
   }
 
+  /** Whether a checkpoint is from beyond this history, which so can't judge it. @param {Checkpoint} checkpoint */
+  endsBefore({ batch, origin, size }) {
+    const isLater = this.epoch !== null && (batch?.epoch ?? 0n) > this.epoch;
+    return isLater && size > this.sizeAtLastChange && this.origins.includes(origin);
+  }
+
+  /** Whether the memory proves a change of the council that this history lacks. */
+  remembersLaterEpoch() {
+    const kept = this.memory?.largest;
+    return Boolean(kept && this.endsBefore(kept.checkpoint));
+  }
+
   /** Returns this history with another demand for witnesses. @param {Witnesses | null} required @returns {Anchor} */
   requiring(required) {
     if (required === this.required) return this;
@@ -140,7 +152,14 @@ export function describePolicy(anchor) {
  * @param {ReturnType<typeof endorse>} endorsed
  * @returns {{ asOf: string | null, formerAsOf: string | null, isFormer: boolean }}
  */
-function recency({ history, policy, sizeAtLastChange }, checkpoint, { asOf, cosigned, isAgreed }) {
+function recency(anchor, checkpoint, endorsed) {
+  const known = recencyByHistory(anchor, checkpoint, endorsed);
+  // The keys of this history's last epoch are retired, and can sign a tree of any size.
+  return anchor.remembersLaterEpoch() ? { ...known, asOf: null, formerAsOf: known.asOf ?? known.formerAsOf } : known;
+}
+
+/** @type {typeof recency} */
+function recencyByHistory({ history, policy, sizeAtLastChange }, checkpoint, { asOf, cosigned, isAgreed }) {
   const { size } = checkpoint;
   if (sizeAtLastChange === 0n || size > sizeAtLastChange) return { asOf, formerAsOf: null, isFormer: false };
 

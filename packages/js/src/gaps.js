@@ -68,6 +68,7 @@ export async function gapsIn(sha256, { statements, presumed }, passes, key) {
  * @param {boolean} hasReceipts Whether the writer has receipts of the file.
  */
 export function stalenessOf({ anchor }, { checkpoint, proven: { as_of: time, entries } }, hasReceipts) {
+  if (anchor.remembersLaterEpoch()) return "the node hides a change of the council that an earlier checkpoint proves";
   if (checkpoint.size < anchor.sizeAtLastChange) return "the node's checkpoint is from before a change of the council";
   // Earlier releases log nothing after most changes, so the next entry may have to be that of a new file.
   if (!time && checkpoint.size === anchor.sizeAtLastChange && (hasReceipts || entries !== 0)) {

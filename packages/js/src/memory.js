@@ -60,13 +60,11 @@ function isEndorsed(anchor, { note, checkpoint }) {
   }
 }
 
-/** Such a checkpoint was kept under a longer history than this one, which can't judge it. @param {Anchor} anchor @param {Signed} signed */
-const isOfLaterEpoch = ({ epoch, origins, sizeAtLastChange }, { checkpoint: { batch, origin, size } }) =>
-  epoch !== null && (batch?.epoch ?? 0n) > epoch && size > sizeAtLastChange && origins.includes(origin);
-
 /** Whether the present council has signed a checkpoint, with the required witnesses. @param {Anchor} anchor @param {Signed} signed */
 const isPresent = (anchor, signed) =>
-  signed.checkpoint.size >= anchor.sizeAtLastChange && !isOfLaterEpoch(anchor, signed) && isEndorsed(anchor, signed);
+  signed.checkpoint.size >= anchor.sizeAtLastChange &&
+  !anchor.endsBefore(signed.checkpoint) &&
+  isEndorsed(anchor, signed);
 
 /** @param {Anchor} anchor @param {Signed} receipt */
 const mayBeLost = ({ memory }, receipt) => timeOf(receipt) <= (memory?.lossAccepted ?? -1);
@@ -77,7 +75,7 @@ export function remember(anchor, note) {
   if (!memory || memory.largest?.note.whole === note) return;
   const signed = parseSigned(note);
   const kept = memory.largest;
-  if (kept && isOfLaterEpoch(anchor, kept)) return;
+  if (anchor.remembersLaterEpoch()) return;
   // A later change of the council contradicts a checkpoint that its predecessor has signed beyond it.
   if (kept && kept.checkpoint.size >= signed.checkpoint.size && isEndorsed(anchor.requiring(null), kept)) return;
   if (isPresent(anchor, signed)) memory.largest = signed;
@@ -91,7 +89,7 @@ export function rememberReceipt(anchor, receipt) {
 /** Returns the size that the log must have at least. @param {Anchor} anchor */
 function rememberedSize(anchor) {
   const kept = anchor.memory?.largest;
-  const counts = kept && (isPresent(anchor, kept) || (!anchor.required && isOfLaterEpoch(anchor, kept)));
+  const counts = kept && (isPresent(anchor, kept) || (!anchor.required && anchor.remembersLaterEpoch()));
   return counts ? kept.checkpoint.size : 0n;
 }
 

@@ -141,6 +141,12 @@ impl Anchor {
         largest.filter(counts).map_or(0, |kept| kept.size())
     }
 
+    /// Returns true if the memory proves a change of the council that this history lacks.
+    pub(super) fn remembers_later_epoch(&self) -> bool {
+        let largest = self.memory.as_ref().and_then(|memory| memory.state().largest.clone());
+        largest.is_some_and(|kept| self.is_of_later_epoch(&kept))
+    }
+
     /// Like [`remember_receipt`](Self::remember_receipt), but parses nothing for a reader without a memory.
     pub(crate) fn remember_receipt_text(&self, note: &str) {
         if self.memory.is_some()

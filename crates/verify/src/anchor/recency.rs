@@ -18,6 +18,8 @@ const BEFORE_CHANGE: &str = "the source shows the log only from before a change 
     keys; try another node or a newer copy";
 const AT_CHANGE: &str = "too few present members have dated the source's checkpoint since the council changed; try \
     another node, or again after the log's next entry";
+const HIDDEN_CHANGE: &str = "the source hides a change of the council that an earlier checkpoint proves; try another \
+    node, or get a newer history";
 
 /// The time at which a checkpoint was the log's latest, as far as its cosignatures show.
 #[derive(Debug, Clone, Default)]
@@ -62,6 +64,8 @@ impl Anchor {
         let dated_by = DatedBy::of(endorsement, by_own_epoch);
 
         let superseded = match self.size_at_last_change().map(|size| checkpoint.size().cmp(&size)) {
+            // The keys of this history's last epoch are retired, and can sign a tree of any size.
+            _ if self.remembers_later_epoch() => HIDDEN_CHANGE,
             None | Some(Ordering::Greater) => {
                 return Recency { time: by_own_epoch.map(|times| times.as_of), dated_by, superseded: None };
             }

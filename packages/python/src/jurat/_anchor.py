@@ -134,6 +134,19 @@ def sequence_at_last_change(anchor: Anchor) -> int:
     return anchor._history.epochs[-1].sequence if anchor._history else 0
 
 
+def ends_before(anchor: Anchor, checkpoint: Checkpoint) -> bool:
+    """Whether a checkpoint is from beyond a history, which so can't judge it."""
+    is_later = anchor.epoch is not None and (checkpoint.epoch or 0) > anchor.epoch
+    is_ours = any(log.name == checkpoint.origin for log in anchor._policy.logs)
+    return is_later and is_ours and checkpoint.size > size_at_last_change(anchor)
+
+
+def remembers_later_epoch(anchor: Anchor) -> bool:
+    """Whether the memory proves a change of the council that the history lacks."""
+    kept = anchor._memory._largest if anchor._memory else None
+    return kept is not None and ends_before(anchor, kept.checkpoint)
+
+
 def sole_operator(anchor: Anchor, checkpoint: Checkpoint) -> str | None:
     return anchor._history.sole_operator(checkpoint.size) if anchor._history else None
 
@@ -152,7 +165,11 @@ def rule_for(anchor: Anchor, checkpoint: Checkpoint) -> Callable[[Note], Endorse
     def endorse(note: Note) -> Endorsement:
         try:
             endorsed = replace(_endorse(note, checkpoint, history.policy_of(epoch), "", anchor._required), epoch=epoch)
-            return _with_recency(anchor, checkpoint, endorsed)
+            endorsed = _with_recency(anchor, checkpoint, endorsed)
+            if remembers_later_epoch(anchor):
+                # The keys of this history's last epoch are retired, and can sign a tree of any size.
+                return replace(endorsed, as_of=None, former_as_of=endorsed.as_of or endorsed.former_as_of)
+            return endorsed
         except TooFewSigners:
             if (checkpoint.epoch or 0) <= epoch:
                 raise

@@ -8,7 +8,7 @@ import contextlib
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from ._anchor import size_at_last_change
+from ._anchor import remembers_later_epoch, size_at_last_change
 from ._known import Known
 from ._lookup import Keys, Listing, Lookup, Search
 from ._redaction import Redacted, is_other_photo, signer_in
@@ -71,6 +71,8 @@ def has_pruned(sha256: str, passes: Sequence[Listing]) -> bool:
 
 def staleness_of(search: Search, *, has_receipts: bool) -> str | None:
     """A reason if a checkpoint is so old that the node may be holding back a withdrawal or a correction."""
+    if remembers_later_epoch(search.lookup.anchor):
+        return "the node hides a change of the council that an earlier checkpoint proves"
     change = size_at_last_change(search.lookup.anchor)
     if search.checkpoint.size < change:
         return "the node's checkpoint is from before a change of the council"

@@ -11,7 +11,7 @@ import time
 from collections.abc import Iterable
 from typing import NamedTuple
 
-from ._anchor import Anchor, read_anchor, requiring, rule_for, size_at_last_change
+from ._anchor import Anchor, ends_before, read_anchor, requiring, rule_for, size_at_last_change
 from ._checkpoint import Checkpoint, parse_checkpoint
 from ._content import Content
 from ._json import fields_of
@@ -83,7 +83,7 @@ def remember(anchor: Anchor, note: str) -> None:
         return
     with memory._lock:
         kept = memory._largest
-        if kept and (kept.note.whole == note or _is_of_later_epoch(anchor, kept)):
+        if kept and (kept.note.whole == note or ends_before(anchor, kept.checkpoint)):
             return
         signed = Signed.parse(note)
         # A later change of the council contradicts a checkpoint that its predecessor has signed beyond it.
@@ -101,7 +101,7 @@ def remember_receipt(anchor: Anchor, receipt: Signed) -> None:
 def _remembered_size(anchor: Anchor) -> int:
     """The size that the log must have at least."""
     kept = anchor._memory._largest if anchor._memory else None
-    if kept and (_is_present(anchor, kept) or (not anchor._required and _is_of_later_epoch(anchor, kept))):
+    if kept and (_is_present(anchor, kept) or (not anchor._required and ends_before(anchor, kept.checkpoint))):
         return kept.checkpoint.size
     return 0
 
@@ -137,7 +137,7 @@ class Floor:
 
 def _is_present(anchor: Anchor, signed: Signed) -> bool:
     """Whether the present council has signed a checkpoint, with the required witnesses."""
-    is_in_epoch = signed.checkpoint.size >= size_at_last_change(anchor) and not _is_of_later_epoch(anchor, signed)
+    is_in_epoch = signed.checkpoint.size >= size_at_last_change(anchor) and not ends_before(anchor, signed.checkpoint)
     return is_in_epoch and _is_endorsed(anchor, signed)
 
 
@@ -147,14 +147,6 @@ def _is_endorsed(anchor: Anchor, signed: Signed) -> bool:
     except Failure:
         return False
     return True
-
-
-def _is_of_later_epoch(anchor: Anchor, signed: Signed) -> bool:
-    """Such a checkpoint was kept under a longer history than this one, which can't judge it."""
-    checkpoint = signed.checkpoint
-    is_later = anchor.epoch is not None and (checkpoint.epoch or 0) > anchor.epoch
-    is_ours = any(log.name == checkpoint.origin for log in anchor._policy.logs)
-    return is_later and is_ours and checkpoint.size > size_at_last_change(anchor)
 
 
 def _may_be_lost(anchor: Anchor, receipt: Signed) -> bool:
