@@ -23,7 +23,7 @@ use super::{
     recording::{Recorded, Recording},
 };
 use crate::{
-    Anchor, Failure, PackScope, Statement,
+    Anchor, DatedBy, Failure, PackScope, Statement,
     anchor::{Rule, checkpoint, has_only_members},
     assessment::Holds,
     dated_by::Date,
@@ -173,11 +173,15 @@ impl Recording {
             return Err(wrong("it is the receipt of another entry"));
         }
         let pack = &self.checkpoint;
+        // The checkpoint of a change is of the ended epoch, although present members give the pack its date.
+        let is_weaker = self.time.is_some()
+            && !self.scope.dated_by.former_members
+            && DatedBy::of_entries(&verified.endorsement, &rule).former_members;
         match inclusion {
             Some(proof) => proof
                 .verify(verified.index, pack.size(), &verified.leaf_hash, pack.root())
                 .map_err(|_| wrong("the log has another entry at its index"))?,
-            None if inclusion::is_needed(&verified.endorsement.checkpoint, pack) => {
+            None if is_weaker || inclusion::is_needed(&verified.endorsement.checkpoint, pack) => {
                 self.unproven.extend(subjects.iter().map(|subject| (*subject, index)));
             }
             None => {}

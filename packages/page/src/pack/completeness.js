@@ -133,7 +133,7 @@ export class Recording {
     const claim = await checkFile({ sha256 }, { receipt }, this.anchor, {});
     const { signed, verdict } = claim;
     if (!verdict.receipt_valid) throw new (verdict.checked ? Failure : Unreadable)(verdict.failed, verdict.reason);
-    const { checkpoint } = this.head;
+    const { checkpoint, proven } = this.head;
     if (signed?.index !== Number(index) || signed.checkpoint.origin !== checkpoint.origin) {
       throw damaged("it is the receipt of another entry");
     }
@@ -143,7 +143,9 @@ export class Recording {
     if (hashes && !isIncluded({ ...checkpoint, leaf: leafHash(attestation), index, hashes })) {
       throw damaged("the log has another entry at its index");
     }
-    if (!hashes && signed.checkpoint.batch?.epoch !== checkpoint.batch?.epoch) {
+    // The checkpoint of a change is of the ended epoch, although present members give the pack its date.
+    const isWeaker = proven.as_of && !proven.dated_by.former_members && verdict.dated_by.former_members;
+    if (!hashes && (isWeaker || signed.checkpoint.batch?.epoch !== checkpoint.batch?.epoch)) {
       for (const subject of subjects) this.unproven.add(subject);
     }
     this.entries.set(index, { ...claim, signed });
