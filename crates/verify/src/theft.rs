@@ -99,8 +99,9 @@ impl dyn Answers + '_ {
     /// Returns false if a proof that an entry is later than a theft may be the work of former members. If it is true, the
     /// present council's first batch is later still, so keys that were retired before a theft void nothing.
     fn is_surely_later(&self, index: u64, theft: UnixMillis, anchor: &Anchor) -> bool {
-        let can_confirm =
-            self.has_all_checkpoints() && anchor.size_at_last_change() < Some(self.checkpoint().size());
+        // A pack lacks the council's first batch, but has the receipt of each of the council's own entries.
+        let can_confirm = (self.has_all_checkpoints() || !anchor.has_ended_epoch_of(index))
+            && anchor.size_at_last_change() < Some(self.checkpoint().size());
         self.timeline().allows_later(index, theft)
             && (!can_confirm || self.timeline().confirms_later(index, theft, anchor))
     }

@@ -122,16 +122,18 @@ export class Batches {
   async seek(lookup, search, standing, time, index) {
     const since = standing?.stolen_since;
     const sizeAtChange = lookup.anchor.sizeAtLastChange;
-    const isSettled = !mayBeStolen(standing, time) && index >= sizeAtChange;
-    if (!since || isSettled) return this.date(standing, time, index);
+    // The present council's date is final, whatever time former members give to an earlier batch.
+    if (!mayBeStolen(standing, time) && index >= sizeAtChange) return datingOf(standing, time, false, false);
+    if (!since) return this.date(standing, time, index);
     if (sizeAtChange === 0n) {
       if (search.proof && !search.isPacked) await this.fetchAround(lookup, search, index, since).catch(reportOf);
       return this.date(standing, time, index);
     }
     const stolen = { ...standing, stolen_since: since };
-    // A pack has only the batches of its receipts, so it needs no confirmation by the council's first one.
-    if (search.isPacked) return datingAfterChange([this], lookup, stolen, time, index, true);
-    return this.seekAtEveryNode(lookup, search, stolen, time, index);
+    if (!search.isPacked) return this.seekAtEveryNode(lookup, search, stolen, time, index);
+    // A pack lacks the council's first batch, but has the receipt of each of the council's own entries.
+    const isConfirmed = index < sizeAtChange || confirmsLate([this], lookup, search, index, since);
+    return datingAfterChange([this], lookup, stolen, time, index, isConfirmed);
   }
 
   /**

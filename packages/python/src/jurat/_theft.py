@@ -127,8 +127,10 @@ class Batches:
     def seek(self, search: Search, standing: Standing | None, time: str | None, index: int) -> Dating:
         """Dates a signature, and asks a node for the batches that this takes."""
         change = size_at_last_change(search.lookup.anchor)
-        is_settled = not may_be_stolen(standing, time) and index >= change
-        if not standing or not standing.stolen_since or is_settled:
+        # The present council's date is final, whatever time former members give to an earlier batch.
+        if not may_be_stolen(standing, time) and index >= change:
+            return Dating("clean")
+        if not standing or not standing.stolen_since:
             return self.date(standing, time, index)
         if change:
             return self._seek_at_every_node(search, standing, standing.stolen_since, time, index)
