@@ -13,16 +13,19 @@ import { after, test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
-import { attest, judge, readKey, verify, verifyProof } from "../js/src/index.js";
+import { attest, judge, Memory, readKey, verify, verifyProof, withMemory } from "../js/src/index.js";
 import { leafHash, parseAttestation } from "../js/src/statement.js";
 import { freeAddress } from "../js/test/ports.js";
+import { laterReceipt } from "./liar.js";
 import { signedNote } from "./node-keys.js";
+import { outcomesInPage } from "./packed-page.js";
 
 const { JURAT_BIN, JURAT_PYTHON = "python3" } = process.env;
 const ORIGIN = "log.example/council";
 const FOUNDERS = ["node-1", "node-2", "node-3", "node-4"];
 const [RETIRED, FAULTY, HONEST] = FOUNDERS;
 const LONG_AGO = 1_500_000_000;
+const BATCH_TIME = /(?<=^jurat\.batch \d+ \d+ )\d+$/m;
 
 const beside = (path) => fileURLToPath(new URL(path, import.meta.url));
 const get = (url, options) => fetch(url, { headers: { connection: "close" }, ...options });
@@ -39,9 +42,8 @@ after(async () => {
   rmSync(folder, { recursive: true });
 });
 
-/** Runs the command as a new user, without blocking the relays, whatever its exit code. */
-function command(line) {
-  const home = mkdtempSync(join(folder, "home-"));
+/** Runs the command, by default as a new user, without blocking the relays, whatever its exit code. */
+function command(line, home = mkdtempSync(join(folder, "home-"))) {
   const env = { XDG_CONFIG_HOME: home, XDG_STATE_HOME: home };
   return promisify(execFile)(JURAT_BIN, line.split(" "), { cwd: folder, env }).then(
     (done) => ({ ...done, code: 0 }),
@@ -108,7 +110,7 @@ function redated(document, dates) {
 }
 
 /** Gives a receipt's batch an early time, which spoils its signatures. */
-const fromLongAgo = (receipt) => receipt.replace(/(?<=^jurat\.batch \d+ \d+ )\d+$/m, `${LONG_AGO}000`);
+const fromLongAgo = (receipt) => receipt.replace(BATCH_TIME, `${LONG_AGO}000`);
 
 /** Returns a relay that gives other dates to all checkpoints in the responses of `respond`. */
 const redating = (respond, dates) =>
@@ -124,6 +126,7 @@ FOUNDERS.forEach(start);
 for (const name of FOUNDERS) await until(async () => (await get(`http://${addressOf(name, "http")}/readyz`)).ok);
 const learnHistory = async () => write("council.json", (await forward("/api/v1/council")).body);
 await learnHistory();
+write("founders.json", read("council.json"));
 const sizeAtChange = () => JSON.parse(read("council.json")).epochs[0].after_size;
 
 /** Shows the log as it was at the change, which is how earlier releases leave it. */
@@ -135,7 +138,10 @@ async function atChange(path, body) {
   return { status: 200, body: proof.slice(proof.indexOf("\n\n") + 2) };
 }
 
-/** Each client reports on a receipt's date and its backers, a file's standing, a saved proof, or a new attestation. */
+/**
+ * Each client reports on a receipt's date and its backers, a file's standing, a saved proof, or a new attestation.
+ * `remembering` asks one node after the other, with one memory, and each time with the founders' history.
+ */
 const clients = {
   command: {
     date: async (file, receipt) =>
@@ -149,6 +155,18 @@ const clients = {
       const line = `verify ${file} --strict --attestor ${key.vkey} --council council.json --node ${nodes}`;
       const { outcome, doubt } = await jsonOf(line);
       return doubt ?? outcome;
+    },
+    async remembering(file, nodes) {
+      const home = mkdtempSync(join(folder, "home-"));
+      await command(`use ${honest}`, home);
+      const results = [];
+      for (const node of nodes.split(",")) {
+        write("own.json", read("founders.json"));
+        const line = `--json verify ${file} --strict --attestor ${key.vkey} --council own.json --node ${node}`;
+        const { outcome, doubt } = JSON.parse((await command(line, home)).stdout.split("\n")[0]);
+        results.push(doubt ?? outcome);
+      }
+      return results;
     },
     async proof(file, proof) {
       const { as_of, dated_by } = await jsonOf(`verify ${file} --proof ${proof} --council council.json`);
@@ -174,6 +192,16 @@ const clients = {
         options,
       );
       return doubt ?? outcome;
+    },
+    async remembering(file, nodes) {
+      const anchor = withMemory(read("founders.json"), new Memory());
+      const evidence = [{ receipt: read(`${file}.jurat`) }];
+      const results = [];
+      for (const node of nodes.split(",")) {
+        const { outcome, doubt } = await judge(read(file), evidence, anchor, { attestors: [key.vkey], node });
+        results.push(doubt ?? outcome);
+      }
+      return results;
     },
     async proof(file, proof) {
       const { as_of, dated_by } = await verifyProof(read(file), read(proof), read("council.json"));
@@ -358,6 +386,74 @@ test("a pack proves an ended epoch's entry under its own checkpoint, or leaves t
   assert.equal(await codeWith(info), 0);
   assert.equal(await codeWith(info.replace(/^Jurat-Inclusion: .*\n/gm, "")), 3);
   assert.equal(await codeWith(info.replace(/(?<=^Jurat-Inclusion: \d+:).{8}/m, "AAAAAAAA")), 1);
+});
+
+test("a memory of the present council makes a node stale that hides the change", async () => {
+  const dates = { [RETIRED]: now(), [FAULTY]: now(), [HONEST]: now() };
+  const liar = await redating(async (path) => {
+    if (path === "/api/v1/council") return { status: 200, body: read("founders.json") };
+    const { status, body } = await forward(path);
+    const hasCheckpoint = path.startsWith("/checkpoint") || path.startsWith("/api/v1/subjects/");
+    return { status, body: hasCheckpoint ? String(body).replaceAll("jurat.batch 1 ", "jurat.batch 0 ") : body };
+  }, dates);
+  await assertAll("remembering", ["early.txt", `${honest},${liar},${honest}`], ["trusted", "stale", "trusted"]);
+});
+
+/** Returns the outcome of a file in a pack whose members are replaced. The page must agree. */
+async function outcomeWith(zip, changes, file, vkey) {
+  const script = "import json, packs, sys; packs.spoil_pack(sys.argv[1], 'spoiled.zip', json.loads(sys.argv[2]))";
+  const options = { cwd: folder, env: { ...process.env, PYTHONPATH: beside(".") } };
+  await promisify(execFile)(JURAT_PYTHON, ["-c", script, zip, JSON.stringify(changes)], options);
+  const { stdout } = await command(`--json verify --pack spoiled.zip --attestor ${vkey} --council council.json`);
+  const lines = stdout.trim().split("\n").map(JSON.parse);
+  const { outcome } = lines.find((line) => line.outcome && line.file.endsWith(`/${file}`));
+  const inPage = await outcomesInPage(join(folder, "spoiled.zip"), read("council.json"), { attestors: [vkey] });
+  assert.equal(inPage[file], outcome, "the page");
+  return outcome;
+}
+
+const receiptPathOf = (receipt) => `data/receipts/${/^index (\d+)$/m.exec(receipt)[1]}.jurat`;
+
+test("a pack that present members have dated at the change takes no entry on the word of former ones", async () => {
+  const node = await redating(atChange, { [RETIRED]: now(), [FAULTY]: now(), [HONEST]: now() });
+  await run(`pack early.txt -o change.zip --council council.json --node ${node}`);
+  const receipt = String(read("early.txt.jurat"));
+  const path = receiptPathOf(receipt);
+  const forged = redated(receipt, { [RETIRED]: now(), [FAULTY]: now(), [HONEST]: 0 });
+  assert.equal(await outcomeWith("change.zip", {}, "early.txt", key.vkey), "trusted");
+  assert.equal(await outcomeWith("change.zip", { [path]: forged }, "early.txt", key.vkey), "unchecked");
+});
+
+test("former members' times void no correction of the present council in a pack", async () => {
+  const vkey = (await run("keygen --name staff.example -o staff.key")).trim();
+  const asAdmin = `--as fed:${HONEST} --key council/${HONEST} --node ${honest}`;
+  await run(`federation add-attestors ${vkey} --key staff.key ${asAdmin}`);
+  write("captioned.txt", "a captioned photo");
+  for (const caption of ["suspect", "bystander"]) {
+    await run(`attest captioned.txt --caption ${caption} -o ${caption}.jurat --key staff.key --node ${honest}`);
+  }
+  const theft = Date.parse(await clients.command.date("captioned.txt", "bystander.jurat")) / 1000 + 1;
+  await until(async () => now() > theft);
+  const since = new Date(theft * 1000).toISOString().replace(".000", "");
+  await run(`federation revoke-key ${vkey} --stolen-since ${since} --yes ${asAdmin}`);
+  await run(`pack captioned.txt early.txt -o theft.zip --council council.json --node ${honest}`);
+
+  const late = theft + 60;
+  const delayed = (receipt, signers) => ({
+    [receiptPathOf(receipt)]: redated(
+      receipt.replace(BATCH_TIME, `${late}000`),
+      Object.fromEntries(signers.map((name) => [name, late])),
+    ),
+  });
+  // Anyone can make this receipt from a checkpoint that the present council signs a minute later.
+  const later = delayed(await laterReceipt(honest, String(read("bystander.jurat"))), FOUNDERS.slice(1));
+  const forged = delayed(String(read("early.txt.jurat")), [RETIRED, FAULTY, HONEST]);
+
+  const outcomeOf = (changes) => outcomeWith("theft.zip", changes, "captioned.txt", vkey);
+  assert.equal(await outcomeOf({}), "trusted");
+  const undecided = await outcomeOf(later);
+  assert.notEqual(undecided, "trusted");
+  assert.equal(await outcomeOf({ ...later, ...forged }), undecided);
 });
 
 test("a writer refuses an old quorum's receipt in a false log, and takes an old receipt in the true one", async () => {

@@ -23,6 +23,11 @@ def call(action: str, file: pathlib.Path, argument: str) -> object:
             node=argument.split(","),
         )
         return judged.doubt or judged.outcome
+    if action == "remembering":
+        anchor = jurat.with_memory("founders.json", jurat.Memory())
+        evidence = [jurat.Evidence(receipt=f"{file}.jurat")]
+        verdicts = [jurat.judge(file, evidence, anchor, attestors=[key.vkey], node=url) for url in argument.split(",")]
+        return [each.doubt or each.outcome for each in verdicts]
     if action == "proof":
         proven = jurat.verify_proof(file, argument, "council.json")
         return [proven.as_of, proven.dated_by.former_members]
