@@ -189,7 +189,7 @@ pub(crate) async fn run_follower_with(
     let watched = following.clone();
     let look = move || std::future::ready(watched.whole_status().problems);
     let problems_task = tokio::spawn(problems::keep_logging(look, stopped.clone()));
-    supply_routes(routes::router(following.clone(), &visitors));
+    supply_routes(routes::router(&following, &visitors));
     info!(name = %following.name, log = %following.origin, http = %listening.http, "follower runs");
     following.patience.set(true);
     ready(listening);

@@ -120,7 +120,7 @@ fn routes() -> Vec<(&'static str, MethodRouter<Arc<Shared>>)> {
 }
 
 /// Creates a router with all routes of a node, and with answers for all other requests.
-pub(crate) fn router(shared: Arc<Shared>, visitors: &Arc<VisitorFilter>) -> Router {
+pub(crate) fn router(shared: &Arc<Shared>, visitors: &Arc<VisitorFilter>) -> Router {
     let guard = axum::middleware::from_fn_with_state(shared.clone(), copying::refuse_reads);
     let routes = routes().into_iter().map(|(path, methods)| {
         (path, if copying::needs_whole_log(path) { methods.route_layer(guard.clone()) } else { methods })

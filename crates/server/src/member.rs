@@ -178,7 +178,7 @@ pub async fn run_with(
     // The node notes its federation's admins before any operation can change them.
     shared.read_registry();
     bulletins.show_alarms_of(&shared);
-    let router = http::router(shared.clone(), &visitors);
+    let router = http::router(&shared, &visitors);
 
     // The engine and the routes wait for this, so an old snapshot signs and serves nothing.
     let (publisher_thread, compared) = match publisher {

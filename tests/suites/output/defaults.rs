@@ -389,7 +389,9 @@ fn a_leftover_manifest_counts_only_for_a_folder_with_its_files() {
 
     // A store is one job's, whose folder may have lost everything on its way.
     solo.rename("stored/newer", "stored/emptied");
-    ["a", "b", "c", "d"].iter().for_each(|it| solo.write(&format!("stored/emptied/{it}"), ""));
+    for name in ["a", "b", "c", "d"] {
+        solo.write(&format!("stored/emptied/{name}"), "");
+    }
     assert_eq!(refused(&solo.attest("--manifest stored/emptied -o store")).len(), 4);
 }
 

@@ -215,7 +215,7 @@ impl<'a> Pipeline<'a> {
                 Ok(None) => {}
                 // A log that seemed to be empty was not asked about any file.
                 Ok(Some(later)) => {
-                    sieve = Sieve::new(self.council, &later, rounds.revival(), rounds.reviser())
+                    sieve = Sieve::new(self.council, &later, rounds.revival(), rounds.reviser());
                 }
                 Err(failure) => return self.fail(failure),
             }

@@ -229,7 +229,7 @@ fn directory(dir: &Path) -> Result<Location, Failure> {
             "there is no checkpoint: the directory {dir} does not exist"
         )));
     }
-    Location::new(dir.to_path_buf())
+    Location::new(dir)
 }
 
 pub(crate) fn tiles(context: &Context, log: &OsStr) -> Result<Tiles, Failure> {

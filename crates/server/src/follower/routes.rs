@@ -51,7 +51,7 @@ impl FromRef<Arc<Following>> for NodeWitness {
 }
 
 /// Creates the router of a follower. `openapi.json` describes its routes together with those of a member.
-pub(crate) fn router(following: Arc<Following>, visitors: &Arc<VisitorFilter>) -> Router {
+pub(crate) fn router(following: &Arc<Following>, visitors: &Arc<VisitorFilter>) -> Router {
     let router = Router::new()
         .route("/", get(front_page))
         .route("/checkpoint", get(read::checkpoint))
