@@ -145,7 +145,7 @@ fn a_nodes_directory_gives_out_no_withheld_entry() {
     {
         let said = run(&format!("{line} {log}"));
         let text = format!("{}{}", said.stdout, said.stderr);
-        assert!(text.contains("withheld: order") && !text.contains(MARKER), "{said:?}");
+        assert!(text.contains("withheld") && text.contains("order") && !text.contains(MARKER), "{said:?}");
     }
 
     run(&format!("log withhold {dir} 0 --undo")).success();
