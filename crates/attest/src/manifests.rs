@@ -24,7 +24,7 @@ pub(crate) use self::written::Written;
 use crate::{
     Claim, Event, Failure, Warning,
     batch::{Guard, Selected},
-    changes::{Finder, State},
+    changes::{Entry, Finder, State},
     claim::on_one_line,
     event::Reporter,
     files::{self, affixed, directory_of},
@@ -156,10 +156,19 @@ impl Writer<'_> {
         let contents = |state: Option<&State>| -> HashSet<_> {
             state.iter().flat_map(|it| it.manifest.subjects()).map(|item| item.content).collect()
         };
-        if let Some(digest) = states.first().map(|latest| latest.manifest.trimmed_digest) {
+        if let Some(latest) = states.first() {
+            let digest = latest.manifest.trimmed_digest;
             let listed = contents(states.first());
             if manifest.subjects.iter().any(|item| listed.contains(&item.content)) {
-                public.push(Public { path: root.into(), digest, listed_by: None, unnamed_from: None });
+                let (index, receipt) = (latest.index(), latest.receipt().into());
+                public.push(Public {
+                    path: root.into(),
+                    digest,
+                    index,
+                    receipt,
+                    listed_by: None,
+                    is_unnamed: false,
+                });
             } else {
                 earlier.push((root.into(), digest));
             }
@@ -179,10 +188,10 @@ impl Writer<'_> {
                 let contents = past.replaced_by(&digest).into_iter().flat_map(|replaced| replaced.earlier);
                 earlier.extend(contents.map(|(content, _)| (file.clone(), content)));
             }
-            if let Some(index) = past.publication(&digest) {
+            if let Some(Entry { index, receipt, .. }) = past.publication(&digest) {
                 let listed_by = last.filter(|_| listed.contains(&item.content)).map(State::index);
-                let unnamed_from = self.claim.is_private().then_some(index);
-                public.push(Public { path: file, digest, listed_by, unnamed_from });
+                let is_unnamed = self.claim.is_private();
+                public.push(Public { path: file, digest, index, receipt, listed_by, is_unnamed });
             }
         }
         (public, earlier)

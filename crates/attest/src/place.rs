@@ -336,6 +336,12 @@ pub(crate) fn entry_at(path: &Path) -> Option<(u64, Attestation)> {
     Some((receipt.index().value(), Attestation::from_envelope(receipt.extra()).ok()?))
 }
 
+/// Returns the checkpoint of a receipt. It is not verified.
+pub(crate) fn checkpoint_at(path: &Path) -> Option<Note> {
+    let receipt = Receipt::parse(read(path).ok()??.as_bytes()).ok()?;
+    Note::parse(receipt.checkpoint().as_bytes()).ok()
+}
+
 pub(crate) fn is_finding(attestation: &Attestation) -> bool {
     validate_attestation(attestation)
         .is_ok_and(|it| Nature::of(it.predicate_type(), it.predicate()) == Nature::Finding)

@@ -2,7 +2,7 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet, HashMap},
-    path::PathBuf,
+    path::{Path, PathBuf},
     sync::{
         Mutex, OnceLock, PoisonError,
         atomic::{AtomicUsize, Ordering},
@@ -63,6 +63,8 @@ pub(crate) struct Inquiry {
     outage: OnceLock<Failure>,
     /// The first failed question about withdrawals. No receipt's acceptance depends on it, so it is no outage.
     unanswered: OnceLock<Failure>,
+    /// The first failure to show the entries of some receipts. A manifest has one receipt for many files.
+    shortness: OnceLock<Failure>,
     remarks: AtomicUsize,
 }
 
@@ -75,6 +77,7 @@ impl Inquiry {
             colleagues: Mutex::default(),
             outage: OnceLock::new(),
             unanswered: OnceLock::new(),
+            shortness: OnceLock::new(),
             remarks: AtomicUsize::new(0),
         }
     }
@@ -133,7 +136,8 @@ impl Inquiry {
         if contents.is_empty() {
             return Ok(BTreeMap::new());
         }
-        Ok(self.ask_once(|log| log.retractions(contents, &self.signer))?.unwrap_or_default())
+        self.ask_once(|log| log.retractions(contents, &self.signer))?
+            .map_or_else(|| self.unshown(contents), Ok)
     }
 
     /// Like [`retractions`](Self::retractions), but reads the log from the entry `start` on. The node learns only the
@@ -143,9 +147,28 @@ impl Inquiry {
         contents: &BTreeSet<Digest>,
         start: u64,
     ) -> Result<BTreeMap<Digest, Retraction>, Failure> {
-        Ok(self
-            .ask_once(|log| log.retractions_by_reading(contents, start, &self.signer))?
-            .unwrap_or_default())
+        self.ask_once(|log| log.retractions_by_reading(contents, start, &self.signer))?
+            .map_or_else(|| self.unshown(contents), Ok)
+    }
+
+    /// Fails if some receipts, each with its index, prove more entries than the log shows. It may then lack their withdrawals.
+    pub(crate) fn demand_entries(&self, receipts: Vec<(u64, &Path)>) -> Result<(), Failure> {
+        let Some(trust) = self.trust.as_ref().filter(|_| !receipts.is_empty()) else { return Ok(()) };
+        self.shortness.get().cloned().map_or(Ok(()), Err)?;
+        trust
+            .council
+            .demand_entries_in(receipts)
+            .map_err(|failure| self.shortness.get_or_init(|| failure).clone())
+    }
+
+    /// Returns the retractions in a log that answers no question. Only an empty one is known to have none.
+    fn unshown(&self, contents: &BTreeSet<Digest>) -> Result<BTreeMap<Digest, Retraction>, Failure> {
+        match &self.trust {
+            Some(trust) if trust.council.check(None)?.had(0) => {
+                Ok(contents.iter().map(|content| (*content, Retraction::Unshown)).collect())
+            }
+            _ => Ok(BTreeMap::new()),
+        }
     }
 
     /// Like [`ask`](Self::ask), but the first failure is the answer to all later questions.

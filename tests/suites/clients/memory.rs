@@ -152,6 +152,51 @@ fn no_node_that_hides_its_entries_gets_a_routine_run_to_revive_a_file() {
 }
 
 #[test]
+fn no_node_that_hides_its_entries_gets_a_file_revived_through_a_manifest() {
+    let scene = &Scene::new();
+    let front = |conduct| Front::start(scene.http(FOUNDER), conduct).url;
+    let nodes = [
+        front(Conduct::Lacking(&[
+            "/tile/entries",
+            "/tile/redacted",
+            "/api/v1/subjects",
+            "/api/v1/attestations?",
+        ])),
+        front(Conduct::Lacking(&["/checkpoint", "/tile/", "/api/v1/subjects", "/api/v1/attestations?"])),
+        front(Conduct::Lending(scene.http(COPY))),
+    ];
+    let forms = [("DIR/a", "--manifest DIR"), ("DIR/a", "--private DIR/a"), ("--manifest DIR/a", "DIR/a")];
+    scene.run("desk", &format!("council show {} --keep council.json", scene.url(FOUNDER))).success();
+
+    let play = |folder: &str, (first, second): (&str, &str), node: &str| {
+        fs::create_dir(scene.at(folder)).unwrap();
+        fs::write(scene.at(&format!("{folder}/a")), folder).unwrap();
+        scene.run("desk", &format!("attest {first}").replace("DIR", folder)).success();
+        scene.run("desk", &format!("withdraw {folder}/a --reason staged")).success();
+
+        // This writer has no pin, and so no memory.
+        let line = format!("attest {second} --key desk.key --council council.json --node {node}")
+            .replace("DIR", folder);
+        let run = scene.run("nightly", &line);
+        assert_eq!(run.code, Some(3), "{line}: {run:?}");
+        scene.assert_outcomes("desk", &format!("{folder}/a --online"), &["withdrawn"]);
+        line
+    };
+    thread::scope(|scope| {
+        for (number, node) in nodes.iter().enumerate() {
+            for (form, steps) in forms.into_iter().enumerate() {
+                scope.spawn(move || {
+                    let line = play(&format!("archive-{number}-{form}"), steps, node);
+                    if number == 0 {
+                        scene.run("nightly", &format!("{line} --vouch-again")).success();
+                    }
+                });
+            }
+        }
+    });
+}
+
+#[test]
 fn a_state_folder_that_is_unusable_costs_only_the_memory() {
     let scene = Scene::new();
     let mut blocked = scene.command("desk", "verify kept");

@@ -14,7 +14,11 @@ use crate::{
     manifest::Content,
     manifests::Written,
     place::Place,
-    standing::{admission::unknown_past, contents::Retraction, replacements::Effect},
+    standing::{
+        admission::{no_lookups, unknown_past, unshown_past},
+        contents::Retraction,
+        replacements::Effect,
+    },
     threads::{busy_threads, in_parallel},
     trust::Inquiry,
 };
@@ -76,18 +80,27 @@ impl Before {
         file: &Path,
         digest: &Digest,
         inquiry: &Inquiry,
+        vouches_again: bool,
     ) -> Result<Option<Warning>, Failure> {
         let Some(past) = self.pasts.get(file) else { return Ok(None) };
         let mut skipped = None;
-        for manifest in past.only_manifests_of(digest, inquiry) {
+        for line in past.only_manifests_of(digest, inquiry) {
+            let manifest = line.subject;
             let retraction = match self.retractions.entry(manifest) {
                 Entry::Occupied(known) => known.into_mut(),
                 Entry::Vacant(new) => {
+                    if !vouches_again {
+                        inquiry.demand_entries(vec![(line.entry.index, line.entry.receipt.as_path())])?;
+                    }
                     let found = inquiry.retractions(&[manifest].into());
                     new.insert(found.map_err(|outage| unknown_past(file, &outage))?.remove(&manifest))
                 }
             };
-            let Some(Retraction::Withdrawn { reason, .. }) = retraction else { return Ok(None) };
+            let reason = match retraction {
+                Some(Retraction::Withdrawn { reason, .. }) => reason,
+                Some(Retraction::Unshown) if !vouches_again => return Err(unshown_past(file, &no_lookups())),
+                _ => return Ok(None),
+            };
             skipped.get_or_insert(Warning::Skipped { file: file.into(), size: None, reason: reason.clone() });
         }
         Ok(skipped)

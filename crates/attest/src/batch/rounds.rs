@@ -313,7 +313,7 @@ impl Unsigned<'_> {
         }
         let content = place.content().or_else(|| digests_in(attestation).first().copied());
         let Some(digest) = content.filter(|digest| !place.vouches_for(digest)) else { return true };
-        match self.before.withdrawn_in_manifests(file, &digest, &self.inquiry) {
+        match self.before.withdrawn_in_manifests(file, &digest, &self.inquiry, self.claim.vouches_again) {
             Ok(None) => return true,
             Ok(Some(skipped)) if self.claim.vouches_again => {
                 revivals.push(skipped.overruled());

@@ -81,7 +81,7 @@ struct Record {
 pub(crate) struct Trace {
     pub(crate) content: Content,
     /// The digest under which the log has the statement: that of the content, or of its manifest.
-    pub(super) subject: Digest,
+    pub(crate) subject: Digest,
     pub(crate) is_line: bool,
     pub(crate) entry: Arc<Entry>,
 }
@@ -96,6 +96,10 @@ impl Entry {
 impl State {
     pub(crate) fn index(&self) -> u64 {
         self.entry.index
+    }
+
+    pub(crate) fn receipt(&self) -> &Path {
+        &self.entry.receipt
     }
 
     pub(crate) fn is_own(&self, inquiry: &Inquiry) -> bool {
@@ -188,8 +192,8 @@ impl Past {
         self.forms.iter().flat_map(|form| self.records(form, inquiry)).filter_map(trace).collect()
     }
 
-    /// Returns the manifests that list the name with a content, unless the signer has a receipt for that content itself.
-    pub(crate) fn only_manifests_of(&self, digest: &Digest, inquiry: &Inquiry) -> Vec<Digest> {
+    /// Returns the manifests' lines that give the name a content, unless the signer has a receipt for that content itself.
+    pub(crate) fn only_manifests_of(&self, digest: &Digest, inquiry: &Inquiry) -> Vec<Trace> {
         if !self.forms.iter().any(|form| matches!(form, Form::Lines(_))) {
             return Vec::new();
         }
@@ -199,7 +203,7 @@ impl Past {
             return Vec::new();
         }
         traces.retain(|trace| trace.is_line && inquiry.may_be_authors(&trace.entry));
-        traces.iter().map(|trace| trace.subject).collect()
+        traces
     }
 
     /// Returns the name's receipts in a directory, except those that were set aside.
@@ -211,9 +215,11 @@ impl Past {
     }
 
     /// Returns the first entry among the name's receipts that has made a digest public.
-    pub(crate) fn publication(&self, digest: &Digest) -> Option<u64> {
+    pub(crate) fn publication(&self, digest: &Digest) -> Option<Entry> {
         let entries = self.receipt_paths().filter_map(|path| Entry::read(path));
-        entries.filter(|entry| digests_in(&entry.attestation).contains(digest)).map(|entry| entry.index).min()
+        entries
+            .filter(|entry| digests_in(&entry.attestation).contains(digest))
+            .min_by_key(|entry| entry.index)
     }
 
     /// Returns the other contents that the file has had in public statements, even those whose receipts were set aside.

@@ -2,6 +2,7 @@
 
 use std::{
     cmp::Reverse,
+    path::Path,
     sync::{Mutex, PoisonError},
 };
 
@@ -9,7 +10,10 @@ use jurat_log::Note;
 use jurat_verify::internal::shorter_log;
 
 use super::{CheckedLog, Council};
-use crate::{Anchor, Failure, place::Place};
+use crate::{
+    Anchor, Failure,
+    place::{Place, checkpoint_at},
+};
 
 /// The largest checkpoint in the receipts of one call. It is remembered only when the call ends, since the receipts of a
 /// running batch are often ahead of a follower, and its own entries withdraw nothing.
@@ -41,11 +45,30 @@ impl Council {
         places: impl Iterator<Item = &'a Place>,
         log: &CheckedLog,
     ) -> Result<Option<CheckedLog>, Failure> {
-        let Some(anchor) = &log.anchor else { return Ok(None) };
         let entries = places.flat_map(|place| place.entries().iter().map(move |entry| (place, entry)));
         let mut ahead: Vec<_> = entries.filter(|(_, (index, _))| !log.had(*index)).collect();
         ahead.sort_by_key(|(_, (index, _))| Reverse(*index));
-        let mut notes = ahead.iter().flat_map(|(place, (index, known))| place.checkpoints_for(*index, known));
+        self.demand_size(
+            ahead.iter().flat_map(|(place, (index, known))| place.checkpoints_for(*index, known)),
+            log,
+        )
+    }
+
+    /// Like [`demand_entries_of`](Self::demand_entries_of), for receipts that lie elsewhere, each with its index.
+    pub(crate) fn demand_entries_in(&self, mut receipts: Vec<(u64, &Path)>) -> Result<(), Failure> {
+        let log = self.check(None)?;
+        receipts.retain(|(index, _)| !log.had(*index));
+        receipts.sort_by_key(|(index, _)| Reverse(*index));
+        self.demand_size(receipts.into_iter().filter_map(|(_, path)| checkpoint_at(path)), &log).map(drop)
+    }
+
+    /// Holds the log to the first of some checkpoints that is its own.
+    fn demand_size(
+        &self,
+        mut notes: impl Iterator<Item = Note>,
+        log: &CheckedLog,
+    ) -> Result<Option<CheckedLog>, Failure> {
+        let Some(anchor) = &log.anchor else { return Ok(None) };
         let Some((proven, note)) = notes.find_map(|note| Some((anchor.size_by_receipt(&note)?, note))) else {
             return Ok(None);
         };

@@ -9,7 +9,11 @@ use std::{
 use crate::{
     Digest, Event, Failure, Flaw, Warning,
     event::Reporter,
-    standing::{admission::unknown_past, contents::Retraction, replacements::not_checked},
+    standing::{
+        admission::{no_lookups, unknown_past, unshown_past},
+        contents::Retraction,
+        replacements::not_checked,
+    },
     trust::Inquiry,
 };
 
@@ -35,10 +39,13 @@ pub(crate) struct Written {
 pub(super) struct Public {
     pub(super) path: PathBuf,
     pub(super) digest: Digest,
+    /// Its first entry, and the receipt of that.
+    pub(super) index: u64,
+    pub(super) receipt: PathBuf,
     /// The entry of the signer's last manifest, if that lists it too. An older withdrawal was overruled then.
     pub(super) listed_by: Option<u64>,
-    /// If the manifest is private: the file's first entry. The log is read from there, so that no request names the file.
-    pub(super) unnamed_from: Option<u64>,
+    /// True for a file in a private manifest. The log is read from its entry on, so that no request names it.
+    pub(super) is_unnamed: bool,
 }
 
 impl Written {
@@ -49,16 +56,13 @@ impl Written {
         inquiry: &Inquiry,
         reporter: &Reporter<'_>,
     ) -> Result<Option<Vec<Warning>>, Failure> {
-        let mut obstacles = self.obstacles(inquiry, reporter)?;
+        let mut obstacles = self.obstacles(inquiry, reporter).inspect_err(|_| self.discard(path))?;
         if obstacles.is_empty() || self.vouches_again {
             reporter.warn_of(self.is_further.then(|| Warning::FurtherManifest(path.into())));
             return Ok(Some(obstacles.into_iter().map(|(_, it)| it.overruled()).collect()));
         }
 
-        // Nothing was sent, so even a salt is worth nothing. Without a receipt, the manifest would spoil its files' verdicts.
-        if self.is_new {
-            let _ = fs::remove_file(path);
-        }
+        self.discard(path);
         if !self.is_routine {
             for (file, _) in &obstacles {
                 reporter.tell(Event::Refused { file: (*file).into(), flaw: Flaw::Withdrawn });
@@ -69,12 +73,19 @@ impl Written {
         refused.map_or(Ok(None), |(_, obstacle)| Err(obstacle.refusal()))
     }
 
+    /// Nothing was sent, so even a salt is worth nothing. Without a receipt, the manifest would spoil its files' verdicts.
+    fn discard(&self, path: &Path) {
+        if self.is_new {
+            let _ = fs::remove_file(path);
+        }
+    }
+
     fn retractions(&self, inquiry: &Inquiry) -> Result<BTreeMap<Digest, Retraction>, Failure> {
-        let (unnamed, named): (Vec<_>, Vec<_>) = self.public.iter().partition(|it| it.unnamed_from.is_some());
+        let (unnamed, named): (Vec<_>, Vec<_>) = self.public.iter().partition(|it| it.is_unnamed);
         let mut contents: BTreeSet<_> = named.iter().map(|it| it.digest).collect();
         contents.extend(self.earlier.iter().map(|(_, content)| *content));
         let mut found = inquiry.retractions(&contents)?;
-        if let Some(start) = unnamed.iter().filter_map(|it| it.unnamed_from).min() {
+        if let Some(start) = unnamed.iter().map(|it| it.index).min() {
             found.extend(
                 inquiry.retractions_by_reading(&unnamed.iter().map(|it| it.digest).collect(), start)?,
             );
@@ -87,6 +98,10 @@ impl Written {
         inquiry: &Inquiry,
         reporter: &Reporter<'_>,
     ) -> Result<Vec<(&Path, Warning)>, Failure> {
+        if !self.vouches_again {
+            inquiry
+                .demand_entries(self.public.iter().map(|it| (it.index, it.receipt.as_path())).collect())?;
+        }
         let retractions = self.retractions(inquiry).map_err(|failure| {
             if failure.may_pass() { unknown_past(&self.root, &failure) } else { failure }
         })?;
@@ -115,6 +130,11 @@ impl Written {
                     gaps.push((path.clone(), gap.clone()));
                     continue;
                 }
+                Some(Retraction::Unshown) if self.vouches_again => {
+                    gaps.push((path.clone(), no_lookups()));
+                    continue;
+                }
+                Some(Retraction::Unshown) => return Err(unshown_past(path, &no_lookups())),
                 None => continue,
             };
             if listed_by.is_none_or(|manifest| manifest < *index) {

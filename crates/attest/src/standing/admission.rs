@@ -100,11 +100,20 @@ pub(super) fn demand_no_evidence(
     if is_repeated || !has_evidence {
         return Ok(());
     }
-    Err(Failure::Unreachable(format!(
+    Err(unshown_past(file, gap))
+}
+
+/// Returns the gap of a [`Retraction::Unshown`](super::contents::Retraction::Unshown).
+pub(crate) fn no_lookups() -> Failure {
+    Failure::unreachable("it offers no look-ups")
+}
+
+pub(crate) fn unshown_past(file: &Path, gap: &Failure) -> Failure {
+    Failure::Unreachable(format!(
         "not attested: {} was attested before, and the node doesn't show what became of that: {gap}; ask another node, or \
          attest it alone with --vouch-again",
         names::shown(file)
-    )))
+    ))
 }
 
 /// Decides about the only file of a call, and completes its statement. Returns the warnings that the attestor should get

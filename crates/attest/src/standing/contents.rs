@@ -15,6 +15,8 @@ pub(crate) enum Retraction {
     Hidden { index: u64, is_erased: bool },
     /// No statement about it is known to stand, and no later attempt would close this gap.
     Unknown(Failure),
+    /// No node offers look-ups, or a log that can be read whole. A liar could so hide any withdrawal.
+    Unshown,
 }
 
 impl NodeLog {
