@@ -11,6 +11,7 @@ import {
   notChecked,
   notEnrolled,
   pastsOf,
+  refuseGap,
   refuseGaps,
   refuseRevival,
   refuseWithdrawnManifests,
@@ -125,7 +126,11 @@ export async function attestWith(beside, file, key, node, anchor, options) {
   if (!isPublished && !vouchAgain && !("finding" in predicate)) await refuseWithdrawnManifests(beside.published, desk);
   if (options.private) {
     // The log has the digest of a file with a public receipt already.
-    if (isPublished && !vouchAgain) refuseRevival(await lookUp([named]), [], desk);
+    if (isPublished && !vouchAgain) {
+      const [past] = await lookUp([named]);
+      refuseRevival([past], [], desk);
+      refuseGap(past);
+    }
     for (const { message } of beside.notices) warn(message);
     const listed = naming === "none" ? withoutName(named) : named;
     return { ...(await attestPrivately(writer, listed, type, predicate)), notices: beside.notices };

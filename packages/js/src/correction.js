@@ -65,13 +65,15 @@ export function refuseRevival(pasts, ofOriginals, desk) {
   if (reason) throw new Failure("withdrawn", `${reason}, so it was skipped; ${advice}`);
 }
 
-/** Stops a statement if all manifests of its file are withdrawn. @param {string[]} manifests @param {Desk} desk */
+/** Stops a statement if all manifests of its file are withdrawn, or may be. @param {string[]} manifests @param {Desk} desk */
 export async function refuseWithdrawnManifests(manifests, desk) {
   const pasts = [];
   for (const sha256 of manifests) {
     const past = await desk.pastOf(sha256);
-    if (!desk.isRetracted(past)) return;
     pasts.push(past);
+    if (desk.isRetracted(past)) continue;
+    if (!past.isPruned) refuseGap(past);
+    return;
   }
   if (pasts.length > 0) refuseRevival(pasts, [], desk);
 }
@@ -98,18 +100,19 @@ export function hiddenIn(pasts, ofOriginals) {
  */
 export function refuseGaps(pasts, held, payload) {
   if (held.some((one) => equal(one, payload))) return;
-  for (const { statements, withheld, gap, ruling } of pasts.filter(
-    (past) => past.statements.length + held.length > 0,
-  )) {
-    // A log without proofs is searched instead, which leaves only a notice.
-    const unread = ruling?.list?.checked ? undefined : gap;
-    const fates = statements.map(({ claim }) => claim.verdict.withdrawal);
-    const open = fates.find((fate) => fate?.status === "unknown" && fate.reason !== ONLY_A_COPY)?.reason;
-    const cause = withheld === undefined ? (unread ?? open) : `entry ${withheld} about the file is withheld`;
-    if (!cause) continue;
-    const problem = "the node doesn't show what became of the file's earlier statements, so it was skipped";
-    throw unusable(`${problem}: ${cause}; ask another node, or give the option vouchAgain`);
-  }
+  pasts.filter((past) => past.statements.length + held.length > 0).forEach(refuseGap);
+}
+
+/** Stops a new statement if the past of something that was attested before has a gap. @param {Past} past */
+export function refuseGap({ statements, withheld, gap, ruling }) {
+  // A log without proofs is searched instead, which leaves only a notice.
+  const unread = ruling?.list?.checked ? undefined : gap;
+  const fates = statements.map(({ claim }) => claim.verdict.withdrawal);
+  const open = fates.find((fate) => fate?.status === "unknown" && fate.reason !== ONLY_A_COPY)?.reason;
+  const cause = withheld === undefined ? (unread ?? open) : `entry ${withheld} about the file is withheld`;
+  if (!cause) return;
+  const problem = "the node doesn't show what became of the file's earlier statements, so it was skipped";
+  throw unusable(`${problem}: ${cause}; ask another node, or give the option vouchAgain`);
 }
 
 /** @param {Past[]} pasts @returns {Notice[]} */

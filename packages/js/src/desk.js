@@ -7,7 +7,7 @@ import { captioned, wordsIn } from "./account.js";
 import { FINAL } from "./answers.js";
 import { equal, fromUtf8 } from "./bytes.js";
 import { Failure, refusalIn, reportOf, Unreadable } from "./failure.js";
-import { gapsIn, isSeenToStand, offersLookups, stalenessOf } from "./gaps.js";
+import { BEFORE_CHANGE, gapsIn, isSeenToStand, offersLookups, stalenessOf } from "./gaps.js";
 import { fingerprint, publicKey } from "./identity.js";
 import { inquire } from "./inquiry.js";
 import { provenStanding } from "./lookup.js";
@@ -80,10 +80,11 @@ export const captionIn = ({ claim }) => wordsIn(claim.verdict).caption;
 export const gapIn = ({ found, outage }) => found.gap ?? outage;
 
 /** Whether a node says that its log has no entries. Throws if the writer knows better. @param {Lookup} lookup */
-async function isEmpty({ source, floor }) {
+async function isEmpty({ source, floor, anchor }) {
   const checkpoint = await source.file("checkpoint");
   const saysSo = checkpoint !== null && fromUtf8(checkpoint)?.split("\n")[1] === "0";
   if (saysSo && floor?.size) throw floor.failure(0n);
+  if (saysSo && anchor.sizeAtLastChange > 0n) throw unusable(BEFORE_CHANGE);
   return saysSo;
 }
 

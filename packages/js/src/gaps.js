@@ -61,6 +61,8 @@ export async function gapsIn(sha256, { statements, presumed }, passes, key) {
   return { hidden, hasFailed, isPruned };
 }
 
+export const BEFORE_CHANGE = "the node's checkpoint is from before a change of the council";
+
 /**
  * Returns a reason if a checkpoint is so old that the node may be holding back a withdrawal or a correction.
  * @param {Lookup} lookup
@@ -69,7 +71,7 @@ export async function gapsIn(sha256, { statements, presumed }, passes, key) {
  */
 export function stalenessOf({ anchor }, { checkpoint, proven: { as_of: time, entries } }, hasReceipts) {
   if (anchor.remembersLaterEpoch()) return "the node hides a change of the council that an earlier checkpoint proves";
-  if (checkpoint.size < anchor.sizeAtLastChange) return "the node's checkpoint is from before a change of the council";
+  if (checkpoint.size < anchor.sizeAtLastChange) return BEFORE_CHANGE;
   // Earlier releases log nothing after most changes, so the next entry may have to be that of a new file.
   if (!time && checkpoint.size === anchor.sizeAtLastChange && (hasReceipts || entries !== 0)) {
     return "too few present members have dated the node's checkpoint since the council changed";

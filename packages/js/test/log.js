@@ -64,6 +64,22 @@ export class Log {
     return decisions;
   }
 
+  /** Hands the log over to a node with a new key, which stops again. Returns the history. */
+  async changeKey() {
+    this.run(`council replace next --member lab --name lab --from log --key log --council ${this.url}`);
+    const next = spawn(JURAT_BIN, ["run", "next"], { cwd: this.folder, stdio: "ignore" });
+    const ended = once(next, "exit");
+    try {
+      this.run("council sign next/lab.change log");
+      this.run(`council submit next/lab.change --node ${this.url}`);
+      this.run(`council show ${this.url} --keep changed.json`);
+      return this.read("changed.json");
+    } finally {
+      next.kill("SIGKILL");
+      await ended;
+    }
+  }
+
   async stop() {
     this.node.kill("SIGKILL");
     await this.ended;

@@ -11,6 +11,11 @@ const STALE = /the log is stale.*acceptLoss/;
 const key = generateKey("desk.example");
 const sizeIn = (memory) => Number(JSON.parse(String(memory)).checkpoint?.split("\n")[1]);
 
+const asEmpty = (log, t) =>
+  log.proxy(t, /checkpoint|\/subjects\/[^0]/, (bytes, { url }) =>
+    url.includes("checkpoint") ? String(bytes).replace(/\n\d+\n/, "\n0\n") : 404,
+  );
+
 async function started(t) {
   const log = new Log();
   await log.start();
@@ -57,11 +62,33 @@ test("a node that poses as an empty log gets no withdrawn file signed", { skip }
   await withdraw(attested.receipt, "staged", key, log.url, anchor);
   for (const suffix of ["", ".jurat"]) renameSync(log.path(`a${suffix}`), log.path(`b${suffix}`));
 
-  const empty = await log.proxy(t, /checkpoint|\/subjects\/[^0]/, (bytes, { url }) =>
-    url.includes("checkpoint") ? String(bytes).replace(/\n\d+\n/, "\n0\n") : 404,
-  );
+  const empty = await asEmpty(log, t);
   await assert.rejects(attestFile(log.path("b"), key, empty, log.anchor, { routine: true }), STALE);
   await assert.rejects(attest("staged", key, empty, anchor, { routine: true, caption: "new" }), STALE);
+});
+
+test("a log that has changed its council is never empty", { skip }, async (t) => {
+  const log = await started(t);
+  const { receipt } = await attest("staged", key, log.url, log.anchor);
+  await withdraw(receipt, "staged", key, log.url, log.anchor);
+  const changed = await log.changeKey();
+  await assert.rejects(attest("staged", key, await asEmpty(log, t), changed, { caption: "new" }), /before a change/);
+});
+
+test("a node without look-ups gets no file revived through a manifest", { skip }, async (t) => {
+  const log = await started(t);
+  const closed = await log.proxy(t, /proof|subject=|tile/, () => 403);
+  for (const [name, first, second] of [
+    ["a", {}, { private: true }],
+    ["b", { private: true }, { private: true }],
+    ["c", { private: true }, { public: true }],
+  ]) {
+    log.write(name, name);
+    const attested = await attestFile(log.path(name), key, log.url, log.anchor, first);
+    await saveReceipt(log.path(name), attested);
+    await withdraw(attested.receipt, "staged", key, log.url, log.anchor);
+    await assert.rejects(attestFile(log.path(name), key, closed, log.anchor, second), /what became of.*vouchAgain/);
+  }
 });
 
 test("a node that lags gets time to catch up", { skip }, async (t) => {

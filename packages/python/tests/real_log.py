@@ -74,6 +74,19 @@ class Log:
                 time.sleep(0.05)
             yield decision
 
+    def change_key(self):
+        """Hands the log over to a node with a new key, which stops again. Returns the history."""
+        self.run(f"council replace next --member lab --name lab --from log --key log --council {self.url}")
+        command = [os.environ["JURAT_BIN"], "run", "next"]
+        with subprocess.Popen(command, cwd=self.folder, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as node:
+            try:
+                self.run("council sign next/lab.change log")
+                self.run(f"council submit next/lab.change --node {self.url}")
+                self.run(f"council show {self.url} --keep changed.json")
+            finally:
+                node.kill()
+        return self.folder / "changed.json"
+
     def stop(self):
         self.node.kill()
         self.node.wait()

@@ -21,6 +21,10 @@ def size_in(memory):
     return checkpoint and int(checkpoint.split("\n")[1])
 
 
+def as_empty(body):
+    return 404 if body.startswith(b"{") else re.sub(rb"\n\d+\n", b"\n0\n", body, count=1)
+
+
 class Epochs(unittest.TestCase):
     def test_only_the_present_councils_checkpoints_are_kept(self):
         memory = jurat.Memory()
@@ -85,13 +89,31 @@ class Rollbacks(unittest.TestCase):
         anchor = jurat.with_memory(log.anchor, jurat.Memory())
         jurat.withdraw(attested.receipt, "staged", KEY, log.url, anchor)
 
-        def as_empty(body):
-            return 404 if body.startswith(b"{") else re.sub(rb"\n\d+\n", b"\n0\n", body, count=1)
-
         empty = log.proxy(["checkpoint", hashlib.sha256(b"staged").hexdigest()], as_empty)
         for content, trusted in (file, log.anchor), (b"staged", anchor):
             with self.assertRaisesRegex(jurat.Failure, STALE):
                 jurat.attest(content, KEY, empty, trusted, routine=True, caption="new")
+
+    def test_a_log_that_has_changed_its_council_is_never_empty(self):
+        log = self.log
+        receipt = jurat.attest(b"staged", KEY, log.url, log.anchor).receipt
+        jurat.withdraw(receipt, "staged", KEY, log.url, log.anchor)
+        history = log.change_key()
+
+        empty = log.proxy(["checkpoint", hashlib.sha256(b"staged").hexdigest()], as_empty)
+        with self.assertRaisesRegex(jurat.Failure, "before a change"):
+            jurat.attest(b"staged", KEY, empty, history, caption="new")
+
+    def test_a_node_without_lookups_gets_no_file_revived_through_a_manifest(self):
+        log = self.log
+        closed = log.proxy(("/proof", "subject=", "/tile"), lambda _: 403)
+        for name, was_private, is_private in ("a", False, True), ("b", True, True), ("c", True, False):
+            file = log.write(name, name.encode())
+            attested = jurat.attest(file, KEY, log.url, log.anchor, private=was_private)
+            jurat.save_receipt(file, attested)
+            jurat.withdraw(attested.receipt, "staged", KEY, log.url, log.anchor)
+            with self.assertRaisesRegex(jurat.Failure, "what became of.*vouch_again"):
+                jurat.attest(file, KEY, closed, log.anchor, private=is_private, public=not is_private)
 
     def test_a_node_that_lags_gets_time_to_catch_up(self):
         log = self.log

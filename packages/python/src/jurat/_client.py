@@ -21,6 +21,7 @@ from ._correction import (
     not_checked,
     not_enrolled,
     pasts_of,
+    refuse_gap,
     refuse_gaps,
     refuse_revival,
     refuse_withdrawn_manifests,
@@ -194,7 +195,9 @@ def attest(
         refuse_withdrawn_manifests(manifests, desk)
         # The log has the digest of a file with a public receipt already.
         if is_published and not vouch_again:
-            refuse_revival(pasts_of([named], known, desk, vouch_again=False), [], desk)
+            [past] = pasts_of([named], known, desk, vouch_again=False)
+            refuse_revival([past], [], desk)
+            refuse_gap(past)
         for notice in notices:
             warnings.warn(notice.message, stacklevel=2)
         logged = _submit(sign(digest(manifest), None, key, MANIFEST_TYPE, {}), digest(manifest), nodes, checker)

@@ -78,11 +78,13 @@ def refuse_revival(pasts: Sequence[Past], of_originals: Sequence[Past], desk: De
 
 
 def refuse_withdrawn_manifests(manifests: Sequence[str], desk: Desk) -> None:
-    """Stops a statement if all manifests of its file are withdrawn."""
+    """Stops a statement if all manifests of its file are withdrawn, or may be."""
     pasts = []
     for sha256 in manifests:
         pasts.append(desk.past_of(sha256))
         if not desk.is_retracted(pasts[-1]):
+            if not pasts[-1].is_pruned:
+                refuse_gap(pasts[-1])
             return
     if pasts:
         refuse_revival(pasts, [], desk)
@@ -109,14 +111,19 @@ def refuse_gaps(pasts: Sequence[Past], held: Sequence[bytes], payload: bytes) ->
     if payload in held:
         return
     for past in (each for each in pasts if each.statements or held):
-        fates = (each.claim.verdict.withdrawal for each in past.statements)
-        doubts = (fate.reason for fate in fates if fate and fate.status == "unknown" and fate.reason != ONLY_A_COPY)
-        withheld = None if past.withheld is None else f"entry {past.withheld} about the file is withheld"
-        # A log without proofs is searched instead, which leaves only a notice.
-        unread = None if past.is_searched else past.gap
-        if cause := withheld or unread or next(doubts, None):
-            problem = "the node doesn't show what became of the file's earlier statements, so it was skipped"
-            raise unusable(f"{problem}: {cause}; ask another node, or give vouch_again=True")
+        refuse_gap(past)
+
+
+def refuse_gap(past: Past) -> None:
+    """Stops a new statement if the past of something that was attested before has a gap."""
+    fates = (each.claim.verdict.withdrawal for each in past.statements)
+    doubts = (fate.reason for fate in fates if fate and fate.status == "unknown" and fate.reason != ONLY_A_COPY)
+    withheld = None if past.withheld is None else f"entry {past.withheld} about the file is withheld"
+    # A log without proofs is searched instead, which leaves only a notice.
+    unread = None if past.is_searched else past.gap
+    if cause := withheld or unread or next(doubts, None):
+        problem = "the node doesn't show what became of the file's earlier statements, so it was skipped"
+        raise unusable(f"{problem}: {cause}; ask another node, or give vouch_again=True")
 
 
 def not_checked(pasts: Sequence[Past]) -> list[Notice]:

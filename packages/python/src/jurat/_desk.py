@@ -9,8 +9,18 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from itertools import takewhile
 
+from ._anchor import size_at_last_change
 from ._claim import Claim
-from ._gaps import NO_SUBJECT, Hidden, gaps_in, has_pruned, is_seen_to_stand, offers_lookups, staleness_of
+from ._gaps import (
+    BEFORE_CHANGE,
+    NO_SUBJECT,
+    Hidden,
+    gaps_in,
+    has_pruned,
+    is_seen_to_stand,
+    offers_lookups,
+    staleness_of,
+)
 from ._identity import Pins, Standing, is_in_term, public_key
 from ._inquiry import Conclusion, Inquiry
 from ._known import Known, newest_first
@@ -172,6 +182,8 @@ class Desk:
                 raise
         if lookup.floor and lookup.floor.size:
             raise lookup.floor.failure(0)
+        if size_at_last_change(lookup.anchor):
+            raise unusable(BEFORE_CHANGE)
         return None
 
     def entries_about(self, sha256: str, index: int) -> int | None:

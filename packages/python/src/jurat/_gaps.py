@@ -20,6 +20,7 @@ from ._withdrawal import ONLY_A_COPY
 
 # Any proof comes with a checkpoint, and this subject tells the source nothing.
 NO_SUBJECT = "0" * 64
+BEFORE_CHANGE = "the node's checkpoint is from before a change of the council"
 # Statuses with which a server says that it doesn't serve a route at all.
 NOT_SERVED = (401, 403, 404, 405, 410, 501)
 # Every look-up needs these routes.
@@ -75,7 +76,7 @@ def staleness_of(search: Search, *, has_receipts: bool) -> str | None:
         return "the node hides a change of the council that an earlier checkpoint proves"
     change = size_at_last_change(search.lookup.anchor)
     if search.checkpoint.size < change:
-        return "the node's checkpoint is from before a change of the council"
+        return BEFORE_CHANGE
     time = search.proven.as_of
     # Earlier releases log nothing after most changes, so the next entry may have to be that of a new file.
     if not time and search.checkpoint.size == change and (has_receipts or search.proven.entries != 0):
