@@ -19,11 +19,13 @@ import { PackLookup } from "../page/src/pack/lookup.js";
 /** @import { Demands } from "../js/src/index.js" */
 /** @typedef {Record<string, string>} Outcomes By file. A pack that is refused has only one, under the name "". */
 
+const { JURAT_PYTHON = "python3" } = process.env;
+
 /** @param {string} zip @param {string} folder */
-export const unzip = (zip, folder) => promisify(execFile)("python3", ["-m", "zipfile", "-e", zip, folder]);
+export const unzip = (zip, folder) => promisify(execFile)(JURAT_PYTHON, ["-Sm", "zipfile", "-e", zip, folder]);
 
 /** @param {string} folder @param {string} zip */
-export const zip = (folder, zip) => promisify(execFile)("python3", ["-m", "zipfile", "-c", zip, folder]);
+export const zip = (folder, zip) => promisify(execFile)(JURAT_PYTHON, ["-Sm", "zipfile", "-c", zip, folder]);
 
 /** Returns the files of a ZIP as a reader would choose them after unpacking it. @param {string} zip */
 async function chosenFrom(zip) {
