@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { cpSync, readFileSync, renameSync } from "node:fs";
 import { test } from "node:test";
+import { setTimeout as pause } from "node:timers/promises";
 import { attest, digest, generateKey, Memory, updateAnchor, verify, withdraw, withMemory } from "../src/index.js";
 import { attestFile, saveReceipt } from "../src/node.js";
 import { Log, skip } from "./log.js";
@@ -39,6 +40,8 @@ test("a rollback revives nothing until the loss is accepted", { skip }, async (t
   assert.equal((await read(first)).outcome, "withdrawn");
   await log.stop();
   await log.start("snapshot");
+  // A node that was killed before it saved its first checkpoint is ready a moment before it serves one.
+  while (!(await fetch(`${log.url}/checkpoint`, { headers: { connection: "close" } })).ok) await pause(50);
 
   const memory = new Memory(String(first));
   const write = (anchor) => attestFile(log.path("lost"), key, log.url, anchor, { caption: "again" });

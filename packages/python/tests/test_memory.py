@@ -6,6 +6,7 @@ import os
 import pathlib
 import re
 import shutil
+import time
 import unittest
 
 import jurat
@@ -67,6 +68,9 @@ class Rollbacks(unittest.TestCase):
         self.assertEqual(read(first).outcome, "withdrawn")
         log.stop()
         log.start("snapshot")
+        # A node that was killed before it saved its first checkpoint is ready a moment before it serves one.
+        while log.ask("/checkpoint")[0] != 200:
+            time.sleep(0.05)
 
         memory = jurat.Memory(str(first))
         verdict = read(memory)
