@@ -216,8 +216,7 @@ fn chosen(arguments: &LogArguments) -> Result<(MirrorDir, MirroredLog), Failure>
 
 fn parsed(text: &str) -> Result<Address, Failure> {
     let text = without_passwords(text);
-    text.parse()
-        .or_else(|error| Peers::address_of(&text).ok_or_else(|| Failure::Usage(format!("{text:?}: {error}"))))
+    text.parse().map_err(|error| Failure::Usage(format!("{text:?}: {error}")))
 }
 
 /// Returns true if a log can be read at such an address.
@@ -301,7 +300,9 @@ fn replace_source(
 
 fn remove(arguments: &RemoveArguments, output: Output) -> Result<(), Failure> {
     let (dir, log) = chosen(&arguments.log)?;
-    let key = PeerKey { bucket: arguments.bucket.into(), address: parsed(&arguments.address)? };
+    // A source can be named as it was given, although a new peer needs the one spelling of its address.
+    let address = Peers::address_of(&arguments.address).map_or_else(|| parsed(&arguments.address), Ok)?;
+    let key = PeerKey { bucket: arguments.bucket.into(), address };
     // Before the first sync, a source has no record among the peers.
     let mut was_source = false;
     if key.bucket == Bucket::Sync {
