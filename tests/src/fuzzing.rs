@@ -133,6 +133,7 @@ pub const TARGETS: &[Target] = &[
         memory: DECODER,
     },
     Target { name: "checkpoint", body: notes::checkpoint, seeds: notes::checkpoint_seeds, memory: DECODER },
+    Target { name: "memory", body: notes::memory, seeds: notes::memory_seeds, memory: DECODER },
     Target { name: "text", body: text::text, seeds: text::text_seeds, memory: DECODER },
     Target { name: "policy", body: notes::policy, seeds: notes::policy_seeds, memory: DECODER },
     Target {

@@ -4,6 +4,7 @@ use jurat_crypto::Digest;
 use jurat_log::{
     BatchStamp, Checkpoint, Cosignature, Note, NoteSignature, NoteText, Policy, SubjectRoot, TreeSize,
 };
+use jurat_verify::Memory;
 
 use super::{Seed, fixtures, seed};
 
@@ -86,6 +87,21 @@ pub(super) fn checkpoint_seeds() -> Vec<Seed> {
         seed("plain", plain.to_text().as_str()),
         seed("extended", extended.to_text().as_str()),
     ]
+}
+
+/// Reads a client's memory of a log's largest checkpoint.
+pub(super) fn memory(input: &[u8]) -> Option<()> {
+    let memory = str::from_utf8(input).ok()?.parse::<Memory>().ok()?;
+    let written = memory.to_string();
+    let merged = Memory::default();
+    merged.merge(&written.parse().expect("what was written can be read"));
+    assert_eq!(merged.to_string(), written);
+    Some(())
+}
+
+pub(super) fn memory_seeds() -> Vec<Seed> {
+    let checkpoint = serde_json::json!({ "checkpoint": sample().to_string() });
+    vec![seed("checkpoint", checkpoint.to_string()), seed("loss", r#"{"checkpoint":null,"loss_accepted":1}"#)]
 }
 
 pub(super) fn policy(input: &[u8]) -> Option<()> {
