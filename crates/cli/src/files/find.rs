@@ -69,7 +69,7 @@ pub(crate) struct Arguments {
     council: Option<PathBuf>,
     /// Prove that a key or federation vouches for nothing but the files in this list
     #[arg(long, value_name = "SHA256SUMS", conflicts_with_all = PROOF_FLAGS, conflicts_with_all = MOMENT_FLAGS)]
-    #[arg(conflicts_with_all = ["limit", "similar"])]
+    #[arg(conflicts_with = "limit", conflicts_with_all = SIMILAR_FLAGS)]
     expect: Option<PathBuf>,
     /// Monitor a key or a federation, resuming where the last run stopped
     #[arg(short, long, conflicts_with_all = PROOF_FLAGS, conflicts_with_all = RANGE_FLAGS)]
@@ -79,7 +79,6 @@ pub(crate) struct Arguments {
     position: Option<PathBuf>,
     /// With --follow: run this shell command for each result, with its JSON on standard input
     #[arg(long, value_name = "COMMAND", requires = "follow", conflicts_with_all = PROOF_FLAGS, conflicts_with_all = RANGE_FLAGS)]
-    #[arg(conflicts_with_all = ["expect", "similar"])]
     exec: Option<String>,
     /// Only attestations ordered at this time or later, such as 2026-11-20 or 2026-11-20T08:00:00Z
     #[arg(long, value_name = "TIME", value_parser = time)]
@@ -122,7 +121,8 @@ pub(crate) struct Arguments {
 const PROOF_FLAGS: [&str; 3] = ["prove", "out", "size"];
 const RANGE_FLAGS: [&str; 3] = ["since", "until", "limit"];
 /// Flags that select entries by when they are logged, which a search for photos doesn't do.
-const MOMENT_FLAGS: [&str; 4] = ["follow", "position", "since", "until"];
+const MOMENT_FLAGS: [&str; 5] = ["follow", "position", "exec", "since", "until"];
+const SIMILAR_FLAGS: [&str; 5] = ["similar", "files_from", "attestor", "federation", "bad_news"];
 
 fn time(text: &str) -> Result<SystemTime, String> {
     let millis = crate::shared::operation_arguments::time(text)?.0;

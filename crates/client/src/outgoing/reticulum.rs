@@ -45,7 +45,9 @@ pub fn base_url(text: &str) -> String {
 
 /// Parses the URL of a server or a destination.
 fn parsed(text: &str) -> Option<Url> {
-    Url::parse(&http_url(text)).ok().filter(|_| is_url(text))
+    // A browser would take the path for the host, as in `https://$UNSET/log`.
+    let lacks_host = text.split_once("://").is_some_and(|(_, rest)| rest.starts_with(['/', '\\']));
+    Url::parse(&http_url(text)).ok().filter(|_| is_url(text) && !lacks_host)
 }
 
 /// Returns true if a host is meant as a destination.
@@ -117,7 +119,8 @@ mod tests {
         ] {
             assert_eq!(Servers::parse(&format!("{typed},{typed}")).unwrap().named(), [read]);
         }
-        for wrong in ["https://log.example/?a", "https://log.example:8o", "log.example:8100"] {
+        for wrong in ["https://log.example/?a", "https://log.example:8o", "log.example:8100", "https:///log"]
+        {
             assert!(Servers::parse(wrong).is_err(), "{wrong}");
         }
     }
