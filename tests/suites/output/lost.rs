@@ -134,7 +134,7 @@ fn files(dir: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
     for path in fs::read_dir(dir).unwrap().map(|entry| entry.unwrap().path()) {
         if path.is_dir() && !path.ends_with("data") {
             found.append(&mut files(&path));
-        } else if path.is_file() && path.extension() != Some("log".as_ref()) {
+        } else if path.is_file() && path.extension() != Some("log".as_ref()) && !path.ends_with("last-run") {
             let content = fs::read(&path).unwrap();
             found.insert(path, content);
         }

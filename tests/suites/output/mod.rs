@@ -138,7 +138,9 @@ fn attesting_a_withdrawn_statement_again_is_no_plain_success() {
     assert_eq!(["report.txt", "report.txt", "report.txt --type urn:review"].map(warns), [false; 3]);
 
     solo.run("withdraw report.txt --reason mistaken --key ana.key --node {node}").success();
-    assert_eq!(["report.txt", "report.txt --type urn:review"].map(warns), [true, false]);
+    let again = solo.attest("report.txt");
+    assert!(again.code == Some(1) && again.stderr.contains("stays withdrawn"), "{again:?}");
+    assert!(!warns("report.txt --type urn:review"));
 }
 
 #[test]

@@ -319,7 +319,11 @@ fn a_watch_resumes_and_believes_no_unproven_erasure() {
     for _ in 0..2 {
         resumed.poll(|sighting| seen.push(format!("{sighting:?}"))).unwrap();
     }
-    assert_eq!(seen, ["Withheld(1)", "Operation(4)"]);
+    assert_eq!(seen[..2], ["Withheld(1)", "Operation(4)"]);
+    assert!(
+        matches!(&seen[2..], [change] if change.starts_with("Change") && change.contains("added")),
+        "{seen:?}"
+    );
     assert!(matches!(watch(resumed.position() + 1).poll(drop), Err(Failure::Unreachable(_))));
 }
 
