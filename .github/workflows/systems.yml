@@ -17,7 +17,7 @@ defaults:
 
 env:
   PROFILE: ${{ inputs.profile }}
-  RUSTUP_TOOLCHAIN: "1.95"
+  RUSTUP_TOOLCHAIN: "1.100"
 
 jobs:
   macos:

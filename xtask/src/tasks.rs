@@ -233,7 +233,7 @@ pub(crate) fn peers() -> Vec<Step> {
         step(
             "libraries",
             &format!(
-                "{python} -m pip install --quiet securesystemslib[crypto]==1.6.0 in-toto-attestation==0.9.3 bagit==1.9.0 rns==1.5.7"
+                "{python} -m pip install --quiet securesystemslib[crypto]==1.6.0 in-toto-attestation==0.9.3 bagit==1.9.0 rns==1.6.2"
             ),
         ),
         step("DSSE", &format!("{python} tests/interop/dsse.py {}", binary().display())),

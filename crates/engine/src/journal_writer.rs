@@ -81,7 +81,7 @@ impl JournalStats {
     pub(crate) fn take_rotation(&self, unflushed: usize) -> bool {
         let enough =
             (unflushed as u64).saturating_mul(GROWTH_PER_REPEAT).clamp(ROTATE_BYTES, MAX_ROTATE_BYTES);
-        self.bytes.fetch_update(Relaxed, Relaxed, |bytes| (bytes > enough).then_some(0)).is_ok()
+        self.bytes.try_update(Relaxed, Relaxed, |bytes| (bytes > enough).then_some(0)).is_ok()
     }
 }
 

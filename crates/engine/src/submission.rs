@@ -71,7 +71,7 @@ pub enum SubmitError {
 }
 
 /// A value for each entry of a submission, which usually has one.
-type PerEntry<T> = SmallVec<[T; 1]>;
+type PerEntry<T> = SmallVec<T, 1>;
 
 /// The entries that the log lacks, and their places in the submission.
 struct NewEntries {

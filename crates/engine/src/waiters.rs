@@ -23,7 +23,7 @@ pub(crate) struct Waiters {
 }
 
 /// Clients waiting for the same event. An entry nearly always has a single client.
-type Clients = SmallVec<[oneshot::Sender<()>; 1]>;
+type Clients = SmallVec<oneshot::Sender<()>, 1>;
 
 #[derive(Debug, Default)]
 struct State {

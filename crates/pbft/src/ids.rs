@@ -29,19 +29,27 @@ macro_rules! number {
 number!(
     /// Permanent id of a member. The members of the first council are numbered from 0 in their order. Each
     /// new member gets the next number, which is never reused.
-    ReplicaId, u16, "r"
+    ReplicaId,
+    u16,
+    "r"
 );
 number!(
     /// Number of a council: 0 is the genesis council, and each change of membership begins the next epoch.
-    Epoch, u64, "e"
+    Epoch,
+    u64,
+    "e"
 );
 number!(
     /// Period of one primary within an epoch, counted from 0.
-    View, u64, "v"
+    View,
+    u64,
+    "v"
 );
 number!(
     /// Position of a batch in the total order. The first batch has sequence 1; 0 stands for genesis.
-    Sequence, u64, "s"
+    Sequence,
+    u64,
+    "s"
 );
 
 /// Time at which a batch was proposed. It increases strictly along the executed order; 0 stands for "none yet".

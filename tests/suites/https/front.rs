@@ -22,6 +22,7 @@ pub(crate) fn certificate(name: &str) -> PathBuf {
 pub(crate) fn start(name: &str, behind: SocketAddr) -> u16 {
     let chain = CertificateDer::pem_file_iter(certificate(name)).unwrap().collect::<Result<_, _>>().unwrap();
     let key = PrivateKeyDer::from_pem_file(certificate("server.key")).unwrap();
+    #[expect(deprecated, reason = "the client has the same provider")]
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     let config = ServerConfig::builder_with_provider(provider).with_safe_default_protocol_versions().unwrap();
     let config = config.with_no_client_auth().with_single_cert(chain, key).unwrap();

@@ -159,7 +159,7 @@ impl Routes {
                 Proxy::parse(&value, "http").map(Some).map_err(|error| format!("{name}: {error}"))
             }
         };
-        let covered = Matcher::builder().all("http://any").no(&exceptions).build();
+        let covered = Matcher::builder().all("http://any").no(&exceptions).build_lossy();
         Self { http: route("http_proxy"), https: route("https_proxy"), covered: Some(covered) }
     }
 

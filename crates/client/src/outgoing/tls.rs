@@ -148,6 +148,10 @@ impl Tls {
             // That variable replaces the machine's roots, so its file is to blame.
             return Err(fault_of_named_roots().unwrap_or(TlsError::NoRoots));
         }
+        #[expect(
+            deprecated,
+            reason = "ring has no post-quantum key exchange, but deny.toml says why it stays"
+        )]
         let provider = Arc::new(ring::default_provider());
         let config = ClientConfig::builder_with_provider(provider).with_safe_default_protocol_versions();
         let config = config.map_err(|_| TlsError::Processor)?;

@@ -13,8 +13,8 @@ use std::{
 use jurat_crypto::Digest;
 use jurat_log::{LeafIndex, SubjectRoot, TreeSize, UnixMillis};
 use redb::{
-    Database, ReadableDatabase as _, ReadableTable as _, ReadableTableMetadata as _, StorageBackend,
-    TableDefinition,
+    BackendError, Database, ReadableDatabase as _, ReadableTable as _, ReadableTableMetadata as _,
+    StorageBackend, TableDefinition,
 };
 
 pub(super) use self::upgrade::is_older;
@@ -281,23 +281,23 @@ pub(crate) fn open_redb(file: Box<dyn VfsFile>, cache: usize) -> Result<Database
 struct RedbFile(Box<dyn VfsFile>);
 
 impl StorageBackend for RedbFile {
-    fn len(&self) -> io::Result<u64> {
-        Ok(self.0.len()?)
+    fn len(&self) -> Result<u64, BackendError> {
+        Ok(self.0.len().map_err(io::Error::from)?)
     }
 
-    fn read(&self, offset: u64, out: &mut [u8]) -> io::Result<()> {
-        Ok(self.0.read_at(offset, out)?)
+    fn read(&self, offset: u64, out: &mut [u8]) -> Result<(), BackendError> {
+        Ok(self.0.read_at(offset, out).map_err(io::Error::from)?)
     }
 
-    fn set_len(&self, len: u64) -> io::Result<()> {
-        Ok(self.0.set_len(len)?)
+    fn set_len(&self, len: u64) -> Result<(), BackendError> {
+        Ok(self.0.set_len(len).map_err(io::Error::from)?)
     }
 
-    fn sync_data(&self) -> io::Result<()> {
-        Ok(self.0.sync()?)
+    fn sync_data(&self) -> Result<(), BackendError> {
+        Ok(self.0.sync().map_err(io::Error::from)?)
     }
 
-    fn write(&self, offset: u64, data: &[u8]) -> io::Result<()> {
-        Ok(self.0.write_at(offset, data)?)
+    fn write(&self, offset: u64, data: &[u8]) -> Result<(), BackendError> {
+        Ok(self.0.write_at(offset, data).map_err(io::Error::from)?)
     }
 }

@@ -64,10 +64,10 @@ impl Index {
     ) -> Result<Option<(SequenceRecord, Option<usize>)>, LogError> {
         let read = || {
             let transaction = self.database.begin_read()?;
-            let Some(row) = transaction.open_table(SEQUENCES)?.get(sequence)? else { return Ok(None) };
+            let (sequences, gaps) = (transaction.open_table(SEQUENCES)?, transaction.open_table(GAPS)?);
+            let Some(row) = sequences.get(sequence)? else { return Ok(None) };
             let (first, count, record) = row.value();
-            let gap = transaction.open_table(GAPS)?.get(sequence)?;
-            let gap = gap.map(|offset| usize::try_from(offset.value()).unwrap_or(usize::MAX));
+            let gap = gaps.get(sequence)?.map(|offset| usize::try_from(offset.value()).unwrap_or(usize::MAX));
             if gap > Some(record.len()) {
                 return Err(redb::Error::Corrupted("the record of a sequence is cut short".into()));
             }

@@ -39,7 +39,7 @@ impl Index {
         })?;
 
         // Most of the file is unused at this point.
-        let compacted = self.database.compact();
+        let compacted = self.database.compact(redb::CompactionMode::Balanced);
         self.done(compacted.map(drop).map_err(redb::Error::from))
     }
 }
