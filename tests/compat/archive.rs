@@ -1,6 +1,6 @@
 //! Packs a data directory of a release for the compat suite, or writes an archive's files again.
 
-#![expect(clippy::unwrap_used, clippy::print_stderr, reason = "a panic tells a developer enough")]
+#![expect(clippy::print_stderr, reason = "a panic tells a developer enough")]
 
 use std::{env, fs, path::Path, process::ExitCode};
 

@@ -2,8 +2,6 @@
 //!
 //! The suites themselves are in `suites/`, and the fuzzer that calls the bodies in `fuzz/`.
 
-#![expect(clippy::expect_used, clippy::panic, reason = "a harness fails a test by panicking")]
-
 mod attestor;
 mod bulletin;
 mod calendar;

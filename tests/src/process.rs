@@ -25,7 +25,8 @@ pub fn binary() -> &'static Path {
 /// Builds the program next to the running test: in its target directory, with its profile.
 fn build() -> PathBuf {
     let test = std::env::current_exe().expect("a test knows where it is");
-    let profile = test.ancestors().nth(2).expect("tests lie in <target>/<profile>/deps");
+    let profile =
+        test.ancestors().nth(5).expect("tests lie in <target>/<profile>/build/<package>/<hash>/out");
     let mut cargo = Command::new(env!("CARGO"));
     cargo.args(["build", "--quiet", "--package", "jurat", "--bin", "jurat", "--target-dir"]);
     cargo.arg(profile.parent().expect("a profile's directory has a parent"));

@@ -1,8 +1,6 @@
 //! A node with a wrong clock reports it and stops, and the council goes on without it. Clocks that were ahead
 //! and are corrected stop nobody, and a brief jump leaves no trace.
 
-#![expect(clippy::unwrap_used, reason = "a suite fails by panicking")]
-
 use std::{
     collections::{BTreeMap, VecDeque},
     path::Path,

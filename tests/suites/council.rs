@@ -1,8 +1,6 @@
 //! A council of four processes. An attestation submitted to any node is logged once, with a receipt that
 //! verifies without the council.
 
-#![expect(clippy::unwrap_used, reason = "a suite fails by panicking")]
-
 use std::{
     fs,
     path::{Path, PathBuf},

@@ -1,8 +1,6 @@
 //! `jurat demo`, the first command that users run. It does what it prints, and leaves no process or directory
 //! behind, however it ends.
 
-#![expect(clippy::unwrap_used, reason = "a suite fails by panicking")]
-
 use std::{
     fs,
     io::{BufRead, BufReader, Read},

@@ -1,7 +1,5 @@
 //! `jurat init` and `jurat doctor`: solo nodes, diagnosis of faults, and alarms that can't be overlooked.
 
-#![expect(clippy::unwrap_used, reason = "a suite fails by panicking")]
-
 use std::{
     fs::{self, Permissions},
     net::{SocketAddr, TcpListener},

@@ -1,8 +1,6 @@
 //! A member that contradicts itself: each node that notices keeps the proof, and anyone can verify it with the
 //! council's history alone.
 
-#![expect(clippy::unwrap_used, reason = "a suite fails by panicking")]
-
 use std::{
     fs,
     net::TcpStream,

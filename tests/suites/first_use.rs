@@ -1,7 +1,5 @@
 //! A new user's first commands: those of the README, `jurat use`, and the flags that it saves.
 
-#![expect(clippy::unwrap_used, reason = "a suite fails by panicking")]
-
 use std::{
     fs::{self, File},
     os::unix::fs::{MetadataExt, PermissionsExt, chown},

@@ -3,7 +3,7 @@
 //! A crash found once is put into `tests/fuzz/corpus/<target>/` and is an ordinary test ever after.
 //! `JURAT_WRITE_SEEDS=1 cargo test --package jurat-tests --test suites fuzz_corpus::` writes the seeds again.
 
-#![expect(clippy::panic, clippy::print_stderr, reason = "a test says what failed")]
+#![expect(clippy::print_stderr, reason = "a test says what failed")]
 
 use std::{
     fmt, fs,

@@ -1,7 +1,5 @@
 //! A solo log that grows into a council: `docs/growing.md`, and what can go wrong on the way.
 
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use std::{collections::BTreeMap, fs};
 
 use jurat_tests::{Finished, Guide, Node, Ports, jurat_in, until, until_true};

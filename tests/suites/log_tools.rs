@@ -1,7 +1,5 @@
 //! `jurat log`: on running nodes, on directories of tiles, and on the directory of a stopped node.
 
-#![expect(clippy::unwrap_used, reason = "a suite fails by panicking")]
-
 use std::{fs, path::Path};
 
 use jurat_crypto::Digest;

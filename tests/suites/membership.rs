@@ -1,8 +1,6 @@
 //! A council of real processes changes its members under load: one joins, one leaves, some are killed
 //! meanwhile, and every receipt verifies with the council's history alone.
 
-#![expect(clippy::unwrap_used, reason = "a suite fails by panicking")]
-
 mod long_gap;
 mod renewal;
 mod succession;

@@ -1,7 +1,5 @@
 //! Members announce their new addresses, and no other member is restarted or reconfigured.
 
-#![expect(clippy::unwrap_used, reason = "a suite fails by panicking")]
-
 use std::{
     fs,
     net::{Ipv4Addr, SocketAddr, TcpListener},

@@ -1,7 +1,5 @@
 //! Photos: one statement for all sizes, and the search from a copy, at real nodes and in a published log.
 
-#![expect(clippy::unwrap_used, reason = "a suite fails by panicking")]
-
 mod archives;
 mod bad_news;
 mod corrections;

@@ -1,8 +1,6 @@
 //! Connections through a SOCKS5 proxy: a council and a mirror whose addresses only the proxy can look
 //! up, and nodes that open no other connection and do not start without it.
 
-#![expect(clippy::unwrap_used, reason = "a suite fails by panicking")]
-
 use std::{
     collections::{BTreeMap, BTreeSet},
     fs,

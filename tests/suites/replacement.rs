@@ -1,8 +1,6 @@
 //! A member that is gone for good is replaced with nothing but the commands, while files are attested; and
 //! a member joins a council that has just enough others up.
 
-#![expect(clippy::unwrap_used, reason = "a suite fails by panicking")]
-
 mod anchors;
 mod new_keys;
 mod stalls;

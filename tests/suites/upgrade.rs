@@ -4,8 +4,6 @@
 //! Without that, the suite says that it is skipped. It shows that this build works with *that* one, and reads
 //! its data; of builds between the two it shows only what they have in common with either.
 
-#![expect(clippy::unwrap_used, reason = "a suite fails by panicking")]
-
 use std::{
     env,
     path::{Path, PathBuf},

@@ -14,7 +14,7 @@ use crate::{
     },
     test_groups::Group,
     tools::{
-        CARGO_FUZZ, CHROMIUM, CXX, DEBOOTSTRAP, FIREFOX, IPROUTE, NODE_JS, SYSTEMD, TOR, WEBKIT, geckodriver,
+        CARGO_FUZZ, CHROMIUM, CXX, DEBOOTSTRAP, FIREFOX, IPROUTE, SYSTEMD, TOR, WEBKIT, geckodriver,
         path_with_peers,
     },
 };
@@ -130,7 +130,7 @@ fn browsers() -> Vec<Step> {
     let line =
         with_binary("unshare --map-root-user --net sh -c").args(&[inside.into()]).env("GECKODRIVER", driver);
     let run = vec![build_program(), Step::new("Firefox and WebKit", line)];
-    [install(&[NODE_JS, IPROUTE, FIREFOX, WEBKIT]), download, run].concat()
+    [install(&[IPROUTE, FIREFOX, WEBKIT]), download, run].concat()
 }
 
 fn documentation() -> Vec<Step> {

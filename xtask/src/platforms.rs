@@ -11,14 +11,12 @@ use crate::{
 };
 
 const HOST: &str = "x86_64-unknown-linux-gnu";
-/// A release below the workspace's, for targets whose standard library is not at hand in a newer one.
-const OLDER_RUST: &str = "1.94.0";
-/// Features that the build needs, and that are unstable in [`OLDER_RUST`].
-const STABLE_SINCE_THEN: &str = "ptr_as_ref_unchecked,if_let_guard,cfg_select,atomic_try_update";
-const LINUX_ON_ARM: Platform = Platform { target: "aarch64-unknown-linux-gnu", conda_rust: OLDER_RUST };
+/// Features that the build needs, and that are unstable in the older releases of Rust that conda-forge has for other targets.
+const STABLE_SINCE_THEN: &str = "ptr_as_ref_unchecked,if_let_guard,cfg_select,atomic_try_update,uint_bit_width,result_option_map_or_default,path_is_empty";
+const LINUX_ON_ARM: Platform = Platform { target: "aarch64-unknown-linux-gnu", conda_rust: "1.94.0" };
 /// Platforms whose linkers and system libraries Linux lacks.
 const TYPE_CHECKED: [Platform; 3] = [
-    Platform { target: "x86_64-apple-darwin", conda_rust: OLDER_RUST },
+    Platform { target: "x86_64-apple-darwin", conda_rust: "1.94.0" },
     Platform { target: "x86_64-pc-windows-msvc", conda_rust: "1.96.0" },
     Platform { target: "aarch64-apple-darwin", conda_rust: "1.96.0" },
 ];
@@ -94,11 +92,8 @@ impl Platform {
                 format!("micromamba create --yes --no-deps {packages} --channel conda-forge --prefix");
             steps.push(Step::new(name, CommandLine::new(&create).args(&[prefix.display().to_string()])));
         }
-        let cargo = cargo.env("RUSTC", rustc.display().to_string());
-        if *conda_rust != OLDER_RUST {
-            return cargo;
-        }
         cargo
+            .env("RUSTC", rustc.display().to_string())
             .env("RUSTC_BOOTSTRAP", "1")
             .env("RUSTFLAGS", format!("-Zcrate-attr=feature({STABLE_SINCE_THEN})"))
     }

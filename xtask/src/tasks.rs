@@ -15,7 +15,7 @@ use crate::{
     steps::Step,
     test_programs, tidy,
     tools::{
-        CHROMIUM, EXIFTOOL, IMAGEMAGICK, IPROUTE, NGINX, NODE_JS, OPENSSH, PROMTOOL, STRACE, TOR, Tool,
+        CHROMIUM, EXIFTOOL, IMAGEMAGICK, IPROUTE, NGINX, OPENSSH, PROMTOOL, STRACE, TOR, Tool,
         path_with_peers, seaweedfs,
     },
 };
@@ -303,14 +303,12 @@ pub(crate) fn packages_beside(builds: Vec<Step>) -> Vec<Step> {
 /// Returns the steps that build the program, and install what the packages in other languages run on.
 pub(crate) fn install_packages() -> Vec<Step> {
     let pip = "target/interop/bin/python -m pip install --quiet";
-    let mut steps = install(&[NODE_JS]);
-    steps.extend([
+    vec![
         build_program(),
         step("python", "python3 -m venv target/interop"),
         step("Python package", &format!("{pip} -r packages/python/requirements-dev.txt packages/python")),
-        step("npm packages", "npm ci --prefix packages --no-audit --no-fund"),
-    ]);
-    steps
+        step("npm packages", "npm ci --prefix packages --engine-strict --no-audit --no-fund"),
+    ]
 }
 
 /// Creates the line that plays generated stories, and compares all verifiers with a model.
@@ -476,7 +474,7 @@ pub(crate) fn package_dir() -> PathBuf {
 
 /// Returns the target directory of this build.
 pub(crate) fn target_dir() -> PathBuf {
-    binary().ancestors().nth(2).map(PathBuf::from).unwrap_or_default()
+    binary().ancestors().nth(2).map_or_default(PathBuf::from)
 }
 
 /// Returns the path of the `jurat` program next to this one.

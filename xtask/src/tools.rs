@@ -41,13 +41,6 @@ pub(crate) const TOR: Tool = Tool {
 pub(crate) const IPROUTE: Tool =
     Tool { name: "iproute2", probe: "ip -Version", install: "apt-get install --yes iproute2" };
 
-/// Runs the JavaScript package and builds the pages.
-pub(crate) const NODE_JS: Tool = Tool {
-    name: "nodejs",
-    probe: "npm --version",
-    install: "apt-get install --yes --no-install-recommends nodejs npm",
-};
-
 /// Opens the pages in tests.
 pub(crate) const CHROMIUM: Tool = Tool {
     name: "chromium",

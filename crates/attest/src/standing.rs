@@ -103,7 +103,7 @@ impl Plain {
 /// Returns the digests of a statement's files.
 pub(crate) fn digests_in(attestation: &Attestation) -> Vec<Digest> {
     let statement = validate_attestation(attestation);
-    statement.map(|it| it.subjects().iter().filter_map(Subject::sha256).collect()).unwrap_or_default()
+    statement.map_or_default(|it| it.subjects().iter().filter_map(Subject::sha256).collect())
 }
 
 /// Returns the digests of a statement's files, unless a manifest hides them.

@@ -439,7 +439,7 @@ pub enum Warning {
     /// earlier evidence, or the claim [vouches again](crate::Claim::vouch_again).
     #[error(
         "can't look up earlier statements about {}{}, so this may vouch for a withdrawn file: {reason}",
-        files.first().map(|file| shown(file)).unwrap_or_default(),
+        files.first().map_or_default(|file| shown(file)),
         and_more(files.len().saturating_sub(1))
     )]
     #[non_exhaustive]
@@ -559,11 +559,11 @@ fn and_more(count: usize) -> String {
 }
 
 fn in_brackets(words: Option<&str>) -> String {
-    words.map(|words| format!(" (\"{}\")", shortened(words))).unwrap_or_default()
+    words.map_or_default(|words| format!(" (\"{}\")", shortened(words)))
 }
 
 fn in_place_of(caption: Option<&str>) -> String {
-    caption.map(|caption| format!(" in place of \"{}\"", shortened(caption))).unwrap_or_default()
+    caption.map_or_default(|caption| format!(" in place of \"{}\"", shortened(caption)))
 }
 
 fn kept(caption: Option<&str>, corrected_by: Option<&str>) -> String {
@@ -585,7 +585,7 @@ fn first_of(files: &[PathBuf]) -> String {
 }
 
 fn in_size(name: Option<&str>) -> String {
-    name.map(|name| format!(" in its size {}", shortened(name))).unwrap_or_default()
+    name.map_or_default(|name| format!(" in its size {}", shortened(name)))
 }
 
 fn listed(names: &[String]) -> String {

@@ -113,7 +113,6 @@ fn exit_code(failure: &Failure) -> u8 {
 }
 
 /// Runs the command of this process's arguments.
-#[must_use]
 pub fn main() -> ExitCode {
     // A damaged database gets a message of its own.
     let print = std::panic::take_hook();

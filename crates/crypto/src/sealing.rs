@@ -212,7 +212,9 @@ pub fn open(sealed: &[u8], key: &SealingKey, context: &SealContext) -> Result<Op
     let info = context.info();
     parts
         .slots
-        .chunks_exact(SLOT)
+        .as_chunks::<SLOT>()
+        .0
+        .iter()
         .find_map(|slot| open_slot(slot, &parts, key, &info, context))
         .ok_or(OpenError)
 }

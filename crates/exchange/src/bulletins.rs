@@ -372,7 +372,7 @@ impl BulletinExchange {
     /// Counters of spreading since the start. They are public, so bodies for gates and answers don't count.
     #[must_use]
     pub fn spread_counts(&self) -> SpreadCounts {
-        let present = self.spreader.as_ref().map(Spreader::counts).unwrap_or_default();
+        let present = self.spreader.as_ref().map_or_default(Spreader::counts);
         let all = combine(self.spread_before, present, u64::saturating_add);
         combine(all, self.spread_private, u64::saturating_sub)
     }

@@ -90,7 +90,7 @@ impl FileId {
             })
         };
         (from..self.chunks)
-            .zip(bytes.chunks_exact(SEALED_CHUNK_BYTES))
+            .zip(bytes.as_chunks::<SEALED_CHUNK_BYTES>().0.iter().map(AsRef::as_ref))
             .take_while(is_genuine)
             .map(|_| 1)
             .sum()

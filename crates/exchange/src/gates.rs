@@ -415,7 +415,7 @@ impl GateExchange {
     }
 
     fn drop_notes(&mut self, id: &GateId, through: u64) {
-        let erased = self.gates.get_mut(id).map(|held| held.erase(through)).unwrap_or_default();
+        let erased = self.gates.get_mut(id).map_or_default(|held| held.erase(through));
         self.changes.extend(erased.into_iter().map(|number| PlainRow::removed(GateRow::note(id, number))));
     }
 

@@ -256,7 +256,7 @@ impl Gate {
         entropy.fill_bytes(&mut nonce);
         let inner = self.atomically(|group, storage| {
             let provider = Provider::new(storage, entropy);
-            group.set_aad(written.map(Written::encode).unwrap_or_default());
+            group.set_aad(written.map_or_default(Written::encode));
             let message = group.create_message(&provider, &NodeSigner(signer), content).ok()?;
             message.tls_serialize_detached().ok()
         })?;

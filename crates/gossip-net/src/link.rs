@@ -115,7 +115,7 @@ pub(crate) async fn run(
 }
 
 fn failure(error: Option<impl std::error::Error>) -> String {
-    error.map(|error| error.to_string()).unwrap_or_default()
+    error.map_or_default(|error| error.to_string())
 }
 
 async fn receive<R: AsyncRead + Unpin>(

@@ -20,7 +20,8 @@ fn example(name: &str) -> PathBuf {
     static PROFILE: OnceLock<PathBuf> = OnceLock::new();
     let profile = PROFILE.get_or_init(|| {
         let test = env::current_exe().unwrap();
-        let profile = test.ancestors().nth(2).unwrap().to_owned();
+        // Tests lie in <profile>/build/<package>/<hash>/out.
+        let profile = test.ancestors().nth(5).unwrap().to_owned();
         // `cargo xtask test` has built them. Selecting one package would build its dependencies again.
         if env::var_os("JURAT_BIN").is_some() {
             return profile;

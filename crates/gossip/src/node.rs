@@ -442,7 +442,7 @@ impl Node {
             }
             _ => None,
         };
-        let prekey = self.prekeys.newest().map(SignedPrekey::encode).unwrap_or_default();
+        let prekey = self.prekeys.newest().map_or_default(SignedPrekey::encode);
         Greeting { code: self.code.0, prekey, wants }
     }
 

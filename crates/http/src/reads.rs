@@ -205,8 +205,8 @@ impl Seat {
 impl<S: Sync> FromRequestParts<S> for Reads {
     type Rejection = StatusCode;
 
-    async fn from_request_parts(request: &mut Parts, _: &S) -> Result<Self, StatusCode> {
-        request.extensions.get().cloned().ok_or(StatusCode::INTERNAL_SERVER_ERROR)
+    fn from_request_parts(request: &mut Parts, _: &S) -> impl Future<Output = Result<Self, StatusCode>> {
+        std::future::ready(request.extensions.get().cloned().ok_or(StatusCode::INTERNAL_SERVER_ERROR))
     }
 }
 

@@ -141,9 +141,9 @@ pub(crate) fn write_signed_message(payload_type: &str, payload: &[u8], message: 
     message.reserve(32 + payload_type.len() + payload.len());
     message.extend_from_slice(b"DSSEv1");
     for part in [payload_type.as_bytes(), payload] {
-        message.extend([b' ']);
+        message.extend(*b" ");
         message.extend_from_slice(itoa::Buffer::new().format(part.len()).as_bytes());
-        message.extend([b' ']);
+        message.extend(*b" ");
         message.extend_from_slice(part);
     }
 }

@@ -177,7 +177,7 @@ impl Edge {
             return Ok(None);
         }
         let (first, last, tree_last) = (subtree.start(), subtree.end().value() - 1, size.value() - 1);
-        let whole = u64::BITS - (first ^ last).leading_zeros();
+        let whole = (first ^ last).bit_width();
         let height = if last == tree_last { whole } else { whole.min(last.trailing_ones()) };
         Ok(Some(Self {
             height: small(height),

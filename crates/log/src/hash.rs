@@ -266,7 +266,7 @@ pub(crate) fn hash_blocks(blocks: &[Block]) -> Digest {
     let mut state = INITIAL_STATE;
     compress256(&mut state, blocks);
     let mut bytes = [0; 32];
-    for (chunk, word) in bytes.chunks_exact_mut(4).zip(state) {
+    for (chunk, word) in bytes.as_chunks_mut::<4>().0.iter_mut().zip(state) {
         chunk.copy_from_slice(&word.to_be_bytes());
     }
     Digest::from_bytes(bytes)
@@ -331,7 +331,7 @@ mod tests {
             let mut parents = Vec::new();
             push_parents(&children, &mut parents);
             let expected: Vec<Digest> =
-                children.chunks_exact(2).map(|pair| node_hash(&pair[0], &pair[1])).collect();
+                children.as_chunks::<2>().0.iter().map(|pair| node_hash(&pair[0], &pair[1])).collect();
             prop_assert_eq!(parents, expected);
         }
     }

@@ -33,7 +33,7 @@ impl InclusionProof {
         size: TreeSize,
     ) -> Result<Self, ProveError<N::Error>> {
         // The path has at most as many hashes as the last leaf's number has bits.
-        let bits = u64::BITS - size.value().leading_zeros();
+        let bits = size.value().bit_width();
         let mut proof = Self { hashes: Vec::with_capacity(usize::from(small(bits))) };
         proof.regenerate(nodes, index, size)?;
         Ok(proof)

@@ -41,7 +41,7 @@ impl SearchTerm {
     pub fn of_entry(entry: &[u8]) -> Vec<Self> {
         match Entry::decode(entry) {
             Ok(Entry::Attestation(attestation)) => {
-                StatementOutline::of(&attestation).map(|outline| outline.terms).unwrap_or_default()
+                StatementOutline::of(&attestation).map_or_default(|outline| outline.terms)
             }
             Ok(_) => Vec::new(),
             Err(_) => {

@@ -176,7 +176,7 @@ impl Terms {
         let original = revocation_mark(&key.into());
         let has_attested = || {
             let term = operation.operation().revoked_attestor().map(SearchTerm::Attestor);
-            let found = term.map(|term| (records.search)(term, 1)).unwrap_or_default();
+            let found = term.map_or_default(|term| (records.search)(term, 1));
             found.iter().any(|logged| signer_of(logged) == Some(key.into()))
         };
         if !(records.has_rival)(&original)

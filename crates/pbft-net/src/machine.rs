@@ -79,7 +79,7 @@ impl<S: StateMachine> Machine for Option<S> {
     }
 
     fn snapshot(&self) -> Vec<u8> {
-        self.as_ref().map(S::snapshot).unwrap_or_default()
+        self.as_ref().map_or_default(S::snapshot)
     }
 
     fn restore(&mut self, bytes: &[u8]) -> Result<(), BoxError> {

@@ -42,10 +42,11 @@ impl Head {
 fn hash_pieces(bytes: &[u8]) -> Digest {
     let mut digests = Vec::new();
     thread::scope(|scope| {
-        let pieces = bytes.chunks_exact(PIECE_BYTES);
+        let (pieces, rest) = bytes.as_chunks::<PIECE_BYTES>();
+        let pieces = pieces.iter().map(<[u8; PIECE_BYTES]>::as_slice);
         let spawn = |piece| thread::Builder::new().spawn_scoped(scope, move || Digest::of(piece)).ok();
         let threads: Vec<_> = pieces.clone().map(spawn).collect();
-        let last = Digest::of(pieces.remainder());
+        let last = Digest::of(rest);
         for (piece, thread) in pieces.zip(threads) {
             // The system may have refused a thread.
             let digest = thread.and_then(|thread| thread.join().ok()).unwrap_or_else(|| Digest::of(piece));

@@ -371,7 +371,7 @@ impl Following {
         let following = FollowingStatus {
             lag: largest.map(|largest| largest.saturating_sub(head.size.value())),
             last_success: shown.as_ref().and_then(|log| log.last_success).map(jurat_client::time::rfc3339),
-            sources: shown.as_ref().map(|log| log.sources.clone()).unwrap_or_default(),
+            sources: shown.as_ref().map_or_default(|log| log.sources.clone()),
         };
         Status {
             name: self.name.clone(),

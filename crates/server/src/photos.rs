@@ -235,8 +235,7 @@ impl PhotoLists {
 
     /// Returns the lists that have rows from an entry to the end of its run. Each comes after the index of its first one.
     pub(crate) fn lists_from(&self, from: u64) -> Vec<(u64, PhotoList)> {
-        let mut lists =
-            self.read().runs.get(&(from / LOOKUP_RUN)).map(|run| run.lists_from(from)).unwrap_or_default();
+        let mut lists = self.read().runs.get(&(from / LOOKUP_RUN)).map_or_default(|run| run.lists_from(from));
         lists.sort_unstable();
         lists
     }
@@ -250,7 +249,7 @@ impl PhotoLists {
 
     /// Returns a list's rows in one run.
     pub(crate) fn rows_in(&self, run: u64, list: &PhotoList) -> Vec<Row> {
-        self.read().runs.get(&run).map(|run| run.rows_of(list).to_vec()).unwrap_or_default()
+        self.read().runs.get(&run).map_or_default(|run| run.rows_of(list).to_vec())
     }
 
     /// Returns the enrolled attestors that have rows. Any other key can be searched only by pinning it.

@@ -195,9 +195,7 @@ impl Author {
                 .max_by_key(|it| it.index)
                 .filter(is_correction)
                 .cloned(),
-            withdrawals: answers
-                .map(|answers| retractions(with(Fate::Withdrawn), answers))
-                .unwrap_or_default(),
+            withdrawals: answers.map_or_default(|answers| retractions(with(Fate::Withdrawn), answers)),
             sizes: facts.links.sizes_by(&id),
             indexes: said.iter().map(|(statement, _)| statement.index).collect(),
             federation: match id {

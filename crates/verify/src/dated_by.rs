@@ -51,7 +51,7 @@ impl Date {
 #[must_use]
 pub fn dated_by(endorsement: &Endorsement, anchor: &Anchor) -> DatedBy {
     let rule = anchor.rule(Some(&endorsement.checkpoint)).ok().and_then(Result::ok);
-    rule.map(|rule| DatedBy::of_entries(endorsement, &rule)).unwrap_or_default()
+    rule.map_or_default(|rule| DatedBy::of_entries(endorsement, &rule))
 }
 
 impl DatedBy {

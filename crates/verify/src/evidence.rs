@@ -156,7 +156,7 @@ impl Evidence {
     pub fn stored_below(&mut self, file: &Path) -> PathBuf {
         let receipts = self.named(file, Path::new("")).receipts;
         let dirs = receipts.iter().filter_map(|path| parent(path).strip_prefix(self.store()?).ok());
-        dirs.max_by_key(|dir| dir.iter().count()).map(Into::into).unwrap_or_default()
+        dirs.max_by_key(|dir| dir.iter().count()).map_or_default(Into::into)
     }
 
     /// Returns the evidence in one directory that is named after a file or folder.

@@ -286,7 +286,7 @@ impl<'a> Matcher<'a> {
 
     /// Returns the subject that vouches for a file, in a manifest that was named or that is named after the file.
     fn subject<'m>(&mut self, manifest: &'m Loaded, file: &Path, digest: &Digest) -> Option<&'m Item> {
-        let above = manifest.exclusions().map(|_| self.evidence.enclosing(file)).unwrap_or_default();
+        let above = manifest.exclusions().map_or_default(|_| self.evidence.enclosing(file));
         let home = above
             .iter()
             .find(|folder| located(&manifest.path).is_some_and(|path| folder.manifests.contains(&path)));
@@ -348,7 +348,7 @@ impl<'a> Matcher<'a> {
         };
         let nearest =
             manifests.find(|(one, name)| !one.receipts.is_empty() && speaks_of(&one.manifest, *name));
-        nearest.map(|(endorsed, _)| endorsed.of_file(file, None)).unwrap_or_default()
+        nearest.map_or_default(|(endorsed, _)| endorsed.of_file(file, None))
     }
 
     /// Returns the readable manifests of the folders above a file, each with the file's path in it.
@@ -364,8 +364,7 @@ impl<'a> Matcher<'a> {
             Kind::Receipt => vec![self.by_receipt(file, &sidecar.path, digest)],
             Kind::Manifest => self
                 .endorsed(&sidecar.path)
-                .map(|it| it.of_file(file, it.manifest.with_content(digest)))
-                .unwrap_or_default(),
+                .map_or_default(|it| it.of_file(file, it.manifest.with_content(digest))),
         };
         all.retain(|one| one.holds.is_some());
         all

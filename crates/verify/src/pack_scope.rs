@@ -62,7 +62,7 @@ impl fmt::Display for PackScope {
         }
 
         let extent = if self.is_complete() { "complete" } else { "INCOMPLETE" };
-        let as_of = self.as_of.as_ref().map(|time| format!("as of {time}, ")).unwrap_or_default();
+        let as_of = self.as_of.as_ref().map_or_default(|time| format!("as of {time}, "));
         write(extent, &format!("{as_of}when {} had {}", self.origin, counts::entries(self.log_size)))?;
         for (label, value) in self.dated_by.lines() {
             write(label, &value)?;

@@ -130,7 +130,7 @@ pub fn is_renamed(signed: &str, file: &Path) -> bool {
 
 /// Returns the end of the words "another name", which has that name unless the statement hides it.
 pub fn other_name(signed: Option<&str>) -> String {
-    signed.filter(|name| !name.is_empty()).map(|name| format!(": {name}")).unwrap_or_default()
+    signed.filter(|name| !name.is_empty()).map_or_default(|name| format!(": {name}"))
 }
 
 /// Returns the part of a name that [`is_renamed`] compares.

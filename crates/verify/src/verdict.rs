@@ -293,7 +293,7 @@ impl Case {
             log_asked: asked.is_some() && !is_by_pack,
             is_by_pack,
             as_of: asked.and_then(|asked| asked.answers.ok()?.time()),
-            answer_dated_by: asked.map(|asked| asked.dated_by.clone()).unwrap_or_default(),
+            answer_dated_by: asked.map_or_default(|asked| asked.dated_by.clone()),
         }
     }
 

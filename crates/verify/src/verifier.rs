@@ -170,7 +170,7 @@ impl Verifier {
             }
         };
 
-        let note = parsed.as_ref().map(Receipt::checkpoint).unwrap_or_default();
+        let note = parsed.as_ref().map_or_default(Receipt::checkpoint);
         if let Err(failed) = rule.check_witnesses(note, &mut verified.endorsement) {
             let judged = if failed.lacks_witness() { Judged::Foreign } else { Judged::Fails };
             return judged(Report {
@@ -181,7 +181,7 @@ impl Verifier {
 
         self.anchor.remember_receipt_text(note);
 
-        match Attestation::from_envelope(parsed.as_ref().map(Receipt::extra).unwrap_or_default()) {
+        match Attestation::from_envelope(parsed.as_ref().map_or_default(Receipt::extra)) {
             Ok(attestation) => Judged::Holds(Box::new(Holds::new(verified, rule, attestation))),
             Err(error) => unchecked(&error.to_string()),
         }

@@ -184,7 +184,7 @@ impl Withdrawal {
                 Advice::Replay
             ),
             Status::NotWithdrawn => {
-                let as_of = self.as_of.as_ref().map(|time| format!(" as of {time},")).unwrap_or_default();
+                let as_of = self.as_of.as_ref().map_or_default(|time| format!(" as of {time},"));
                 let text = format!(
                     "not withdrawn{as_of} when the log had {}",
                     counts::entries(self.log_size.unwrap_or_default())

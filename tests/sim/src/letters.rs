@@ -153,7 +153,7 @@ impl World {
         self.letters.ended(self.plan.calm_from, |member| {
             let node = &nodes[member];
             let second = u32::try_from(node.clock(now).wall.0 / 1_000).expect("before 2106");
-            node.exchange().map(|exchange| exchange.mail().sent(UnixSeconds(second))).unwrap_or_default()
+            node.exchange().map_or_default(|exchange| exchange.mail().sent(UnixSeconds(second)))
         })
     }
 

@@ -4,8 +4,6 @@
 //! clocks, clients and traitors are simulated. First there is trouble, then calm. Nothing may go wrong during
 //! the trouble, and everything must be done in time once it is over. `cargo xtask sim` runs it.
 
-#![expect(clippy::expect_used, reason = "a harness fails a test by panicking")]
-
 // The file is shared with the suites, whose library would bring the whole command line.
 #[path = "../../src/attestor.rs"]
 mod attestor;

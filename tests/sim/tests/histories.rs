@@ -1,8 +1,6 @@
 //! Histories of whole councils in virtual time, some hundreds of them, and proof that they would
 //! notice what they look for.
 
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use std::{
     collections::BTreeSet,
     sync::{

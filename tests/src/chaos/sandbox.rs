@@ -58,7 +58,6 @@ pub fn enter(options: &Options) -> ExitCode {
 
 /// The guard: finds out which namespaces are permitted, starts the inner process, and leaves nothing behind.
 #[expect(clippy::print_stderr, reason = "a program for people at a terminal")]
-#[must_use]
 pub fn guard(options: &Options) -> ExitCode {
     let dir = tempfile::Builder::new().prefix("jurat-chaos-").tempdir().expect("a directory");
     let mut inside = match way_in() {
@@ -90,7 +89,6 @@ pub fn guard(options: &Options) -> ExitCode {
 }
 
 /// The run itself, which ends when standard input does.
-#[must_use]
 pub fn inside(namespaces: &str, options: &Options) -> ExitCode {
     thread::spawn(|| {
         // Nothing is ever written: reading ends when the pipe closes.

@@ -43,7 +43,7 @@ pub(super) fn answers_seeds() -> Vec<Seed> {
 
 pub(super) fn phrase(input: &[u8]) -> Option<()> {
     let phrase = Phrase::parse(str::from_utf8(input).ok()?).ok()?;
-    assert!(Phrase::parse(&phrase.to_text()) == Ok(phrase));
+    assert_eq!(Phrase::parse(&phrase.to_text()), Ok(phrase));
     Some(())
 }
 

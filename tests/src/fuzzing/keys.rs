@@ -75,6 +75,6 @@ pub(super) fn key_file_seeds() -> Vec<Seed> {
         seed("key", key.to_text().as_bytes()),
         seed("seed", node.to_text().as_bytes()),
         seed("sealed", sealed.unwrap_or_default()),
-        seed("comment", format!("# a comment\n\n{}", &*key.to_text())),
+        seed("comment", format!("# a comment\n\n{}", *key.to_text())),
     ]
 }

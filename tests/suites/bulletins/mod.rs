@@ -1,7 +1,5 @@
 //! Bulletins in a council of real nodes: posted at one, read at all, kept, paid for, and refused if they are invalid.
 
-#![expect(clippy::unwrap_used, reason = "a suite fails by panicking")]
-
 mod answers;
 mod anybody;
 mod at_rest;

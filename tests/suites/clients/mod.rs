@@ -1,7 +1,5 @@
 //! Readers and writers whose nodes lag, lie, hang or are gone.
 
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 mod costs;
 mod front;
 mod memory;

@@ -27,7 +27,7 @@ pub(crate) fn unpack(archive: &[u8], dir: &Path) {
     let files: Vec<Listed> = serde_json::from_slice(&bytes[..end]).unwrap();
     let count: usize = files.iter().map(|(_, _, length)| length.div_ceil(BLOCK)).sum();
     let (numbers, blocks) = bytes[end + 1..].split_at(4 * count);
-    let mut numbers = numbers.chunks_exact(4).map(|number| u32::from_be_bytes(number.try_into().unwrap()));
+    let mut numbers = numbers.as_chunks().0.iter().copied().map(u32::from_be_bytes);
     for (path, mode, length) in files {
         let path = dir.join(path);
         fs::create_dir_all(path.parent().unwrap()).unwrap();

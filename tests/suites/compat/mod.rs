@@ -1,7 +1,5 @@
 //! The data of every release opens whole.
 
-#![expect(clippy::unwrap_used, reason = "a suite fails by panicking")]
-
 mod archive;
 mod changed_council;
 mod configurations;

@@ -1,8 +1,6 @@
 //! Nodes are killed, paused, cut off from their quorum and given damaged files. Nothing that was acknowledged
 //! is lost, and unusable data is refused and left unchanged.
 
-#![expect(clippy::unwrap_used, reason = "a suite fails by panicking")]
-
 mod censor;
 mod files;
 mod kills;

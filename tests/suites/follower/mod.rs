@@ -1,8 +1,6 @@
 //! Followers: real nodes outside a council that copy its log, serve readers, pass submissions on and cosign.
 //! The council may be up, down, changed or forked, and nodes may lie.
 
-#![expect(clippy::unwrap_used, clippy::panic, reason = "a suite fails by panicking")]
-
 mod liars;
 mod peers;
 mod subjects;

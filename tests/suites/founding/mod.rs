@@ -1,8 +1,6 @@
 //! Four organisations found a council with nothing but the commands. Only member files and the genesis travel
 //! between their directories, and errors in them are reported precisely.
 
-#![expect(clippy::unwrap_used, reason = "a suite fails by panicking")]
-
 mod advice;
 mod defaults;
 mod enrolment;

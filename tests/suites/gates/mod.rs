@@ -1,7 +1,5 @@
 //! Gates of real nodes: creating, joining, posting, concurrent changes and leaving. Non-members can never read them.
 
-#![expect(clippy::unwrap_used, reason = "a suite fails by panicking")]
-
 mod away;
 mod guests;
 mod hostile;

@@ -1,7 +1,5 @@
 //! The HTTP interface: refusals, reading the log, and limits on hostile clients.
 
-#![expect(clippy::unwrap_used, reason = "a suite fails by panicking")]
-
 mod attestations;
 #[cfg(target_os = "linux")]
 mod cost;

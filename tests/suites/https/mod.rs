@@ -1,7 +1,5 @@
 //! HTTPS to nodes and logs, through a server that terminates TLS, with valid and invalid certificates.
 
-#![expect(clippy::unwrap_used, reason = "a suite fails by panicking")]
-
 mod front;
 mod ways;
 

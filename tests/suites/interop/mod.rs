@@ -1,8 +1,6 @@
 //! Interoperation with a simple peer, with Tor, and with a reader in another language. The reader is written
 //! from `docs/formats.md` and the C2SP pages alone; it must accept the nodes' log and detect tampering.
 
-#![expect(clippy::unwrap_used, reason = "a suite fails by panicking")]
-
 mod founding;
 mod operating;
 mod releases;

@@ -24,8 +24,11 @@ pub(super) fn has_rns() -> bool {
 /// Starts a bridge. Returns it with the address that it prints.
 pub(super) fn bridge(dir: &Path, interface: &str, arguments: &[&str]) -> (Process, String) {
     fs::create_dir(dir).unwrap();
-    let config =
-        format!("[reticulum]\nshare_instance = no\n[interfaces]\n[[line]]\nenabled = yes\n{interface}\n");
+    // The usual proof of work for a new address takes minutes.
+    let stamps = "[stamps]\ndestination_cost = 8\ndestination_value = 8";
+    let config = format!(
+        "[reticulum]\nshare_instance = no\n{stamps}\n[interfaces]\n[[line]]\nenabled = yes\n{interface}\n"
+    );
     fs::write(dir.join("config"), config).unwrap();
 
     let mut command = python("../packages/reticulum/jurat_rns.py").unwrap();

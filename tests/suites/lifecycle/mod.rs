@@ -4,11 +4,7 @@
 //! operation, give it a row in [`operations::OPERATIONS`], and keep what it was promised in [`promises::Promises`].
 //! [`thefts`] adds a thief. `JURAT_LIFECYCLE_SEEDS=7..8` plays other seeds.
 
-#![expect(
-    clippy::unwrap_used,
-    clippy::print_stderr,
-    reason = "a test fails by panicking, and prints its steps"
-)]
+#![expect(clippy::print_stderr, reason = "a test fails by panicking, and prints its steps")]
 
 pub(crate) mod copies;
 mod handovers;

@@ -1,8 +1,6 @@
 //! The peer port refuses and counts protocol errors, non-members, and members that send invalid frames. The
 //! node and its council keep running.
 
-#![expect(clippy::panic, clippy::unwrap_used, reason = "a suite fails by panicking")]
-
 mod frames;
 mod handshakes;
 #[cfg(target_os = "linux")]

@@ -1,7 +1,5 @@
 //! Mail around a solo log is delivered, or somebody is told.
 
-#![expect(clippy::unwrap_used, clippy::panic, reason = "a suite fails by panicking")]
-
 mod manual;
 pub(crate) mod room;
 

@@ -1,8 +1,6 @@
 //! Mirrors: real processes that copy logs from honest and lying sources, also from several at once. They are
 //! killed in between, and must outlast their sources.
 
-#![expect(clippy::unwrap_used, clippy::panic, reason = "a suite fails by panicking")]
-
 mod council;
 mod site;
 

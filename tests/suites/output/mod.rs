@@ -1,7 +1,5 @@
 //! Input and output of commands: nothing is lost on a full disk or a closed pipe, and no secret is repeated.
 
-#![expect(clippy::unwrap_used, reason = "a suite fails by panicking")]
-
 mod audits;
 mod commands;
 mod defaults;

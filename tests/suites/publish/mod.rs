@@ -1,7 +1,5 @@
 //! Publishing: real nodes that copy their log to a directory or a store, and readers who have nothing else.
 
-#![expect(clippy::unwrap_used, reason = "a suite fails by panicking")]
-
 pub(crate) mod bucket;
 mod erasure;
 mod withholding;

@@ -1,7 +1,5 @@
 //! Recovery from a long journal, and from data that is lost, old or damaged.
 
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 mod backup;
 mod former_data;
 #[cfg(target_os = "linux")]

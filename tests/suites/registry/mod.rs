@@ -1,7 +1,5 @@
 //! The registry of a real council: operations over HTTP, ordered and executed by every member.
 
-#![expect(clippy::unwrap_used, reason = "a suite fails by panicking")]
-
 mod ordering;
 mod restarts;
 mod storage;

@@ -1,8 +1,6 @@
 //! The registry as a consortium's secretary uses it: commands only, against a council of real processes, and
 //! against its log alone.
 
-#![expect(clippy::unwrap_used, reason = "a suite fails by panicking")]
-
 pub(crate) mod adoption;
 mod collusion;
 mod defaults;

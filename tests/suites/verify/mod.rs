@@ -1,8 +1,6 @@
 //! A receipt that was tampered with, or is read under a policy that proves nothing, does not verify: exit code
 //! 1, and the name of the check that failed. Unreadable input gives no verdict: exit code 3.
 
-#![expect(clippy::unwrap_used, reason = "a suite fails by panicking")]
-
 mod absence;
 mod answer;
 mod asked;

@@ -1,8 +1,6 @@
 //! A node as a witness of other logs: the answers of C2SP tlog-witness, races, and a node that is
 //! killed between them.
 
-#![expect(clippy::unwrap_used, reason = "a suite fails by panicking")]
-
 mod foreign;
 mod layouts;
 mod plain;

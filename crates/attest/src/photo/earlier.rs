@@ -77,7 +77,7 @@ impl EarlierPhotos {
                 shown(file)
             )));
         }
-        Ok(at_hand.map(Inherited::of).unwrap_or_default())
+        Ok(at_hand.map_or_default(Inherited::of))
     }
 
     /// Returns the newest photo statement in a file's receipts. That of another log doesn't count, since it may have names

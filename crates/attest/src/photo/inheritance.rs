@@ -129,7 +129,7 @@ impl<'a> Lineage<'a> {
     pub(crate) fn inherit(&self, claim: &Claim) -> Inherited {
         if !claim.has_caption() {
             let own = self.standing().find(|(it, photo)| it.is_own && photo.digests().contains(&self.digest));
-            let mut inherited = own.map(|(it, _)| Inherited::of(&it.found.attestation)).unwrap_or_default();
+            let mut inherited = own.map_or_default(|(it, _)| Inherited::of(&it.found.attestation));
             if (1..=MAX_RENDITIONS).contains(&inherited.files.len()) {
                 inherited.files.extend(self.own_name(&inherited.files, claim));
             }

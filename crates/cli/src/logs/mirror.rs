@@ -279,7 +279,7 @@ fn add(arguments: &AddArguments, output: Output) -> Result<(), Failure> {
         }
         (told, _) => told,
     };
-    let history = council.map(|council| council.to_json()).unwrap_or_default();
+    let history = council.map_or_default(|council| council.to_json());
     dir.add(&log, history.as_bytes()).map_err(Failure::unreachable)?;
     if arguments.keep_erased {
         dir.keep_erased(log.origin()).map_err(Failure::unreachable)?;

@@ -58,7 +58,7 @@ pub(crate) fn run(context: &Context, command: &Command, output: Output) -> Resul
 fn describe(bulletin: &BulletinJson) -> String {
     let content = BASE64.decode(bulletin.content.as_bytes()).unwrap_or_default();
     let said = shown_text(&content);
-    format!("{}  {}  {said}", bulletin.time, &bulletin.content_id.get(..8).unwrap_or_default())
+    format!("{}  {}  {said}", bulletin.time, bulletin.content_id.get(..8).unwrap_or_default())
 }
 
 #[cfg(test)]

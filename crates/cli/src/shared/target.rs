@@ -242,7 +242,7 @@ impl Context {
         // The command's view begins with this poll, which so costs no round trip.
         let anchor = self.remembering(known.clone().into());
         let view = source_in(self, source).and_then(|source| View::of(source, Some(&anchor)));
-        view.map(|view| view.histories().to_vec()).unwrap_or_default()
+        view.map_or_default(|view| view.histories().to_vec())
     }
 
     /// Returns the first of several nodes if it has another log than the known one. The user's first choice decides which log

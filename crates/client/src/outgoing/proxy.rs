@@ -152,7 +152,7 @@ impl Routes {
             names.find_map(|name| Some((variable(&name).filter(|value| !value.is_empty())?, name)))
         };
 
-        let exceptions = read("no_proxy").map(|(value, _)| value).unwrap_or_default();
+        let exceptions = read("no_proxy").map_or_default(|(value, _)| value);
         let route = |name| match read(name).or_else(|| read("all_proxy")).filter(|_| exceptions != "*") {
             None => Ok(None),
             Some((value, name)) => {

@@ -164,7 +164,7 @@ impl<S: Shape> Puzzle<S> {
     fn leaf(&self, number: u32) -> S::Word {
         let hashes = self.group(number / Self::GROUP);
         let mut hashes = hashes.as_ref().chunks_exact(S::BITS as usize / 8);
-        hashes.nth((number % Self::GROUP) as usize).map(S::Word::read).unwrap_or_default()
+        hashes.nth((number % Self::GROUP) as usize).map_or_default(S::Word::read)
     }
 
     /// Calls `found` with the index and hash of each of the first `leaves` leaves.
@@ -208,7 +208,7 @@ impl<S: Shape> Puzzle<S> {
         }
         let mut hashes: Vec<S::Word> = leaves.iter().map(|number| self.leaf(*number)).collect();
         for round in 1..=S::ROUNDS {
-            hashes = hashes.chunks_exact(2).map(|pair| pair[0] ^ pair[1]).collect();
+            hashes = hashes.as_chunks::<2>().0.iter().map(|pair| pair[0] ^ pair[1]).collect();
             let agreed = if round == S::ROUNDS { S::BITS } else { round * round_bits::<S>() };
             if hashes.iter().any(|hash| hash.zeros() < agreed) {
                 return false;

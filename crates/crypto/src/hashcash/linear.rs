@@ -67,7 +67,7 @@ impl LinearDifficulty {
             }
         }
         let mut bytes = [0; 32];
-        for (chunk, limb) in bytes.chunks_exact_mut(8).zip(target[..4].iter().rev()) {
+        for (chunk, limb) in bytes.as_chunks_mut::<8>().0.iter_mut().zip(target[..4].iter().rev()) {
             chunk.copy_from_slice(&limb.to_be_bytes());
         }
         Digest::from_bytes(bytes)
@@ -95,8 +95,8 @@ impl Ord for LinearDifficulty {
 /// Returns the digest as a number, read as big-endian.
 fn limbs(digest: &Digest) -> U256 {
     let mut limbs = [0; 4];
-    for (limb, chunk) in limbs.iter_mut().rev().zip(digest.as_bytes().chunks_exact(8)) {
-        *limb = chunk.iter().fold(0, |limb, byte| (limb << 8) | u64::from(*byte));
+    for (limb, chunk) in limbs.iter_mut().rev().zip(digest.as_bytes().as_chunks().0) {
+        *limb = u64::from_be_bytes(*chunk);
     }
     limbs
 }

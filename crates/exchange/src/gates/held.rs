@@ -398,7 +398,7 @@ impl HeldGate {
         });
         header.extend(self.removal.iter().flat_map(codec::encode));
         let length = u32::try_from(header.len()).unwrap_or(u32::MAX);
-        let state = self.gate.as_ref().map(Gate::to_bytes).unwrap_or_default();
+        let state = self.gate.as_ref().map_or_default(Gate::to_bytes);
         [&length.to_be_bytes()[..], &header, &state].concat()
     }
 

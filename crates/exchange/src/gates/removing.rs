@@ -66,7 +66,7 @@ impl GateExchange {
     #[doc(hidden)]
     #[must_use]
     pub fn departed(&self, id: &GateId) -> Vec<VerifyingKey> {
-        self.gates.get(id).map(HeldGate::departed).unwrap_or_default()
+        self.gates.get(id).map_or_default(HeldGate::departed)
     }
 
     /// Proposes to remove the members that have left the network. All other members do so too, and any of them may win.
@@ -82,7 +82,7 @@ impl GateExchange {
             let gate = held.gate.as_ref().filter(|gate| gate.stopped().is_none());
             let is_free = gate.is_some_and(|gate| gate.proposed().is_none() && !gate.awaits_commit());
             let expulsion = &mut held.expulsion;
-            expulsion.members = gate.map(jurat_gates::Gate::members).unwrap_or_default();
+            expulsion.members = gate.map_or_default(jurat_gates::Gate::members);
             expulsion.members.retain(|key| *key != own && has_left(key));
 
             if expulsion.members.is_empty() {

@@ -124,7 +124,7 @@ impl Node {
         let now = self.now.unix.0;
         let known = self.book.get(recipient).and_then(|known| known.prekey.as_ref());
         let prekey = known.and_then(|prekey| prekey.key_at(now)).cloned().ok_or(SendError::Unknown)?;
-        let own = self.prekeys.newest().map(SignedPrekey::encode).unwrap_or_default();
+        let own = self.prekeys.newest().map_or_default(SignedPrekey::encode);
         let content = [&[TEXT], own.as_slice(), text].concat();
         let (id, letter) = self.seal(recipient, &prekey, content).ok_or(SendError::Unknown)?;
         let until = now.saturating_add(MESSAGE_SECONDS);

@@ -176,7 +176,7 @@ impl<'a> Envelope<'a> {
             Some(terms) => terms.first().copied(),
             None => SearchTerm::of_entry(self.entry).first().copied(),
         };
-        first.map(|term| search(term, MAX_COMPARED)).unwrap_or_default()
+        first.map_or_default(|term| search(term, MAX_COMPARED))
     }
 
     /// Returns true if a logged entry about the same file may be this envelope. An erased one has lost its signature,

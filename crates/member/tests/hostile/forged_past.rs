@@ -566,7 +566,7 @@ fn a_stand_in_passes_a_rehearsal_that_reaches_its_erasure() {
     scene.give(&scene.history.clone());
     scene.begin_rehearsal();
     let mut batches = scene.batches.clone();
-    assert!(batches[0].entries == [entry.bytes().clone()]);
+    assert_eq!(batches[0].entries, [entry.bytes().clone()]);
     batches[0].entries = vec![EntryBytes(erasure.logged_at(decision).encode().into())];
     scene.send(TRAITOR, Frame::Batches(batches));
     assert_eq!(scene.laggard().replica().confirmed(), scene.history.steps()[0].link.sequence());

@@ -105,7 +105,7 @@ fn list(parent: &str, command: &Command) -> String {
 }
 
 fn about(command: &Command) -> String {
-    escaped(command.get_about().map(ToString::to_string).unwrap_or_default().trim_end_matches('.'))
+    escaped(command.get_about().map_or_default(ToString::to_string).trim_end_matches('.'))
 }
 
 /// Returns the table of a command's own arguments, followed by links to its shared options.
@@ -146,7 +146,7 @@ fn row(arg: &Arg) -> String {
 }
 
 fn meaning(arg: &Arg) -> String {
-    let help = arg.get_long_help().or(arg.get_help()).map(ToString::to_string).unwrap_or_default();
+    let help = arg.get_long_help().or(arg.get_help()).map_or_default(ToString::to_string);
     let mut text = escaped(&help);
     let mut add = |label: &str, values: Vec<String>| {
         if !values.is_empty() {

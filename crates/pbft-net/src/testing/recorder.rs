@@ -75,9 +75,7 @@ impl Version {
                 Ok(update) => format!("{update:?}"),
                 Err(error) => error.to_string(),
             },
-            output_text: |output| {
-                output.downcast_ref::<S::Output>().map(|it| format!("{it:?}")).unwrap_or_default()
-            },
+            output_text: |output| output.downcast_ref::<S::Output>().map_or_default(|it| format!("{it:?}")),
             output_type: TypeId::of::<S::Output>(),
             encoder: None,
             is_bad: false,

@@ -42,7 +42,7 @@ type Aspect = fn(&Step) -> String;
 const ASPECTS: [Aspect; 3] = [
     |step| without_numbers(&step.output.text, 1),
     |step| without_numbers(&step.output.text, DATE_DIGITS),
-    |step| step.snapshot.map(|(_, size)| size.to_string()).unwrap_or_default(),
+    |step| step.snapshot.map_or_default(|(_, size)| size.to_string()),
 ];
 
 /// The agreed updates, with the versions and the initial state to apply them to.

@@ -25,7 +25,8 @@ const REQUESTS_PER_KEY: usize = 10;
 
 /// Builds an example next to this test, unless `cargo xtask` has done so.
 pub(crate) fn example(name: &str) -> PathBuf {
-    let profile = env::current_exe().unwrap().ancestors().nth(2).unwrap().to_owned();
+    // Tests lie in <profile>/build/<package>/<hash>/out.
+    let profile = env::current_exe().unwrap().ancestors().nth(5).unwrap().to_owned();
     if env::var_os("JURAT_BIN").is_none() {
         let mut cargo = process::Command::new(env!("CARGO"));
         cargo.args(["build", "--quiet", "--package", "jurat-pbft-net", "--examples", "--target-dir"]);

@@ -203,8 +203,7 @@ impl Replica {
     /// Requests the missing batches from the caller. An honest member has every batch that it names.
     fn ask_for_batches_of(&mut self, member: ReplicaId) {
         let call = self.valid_calls().find(|call| call.signer == member);
-        let lacked: Vec<_> =
-            call.map(|call| self.batches_lacked(&call.statement).collect()).unwrap_or_default();
+        let lacked: Vec<_> = call.map_or_default(|call| self.batches_lacked(&call.statement).collect());
         for (sequence, batch) in lacked {
             self.send(Recipient::One(member), Message::FetchBatch(sequence, batch));
         }

@@ -181,9 +181,8 @@ impl ExchangeThread {
             }
             Standing::Member(member) => {
                 let services = self.bulletins.services.get().and_then(Weak::upgrade);
-                let mut alarms = services
-                    .map(|services| Alarm::texts(&crate::http::own_alarms(&services)))
-                    .unwrap_or_default();
+                let mut alarms =
+                    services.map_or_default(|services| Alarm::texts(&crate::http::own_alarms(&services)));
                 // Changes of gates and ordered messages wait for a synchronous copy. No other copy concerns mail.
                 alarms.extend(member.copy_outage());
                 alarms.extend(member.detail().status.clock.clone());

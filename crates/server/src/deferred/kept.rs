@@ -216,7 +216,7 @@ impl Record {
 
     fn problem(&self) -> Option<Trouble> {
         let Self { federation, does, key, .. } = self;
-        let key = key.map(|key| format!(" (key {})", KeyBytes(key))).unwrap_or_default();
+        let key = key.map_or_default(|key| format!(" (key {})", KeyBytes(key)));
         let Refusal { reason, .. } = self.refusal.as_ref()?;
         let level = if self.is_own { Urgency::Warning } else { Urgency::Note };
         Some(level.of(

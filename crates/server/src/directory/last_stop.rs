@@ -72,7 +72,7 @@ impl LastStop {
 
     /// Returns the time and the reason of a stop at a fork, if no branch has been chosen since.
     pub(crate) fn open_fork(config: &Config) -> Option<String> {
-        has_forked(config).then(|| Self::of(config).map(|stop| stop.reason).unwrap_or_default())
+        has_forked(config).then(|| Self::of(config).map_or_default(|stop| stop.reason))
     }
 
     /// Returns the size that the node had certified, if it has stopped because its files were gone.

@@ -168,7 +168,7 @@ impl Audit {
             report.findings.push((CHECKPOINT.into(), Fault::Outdated.to_string()));
         }
 
-        let rows = source.merge_rows(&rows_in(list?.first().map(Fetched::bytes).unwrap_or_default()))?;
+        let rows = source.merge_rows(&rows_in(list?.first().map_or_default(Fetched::bytes)))?;
         source.obey(&rows);
         let size = shown.min(source.log.head().size);
         let round =

@@ -133,7 +133,7 @@ impl Source {
     ) -> Result<(), PublishError> {
         let path = list.rows_path(run);
         let old = writer.page(&path)?.unwrap_or_default();
-        let kept: Vec<Row> = Rows::parse(&old).map(|rows| rows.iter().collect()).unwrap_or_default();
+        let kept: Vec<Row> = Rows::parse(&old).map_or_default(|rows| rows.iter().collect());
 
         let mut rows: BTreeMap<u64, &Row> = kept.iter().chain(added).map(|row| (row.index(), row)).collect();
         rows.retain(|index, _| {

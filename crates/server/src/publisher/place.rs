@@ -337,7 +337,7 @@ fn read_url(text: &str) -> Option<Servers> {
         return None;
     }
     let port = url.port_u16().filter(|port| *port != usual_port);
-    let port = port.map(|port| format!(":{port}")).unwrap_or_default();
+    let port = port.map_or_default(|port| format!(":{port}"));
     Servers::parse(&format!("{}://{}{port}{}", url.scheme_str()?, host.to_lowercase(), url.path())).ok()
 }
 

@@ -189,7 +189,7 @@ impl World {
             self.nodes.push(node);
         }
         self.stopped.take_if(|_| !self.nodes.is_empty());
-        let listed = self.cloud.state().files.get(LIST).map(|list| rows_in(list)).unwrap_or_default();
+        let listed = self.cloud.state().files.get(LIST).map_or_default(|list| rows_in(list));
         self.redacted.extend(listed.keys().filter(|index| !self.released.contains(index)));
     }
 

@@ -163,7 +163,7 @@ impl Remains {
         targets.sort_by_key(|target| Reverse((target.size(), Some(*target) == self.published_end.as_ref())));
         targets.dedup();
 
-        let folder = config.witness.parent().filter(|folder| *folder != "").unwrap_or(Path::new("."));
+        let folder = config.witness.parent().filter(|folder| !folder.is_empty()).unwrap_or(Path::new("."));
         for target in targets {
             let copy = Merged::new(self, target, plan.kept.size);
             let survey = tempfile::tempfile_in(folder)

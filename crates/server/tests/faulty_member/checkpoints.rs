@@ -48,8 +48,8 @@ fn what_a_member_adds_to_a_checkpoint_is_not_kept() {
         net.send(3, Recipient::One(id(to)), &Frame::Checkpoint(note.clone()));
     }
     net.run(1);
-    for other in 0..3 {
-        let kept = net.cores[other].ledger().certified_from(size).unwrap().expect("it is certified");
+    for other in &net.cores[..3] {
+        let kept = other.ledger().certified_from(size).unwrap().expect("it is certified");
         assert_eq!(kept, honest);
     }
 }

@@ -102,7 +102,7 @@ impl LogReader {
             let Some(next) = self.0.erasures.lock().next else { return Ok(()) };
             let mut decisions = self.find(Erasure::TERM, next, MAX_FOUND)?;
             if !decisions.is_empty() {
-                let certified = self.0.index.latest_checkpoint()?.map(|(size, _)| size).unwrap_or_default();
+                let certified = self.0.index.latest_checkpoint()?.map_or_default(|(size, _)| size);
                 decisions.retain(|decision| certified.contains(*decision));
             }
             let Some(last) = decisions.last() else { return Ok(()) };

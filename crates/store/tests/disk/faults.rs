@@ -233,7 +233,7 @@ fn a_fault_breaks_no_promise(fault: Fault, steps: impl Iterator<Item = u64>) {
         // The database does not report errors while it is closed, and need not.
         let in_index = step.path.extension().is_some_and(|extension| extension == "redb");
         assert!(result.is_err() || in_index, "{step:?} failed unnoticed");
-        let said = result.err().map(|error| error.to_string()).unwrap_or_default();
+        let said = result.err().map_or_default(|error| error.to_string());
         assert!(!said.contains("is lost"), "a failing disk loses nothing, but {step:?} says: {said}");
         for (outcome, fs) in outcomes_of(fault, &fs, at) {
             if let Err(broken) =

@@ -301,7 +301,7 @@ fn a_new_segment_keeps_records_that_take_several_groups() {
     journal.append(b"later").unwrap();
     journal.sync().unwrap();
     drop(journal);
-    assert!(open(&fs).unwrap().records == records);
+    assert_eq!(open(&fs).unwrap().records, records);
 }
 
 #[test]

@@ -61,7 +61,7 @@ impl Pool {
 /// Returns the digests that a receipt, or the manifest of one file, claims to be about.
 pub fn digests_in(path: &Path, kind: Kind) -> Vec<Digest> {
     if kind == Kind::Receipt {
-        return Claimed::by(path).map(|claimed| claimed.digests).unwrap_or_default();
+        return Claimed::by(path).map_or_default(|claimed| claimed.digests);
     }
     let bytes = manifest::read(path).unwrap_or_default();
     let manifest = Manifest::parse(manifest::trimmed(&bytes)).ok().filter(|it| it.exclusions.is_none());

@@ -152,7 +152,7 @@ impl Keys {
             // A prepared revocation has no date, so the key may have been stolen at any time.
             None => shown.revoked_by == Some(Revoker::Itself),
         };
-        let term = self.membership(&key.into()).map(|known| known.term).unwrap_or_default();
+        let term = self.membership(&key.into()).map_or_default(|known| known.term);
         let enrolled_later = term.enrolled > Some(index);
         let is_inactive =
             shown.federation.as_ref().is_some_and(|federation| federation.status != Status::Active);
@@ -188,7 +188,7 @@ impl Keys {
     /// Tells whether a statement was logged before its key was rotated or revoked, and before its federation had ended.
     pub(crate) fn in_term(&self, statement: &Statement) -> InTerm {
         let key = statement.attestor().key();
-        let term = self.membership(&key.into()).map(|known| known.term).unwrap_or_default();
+        let term = self.membership(&key.into()).map_or_default(|known| known.term);
         if term.retired.is_some_and(|retired| retired <= statement.index) {
             return InTerm::No;
         }

@@ -89,7 +89,7 @@ impl<'a> Sorter<'a> {
                 continue;
             }
 
-            let owners = Sidecar::of(name.as_ref()).map(|sidecar| sidecar.owners()).unwrap_or_default();
+            let owners = Sidecar::of(name.as_ref()).map_or_default(|sidecar| sidecar.owners());
             let owners: Vec<_> = owners.iter().map(|owner| paths::spell(owner)).collect();
             let folder = owners.iter().find(|folder| self.below(folder).next().is_some());
             let Some(folder) = folder.filter(|_| manifest.exclusions().is_some()) else {
@@ -382,7 +382,7 @@ fn add_earlier_dates(assessment: &mut Assessment, current: &Loaded, all: &[Endor
 
         let no_later_than = receipt.report.no_later_than.clone();
         let dated_by = receipt.report.dated_by.clone();
-        let time = no_later_than.as_ref().map(|time| format!(", no later than {time}")).unwrap_or_default()
+        let time = no_later_than.as_ref().map_or_default(|time| format!(", no later than {time}"))
             + &dated_by.clauses();
         let others = if files.len() > 1 { format!(" and {} more", files.len() - 1) } else { String::new() };
         notes.push((

@@ -119,7 +119,7 @@ impl Statement {
     pub(crate) fn of_entry(index: u64, attestation: Attestation) -> Self {
         let content = validate_attestation(&attestation).ok();
         let content = content.as_ref();
-        let predicate_type = content.map(jurat_log::Statement::predicate_type).unwrap_or_default();
+        let predicate_type = content.map_or_default(jurat_log::Statement::predicate_type);
         let predicate = content.and_then(jurat_log::Statement::predicate);
         Self {
             index,

@@ -114,8 +114,7 @@ impl KeySet {
 
     /// Follows an operation that took effect. Operations, unlike records, exist under all versions of the rules.
     fn apply(&mut self, index: u64, operation: &Operation) -> Vec<KeyChange> {
-        let federation =
-            Some(operation.federation.clone()).filter(|_| operation.as_self_revocation().is_none());
+        let federation = operation.as_self_revocation().is_none().then(|| operation.federation.clone());
         let is_ours = federation.as_ref().is_some_and(|id| self.watched.is(id));
         let change = |what, key: &VerifyingKey| KeyChange::new(index, what, key, federation.clone());
         let time = |time: OrderedTime| (time.0 > 0).then(|| rfc3339(time.0));

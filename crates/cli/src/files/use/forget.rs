@@ -40,7 +40,7 @@ pub(super) fn run(typed: &OsStr, path: &Path, text: &mut ConfigText) -> Result<S
         text.add_empty(List::Keys);
     }
     let history = known.pins[place].council.as_deref().map(names::shown);
-    let history = history.map(|file| format!("; its history stays in {file}")).unwrap_or_default();
+    let history = history.map_or_default(|file| format!("; its history stays in {file}"));
     Ok(format!("forgot the log and its signers{history}"))
 }
 

@@ -121,7 +121,7 @@ impl LogSettings {
             insecure_http: pin.insecure_http,
             federation: pin.federation.clone(),
             is_witnessed: pin.witnessed().is_some(),
-            words: genesis.map(|genesis| spoken(genesis.network())).unwrap_or_default(),
+            words: genesis.map_or_default(|genesis| spoken(genesis.network())),
             signers: trusted.iter().map(describe_key).chain(federations).collect(),
             trusted_keys: trusted.into_iter().map(super::written_out).collect(),
             trusted_federations: pin.trusted_federations.clone(),

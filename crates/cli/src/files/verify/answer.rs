@@ -60,7 +60,7 @@ pub(super) fn headline(verdict: &Verdict, context: &Context<'_>) -> String {
         text.extend(is_unread(verdict).then_some(", by its digest only: there is no such file"));
         text.extend((!verdict.log_asked()).then_some(", checked offline"));
     }
-    text + "\n" + &reason.map(|reason| line("reason", &reason)).unwrap_or_default()
+    text + "\n" + &reason.map_or_default(|reason| line("reason", &reason))
 }
 
 /// Returns true for a line in a list of checksums whose file is not there.
@@ -219,7 +219,7 @@ fn statement(verdict: &Verdict, statement: &Statement) -> String {
         Some(time) => format!("no later than {}", in_words(time)),
         None => format!("at an unproven time, as entry {}", statement.index()),
     };
-    let place = verdict.origin().map(|origin| format!(", in {origin}")).unwrap_or_default();
+    let place = verdict.origin().map_or_default(|origin| format!(", in {origin}"));
     text + &line("logged", &(when + &place)) + &backers(statement.dated_by())
 }
 

@@ -53,7 +53,7 @@ pub(super) fn run(leaf: &Digest, receipt: &Path, trust: &Trust<'_>, output: Outp
     let text = files::read_up_to(receipt, MAX_RECEIPT_BYTES + 1, "receipt")?;
     let text = files::restore_signed(text, files::is_receipt);
     let parsed = Receipt::parse(&text).ok();
-    let note = parsed.as_ref().map(Receipt::checkpoint).unwrap_or_default();
+    let note = parsed.as_ref().map_or_default(Receipt::checkpoint);
     let verified = checkpoints::check(trust, note, |policy| verify_leaf(&text, leaf, policy))?;
     let mut verdict = LeafVerdict {
         leaf_hash: leaf.to_string(),

@@ -68,6 +68,6 @@ fn describe(loss: &LossJson) -> String {
     if loss.until.is_some() {
         return format!("(gap: {})", loss.reason);
     }
-    let from = loss.from.as_ref().map(|from| format!("  {from}")).unwrap_or_default();
+    let from = loss.from.as_ref().map_or_default(|from| format!("  {from}"));
     format!("{}  {}{from}  (lost: {})", short_id(&loss.id), loss.time, loss.reason)
 }

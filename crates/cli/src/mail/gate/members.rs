@@ -23,7 +23,7 @@ pub(crate) struct Arguments {
 pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> {
     for gate in gates(&arguments.dir, Some(&arguments.gate))? {
         if gate.state != "open" {
-            let reason = gate.reason.map(|reason| format!(": {reason}")).unwrap_or_default();
+            let reason = gate.reason.map_or_default(|reason| format!(": {reason}"));
             let what = if gate.state == "removed" {
                 "this node was removed from the gate"
             } else {

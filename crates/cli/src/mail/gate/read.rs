@@ -277,7 +277,7 @@ impl Reader<'_> {
     fn line(&self, note: &NoteJson, said: &str) -> String {
         let id = note.id.as_deref().map_or("", short_id);
         let time = note.written.as_ref().unwrap_or(&note.time);
-        let late = note.arrived_late().map(|time| format!("  (arrived {time})")).unwrap_or_default();
+        let late = note.arrived_late().map_or_default(|time| format!("  (arrived {time})"));
         format!("{id:SHORT_ID$}  {time}{late}  {}  {said}", shown_text(self.gate.name.as_bytes()))
     }
 

@@ -41,7 +41,7 @@ pub(super) async fn ask(
     topic: &TopicId,
     sender: Option<&FederationId>,
 ) -> Result<PriceJson, Failure> {
-    let query = sender.map(|sender| format!("?sender={sender}")).unwrap_or_default();
+    let query = sender.map_or_default(|sender| format!("?sender={sender}"));
     let answer = client.get(&format!("/api/v1/topics/{}/price{query}", topic.0)).await?.success()?;
     serde_json::from_slice(&answer).map_err(Failure::unreachable)
 }

@@ -161,7 +161,7 @@ pub(super) const FIRST_KEYS: &str = "--key desk.key --spare spare.key";
 fn own_url(node: &NodeDir, members: &[MemberFile]) -> String {
     let own = member_file::read_own(node);
     let file = own.iter().chain(members).find(|file| *file.name() == node.config.name);
-    file.map(|file| file.founder.description().http.to_string()).unwrap_or_default()
+    file.map_or_default(|file| file.founder.description().http.to_string())
 }
 
 /// Warns a member that was set up for the public of a genesis that doesn't suit that.

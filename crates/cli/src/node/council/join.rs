@@ -167,8 +167,8 @@ pub(super) fn request(
             name: name.to_string(),
             replaces: Some(former.member.name.to_string()),
             epoch: seat.joined.0.saturating_sub(1),
-            peer: seat.peer.as_ref().map(ToString::to_string).unwrap_or_default(),
-            http: seat.http.as_ref().map(ToString::to_string).unwrap_or_default(),
+            peer: seat.peer.as_ref().map_or_default(ToString::to_string),
+            http: seat.http.as_ref().map_or_default(ToString::to_string),
             remaining: progress.lines(),
         };
         output.result(&requested, || format!("{name} has been a member since epoch {}", seat.joined));

@@ -197,7 +197,7 @@ pub(crate) fn ports(members: usize, base: Option<u16>) -> Result<Vec<(SocketAddr
         return ports.ok_or_else(|| Failure::Usage(format!("no {} ports above {base}", 2 * members)));
     }
     let addresses = free_addresses(2 * members).map_err(Failure::unreachable)?;
-    Ok(addresses.chunks_exact(2).map(|pair| (pair[0], pair[1])).collect())
+    Ok(addresses.as_chunks::<2>().0.iter().map(|pair| (pair[0], pair[1])).collect())
 }
 
 /// Returns unused addresses of this machine. Their ports are below those that systems give to outgoing

@@ -96,7 +96,7 @@ impl<'a> Wait<'a> {
                 format!("{} to copy the dates of the entries", learner.name)
             }
             (Some(_), Some(learner)) => {
-                let lag = learner.lag.map(|lag| format!(", {lag} batches to go")).unwrap_or_default();
+                let lag = learner.lag.map_or_default(|lag| format!(", {lag} batches to go"));
                 format!("{} to copy the log{lag}", learner.name)
             }
             (Some(newcomer), None) => {

@@ -89,7 +89,7 @@ pub(super) fn make(arguments: &Arguments, output: Output) -> Result<(), Failure>
             faulty + 1
         ));
     }
-    let history = council.as_ref().map(CouncilHistory::to_json).unwrap_or_default();
+    let history = council.as_ref().map_or_default(CouncilHistory::to_json);
     mirror_dir(&dir.join("mirrors")).add(&log, history.as_bytes()).map_err(Failure::unreachable)?;
     let sections = outgoing_section(is_private) + &mail_section(arguments);
     files::write_whole(&dir.join("node.toml"), node_toml(&name, &log, http, &sections).as_bytes())?;

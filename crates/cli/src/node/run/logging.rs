@@ -61,7 +61,7 @@ pub(crate) fn with_log_queue(serve: impl FnOnce() -> Result<(), Failure>) -> Res
         if !jurat_store::is_catching_damage() {
             let trace =
                 Some(Backtrace::capture()).filter(|trace| trace.status() == BacktraceStatus::Captured);
-            let trace = trace.map(|trace| trace.to_string()).unwrap_or_default();
+            let trace = trace.map_or_default(|trace| trace.to_string());
             let text = format!("thread '{}' {panic}\n{trace}", thread::current().name().unwrap_or("unnamed"));
             let _ = LogWriter.write(text.as_bytes());
         }

@@ -66,7 +66,7 @@ impl Pin {
     /// Returns the remembered URLs, with their passwords.
     pub(crate) fn nodes(&self) -> Vec<String> {
         let servers = self.node.as_deref().and_then(|nodes| Servers::parse(nodes).ok());
-        servers.map(|servers| servers.named().to_vec()).unwrap_or_default()
+        servers.map_or_default(|servers| servers.named().to_vec())
     }
 
     /// Sends the requests to this log's nodes, and to the other members that a command may fail over to, through its proxy.

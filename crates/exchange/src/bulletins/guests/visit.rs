@@ -277,13 +277,13 @@ impl BulletinExchange {
         // The feed of a guest has other entries once it follows the log.
         let run = feed.run ^ u64::from(matches!(reader, Some(Peer::Guest { has_log: true, .. })));
         let after = if visit.seen.0 == run { visit.seen.1 } else { 0 };
-        let (listed, through) = reader.map(|reader| feed.after(after, reader)).unwrap_or_default();
+        let (listed, through) = reader.map_or_default(|reader| feed.after(after, reader));
 
         Reply {
             number: visit.number,
             seen: (run, through),
             listed,
-            parcels: reader.map(|reader| self.pack(reader, &visit.wanted)).unwrap_or_default(),
+            parcels: reader.map_or_default(|reader| self.pack(reader, &visit.wanted)),
             lacking: visit.offered.into_iter().take(MAX_NAMES).filter(|name| self.lacks(name)).collect(),
             settled: visit
                 .parcels

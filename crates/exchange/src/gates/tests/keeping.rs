@@ -217,8 +217,8 @@ fn an_invitation_is_over_after_its_week_though_somebody_keeps_it_longer() {
         drop(items);
         let now = UnixSeconds(council.now.0 + later);
         let again = spool::encode(now, spool::INVITATION, spool::body(&invitation));
-        for i in 0..3 {
-            council.nodes[i].is_up = false;
+        for node in &mut council.nodes[..3] {
+            node.is_up = false;
         }
         council.now = now;
         council.nodes[3].is_up = true;

@@ -111,7 +111,7 @@ fn no_report_or_notice_returns_to_the_public_list_with_the_same_bytes() {
         assert_eq!(items.len(), 2, "in week {week}");
         for item in items {
             // Not even a part of the ciphertext returns.
-            assert!(item.chunks_exact(32).all(|part| seen.insert(part.to_vec())), "in week {week}");
+            assert!(item.as_chunks::<32>().0.iter().all(|part| seen.insert(part.to_vec())), "in week {week}");
         }
         reports.extend(open_reports(&gates.answers(), &key(9)).unwrap());
         council.restart(0);

@@ -153,7 +153,7 @@ fn a_late_write_without_a_condition_is_undone_before_the_next_pass() {
         let mut network =
             Client { cloud: world.cloud.clone(), node: 0, progress: Progress::new(String::new()) };
         network.send_one(name, late).unwrap();
-        assert!(world.cloud.state().files != sound);
+        assert_ne!(world.cloud.state().files, sound);
         world.rest(3, 2);
         assert!(world.cloud.state().files == sound, "{name}");
     }

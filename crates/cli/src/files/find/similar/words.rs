@@ -117,7 +117,7 @@ fn in_full(Resemblance { signed, distance, compared, .. }: &Resemblance, is_earl
         text += &line("and", "more (all with --json)");
     }
 
-    let name = signed.name().map(|name| shortened(name) + ", ").unwrap_or_default();
+    let name = signed.name().map_or_default(|name| shortened(name) + ", ");
     let label = if signed.is_finding() { "about" } else { "original" };
     text += &line(label, &format!("{name}sha256:{}", signed.digest()));
     text += &match &signed.detail {
@@ -138,7 +138,7 @@ fn in_brief(Resemblance { signed, distance, compared, .. }: &Resemblance, is_ear
     let name = signed.name().map_or_else(|| "a picture".into(), shortened);
     let verb = if signed.is_finding() { "disputed" } else { "signed" };
     let who = shortened(signed.statement.attestor().name().as_str());
-    let federation = signed.federation.as_ref().map(|id| format!(" of {id}")).unwrap_or_default();
+    let federation = signed.federation.as_ref().map_or_default(|id| format!(" of {id}"));
     let mark = if is_earliest { " (the earliest)" } else { "" };
 
     let when = signed.statement.when() + &signed.statement.dated_by().clauses();

@@ -201,7 +201,7 @@ impl Plan {
 
 /// Returns the digests that an attestation names.
 pub(super) fn subjects(attestation: &Attestation) -> Vec<Digest> {
-    validate_attestation(attestation).as_ref().map(digests_in).unwrap_or_default()
+    validate_attestation(attestation).as_ref().map_or_default(digests_in)
 }
 
 fn digests_in(statement: &Statement) -> Vec<Digest> {
@@ -246,7 +246,7 @@ impl Claim {
             }
             _ => Kind::Other,
         };
-        let subjects = statement.as_ref().map(digests_in).unwrap_or_default();
+        let subjects = statement.as_ref().map_or_default(digests_in);
         Self {
             index,
             by: attestation.attestor().clone(),

@@ -62,8 +62,7 @@ impl Report<'_> {
 
     fn found(&self) -> String {
         let Restoration { plan, logged_until, withheld, copy, .. } = self.restoration;
-        let until =
-            logged_until.map(|time| format!(", logged up to {}", rfc3339(time.0))).unwrap_or_default();
+        let until = logged_until.map_or_default(|time| format!(", logged up to {}", rfc3339(time.0)));
 
         let mut parts = vec![format!("found: {}{until}", counts::entries(plan.size()))];
         parts.extend(self.restored.map(|restored| format!("a backup of {}", restored.time)));
