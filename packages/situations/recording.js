@@ -86,7 +86,7 @@ export async function answersOf(url, receipts, digests = []) {
     answers[route] ??= await get(url + route);
   }
   for (const subject of subjects) {
-    for (let after = ""; after !== null; ) {
+    for (let after = ""; after !== null;) {
       const route = `/api/v1/attestations?subject=${subject}${after}`;
       answers[route] = await get(`${url}${route}&limit=${PAGE_ENTRIES}`);
       const { next } = JSON.parse(answers[route]);

@@ -82,7 +82,7 @@ export async function hiddenTheftWithoutPins(t, python) {
     const read = async (...urls) => (await ask.call(reader, "node", urls)).outcome;
     // Without a proof, a reader asks for the node's word, which is then refused too.
     const refused = new Set();
-    for (let count = -1; count < refused.size; ) {
+    for (let count = -1; count < refused.size;) {
       count = refused.size;
       liar.tell(Array.from(refused, (route) => ({ route, how: "is refused with 404" })));
       await read(liar.url);
@@ -133,7 +133,7 @@ export async function replayBesideHonestNode(t, python) {
 
   // Each refusal leads to other requests, until the node has shown no earlier checkpoint.
   const refused = new Set();
-  for (let count = -1; count < refused.size; ) {
+  for (let count = -1; count < refused.size;) {
     count = refused.size;
     liar.tell(Array.from(refused, (route) => ({ route, how: "is refused with 404" })));
     await read(liar.url);

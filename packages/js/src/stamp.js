@@ -80,7 +80,7 @@ async function findNonce(leaf, price, signal) {
 export async function submitAndPay(source, envelope, leaf) {
   const path = "api/v1/attestations?wait=receipt";
   let answer = await source.request(path, envelope);
-  for (let paid = 0; answer.status === 402; ) {
+  for (let paid = 0; answer.status === 402;) {
     const { price } = objectIn(answer.body);
     if (typeof price !== "number" || !Number.isInteger(price) || price <= paid || price > MAX_PRICE) break;
     answer = await source.request(`${path}&stamp=${await findNonce(leaf, price, source.signal)}`, envelope);

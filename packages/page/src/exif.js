@@ -14,7 +14,7 @@ const PACKED_PROFILE = /^(....Raw profile type (exif|APP1|xmp)|zTXtXML:com.adobe
 
 /** Yields the place of each chunk, and its name with its first bytes. @param {Uint8Array} png */
 function* chunksOf(png) {
-  for (let start = PNG_SIGNATURE_BYTES; start + CHUNK_OVERHEAD_BYTES <= png.length; ) {
+  for (let start = PNG_SIGNATURE_BYTES; start + CHUNK_OVERHEAD_BYTES <= png.length;) {
     const end = start + CHUNK_OVERHEAD_BYTES + numberAt(png, start, 4);
     yield { start, end, beginning: String.fromCharCode(...png.subarray(start + 4, Math.min(end, start + 32))) };
     start = end;

@@ -78,7 +78,7 @@ test("the tab of entries opens on statements too", async () => {
 
 test("paging reaches entry 0, and each entry is a sentence with the verifier's marks", async () => {
   const rows = new Map();
-  for (let address = "#entries"; address; ) {
+  for (let address = "#entries"; address;) {
     await visit(page, address.slice(1));
     const shown = await page.locator("#latest > li").allInnerTexts();
     for (const text of shown) rows.set(Number.parseInt(text, 10), text.replace(/\s+/g, " "));

@@ -132,7 +132,7 @@ function walkJpeg(file, headers) {
 
 /** @type {Walk} */
 function walkPng(file, headers) {
-  for (let at = 8; ; ) {
+  for (let at = 8; ;) {
     const end = at + 8 + numberAt(file, at, 4);
     if (!(end <= file.length)) return false;
     const name = String.fromCharCode(...file.subarray(at + 4, at + 8));
@@ -149,7 +149,7 @@ function walkPng(file, headers) {
 function walkWebp(file, headers) {
   const fileEnd = 8 + numberAt(file, 4, 4, true);
   if (fileEnd > file.length) return false;
-  for (let at = 12; at + 8 <= fileEnd; ) {
+  for (let at = 12; at + 8 <= fileEnd;) {
     const end = at + 8 + numberAt(file, at + 4, 4, true);
     if (end > fileEnd) return false;
     const name = String.fromCharCode(...file.subarray(at, at + 4));

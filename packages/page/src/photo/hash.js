@@ -66,7 +66,7 @@ const scratch = new Float64Array(256);
  */
 function lowerMedian(coefficients) {
   scratch.set(coefficients);
-  for (let low = 0, high = 255; low < high; ) {
+  for (let low = 0, high = 255; low < high;) {
     const pivot = scratch[127];
     let up = low;
     let down = high;
