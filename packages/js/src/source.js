@@ -15,8 +15,8 @@ const MAX_PAUSE_SECONDS = 30;
 const MAX_DETAIL_CHARACTERS = 500;
 const BUSY = [408, 429, 502, 503, 504];
 const OUTAGES = [...BUSY, 500];
-/** The causes with which Node.js reports a connection that the server has closed. */
-const BROKEN = ["ECONNRESET", "EPIPE", "UND_ERR_SOCKET"];
+/** The causes with which Node.js reports that the server has closed a connection, or a stream of HTTP/2. */
+const BROKEN = ["ECONNRESET", "EPIPE", "UND_ERR_SOCKET", "UND_ERR_INFO", "ERR_HTTP2_STREAM_ERROR"];
 /** A bucket that can't be listed answers 403 for a missing file. A bundle with a withheld entry gets 451. */
 const MISSING = [403, 404, 451];
 
