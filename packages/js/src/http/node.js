@@ -64,15 +64,14 @@ async function agentFor(proxy) {
     return socksAgent(proxy, decodeURIComponent(proxy.username), decodeURIComponent(proxy.password));
   }
   const { ProxyAgent } = await import("undici");
-  return new ProxyAgent({ uri: proxy.href, proxyTunnel: false });
+  return new ProxyAgent(proxy.href);
 }
 
 /** @param {URL} from @param {Response} response */
 function targetOf(from, { status, headers }) {
   const location = REDIRECTS.includes(status) ? headers.get("location") : null;
-  if (location === null || !URL.canParse(location, from)) return null;
-  const to = Object.assign(new URL(location, from), { username: "", password: "" });
-  return /^https?:$/.test(to.protocol) ? to : null;
+  const to = location === null ? null : URL.parse(location, from);
+  return to && /^https?:$/.test(to.protocol) ? Object.assign(to, { username: "", password: "" }) : null;
 }
 
 /** @param {URL} url */

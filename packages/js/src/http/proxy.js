@@ -35,7 +35,7 @@ function parse(variable) {
   const text = env[variable].includes("://")
     ? env[variable].replace(/^socks5h:/i, "socks5:")
     : `http://${env[variable]}`;
-  const proxy = URL.canParse(text) ? new URL(text) : null;
+  const proxy = URL.parse(text);
   const isKnown = proxy?.protocol === "socks5:" ? proxy.port : /^https?:$/.test(proxy?.protocol ?? "");
   // After an unescaped `/`, `?` or `#` in a login, its first part would be taken for the host.
   if (!proxy || !isKnown || `${proxy.pathname}${proxy.search}${proxy.hash}`.includes("@")) {

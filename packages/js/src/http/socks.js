@@ -1,4 +1,5 @@
-// Connections through a SOCKS5 proxy. The HTTP client's own give up after 5 seconds, in which Tor often has no circuit.
+// Connections through a SOCKS5 proxy. undici's `Socks5ProxyAgent` prints an experimental warning, can't use TLS with an
+// IP address, and waits for its whole timeout when the proxy closes the connection.
 
 import { SocksClient } from "socks";
 import { Agent, buildConnector } from "undici";
