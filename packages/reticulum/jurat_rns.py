@@ -11,6 +11,7 @@ import asyncio
 import contextlib
 import ipaddress
 import itertools
+import math
 import os
 import re
 import struct
@@ -337,14 +338,22 @@ def loopback_address(text: str) -> Address:
     return str(address), int(port)
 
 
+async def wait_for_stamp(destination: RNS.Destination) -> None:
+    """From version 1.6 on, Reticulum announces a destination only with a proof of work, which it then stores."""
+    if getattr(RNS.Transport, "STAMP_DESTINATIONS", False) and destination.stamp is None:
+        say("computing Reticulum's proof of work for this address; this is needed once, and can take minutes")
+        await until(lambda: destination.stamp is not None, math.inf)
+
+
 async def run(options: argparse.Namespace) -> None:
     RNS.Reticulum(str(options.config), loglevel=RNS.LOG_ERROR)
-    if options.serve:
-        server = Server(options.serve, read_identity(options.identity or options.config / "jurat-identity"))
-        print(f"serving rns:{server.destination.hash.hex()}", flush=True)
     if options.proxy:
         listener = await asyncio.start_server(Proxy(options.tor).serve, *options.proxy)
         print("proxy at {}:{}".format(*listener.sockets[0].getsockname()), flush=True)
+    if options.serve:
+        server = Server(options.serve, read_identity(options.identity or options.config / "jurat-identity"))
+        await wait_for_stamp(server.destination)
+        print(f"serving rns:{server.destination.hash.hex()}", flush=True)
     await asyncio.Event().wait()
 
 
