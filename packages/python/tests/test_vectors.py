@@ -35,7 +35,7 @@ class Vectors(unittest.TestCase):
             case = json.loads(path.read_text(encoding="utf-8"))
             leaf, root, *hashes = (parse_hash(text) for text in (case["leafHash"], case["root"], *(case["proof"] or [])))
             holds = None not in (leaf, root, *hashes) and Receipt(
-                b"", case["leafIdx"], hashes, Note("", [])
+                b"", case["leafIdx"], hashes, Note("", [], "")
             ).includes(leaf, Checkpoint("", case["treeSize"], root, None))
             self.assertEqual(holds, not case["wantErr"], path)
             accepted += holds
