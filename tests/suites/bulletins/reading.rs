@@ -106,7 +106,7 @@ fn a_stream_goes_on_after_the_last_event_that_was_seen() {
     let read = |last: Option<&str>, count: usize| {
         let mut stream = TcpStream::connect(council.members()[0].http).unwrap();
         stream.set_read_timeout(Some(PATIENCE)).unwrap();
-        let last = last.map(|id| format!("Last-Event-ID: {id}\r\n")).unwrap_or_default();
+        let last = last.map_or_default(|id| format!("Last-Event-ID: {id}\r\n"));
         let topic = topic("weather").0;
         write!(stream, "GET /api/v1/events?topic={topic} HTTP/1.1\r\nHost: x\r\n{last}\r\n").unwrap();
         let lines = BufReader::new(stream).lines().map(Result::unwrap);

@@ -80,7 +80,10 @@ fn tiles_and_entries_lead_to_the_root_of_the_checkpoint() {
         assert_eq!(level_0, leaves);
         let level_1: Vec<Digest> =
             paths("1", size / 256).iter().flat_map(|path| hashes(&tile(http, path))).collect();
-        assert_eq!(level_1, leaves.chunks_exact(256).map(rfc6962::root).collect::<Vec<_>>());
+        assert_eq!(
+            level_1,
+            leaves.as_chunks::<256>().0.iter().map(|tile| rfc6962::root(tile)).collect::<Vec<_>>()
+        );
     }
     assert_eq!(sizes, [1, 255, 256, 257, 600]);
 

@@ -115,7 +115,7 @@ impl World {
     /// Returns the node's status, or null if it gives none.
     pub(super) fn status(&self) -> Value {
         let answer = self.http().get("/status").ok().filter(|answer| answer.status == 200);
-        answer.map(|answer| answer.json()).unwrap_or_default()
+        answer.map_or_default(|answer| answer.json())
     }
 
     /// Returns the lines that all nodes have logged.
