@@ -86,7 +86,7 @@ impl App<Store> for Application {
     /// Proposes at once, even without requests: a block is committed only by its successors.
     fn produce_block(&mut self, request: ProduceBlockRequest<'_, Store>) -> ProduceBlockResponse {
         let parent = request.parent_block().and_then(|parent| request.block_tree().block_datum(&parent, 0));
-        let through = parent.map(|parent| batch_of(&parent).through).unwrap_or_default();
+        let through = parent.map_or_default(|parent| batch_of(&parent).through);
         let batch = self.node.pool().batch_after(through, self.max_batch);
         let datum = Datum::new(or_exit(batch.try_to_vec()));
         ProduceBlockResponse {

@@ -132,7 +132,7 @@ fn follow(files: &Files, key: &SigningKey) -> Result<(u64, u64), String> {
 
 /// The entries of a bundle that was made here.
 fn entries(bundle: &[u8]) -> impl Iterator<Item = &[u8]> {
-    bundle.chunks_exact(2 + ENTRY_BYTES).map(|entry| &entry[2..])
+    bundle.as_chunks::<{ 2 + ENTRY_BYTES }>().0.iter().map(|entry| &entry[2..])
 }
 
 fn origin() -> Result<Origin, String> {
