@@ -24,7 +24,7 @@ pub(crate) use self::written::Written;
 use crate::{
     Claim, Event, Failure, Warning,
     batch::{Guard, Selected},
-    changes::{Entry, Finder, State},
+    changes::{Finder, State},
     claim::on_one_line,
     event::Reporter,
     files::{self, affixed, directory_of},
@@ -160,12 +160,10 @@ impl Writer<'_> {
             let digest = latest.manifest.trimmed_digest;
             let listed = contents(states.first());
             if manifest.subjects.iter().any(|item| listed.contains(&item.content)) {
-                let (index, receipt) = (latest.index(), latest.receipt().into());
                 public.push(Public {
                     path: root.into(),
                     digest,
-                    index,
-                    receipt,
+                    entries: vec![latest.entry()],
                     listed_by: None,
                     is_unnamed: false,
                 });
@@ -188,10 +186,11 @@ impl Writer<'_> {
                 let contents = past.replaced_by(&digest).into_iter().flat_map(|replaced| replaced.earlier);
                 earlier.extend(contents.map(|(content, _)| (file.clone(), content)));
             }
-            if let Some(Entry { index, receipt, .. }) = past.publication(&digest) {
+            let entries = past.publications(&digest);
+            if !entries.is_empty() {
                 let listed_by = last.filter(|_| listed.contains(&item.content)).map(State::index);
                 let is_unnamed = self.claim.is_private();
-                public.push(Public { path: file, digest, index, receipt, listed_by, is_unnamed });
+                public.push(Public { path: file, digest, entries, listed_by, is_unnamed });
             }
         }
         (public, earlier)

@@ -7,6 +7,7 @@ pub(crate) mod contents;
 mod discretion;
 pub(crate) mod family;
 mod gaps;
+pub(crate) mod held;
 mod look_alikes;
 pub(crate) mod past;
 mod patience;

@@ -14,7 +14,7 @@ use jurat_verify::VerifyingKey;
 use crate::{
     Council, Digest, Failure, FederationId, Vkey,
     changes::{Entry, Replaced},
-    standing::{Answer, NodeLog, Reader, contents::Retraction, replacements::Effect},
+    standing::{Answer, NodeLog, Reader, contents::Retraction, held::Held, replacements::Effect},
 };
 
 /// Maximum number of refused files that a batch looks up only to word a message.
@@ -149,6 +149,14 @@ impl Inquiry {
     ) -> Result<BTreeMap<Digest, Retraction>, Failure> {
         self.ask_once(|log| log.retractions_by_reading(contents, start, &self.signer))?
             .map_or_else(|| self.unshown(contents), Ok)
+    }
+
+    /// Returns those contents with an [unknown](Retraction::Unknown) past that their receipts prove not to be withdrawn.
+    pub(crate) fn cleared(&self, held: &[Held<'_>]) -> Result<BTreeSet<Digest>, Failure> {
+        if held.is_empty() {
+            return Ok(BTreeSet::new());
+        }
+        Ok(self.ask_once(|log| log.cleared(held, &self.signer))?.unwrap_or_default())
     }
 
     /// Fails if some receipts, each with its index, prove more entries than the log shows. It may then lack their withdrawals.

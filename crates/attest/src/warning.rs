@@ -377,6 +377,20 @@ pub enum Warning {
         /// The file.
         file: PathBuf,
     },
+    /// A manifest, or a file that only manifests have vouched for, was not attested. The node doesn't show the earlier
+    /// statements, as after pruning, and no receipt at hand is proven to stand.
+    #[error(
+        "skipped: {} may be withdrawn: can't look up what became of its earlier statement: {reason}; name a node that \
+         has the whole log, or attest the file or its manifest alone with --vouch-again",
+        shown(file)
+    )]
+    #[non_exhaustive]
+    MayBeWithdrawn {
+        /// The file or folder.
+        file: PathBuf,
+        /// The failure of the look-up.
+        reason: String,
+    },
     /// A [routine](crate::Claim::routine) run has skipped a file, because a colleague's key was stolen, and the log doesn't
     /// prove whether its statement about the file is older than the theft. It may be a correction that must not be undone.
     #[error(
@@ -544,6 +558,7 @@ impl Warning {
                 unchecked(file, format!("entry {index} is {}", if is_erased { "erased" } else { "withheld" }))
             }
             Self::Pruned { file } => unchecked(file, "the node has pruned entries about it".into()),
+            Self::MayBeWithdrawn { file, reason } => unchecked(file, reason),
             other => other,
         }
     }

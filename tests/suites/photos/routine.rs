@@ -177,7 +177,71 @@ fn pruning_lets_no_changed_file_undo_its_retraction_in_silence() {
         assert_eq!(run.stderr.matches("may vouch for a withdrawn file").count(), warnings, "{run:?}");
     }
     assert_eq!(desk.size(), size + 3);
-    desk.refuses("attest --private old/000", 0, "may vouch for a withdrawn file");
+    desk.refuses("attest --private old/000", 1, "may be withdrawn");
+    desk.refuses("attest --private old/000 --vouch-again", 0, "may vouch for a withdrawn file");
+}
+
+/// A node that hides a withdrawal looks the same as this honest one.
+#[test]
+fn a_pruned_log_revives_nothing_through_a_manifest_and_takes_the_nightly_ones() {
+    let mut desk = Desk::with_key();
+    let withdrawn = [
+        ("DIR/a", "DIR/a", "--manifest DIR"),
+        ("DIR/a", "DIR/a", "--private DIR"),
+        ("DIR/a", "DIR/a", "--private DIR/a"),
+        ("--manifest DIR/a", "DIR/a", "DIR/a"),
+        ("--manifest DIR", "DIR", "--manifest DIR"),
+    ];
+    let job = |line: &str, folder: usize| line.replace("DIR", &format!("bad-{folder}"));
+    for (folder, (first, target, _)) in withdrawn.into_iter().enumerate() {
+        desk.write(&job("DIR/a", folder), job("DIR", folder));
+        desk.run(&job(&format!("attest {first}"), folder)).success();
+        desk.run(&job(&format!("withdraw {target} --reason staged"), folder)).success();
+    }
+    for file in ["both/a", "both/b", "listed/a", "open/a", "secret/a"] {
+        desk.write(file, file);
+    }
+    desk.run("attest -r both open secret").success();
+    desk.run("attest --manifest both listed").success();
+    for number in 0..300 {
+        desk.write(&format!("old/{number:03}"), number.to_string());
+    }
+    desk.run("attest -r old").success();
+    desk.run("attest --private secret").success();
+    desk.prune();
+
+    for (folder, (.., second)) in withdrawn.into_iter().enumerate() {
+        desk.write(&job("DIR/new", folder), job("new in DIR", folder));
+        let (line, size) = (job(&format!("attest {second}"), folder), desk.size());
+        desk.refuses(&line, 1, "may be withdrawn");
+        desk.refuses(&format!("{line} --routine"), 0, "may be withdrawn");
+        assert_eq!(desk.size(), size, "{line}");
+        desk.run(&format!("{line} --vouch-again")).success();
+    }
+
+    let jobs = [
+        ("--manifest", "both"),
+        ("--manifest", "listed"),
+        ("--manifest", "open"),
+        ("--private", "secret"),
+        ("--manifest", "bad-0"),
+        ("--private", "bad-1"),
+    ];
+    for (flag, folder) in jobs {
+        let size = desk.size();
+        desk.write(&format!("{folder}/tonight"), folder);
+        for _ in 0..2 {
+            let run = desk.run(&format!("attest {flag} {folder}"));
+            assert!(run.code == Some(0) && !run.stderr.contains("withdrawn"), "{folder}: {run:?}");
+        }
+        assert_eq!(desk.size(), size + 1, "{folder}");
+    }
+    desk.run("attest listed/a").success();
+
+    // The last manifest has not overruled a later withdrawal.
+    desk.run("withdraw both/a.jurat --reason staged").success();
+    desk.write("both/later", "later");
+    desk.refuses("attest --manifest both", 1, "both/a may be withdrawn");
 }
 
 #[test]

@@ -17,6 +17,7 @@ use crate::{
     standing::{
         admission::{no_lookups, unknown_past, unshown_past},
         contents::Retraction,
+        held::Held,
         replacements::Effect,
     },
     threads::{busy_threads, in_parallel},
@@ -73,8 +74,8 @@ impl Before {
         Self { renditions: sizes, ..before }
     }
 
-    /// Returns the skip of a file that only manifests have vouched for, if their author has withdrawn them all. A look-up of
-    /// the file's own digest doesn't show that.
+    /// Returns the skip of a file that only manifests have vouched for, if their author has withdrawn them all, or may have. A
+    /// look-up of the file's own digest doesn't show that.
     pub(super) fn withdrawn_in_manifests(
         &mut self,
         file: &Path,
@@ -93,15 +94,31 @@ impl Before {
                         inquiry.demand_entries(vec![(line.entry.index, line.entry.receipt.as_path())])?;
                     }
                     let found = inquiry.retractions(&[manifest].into());
-                    new.insert(found.map_err(|outage| unknown_past(file, &outage))?.remove(&manifest))
+                    let mut found = found.map_err(|outage| unknown_past(file, &outage))?.remove(&manifest);
+                    if matches!(found, Some(Retraction::Unknown(_) | Retraction::Hidden { .. })) {
+                        let receipts = vec![&*line.entry];
+                        let held = Held { digest: manifest, receipts, listed_by: None, is_unnamed: false };
+                        let cleared =
+                            inquiry.cleared(&[held]).map_err(|outage| unknown_past(file, &outage))?;
+                        found.take_if(|_| cleared.contains(&manifest));
+                    }
+                    new.insert(found)
                 }
             };
-            let reason = match retraction {
-                Some(Retraction::Withdrawn { reason, .. }) => reason,
+            let obstacle = match retraction {
+                Some(Retraction::Withdrawn { reason, .. }) => {
+                    Warning::Skipped { file: file.into(), size: None, reason: reason.clone() }
+                }
+                Some(Retraction::Hidden { index, is_erased }) => {
+                    Warning::Hidden { file: file.into(), size: None, index: *index, is_erased: *is_erased }
+                }
+                Some(Retraction::Unknown(gap)) => {
+                    Warning::MayBeWithdrawn { file: file.into(), reason: gap.to_string() }
+                }
                 Some(Retraction::Unshown) if !vouches_again => return Err(unshown_past(file, &no_lookups())),
-                _ => return Ok(None),
+                Some(Retraction::Unshown) | None => return Ok(None),
             };
-            skipped.get_or_insert(Warning::Skipped { file: file.into(), size: None, reason: reason.clone() });
+            skipped.get_or_insert(obstacle);
         }
         Ok(skipped)
     }

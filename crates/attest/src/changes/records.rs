@@ -98,8 +98,8 @@ impl State {
         self.entry.index
     }
 
-    pub(crate) fn receipt(&self) -> &Path {
-        &self.entry.receipt
+    pub(crate) fn entry(&self) -> Arc<Entry> {
+        self.entry.clone()
     }
 
     pub(crate) fn is_own(&self, inquiry: &Inquiry) -> bool {
@@ -214,12 +214,10 @@ impl Past {
             .collect()
     }
 
-    /// Returns the first entry among the name's receipts that has made a digest public.
-    pub(crate) fn publication(&self, digest: &Digest) -> Option<Entry> {
+    /// Returns the entries among the name's receipts that have made a digest public.
+    pub(crate) fn publications(&self, digest: &Digest) -> Vec<Arc<Entry>> {
         let entries = self.receipt_paths().filter_map(|path| Entry::read(path));
-        entries
-            .filter(|entry| digests_in(&entry.attestation).contains(digest))
-            .min_by_key(|entry| entry.index)
+        entries.filter(|entry| digests_in(&entry.attestation).contains(digest)).map(Arc::new).collect()
     }
 
     /// Returns the other contents that the file has had in public statements, even those whose receipts were set aside.

@@ -4,14 +4,17 @@ use std::{
     collections::{BTreeMap, BTreeSet},
     fs,
     path::{Path, PathBuf},
+    sync::Arc,
 };
 
 use crate::{
     Digest, Event, Failure, Flaw, Warning,
+    changes::Entry,
     event::Reporter,
     standing::{
         admission::{no_lookups, unknown_past, unshown_past},
         contents::Retraction,
+        held::Held,
         replacements::not_checked,
     },
     trust::Inquiry,
@@ -39,13 +42,23 @@ pub(crate) struct Written {
 pub(super) struct Public {
     pub(super) path: PathBuf,
     pub(super) digest: Digest,
-    /// Its first entry, and the receipt of that.
-    pub(super) index: u64,
-    pub(super) receipt: PathBuf,
+    /// The entries of its receipts.
+    pub(super) entries: Vec<Arc<Entry>>,
     /// The entry of the signer's last manifest, if that lists it too. An older withdrawal was overruled then.
     pub(super) listed_by: Option<u64>,
     /// True for a file in a private manifest. The log is read from its entry on, so that no request names it.
     pub(super) is_unnamed: bool,
+}
+
+impl Public {
+    fn first(&self) -> Option<(u64, &Path)> {
+        self.entries.iter().map(|it| (it.index, it.receipt.as_path())).min()
+    }
+
+    fn held(&self) -> Held<'_> {
+        let Self { digest, listed_by, is_unnamed, .. } = *self;
+        Held { digest, receipts: self.entries.iter().map(Arc::as_ref).collect(), listed_by, is_unnamed }
+    }
 }
 
 impl Written {
@@ -85,7 +98,7 @@ impl Written {
         let mut contents: BTreeSet<_> = named.iter().map(|it| it.digest).collect();
         contents.extend(self.earlier.iter().map(|(_, content)| *content));
         let mut found = inquiry.retractions(&contents)?;
-        if let Some(start) = unnamed.iter().map(|it| it.index).min() {
+        if let Some((start, _)) = unnamed.iter().filter_map(|it| it.first()).min() {
             found.extend(
                 inquiry.retractions_by_reading(&unnamed.iter().map(|it| it.digest).collect(), start)?,
             );
@@ -99,12 +112,16 @@ impl Written {
         reporter: &Reporter<'_>,
     ) -> Result<Vec<(&Path, Warning)>, Failure> {
         if !self.vouches_again {
-            inquiry
-                .demand_entries(self.public.iter().map(|it| (it.index, it.receipt.as_path())).collect())?;
+            inquiry.demand_entries(self.public.iter().filter_map(Public::first).collect())?;
         }
-        let retractions = self.retractions(inquiry).map_err(|failure| {
-            if failure.may_pass() { unknown_past(&self.root, &failure) } else { failure }
-        })?;
+        let explain =
+            |failure: Failure| if failure.may_pass() { unknown_past(&self.root, &failure) } else { failure };
+        let retractions = self.retractions(inquiry).map_err(explain)?;
+        let is_open = |it: &&Public| {
+            !self.vouches_again && matches!(retractions.get(&it.digest), Some(Retraction::Unknown(_)))
+        };
+        let open: Vec<_> = self.public.iter().filter(is_open).map(Public::held).collect();
+        let cleared = inquiry.cleared(&open).map_err(explain)?;
 
         let mut gaps = Vec::new();
         let mut named = BTreeSet::new();
@@ -126,8 +143,14 @@ impl Written {
                     index,
                     Some(format!("entry {index} is {}", if *is_erased { "erased" } else { "withheld" })),
                 ),
-                Some(Retraction::Unknown(gap)) => {
+                Some(Retraction::Unknown(gap)) if self.vouches_again => {
                     gaps.push((path.clone(), gap.clone()));
+                    continue;
+                }
+                Some(Retraction::Unknown(_)) if cleared.contains(digest) => continue,
+                Some(Retraction::Unknown(gap)) => {
+                    let doubt = Warning::MayBeWithdrawn { file: path.clone(), reason: gap.to_string() };
+                    obstacles.push((path.as_path(), doubt));
                     continue;
                 }
                 Some(Retraction::Unshown) if self.vouches_again => {

@@ -28,7 +28,7 @@ impl NodeLog {
     }
 
     /// Returns true if the node serves its last bundle, but neither the first nor that of an entry.
-    fn has_pruned(&self, index: u64) -> bool {
+    pub(super) fn has_pruned(&self, index: u64) -> bool {
         let serves = |index: u64| self.lookup.log.bundle(index / TILE_WIDTH as u64).is_ok();
         !serves(index) && !serves(0) && serves(self.lookup.size().saturating_sub(1))
     }

@@ -83,6 +83,12 @@ impl Suspects {
         subjects.any(|subject| !self.withdrawals.about(subject).is_empty())
             || self.hidden.contains(&Tombstone::key_of(file))
     }
+
+    /// Returns true if a statement may be withdrawn. Its own entry need not have been read.
+    pub(super) fn include_statement(&self, statement: &Attestation) -> bool {
+        let subject = withdrawal_subject(statement);
+        !self.withdrawals.about(&subject).is_empty() || self.hidden.contains(&Tombstone::key_of(&subject))
+    }
 }
 
 fn start_of(digest: &Digest) -> [u8; 8] {

@@ -158,7 +158,9 @@ impl Printer {
             Event::Warning(
                 Warning::Skipped { .. } | Warning::ListsWithdrawn { .. } | Warning::SamePicture { .. },
             ) => totals.skipped += 1,
-            Event::Warning(Warning::Hidden { .. } | Warning::Pruned { .. }) => totals.hidden += 1,
+            Event::Warning(
+                Warning::Hidden { .. } | Warning::Pruned { .. } | Warning::MayBeWithdrawn { .. },
+            ) => totals.hidden += 1,
             Event::Warning(Warning::Undecided { .. }) => totals.undecided += 1,
             Event::Failed(_) => totals.failed += 1,
             Event::Saved(receipts) => {
