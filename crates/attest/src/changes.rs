@@ -11,6 +11,7 @@ mod others;
 mod records;
 
 use std::{
+    collections::HashSet,
     io::ErrorKind,
     path::{Path, PathBuf},
 };
@@ -56,6 +57,13 @@ pub(crate) struct Replaced {
     pub(crate) earlier: Vec<(Digest, Attestation)>,
 }
 
+/// The folder with which another's first manifest is compared, as its possible original.
+pub(crate) struct Origin {
+    pub(crate) folder: PathBuf,
+    /// The names that only this folder's manifest expects, as paths in the other.
+    pub(crate) files: HashSet<PathBuf>,
+}
+
 /// The names of one statement, or of one folder, that are not as their evidence has them.
 #[derive(Default)]
 pub(crate) struct Changes {
@@ -63,6 +71,7 @@ pub(crate) struct Changes {
     pub(crate) missing: Vec<PathBuf>,
     pub(crate) unreadable: Vec<(PathBuf, Failure)>,
     pub(crate) damaged: Vec<PathBuf>,
+    pub(crate) origin: Option<Origin>,
     /// True if the statement is skipped even if its changes are accepted, since it would undo a retraction.
     pub(crate) stays_withdrawn: bool,
 }
@@ -99,14 +108,24 @@ impl Changes {
 
     /// Returns the warnings, which name every file.
     pub(crate) fn warnings(&self) -> Vec<Warning> {
-        let changed = self.changed.chunks(MAX_NAMED).map(|files| Warning::Changed { files: files.into() });
-        let missing = self.missing.chunks(MAX_NAMED).map(|files| Warning::Missing { files: files.into() });
+        let is_inherited = |file: &PathBuf| self.origin.as_ref().is_some_and(|it| it.files.contains(file));
+        let (mut inherited, changed): (Vec<_>, Vec<_>) = self.changed.iter().cloned().partition(is_inherited);
+        let (absent, missing): (Vec<_>, Vec<_>) = self.missing.iter().cloned().partition(is_inherited);
+        inherited.extend(absent);
+
+        let changed = changed.chunks(MAX_NAMED).map(|files| Warning::Changed { files: files.into() });
+        let missing = missing.chunks(MAX_NAMED).map(|files| Warning::Missing { files: files.into() });
+        let differing = self.origin.iter().flat_map(|Origin { folder, .. }| {
+            inherited
+                .chunks(MAX_NAMED)
+                .map(|files| Warning::Differs { folder: folder.clone(), files: files.into() })
+        });
         let unreadable = self.unreadable.iter().map(|(_, failure)| Warning::Unreadable(failure.to_string()));
         let damaged = self
             .damaged
             .chunks(MAX_NAMED)
             .map(|evidence| Warning::DamagedEvidence { evidence: evidence.into() });
-        changed.chain(missing).chain(unreadable).chain(damaged).collect()
+        changed.chain(missing).chain(differing).chain(unreadable).chain(damaged).collect()
     }
 
     /// Names the changes in what is about to be signed. A batch that refuses them fails with the last one.
@@ -160,6 +179,9 @@ const fn advice(refused: &Warning) -> &'static str {
         Warning::Unreadable(_) => "not attested: restore it, or make it readable",
         Warning::Missing { .. } => {
             "restore it, or give --accept-changes once; if it is another job's, give each job its own -o"
+        }
+        Warning::Differs { .. } => {
+            "not attested: give each folder its own -o, or give --accept-changes once if the differences are meant"
         }
         _ => "not attested: restore it, or give --accept-changes once",
     }

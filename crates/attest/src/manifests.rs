@@ -24,7 +24,7 @@ pub(crate) use self::written::Written;
 use crate::{
     Claim, Event, Failure, Warning,
     batch::{Guard, Selected},
-    changes::{Finder, State},
+    changes::{Finder, Origin, State},
     claim::on_one_line,
     event::Reporter,
     files::{self, affixed, directory_of},
@@ -97,8 +97,14 @@ impl Writer<'_> {
 
         let states = self.states(&manifest, &known);
         let mut changes = self.compare(&manifest, &states, &selected.file, base);
-        let strays = self.lost_strays(&manifest, &states, &selected.file, base);
+        let (strays, mut origin) = self.lost_strays(&manifest, &states, &selected.file, base);
         let settles_strays = !strays.is_empty();
+        if let Some(Origin { files, .. }) = &mut origin {
+            for own in changes.changed.iter().chain(&changes.missing) {
+                files.remove(own);
+            }
+        }
+        changes.origin = origin;
         let (changed, missing): (Vec<_>, _) =
             strays.into_iter().partition(|it| it.symlink_metadata().is_ok());
         for (files, more) in [(&mut changes.changed, changed), (&mut changes.missing, missing)] {

@@ -136,6 +136,19 @@ pub enum Warning {
         /// The files.
         files: Vec<PathBuf>,
     },
+    /// A folder without a manifest seems to be a copy of another, whose manifest has these files with other contents.
+    #[error(
+        "changed or missing in comparison with {}, an attested folder of which this may be a copy: {}",
+        shown(folder),
+        first_of(files)
+    )]
+    #[non_exhaustive]
+    Differs {
+        /// The other folder, which may be gone.
+        folder: PathBuf,
+        /// The files' paths in the new folder.
+        files: Vec<PathBuf>,
+    },
     /// These files are gone, but others have their contents.
     #[error(
         "moved or renamed since it was last attested: {}; --accept-changes settles that",

@@ -284,6 +284,24 @@ fn a_withdrawn_file_or_a_strangers_is_no_loss_and_jobs_share_a_store_by_its_subf
 }
 
 #[test]
+fn a_first_manifest_that_is_compared_with_another_folder_names_it() {
+    let solo = Solo::start();
+    for release in ["v1", "v2", "v3"] {
+        solo.write(&format!("{release}/licence"), "the same");
+        solo.write(&format!("{release}/app"), release);
+    }
+    solo.attest("--manifest v1 -o shared").success();
+    let run = solo.attest("--manifest v2 -o shared");
+    assert_eq!(refused(&run), ["changed v2/app"]);
+    for words in ["with v1, an attested folder", "its own -o", "--accept-changes"] {
+        assert_says(&run, 1, words);
+    }
+    assert!(!run.stderr.contains("last attested"), "{run:?}");
+    solo.attest("--manifest v2 -o shared --accept-changes").success();
+    solo.attest("--manifest v3 -o apart").success();
+}
+
+#[test]
 fn a_finding_is_made_and_withdrawn_only_on_purpose() {
     let solo = Solo::start();
     for flags in

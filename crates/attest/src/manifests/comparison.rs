@@ -12,7 +12,7 @@ use jurat_verify::internal::evidence::parent;
 use super::{Writer, stored};
 use crate::{
     Failure,
-    changes::{Absent, Changes, Fate, Line, Neighbour, State},
+    changes::{Absent, Changes, Fate, Line, Neighbour, Origin, State},
     manifest::{Content, Item, Loaded, Manifest},
     sidecar::{Sidecar, with_own_name},
 };
@@ -85,15 +85,16 @@ impl Writer<'_> {
     }
 
     /// Returns the files that match none in a folder's manifest, although other evidence in its place or in the folder has
-    /// them. The folder's latest state has settled any that is older.
+    /// them. The folder's latest state has settled any that is older. A folder without a state also gets the neighbour that
+    /// it was compared with.
     pub(super) fn lost_strays(
         &mut self,
         manifest: &Manifest<'_>,
         states: &[State],
         root: &Path,
         base: &Path,
-    ) -> Vec<PathBuf> {
-        let Some(exclusions) = &manifest.exclusions else { return Vec::new() };
+    ) -> (Vec<PathBuf>, Option<Origin>) {
+        let Some(exclusions) = &manifest.exclusions else { return (Vec::new(), None) };
         let contents = manifest.subjects.iter().map(|item| item.content).collect();
         let named: Vec<_> = self.named.iter().map(|it| with_own_name(&it.file)).collect();
         let is_named = |name: Option<&OsStr>| named.iter().any(|other| other.file_name() == name);
@@ -102,8 +103,14 @@ impl Writer<'_> {
         let mut absent = self.finder.absent_in_store(root, &neighbours);
         absent.retain(|it| !is_named(it.file.strip_prefix(root).ok().and_then(|name| name.iter().next())));
         neighbours.retain(|it| !is_named(Some(&it.name)));
-        if let Some(origin) = self.origin_among(&neighbours, &contents, states) {
-            absent.extend(self.finder.inherited(root, origin));
+        let mut origin = None;
+        if let Some(neighbour) = self.origin_among(&neighbours, &contents, states) {
+            let inherited = self.finder.inherited(root, neighbour);
+            origin = states.is_empty().then(|| Origin {
+                folder: neighbour.name.clone().into(),
+                files: inherited.iter().map(|it| it.file.clone()).collect(),
+            });
+            absent.extend(inherited);
         }
         for Absent { traces, .. } in &mut absent {
             traces.retain(|trace| states.first().is_none_or(|latest| trace.entry.index > latest.index()));
@@ -116,7 +123,8 @@ impl Writer<'_> {
         let mut is_excluded = |name: &Path| self.omissions.cover(&top, name) || exclusions.cover_path(name);
         absent.retain(|it| !it.traces.is_empty() && !it.file.strip_prefix(root).is_ok_and(&mut is_excluded));
         let fates = self.fates(&mut absent, &contents);
-        absent.into_iter().zip(fates).filter(|(_, fate)| *fate == Fate::Lost).map(|(it, _)| it.file).collect()
+        let lost = absent.into_iter().zip(fates).filter(|(_, fate)| *fate == Fate::Lost);
+        (lost.map(|(it, _)| it.file).collect(), origin)
     }
 
     /// Returns the neighbour that a folder was renamed or copied from: the most alike, or else the one that a store's job
