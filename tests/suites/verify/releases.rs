@@ -57,6 +57,34 @@ fn one_command_yanks_a_folder_for_readers_of_any_type() {
 }
 
 #[test]
+fn a_provenance_is_said_to_vouch_only_while_readers_count_it() {
+    let room = Newsroom::start();
+    for key in ["desk", "namesake"] {
+        room.enrol(key);
+    }
+    let withdraw = |what: &str| room.run(&format!("withdraw {what} --reason bad --node {{node}}"));
+    for (file, flags) in
+        [("a", "--key desk.key"), ("b", "--key {admin}"), ("c", "--key {admin} --colleagues")]
+    {
+        room.attest(file, "desk");
+        room.submit(&format!("attest {file} --key namesake.key --type urn:provenance -o provenance/"));
+        // A job may be run again.
+        for _ in 0..2 {
+            let yanked = withdraw(&format!("{file} {flags}"));
+            assert!(yanked.code == Some(0) && !yanked.stderr.contains("still vouches"), "{yanked:?}");
+        }
+        let reader = format!("{file} --federation fed:node-1 --type urn:provenance --node {{node}}");
+        assert_eq!(judged(&room, &reader), "1 withdrawn");
+    }
+
+    build(&room, &["d"]);
+    for key in ["desk", "namesake"] {
+        room.submit(&format!("attest d --key {key}.key --type urn:provenance -o {key}.jurat"));
+    }
+    assert!(withdraw("desk.jurat --key desk.key").success().stderr.contains("still vouches"));
+}
+
+#[test]
 fn a_yank_goes_on_after_a_failure_and_takes_back_no_finding() {
     let room = Newsroom::start();
     build(&room, &["dist/a", "dist/b", "dist/c"]);

@@ -252,7 +252,8 @@ impl Chooser<'_> {
     /// Names the statements by which the author's other keys go on vouching, and the author's look-alikes. The log knows
     /// these digests already.
     pub(super) fn with_remainder(&self, mut choice: Choice) -> Choice {
-        let mut seen = choice.subjects();
+        let chosen = choice.subjects();
+        let mut seen = BTreeSet::new();
         let mut asked = choice.shared.clone();
         let mut left = Vec::new();
         let mut stays_trusted = false;
@@ -263,11 +264,12 @@ impl Chooser<'_> {
             }
             for digest in digests_in(&target.attestation).into_iter().filter(|digest| asked.insert(*digest)) {
                 let authorship = self.log.authorship(&digest, signer);
-                for statement in authorship.all {
+                let is_chosen = |it: &Authored| chosen.contains(&withdrawal_subject(&it.found.attestation));
+                let (taken, others): (Vec<_>, _) = authorship.all.into_iter().partition(is_chosen);
+                for statement in still_vouching(&taken, others) {
                     // For an admin, the target's signer is a colleague too.
                     let is_mine = statement.is_own && signer.key() == self.own.key();
-                    let vouches = !is_mine && statement.vouches();
-                    if vouches && seen.insert(withdrawal_subject(&statement.found.attestation)) {
+                    if !is_mine && seen.insert(withdrawal_subject(&statement.found.attestation)) {
                         stays_trusted |= statement.is_plain && statement.is_vouched;
                         left.push(statement.found);
                     }
@@ -422,6 +424,18 @@ impl Chooser<'_> {
             self.log.origin()
         ))
     }
+}
+
+/// Returns those of an author's other statements about a file that vouch for it once some are taken back. As for readers, a
+/// provenance doesn't outlast the last plain statement.
+pub(super) fn still_vouching(taken: &[Authored], others: Vec<Authored>) -> Vec<Authored> {
+    let (mut left, ended): (Vec<_>, Vec<_>) = others.into_iter().partition(Authored::vouches);
+    if !left.iter().any(|it| it.is_plain) {
+        let gone = taken.iter().chain(ended.iter().filter(|it| it.is_withdrawn())).filter(|it| it.is_plain);
+        // A federation's readers don't see the withdrawal of a statement that they never trusted.
+        left.retain(|other| !gone.clone().any(|it| it.is_vouched || !other.is_vouched));
+    }
+    left
 }
 
 /// Returns the signer and the digest, if all of a file's receipts are plain statements of one key about one content.

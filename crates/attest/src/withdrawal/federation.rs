@@ -5,13 +5,13 @@ use std::collections::BTreeSet;
 use jurat_verify::internal::{PhotoStatement, Provenance, Undecided, statement::Nature};
 
 use super::{
-    choice::{Choice, Chooser},
+    choice::{Choice, Chooser, still_vouching},
     held::{AttestedFile, Held},
 };
 use crate::{
     Digest, Failure, Warning, names,
     photo::has_other_sizes,
-    standing::{Found, digests_in, family::Family},
+    standing::{Found, authorship::Authored, digests_in, family::Family},
 };
 
 impl Chooser<'_> {
@@ -71,15 +71,17 @@ impl Chooser<'_> {
                 }
                 continue;
             }
-            for statement in choice.share_of(&family, size, authorship) {
+            let may_take = |statement: &Authored| {
                 let signer = statement.found.attestation.attestor().key();
                 let is_admin = || matches!(self.log.lookup.administers(self.own.key(), signer), Ok(Some(_)));
-                if statement.is_plain && (statement.is_own || is_admin()) {
-                    choice.statements.push(statement.found);
-                } else if statement.vouches() {
-                    choice.leave(statement.found);
-                }
+                statement.is_plain && (statement.is_own || is_admin())
+            };
+            let (taken, others): (Vec<_>, _) =
+                choice.share_of(&family, size, authorship).into_iter().partition(may_take);
+            for statement in still_vouching(&taken, others) {
+                choice.leave(statement.found);
             }
+            choice.statements.extend(taken.into_iter().map(|it| it.found));
         }
         choice.files.push(*digest);
         let mut choice = self.conclude(choice, digest)?;
