@@ -14,15 +14,17 @@ use jurat_council::CouncilHistory;
 use jurat_log::{Attestation, Policy};
 use jurat_verify::{
     Location, Source as _,
-    internal::{Candidate, View},
+    internal::{Candidate, Revoker, View},
 };
 
 pub(crate) use self::checked_log::CheckedLog;
 use crate::{
-    Anchor, Failure, Signer,
-    standing::{Patience, Recent},
+    Anchor, Failure, Signer, Vkey,
+    standing::{NodeLog, Patience, Reader, Recent},
 };
 
+/// The words with which a log refuses a key that has ended.
+const ANY_END: &str = "was retired, rotated or revoked";
 /// Time limit for a submission. It is longer than a node waits, so that the node reports why there is no receipt.
 const TIMEOUT: Duration = Duration::from_mins(1);
 
@@ -136,6 +138,28 @@ impl Council {
         attestation: &Attestation,
         log: &CheckedLog,
     ) -> Result<LoggedReceipt, Failure> {
+        self.send(attestation, log).map_err(|failure| self.with_cause(failure, attestation.attestor()))
+    }
+
+    /// Puts the one cause into a log's refusal of an ended key, if the key's record shows it.
+    pub(crate) fn with_cause(&self, failure: Failure, key: &Vkey) -> Failure {
+        if !failure.message().contains(ANY_END) {
+            return failure;
+        }
+        let ask = |log: &NodeLog| Ok(log.lookup.key(key.key()).map(|record| record.answer));
+        let record = Reader::of(self).read(ask, Option::is_some).unwrap_or_default();
+        let Some(record) = record.filter(|it| it.grace_until.is_some()) else { return failure };
+        let cause = match record.revoked_by {
+            _ if record.stolen_since.is_some() => "was revoked as stolen",
+            Some(Revoker::Federation) => "was retired by its federation",
+            Some(_) => "was revoked by a holder of the key",
+            None => "was replaced by a newer key",
+        };
+        failure.map(|message| message.replacen(ANY_END, cause, 1))
+    }
+
+    /// Like [`submit`](Self::submit), without a look-up after a refusal.
+    pub(crate) fn send(&self, attestation: &Attestation, log: &CheckedLog) -> Result<LoggedReceipt, Failure> {
         let logged = log.submit(|node| {
             let node = node.clone();
             let attestation = attestation.clone();

@@ -101,7 +101,7 @@ pub use jurat_trust::FederationId;
 /// Items for the other crates of this workspace. They may change in any version.
 #[doc(hidden)]
 pub mod internal {
-    pub use jurat_trust::KeyRole;
+    pub use jurat_trust::{KeyRole, Revoker};
 
     pub use crate::{
         account::json::AccountShown,

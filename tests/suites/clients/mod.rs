@@ -29,17 +29,16 @@ struct Scene {
 }
 
 impl Scene {
-    fn new() -> Self {
-        let mut scene = Self { running: Vec::new(), ports: Ports::reserve(), dir: TempDir::new().unwrap() };
+    /// Makes only the log's directory.
+    fn unstarted(writers: &str) -> Self {
+        let scene = Self { running: Vec::new(), ports: Ports::reserve(), dir: TempDir::new().unwrap() };
+        let flags = format!("--writers {writers} --base-port {}", scene.port(FOUNDER));
+        scene.run("desk", &format!("init lab --name lab --origin log.example/lab {flags}")).success();
         scene
-            .run(
-                "desk",
-                &format!(
-                    "init lab --name lab --origin log.example/lab --writers open --base-port {}",
-                    scene.port(FOUNDER)
-                ),
-            )
-            .success();
+    }
+
+    fn new() -> Self {
+        let mut scene = Self::unstarted("open");
         scene.start("lab", FOUNDER);
         scene.run("desk", "keygen --name desk.example -o desk.key").success();
         scene.pin("desk", &[&scene.url(FOUNDER)]);

@@ -1,6 +1,6 @@
 //! Refusals as the libraries report them: as values to an application that asks, and as a message to any other.
 
-use std::time::Duration;
+use std::{fs, time::Duration};
 
 use jurat_attest::{Attester, Claim, Council, Failure, Signer};
 use jurat_verify::{Anchor, Location, Source as _};
@@ -61,4 +61,40 @@ fn a_refusal_has_values_only_for_an_application_that_asks_for_them() {
     assert_refused(both().map(|log| log.ask("api/v1/council").unwrap_err()), WAIT_A_DAY);
     let ask = |log| jurat_verify::Verifier::new(anchor.clone()).ask(log).failure().unwrap().clone();
     assert_refused(both().map(ask), WAIT_A_DAY);
+}
+
+#[test]
+fn a_key_is_refused_once_for_all_files_and_with_its_one_cause() {
+    let mut scene = Scene::unstarted("known");
+    scene.start("lab", FOUNDER);
+    let run = |line: &str| scene.run("desk", &format!("{line} --node {}", scene.url(FOUNDER)));
+    fs::create_dir(scene.dir.path().join("dist")).unwrap();
+    for file in ["dist/a", "dist/b", "dist/c"] {
+        fs::write(scene.dir.path().join(file), file).unwrap();
+    }
+    let assert_refused = |key: &str, cause: &str| {
+        let refused = run(&format!("attest -r dist --key {key}.key"));
+        assert_eq!((refused.code, refused.stderr.matches(cause).count()), (Some(1), 1), "{refused:?}");
+        assert!(refused.stderr.contains("3 of 3 files got no receipt"), "{refused:?}");
+    };
+
+    for (key, end, cause) in [
+        ("a", "federation retire-key KEY --grace 0 --as fed:lab --key lab", "was retired by its federation"),
+        (
+            "b",
+            "federation revoke-key KEY --stolen-since 2020-01-01 --as fed:lab --key lab --yes",
+            "was revoked as stolen",
+        ),
+        ("c", "revoke --key c.key --yes", "was revoked by a holder of the key"),
+    ] {
+        let made = scene.run("desk", &format!("keygen --name {key} -o {key}.key"));
+        let vkey = made.success().stdout.trim();
+        assert_refused(key, "not a known writer");
+        run(&format!("federation add-attestors {vkey} --as fed:lab --key lab --key {key}.key")).success();
+        run(&format!("attest lab/genesis.json -o {key}.jurat --key {key}.key")).success();
+        run(&end.replace("KEY", vkey)).success();
+        assert_refused(key, cause);
+        let refused = run(&format!("withdraw {key}.jurat --reason staged --key {key}.key"));
+        assert!(refused.code == Some(1) && !refused.stderr.contains("rotated or"), "{refused:?}");
+    }
 }

@@ -137,18 +137,22 @@ impl<'a> Pipeline<'a> {
         }
         let Tally { saved, repetitions } = tally;
 
-        match pipeline.failure.into_inner() {
+        let explain = |failure| match signer.and_then(|signer| signer.vkey().ok()) {
+            Some(key) => council.with_cause(failure, key),
+            None => failure,
+        };
+        match pipeline.failure.into_inner().map(explain) {
             None => {
                 reporter.warn_of(repetitions.look_up(council));
                 Ok(())
             }
             Some(failure) if all == 1 => Err(failure),
-            Some(failure) => Err(failure.map(|message| {
-                format!(
-                    "{message}; {} of {all} files got no receipt in this run: run the command again",
-                    all - saved
-                )
-            })),
+            Some(failure) => {
+                let advice = if failure.may_pass() { ": run the command again" } else { "" };
+                Err(failure.map(|message| {
+                    format!("{message}; {} of {all} files got no receipt in this run{advice}", all - saved)
+                }))
+            }
         }
     }
 
@@ -272,8 +276,16 @@ impl<'a> Pipeline<'a> {
 
     fn draft(&self, Answer { files, lines }: Answer) -> Drafts {
         let busy = self.pause.busy();
-        let drafts =
-            receipts::draft_all(files, &lines_of(&lines.text), lines.retry_after, self.council, self.log);
+        let answers = lines_of(&lines.text);
+        let mut drafts = Vec::with_capacity(answers.len());
+        let all = receipts::draft_all(files, &answers, lines.retry_after, self.council, self.log);
+        for (draft, line) in all.into_iter().zip(answers) {
+            match draft {
+                // Envelopes may have several signers.
+                Err(failure) if self.signer.is_some() && receipts::refuses_key(line) => self.fail(failure),
+                draft => drafts.push(draft),
+            }
+        }
         Drafts { drafts, busy }
     }
 

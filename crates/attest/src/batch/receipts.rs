@@ -45,6 +45,12 @@ pub(super) struct Refused {
     pub(super) error: Problem,
 }
 
+/// Returns true if a line of the node's answer refuses the signer's key, and so all its new statements.
+pub(super) fn refuses_key(line: &str) -> bool {
+    serde_json::from_str(line)
+        .is_ok_and(|it: Refused| matches!(&*it.error.title, "not a known writer" | "the key is not in use"))
+}
+
 /// A receipt that was checked and written, but may not be on the disk yet.
 pub(super) struct Draft {
     prepared: Prepared,
@@ -123,7 +129,7 @@ fn draft(
     };
     let mut accepted = answer.and_then(&mut check);
     if accepted.is_err() && log.has_other_nodes() {
-        accepted = council.submit(&prepared.attestation, log).and_then(check);
+        accepted = council.send(&prepared.attestation, log).and_then(check);
     }
     let (line, origin) = accepted.map_err(|failure| failure.about(&file))?;
     let text = prepared.place.draft(&line.receipt).map_err(|failure| with_advice(failure, line.index))?;
