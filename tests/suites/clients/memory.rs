@@ -203,6 +203,11 @@ fn a_state_folder_that_is_unusable_costs_only_the_memory() {
     blocked.env("XDG_STATE_HOME", scene.at("kept"));
     assert_eq!(finish(blocked).success().stderr, scene.run("desk", "verify kept").success().stderr);
 
+    let mut accepting = scene.command("desk", "use --accept-loss");
+    accepting.env("XDG_STATE_HOME", scene.at("kept"));
+    let refused = finish(accepting);
+    assert!(refused.code == Some(3) && refused.stderr.contains("XDG_STATE_HOME"), "{refused:?}");
+
     // A checkpoint that the council hasn't signed locks nobody out.
     let file = scene.memory_file("desk");
     let size = scene.size(FOUNDER);

@@ -90,6 +90,9 @@ pub(crate) fn accept_loss(pin: &Pin) -> Result<(), Failure> {
         loss.accept_loss(SystemTime::now());
         loss
     })
+    .map_err(|failure| {
+        failure.map(|text| text + "; name a writable folder with XDG_STATE_HOME, for later commands too")
+    })
 }
 
 fn folder_of(pin: &Pin) -> Option<PathBuf> {
