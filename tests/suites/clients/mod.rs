@@ -6,6 +6,7 @@ mod memory;
 mod meter;
 mod pins;
 mod refusals;
+mod rules;
 
 use std::{fs, process::Command, thread};
 
