@@ -55,7 +55,8 @@ pub struct Author {
     /// The earlier standing statements with another caption, newest first.
     pub replaced: Vec<Statement>,
     /// The last caption that a thief may have signed, if it is newer than [`current`](Self::current) and differs. The file
-    /// is unchecked unless that caption is proven to be later than the theft.
+    /// is unchecked unless that caption is proven to be later than the theft. If an ended epoch's times prove that, it is
+    /// marked as the word of [former members](crate::DatedBy::former_members).
     pub doubtful_correction: Option<Statement>,
     /// The reasons for which statements were withdrawn, newest first, even if another one stands.
     pub withdrawals: Vec<Retraction>,
@@ -169,7 +170,7 @@ impl Author {
         let current = captions.pop();
         let words = current.and_then(Statement::caption);
         let is_correction =
-            |it: &&Statement| current.is_none_or(|current| current.index < it.index) && it.caption() != words;
+            |it: &Statement| current.is_none_or(|current| current.index < it.index) && it.caption() != words;
 
         let keys = answers.and_then(Answers::keys);
         let mut corrections: Vec<_> =
@@ -191,10 +192,12 @@ impl Author {
             replaced_by: captioned(standing).pop().filter(|it| replaces(it, current)).cloned(),
             replaced: captions.into_iter().rev().filter(|old| old.caption() != words).cloned().collect(),
             doubtful_correction: suspects
-                .map(|(it, _)| it)
-                .max_by_key(|it| it.index)
-                .filter(is_correction)
-                .cloned(),
+                .max_by_key(|(it, _)| it.index)
+                .filter(|(it, _)| is_correction(it))
+                .map(|(it, fate)| {
+                    // Its receipt may be the present council's, but only its own epoch says when its batch began.
+                    it.clone().marked_as_former(*fate == Fate::Void && anchor.has_ended_epoch_of(it.index))
+                }),
             withdrawals: answers.map_or_default(|answers| retractions(with(Fate::Withdrawn), answers)),
             sizes: facts.links.sizes_by(&id),
             indexes: said.iter().map(|(statement, _)| statement.index).collect(),

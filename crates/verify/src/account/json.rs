@@ -34,7 +34,8 @@ struct AuthorShown {
     replaced_by: Option<WordsShown>,
     /// The earlier standing statements with another caption, newest first.
     replaced: Vec<WordsShown>,
-    /// A newer, different caption that a thief may have signed, or null.
+    /// A newer, different caption that a thief may have signed, or null. It has `dated_by.former_members` if it counts as a
+    /// thief's on their word.
     doubtful_correction: Option<WordsShown>,
     /// Each reason for which a statement was withdrawn, newest first.
     withdrawals: Vec<RetractionShown>,

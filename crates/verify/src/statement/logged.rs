@@ -211,6 +211,12 @@ impl Statement {
         self.dated_by = holds.dated_by.clone();
     }
 
+    /// Marks its time as the word of former members, if it is.
+    pub(crate) const fn marked_as_former(mut self, is_former: bool) -> Self {
+        self.dated_by.former_members |= is_former;
+        self
+    }
+
     /// Keeps the earlier of two proven dates.
     pub(crate) fn date(&mut self, date: Option<Date>) {
         if let Some(Date { time, by }) = date

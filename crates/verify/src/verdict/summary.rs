@@ -148,8 +148,10 @@ impl Verdict {
     pub fn doubtful_corrections(&self) -> impl Iterator<Item = String> {
         let authors = self.account.authors.iter().filter(|_| self.outcome() == Outcome::Trusted);
         authors.filter_map(|author| author.doubtful_correction.as_ref()).map(|it| {
+            let whose =
+                if it.dated_by().former_members { ", on the word of former members or keys" } else { "" };
             format!(
-                "entry {} may be a correction, but doesn't count, since a thief may have signed it",
+                "entry {} may be a correction, but doesn't count, since a thief may have signed it{whose}",
                 it.index
             )
         })
