@@ -138,8 +138,14 @@ async function atChange(path, body) {
   return { status: 200, body: proof.slice(proof.indexOf("\n\n") + 2) };
 }
 
+/** Returns the outcome, the current caption, and whether a correction is void on the word of former members. */
+function markIn({ outcome, account }) {
+  const [{ current, doubtful_correction }] = account.authors;
+  return [outcome, current?.caption, doubtful_correction?.dated_by.former_members ?? false];
+}
+
 /**
- * Each client reports on a receipt's date and its backers, a file's standing, a saved proof, or a new attestation.
+ * Each client reports on a receipt's date and its backers, a file's standing or correction, a saved proof, or a new attestation.
  * `remembering` asks one node after the other, with one memory, and each time with the founders' history.
  */
 const clients = {
@@ -167,6 +173,9 @@ const clients = {
         results.push(doubt ?? outcome);
       }
       return results;
+    },
+    async correction(file, node, vkey) {
+      return markIn(await jsonOf(`verify ${file} --attestor ${vkey} --council council.json --node ${node}`));
     },
     async proof(file, proof) {
       const { as_of, dated_by } = await jsonOf(`verify ${file} --proof ${proof} --council council.json`);
@@ -203,6 +212,8 @@ const clients = {
       }
       return results;
     },
+    correction: async (file, node, vkey) =>
+      markIn(await judge(read(file), [], read("council.json"), { attestors: [vkey], node })),
     async proof(file, proof) {
       const { as_of, dated_by } = await verifyProof(read(file), read(proof), read("council.json"));
       return [as_of, dated_by.former_members ?? false];
@@ -259,9 +270,16 @@ write("photo.txt", "a photo");
 await clients.command.attest("photo.txt", honest);
 const genuineDate = await clients.command.date("photo.txt", "photo.txt.jurat");
 let savedAsOf;
+let editor;
+const asAdmin = `--as fed:${HONEST} --key council/${HONEST} --node ${honest}`;
 
 test("until the council changes, its quorum is believed", async () => {
   for (const name of Object.keys(clients)) assert.equal(await attestThroughForger(name, "before"), 0, name);
+  editor = (await run("keygen --name editor.example -o editor.key")).trim();
+  write("corrected.txt", "a corrected photo");
+  for (const caption of ["wrong", "right"]) {
+    await run(`attest corrected.txt --caption ${caption} -o ${caption}.jurat --key editor.key --node ${honest}`);
+  }
   write("early.txt", "from the first epoch");
   await clients.command.attest("early.txt", honest);
   await assertAll("judge", ["photo.txt", await relay(replay)], "trusted");
@@ -426,7 +444,6 @@ test("a pack that present members have dated at the change takes no entry on the
 
 test("former members' times void no correction of the present council in a pack", async () => {
   const vkey = (await run("keygen --name staff.example -o staff.key")).trim();
-  const asAdmin = `--as fed:${HONEST} --key council/${HONEST} --node ${honest}`;
   await run(`federation add-attestors ${vkey} --key staff.key ${asAdmin}`);
   write("captioned.txt", "a captioned photo");
   for (const caption of ["suspect", "bystander"]) {
@@ -454,6 +471,33 @@ test("former members' times void no correction of the present council in a pack"
   const undecided = await outcomeOf(later);
   assert.notEqual(undecided, "trusted");
   assert.equal(await outcomeOf({ ...later, ...forged }), undecided);
+});
+
+test("a correction that is void by an ended epoch's times is marked as the word of former members", async () => {
+  await run(`federation add-attestors ${editor} --key editor.key ${asAdmin}`);
+  await run(`federation revoke-key ${editor} --stolen-since 2020-01-01 --yes ${asAdmin}`);
+  const genuine = String(read("wrong.jurat"));
+  const receipt = redated(fromLongAgo(genuine), { [RETIRED]: LONG_AGO, [FAULTY]: LONG_AGO, [HONEST]: LONG_AGO });
+  write("wrong.jurat", receipt);
+  const forged = Number(/^index (\d+)$/m.exec(genuine)[1]);
+  const liar = await relay(async (path) => {
+    const response = await forward(path);
+    const index = path.startsWith("/api/v1/receipts/") ? JSON.parse(response.body).index : Infinity;
+    // The receipt of an earlier entry would contradict the forged one.
+    if (index < forged) return { status: 404, body: "{}" };
+    return index === forged ? { status: 200, body: JSON.stringify({ receipt }) } : response;
+  });
+  await assertAll("correction", ["corrected.txt", liar, editor], ["trusted", "wrong", true]);
+
+  await run(`pack corrected.txt -o corrected.zip --council council.json --node ${honest}`);
+  assert.equal(
+    await outcomeWith("corrected.zip", { [receiptPathOf(receipt)]: receipt }, "corrected.txt", editor),
+    "trusted",
+  );
+  for (const what of [`corrected.txt --node ${liar}`, "--pack spoiled.zip"]) {
+    const report = await run(`verify ${what} --attestor ${editor} --council council.json`);
+    assert.match(report, /may be a correction.*on the word of former members/);
+  }
 });
 
 test("a writer refuses an old quorum's receipt in a false log, and takes an old receipt in the true one", async () => {

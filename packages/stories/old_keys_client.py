@@ -1,4 +1,4 @@
-"""One call of the Python package for old-keys.test.js: ACTION FILE ARGUMENT. It prints the result as JSON."""
+"""One call of the Python package for old-keys.test.js: ACTION FILE ARGUMENT [VKEY]. It prints the result as JSON."""
 
 import json
 import pathlib
@@ -7,7 +7,7 @@ import sys
 import jurat
 
 
-def call(action: str, file: pathlib.Path, argument: str) -> object:
+def call(action: str, file: pathlib.Path, argument: str, *vkeys: str) -> object:
     key = jurat.read_key("desk.key")
     if action == "date":
         return jurat.verify(file, argument, "council.json").no_later_than
@@ -28,6 +28,13 @@ def call(action: str, file: pathlib.Path, argument: str) -> object:
         evidence = [jurat.Evidence(receipt=f"{file}.jurat")]
         verdicts = [jurat.judge(file, evidence, anchor, attestors=[key.vkey], node=url) for url in argument.split(",")]
         return [each.doubt or each.outcome for each in verdicts]
+    if action == "correction":
+        judged = jurat.judge(file, [], "council.json", attestors=vkeys, node=argument)
+        assert judged.account
+        [author] = judged.account.authors
+        assert author.current
+        assert author.doubtful_correction
+        return [judged.outcome, author.current.caption, author.doubtful_correction.dated_by.former_members]
     if action == "proof":
         proven = jurat.verify_proof(file, argument, "council.json")
         return [proven.as_of, proven.dated_by.former_members]
@@ -37,4 +44,4 @@ def call(action: str, file: pathlib.Path, argument: str) -> object:
         return str(failure)
 
 
-print(json.dumps(call(sys.argv[1], pathlib.Path(sys.argv[2]), sys.argv[3])))
+print(json.dumps(call(sys.argv[1], pathlib.Path(sys.argv[2]), *sys.argv[3:])))

@@ -195,8 +195,12 @@ function authorIn(own, ofColleagues, links) {
  */
 function doubtfulCorrection(own, current) {
   const stolen = newestFirst(own.filter(({ isStolen, withdrawn }) => isStolen && withdrawn === "no"));
-  const last = stolen.map(saidIn).find(({ caption }) => caption);
-  return last && last.index > (current?.index ?? -1) && last.caption !== current?.caption ? last : null;
+  const last = stolen.find((one) => saidIn(one).caption);
+  if (!last) return null;
+  const said = saidIn(last);
+  if (said.index <= (current?.index ?? -1) || said.caption === current?.caption) return null;
+  // Its receipt may be the present council's, but only its own epoch says when its batch began.
+  return last.claim.dating?.isFormer ? { ...said, dated_by: { ...said.dated_by, former_members: true } } : said;
 }
 
 /** @param {Known[]} own The oldest first. @returns {api.Logged | null} */

@@ -52,6 +52,7 @@ import { mayWithdraw, WITHDRAWAL_TYPE } from "./withdrawal.js";
 import { WriterNodes } from "./writer-nodes.js";
 
 /** @import { Known } from "./account.js" */
+/** @import { Endorsed } from "./beside.js" */
 /** @import { Past } from "./desk.js" */
 /** @import { Family } from "./family.js" */
 /** @import { Lookup } from "./lookup.js" */
@@ -90,12 +91,12 @@ export class StillTrusted extends Failure {
 /** @type {typeof api.attest} */
 export async function attest(file, key, node, anchor, options = {}) {
   refuseUnknown("attest", options);
-  return attestWith({ notices: [], published: [], payloads: [] }, file, key, node, anchor, options);
+  return attestWith({ notices: [], isPublished: false, manifests: [], payloads: [] }, file, key, node, anchor, options);
 }
 
 /**
- * @param {{ notices: api.Notice[], published: string[], payloads: Uint8Array[], checkpoints?: Signed[] }} beside What the
- * receipts beside the file show.
+ * @param {{ notices: api.Notice[], isPublished: boolean, manifests: Endorsed[], payloads: Uint8Array[], checkpoints?: Signed[] }} beside
+ * What the receipts beside the file show.
  * @param {api.Content} file
  * @param {api.Key} key
  * @param {api.Nodes} node
@@ -122,8 +123,8 @@ export async function attestWith(beside, file, key, node, anchor, options) {
   const known = new Map();
   /** @param {Subject[]} some */
   const lookUp = (some) => pastsOf(some, known, desk, vouchAgain);
-  const isPublished = beside.published.includes(sha256);
-  if (!isPublished && !vouchAgain && !("finding" in predicate)) await refuseWithdrawnManifests(beside.published, desk);
+  const { isPublished } = beside;
+  if (!isPublished && !vouchAgain && !("finding" in predicate)) await refuseWithdrawnManifests(beside.manifests, desk);
   if (options.private) {
     // The log has the digest of a file with a public receipt already.
     if (isPublished && !vouchAgain) {

@@ -13,6 +13,7 @@ import { unusable } from "./source.js";
 import { ONLY_A_COPY } from "./withdrawal.js";
 
 /** @import { Known } from "./account.js" */
+/** @import { Endorsed } from "./beside.js" */
 /** @import { Desk, Past } from "./desk.js" */
 /** @import { Notice, Size } from "./index.js" */
 /** @import { Subject } from "./photo.js" */
@@ -65,15 +66,17 @@ export function refuseRevival(pasts, ofOriginals, desk) {
   if (reason) throw new Failure("withdrawn", `${reason}, so it was skipped; ${advice}`);
 }
 
-/** Stops a statement if all manifests of its file are withdrawn, or may be. @param {string[]} manifests @param {Desk} desk */
+/** Stops a statement if all manifests of its file are withdrawn, or may be. @param {Endorsed[]} manifests @param {Desk} desk */
 export async function refuseWithdrawnManifests(manifests, desk) {
   const pasts = [];
-  for (const sha256 of manifests) {
+  for (const { sha256, id } of manifests) {
     const past = await desk.pastOf(sha256);
     pasts.push(past);
     if (desk.isRetracted(past)) continue;
-    if (!past.isPruned) refuseGap(past);
-    return;
+    if (!past.isPruned) return refuseGap(past);
+    // Any node can pose as pruned. But the subject map outlasts pruning, and proves the absence of a withdrawal.
+    const size = past.ruling?.list?.log_size;
+    if (size && (await desk.entriesAbout(id, size - 1)) === 0) return;
   }
   if (pasts.length > 0) refuseRevival(pasts, [], desk);
 }

@@ -79,6 +79,18 @@ export const captionIn = ({ claim }) => wordsIn(claim.verdict).caption;
 /** Says why a statement of the author may be missing. @param {Glimpse} glimpse */
 export const gapIn = ({ found, outage }) => found.gap ?? outage;
 
+/** Another node may prove that an undecided statement is older than the theft of its key. @param {Known} statement */
+const mayVouch = (statement) => stands(statement) || (mayStand(statement) && Boolean(statement.claim.dating?.isOpen));
+
+/** As for readers, a provenance doesn't outlast the last plain statement. @param {Known[]} statements An author's about a file. */
+function stillVouching(statements) {
+  const left = statements.filter(mayVouch);
+  if (left.some(({ isPlain }) => isPlain)) return left;
+  const gone = statements.filter((one) => one.isPlain && one.withdrawn !== "no");
+  // A federation's readers don't see the withdrawal of a statement that they never trusted.
+  return left.filter((other) => !gone.some((one) => isVouched(one) || !isVouched(other)));
+}
+
 /** Whether a node says that its log has no entries. Throws if the writer knows better. @param {Lookup} lookup */
 async function isEmpty({ source, floor, anchor }) {
   const checkpoint = await source.file("checkpoint");
@@ -320,9 +332,8 @@ export class Desk {
     return settled.filter(({ claim }) => claim.verdict.attestor_key?.federation?.id === id);
   }
 
-  /** Another node may prove that an undecided statement is older than the theft of its key. @param {Known} statement */
-  standsByColleague = (statement) =>
-    (stands(statement) || (mayStand(statement) && Boolean(statement.claim.dating?.isOpen))) && !this.isOwn(statement);
+  /** @param {Known} statement */
+  standsByColleague = (statement) => mayVouch(statement) && !this.isOwn(statement);
 
   /**
    * Whether no colleague vouched for a file at the last look, and it has got no entry since, up to an index.
@@ -345,7 +356,7 @@ export class Desk {
     for (const sha256 of new Set(digests)) {
       if (!(await this.staysWithoutColleagues(sha256, index))) glimpses.push(await this.glimpseOf(sha256));
     }
-    const all = glimpses.flatMap(({ found }) => found.statements).filter(this.standsByColleague);
+    const all = glimpses.flatMap(({ found }) => stillVouching(found.statements)).filter((one) => !this.isOwn(one));
     const byIndex = new Map(all.map((one) => [one.index, one]));
     const statements = [...byIndex.values()].sort((one, other) => one.index - other.index);
     return { statements, gap: glimpses.map(gapIn).find(Boolean) };

@@ -102,7 +102,10 @@ export interface Author {
   replaced_by: Said | null;
   /** The earlier standing statements with another caption. */
   replaced: Said[];
-  /** A newer, different caption that a thief may have signed. Unless the log proves that, the file is `unchecked`. */
+  /**
+   * A newer, different caption that a thief may have signed. Unless the log proves that, the file is `unchecked`. It has
+   * `dated_by.former_members` if the proof is their word.
+   */
   doubtful_correction?: Said | null;
   /** One for each reason, even if the file was vouched for again. */
   withdrawals: Retraction[];

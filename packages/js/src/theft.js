@@ -26,6 +26,7 @@ import { Tiles } from "./tiles.js";
  * @property {"clean" | "void" | "undecided"} status Hiding evidence can only make it undecided.
  * @property {boolean} isOpen Whether it is undecided, and another node may prove more.
  * @property {boolean} hasFailed Whether it is undecided, and the node gave no receipt for it.
+ * @property {boolean} [isFormer] Whether it is void by the times of an ended epoch.
  */
 
 /** Time by which honest members let a batch be dated ahead of their clocks. */
@@ -272,7 +273,8 @@ function datingAfterChange(all, { anchor }, standing, time, index, isConfirmed) 
     ? !isConfirmed || !all.every((batches) => batches.allowLate(index, since))
     : index < anchor.sizeAtLastChange && all.some((batches) => batches.proveLate(index, withoutSkew(since)));
   if (isContradicted) return { status: "undecided", isOpen: true, hasFailed: false };
-  return datingOf(standing, time, isAfter, false);
+  const dating = datingOf(standing, time, isAfter, false);
+  return { ...dating, isFormer: dating.status === "void" && index < anchor.sizeAtLastChange };
 }
 
 /** @param {Pick<Node, "anchor">} node */

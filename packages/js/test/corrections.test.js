@@ -122,6 +122,18 @@ describe("corrections", { skip }, () => {
     assert.equal((await sign("k", day, { ...sizes, vouchAgain: true })).status, "stands");
   });
 
+  test("a colleague's provenance doesn't outlast a yank", async () => {
+    for (const [file, key, options] of [
+      ["by its signer", day, {}],
+      ["by an admin", admin, { colleagues: true }],
+    ]) {
+      await sign(file, day);
+      await sign(file, night, { type: "urn:example:provenance" });
+      const [{ still_standing }] = await retract(file, key, options);
+      assert.deepEqual(still_standing, [], file);
+    }
+  });
+
   test("a provenance doesn't let a writer revive a yanked file unasked", async () => {
     await sign("yanked", day);
     await sign("yanked", day, { type: "urn:example:provenance" });

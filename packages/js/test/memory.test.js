@@ -94,6 +94,29 @@ test("a node without look-ups gets no file revived through a manifest", { skip }
   }
 });
 
+test("a pruned log gets no file revived through a manifest, and takes one whose manifest stands", {
+  skip,
+}, async (t) => {
+  const log = await started(t);
+  const sign = (name, options) => attestFile(log.path(name), key, log.url, log.anchor, options);
+  for (const name of ["withdrawn", "kept"]) {
+    log.write(name, name);
+    const attested = await sign(name, { private: true });
+    await saveReceipt(log.path(name), attested);
+    if (name === "withdrawn") await withdraw(attested.receipt, "staged", key, log.url, log.anchor);
+  }
+  log.write("desk.key", await key.export());
+  const bundle = Array.from({ length: 256 }, (_, number) => `sha256:${String(number).padStart(64, "a")}`);
+  log.run(`attest ${bundle.join(" ")} --key desk.key --node ${log.url}`);
+  await log.stop();
+  await log.start("log", "--http-minimum-index", "256");
+
+  for (const options of [{ private: true }, { public: true }]) {
+    await assert.rejects(sign("withdrawn", options), /may be withdrawn.*vouchAgain/);
+    await sign("kept", options);
+  }
+});
+
 test("a node that lags gets time to catch up", { skip }, async (t) => {
   const log = await started(t);
   const anchor = withMemory(log.anchor, new Memory());

@@ -174,8 +174,10 @@ export class AccountView {
 
   /** @param {Author} author @param {{ index: number } | null} dated The statement whose date the reader has. */
   history(author, dated) {
+    const doubtful = author.first_logged && author.doubtful_correction;
     return block(
-      author.first_logged && author.doubtful_correction && hint(say("words.doubtfulCorrection")),
+      doubtful && hint(say("words.doubtfulCorrection")),
+      doubtful?.dated_by.former_members && hint(say("words.doubtfulByFormer")),
       ...author.withdrawals.map((one) => this.retraction(one)),
       ...earlierCaptions(distinct(author.replaced).map((said) => this.replaced(said, author))),
       author.first_logged?.index !== dated?.index && this.firstLogged(author),

@@ -50,8 +50,8 @@ class Log:
             answer = connection.getresponse()
             return answer.status, answer.read()
 
-    def start(self, directory="log"):
-        command = [os.environ["JURAT_BIN"], "run", directory]
+    def start(self, directory="log", *options):
+        command = [os.environ["JURAT_BIN"], "run", directory, *options]
         self.node = subprocess.Popen(command, cwd=self.folder, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
         self.add_cleanup(self.stop)
         while self.node.poll() is None:

@@ -133,6 +133,13 @@ class Corrections(unittest.TestCase):
         self.assertRaisesRegex(jurat.Failure, "skipped", self.sign, b"k", DAY, **sizes)
         self.assertEqual(self.sign(b"k", DAY, **sizes, vouch_again=True).status, "stands")
 
+    def test_a_colleagues_provenance_does_not_outlast_a_yank(self):
+        for file, key in (b"by its signer", DAY), (b"by an admin", ADMIN):
+            self.sign(file, DAY)
+            self.sign(file, NIGHT, type="urn:example:provenance")
+            [withdrawal] = self.retract(file, key, colleagues=key is ADMIN)
+            self.assertEqual(withdrawal.still_standing, ())
+
     def test_a_provenance_does_not_let_a_writer_revive_a_yanked_file_unasked(self):
         self.sign(b"yanked", DAY)
         self.sign(b"yanked", DAY, type="urn:example:provenance")

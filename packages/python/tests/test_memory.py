@@ -119,6 +119,24 @@ class Rollbacks(unittest.TestCase):
             with self.assertRaisesRegex(jurat.Failure, "what became of.*vouch_again"):
                 jurat.attest(file, KEY, closed, log.anchor, private=is_private, public=not is_private)
 
+    def test_a_pruned_log_gets_no_file_revived_through_a_manifest_and_takes_one_whose_manifest_stands(self):
+        log = self.log
+        kept, withdrawn = (log.write(name, name.encode()) for name in ("kept", "withdrawn"))
+        for file in kept, withdrawn:
+            attested = jurat.attest(file, KEY, log.url, log.anchor, private=True)
+            jurat.save_receipt(file, attested)
+        jurat.withdraw(attested.receipt, "staged", KEY, log.url, log.anchor)
+        log.write("desk.key", KEY.export())
+        bundle = " ".join(f"sha256:{number:a>64}" for number in range(256))
+        log.run(f"attest {bundle} --key desk.key --node {log.url}")
+        log.stop()
+        log.start("log", "--http-minimum-index", "256")
+
+        for options in {"private": True}, {"public": True}:
+            with self.assertRaisesRegex(jurat.Failure, "may be withdrawn.*vouch_again"):
+                jurat.attest(withdrawn, KEY, log.url, log.anchor, **options)
+            jurat.attest(kept, KEY, log.url, log.anchor, **options)
+
     def test_a_node_that_lags_gets_time_to_catch_up(self):
         log = self.log
         anchor = jurat.with_memory(log.anchor, jurat.Memory())

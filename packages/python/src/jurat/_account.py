@@ -97,7 +97,10 @@ class Author:
     sizes: tuple[Size, ...]
     """The files in the author's photo statements with the same original, this one included."""
     doubtful_correction: Said | None = None
-    """A newer, different caption that a thief may have signed. Unless the log proves that, the file is unchecked."""
+    """A newer, different caption that a thief may have signed. Unless the log proves that, the file is unchecked.
+
+    It has `dated_by.former_members` if the proof is their word.
+    """
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -77,14 +77,19 @@ def refuse_revival(pasts: Sequence[Past], of_originals: Sequence[Past], desk: De
         raise Failure("withdrawn", f"{reason}, so it was skipped; {advice}")
 
 
-def refuse_withdrawn_manifests(manifests: Sequence[str], desk: Desk) -> None:
+def refuse_withdrawn_manifests(manifests: Sequence[tuple[str, str]], desk: Desk) -> None:
     """Stops a statement if all manifests of its file are withdrawn, or may be."""
     pasts = []
-    for sha256 in manifests:
-        pasts.append(desk.past_of(sha256))
-        if not desk.is_retracted(pasts[-1]):
-            if not pasts[-1].is_pruned:
-                refuse_gap(pasts[-1])
+    for sha256, id in manifests:
+        past = desk.past_of(sha256)
+        pasts.append(past)
+        if desk.is_retracted(past):
+            continue
+        if not past.is_pruned:
+            refuse_gap(past)
+            return
+        # Any node can pose as pruned. But the subject map outlasts pruning, and proves the absence of a withdrawal.
+        if past.log_size and desk.entries_about(id, past.log_size - 1) == 0:
             return
     if pasts:
         refuse_revival(pasts, [], desk)

@@ -267,7 +267,7 @@ class Desk:
         hidden, has_failed = gaps_in(sha256, statements, presumed, passes, self._key)
         outage = (gap or "a request has failed") if has_failed or search.has_missed_records else staleness
         past = Past(statements, conclusion, standing, gap, hidden, has_pruned(sha256, passes), presumed=presumed)
-        past = replace(past, is_searched=isinstance(inquiry.answer, Listing))
+        past = replace(past, is_searched=isinstance(inquiry.answer, Listing), log_size=search.checkpoint.size)
         unread = {each.index for each in redacted if each.decision is None}
         if unread and not outage and not past.is_pruned and unread.isdisjoint(each.entry.index for each in hidden):
             return Glimpse(replace(past, gap=None, withheld=min(unread)))
@@ -293,10 +293,7 @@ class Desk:
         return [each for each in settled if _federation_in(each.claim.verdict.attestor_key) == federation]
 
     def _stands_by_colleague(self, statement: Known) -> bool:
-        # Another node may prove that an undecided statement is older than the theft of its key.
-        dating = statement.claim.dating
-        may_vouch = statement.stands or (statement.may_stand and dating is not None and dating.is_open)
-        return may_vouch and not self.is_own(statement)
+        return _may_vouch(statement) and not self.is_own(statement)
 
     def _stays_without_colleagues(self, sha256: str, index: int) -> bool:
         """Whether no colleague vouched for a file at the last look, and it has got no entry since, up to an index."""
@@ -312,9 +309,25 @@ class Desk:
         """The colleagues' statements that stand for any of some files, each once, after the withdrawal at an index."""
         changed = (each for each in dict.fromkeys(digests) if not self._stays_without_colleagues(each, index))
         glimpses = [self.glimpse_of(each) for each in changed]
-        statements = (each for glimpse in glimpses for each in glimpse.found.statements)
-        left = newest_first(filter(self._stands_by_colleague, statements))
+        statements = (each for glimpse in glimpses for each in _still_vouching(glimpse.found.statements))
+        left = newest_first(each for each in statements if not self.is_own(each))
         return Past(left[::-1], gap=next((glimpse.gap for glimpse in glimpses if glimpse.gap), None))
+
+
+def _may_vouch(statement: Known) -> bool:
+    # Another node may prove that an undecided statement is older than the theft of its key.
+    dating = statement.claim.dating
+    return statement.stands or (statement.may_stand and dating is not None and dating.is_open)
+
+
+def _still_vouching(statements: Sequence[Known]) -> list[Known]:
+    """As for readers, an author's provenance doesn't outlast their last plain statement about a file."""
+    left = list(filter(_may_vouch, statements))
+    if any(each.is_plain for each in left):
+        return left
+    gone = [each for each in statements if each.is_plain and each.withdrawn != "no"]
+    # A federation's readers don't see the withdrawal of a statement that they never trusted.
+    return [other for other in left if not any(is_vouched(each) or not is_vouched(other) for each in gone)]
 
 
 def _federation_in(standing: Standing | None) -> str | None:

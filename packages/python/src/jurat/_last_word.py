@@ -1,6 +1,7 @@
 """The rules that give a file its account. They read no clock and send no request."""
 
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
+from dataclasses import replace
 from typing import TypeVar
 
 from ._account import Account, Author, Logged, Retraction, Said
@@ -159,11 +160,14 @@ def _author_in(own: list[Known], of_colleagues: list[Known], links: Sequence[Lin
 
 
 def _doubtful_correction(own: list[Known], current: Said | None) -> Said | None:
-    stolen = _words_of(each for each in own if each.is_stolen and each.withdrawn == "no")
-    last = next((each for each in stolen if each.caption), None)
-    if last and current and (last.index < current.index or last.caption == current.caption):
+    stolen = newest_first(each for each in own if each.is_stolen and each.withdrawn == "no")
+    last = next((each for each in stolen if each.said.caption), None)
+    if not last or (current and (last.index < current.index or last.said.caption == current.caption)):
         return None
-    return last
+    # Its receipt may be the present council's, but only its own epoch says when its batch began.
+    if last.claim.dating and last.claim.dating.is_former:
+        return replace(last.said, dated_by=replace(last.said.dated_by, former_members=True))
+    return last.said
 
 
 def _first_logged(own: list[Known]) -> Logged | None:

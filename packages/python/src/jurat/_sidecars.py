@@ -13,7 +13,7 @@ from ._identity import public_key
 from ._manifest import MAX_MANIFEST_BYTES, parse_manifest
 from ._memory import Signed
 from ._receipt import MAX_RECEIPT_BYTES, read_receipt
-from ._statement import Attestation, parse_attestation
+from ._statement import Attestation, parse_attestation, withdrawal_subject
 from ._text import Failure
 
 # What follows a file's name in that of its manifest.
@@ -64,11 +64,11 @@ class Sidecars:
         own = (each.attestation for each in self.receipts() if each.attestation.attestor.key == public_key(vkey))
         return [each.payload for each in own if sha256 in dict(each.statement.subjects)]
 
-    def manifests_of(self, sha256: str, vkey: str) -> list[str]:
-        """The digests of a key's manifests that list a content."""
+    def manifests_of(self, sha256: str, vkey: str) -> list[tuple[str, str]]:
+        """The digests of a key's manifests that list a content, each with the subject of its statement's withdrawal."""
         own = (each for each in self.receipts() if each.manifest and each.attestation.attestor.key == public_key(vkey))
-        subjects = (each.attestation.statement.subjects[0][0] for each in own if sha256 in _digests_in(each))
-        return [subject for subject in subjects if subject]
+        listing = (each.attestation for each in own if sha256 in _digests_in(each))
+        return [(digest, withdrawal_subject(each)) for each in listing if (digest := each.statement.subjects[0][0])]
 
     def manifests(self) -> list[str]:
         return [self._path + suffix for suffix in self._suffixes if re.fullmatch(MANIFEST_SUFFIX, suffix)]

@@ -36,6 +36,8 @@ class Dating:
     """Whether it is undecided, and another node may prove more."""
     has_failed: bool = False
     """Whether it is undecided, and the node gave no receipt for it."""
+    is_former: bool = False
+    """Whether it is void by the times of an ended epoch."""
 
 
 class _Stamp(NamedTuple):
@@ -177,7 +179,8 @@ class Batches:
         if is_contradicted:
             return Dating("undecided", is_open=True)
         is_late = any(each._prove_late(index, since) for each in everywhere)
-        return _dating_of(standing, earliest, is_late=is_late, lacks_receipt=False)
+        dating = _dating_of(standing, earliest, is_late=is_late, lacks_receipt=False)
+        return replace(dating, is_former=is_ended and dating.status == "void")
 
     def _at_nodes(self, search: Search) -> "list[tuple[Batches, Search]]":
         """What each node has proven, beginning with the one that was searched."""
