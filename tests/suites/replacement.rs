@@ -80,7 +80,12 @@ impl Scene {
             let theirs = self.council.status(0).ok_or("no answer")?;
             let own = if status.code == Some(0) { status.json() } else { return Err(status.stderr) };
             let is = own["role"] == "member" && own["root"] == theirs["root"] && own["has_quorum"] == true;
-            if is && theirs["has_quorum"] == true { Ok(()) } else { Err(format!("{own}\n{theirs}")) }
+            let is_certified = own["certified_size"] == own["log_size"];
+            if is && is_certified && theirs["has_quorum"] == true {
+                Ok(())
+            } else {
+                Err(format!("{own}\n{theirs}"))
+            }
         });
     }
 

@@ -80,6 +80,18 @@ fn a_node_that_lags_gets_time_to_catch_up() {
 }
 
 #[test]
+fn a_writer_waits_for_a_checkpoint_from_after_a_change() {
+    let mut scene = Scene::new();
+    scene.attest("desk", "late").success();
+    scene.grow();
+    scene.attest("desk", "grown").success();
+
+    let lagging = Front::start(scene.http(FOUNDER), Conduct::Lagging(scene.http(COPY))).url;
+    fs::write(scene.at("new"), "new").unwrap();
+    scene.run("stranger", &format!("attest new --key desk.key --node {lagging}")).success();
+}
+
+#[test]
 fn lost_files_are_attested_again_only_after_the_loss_is_accepted() {
     let scene = Scene::new();
     fs::create_dir(scene.at("dist")).unwrap();

@@ -1,5 +1,5 @@
 //! A short wait for a fresh checkpoint. A council that has just started shows its old one until the members have cosigned it
-//! again, and a nightly job often starts with its machine.
+//! again, and a nightly job often starts with its machine. A newcomer is a member a moment before it has a new checkpoint.
 
 use std::{
     sync::{Arc, OnceLock},

@@ -112,9 +112,7 @@ impl Reader {
 
     /// Opens a node's log. If even the best node's checkpoint is too old, it gets a moment to show a fresh one.
     fn open(&self, view: &View, node: &Candidate) -> Result<NodeLog, Failure> {
-        let is_old = |log: &NodeLog| {
-            log.ends_with_undated_change() || (log.lookup.superseded.is_none() && log.check_age().is_err())
-        };
+        let is_old = |log: &NodeLog| log.check_age().is_err();
         let shown = self.open_as_shown(view, node)?;
         if node.rank > 0 || !is_old(&shown) {
             return Ok(shown);
