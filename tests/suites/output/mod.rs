@@ -136,9 +136,9 @@ fn attesting_a_withdrawn_statement_again_is_no_plain_success() {
     assert_eq!(["report.txt", "report.txt", "report.txt --type urn:review"].map(warns), [false; 3]);
 
     solo.run("withdraw report.txt --reason mistaken --key ana.key --node {node}").success();
-    let again = solo.attest("report.txt");
-    assert!(again.code == Some(1) && again.stderr.contains("stays withdrawn"), "{again:?}");
-    assert!(!warns("report.txt --type urn:review"));
+    for again in ["report.txt", "report.txt --type urn:review"].map(|arguments| solo.attest(arguments)) {
+        assert!(again.code == Some(1) && again.stderr.contains("stays withdrawn"), "{again:?}");
+    }
 }
 
 #[test]

@@ -86,6 +86,8 @@ pub(crate) fn outlives_its_disk_and_grows(solo: &Council) {
     for file in ["withheld", "erased", "withdrawn"] {
         attest(solo, 0, file);
     }
+    // A store may need longer to create its bucket than a withholding waits.
+    until_published(solo, "council/node-1");
     run(solo, "backup council/node-1 saved").success();
 
     attest(solo, 0, "erased-later");
