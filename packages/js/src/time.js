@@ -6,7 +6,7 @@ import { countMembers, faults, isMemberOf } from "./policy.js";
 /** @import { Policy, Witness } from "./policy.js" */
 
 /** The latest time that `jurat verify` writes as a date: the end of the year 9999, in the last of all time zones. */
-const LAST_DATE_MS = 253402207200000n;
+const LAST_DATE_MS = 253402207200999n;
 /** The program keeps proven times as milliseconds in 64 bits. */
 const MAX_SECONDS = 2n ** 64n / 1000n;
 /** Time by which a batch may be dated ahead of the clock of an honest member that votes for it. */

@@ -26,7 +26,7 @@ def format_seconds(seconds: int) -> str:
 
 def format_milliseconds(millis: int) -> str:
     seconds, fraction = divmod(millis, 1000)
-    return f"{millis} ms" if millis > LAST_DATE * 1000 else f"{format_seconds(seconds)[:-1]}.{fraction:03}Z"
+    return f"{millis} ms" if seconds > LAST_DATE else f"{format_seconds(seconds)[:-1]}.{fraction:03}Z"
 
 
 def is_before(time: str | None, other: str | None) -> bool:
