@@ -130,6 +130,21 @@ fn a_reader_follows_a_gate_that_was_forgotten_and_joined_again() {
 }
 
 #[test]
+fn a_gate_that_is_forgotten_while_it_is_read_spoils_no_reading() {
+    let council = Council::start();
+    gate(&council, 0, &["create", NAME]).success();
+    invite(&council, 0, &["node-2"]);
+    post(&council, 0, "last words");
+    let dir = path(&council.members()[1].dir);
+    let forget =
+        format!("{} gate forget {dir} '{NAME}' --yes && touch {dir}/forgotten", path(jurat_tests::binary()));
+    until_true("the post", || {
+        gate(&council, 1, &["read", "--exec", &forget]).success();
+        council.members()[1].dir.join("forgotten").exists()
+    });
+}
+
+#[test]
 fn what_can_not_be_done_is_said_with_its_reason() {
     let council = Council::start();
     gate(&council, 0, &["create", NAME]).success();

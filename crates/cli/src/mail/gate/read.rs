@@ -121,23 +121,38 @@ fn show_new(
     places: &mut BTreeMap<String, Progress>,
     output: Output,
 ) -> Result<usize, Failure> {
-    let gates = gates(&arguments.dir, named)?;
+    let listed = gates(&arguments.dir, named)?;
     // The numbers of a gate begin anew if the node forgets it, restarts and is invited again. The marks are then gone, too.
-    places.retain(|id, progress| gates.iter().any(|gate| gate.id == *id && gate.read >= progress.marked));
+    places.retain(|id, progress| listed.iter().any(|gate| gate.id == *id && gate.read >= progress.marked));
 
     let mut failures = 0;
-    for gate in &gates {
-        let aside = aside(&arguments.dir, &gate.id)?;
-        let is_first = !places.contains_key(&gate.id);
-        let after = if arguments.all || arguments.own { 0 } else { gate.read };
-        let progress =
-            places.entry(gate.id.clone()).or_insert_with(|| Progress { after, ..Progress::default() });
-        let mut reader = Reader { arguments, gate, aside, progress, output, failures: 0 };
-        reader.show_earlier(is_first)?;
-        reader.show_later()?;
-        failures += reader.failures;
+    for gate in &listed {
+        match show_gate(arguments, gate, places, output) {
+            // A gate that was forgotten during this look must not end the reading of the others.
+            Err(_) if gates(&arguments.dir, named)?.iter().all(|other| other.id != gate.id) => {
+                places.remove(&gate.id);
+            }
+            shown => failures += shown?,
+        }
     }
     Ok(failures)
+}
+
+/// Like [`show_new`], for one gate.
+fn show_gate(
+    arguments: &Arguments,
+    gate: &GateJson,
+    places: &mut BTreeMap<String, Progress>,
+    output: Output,
+) -> Result<usize, Failure> {
+    let aside = aside(&arguments.dir, &gate.id)?;
+    let is_first = !places.contains_key(&gate.id);
+    let after = if arguments.all || arguments.own { 0 } else { gate.read };
+    let progress = places.entry(gate.id.clone()).or_insert_with(|| Progress { after, ..Progress::default() });
+    let mut reader = Reader { arguments, gate, aside, progress, output, failures: 0 };
+    reader.show_earlier(is_first)?;
+    reader.show_later()?;
+    Ok(reader.failures)
 }
 
 /// One look at a gate.
