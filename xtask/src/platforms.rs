@@ -11,21 +11,9 @@ use crate::{
 };
 
 const HOST: &str = "x86_64-unknown-linux-gnu";
-/// Features that the build needs, and that are unstable in the older releases of Rust that conda-forge has for other targets.
-const STABLE_SINCE_THEN: &str = "ptr_as_ref_unchecked,if_let_guard,cfg_select,atomic_try_update,uint_bit_width,result_option_map_or_default,path_is_empty";
-const LINUX_ON_ARM: Platform = Platform { target: "aarch64-unknown-linux-gnu", conda_rust: "1.94.0" };
-/// Platforms whose linkers and system libraries Linux lacks.
-const TYPE_CHECKED: [Platform; 3] = [
-    Platform { target: "x86_64-apple-darwin", conda_rust: "1.94.0" },
-    Platform { target: "x86_64-pc-windows-msvc", conda_rust: "1.96.0" },
-    Platform { target: "aarch64-apple-darwin", conda_rust: "1.96.0" },
-];
-
-struct Platform {
-    target: &'static str,
-    /// The release of Rust that is taken from conda-forge for this target.
-    conda_rust: &'static str,
-}
+const LINUX_ON_ARM: &str = "aarch64-unknown-linux-gnu";
+/// Targets whose linkers and system libraries Linux lacks.
+const TYPE_CHECKED: [&str; 3] = ["x86_64-apple-darwin", "x86_64-pc-windows-msvc", "aarch64-apple-darwin"];
 
 pub(crate) fn platforms(arguments: &[String]) -> Result<Vec<Step>, String> {
     none(arguments)?;
@@ -34,21 +22,24 @@ pub(crate) fn platforms(arguments: &[String]) -> Result<Vec<Step>, String> {
     }
     let mut steps = install(&[ARM_GCC, QEMU]);
 
-    for platform in TYPE_CHECKED {
+    for target in TYPE_CHECKED {
         // Cargo skips the build script of a library that is configured. That of ring would need the platform's C headers.
-        let without_c = format!("--config target.{}.{}.rustc-link-lib=[]", platform.target, ring_library()?);
-        let check = platform
-            .cargo(&format!("check --package jurat --package jurat-gossip-net {without_c}"), &mut steps);
-        steps.push(Step::new(platform.target, check));
+        let without_c = format!("--config target.{target}.{}.rustc-link-lib=[]", ring_library()?);
+        let check = cargo_for(
+            target,
+            &format!("check --package jurat --package jurat-gossip-net {without_c}"),
+            &mut steps,
+        );
+        steps.push(Step::new(target, check));
     }
 
     steps.push(step("build", "cargo build --workspace --all-targets"));
     steps.push(emulated("a plain x86-64", "qemu-x86_64 -cpu qemu64", "debug/jurat"));
 
-    let build = LINUX_ON_ARM.cargo("build --package jurat", &mut steps);
+    let build = cargo_for(LINUX_ON_ARM, "build --package jurat", &mut steps);
     let build = build.env("CARGO_TARGET_AARCH64_UNKNOWN_LINUX_GNU_LINKER", "aarch64-linux-gnu-gcc");
-    steps.push(Step::new(LINUX_ON_ARM.target, build));
-    let program = format!("platforms/{}/debug/jurat", LINUX_ON_ARM.target);
+    steps.push(Step::new(LINUX_ON_ARM, build));
+    let program = format!("platforms/{LINUX_ON_ARM}/debug/jurat");
     steps.push(emulated("ARM", "qemu-aarch64 -cpu cortex-a72 -L /usr/aarch64-linux-gnu", &program));
     Ok(steps)
 }
@@ -67,36 +58,11 @@ pub(crate) fn windows() -> Vec<Step> {
     steps
 }
 
-impl Platform {
-    /// Returns a command of cargo for this target, and adds the step that installs its standard library: from conda-forge
-    /// where micromamba is present, or else by rustup.
-    fn cargo(&self, command: &str, steps: &mut Vec<Step>) -> CommandLine {
-        let Self { target, conda_rust } = self;
-        let folder = target_dir().join("platforms");
-        let cargo = CommandLine::new(&format!(
-            "cargo {command} --target {target} --ignore-rust-version --target-dir"
-        ))
-        .args(&[folder.display().to_string()]);
-        let name = format!("install {target}");
-        if !CommandLine::new("micromamba --version").succeeds() {
-            steps.push(step(&name, &format!("rustup target add {target}")));
-            return cargo;
-        }
-
-        let prefix = folder.join(format!("rust-{conda_rust}-{target}"));
-        let rustc = prefix.join("bin/rustc");
-        if !rustc.exists() {
-            let packages =
-                format!("rust={conda_rust} rust-std-{HOST}={conda_rust} rust-std-{target}={conda_rust}");
-            let create =
-                format!("micromamba create --yes --no-deps {packages} --channel conda-forge --prefix");
-            steps.push(Step::new(name, CommandLine::new(&create).args(&[prefix.display().to_string()])));
-        }
-        cargo
-            .env("RUSTC", rustc.display().to_string())
-            .env("RUSTC_BOOTSTRAP", "1")
-            .env("RUSTFLAGS", format!("-Zcrate-attr=feature({STABLE_SINCE_THEN})"))
-    }
+/// Returns a command of cargo for a target, and adds the step that installs its standard library.
+fn cargo_for(target: &str, command: &str, steps: &mut Vec<Step>) -> CommandLine {
+    steps.push(step(&format!("install {target}"), &format!("rustup target add {target}")));
+    let folder = target_dir().join("platforms").display().to_string();
+    CommandLine::new(&format!("cargo {command} --target {target} --target-dir")).args(&[folder])
 }
 
 /// Returns the name of ring's native library, which contains its version.
