@@ -38,8 +38,8 @@ pub struct Files {
     /// A directory for the receipts and manifests, or the path of the only receipt (`-o`). By default they lie beside the
     /// files.
     pub out: Option<PathBuf>,
-    /// Signs [changed](Warning::Changed) files, and settles the loss of [missing](Warning::Missing) ones (`--accept-changes`).
-    /// Otherwise a run over a folder fails for them, and signs no manifest of that folder.
+    /// Signs [changed](crate::Warning::Changed) files, and settles the loss of [missing](crate::Warning::Missing) ones
+    /// (`--accept-changes`). Otherwise a run over a folder fails for them, and signs no manifest of that folder.
     pub accepts_changes: bool,
     /// Refuses changes in files that are named one by one too, unless they are accepted (`--refuse-changed`).
     pub refuses_changes: bool,
