@@ -7,6 +7,7 @@ mod needs;
 mod obstacle;
 mod show;
 mod sign;
+mod signatures;
 mod submit;
 mod theft;
 mod words;

@@ -9,19 +9,17 @@ use std::{
 };
 
 use clap::Args;
-use data_encoding::HEXLOWER;
 use jurat_attest::{Signer, internal::check_receipt_place};
 use jurat_client::{
     Refusal,
-    registry_json::{AsOf, FederationShown, Query, Summary},
+    registry_json::{Query, Summary},
 };
 use jurat_crypto::{Digest, VerifyingKey};
 use jurat_member::CouncilHistory;
-use jurat_server::internal::KnownAdmins;
 use jurat_text::Command;
 use jurat_trust::{
-    Act, EnrolmentRequest, FederationId, KeyGroup, Operation, ProposalId, RegistryRules, RevocationTerms,
-    RulesVersion, SequenceDomain, SignedOperation,
+    Act, EnrolmentRequest, FederationId, Operation, ProposalId, RegistryRules, RevocationTerms, RulesVersion,
+    SequenceDomain, SignedOperation,
 };
 use serde::Serialize;
 
@@ -30,6 +28,7 @@ use super::{
     first_keys::{FirstKeys, warn_of_first_keys},
     needs::{Need, needs},
     obstacle::{self, UNCHECKED, last_sequence},
+    signatures::{known_federation, sign_by_default, sign_except},
     theft::{AddedKey, Theft},
 };
 use crate::{
@@ -40,10 +39,8 @@ use crate::{
     shared::{
         client::{Client, LoggedReceipt},
         context::Context,
-        files::directory_of,
         history::{fetch_history, read_history},
         keys::{key_names::hex, passphrase::PassphraseArguments, signer},
-        node_dir::NodeDir,
         output::Output,
         registry::{OpenRegistry, ask_node},
         target::Demand,
@@ -383,94 +380,6 @@ fn require_fourth_rules(rules: u8, what: &str) -> Result<(), Failure> {
 pub(crate) fn adoption_of(rules: u8) -> Command {
     let proposal = Command::new("jurat proposal create").option("--adopt-rules", rules, "VERSION");
     proposal.flag("--description upgrade --key NODE-DIRECTORY")
-}
-
-/// Signs with all of these keys.
-pub(super) fn sign(
-    file: &mut OperationFile,
-    keys: &[PathBuf],
-    passphrase: &PassphraseArguments,
-) -> Result<(), Failure> {
-    sign_except(file, keys, &[], passphrase)
-}
-
-fn sign_except(
-    file: &mut OperationFile,
-    keys: &[PathBuf],
-    bystanders: &[VerifyingKey],
-    passphrase: &PassphraseArguments,
-) -> Result<(), Failure> {
-    for path in keys {
-        let signer = signer::open(path, passphrase)?;
-        if !bystanders.contains(&signer.verifying_key()) {
-            file.sign(&signer)?;
-            note_new_admins(path, &file.operation().act);
-        }
-    }
-    Ok(())
-}
-
-/// Tells a node that signs for new admin keys that they are its operator's, and no thief's.
-fn note_new_admins(signer: &Path, act: &Act) {
-    let added = match act {
-        Act::ChangeKeys { group: KeyGroup::Admin, add, .. } => add.iter().map(hex).collect(),
-        Act::RotateKey(rotation) => vec![hex(&rotation.new)],
-        _ => return,
-    };
-    if let Some(node) = NodeDir::at(signer).or_else(|| NodeDir::at(directory_of(signer))) {
-        // If this fails, the node asks about the keys once they matter.
-        let _ = KnownAdmins::of(&node.config).add(&added);
-    }
-}
-
-/// Signs with those of the user's default keys that are needed: the registry refuses any other signature.
-fn sign_by_default(
-    context: &Context,
-    file: &mut OperationFile,
-    client: Option<&Client>,
-    passphrase: &PassphraseArguments,
-    output: Output,
-) -> Result<(), Failure> {
-    if let Some(failure) = &context.settings().failure {
-        return Err(failure.clone());
-    }
-    let keys = &context.settings().federation_keys;
-    if keys.is_empty() {
-        return Ok(());
-    }
-    let known = known_federation(file, client)?;
-    for path in keys {
-        let signer = signer::open(path, passphrase)?;
-        let public = HEXLOWER.encode(signer.verifying_key().as_bytes());
-        if needs(file, known.as_ref()).iter().any(|need| need.waits_for(&public)) {
-            file.sign(&signer)?;
-            note_new_admins(path, &file.operation().act);
-        }
-    }
-    if file.signed.signatures().is_empty() {
-        let why = if client.is_some() {
-            "none is a present key that the operation needs"
-        } else {
-            "only a node knows which are needed"
-        };
-        output.complain(&format!("no default key has signed, because {why}: name the keys with --key"));
-    }
-    Ok(())
-}
-
-/// Returns the federation that the user acts for, if there is a node that knows it.
-fn known_federation(
-    file: &OperationFile,
-    client: Option<&Client>,
-) -> Result<Option<FederationShown>, Failure> {
-    let federation = &file.operation().federation;
-    match client {
-        Some(client) if file.has_federation() => {
-            let known: AsOf<FederationShown> = ask_node(client, &Query::Federation(federation.clone()))?;
-            Ok(Some(known.answer))
-        }
-        _ => Ok(None),
-    }
 }
 
 /// Prints the content of a file, and the signatures that are still needed, as far as they are known.

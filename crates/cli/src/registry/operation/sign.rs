@@ -6,9 +6,10 @@ use clap::Args;
 use jurat_client::registry_json::{Query, Summary};
 
 use super::{
-    asking::{advise_on_other_files, show_written, sign},
+    asking::{advise_on_other_files, show_written},
     file::OperationFile,
     obstacle::{beyond_renewal, last_sequence},
+    signatures::sign,
 };
 use crate::{
     Failure,

@@ -6,8 +6,9 @@ use clap::Args;
 use jurat_trust::Act;
 
 use super::{
-    asking::{Origin, sign, submit},
+    asking::{Origin, submit},
     file::OperationFile,
+    signatures::sign,
 };
 use crate::{
     Failure,
