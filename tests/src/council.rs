@@ -10,7 +10,8 @@ use std::{
     thread,
 };
 
-use jurat::{core::Genesis, key_file};
+use jurat_client::key_file;
+use jurat_council::Genesis;
 use jurat_crypto::{KeyName, NetworkId, SecretKey, Seed};
 use jurat_log::Policy;
 use rustix::process::Pid;

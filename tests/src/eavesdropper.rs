@@ -7,11 +7,9 @@ use std::{
     time::Duration,
 };
 
-use jurat::{
-    codec,
-    core::{BulletinMessage, Frame},
-};
+use jurat_exchange::BulletinMessage;
 use jurat_gossip::SpreadMessage;
+use jurat_member::Frame;
 
 use crate::{
     Council,
@@ -43,7 +41,7 @@ impl Eavesdropper {
         });
         let own = Self { link, heard };
         let (link, clock) =
-            (own.link.clone(), || codec::encode(&Frame::Clock(u64::from(unix_seconds()) * 1000)));
+            (own.link.clone(), || jurat_codec::encode(&Frame::Clock(u64::from(unix_seconds()) * 1000)));
         thread::spawn(move || {
             while link.lock().unwrap_or_else(PoisonError::into_inner).send_frame(&clock()).is_ok() {
                 thread::sleep(STILL_THERE);
@@ -55,7 +53,7 @@ impl Eavesdropper {
 
     /// Sends a message about bulletins.
     pub fn say(&self, message: &BulletinMessage) {
-        self.send(&codec::encode(&Frame::Bulletins(message.clone())));
+        self.send(&jurat_codec::encode(&Frame::Bulletins(message.clone())));
     }
 
     /// Sends a frame as it is.
@@ -70,7 +68,7 @@ impl Eavesdropper {
 
     /// Returns all received messages about bulletins.
     pub fn bulletins(&self) -> Vec<BulletinMessage> {
-        let frames = self.heard().into_iter().map(|frame| codec::decode(&frame).expect("a frame"));
+        let frames = self.heard().into_iter().map(|frame| jurat_codec::decode(&frame).expect("a frame"));
         frames
             .filter_map(|frame| if let Frame::Bulletins(message) = frame { Some(message) } else { None })
             .collect()

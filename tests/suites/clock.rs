@@ -8,16 +8,14 @@ use std::{
     time::SystemTime,
 };
 
-use jurat::{
-    codec,
-    core::{
-        CheckedEntry, ClockTrouble, Core, EntryBytes, Event, Frame, Genesis, Halt, Keys, Limits, Member,
-        MemberName, Sealed, check_entries,
-    },
-    runtime::StoredLedger,
-};
+use jurat_codec::EntryBytes;
+use jurat_council::{Genesis, Member, MemberName};
 use jurat_crypto::{NetworkId, Seed};
+use jurat_engine::StoredLedger;
 use jurat_log::{Cosignature, Entry, Note, NoteSignature, Origin};
+use jurat_member::{
+    CheckedEntry, ClockTrouble, Core, Event, Frame, Halt, Keys, Limits, Sealed, check_entries,
+};
 use jurat_pbft::{BatchTime, Now, Recipient, ReplicaId};
 use jurat_store::{DataDir, LogStore, MemFs};
 use jurat_tests::{
@@ -441,7 +439,7 @@ fn a_node_whose_clock_is_off_stops_with_one_line() {
     let tell = |member: usize| {
         let stream = std::net::TcpStream::connect(council.members()[0].peer).unwrap();
         let mut link = Initiator::new(council.seed(member), network).dial(stream).unwrap();
-        link.send_frame(&codec::encode(&Frame::Clock(later))).unwrap();
+        link.send_frame(&jurat_codec::encode(&Frame::Clock(later))).unwrap();
         link
     };
     // A single member may be wrong about the time.

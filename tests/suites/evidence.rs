@@ -7,11 +7,9 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use jurat::{
-    codec,
-    core::{Frame, Genesis},
-};
+use jurat_council::Genesis;
 use jurat_crypto::{Digest, KeyUse};
+use jurat_member::Frame;
 use jurat_pbft::{
     BatchDigest, Checkpoint, Council as Voters, Evidence, Message, Phase, ReplicaId, Sequence, Signed,
     StateDigest, Statement, View, Vote,
@@ -65,7 +63,7 @@ impl<'c> Liar<'c> {
         let liar = Initiator::new(self.council.seed(LIAR), self.voters.network());
         let mut link = liar.dial(stream).unwrap();
         for message in messages {
-            link.send_frame(&codec::encode(&Frame::Consensus(message))).unwrap();
+            link.send_frame(&jurat_codec::encode(&Frame::Consensus(message))).unwrap();
         }
         until_true("evidence to be found", || self.metric("evidence_total") == 1);
     }

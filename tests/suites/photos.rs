@@ -18,7 +18,7 @@ use std::{
 };
 
 use jurat_attest::{Attester, Claim, Council, Failure, Photo, Signer, Warning};
-use jurat_photo::{Area, internal::Drawing};
+use jurat_photo::{Area, Drawing};
 use jurat_tests::{Finished, Http, Node, Ports, binary, command, finish, path, until_stored, until_true};
 use serde_json::Value;
 use tempfile::TempDir;

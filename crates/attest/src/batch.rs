@@ -14,7 +14,7 @@ mod selection;
 
 use std::path::{Path, PathBuf};
 
-use jurat_client::internal::demand_descriptors;
+use jurat_client::demand_descriptors;
 use jurat_log::Attestation;
 
 pub use self::{pause::Pause, receipts::Saved, selection::Files};

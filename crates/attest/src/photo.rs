@@ -8,11 +8,9 @@ use std::{
     sync::{Mutex, RwLock},
 };
 
-use jurat_client::internal::{escape, origin_of};
-use jurat_photo::{
-    Error, Format, Hash, MAX_FILE_BYTES, MAX_PIXELS, Picture,
-    internal::{held_pixels, inner_picture},
-};
+use jurat_api::url::escape;
+use jurat_client::origin_of;
+use jurat_photo::{Error, Format, Hash, MAX_FILE_BYTES, MAX_PIXELS, Picture, held_pixels, inner_picture};
 use jurat_verify::internal::{MAX_RENDITIONS, PhotoStatement, read_picture, statement::Nature};
 use serde::Serialize;
 
@@ -280,7 +278,7 @@ pub(crate) fn hashes_of(path: &Path) -> Option<Vec<Hash>> {
     static ONE_AT_A_TIME: Mutex<()> = Mutex::new(());
     format_of(path)?;
     let _turn = ONE_AT_A_TIME.lock();
-    Some(jurat_photo::internal::turned_hashes(&decode_in_turn(&read_picture(path).ok()?).ok()?))
+    Some(jurat_photo::turned_hashes(&decode_in_turn(&read_picture(path).ok()?).ok()?))
 }
 
 /// Returns the format of a file, if it is a picture. One that can't be read has none.

@@ -26,7 +26,7 @@ use std::{
 };
 
 use jurat_crypto::{Digest, Vkey};
-use jurat_log::{Attestation, Origin, Subject, internal::withdrawal_subject, validate_attestation};
+use jurat_log::{Attestation, Origin, Subject, validate_attestation, withdrawal_subject};
 use jurat_verify::{
     Source,
     internal::{Claims, EntryList, Lookup, Need, Shortfall, Status, statement::Nature, withheld_warning},

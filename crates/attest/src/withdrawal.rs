@@ -10,10 +10,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use jurat_log::{
-    Attestation, Subject,
-    internal::{WITHDRAWAL_TYPE, withdrawal_subject},
-};
+use jurat_log::{Attestation, Subject, WITHDRAWAL_TYPE, withdrawal_subject};
 use jurat_verify::internal::Need;
 use serde_json::json;
 

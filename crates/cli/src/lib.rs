@@ -129,7 +129,7 @@ pub fn main() -> ExitCode {
     };
     #[cfg(unix)]
     let _handover = shared::handover::Handover::begin(&matches);
-    jurat_client::internal::survive_file_size_limit();
+    jurat_client::survive_file_size_limit();
     jurat_verify::internal::waits::observe(files::attest::interruption::tell_wait);
     let context = &context;
     let output = Output::new(arguments.json);
@@ -252,7 +252,7 @@ fn with_printable_words(mut error: clap::Error) -> clap::Error {
 /// convention. A key that was typed in a wrong place is not repeated.
 fn explain(error: &clap::Error) -> ExitCode {
     let text = error.render().to_string();
-    let shown = jurat_client::internal::without_passwords(&secrets::without_secrets(&text));
+    let shown = jurat_client::without_passwords(&secrets::without_secrets(&text));
     let shown = names::printable_lines(&shown);
     if error.use_stderr() {
         let _ = if *shown == *text { error.print() } else { io::stderr().write_all(shown.as_bytes()) };
@@ -267,13 +267,13 @@ fn explain(error: &clap::Error) -> ExitCode {
 
 /// Creates the runtime for commands that talk to nodes.
 fn runtime() -> Result<tokio::runtime::Runtime, Failure> {
-    jurat_client::internal::runtime().map_err(Failure::unreachable)
+    jurat_client::runtime().map_err(Failure::unreachable)
 }
 
 /// Returns all commands, for tests that read their help.
 #[must_use]
 pub fn command() -> clap::Command {
-    let command = Arguments::command().version(jurat_server::version());
+    let command = Arguments::command().version(jurat_engine::version());
     let command = network::with_proxy_flag(confirmation::with_flag(command, ""), "");
     program::help::group(program::help::sort_flags(command))
 }

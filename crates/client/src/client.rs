@@ -14,13 +14,14 @@ use jurat_log::Attestation;
 use tokio::time::{Instant, timeout};
 
 use crate::{
-    internal::{Line, Next, Role, SendError, Servers, without_passwords},
+    Line, Next, Role, SendError, Servers,
     outgoing::{
         Outgoing, OutgoingConfig,
         failover::{Kind, asked_delay},
         impostor::{is_foreign_content, is_web_page},
         progress::Progress,
     },
+    without_passwords,
 };
 
 pub use error::{ClientError, Problem};

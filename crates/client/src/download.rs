@@ -18,15 +18,14 @@ use hyper::{
     header,
 };
 use jurat_gossip::GetFailure;
-use jurat_log::{TileCoord, TileKind, internal::redacted_path};
+use jurat_log::{TileCoord, TileKind, redacted_path};
 use tokio::{
     sync::Semaphore,
     time::{Instant, timeout, timeout_at},
 };
 
 use crate::{
-    Answer, Refusal, Reply,
-    internal::{Line, Next, Servers, base_url, is_url, without_passwords},
+    Answer, Line, Next, Refusal, Reply, Servers, base_url, is_url,
     outgoing::{
         Outgoing,
         failover::{Kind, asked_delay, retry_after},
@@ -34,6 +33,7 @@ use crate::{
         progress::Progress,
         root_cause,
     },
+    without_passwords,
 };
 
 /// Minimum speed of a source. It has to send this many bytes for each second of the timeout.

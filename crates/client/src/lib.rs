@@ -18,26 +18,19 @@ pub use client::{
     Answer, Client, ClientError, Lines, LoggedReceipt, Problem, ReceiptChecker, Refusal, Reply,
 };
 pub use jurat_api::{bulletin_json, message_json, registry_json, stamp_json, time};
-
-/// Items for the other crates of the workspace. They may change in any release.
-#[doc(hidden)]
-pub mod internal {
-    pub use crate::outgoing::{
-        confined::{NotFetched, origin_of},
-        failover::{Next, Role, Servers, retry_after},
-        known_nodes::{KnownNodes, LONG_WAIT, Notice},
-        password::{
-            allow_insecure_http, check_password, is_insecure_http_allowed, is_insecure_url, without_passwords,
-        },
-        proxy::{Proxy, is_loopback_url},
-        redirect::SendError,
-        reticulum::{Line, base_url, check_private_url, http_url, is_private_url, is_url},
-        silence::Lapse,
-    };
-    pub use crate::resources::{
-        concurrency, demand_descriptors, lacks_descriptors, local_runtime, runtime, survive_file_size_limit,
-        unblock,
-    };
-    pub use jurat_api::url::escape;
-    pub use jurat_link::internal::{check_private, check_reachable, keep_private};
-}
+pub use outgoing::{
+    confined::{NotFetched, origin_of},
+    failover::{Next, Role, Servers, retry_after},
+    known_nodes::{KnownNodes, LONG_WAIT, Notice},
+    password::{
+        allow_insecure_http, check_password, is_insecure_http_allowed, is_insecure_url, without_passwords,
+    },
+    proxy::{Proxy, is_loopback_url},
+    redirect::SendError,
+    reticulum::{Line, base_url, check_private_url, http_url, is_private_url, is_url},
+    silence::Lapse,
+};
+pub use resources::{
+    concurrency, demand_descriptors, lacks_descriptors, local_runtime, runtime, survive_file_size_limit,
+    unblock,
+};

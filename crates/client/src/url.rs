@@ -46,7 +46,7 @@ fn check_onion_host(address: &str, host: &str) -> Result<(), String> {
 /// Returns true if a host is an onion service's name with a mistyped or missing character.
 #[must_use]
 pub fn is_mistyped_onion(host: &str) -> bool {
-    jurat_link::internal::is_mistyped_onion(host)
+    jurat_link::is_mistyped_onion(host)
 }
 
 #[cfg(test)]

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use jurat_crypto::VerifyingKey;
 use jurat_pbft::{Epoch, Evidence, Sequence};
-use jurat_trust::{Act, CheckedOperation, internal::Roster};
+use jurat_trust::{Act, CheckedOperation, Roster};
 
 use super::CouncilHistory;
 

@@ -8,7 +8,7 @@ use jurat_bulletin::{Rules, WorkRules};
 use jurat_crypto::{Digest, KeyName, KeyUse, NetworkId, Seed, SignatureType, VerifyingKey, Vkey};
 use jurat_log::{CouncilMember, Origin, Policy, PolicyError, PolicyWord};
 use jurat_pbft::{Council, CouncilError, Epoch, MAX_MEMBERS, ReplicaId, quorum};
-use jurat_trust::{FederationId, Registry, RegistryRules, RulesVersion, internal::WriterPolicy};
+use jurat_trust::{FederationId, Registry, RegistryRules, RulesVersion, WriterPolicy};
 use serde::{Deserialize, Serialize};
 
 pub use work::{WorkError, WorkJson};

@@ -9,13 +9,15 @@ mod epoch_policy;
 mod founder;
 mod genesis;
 mod history;
-mod layout;
+pub mod layout;
 mod newcomer;
 mod recorder;
 mod refusal;
 
 pub use accusation::judge_evidence;
+pub use change::rejoin::{MAX_REJOINS, Rejoin, voting_key};
 pub use change::{ChangeRefusal, CouncilChange, MembershipChange};
+pub use epoch_policy::policy_for_epoch;
 pub use founder::{Founder, FounderError};
 pub use genesis::{Genesis, GenesisError, Member, MemberName, MemberNameError, WorkError, WorkJson};
 pub use history::{
@@ -24,19 +26,6 @@ pub use history::{
 pub use jurat_trust::RulesVersion;
 pub use layout::LayoutError;
 pub use newcomer::{AddressError, HttpUrl, Newcomer, NewcomerError, PeerAddress};
+pub use recorder::{Earlier, Recorder, standing_in, standing_subject};
 pub use refusal::{OrderRefusal, judge_attestation, judge_attestor};
-
-/// Items for the other crates of this workspace. They may change in any version.
-#[doc(hidden)]
-pub mod internal {
-    pub use crate::{
-        change::rejoin::{MAX_REJOINS, Rejoin, voting_key},
-        epoch_policy::policy_for_epoch,
-        recorder::{Earlier, Recorder, standing_in, standing_subject},
-        refusal::{judge_by_key, judge_subjects},
-    };
-
-    pub mod layout {
-        pub use crate::layout::{Read, Reader, push_block, push_text};
-    }
-}
+pub use refusal::{judge_by_key, judge_subjects};

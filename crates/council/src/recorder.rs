@@ -3,11 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use jurat_crypto::Digest;
-use jurat_log::internal::StandingEntry;
-use jurat_trust::{
-    Operation, Registry, RulesVersion,
-    internal::{Occasion, Roster, Standing, Topic},
-};
+use jurat_log::StandingEntry;
+use jurat_trust::{Occasion, Operation, Registry, Roster, RulesVersion, Standing, Topic};
 
 /// Finds the last record about a topic in the log, before those of the [`Recorder`].
 pub type Earlier<'a> = &'a dyn Fn(&Topic) -> Option<Standing>;

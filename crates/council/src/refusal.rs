@@ -1,7 +1,7 @@
 //! Refusals of entries at execution.
 
 use jurat_crypto::VerifyingKey;
-use jurat_log::{JsonError, JsonProblem, SearchTerm, StatementError, internal::StandingEntry};
+use jurat_log::{JsonError, JsonProblem, SearchTerm, StandingEntry, StatementError};
 use jurat_trust::{KeyBytes, KeyStanding, OrderedTime, Registry, Rejection, RulesVersion};
 
 /// Reasons for which an ordered entry has no effect.
@@ -27,8 +27,7 @@ pub enum OrderRefusal {
 }
 
 fn fingerprint_of(key: &KeyBytes) -> String {
-    VerifyingKey::from_bytes(key.0)
-        .map_or_else(|_| key.to_string(), |key| jurat_log::internal::fingerprint(&key))
+    VerifyingKey::from_bytes(key.0).map_or_else(|_| key.to_string(), |key| jurat_log::fingerprint(&key))
 }
 
 /// Checks whether attestations by this key take effect at the registry's current time.

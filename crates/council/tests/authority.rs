@@ -7,7 +7,7 @@ use jurat_council::{
     judge_attestation, judge_attestor,
 };
 use jurat_crypto::{Digest, KeyName, KeyUse, SigningKey, VerifyingKey};
-use jurat_log::{JsonError, JsonProblem, SearchTerm, UnixMillis, internal::StandingEntry};
+use jurat_log::{JsonError, JsonProblem, SearchTerm, StandingEntry, UnixMillis};
 use jurat_pbft::{Epoch, ReplicaId};
 use jurat_trust::{
     Act, Action, Description, Draft, FederationId, KeySet, Name, NewMember, NewTeam, Operation, OrderedTime,
@@ -275,7 +275,7 @@ fn an_attestation_needs_a_key_in_use_and_subjects_that_can_be_found() {
 
     let takes = |rules, subject| {
         let terms = [SearchTerm::Subject(Digest::of(b"a file")), SearchTerm::Subject(subject)];
-        jurat_council::internal::judge_subjects(&founded_under(rules, 4).1, &terms).is_ok()
+        jurat_council::judge_subjects(&founded_under(rules, 4).1, &terms).is_ok()
     };
     let reserved = StandingEntry::subject_of(b"a topic");
     assert!(takes(RulesVersion::FOURTH, reserved) && takes(RulesVersion::FIFTH, Digest::of(b"another file")));

@@ -274,7 +274,7 @@ fn rejoin(history: &CouncilHistory, signer: u8, nonce: u64) -> CouncilChange {
 #[test]
 fn a_member_rejoins_a_limited_number_of_times_and_no_policy_changes() {
     let mut history = founded();
-    for number in 1..=jurat_council::internal::MAX_REJOINS as u64 {
+    for number in 1..=jurat_council::MAX_REJOINS as u64 {
         let request = rejoin(&history, 4, number);
         history.push(step(&history, request.clone(), number, number)).expect("a valid step");
         assert!(matches!(request.follow(&history), Err(ChangeRefusal::OtherEpoch { .. })));

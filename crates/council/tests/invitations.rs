@@ -2,8 +2,7 @@
 
 #![expect(clippy::expect_used, reason = "a test fails by panicking")]
 
-use jurat_council::internal::policy_for_epoch;
-use jurat_council::{ChangeRefusal, CouncilChange, CouncilHistory, EpochStep};
+use jurat_council::{ChangeRefusal, CouncilChange, CouncilHistory, EpochStep, policy_for_epoch};
 use jurat_log::{Policy, TreeSize, UnixMillis};
 use jurat_pbft::ReplicaId;
 

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use jurat_council::{
     CouncilChange, CouncilHistory, EpochStep, Founder, FounderError, Genesis, GenesisError, HistoryError,
     LayoutError, MAX_HISTORY_BYTES, Member, MemberName, Newcomer, NewcomerError, RulesVersion,
-    internal::policy_for_epoch, judge_evidence,
+    judge_evidence, policy_for_epoch,
 };
 use jurat_crypto::{Digest, KeyUse};
 use jurat_log::{Origin, Policy, UnixMillis, UnixSeconds};

@@ -29,6 +29,7 @@ mod seed;
 mod time;
 mod vkey;
 
+pub use batch::self_test::{test_vector_arithmetic, turn_off_vector_arithmetic};
 pub use batch::{SignatureBatch, verify_together};
 pub use digest::{Digest, ParseDigestError};
 pub use domain::{Domain, NetworkId};
@@ -58,9 +59,3 @@ pub use secret_marks::{SECRET_MARKS, is_secret};
 pub use seed::{KeyUse, Seed};
 pub use time::UnixMillis;
 pub use vkey::{KeyId, KeyName, KeyNameError, SignatureType, Vkey, VkeyError};
-
-/// Items for the other crates of this workspace. They may change in any version.
-#[doc(hidden)]
-pub mod internal {
-    pub use crate::batch::self_test::{test_vector_arithmetic, turn_off_vector_arithmetic};
-}

@@ -2,10 +2,10 @@
 
 use std::sync::Arc;
 
+use jurat_codec::EntryBytes;
+use jurat_council::{CouncilHistory, OrderRefusal};
 use jurat_crypto::NetworkId;
-use jurat_member::{
-    CheckedEntry, CouncilHistory, EntryBytes, EntryRefusal, OrderRefusal, check_entries_with,
-};
+use jurat_member::{CheckedEntry, EntryRefusal, check_entries_with};
 use jurat_store::LogReader;
 use jurat_trust::{OrderedTime, Registry};
 use tokio::sync::watch;

@@ -2,9 +2,9 @@
 
 use std::cell::RefCell;
 
+use jurat_codec::EntryBytes;
 use jurat_crypto::KeyCache;
 use jurat_log::{Attestation, EnvelopeError};
-use jurat_member::EntryBytes;
 
 thread_local! {
     static KEYS: RefCell<KeyCache> = const { RefCell::new(KeyCache::new()) };

@@ -27,7 +27,8 @@ use std::{
     time::{Duration, Instant},
 };
 
-use jurat_member::{CheckedEntry, EntryBytes, Event};
+use jurat_codec::EntryBytes;
+use jurat_member::{CheckedEntry, Event};
 use jurat_pbft::ReplicaId;
 use tokio::{
     sync::{mpsc, oneshot},

@@ -1,7 +1,8 @@
 //! Private commitments of this node: submitting them, and finding them in the log.
 
+use jurat_exchange::{LedgerError, Stretch};
 use jurat_log::{Entry, LeafIndex, PrivateCommitment, UnixMillis};
-use jurat_member::{CheckedEntry, LedgerError, Stretch};
+use jurat_member::CheckedEntry;
 use jurat_store::{LogReader, MAX_ENTRIES_READ};
 use tokio::sync::mpsc;
 
@@ -70,9 +71,10 @@ impl Commitments {
 mod tests {
     use std::{path::Path, sync::Arc};
 
+    use jurat_council::{Genesis, Member, MemberName};
     use jurat_crypto::{Digest, Seed};
     use jurat_log::Origin;
-    use jurat_member::{Core, Event, Genesis, Keys, Limits, Member, MemberName};
+    use jurat_member::{Core, Event, Keys, Limits};
     use jurat_pbft::{BatchTime, Now};
     use jurat_store::{DataDir, LogStore, MemFs};
 

@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 
 use jurat_crypto::Digest;
-use jurat_member::internal::Denial;
+use jurat_member::Denial;
 use tokio::time::Instant;
 
 /// Number of the latest reasons that are certain to be remembered.

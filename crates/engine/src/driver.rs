@@ -10,12 +10,10 @@ use std::{
     time::{Duration, Instant},
 };
 
+use jurat_council::{CouncilHistory, MemberName};
 use jurat_crypto::Digest;
 use jurat_log::{TreeSize, UnixMillis};
-use jurat_member::{
-    Core, CouncilHistory, Effects, Event, Halt, MemberName, Sealed, Standing,
-    internal::{Absence, OtherHistory},
-};
+use jurat_member::{Absence, Core, Effects, Event, Halt, OtherHistory, Sealed, Standing};
 use jurat_pbft::{Evidence, Now, Sequence};
 use jurat_store::LogHead;
 use tokio::sync::{mpsc, oneshot, watch};
@@ -52,7 +50,7 @@ pub(crate) enum Request {
     /// Submit entries that have passed the lobby.
     Enter(Vec<jurat_member::CheckedEntry>, Reservation),
     /// Tell whether the core [keeps](Core::keeps) all these entries, which were submitted before.
-    Confirm(Vec<jurat_member::EntryBytes>, oneshot::Sender<bool>),
+    Confirm(Vec<jurat_codec::EntryBytes>, oneshot::Sender<bool>),
     /// Date the log's tree once more.
     Date(DateRequest),
     /// Void the invitations that were signed up to this time.

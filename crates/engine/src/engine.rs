@@ -2,9 +2,10 @@
 
 use std::{collections::BTreeMap, io, pin::Pin, sync::Arc, thread::JoinHandle, time::Instant};
 
+use jurat_council::{CouncilHistory, MemberName, PeerAddress};
 use jurat_crypto::{KeyUse, Seed};
 use jurat_link::Dialer;
-use jurat_member::{Core, CouncilHistory, MemberName, PeerAddress};
+use jurat_member::Core;
 use jurat_store::{DataDir, Journal};
 use tokio::{
     net::TcpListener,
@@ -199,7 +200,7 @@ impl Engine {
 
 /// Tests the curve arithmetic in vector lanes before it sees an entry, and logs the arithmetic in use.
 fn test_arithmetic() {
-    match jurat_crypto::internal::test_vector_arithmetic(rand::rng()) {
+    match jurat_crypto::test_vector_arithmetic(rand::rng()) {
         Some(true) => info!("vector arithmetic passed its self-test"),
         Some(false) => {
             error!("vector arithmetic failed its self-test and is off: please report this processor");

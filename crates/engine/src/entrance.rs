@@ -10,11 +10,8 @@ use std::{
 };
 
 use jurat_crypto::Digest;
-use jurat_member::{
-    Core, Event, Frame,
-    internal::{Denial, Door},
-};
-use jurat_store::{DataDir, internal::Patience};
+use jurat_member::{Core, Denial, Door, Event, Frame};
+use jurat_store::{DataDir, Patience};
 use tokio::time::Instant;
 use tracing::{info, warn};
 

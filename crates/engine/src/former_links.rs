@@ -3,8 +3,9 @@
 //! That key stays an admin key of its federation until somebody retires it, and a theft is the usual reason to replace a
 //! node. This is admission and not a rule of the registry, so an entry that another member has accepted is still executed.
 
+use jurat_council::{CouncilHistory, OrderRefusal, Seat};
 use jurat_log::{Entry, LeafIndex};
-use jurat_member::{CheckedEntry, CouncilHistory, OrderRefusal, Seat};
+use jurat_member::CheckedEntry;
 use jurat_store::LogReader;
 use jurat_trust::{KeyBytes, KeyRole, KeyStanding, OrderedTime, Registry, Rejection, SignedOperation};
 

@@ -6,9 +6,10 @@ use std::{
     time::Duration,
 };
 
+use jurat_council::{CouncilHistory, OrderRefusal};
 use jurat_crypto::Digest;
 use jurat_log::{TreeSize, UnixMillis};
-use jurat_member::{CouncilHistory, OrderRefusal, internal::OtherHistory};
+use jurat_member::OtherHistory;
 use jurat_pbft::Now;
 use jurat_store::LogReader;
 use tokio::sync::{mpsc, oneshot, watch};

@@ -8,17 +8,13 @@ use std::{
     },
 };
 
+use jurat_codec::EntryBytes;
 use jurat_crypto::Digest;
+use jurat_exchange::LedgerError;
 use jurat_log::{InclusionProof, LeafIndex, SearchTerm, SubjectRoot, TreeSize, UnixMillis};
-use jurat_member::{
-    Appended, CheckedEntry, Core, EntryBytes, Ledger, LedgerError, StateToStore,
-    internal::MAX_DERIVED_ENTRIES,
-};
+use jurat_member::{Appended, CheckedEntry, Core, Ledger, MAX_DERIVED_ENTRIES, StateToStore};
 use jurat_store::{Batch, FlushPlan, LogEntry, LogError, LogReader, LogStore};
-use jurat_trust::{
-    KeyBytes,
-    internal::{Notice, Revision},
-};
+use jurat_trust::{KeyBytes, Notice, Revision};
 
 use crate::replication::Replication;
 

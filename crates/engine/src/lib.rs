@@ -42,39 +42,28 @@ mod waiters;
 
 pub use attestors::entry_of_envelope;
 pub use checker::CheckerStats;
+pub use checker::{Batcher, Demand};
 pub use clock::{Clock, unix_millis};
+pub use clock_jumps::ClockJump;
 pub use commitments::Commitments;
+pub use disk_space::DiskSpace;
 pub use driver::Stopped;
 pub use engine::{Engine, Setup};
+pub use entrance::Entrance;
 pub use evidence::EvidenceStats;
 pub use handle::{Handle, Stopping};
+pub use histograms::{register_histograms, seconds_histogram};
 pub use journal_writer::{Job, JournalStats, Released, write_jobs};
-pub use jurat_api::{
-    log_json::ReceiptAnswer,
-    status_json::{FollowingStatus, MemberStatus, ProtocolStatus, PublishingStatus, SourceShown, Status},
-};
 pub use ledger::StoredLedger;
 pub use link::{BulletinSink, Known, LinkCounters, Peer, Peers};
 pub use proven_entry::ProvenEntry;
 pub use receipts::{Cosigners, NoReceipt, Receipts, verified};
+pub use recovery::recover_with;
 pub use recovery::{recover, tell_torn_tail};
 #[doc(hidden)]
 pub use registry_view::RegistryCopy;
 pub use registry_view::{RegistryView, Seen};
+pub use replication::{Replication, ReplicationMode, Unreplicated};
 pub use status::{Detail, OTHER_NETWORK_ADVICE};
 pub use submission::{Outcome, SubmitError, Timeouts};
 pub use version::{name_build, version};
-
-/// Items for the other crates of this workspace. They may change in any version.
-#[doc(hidden)]
-pub mod internal {
-    pub use crate::{
-        checker::{Batcher, Demand},
-        clock_jumps::ClockJump,
-        disk_space::DiskSpace,
-        entrance::Entrance,
-        histograms::{register_histograms, seconds_histogram},
-        recovery::recover_with,
-        replication::{Replication, ReplicationMode, Unreplicated},
-    };
-}

@@ -9,7 +9,7 @@ use std::{
     time::Duration,
 };
 
-use jurat_member::internal::Load;
+use jurat_member::Load;
 use tokio::{
     sync::{Notify, Semaphore, SemaphorePermit},
     time::{Instant, timeout_at},

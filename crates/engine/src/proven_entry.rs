@@ -5,8 +5,8 @@ use std::{fmt::Write as _, sync::Arc};
 use jurat_api::log_json::ReceiptAnswer;
 use jurat_crypto::Digest;
 use jurat_log::{
-    AttestationView, Entry, EntryError, InclusionProof, LeafIndex, Receipt, TreeSize,
-    internal::{Erasure, Redaction, StandingEntry},
+    AttestationView, Entry, EntryError, Erasure, InclusionProof, LeafIndex, Receipt, Redaction,
+    StandingEntry, TreeSize,
 };
 use serde_json::json;
 

@@ -6,9 +6,9 @@ use std::sync::{
 };
 
 use jurat_api::{log_json::ReceiptAnswer, time::rfc3339};
+use jurat_council::CouncilHistory;
 use jurat_crypto::Digest;
 use jurat_log::{BatchStamp, Checkpoint, LeafIndex, Note, Policy, Receipt, TreeSize, UnixMillis};
-use jurat_member::CouncilHistory;
 use jurat_store::{LogError, LogReader};
 use tokio::sync::watch;
 

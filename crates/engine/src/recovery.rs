@@ -1,7 +1,8 @@
 //! Restoring a member from its log and its journal.
 
+use jurat_council::Genesis;
 use jurat_crypto::{Digest, Seed};
-use jurat_member::{Core, Genesis, Keys, Limits, Record, RecoverError, State, internal::Start};
+use jurat_member::{Core, Keys, Limits, Record, RecoverError, Start, State};
 use jurat_store::Recovered;
 use tracing::{info, warn};
 

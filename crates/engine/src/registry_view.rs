@@ -9,11 +9,12 @@
 
 use std::sync::{Arc, Mutex, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
+use jurat_council::CouncilHistory;
 use jurat_crypto::Digest;
 use jurat_log::TreeSize;
-use jurat_member::{Core, CouncilHistory, Ledger, RegistryStep};
+use jurat_member::{Core, Ledger, RegistryStep};
 use jurat_store::{LogError, LogReader};
-use jurat_trust::{KeyBytes, OrderedTime, Registry, internal::Roster};
+use jurat_trust::{KeyBytes, OrderedTime, Registry, Roster};
 use tracing::error;
 
 use crate::clock_jumps::WatchedClock;

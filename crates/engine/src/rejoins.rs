@@ -3,9 +3,9 @@
 
 use std::time::Duration;
 
-use jurat_api::{internal::RejoinShown, time::rfc3339};
+use jurat_api::{RejoinShown, time::rfc3339};
+use jurat_council::{CouncilHistory, EpochStep};
 use jurat_log::{LeafIndex, UnixMillis};
-use jurat_member::{CouncilHistory, EpochStep};
 use jurat_store::LogReader;
 use tracing::warn;
 

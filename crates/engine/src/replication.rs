@@ -10,8 +10,8 @@ use std::{
     time::{Duration, Instant},
 };
 
+use jurat_council::CouncilHistory;
 use jurat_log::TreeSize;
-use jurat_member::CouncilHistory;
 use tokio::sync::{Notify, mpsc};
 
 use crate::driver::DiskReport;

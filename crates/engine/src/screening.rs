@@ -5,12 +5,10 @@ use std::sync::{
     atomic::{AtomicU64, Ordering::Relaxed},
 };
 
+use jurat_codec::EntryBytes;
 use jurat_crypto::{Digest, Hashcash as _, TapeHash, leading_zero_bits};
-use jurat_member::{
-    EntryBytes,
-    internal::{Denial, Door, Screened},
-};
-use jurat_trust::internal::{Payer, WriterMode, stamp_preimage};
+use jurat_member::{Denial, Door, Screened};
+use jurat_trust::{Payer, WriterMode, stamp_preimage};
 use tokio::time::Instant;
 
 use crate::{Handle, Stopping, disk_space::DiskSpace, ledger::starts_of, unix_millis};

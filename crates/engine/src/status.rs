@@ -1,12 +1,13 @@
 //! The node's own status.
 
 use jurat_api::{
-    internal::{RecoveryStatus, RehearsalShown},
+    RecoveryStatus, RehearsalShown,
     status_json::{MemberStatus, ProtocolStatus, Status},
 };
+use jurat_council::MemberName;
 use jurat_member::{
-    ClockTrouble, Core, Counters, Incompatible, Learner, Ledger, MemberName, ProtocolVersion, Standing,
-    internal::{Absence, RehearsalProgress},
+    Absence, ClockTrouble, Core, Counters, Incompatible, Learner, Ledger, ProtocolVersion, RehearsalProgress,
+    Standing,
 };
 use jurat_pbft::{Refusal, ReplicaId};
 use jurat_trust::RulesVersion;

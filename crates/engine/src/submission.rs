@@ -2,9 +2,11 @@
 
 use std::{collections::BTreeMap, sync::atomic::Ordering, time::Duration};
 
+use jurat_codec::EntryBytes;
+use jurat_council::OrderRefusal;
 use jurat_crypto::Digest;
 use jurat_log::{Entry, is_attestation};
-use jurat_member::{EntryBytes, EntryRefusal, OrderRefusal, internal::Denial};
+use jurat_member::{Denial, EntryRefusal};
 use jurat_trust::Rejection;
 use smallvec::SmallVec;
 use tokio::{

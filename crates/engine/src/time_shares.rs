@@ -5,7 +5,8 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use jurat_member::{Event, Frame, internal::Route};
+use jurat_exchange::Route;
+use jurat_member::{Event, Frame};
 use jurat_pbft::{Message, ReplicaId};
 
 /// Each member may use `1 / SHARES` of the driver's time.

@@ -5,7 +5,7 @@
 
 use std::sync::Arc;
 
-use jurat_member::EntryBytes;
+use jurat_codec::EntryBytes;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 /// Largest requests of each class but the last, in bytes. The first holds an operation with over a dozen signatures.

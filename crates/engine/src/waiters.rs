@@ -7,9 +7,9 @@ use std::{
 };
 
 use foldhash::fast::FixedState;
+use jurat_council::OrderRefusal;
 use jurat_crypto::Digest;
 use jurat_log::TreeSize;
-use jurat_member::OrderRefusal;
 use smallvec::SmallVec;
 use tokio::sync::oneshot;
 

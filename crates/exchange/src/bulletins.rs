@@ -28,7 +28,7 @@ use jurat_bulletin::{
 };
 use jurat_crypto::{Digest, SigningKey, VerifyingKey};
 use jurat_gossip::{
-    Quota, QuotaLimits, SpreadCounts, SpreadMessage, SpreadOutput, Spreader, ViewSize, internal::CatchUp,
+    CatchUp, Quota, QuotaLimits, SpreadCounts, SpreadMessage, SpreadOutput, Spreader, ViewSize,
 };
 use jurat_log::PrivateCommitment;
 use jurat_pbft::{Now, ReplicaId};

@@ -13,11 +13,23 @@ mod mail;
 mod sealed_rows;
 mod secrets;
 
+pub use bulletins::guests::{
+    Custody, Errand, GuestStanding, NotHosted, Reply, Session, Ticket, TicketError, Visit,
+};
 pub use bulletins::{BulletinEffects, BulletinExchange, BulletinMessage, ExchangeCounts, PersistedPosting};
+pub use extension::{Extension, ExtensionKind, Route};
+pub use files::{
+    Account, Addressee, Attachment, CHUNK_BYTES, Courier, FileId, FileMessage, FileRecord, FileSealer,
+    FileState, MAX_FILE_BYTES, Need, NotPaid, Offer, Payment, SEALED_CHUNK_BYTES, Shelf, Sweep, Tally,
+};
 pub use gates::{
     AnswerLetter, GateChange, GateCounts, GateExchange, GateNote, GateRow, GateState, GateView, ITEM_LIFE,
     ItemRefusal, MAX_ANSWER_BYTES, MAX_GATES, MAX_ITEM_BYTES_OF_ONE, MAX_ITEMS_OF_ONE, MAX_UNREAD,
     MAX_UNREAD_BYTES, NotAnswered, NotDone, Outcome, PackageRefusal, Said, Stretch, open_answers,
+};
+pub use gates::{
+    GapNotice, GapScope, OpenGap, ReaderTrouble, TipReport, answer_number, expired_answers, open_gap_notices,
+    open_reports,
 };
 pub use ledger_error::LedgerError;
 pub use mail::{
@@ -26,29 +38,8 @@ pub use mail::{
     MailCounts, MailExchange, MailRefusal, MailRow, NoWriter, NotReceived, NotSent, NotShared, Outgoing,
     PREKEY_LIFE, READ_LIFE, SENT_LIFE, SentLetter, SentState, SentView, WaitingLetter, Writer,
 };
+pub use mail::{Gap, GapCause, Loss, LossReason, NotNamed, RecordChange, RecordName, end_of_use};
 pub use sealed_rows::{STORAGE_KEY_LIFE, StorageKey};
+pub use secrets::{SEALED_SECRET_BYTES, SecretSeal};
 
 pub use jurat_codec::EntryBytes;
-
-/// Items for the other crates of this workspace. They may change in any version.
-#[doc(hidden)]
-pub mod internal {
-    pub use crate::bulletins::guests::{
-        Custody, Errand, GuestStanding, NotHosted, Reply, Session, Ticket, TicketError, Visit,
-    };
-    pub use crate::{
-        files::{
-            Account, Addressee, Attachment, CHUNK_BYTES, Courier, FileId, FileMessage, FileRecord,
-            FileSealer, FileState, MAX_FILE_BYTES, Need, NotPaid, Offer, Payment, SEALED_CHUNK_BYTES, Shelf,
-            Sweep, Tally,
-        },
-        gates::{
-            GapNotice, GapScope, OpenGap, ReaderTrouble, TipReport, answer_number, expired_answers,
-            open_gap_notices, open_reports,
-        },
-        mail::{Gap, GapCause, Loss, LossReason, NotNamed, RecordChange, RecordName, end_of_use},
-        secrets::{SEALED_SECRET_BYTES, SecretSeal},
-    };
-
-    pub use crate::extension::{Extension, ExtensionKind, Route};
-}

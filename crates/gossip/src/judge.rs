@@ -3,7 +3,7 @@
 use alloc::string::{String, ToString};
 use core::fmt;
 
-use jurat_log::{Checkpoint, Note, Policy, UnixMillis, internal::CosignedTimes};
+use jurat_log::{Checkpoint, CosignedTimes, Note, Policy, UnixMillis};
 
 /// Decides which checkpoints of a log count. A [`Policy`] implements this; so can a type that knows which
 /// policy belongs to which checkpoint, where a log's keys change over time.

@@ -31,6 +31,7 @@ mod sync_times;
 pub use address::{Address, AddressError, MAX_ADDRESS_BYTES, Transport};
 pub use backoff::Backoff;
 pub use budget::{Budget, Verdict};
+pub use catch_up::{CatchUp, Misbehaved, Reply, SessionCounts};
 #[expect(deprecated, reason = "earlier programs use the worker")]
 pub use deprecated::{
     MAX_PEERS_IN_RUN, PeerSync, RunId, STALE_RUN_SECONDS, Start, SyncOutcome, SyncState, SyncWorker,
@@ -69,9 +70,3 @@ pub use spread::{
     SILENT_MILLIS, SUMMARY_PARTS, SpreadCounts, SpreadId, SpreadMessage, SpreadOutput, Spreader, ViewSize,
 };
 pub use sync_times::{MAX_RETRY_AFTER_SECONDS, SyncTimes};
-
-/// Items for the other crates of this workspace. They may change in any version.
-#[doc(hidden)]
-pub mod internal {
-    pub use crate::catch_up::{CatchUp, Misbehaved, Reply, SessionCounts};
-}

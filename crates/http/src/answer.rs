@@ -6,9 +6,10 @@ use axum::{
     http::{HeaderName, HeaderValue, StatusCode, header},
     response::{IntoResponse, Response},
 };
+use jurat_api::log_json::ReceiptAnswer;
+use jurat_council::OrderRefusal;
 use jurat_crypto::Digest;
-use jurat_engine::{ProvenEntry, ReceiptAnswer, Receipts};
-use jurat_member::OrderRefusal;
+use jurat_engine::{ProvenEntry, Receipts};
 use serde::{Deserialize, Serialize, Serializer};
 
 use crate::{Problem, refusals};

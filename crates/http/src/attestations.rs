@@ -8,9 +8,9 @@ use axum::{
     http::StatusCode,
     response::{IntoResponse, Response},
 };
+use jurat_codec::EntryBytes;
 use jurat_engine::entry_of_envelope;
 use jurat_log::{AttestationError, EnvelopeError, MAX_ENVELOPE_BYTES};
-use jurat_member::EntryBytes;
 
 use crate::{
     BoxFuture, Destination, Problem,

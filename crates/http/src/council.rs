@@ -3,8 +3,9 @@
 use std::sync::{Arc, atomic::Ordering::Relaxed};
 
 use axum::http::StatusCode;
+use jurat_codec::EntryBytes;
 use jurat_engine::{Handle, Outcome, SubmitError, Timeouts};
-use jurat_member::{EntryBytes, internal::Denial};
+use jurat_member::Denial;
 
 use crate::{
     Answer, Bodies, HttpStats, Problem, Wait, delay::Delay, refusals, submission::NodeDestination,

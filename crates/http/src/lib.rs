@@ -27,20 +27,15 @@ pub use bodies::{Bodies, Room, has_media_type};
 pub use council::OwnCouncil;
 pub use deprecated::{RequestKind, TileTurn, serve_member};
 pub use problem::Problem;
+pub use reads::{IsDownload, Lane, Reads, Seat};
 pub use refusals::bad_signature;
+pub use refusals::{of_denial, of_dropped};
 pub use server::{ClientAddress, serve};
+pub use server::{RequestHook, serve_with};
+pub use startup::Routes;
+pub use submission::NodeDestination;
 pub use submission::{Destination, HttpStats, Wait, submit_one};
-
-/// Items that only this workspace uses.
-#[doc(hidden)]
-pub mod internal {
-    pub use crate::reads::{IsDownload, Lane, Reads, Seat};
-    pub use crate::refusals::{of_denial, of_dropped};
-    pub use crate::server::{RequestHook, serve_with};
-    pub use crate::startup::Routes;
-    pub use crate::submission::NodeDestination;
-    pub use crate::submitted_operations::{Submission, SubmittedOperations};
-}
+pub use submitted_operations::{Submission, SubmittedOperations};
 
 /// A future on the heap, which a trait object can return.
 pub type BoxFuture<T> = Pin<Box<dyn Future<Output = T> + Send>>;

@@ -7,7 +7,7 @@ use axum::{
     http::{HeaderName, HeaderValue, StatusCode, header},
     response::{IntoResponse, Response},
 };
-use jurat_engine::ReceiptAnswer;
+use jurat_api::log_json::ReceiptAnswer;
 use serde::{Deserialize, Serialize};
 
 /// An error response, with advice for the caller.

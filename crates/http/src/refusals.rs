@@ -1,9 +1,10 @@
 //! Error responses for refused entries.
 
 use axum::http::StatusCode;
-use jurat_engine::ReceiptAnswer;
+use jurat_api::log_json::ReceiptAnswer;
+use jurat_council::OrderRefusal;
 use jurat_log::{Attestation, EntryError, StatementError, validate_attestation};
-use jurat_member::{EntryRefusal, OrderRefusal, internal::Denial};
+use jurat_member::{Denial, EntryRefusal};
 
 use super::problem::Problem;
 

@@ -11,8 +11,8 @@ use axum::{
     http::{HeaderMap, StatusCode, Uri},
     response::{IntoResponse, Response},
 };
+use jurat_codec::EntryBytes;
 use jurat_log::Entry;
-use jurat_member::EntryBytes;
 use serde::Deserialize;
 
 use crate::{Answer, Bodies, BoxFuture, Problem, answer::single_response};

@@ -2,9 +2,9 @@
 
 use std::sync::{Arc, Mutex, PoisonError};
 
+use jurat_codec::EntryBytes;
 use jurat_engine::Outcome;
 use jurat_log::{Entry, is_attestation};
-use jurat_member::EntryBytes;
 use tracing::warn;
 
 /// Maximum number of submissions between two calls of [`SubmittedOperations::take`]. Later ones are left out.

@@ -14,10 +14,5 @@ pub use channel::{ChannelError, Receiver, Sender, Session};
 pub use dialer::Dialer;
 pub use elsewhere::exchange_networks;
 pub use handshake::{HandshakeError, Identity, Role, shake_hands};
-
-/// Items for the other crates of the workspace. They may change in any release.
-#[doc(hidden)]
-pub mod internal {
-    pub use crate::onion::{check_reachable, is_mistyped_onion, is_onion};
-    pub use crate::private::{check_private, is_private_host, keep_private};
-}
+pub use onion::{check_reachable, is_mistyped_onion, is_onion};
+pub use private::{check_private, is_private_host, keep_private};

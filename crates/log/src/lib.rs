@@ -71,50 +71,31 @@ pub mod witness;
 mod witness_answer;
 mod witness_client;
 
-/// Items for the other crates of the workspace. They may change in any release.
-#[doc(hidden)]
-pub mod internal {
-    pub use crate::attribution::{WITHDRAWAL_TYPE, fingerprint, key_and_payload, withdrawal_subject};
-    pub use crate::cosigned_times::{CosignedTimes, MAX_BATCH_LEAD};
-    pub use crate::subject_trie::{
-        SubjectRow, SubjectRows, SubjectTop, SubjectTrie, TrieNode, prove_subject,
-    };
-    pub use crate::{
-        foreign_log::{all_log_urls, all_origins},
-        json::check_nesting,
-        log_key::LogKey,
-        plain::{is_inside, plain_cosignatures, plain_text},
-        redaction::{
-            Cause, Erasure, MAX_REASON_BYTES, Redaction, bundle_items, bundle_widths, first_redaction,
-            is_reason, item_hash, may_have_redactions, redacted_path, rewrite_bundle,
-        },
-        standing_entry::StandingEntry,
-        tombstone::{MAX_TOMBSTONES, Tombstone, is_erasable},
-        verify::{verify_leaf_with, verify_receipt_with},
-        witness_client::{Form, NotCosigned, WitnessClient, join_plain, member_urls, plain_checkpoint_path},
-    };
-}
-
 pub use add_checkpoint::{AddCheckpoint, AddCheckpointError, MAX_ADD_CHECKPOINT_BYTES};
 pub use attestation::{Attestation, AttestationError};
 pub use attestation_view::AttestationView;
+pub use attribution::{WITHDRAWAL_TYPE, fingerprint, key_and_payload, withdrawal_subject};
 pub use batch_stamp::{BatchStamp, BatchStampError};
 pub use bundle::{BundleError, EntryTooLong, MAX_ENTRY_BYTES, push_entry, split_bundle};
 pub use checkpoint::{Checkpoint, CheckpointError, MAX_EXTENSION_BYTES, Origin};
 pub use consistency::ConsistencyProof;
 pub use cosignature::Cosignature;
+pub use cosigned_times::{CosignedTimes, MAX_BATCH_LEAD};
 pub use dsse::{EnvelopeError, MAX_ENVELOPE_BYTES};
 pub use endorsement::{Cosigner, Endorsement, EndorsementError};
 pub use entry::{
     Entry, EntryError, MAX_COUNCIL_CHANGE_BYTES, MAX_OPERATION_ENTRY_BYTES, OpaqueChange, OpaqueOperation,
     OrderedTime, PrivateCommitment, RefusedEntry, is_attestation, is_refused, refused_form, submitted_form,
 };
+pub use foreign_log::{all_log_urls, all_origins};
 pub use fork_evidence::{ForkEvidence, ForkEvidenceError, ForkSigners, MAX_FORK_EVIDENCE_BYTES};
 pub use frontier::{Frontier, FrontierError};
 pub use hash::{EMPTY_ROOT, leaf_hash, leaf_hashes, node_hash};
 pub use inclusion::InclusionProof;
 pub use inclusion_batch::{FailedInclusion, Inclusion, verify_inclusions};
+pub use json::check_nesting;
 pub use json::{JsonError, JsonProblem};
+pub use log_key::LogKey;
 pub use log_reader::{Fetch, LogReader, ReadError};
 pub use lookup::{LOOKUP_RUN, LookupRun, MAX_LOOKUP_BYTES, looked_up, lookup_path};
 #[cfg(feature = "ml-dsa")]
@@ -126,6 +107,7 @@ pub use note::{
 };
 pub use note_key::NoteKey;
 pub use note_signature::{MAX_SIGNATURE_LINE_BYTES, NoteSignature, SignatureLineError};
+pub use plain::{is_inside, plain_cosignatures, plain_text};
 pub use policy::{
     CouncilMember, CouncilWeakness, MAX_POLICY_ITEMS, Policy, PolicyDraft, PolicyError, PolicyLog,
     PolicyMlDsaLog, PolicyWitness, PolicyWord, Threshold,
@@ -134,10 +116,15 @@ pub use policy_text::{MAX_POLICY_BYTES, PolicyLineError, PolicyTextError};
 pub use proof::{ProofError, ProveError};
 pub use quorum::{council_faults, council_quorum};
 pub use receipt::{MAX_RECEIPT_BYTES, Receipt, ReceiptError};
+pub use redaction::{
+    Cause, Erasure, MAX_REASON_BYTES, Redaction, bundle_items, bundle_widths, first_redaction, is_reason,
+    item_hash, may_have_redactions, redacted_path, rewrite_bundle,
+};
 pub use right_edge::{ResumeError, RightEdge};
 pub use saved_text::{EncodingError, check_utf16, decode_text, read_saved_text, restore_text};
 pub use search_term::SearchTerm;
 pub use size::{LeafIndex, SizeError, TreeSize};
+pub use standing_entry::StandingEntry;
 pub use statement::{
     MAX_STATEMENT_NESTING, STATEMENT_PAYLOAD_TYPE, Statement, StatementError, Subject, validate_attestation,
 };
@@ -148,16 +135,20 @@ pub use subject_node::SubjectNode;
 pub use subject_page::SubjectRegion;
 pub use subject_pages::{PagedSubjects, SubjectChanges, SubjectPages, first_entry_about};
 pub use subject_proof::{MAX_SUBJECT_PROOF_BYTES, SubjectEntries, SubjectProof, SubjectProofError};
+pub use subject_trie::{SubjectRow, SubjectRows, SubjectTop, SubjectTrie, TrieNode, prove_subject};
 pub use subtree::{Subtree, SubtreeError, SubtreeNodes};
 pub use tile::{ExpandedTile, Tile, TileDataError};
 pub use tile_coord::{TILE_WIDTH, TileCoord, TileError, TileKind};
 pub use tiled_nodes::{TiledNodes, TiledNodesError};
 pub use time::{TimeTooLarge, UnixMillis, UnixSeconds};
+pub use tombstone::{MAX_TOMBSTONES, Tombstone, is_erasable};
 pub use tree::{MissingNode, Tree};
 pub use verify::{
     Check, Failed, Verified, VerifiedLeaf, VerifiedSubject, verify_leaf, verify_receipt, verify_subject,
 };
+pub use verify::{verify_leaf_with, verify_receipt_with};
 pub use witness::{
     CompareAndStore, Cosignatures, Cosigned, PendingCosignature, RecordError, Refusal, Stored, Witness,
 };
 pub use witness_answer::{WitnessAnswer, WitnessAnswerError};
+pub use witness_client::{Form, NotCosigned, WitnessClient, join_plain, member_urls, plain_checkpoint_path};

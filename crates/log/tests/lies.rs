@@ -5,7 +5,7 @@ mod table;
 
 use jurat_crypto::Digest;
 use jurat_log::{
-    Check, Failed, Policy, UnixMillis, internal::CosignedTimes, verify_leaf, verify_receipt, verify_subject,
+    Check, CosignedTimes, Failed, Policy, UnixMillis, verify_leaf, verify_receipt, verify_subject,
 };
 use serde_json::{Value, json};
 

@@ -12,14 +12,14 @@ use jurat_codec as codec;
 use jurat_crypto::Digest;
 use jurat_log::SearchTerm;
 use jurat_trust::{
-    CheckedOperation, MILLIS_PER_DAY, OrderedTime, Registry,
-    internal::{Payer, Payers, WriterMode, envelope_mark, revocation_mark},
+    CheckedOperation, MILLIS_PER_DAY, OrderedTime, Payer, Payers, Registry, WriterMode, envelope_mark,
+    revocation_mark,
 };
 use serde::{Deserialize, Serialize};
 
-use crate::EntryBytes;
 pub use denial::Denial;
 pub use door::{Door, Screened};
+use jurat_codec::EntryBytes;
 pub(crate) use writing::Writing;
 use writing::{Envelope, Naming, signer_of};
 

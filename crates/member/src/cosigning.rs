@@ -15,7 +15,8 @@ use jurat_log::{Checkpoint, Cosignature, Note, NoteSignature, NoteText, TreeSize
 use jurat_pbft::ReplicaId;
 use serde::{Deserialize, Serialize};
 
-use super::{Member, Record, electorate::Electorate};
+use super::{Record, electorate::Electorate};
+use jurat_council::Member;
 
 /// Maximum number of sizes that wait for their quorum, and of signatures per member that arrive before the
 /// batch was executed here.
@@ -433,7 +434,7 @@ mod tests {
     use jurat_pbft::{Epoch, MAX_MEMBERS};
 
     use super::*;
-    use crate::{CouncilHistory, Genesis, Member, MemberName};
+    use jurat_council::{CouncilHistory, Genesis, Member, MemberName};
 
     #[test]
     fn who_forges_is_left_out_and_delays_nobody_else() {

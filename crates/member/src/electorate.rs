@@ -6,7 +6,8 @@ use jurat_crypto::Vkey;
 use jurat_log::{Note, Policy};
 use jurat_pbft::{Epoch, ReplicaId};
 
-use super::{CouncilHistory, GenesisError, Member, cosigning::holds_strictly};
+use super::cosigning::holds_strictly;
+use jurat_council::{CouncilHistory, GenesisError, Member};
 
 /// The members that certify the checkpoints of an epoch.
 #[derive(Debug)]

@@ -7,10 +7,9 @@ use jurat_log::TreeSize;
 use jurat_pbft::{Evidence, Recipient, ReplicaId, Sequence};
 use jurat_trust::{CheckedOperation, OrderedTime};
 
-use super::{
-    CheckedEntry, CouncilHistory, EntryBytes, Frame, Halt, MemberSignatures, OrderRefusal, ProtocolVersion,
-    Record,
-};
+use super::{CheckedEntry, Frame, Halt, MemberSignatures, ProtocolVersion, Record};
+use jurat_codec::EntryBytes;
+use jurat_council::{CouncilHistory, OrderRefusal};
 
 /// An input of a member.
 #[derive(Clone, Debug)]

@@ -3,7 +3,9 @@
 use jurat_crypto::Digest;
 use jurat_pbft::Sequence;
 
-use super::{LedgerError, StepError, clocks::direction, cosigning::Conflict};
+use super::{clocks::direction, cosigning::Conflict};
+use jurat_council::StepError;
+use jurat_exchange::LedgerError;
 
 /// Reasons for which a member must stop.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]

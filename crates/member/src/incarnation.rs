@@ -1,11 +1,12 @@
 //! The journal's record that its member has given up a voting key, and which one it uses instead.
 
-use jurat_council::internal::voting_key;
+use jurat_council::voting_key;
 use jurat_crypto::{Digest, Seed, SigningKey, VerifyingKey};
 use jurat_pbft::{EpochLink, ReplicaId};
 use serde::{Deserialize, Serialize};
 
-use crate::{MemberName, Record, record::Labelled};
+use crate::{Record, record::Labelled};
+use jurat_council::MemberName;
 
 /// A member's life since it lost its journal. The last such record in a journal counts.
 #[derive(Clone, Debug, Serialize, Deserialize)]

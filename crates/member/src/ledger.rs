@@ -2,12 +2,14 @@
 
 use jurat_crypto::Digest;
 use jurat_log::{
-    InclusionProof, LeafIndex, SearchTerm, SubjectRoot, TreeSize, UnixMillis,
-    internal::{Redaction, Tombstone, is_erasable},
+    InclusionProof, LeafIndex, Redaction, SearchTerm, SubjectRoot, Tombstone, TreeSize, UnixMillis,
+    is_erasable,
 };
-use jurat_trust::{KeyBytes, internal::Notice};
+use jurat_trust::{KeyBytes, Notice};
 
-use super::{CheckedEntry, EntryBytes, LedgerError};
+use super::CheckedEntry;
+use jurat_codec::EntryBytes;
+use jurat_exchange::LedgerError;
 
 /// Maximum number of entries that [`Ledger::entries_of`] returns although the batch doesn't name them. Execution has derived
 /// these, and a ledger returns them if that saves it single reads. A node that rehearses refuses a batch with more.

@@ -35,19 +35,19 @@ use std::{
 };
 
 use jurat_crypto::{Digest, KeyCache, KeyUse, Seed};
+use jurat_exchange::Extension as _;
 use jurat_log::{BatchStamp, TreeSize};
 use jurat_pbft::{Decision, EpochLink, Input, Message, Now, Recipient, Replica, ReplicaId, Sequence};
-use jurat_trust::{Registry, internal::Standing as StandingRecord};
+use jurat_trust::{Registry, Standing as StandingRecord};
 
 use super::{
-    BulletinMessage, CouncilHistory, Effects, Event, Frame, Genesis, Halt, Ledger, Limits, ProtocolVersion,
+    Effects, Event, Frame, Halt, Ledger, Limits, ProtocolVersion,
     admission::Usage,
     allowance::Allowance,
     checks::Checks,
     clocks::Clocks,
     cosigning::{Cosigning, Mark},
     electorate::Electorate,
-    internal::Extension as _,
     pace::Pace,
     pool::{Account, Pool},
     recovery::{Executed, Position, StateToStore},
@@ -56,6 +56,8 @@ use super::{
 pub(super) use changing::Ending;
 pub use changing::Standing;
 use intake::Held;
+use jurat_council::{CouncilHistory, Genesis};
+use jurat_exchange::BulletinMessage;
 use relay::Relayed;
 pub use relay::entries_in;
 pub use waiting_changes::Learner;

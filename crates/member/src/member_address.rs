@@ -5,10 +5,8 @@ use std::collections::BTreeMap;
 use jurat_crypto::{Domain, KeyUse, NetworkId, Seed, Signature};
 use jurat_pbft::ReplicaId;
 
-use super::{
-    AddressError, CouncilHistory, LayoutError, PeerAddress,
-    layout::{Read, Reader, push_block, push_text},
-};
+use super::layout::{Read, Reader, push_block, push_text};
+use jurat_council::{AddressError, CouncilHistory, LayoutError, PeerAddress};
 
 /// Domain label of a member's signature on its address, made with its link key.
 const ADDRESS: Domain = Domain::new("jurat/v1/member-address");
@@ -155,7 +153,7 @@ mod tests {
     use jurat_log::Origin;
 
     use super::*;
-    use crate::{Genesis, Member, MemberName};
+    use jurat_council::{Genesis, Member, MemberName};
 
     fn seed(of: u8) -> Seed {
         Seed::from_bytes([of; 32])

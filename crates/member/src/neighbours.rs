@@ -2,7 +2,8 @@
 
 use jurat_pbft::{Message, ReplicaId};
 
-use super::{CouncilHistory, Frame};
+use super::Frame;
+use jurat_council::CouncilHistory;
 
 /// Relation of a linked node to the council.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -10,9 +10,10 @@ use std::{
 use foldhash::fast::FixedState;
 use hashbrown::{HashTable, hash_table::Entry};
 use jurat_crypto::Digest;
-use jurat_pbft::{ReplicaId, RequestDigest, internal::Source};
+use jurat_pbft::{ReplicaId, RequestDigest, Source};
 
-use super::{CheckedEntry, EntryBytes, Limits, window::Load};
+use super::{CheckedEntry, Limits, window::Load};
+use jurat_codec::EntryBytes;
 
 /// The account that a waiting entry is charged to.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]

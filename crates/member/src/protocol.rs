@@ -33,13 +33,12 @@
 use std::fmt;
 
 use jurat_crypto::NetworkId;
+use jurat_exchange::Extension as _;
 use jurat_pbft::Message;
 use jurat_trust::RulesVersion;
 
-use super::{
-    BulletinMessage, Frame,
-    internal::{Checkpoints, Copied, Extension as _, Muster, Pause, Renewal},
-};
+use super::{Checkpoints, Copied, Frame, Muster, Pause, Renewal};
+use jurat_exchange::BulletinMessage;
 
 /// A version of the protocol between members.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
@@ -322,7 +321,7 @@ mod tests {
 
     #[test]
     fn an_extension_needs_version_4_and_is_read_only_as_its_kind() {
-        use crate::internal::{Extension, Route};
+        use jurat_exchange::{Extension, Route};
 
         #[derive(PartialEq, Debug, serde::Serialize, serde::Deserialize)]
         struct Number<const KIND: u8>(u64);
@@ -345,9 +344,10 @@ mod tests {
     #[test]
     fn each_extension_has_the_number_that_releases_send() {
         use crate::{
-            internal::{Echo, Extension, RollCall},
+            Echo, RollCall,
             member::{relay::Relayed, tombstones::ProvenErasures},
         };
+        use jurat_exchange::Extension;
 
         let kinds = [
             RollCall::KIND,

@@ -4,7 +4,7 @@ use jurat_codec as codec;
 use jurat_crypto::Digest;
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
-use super::EntryBytes;
+use jurat_codec::EntryBytes;
 
 /// A record of the journal. After a crash, all records are replayed in order.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]

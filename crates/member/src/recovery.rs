@@ -15,8 +15,7 @@ use serde::{Deserialize, Serialize};
 
 use self::replay::{Replay, Voucher};
 use super::{
-    CheckedEntry, Core, CouncilHistory, EntryBytes, EntryRefusal, Genesis, GenesisError, Halt, HistoryError,
-    Keys, Ledger, Limits, Record,
+    CheckedEntry, Core, EntryRefusal, Halt, Keys, Ledger, Limits, Record,
     admission::Usage,
     cosigning::Mark,
     electorate::Electorate,
@@ -25,10 +24,10 @@ use super::{
     member::{Ending, rehearsal::JournaledBatch, renewal::Overtaken},
     pool::Account,
     record::Labelled,
-    state_digest,
     validation::find_forgery,
 };
-use jurat_codec as codec;
+use jurat_codec::{self as codec, EntryBytes};
+use jurat_council::{CouncilHistory, Genesis, GenesisError, HistoryError, state_digest};
 
 /// Begins a snapshot that has a block of revocations first, for a ledger that can't find them.
 const WITH_REVOCATIONS: &[u8; 32] = b"jurat: unlisted revocations, v1\n";
@@ -286,7 +285,7 @@ pub enum RecoverError {
     Entry(#[from] EntryRefusal),
     /// The journal contains statements that another member signed as its own.
     #[error("the journal is that of {0}: {OWN_JOURNAL}")]
-    ForeignJournal(crate::MemberName),
+    ForeignJournal(jurat_council::MemberName),
     /// The journal contains a decision that no council of this network has made.
     #[error("the journal is that of another network: {OWN_JOURNAL}")]
     OtherNetwork,
@@ -604,7 +603,7 @@ mod tests {
     #[test]
     fn the_use_of_allowances_is_read_with_and_without_records() {
         let (position, registry) = founded(1_000);
-        let count = |bytes| [(jurat_trust::internal::Payer::Strangers, bytes)].into();
+        let count = |bytes| [(jurat_trust::Payer::Strangers, bytes)].into();
         let earlier = Usage { bytes: count(5), ..Usage::default() };
         assert_eq!(earlier.encode(), codec::encode(&(earlier.as_of, &earlier.bytes)));
 

@@ -5,7 +5,7 @@
 
 use std::collections::VecDeque;
 
-use jurat_exchange::internal::{Extension, ExtensionKind};
+use jurat_exchange::{Extension, ExtensionKind};
 use serde::{Deserialize, Serialize};
 
 /// Minimum time between two echoes, in milliseconds.

@@ -4,14 +4,14 @@ use std::sync::Arc;
 
 use jurat_crypto::{Digest, KeyCache, NetworkId, SignatureBatch, verify_together};
 use jurat_log::{
-    AttestationView, Entry, EntryError, OrderedTime, PrivateCommitment, SearchTerm, StatementError,
-    StatementOutline, UnixMillis,
-    internal::{Erasure, Redaction, StandingEntry, Tombstone},
+    AttestationView, Entry, EntryError, Erasure, OrderedTime, PrivateCommitment, Redaction, SearchTerm,
+    StandingEntry, StatementError, StatementOutline, Tombstone, UnixMillis,
 };
 use jurat_trust::{CheckedOperation, KeyBytes, SignedOperation};
 use rand_core::CryptoRng;
 
-use super::{CouncilChange, EntryBytes, LayoutError};
+use jurat_codec::EntryBytes;
+use jurat_council::{CouncilChange, LayoutError};
 
 /// An entry that passed every check. It can only come from [`check_entries`] or from this node's own journal.
 #[derive(Clone, Debug)]

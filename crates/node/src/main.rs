@@ -4,7 +4,7 @@ use std::process::ExitCode;
 
 fn main() -> ExitCode {
     if let Some(commit) = option_env!("JURAT_COMMIT") {
-        jurat::runtime::name_build(commit);
+        jurat_engine::name_build(commit);
     }
-    jurat::cli::main()
+    jurat_cli::main()
 }

@@ -41,25 +41,21 @@ pub fn node_page(policies: &[EpochPolicy]) -> String {
     with_policies(NODE, policies)
 }
 
-/// Items that only this workspace needs.
-#[doc(hidden)]
-pub mod internal {
-    /// Returns the tables of texts in the page that checks files, as a JSON array. English comes first.
-    #[must_use]
-    pub fn text_tables() -> &'static str {
-        between(super::VERIFY, "<script type=\"application/json\" id=\"texts\">", "</script>")
-    }
+/// Returns the tables of texts in the page that checks files, as a JSON array. English comes first.
+#[must_use]
+pub fn text_tables() -> &'static str {
+    between(VERIFY, "<script type=\"application/json\" id=\"texts\">", "</script>")
+}
 
-    /// Returns the content security policy that a page declares. A site that sends its own has to allow as much.
-    #[must_use]
-    pub fn content_security_policy(page: &str) -> &str {
-        between(page, "<meta http-equiv=\"Content-Security-Policy\" content=\"", "\"")
-    }
+/// Returns the content security policy that a page declares. A site that sends its own has to allow as much.
+#[must_use]
+pub fn content_security_policy(page: &str) -> &str {
+    between(page, "<meta http-equiv=\"Content-Security-Policy\" content=\"", "\"")
+}
 
-    fn between<'a>(text: &'a str, start: &str, end: &str) -> &'a str {
-        let rest = text.split_once(start).map_or("", |(_, rest)| rest);
-        rest.split_once(end).map_or("", |(inner, _)| inner)
-    }
+fn between<'a>(text: &'a str, start: &str, end: &str) -> &'a str {
+    let rest = text.split_once(start).map_or("", |(_, rest)| rest);
+    rest.split_once(end).map_or("", |(inner, _)| inner)
 }
 
 fn with_policies(page: &str, policies: &[EpochPolicy]) -> String {
@@ -101,11 +97,9 @@ mod tests {
 
     #[test]
     fn the_texts_and_the_security_policy_are_found() {
-        let tables = internal::text_tables();
+        let tables = text_tables();
         assert!(tables.starts_with("[{\"language\":\"en\"") && tables.ends_with("}]"));
-        assert!(
-            internal::content_security_policy(VERIFY).starts_with("default-src 'none'; script-src 'sha256-")
-        );
+        assert!(content_security_policy(VERIFY).starts_with("default-src 'none'; script-src 'sha256-"));
     }
 
     #[test]

@@ -35,29 +35,22 @@ mod writer;
 
 pub use builder::{Builder, Recovery};
 pub use bundle::MAX_UPDATE_BYTES;
+pub use bundle::{Bundle, BundleId, Operation};
 pub use cluster::{Cluster, Member};
 pub use error::{
     BoxError, ClusterError, Error, ProofError, ReceiptError, ReplaceError, Shortfall, StartError, StopReason,
 };
+pub use frame::Frame;
+pub use link::PROTOCOL;
 pub use machine::{Context, StateMachine};
 pub use node::{Certified, Committed, Node};
 pub use proof::{Position, Proof, ProofDetails};
 pub use receipt::{Receipt, Verified};
 pub use roster::Replacement;
+pub use roster::Roster;
+pub use snapshot::{Head, Offer};
 pub use status::{Counter, Missing, Problem, Role, Status};
 pub use subscription::{AppliedUpdate, Subscription};
 
 pub use jurat_crypto::{Signature, SigningKey, VerifyingKey};
 pub use jurat_pbft::{CouncilError, Evidence};
-
-/// Items for the tests of this workspace. They may change in any version.
-#[doc(hidden)]
-pub mod internal {
-    pub use crate::{
-        bundle::{Bundle, BundleId, Operation},
-        frame::Frame,
-        link::PROTOCOL,
-        roster::Roster,
-        snapshot::{Head, Offer},
-    };
-}

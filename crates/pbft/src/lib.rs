@@ -38,14 +38,7 @@ pub use replica::{
     Decision, Executed, Halt, Input, MAX_LINKS_AHEAD, NotAMember, ProvenBatch, Ready, Refusal, Replica,
     Serve, Transfer, ViewChangeReason, Wanted,
 };
+pub use requests::Source;
+pub use roster::{Consent, Roster};
 pub use statement::{Checkpoint, Phase, Signed, Statement, StatementError, Vote};
 pub use view_change::{NewView, ViewChange, ViewChangeError};
-
-/// Items for the other crates of this workspace. They may change in any version.
-#[doc(hidden)]
-pub mod internal {
-    pub use crate::{
-        requests::Source,
-        roster::{Consent, Roster},
-    };
-}

@@ -45,18 +45,15 @@ mod tests;
 
 pub use area::Area;
 pub use comparison::{Comparison, Region};
+pub use drawing::Drawing;
 pub use error::Error;
 pub use format::Format;
+pub use frames::inner_picture;
 pub use hash::Hash;
+#[cfg(feature = "decode")]
+pub use headers::{announced_pixels, held_pixels};
 pub use hits::{Candidate, Candidates, RELATED_DISTANCE};
+pub use picture::turned_hashes;
 pub use picture::{MAX_FILE_BYTES, MAX_PIXELS, Picture};
 pub use row::{Row, Rows, Shape};
 pub use search::{CLOSE_DISTANCE, MAX_DISTANCE, Search};
-
-/// Items for the workspace's other crates and tests. They may change in any release.
-#[doc(hidden)]
-pub mod internal {
-    #[cfg(feature = "decode")]
-    pub use crate::headers::{announced_pixels, held_pixels};
-    pub use crate::{drawing::Drawing, frames::inner_picture, picture::turned_hashes};
-}

@@ -1,6 +1,7 @@
 //! The addresses of the other members, read from the node's files.
 
-use jurat_member::{AddressBook, CouncilHistory};
+use jurat_council::CouncilHistory;
+use jurat_member::AddressBook;
 use jurat_store::{AddressFile, StdFs};
 
 use crate::Config;

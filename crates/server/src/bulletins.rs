@@ -42,9 +42,9 @@ use jurat_bulletin::{BulletinKey, Refusal, Rules, TopicId, UnixSeconds, WorkRule
 use jurat_client::{key_file, message_json::MessageTermsJson};
 use jurat_crypto::Digest;
 use jurat_engine::{BulletinSink, Clock};
-use jurat_member::{BulletinExchange, BulletinMessage, NotReceived};
+use jurat_exchange::{BulletinExchange, BulletinMessage, NotReceived};
 use jurat_pbft::{Now, ReplicaId};
-use jurat_store::internal::Patience;
+use jurat_store::Patience;
 use rand::{SeedableRng, rngs::StdRng};
 use tokio::sync::{oneshot, watch};
 use zeroize::Zeroizing;

@@ -9,10 +9,11 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use jurat_client::{internal::check_private, key_file, outgoing::OutgoingConfig, url::check_peer};
+use jurat_client::{key_file, outgoing::OutgoingConfig, url::check_peer};
+use jurat_council::{CouncilHistory, Genesis, Member, MemberName, PeerAddress};
 use jurat_crypto::{NetworkId, SecretKey, Seed};
+use jurat_link::check_private;
 use jurat_log::{Origin, Policy, decode_text, read_saved_text, restore_text};
-use jurat_member::{CouncilHistory, Genesis, Member, MemberName, PeerAddress};
 use serde::{Deserialize, Serialize};
 
 use crate::directory::layout;

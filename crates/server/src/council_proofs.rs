@@ -6,11 +6,9 @@
 
 use std::sync::Arc;
 
-use jurat_log::{
-    Entry, LeafIndex,
-    internal::{Erasure, Redaction, StandingEntry},
-};
-use jurat_member::{CouncilHistory, Genesis, Position, judge_evidence};
+use jurat_council::{CouncilHistory, Genesis, judge_evidence};
+use jurat_log::{Entry, Erasure, LeafIndex, Redaction, StandingEntry};
+use jurat_member::Position;
 use jurat_pbft::Sequence;
 use jurat_store::LogReader;
 use jurat_trust::{OrderedTime, Registry, SignedOperation};

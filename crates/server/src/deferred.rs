@@ -8,8 +8,8 @@ use std::{
     time::Duration,
 };
 
-use jurat_api::internal::Trouble;
-use jurat_http::internal::SubmittedOperations;
+use jurat_api::Trouble;
+use jurat_http::SubmittedOperations;
 use jurat_trust::{Act, KeyBytes, KeyGroup};
 use tokio::{
     sync::watch,

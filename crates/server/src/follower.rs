@@ -19,16 +19,13 @@ use std::{
     time::Instant,
 };
 
-use jurat_api::internal::{NodeStatus, RecoveryStatus};
+use jurat_api::{NodeStatus, RecoveryStatus, status_json::FollowingStatus};
+use jurat_council::Member;
 use jurat_crypto::{Digest, NetworkId, Seed};
-use jurat_engine::{FollowingStatus, Receipts, internal::DiskSpace};
-use jurat_http::internal::{Routes, serve_with};
-use jurat_http::{Bodies, HttpStats};
+use jurat_engine::{DiskSpace, Receipts};
+use jurat_http::{Bodies, HttpStats, Routes, serve_with};
 use jurat_log::{Origin, TreeSize};
-use jurat_member::Member;
-use jurat_store::{
-    DataDir, DataDirError, LogError, LogStore, MirroredLog, ScratchFs, StdFs, internal::Patience,
-};
+use jurat_store::{DataDir, DataDirError, LogError, LogStore, MirroredLog, Patience, ScratchFs, StdFs};
 use tokio::{sync::watch, task::JoinSet};
 use tracing::info;
 
@@ -36,7 +33,7 @@ pub(crate) use council_nodes::CouncilNodes;
 pub(crate) use rules::Rules;
 
 use super::{
-    Config, Listening, LogShown, MAX_MIRRORS, Outgoing, RunError, Status,
+    Config, Listening, LogShown, MAX_MIRRORS, Outgoing, RunError,
     config::later::LaterSettings,
     guest::{Contacts, Guest},
     http::{self, LogView},
@@ -47,11 +44,12 @@ use super::{
     problems::{self, Alarm, OwnDirectory, Position, problem_of_disk, problems_of_status},
     publisher::{Place, Progress, Publisher},
     sockets::{listen, local_address, reach_proxy},
-    version,
     witness::{NodeWitness, WitnessedLog, follower_witness},
 };
 use crate::directory::{data_watch::DataWatch, last_run::LastRun, last_stop};
 use copy::{Copy, keep_copying};
+use jurat_api::status_json::Status;
+use jurat_engine::version;
 
 /// State shared by a follower's request handlers.
 pub(crate) struct Following {

@@ -7,10 +7,10 @@ mod files;
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
-use jurat_client::{internal::is_url, outgoing::Outgoing};
+use jurat_client::{is_url, outgoing::Outgoing};
+use jurat_council::CouncilHistory;
 use jurat_crypto::{KeyUse, Seed, SigningKey};
 use jurat_engine::{Clock, unix_millis};
-use jurat_member::CouncilHistory;
 use jurat_store::{BulletinStore, DataDir};
 use tokio::{
     sync::watch,

@@ -13,9 +13,9 @@ use std::{
     time::Duration,
 };
 
+use jurat_council::CouncilChange;
 use jurat_engine::Handle;
 use jurat_log::UnixMillis;
-use jurat_member::CouncilChange;
 use jurat_store::LogReader;
 use jurat_trust::RulesVersion;
 use tokio::{sync::watch, time::sleep};

@@ -6,7 +6,7 @@ use std::{
     sync::Arc,
 };
 
-use jurat_http::internal::serve_with;
+use jurat_http::serve_with;
 use jurat_store::DiskError;
 use tokio::{runtime::Handle, sync::watch};
 use tracing::info;

@@ -1,8 +1,9 @@
 //! Signs that a data directory has forgotten what its node signed. Running with it could fork the log.
 
+use jurat_council::CouncilHistory;
 use jurat_engine::StoredLedger;
 use jurat_log::{Checkpoint, Note};
-use jurat_member::{Core, CouncilHistory, Position, Record, Standing, internal::Absence};
+use jurat_member::{Absence, Core, Position, Record, Standing};
 use jurat_store::{MAX_CHECKPOINT_BYTES, StdFs, Vfs as _};
 
 use crate::{Config, NodeFiles, RunError};

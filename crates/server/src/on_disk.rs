@@ -7,8 +7,9 @@ use std::{
 };
 
 use jurat_client::outgoing::Outgoing;
-use jurat_engine::{Clock, StoredLedger, internal::recover_with, tell_torn_tail};
-use jurat_member::{Core, CouncilHistory, Limits, Record, RecoverError, State};
+use jurat_council::CouncilHistory;
+use jurat_engine::{Clock, StoredLedger, recover_with, tell_torn_tail};
+use jurat_member::{Core, Limits, Record, RecoverError, State};
 use jurat_store::{DataDir, FoundJournal, Journal, LogStore, ScratchFs, StdFs, Vfs};
 use tracing::warn;
 

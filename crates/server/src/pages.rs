@@ -2,9 +2,9 @@
 
 use data_encoding::BASE64;
 use jurat_client::registry_json::KeyShown;
+use jurat_council::{CouncilHistory, GenesisError};
 use jurat_engine::Cosigners;
 use jurat_log::Policy;
-use jurat_member::{CouncilHistory, GenesisError};
 use jurat_pages::EpochPolicy;
 use jurat_pbft::Epoch;
 use jurat_trust::{KeyBytes, Voucher};

@@ -14,12 +14,12 @@ use std::{
     time::Duration,
 };
 
-use jurat_api::internal::{PHOTO_PAGE_ROWS, PhotoKind, PhotoList, PhotoSigner, PhotoSigners};
+use jurat_api::{PHOTO_PAGE_ROWS, PhotoKind, PhotoList, PhotoSigner, PhotoSigners};
+use jurat_council::standing_in;
 use jurat_log::LOOKUP_RUN;
-use jurat_member::internal::standing_in;
 use jurat_photo::Row;
 use jurat_store::{LogError, LogReader};
-use jurat_trust::{FederationId, KeyBytes, KeyRole, internal::Standing};
+use jurat_trust::{FederationId, KeyBytes, KeyRole, Standing};
 use tokio::{sync::watch, task::spawn_blocking, time::timeout};
 use tracing::warn;
 

@@ -14,8 +14,8 @@ mod safeguards;
 
 use std::{collections::BTreeMap, time::Duration};
 
-use jurat_api::internal::{Trouble, Urgency};
-use jurat_engine::{SourceShown, internal::DiskSpace};
+use jurat_api::{Trouble, Urgency, status_json::SourceShown};
+use jurat_engine::DiskSpace;
 use jurat_text::Command;
 use tokio::{sync::watch, time::sleep};
 use tracing::{info, warn};

@@ -48,7 +48,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use jurat_engine::{Cosigners, internal::DiskSpace};
+use jurat_engine::{Cosigners, DiskSpace};
 use jurat_gossip::Backoff;
 use jurat_log::{Checkpoint, Note};
 use jurat_store::LogReader;

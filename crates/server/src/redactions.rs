@@ -8,10 +8,9 @@ use std::{
     time::{Duration, SystemTime},
 };
 
-use jurat_api::internal::RedactedEntry;
+use jurat_api::RedactedEntry;
 use jurat_log::{
-    LeafIndex, TILE_WIDTH, TileCoord,
-    internal::{Cause, Redaction, Tombstone, bundle_items, is_reason, rewrite_bundle},
+    Cause, LeafIndex, Redaction, TILE_WIDTH, TileCoord, Tombstone, bundle_items, is_reason, rewrite_bundle,
 };
 use jurat_store::{DiskError, LogError, LogReader};
 use jurat_trust::ProposalId;

@@ -15,14 +15,12 @@ use std::{
 };
 
 pub use import::LogCopy;
-use jurat_api::internal::counts;
+use jurat_api::counts;
+use jurat_council::MemberName;
 use jurat_crypto::{Digest, NetworkId, Vkey};
 use jurat_engine::{Clock, StoredLedger};
 use jurat_log::{Checkpoint, TreeSize};
-use jurat_member::{
-    Ledger as _, MemberName, Record, State,
-    internal::{Absence, Incarnation, records_for_rejoin},
-};
+use jurat_member::{Absence, Incarnation, Ledger as _, Record, State, records_for_rejoin};
 use jurat_store::{
     DataDir, DataDirError, DiskError, Journal, JournalError, LogError, LogReader, LogStore, ScratchFs, StdFs,
     catch_damage,

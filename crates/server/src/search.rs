@@ -3,14 +3,12 @@
 use std::ops::Range;
 
 use jurat_api::{
-    internal::SearchAnswer,
+    SearchAnswer,
     log_json::{Found, FoundAttestation, FoundSubject},
 };
 use jurat_client::time::rfc3339;
 use jurat_crypto::{Digest, Vkey};
-use jurat_log::{
-    Entry, LeafIndex, SearchTerm, UnixMillis, internal::Tombstone, leaf_hash, validate_attestation,
-};
+use jurat_log::{Entry, LeafIndex, SearchTerm, Tombstone, UnixMillis, leaf_hash, validate_attestation};
 use jurat_store::{LogError, LogReader, MAX_FOUND};
 
 use crate::redactions::Withheld;

@@ -4,8 +4,8 @@
 
 use std::path::PathBuf;
 
-use jurat_api::internal::{Trouble, Urgency::Warning};
-use jurat_member::{CouncilHistory, Seat};
+use jurat_api::{Trouble, Urgency::Warning};
+use jurat_council::{CouncilHistory, Seat};
 use jurat_text::Command;
 use jurat_trust::{FederationId, KeyBytes};
 

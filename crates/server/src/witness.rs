@@ -8,14 +8,14 @@ use std::{
     },
 };
 
+use jurat_council::MemberName;
 use jurat_crypto::{Digest, KeyName, KeyUse, Seed, Vkey};
-use jurat_engine::{Handle, internal::ClockJump, unix_millis};
+use jurat_engine::{ClockJump, Handle, unix_millis};
 use jurat_log::{
     AddCheckpoint, AddCheckpointError, BatchStamp, Checkpoint, ConsistencyProof, Cosignatures, Cosigned,
-    ForkEvidence, LeafIndex, Note, Origin, ProofError, RecordError, Refusal, Stored, SubjectProofError,
-    SubjectRoot, TreeSize, UnixSeconds, Witness, internal::LogKey,
+    ForkEvidence, LeafIndex, LogKey, Note, Origin, ProofError, RecordError, Refusal, Stored,
+    SubjectProofError, SubjectRoot, TreeSize, UnixSeconds, Witness,
 };
-use jurat_member::MemberName;
 use jurat_store::{DiskError, Kept, LogError, LogReader, StdFs, WitnessDir, WitnessDirError};
 use jurat_text::Command;
 use tracing::error;

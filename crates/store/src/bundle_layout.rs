@@ -126,11 +126,7 @@ mod tests {
     use std::path::Path;
 
     use jurat_crypto::Digest;
-    use jurat_log::{
-        LeafIndex, TileCoord, TileKind,
-        internal::{Erasure, Tombstone},
-        split_bundle,
-    };
+    use jurat_log::{Erasure, LeafIndex, TileCoord, TileKind, Tombstone, split_bundle};
     use proptest::{collection::vec, prelude::*};
 
     use super::*;

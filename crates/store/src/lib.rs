@@ -19,6 +19,7 @@ mod witness_dir;
 
 pub use address_file::AddressFile;
 pub use bulletin_store::{BulletinChanges, BulletinStore, BulletinStoreError, MailName, PostingName};
+pub use bundle_layout::{BundleFile, ItemHead};
 pub use data_dir::{DataDir, DataDirError};
 pub use error::DiskError;
 pub use evidence_dir::EvidenceDir;
@@ -35,14 +36,8 @@ pub use log_store::{
     RepairReport, SequenceRecord, fsck, repair, scrub,
 };
 pub use mirror_dir::{MAX_SOURCE_BYTES, MAX_SOURCES, MirrorDir, MirrorDirError, MirrorWriter, MirroredLog};
+pub use vfs::patient_fs::Patience;
 #[cfg(feature = "mem-fs")]
 pub use vfs::{Fault, MemFs, Operation, Step, Survivors};
 pub use vfs::{Lock, ScratchFs, StdFs, Vfs, VfsFile};
 pub use witness_dir::{FollowedLog, LogRecord, MAX_LOG_KEYS, WitnessDir, WitnessDirError};
-
-/// Items that only this workspace uses.
-#[doc(hidden)]
-pub mod internal {
-    pub use crate::bundle_layout::{BundleFile, ItemHead};
-    pub use crate::vfs::patient_fs::Patience;
-}

@@ -20,7 +20,7 @@ use std::{
 };
 
 use jurat_crypto::{Digest, Vkey, VkeyError};
-use jurat_log::{CheckpointError, MAX_NOTE_BYTES, Origin, internal::LogKey};
+use jurat_log::{CheckpointError, LogKey, MAX_NOTE_BYTES, Origin};
 
 use crate::{
     DiskError, Kept, MAX_CHECKPOINT_BYTES, Vfs,

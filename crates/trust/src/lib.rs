@@ -62,31 +62,39 @@ pub use bootstrap::{BootstrapStatus, Caps, NextLevel};
 pub use collusion::{CollusionReport, Figures, Health, Reciprocity, Risk, forecast::Bar};
 pub use council::{CouncilSeat, MAX_COUNCIL, MAX_SEATS, MIN_COUNCIL};
 pub use enrolment::EnrolmentRequest;
+pub use erasure::ERASE;
 pub use event::Event;
 pub use federation::{FederationView, MAX_EVIDENCE, MAX_FEDERATIONS, Status};
 pub use graph::{GraphFederation, GraphTrust, TrustGraph};
 pub use key_changes::RetiredKey;
 pub use key_report::{KeyReport, KeyRole, Voucher};
 pub use keys::{KeyBytes, KeyStanding, MAX_ATTESTORS, MAX_GRACE_DAYS, Revocation};
+pub use membership::Roster;
+pub use motion::Motion;
 pub use operation::{
     Act, CheckedOperation, Checks, DEFAULT_MIN_TEAM_COUNT, Draft, KeyGroup, KeySet, MAX_ACCUSATION_BYTES,
     MAX_AFFECTED, MAX_KEYS, MAX_OPERATION_BYTES, MAX_SIGNATURES, MAX_TEAMS, NewTeam, OPERATION, Operation,
     OperationSignature, Registration, Rotation, Settings, SignedOperation, WitnessRule,
 };
+pub use payers::{Payer, Payers};
 pub use policy::{LEVELS, MAX_WINDOW_DAYS, Parameter, Policy, PolicyChange, PolicyError};
 pub use proof::{ActionProof, ActionProofError};
 pub use proposal::{
     ApprovalView, MAX_WITNESSES, Outcome, ProposalId, ProposalStatus, ProposalView, Proposals, RejectionView,
     WitnessView,
 };
+pub use reclaim::RECLAIM_VOTES;
 pub use registry::{Registry, Size};
 pub use rejection::Rejection;
 pub use resolution::BULLETIN_PRICE;
+pub use revocation::Notice;
 pub use revocation::{RevocationTerms, Revoker};
 pub use rules::{RegistryRules, RulesVersion};
 pub use score::{Score, ScoreError};
 pub use sequence::{MAX_SEQUENCE_STEP, SequenceDomain};
+pub use snapshot::Revision;
 pub use snapshot::SnapshotError;
+pub use standing::{KeyRecord, Occasion, Standing, Term, Topic};
 pub use team::TeamView;
 pub use text::{
     ActionType, Description, FederationId, MAX_ACTION_TYPE_BYTES, MAX_DESCRIPTION_BYTES, MAX_ID_BYTES,
@@ -94,18 +102,8 @@ pub use text::{
 };
 pub use time::{MILLIS_PER_DAY, OrderedTime};
 pub use trust::{Relationship, TrustView};
+pub use unlisted::revocation_mark;
 pub use vote::{Stance, Tally, Voter};
 pub use wire::DecodeError;
 pub use witness::{EligibleWitness, Requirements};
-
-/// Items for the other crates of Jurat. They may change in any release.
-#[doc(hidden)]
-pub mod internal {
-    pub use crate::erasure::ERASE;
-    pub use crate::motion::Motion;
-    pub use crate::payers::{Payer, Payers};
-    pub use crate::standing::{KeyRecord, Occasion, Standing, Term, Topic};
-    pub use crate::writers::{WriterMode, WriterPolicy, WriterSetting, envelope_mark, stamp_preimage};
-    pub use crate::{membership::Roster, reclaim::RECLAIM_VOTES, snapshot::Revision};
-    pub use crate::{revocation::Notice, unlisted::revocation_mark};
-}
+pub use writers::{WriterMode, WriterPolicy, WriterSetting, envelope_mark, stamp_preimage};

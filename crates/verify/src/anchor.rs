@@ -11,8 +11,8 @@ use std::{
 
 use jurat_council::{CouncilHistory, EpochStep, Genesis, MAX_HISTORY_BYTES};
 use jurat_log::{
-    BatchStamp, Check, Checkpoint, Endorsement, EndorsementError, Failed, Note, Policy,
-    internal::CosignedTimes, read_saved_text, restore_text,
+    BatchStamp, Check, Checkpoint, CosignedTimes, Endorsement, EndorsementError, Failed, Note, Policy,
+    read_saved_text, restore_text,
 };
 use jurat_pbft::Epoch;
 

@@ -6,7 +6,7 @@ use std::{
 };
 
 use jurat_crypto::Digest;
-use jurat_log::{Attestation, Check, UnixMillis, Verified, internal::CosignedTimes};
+use jurat_log::{Attestation, Check, CosignedTimes, UnixMillis, Verified};
 use jurat_trust::KeyBytes;
 
 use crate::{DatedBy, anchor::Rule, manifest, matching::states::States, report::Report, statement::Nature};

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use jurat_api::time::rfc3339_seconds;
-use jurat_log::{Endorsement, Policy, UnixMillis, UnixSeconds, internal::CosignedTimes};
+use jurat_log::{CosignedTimes, Endorsement, Policy, UnixMillis, UnixSeconds};
 use serde::Serialize;
 
 use crate::{Anchor, anchor::Rule, statement::shortened};

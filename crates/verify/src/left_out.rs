@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use jurat_api::internal::counts;
+use jurat_api::counts;
 
 use crate::names;
 

@@ -137,7 +137,7 @@ pub mod internal {
     pub use crate::online::{Pending, poll::GRACE};
     #[cfg(feature = "photos")]
     pub use crate::photos::{lists::scan_photos_of, originals::read_picture};
-    pub use jurat_api::internal::{MAX_RENDITIONS, PhotoFile, PhotoStatement};
+    pub use jurat_api::{MAX_RENDITIONS, PhotoFile, PhotoStatement};
 
     pub mod names {
         pub use crate::names::*;

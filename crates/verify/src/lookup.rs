@@ -24,14 +24,14 @@ use std::{
 };
 
 use jurat_api::{
-    internal::counts,
+    counts,
     registry_json::{AsOf, KeyShown},
     time::rfc3339_seconds,
 };
 use jurat_council::CouncilHistory;
 use jurat_crypto::{Digest, VerifyingKey, Vkey};
 use jurat_log::{
-    Attestation, Checkpoint, Entry, Note, ReadError, TILE_WIDTH, UnixMillis, Verified, internal::Redaction,
+    Attestation, Checkpoint, Entry, Note, ReadError, Redaction, TILE_WIDTH, UnixMillis, Verified,
 };
 use jurat_trust::FederationId;
 

@@ -12,7 +12,7 @@ mod tests;
 use std::{collections::HashSet, fmt, marker::PhantomData, path::Path};
 
 use jurat_crypto::Digest;
-use jurat_log::internal::check_nesting;
+use jurat_log::check_nesting;
 use serde::{Deserialize, Deserializer, Serialize, de};
 use serde_json::value::{RawValue, to_raw_value};
 

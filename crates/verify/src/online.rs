@@ -12,9 +12,8 @@ use std::{
 };
 
 use jurat_client::{
-    Client, ClientError, Problem, Refusal,
+    Client, ClientError, Problem, Refusal, Servers,
     download::{self, DownloadError, Getter},
-    internal::Servers,
     outgoing::{Outgoing, OutgoingConfig},
 };
 use tokio::sync::Semaphore;

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use jurat_api::internal::{RedactedEntry, counts};
+use jurat_api::{RedactedEntry, counts};
 use serde::Serialize;
 
 use crate::{DatedBy, Failure, manifest::NOT_DISCOVERED, names};

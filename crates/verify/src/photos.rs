@@ -8,7 +8,7 @@ mod source;
 
 use std::{cmp::Reverse, collections::BTreeSet, ffi::OsStr, path::Path, sync::Arc, time::SystemTime};
 
-use jurat_api::internal::PhotoKind;
+use jurat_api::PhotoKind;
 use jurat_photo::{CLOSE_DISTANCE, Picture, RELATED_DISTANCE, Search};
 
 use self::{

@@ -8,16 +8,14 @@ mod standings;
 use std::sync::Arc;
 
 use jurat_api::registry_json::KeyShown;
-use jurat_council::{
-    CouncilHistory, OrderRefusal, internal::judge_subjects, judge_attestation, judge_evidence,
-};
+use jurat_council::{CouncilHistory, OrderRefusal, judge_attestation, judge_evidence, judge_subjects};
 use jurat_crypto::{Digest, KeyCache};
 use jurat_log::{
-    Attestation, BatchStamp, Checkpoint, Entry, OpaqueOperation, RefusedEntry, SearchTerm,
-    internal::Redaction, validate_attestation,
+    Attestation, BatchStamp, Checkpoint, Entry, OpaqueOperation, Redaction, RefusedEntry, SearchTerm,
+    validate_attestation,
 };
 use jurat_pbft::{Epoch, Sequence};
-use jurat_trust::{KeyBytes, OrderedTime, Registry, RulesVersion, SignedOperation, internal::Term};
+use jurat_trust::{KeyBytes, OrderedTime, Registry, RulesVersion, SignedOperation, Term};
 use serde::Serialize;
 
 use self::standings::Standings;

@@ -6,10 +6,7 @@ use std::{
 };
 
 use jurat_api::time::{rfc3339, rfc3339_seconds};
-use jurat_log::{
-    Cosigner, Endorsement, Policy,
-    internal::{CosignedTimes, fingerprint},
-};
+use jurat_log::{CosignedTimes, Cosigner, Endorsement, Policy, fingerprint};
 use serde::Serialize;
 use serde_json::value::RawValue;
 

@@ -2,12 +2,11 @@
 
 use std::collections::{BTreeSet, VecDeque};
 
-use jurat_api::internal::RedactionList;
+use jurat_api::RedactionList;
 use jurat_crypto::{Digest, Vkey};
 use jurat_log::{
-    Attestation, Entry, Fetch as _, LOOKUP_RUN, MAX_LOOKUP_BYTES, SearchTerm, TILE_WIDTH,
-    internal::{Redaction, withdrawal_subject},
-    looked_up, lookup_path, validate_attestation,
+    Attestation, Entry, Fetch as _, LOOKUP_RUN, MAX_LOOKUP_BYTES, Redaction, SearchTerm, TILE_WIDTH,
+    looked_up, lookup_path, validate_attestation, withdrawal_subject,
 };
 
 use crate::{

@@ -3,7 +3,7 @@
 use std::{num::NonZero, panic::resume_unwind, sync::mpsc, thread};
 
 #[cfg(feature = "online")]
-pub(crate) use jurat_client::internal::concurrency;
+pub(crate) use jurat_client::concurrency;
 
 /// Maximum number of requests that are under way at a node. The manual's reverse proxy allows a reader twice as many.
 pub(crate) const OPEN_REQUESTS: usize = 16;

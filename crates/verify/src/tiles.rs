@@ -5,11 +5,11 @@ mod layout;
 pub(crate) mod redactions;
 pub(crate) mod scan;
 
-use jurat_api::internal::counts;
+use jurat_api::counts;
 use jurat_crypto::Digest;
 use jurat_log::{
     Checkpoint, Fetch, LogReader, MAX_NOTE_BYTES, MAX_RECEIPT_BYTES, Note, ProveError, ReadError, TILE_WIDTH,
-    TileCoord, TileKind, TiledNodesError, TreeSize, internal::redacted_path, leaf_hash,
+    TileCoord, TileKind, TiledNodesError, TreeSize, leaf_hash, redacted_path,
 };
 use serde::Deserialize;
 

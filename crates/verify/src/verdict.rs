@@ -16,9 +16,9 @@ use std::{
     time::SystemTime,
 };
 
-use jurat_api::{internal::counts, time::rfc3339_seconds};
+use jurat_api::{counts, time::rfc3339_seconds};
 use jurat_crypto::Digest;
-use jurat_log::{Checkpoint, UnixMillis, internal::withdrawal_subject};
+use jurat_log::{Checkpoint, UnixMillis, withdrawal_subject};
 
 use crate::{
     Account, DatedBy, Doubt, Failure, Log, Outcome, Question, Statement, Verifier,

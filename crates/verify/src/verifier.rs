@@ -5,9 +5,9 @@ use std::{path::Path, sync::Arc};
 use jurat_crypto::{Digest, VerifyingKey};
 use jurat_log::{
     Attestation, EndorsementError, Failed, MAX_RECEIPT_BYTES, Note, Receipt, SubjectProof,
-    internal::verify_receipt_with,
+    verify_receipt_with,
 };
-use jurat_trust::{FederationId, KeyBytes, KeyRole, internal::Term};
+use jurat_trust::{FederationId, KeyBytes, KeyRole, Term};
 
 use crate::{
     Anchor, Failure, Verdict,

@@ -13,10 +13,10 @@ use std::{
 };
 
 use jurat_api::time::rfc3339;
-use jurat_council::internal::standing_in;
+use jurat_council::standing_in;
 use jurat_crypto::VerifyingKey;
 use jurat_log::validate_attestation;
-use jurat_trust::{KeyBytes, OrderedTime, Revoker, internal::Standing};
+use jurat_trust::{KeyBytes, OrderedTime, Revoker, Standing};
 
 pub use self::{
     audit::Audit,

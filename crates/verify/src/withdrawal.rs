@@ -2,11 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use jurat_api::internal::counts;
+use jurat_api::counts;
 use jurat_crypto::{Digest, Vkey};
 use jurat_log::{
-    Attestation, Entry, Receipt, SearchTerm, Subject,
-    internal::{Redaction, Tombstone, WITHDRAWAL_TYPE, key_and_payload},
+    Attestation, Entry, Receipt, Redaction, SearchTerm, Subject, Tombstone, WITHDRAWAL_TYPE, key_and_payload,
     validate_attestation,
 };
 use jurat_trust::FederationId;

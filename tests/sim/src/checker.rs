@@ -2,8 +2,9 @@
 
 use std::time::Duration;
 
-use jurat_engine::internal::{Batcher, Demand};
-use jurat_member::{EntryBytes, Event};
+use jurat_codec::EntryBytes;
+use jurat_engine::{Batcher, Demand};
+use jurat_member::Event;
 use jurat_pbft::ReplicaId;
 
 use super::{

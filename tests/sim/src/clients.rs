@@ -1,8 +1,9 @@
 //! Clients: they submit entries, keep receipts, and ask another member when one does not answer.
 
+use jurat_codec::EntryBytes;
 use jurat_crypto::Digest;
 use jurat_log::Entry;
-use jurat_member::{CheckedEntry, EntryBytes, Event, check_entries};
+use jurat_member::{CheckedEntry, Event, check_entries};
 use rand::{SeedableRng as _, rngs::StdRng};
 
 use super::{

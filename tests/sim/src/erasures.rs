@@ -1,17 +1,16 @@
 //! A council erases entries. A newcomer then meets the gaps before the decisions, while a traitor offers it false
 //! tombstones, with a true checkpoint and true proofs.
 
+use jurat_codec::EntryBytes;
 use jurat_crypto::{Digest, KeyUse};
-use jurat_log::{
-    Entry, LeafIndex, OpaqueOperation,
-    internal::{Redaction, Tombstone},
-};
-use jurat_member::{Core, EntryBytes, Frame, Ledger as _, internal::Extension};
+use jurat_exchange::Extension;
+use jurat_log::{Entry, LeafIndex, OpaqueOperation, Redaction, Tombstone};
+use jurat_member::{Core, Frame, Ledger as _};
 use jurat_pbft::RequestDigest;
 use jurat_store::Survivors;
 use jurat_trust::{
-    Act, ActionType, Description, Draft, FederationId, KeySet, Name, NewTeam, Operation, OrderedTime,
-    ProposalId, Settings, SignedOperation, TeamId, internal::ERASE,
+    Act, ActionType, Description, Draft, ERASE, FederationId, KeySet, Name, NewTeam, Operation, OrderedTime,
+    ProposalId, Settings, SignedOperation, TeamId,
 };
 use serde::{Deserialize, Serialize};
 

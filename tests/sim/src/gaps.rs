@@ -3,13 +3,11 @@
 
 use std::sync::Arc;
 
-use jurat_codec as codec;
+use jurat_codec::{self as codec, EntryBytes};
+use jurat_council::CouncilHistory;
 use jurat_crypto::Digest;
 use jurat_log::{Entry, PrivateCommitment, TreeSize};
-use jurat_member::{
-    CouncilHistory, Effects, EntryBytes, Event, Frame, Ledger as _, Limits, Neighbour, Standing,
-    internal::Incarnation,
-};
+use jurat_member::{Effects, Event, Frame, Incarnation, Ledger as _, Limits, Neighbour, Standing};
 use jurat_pbft::{Config, ReplicaId, max_faulty};
 
 use crate::{

@@ -9,10 +9,8 @@
 mod people;
 mod rules;
 
-use jurat_member::{
-    Effects, Frame, Neighbour, Record,
-    internal::{Copied, Extension as _},
-};
+use jurat_exchange::Extension as _;
+use jurat_member::{Copied, Effects, Frame, Neighbour, Record};
 use jurat_pbft::{ReplicaId, Sequence};
 
 use self::{people::People, rules::Rules};

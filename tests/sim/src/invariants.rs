@@ -30,9 +30,10 @@ mod welcome;
 
 use std::{collections::BTreeMap, fmt};
 
+use jurat_council::CouncilHistory;
 use jurat_crypto::Digest;
 use jurat_log::{Checkpoint, LeafIndex, Note, Policy, Tree};
-use jurat_member::{Core, CouncilHistory, Effects, Frame, Ledger as _};
+use jurat_member::{Core, Effects, Frame, Ledger as _};
 use jurat_pbft::{Council, Epoch, ReplicaId, Signed, Statement};
 
 use super::{plant::Tampered, process::Setting, verified::Verified};

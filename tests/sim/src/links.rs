@@ -62,9 +62,7 @@ impl Lane {
     pub(super) const fn of(frame: &Frame) -> Self {
         match frame {
             Frame::Entries(_) | Frame::Batches(_) | Frame::Consensus(Message::Decided(..)) => Self::Bulk,
-            Frame::Bulletins(message)
-                if matches!(message.route(), jurat_member::internal::Route::Entries) =>
-            {
+            Frame::Bulletins(message) if matches!(message.route(), jurat_exchange::Route::Entries) => {
                 Self::Bulk
             }
             _ => Self::Urgent,

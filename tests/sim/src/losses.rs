@@ -5,7 +5,7 @@ use std::{path::Path, sync::Arc};
 use jurat_codec as codec;
 use jurat_crypto::Digest;
 use jurat_log::TreeSize;
-use jurat_member::{Core, Ledger as _, Standing, internal::Incarnation};
+use jurat_member::{Core, Incarnation, Ledger as _, Standing};
 use jurat_pbft::ReplicaId;
 use jurat_server::OnDisk;
 use jurat_store::{DataDir, MemFs};

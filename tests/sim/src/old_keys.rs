@@ -12,8 +12,9 @@ mod rules;
 
 use std::{collections::BTreeMap, sync::Arc};
 
+use jurat_council::CouncilHistory;
 use jurat_crypto::Digest;
-use jurat_member::{CouncilHistory, Effects, Frame, Neighbour};
+use jurat_member::{Effects, Frame, Neighbour};
 use jurat_pbft::{Epoch, ReplicaId};
 
 use crate::{

@@ -2,10 +2,11 @@
 
 use std::sync::Arc;
 
-use jurat_member::{
-    CouncilChange, CouncilHistory, EntryBytes, Event, HttpUrl, MemberName, MembershipChange, Newcomer,
-    PeerAddress, check_entries,
+use jurat_codec::EntryBytes;
+use jurat_council::{
+    CouncilChange, CouncilHistory, HttpUrl, MemberName, MembershipChange, Newcomer, PeerAddress,
 };
+use jurat_member::{Event, check_entries};
 use jurat_pbft::{Epoch, ReplicaId};
 use rand::{SeedableRng as _, rngs::StdRng};
 

@@ -6,11 +6,11 @@
 
 use std::{path::Path, sync::Arc, sync::atomic::Ordering};
 
+use jurat_council::{CouncilHistory, Genesis};
 use jurat_crypto::{Digest, Seed};
 use jurat_engine::{Job, JournalStats, Receipts, Released, write_jobs};
 use jurat_member::{
-    Core, CouncilHistory, Effects, Event, Frame, Genesis, Keys, Limits, Neighbour, RecoverError,
-    former_members, internal::Start,
+    Core, Effects, Event, Frame, Keys, Limits, Neighbour, RecoverError, Start, former_members,
 };
 use jurat_pbft::{BatchTime, Council, Input, Now, ReplicaId, Sequence, View};
 use jurat_server::{OnDisk, RunError};

@@ -10,10 +10,11 @@ use std::{
     hash::{DefaultHasher, Hasher as _},
 };
 
+use jurat_codec::EntryBytes;
 use jurat_crypto::Digest;
 use jurat_engine::{Job, Released};
 use jurat_log::Entry;
-use jurat_member::{CheckedEntry, Effects, EntryBytes, Event, Frame, Neighbour, Sealed, check_entries};
+use jurat_member::{CheckedEntry, Effects, Event, Frame, Neighbour, Sealed, check_entries};
 use jurat_pbft::ReplicaId;
 use jurat_store::Survivors;
 use rand::{SeedableRng as _, rngs::StdRng};

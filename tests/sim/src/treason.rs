@@ -5,10 +5,10 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use jurat_codec as codec;
+use jurat_codec::{self as codec, EntryBytes};
 use jurat_crypto::{Digest, KeyUse, Signature};
 use jurat_log::{BatchStamp, Checkpoint, Cosignature, SubjectRoot, TreeSize, UnixSeconds};
-use jurat_member::{DecidedBatch, EntryBytes, Frame, MemberSignatures};
+use jurat_member::{DecidedBatch, Frame, MemberSignatures};
 use jurat_pbft::{
     Batch, BatchDigest, BatchTime, Checkpoint as StateCheckpoint, CheckpointCertificate, CommitProof,
     Council, Message, NewView, Phase, PreparedCertificate, ReplicaId, Sequence, Signed, StateDigest,

@@ -5,9 +5,10 @@
 
 use std::{cell::RefCell, collections::BTreeMap};
 
+use jurat_codec::EntryBytes;
 use jurat_crypto::{Digest, NetworkId};
 use jurat_log::{Checkpoint, Note, Policy};
-use jurat_member::{CheckedEntry, EntryBytes, check_entries};
+use jurat_member::{CheckedEntry, check_entries};
 use jurat_pbft::{Council, Signed, Statement};
 use rand::CryptoRng;
 

@@ -7,9 +7,10 @@ use std::{
     sync::Arc,
 };
 
+use jurat_council::{CouncilHistory, Genesis, Member, MemberName};
 use jurat_crypto::Seed;
 use jurat_log::{LeafIndex, Origin};
-use jurat_member::{CouncilHistory, Effects, Event, Genesis, Member, MemberName, Standing};
+use jurat_member::{Effects, Event, Standing};
 use jurat_pbft::ReplicaId;
 
 use super::{

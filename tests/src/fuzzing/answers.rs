@@ -1,9 +1,8 @@
 //! Answers to people outside, and the words that open them.
 
-use jurat::core::{GateExchange, open_answers};
 use jurat_bulletin::UnixSeconds;
 use jurat_crypto::{Digest, NetworkId, Phrase, SigningKey};
-use jurat_exchange::internal::{open_gap_notices, open_reports};
+use jurat_exchange::{GateExchange, open_answers, open_gap_notices, open_reports};
 use rand::{SeedableRng, rngs::StdRng};
 
 use super::{Seed, fixtures, seed};

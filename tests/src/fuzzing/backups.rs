@@ -1,7 +1,7 @@
 //! The files of batches in a solo log's backup and published copy.
 
-use jurat::runtime::internal::{published_batches, read_batches};
 use jurat_crypto::Digest;
+use jurat_server::{published_batches, read_batches};
 
 use super::{Seed, seed};
 

@@ -1,14 +1,12 @@
 //! Everything that passes through the codec: frames between members, journal records, the stored state.
 
-use jurat::{
-    codec::{decode, encode},
-    core::{
-        Core, EntryBytes, Frame, Hello, Keys, Limits, MemberAddress, MemberSignatures, Record, State,
-        StateToStore, Versions,
-        internal::{Checkpoints, Echo, Extension as _, Muster, Pause, Renewal, RollCall, RoundTrips, Sizes},
-    },
-};
+use jurat_codec::{EntryBytes, decode, encode};
 use jurat_crypto::{Digest, Signature};
+use jurat_exchange::Extension as _;
+use jurat_member::{
+    Checkpoints, Core, Echo, Frame, Hello, Keys, Limits, MemberAddress, MemberSignatures, Muster, Pause,
+    Record, Renewal, RollCall, RoundTrips, Sizes, State, StateToStore, Versions,
+};
 use jurat_pbft::{EpochLink, Sequence};
 use serde::{Serialize, de::DeserializeOwned};
 

@@ -1,10 +1,11 @@
 //! Files that an operator puts into a node's directory: `genesis.json` and `node.toml`, and the URLs in settings.
 
-use jurat::{core::Genesis, runtime::Config};
 use jurat_bulletin::WorkRules;
-use jurat_client::internal::{Proxy, Servers, without_passwords};
+use jurat_client::{Proxy, Servers, without_passwords};
+use jurat_council::Genesis;
 use jurat_crypto::WorkFunction;
 use jurat_pbft::quorum;
+use jurat_server::Config;
 
 use super::{Seed, fixtures, seed};
 

@@ -2,12 +2,13 @@
 
 use std::sync::LazyLock;
 
-use jurat::core::{
-    AddressBook, CouncilChange, CouncilHistory, EpochStep, HttpUrl, MemberName, MembershipChange, Newcomer,
-    PeerAddress, state_digest,
+use jurat_council::{
+    CouncilChange, CouncilHistory, EpochStep, HttpUrl, MemberName, MembershipChange, Newcomer, PeerAddress,
+    state_digest,
 };
 use jurat_crypto::{Digest, Seed as KeySeed, Signature};
 use jurat_log::{Entry, TreeSize, UnixMillis};
+use jurat_member::AddressBook;
 use jurat_pbft::{
     BatchDigest, Checkpoint, CheckpointCertificate, EpochLink, Evidence, Phase, ReplicaId, Sequence, Signed,
     StateDigest, Statement, View, Vote,

@@ -1,6 +1,6 @@
 //! Data tiles of Go checksum databases and of Certificate Transparency logs.
 
-use jurat::cli::internal::leaves_in_data_tile;
+use jurat_cli::internal::leaves_in_data_tile;
 use jurat_log::{TileCoord, TileKind};
 
 use super::{Seed, seed};

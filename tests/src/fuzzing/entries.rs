@@ -1,16 +1,16 @@
 //! Submissions of attestors: envelopes, the statements in them, and the entries made of them.
 
 use data_encoding::BASE64URL;
-use jurat::core::{CheckedEntry, EntryBytes, EntryRefusal, check_entries};
+use jurat_codec::EntryBytes;
 use jurat_crypto::{Digest, KeyCache, Signature, Vkey};
 use jurat_log::{
-    Attestation, AttestationView, Entry, LeafIndex, MAX_COUNCIL_CHANGE_BYTES, MAX_ENTRY_BYTES,
-    MAX_OPERATION_ENTRY_BYTES, OpaqueChange, OpaqueOperation, OrderedTime, PrivateCommitment,
-    STATEMENT_PAYLOAD_TYPE, SearchTerm, Statement, StatementOutline, Subject, UnixMillis,
-    internal::{Erasure, Redaction, StandingEntry, Tombstone},
-    is_refused, leaf_hash, refused_form, submitted_form, validate_attestation,
+    Attestation, AttestationView, Entry, Erasure, LeafIndex, MAX_COUNCIL_CHANGE_BYTES, MAX_ENTRY_BYTES,
+    MAX_OPERATION_ENTRY_BYTES, OpaqueChange, OpaqueOperation, OrderedTime, PrivateCommitment, Redaction,
+    STATEMENT_PAYLOAD_TYPE, SearchTerm, StandingEntry, Statement, StatementOutline, Subject, Tombstone,
+    UnixMillis, is_refused, leaf_hash, refused_form, submitted_form, validate_attestation,
 };
-use jurat_trust::internal::Standing;
+use jurat_member::{CheckedEntry, EntryRefusal, check_entries};
+use jurat_trust::Standing;
 use rand::{SeedableRng, rngs::StdRng};
 
 use super::{Seed, fixtures, seed};

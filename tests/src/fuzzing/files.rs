@@ -2,7 +2,7 @@
 
 use std::path::{Component, Path};
 
-use jurat::cli::internal;
+use jurat_cli::internal;
 use jurat_verify::internal::{MAX_RENDITIONS, PhotoStatement};
 
 use super::{Seed, seed};

@@ -2,7 +2,7 @@
 
 use std::sync::LazyLock;
 
-use jurat::core::{Genesis, Member, MemberName};
+use jurat_council::{Genesis, Member, MemberName};
 use jurat_crypto::{Digest, KeyName, KeyUse, SecretKey, Seed as KeySeed, SignatureType, SigningKey, Vkey};
 use jurat_log::{
     Attestation, BatchStamp, Checkpoint, Cosignature, Entry, InclusionProof, LeafIndex, Note, NoteSignature,

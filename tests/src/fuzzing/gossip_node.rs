@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use jurat::codec::{decode, encode};
 use jurat_bulletin::{Bulletin, Effort, Message, Posting, Rules, SignedPost, Topic, UnixSeconds};
+use jurat_codec::{decode, encode};
 use jurat_crypto::{Digest, NetworkId, Prekey, SealingKey, SignedPrekey, SigningKey};
 use jurat_gossip::{
     ActionCode, Beacon, Greeting, Initiator, Moment, Node, NodeMessage, NodeSettings, ReconcileSalt,

@@ -2,13 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use jurat::codec;
 use jurat_bulletin::{BoardLimits, Rules};
 use jurat_crypto::{Digest, NetworkId, SealingKey, SigningKey};
-use jurat_exchange::{
-    BulletinExchange,
-    internal::{Errand, Session, Ticket},
-};
+use jurat_exchange::{BulletinExchange, Errand, Session, Ticket};
 use jurat_pbft::{BatchTime, Now, ReplicaId};
 use rand::{SeedableRng as _, rngs::StdRng};
 
@@ -41,13 +37,15 @@ fn nodes() -> [BulletinExchange; 2] {
 /// Nothing that the seeds' keys have not signed may make a guest or a letter.
 pub(super) fn visit(input: &[u8]) -> Option<()> {
     let [mut member, mut guest] = nodes();
-    if let Ok(reply) = codec::decode(input) {
+    if let Ok(reply) = jurat_codec::decode(input) {
         let mut session = Session::new(key(0).verifying_key());
         guest.begin_visit(&mut session, true, NOW);
         guest.end_visit(&mut session, reply, NOW);
     } else {
         let opened = Ticket::open(input, &key(0), NETWORK, SECONDS).map(|(_, _, errand)| errand);
-        let Errand::Mail(visit) = opened.or_else(|_| codec::decode(input)).ok()? else { return Some(()) };
+        let Errand::Mail(visit) = opened.or_else(|_| jurat_codec::decode(input)).ok()? else {
+            return Some(());
+        };
         member.host(&key(1).verifying_key(), "fed:press".into(), visit, NOW).ok()?;
     }
 
@@ -69,5 +67,9 @@ pub(super) fn visit_seeds() -> Vec<Seed> {
     let card = Errand::Mail(guest.begin_visit(&mut session, true, NOW).expect("a visit"));
     let (_, sealed) = Ticket::seal(&card, (&key(1), &host), NETWORK, SECONDS, &mut StdRng::seed_from_u64(0))
         .expect("a ticket");
-    vec![seed("card", codec::encode(&card)), seed("reply", codec::encode(&reply)), seed("sealed", sealed)]
+    vec![
+        seed("card", jurat_codec::encode(&card)),
+        seed("reply", jurat_codec::encode(&reply)),
+        seed("sealed", sealed),
+    ]
 }

@@ -2,7 +2,7 @@
 
 use data_encoding::BASE64;
 use jurat_crypto::{Digest, KeyId, KeyName, PassphraseCost, SecretKey, Vkey};
-use jurat_log::internal::LogKey;
+use jurat_log::LogKey;
 
 use super::{Seed, fixtures, seed};
 

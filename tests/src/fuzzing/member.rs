@@ -2,13 +2,15 @@
 
 use std::collections::BTreeMap;
 
-use jurat::core::{
-    Appended, CheckedEntry, Core, Effects, EntryBytes, Event, Frame, Halt, Keys, Ledger, LedgerError, Limits,
-    MemberSignatures, Record, Sealed, State, check_entries,
-};
+use jurat_codec::EntryBytes;
 use jurat_crypto::{Digest, KeyUse, Signature};
+use jurat_exchange::LedgerError;
 use jurat_log::{
     Checkpoint, Cosignature, LeafIndex, Note, SubjectRoot, Tree, TreeSize, UnixMillis, UnixSeconds,
+};
+use jurat_member::{
+    Appended, CheckedEntry, Core, Effects, Event, Frame, Halt, Keys, Ledger, Limits, MemberSignatures,
+    Record, Sealed, State, check_entries,
 };
 use jurat_pbft::{BatchTime, Now, ReplicaId, Sequence};
 use rand::{SeedableRng, rngs::StdRng};

@@ -1,13 +1,13 @@
 //! Requests of a node's owner over its socket.
 
-use jurat::{
-    core::{BulletinExchange, MAX_ANSWER_BYTES, MAX_MESSAGE_BYTES, MAX_SHARED_BYTES, NotDone, NotSent},
-    runtime::{GateRequest, OwnerRequest},
-};
 use jurat_bulletin::{BoardLimits, Rules};
 use jurat_crypto::{Digest, KeyUse, SealingKey};
+use jurat_exchange::{
+    BulletinExchange, MAX_ANSWER_BYTES, MAX_MESSAGE_BYTES, MAX_SHARED_BYTES, NotDone, NotSent,
+};
 use jurat_gates::GateName;
 use jurat_pbft::{BatchTime, Now, ReplicaId};
+use jurat_server::{GateRequest, OwnerRequest};
 use rand::{SeedableRng, rngs::StdRng};
 
 use super::{Seed, fixtures, seed};

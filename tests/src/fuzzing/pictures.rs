@@ -2,10 +2,7 @@
 
 use std::sync::LazyLock;
 
-use jurat_photo::{
-    Hash, MAX_DISTANCE, Picture, Row, Rows, Search,
-    internal::{Drawing, announced_pixels},
-};
+use jurat_photo::{Drawing, Hash, MAX_DISTANCE, Picture, Row, Rows, Search, announced_pixels};
 
 use super::{Seed, seed};
 

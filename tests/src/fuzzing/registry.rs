@@ -2,7 +2,7 @@
 
 use std::sync::LazyLock;
 
-use jurat::{
+use jurat_api::{
     registry_json::{KeyQuery, Query, WhichProposals},
     time::{parse_rfc3339, rfc3339},
 };

@@ -6,8 +6,7 @@ use jurat_pbft::{
     Sequence, StateDigest, Statement, View, Vote,
 };
 use jurat_pbft_net::{
-    Cluster, Member, Position, Proof, Receipt,
-    internal::{Bundle, Frame, Head, Offer, Operation, Roster},
+    Bundle, Cluster, Frame, Head, Member, Offer, Operation, Position, Proof, Receipt, Roster,
 };
 
 use super::{Seed, seed};

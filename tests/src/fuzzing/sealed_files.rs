@@ -1,10 +1,10 @@
 //! Sealed files: their ids, attachments and payments, and the messages of members about them.
 
-use jurat::core::{BulletinMessage, EntryBytes};
 use jurat_bulletin::{Effort, Rules, UnixSeconds};
+use jurat_codec::EntryBytes;
 use jurat_crypto::{Digest, NetworkId, SigningKey};
-use jurat_exchange::internal::{
-    Attachment, Courier, FileId, FileMessage, FileSealer, Offer, Payment, Shelf, Tally,
+use jurat_exchange::{
+    Attachment, BulletinMessage, Courier, FileId, FileMessage, FileSealer, Offer, Payment, Shelf, Tally,
 };
 use jurat_pbft::ReplicaId;
 

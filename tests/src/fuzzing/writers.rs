@@ -2,14 +2,12 @@
 
 use std::sync::LazyLock;
 
-use jurat::core::{Core, EntryBytes, Keys, Limits, internal::Door};
+use jurat_codec::EntryBytes;
 use jurat_crypto::KeyUse;
 use jurat_log::{Attestation, Entry, STATEMENT_PAYLOAD_TYPE};
+use jurat_member::{Core, Door, Keys, Limits};
 use jurat_pbft::Now;
-use jurat_trust::{
-    ActionType, Registry,
-    internal::{WriterMode, WriterPolicy, WriterSetting},
-};
+use jurat_trust::{ActionType, Registry, WriterMode, WriterPolicy, WriterSetting};
 
 use super::{Seed, fixtures, member::MemoryLedger, seed};
 

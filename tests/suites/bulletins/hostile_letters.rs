@@ -1,11 +1,12 @@
 //! Letters that no honest member sends, over a member's own link.
 
 use data_encoding::BASE64;
-use jurat::core::{BulletinMessage, EntryBytes};
 use jurat_bulletin::{MAX_PAYLOAD_BYTES, Message, Rules, mail_payload};
+use jurat_codec::EntryBytes;
 use jurat_crypto::{
     Digest, Domain, KeyUse, Letter, LetterId, NetworkId, SealingKey, SigningKey, VerifyingKey, seal,
 };
+use jurat_exchange::BulletinMessage;
 use jurat_tests::{Council, Eavesdropper, unix_seconds as now, until_true};
 use rand::{SeedableRng, rngs::StdRng};
 use serde_json::Value;

@@ -1,6 +1,6 @@
 //! Every key that a release's `node.toml` could have.
 
-use jurat::runtime::Config;
+use jurat_server::Config;
 
 #[test]
 fn configurations_are_read() {

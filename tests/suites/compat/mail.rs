@@ -2,16 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use jurat::{
-    core::{
-        Arrival, BulletinExchange, INBOX_LIFE, MailChange, MailExchange, MailRow, NotSent, SentLetter,
-        StorageKey, WaitingLetter,
-    },
-    runtime::{GateRequest, OwnerRequest},
-};
 use jurat_bulletin::{BoardLimits, Rules, UnixSeconds};
 use jurat_crypto::{Digest, MAX_LETTER_BYTES, NetworkId, SealingKey, SigningKey};
+use jurat_exchange::{
+    Arrival, BulletinExchange, INBOX_LIFE, MailChange, MailExchange, MailRow, NotSent, SentLetter,
+    StorageKey, WaitingLetter,
+};
 use jurat_pbft::{BatchTime, Now, ReplicaId};
+use jurat_server::{GateRequest, OwnerRequest};
 use rand::{SeedableRng as _, rngs::StdRng};
 
 const SECONDS: UnixSeconds = UnixSeconds(1_700_000_000);

@@ -8,12 +8,10 @@ use std::{
     time::{Duration, Instant, SystemTime},
 };
 
-use jurat::{
-    codec,
-    core::{CheckedEntry, Frame, Genesis},
-};
+use jurat_council::Genesis;
 use jurat_crypto::{Digest, KeyUse};
 use jurat_log::{Attestation, Entry, PrivateCommitment};
+use jurat_member::{CheckedEntry, Frame};
 use jurat_pbft::{
     Batch, BatchTime, Message, Phase, ReplicaId, RequestDigest, Sequence, Signed, Statement as _, View, Vote,
 };
@@ -129,7 +127,7 @@ fn waits_under_a_censor(rate: usize) -> Vec<(Duration, Duration)> {
         for frame in frames {
             for link in &mut links {
                 // A node may have closed the link.
-                let _ = link.send_frame(&codec::encode(&frame));
+                let _ = link.send_frame(&jurat_codec::encode(&frame));
             }
         }
     }

@@ -10,7 +10,7 @@ use std::{
     sync::Arc,
 };
 
-use jurat::core::Genesis;
+use jurat_council::Genesis;
 use jurat_crypto::Digest;
 use jurat_log::{STATEMENT_PAYLOAD_TYPE, Statement, Subject};
 use jurat_store::{DataDir, Journal, StdFs};

@@ -15,10 +15,8 @@ use std::{
 };
 
 use data_encoding::BASE64;
-use jurat::{
-    core::{Founder, HttpUrl, MemberName, PeerAddress},
-    time::rfc3339_seconds,
-};
+use jurat_api::time::rfc3339_seconds;
+use jurat_council::{Founder, HttpUrl, MemberName, PeerAddress};
 use jurat_crypto::Seed;
 use jurat_log::{Origin, UnixSeconds};
 use jurat_tests::{Finished, Node, Ports, binary, finish, jurat_in, until};

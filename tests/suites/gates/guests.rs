@@ -5,10 +5,10 @@ mod thefts;
 
 use std::{fs, process::Command};
 
-use jurat::message_json::MessageTermsJson;
+use jurat_api::message_json::MessageTermsJson;
 use jurat_bulletin::{Effort, UnixSeconds};
 use jurat_crypto::KeyUse;
-use jurat_exchange::internal::{FileId, Payment};
+use jurat_exchange::{FileId, Payment};
 use jurat_tests::{Calendar, Council, Finished, Node, Ports, command, finish, path, unix_seconds, until};
 use serde_json::Value;
 

@@ -1,6 +1,6 @@
 //! A council member that replays and alters the messages that it sees.
 
-use jurat::core::BulletinMessage;
+use jurat_exchange::BulletinMessage;
 use jurat_gossip::SpreadMessage;
 use jurat_tests::{Council, Eavesdropper, until, until_true};
 

@@ -12,18 +12,17 @@ use std::{
 };
 
 use data_encoding::{BASE64, HEXLOWER};
-use jurat::core::{CouncilChange, MembershipChange};
+use jurat_council::{CouncilChange, MembershipChange};
 use jurat_crypto::Digest;
 use jurat_log::{
-    Attestation, Entry, LeafIndex, MAX_ENTRY_BYTES, STATEMENT_PAYLOAD_TYPE, TileCoord,
-    internal::{Redaction, Tombstone, WITHDRAWAL_TYPE},
-    split_bundle,
+    Attestation, Entry, LeafIndex, MAX_ENTRY_BYTES, Redaction, STATEMENT_PAYLOAD_TYPE, TileCoord, Tombstone,
+    WITHDRAWAL_TYPE, split_bundle,
 };
 use jurat_pbft::{Epoch, ReplicaId};
 use jurat_tests::{Answer, Attestor, Council, Federation, Place, jurat, leaf_hash, path, unix_seconds};
 use jurat_trust::{
-    Act, ActionType, Description, Draft, Name, Operation, OrderedTime, Settings, SignedOperation,
-    WitnessRule, internal::ERASE,
+    Act, ActionType, Description, Draft, ERASE, Name, Operation, OrderedTime, Settings, SignedOperation,
+    WitnessRule,
 };
 use serde_json::json;
 

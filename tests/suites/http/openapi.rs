@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use data_encoding::BASE64;
-use jurat::core::{CouncilChange, MembershipChange};
 use jurat_bulletin::Rules;
+use jurat_council::{CouncilChange, MembershipChange};
 use jurat_crypto::Digest;
 use jurat_pbft::{Epoch, ReplicaId};
 use jurat_tests::{

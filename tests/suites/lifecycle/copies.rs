@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, fs, path::Path, thread};
 
-use jurat_photo::internal::Drawing;
+use jurat_photo::Drawing;
 use jurat_tests::{Attestor, Finished, Http, Node, until_true};
 use tempfile::TempDir;
 

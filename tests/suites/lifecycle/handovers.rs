@@ -9,7 +9,7 @@ use std::{
     time::Duration,
 };
 
-use jurat::core::CouncilHistory;
+use jurat_council::CouncilHistory;
 use jurat_store::{DataDir, Journal, StdFs};
 use jurat_tests::{Finished, Http, Node, until_true};
 use serde_json::Value;

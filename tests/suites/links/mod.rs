@@ -13,7 +13,7 @@ use std::{
     time::Duration,
 };
 
-use jurat::core::Genesis;
+use jurat_council::Genesis;
 use jurat_crypto::{NetworkId, Seed};
 use jurat_tests::{Attestor, Council, PATIENCE, until};
 

@@ -15,7 +15,7 @@ use std::{
     time::Duration,
 };
 
-use jurat::time::parse_rfc3339;
+use jurat_api::time::parse_rfc3339;
 use jurat_tests::{Calendar, Finished, Node, Ports, command, finish, path, unix_seconds, until};
 use tempfile::TempDir;
 

@@ -3,7 +3,7 @@
 use std::{env, sync::Arc, time::Duration};
 
 use data_encoding::BASE64;
-use jurat::core::MembershipChange;
+use jurat_council::MembershipChange;
 use jurat_pbft::ReplicaId;
 use jurat_tests::{Council, Load, Node, Ports, command, jurat, path, until};
 

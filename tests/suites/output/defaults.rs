@@ -3,7 +3,7 @@
 use std::{fs, path::Path};
 
 use jurat_attest::{Anchor, Attester, Claim, Council, Signer};
-use jurat_photo::internal::Drawing;
+use jurat_photo::Drawing;
 use jurat_tests::{Finished, Relay};
 use serde_json::Value;
 

@@ -43,7 +43,7 @@ fn a_key_that_was_saved_on_windows_signs() {
 #[test]
 fn empty_variables_count_as_not_set() {
     let solo = Solo::start();
-    let run = jurat::cli::command();
+    let run = jurat_cli::command();
     let run = run.find_subcommand("run").unwrap();
     let variables = run.get_arguments().filter_map(|argument| argument.get_env());
     solo.run("init alone --name alone").success();

@@ -8,7 +8,7 @@ use std::{
 };
 
 use jurat_attest::{Anchor, Attester, Claim, Council, Failure, Photo, Signer};
-use jurat_photo::internal::Drawing;
+use jurat_photo::Drawing;
 use jurat_tests::Http;
 
 use super::Solo;

@@ -36,7 +36,7 @@ fn names(command: &clap::Command, before: &str, into: &mut BTreeSet<String>) {
 #[test]
 fn no_command_is_left_out_by_mistake() {
     let mut all = BTreeSet::new();
-    names(&jurat::cli::command(), "", &mut all);
+    names(&jurat_cli::command(), "", &mut all);
     let tested = |name: &String| {
         APART.contains(&name.as_str())
             || COMMANDS.lines().any(|line| format!("{line} ").starts_with(&format!("{name} ")))

@@ -1,6 +1,6 @@
 //! Unattended runs and retractions where a guess would do harm. The generated months in `packages/stories` cross these rules.
 
-use jurat_log::internal::{WITHDRAWAL_TYPE, withdrawal_subject};
+use jurat_log::{WITHDRAWAL_TYPE, withdrawal_subject};
 use serde_json::json;
 
 use super::*;

@@ -106,7 +106,7 @@ impl Desk {
         const SECONDS: u64 = 1_500_000_000;
         let key = SecretKey::parse(&fs::read_to_string(self.at("lab/node.key")).unwrap(), None).unwrap();
         let SecretKey::Seed { seed, .. } = key else { unreachable!("a node's key is a seed") };
-        let genesis: jurat::core::Genesis =
+        let genesis: jurat_council::Genesis =
             serde_json::from_slice(&fs::read(self.at("lab/genesis.json")).unwrap()).unwrap();
         let member = &genesis.members()[0];
 

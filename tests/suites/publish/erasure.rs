@@ -4,8 +4,8 @@ use std::{fs, path::Path};
 
 use jurat_crypto::Digest;
 use jurat_log::{
-    Attestation, Entry, LeafIndex, STATEMENT_PAYLOAD_TYPE, Statement, Subject,
-    internal::{Tombstone, WITHDRAWAL_TYPE, withdrawal_subject},
+    Attestation, Entry, LeafIndex, STATEMENT_PAYLOAD_TYPE, Statement, Subject, Tombstone, WITHDRAWAL_TYPE,
+    withdrawal_subject,
 };
 use jurat_tests::{Attestor, Council, Finished, Node, Ports, path, until, until_true};
 

@@ -2,12 +2,11 @@
 
 use std::{path::Path, sync::Arc, thread};
 
-use jurat::{
-    core::{Core, Genesis, Keys, Limits, Member, MemberName, Record},
-    runtime::StoredLedger,
-};
+use jurat_council::{Genesis, Member, MemberName};
 use jurat_crypto::{KeyUse, Seed};
+use jurat_engine::StoredLedger;
 use jurat_log::Origin;
+use jurat_member::{Core, Keys, Limits, Record};
 use jurat_pbft::{Batch, CommitProof, Council, Now, Phase, ReplicaId, Sequence, Statement as _, View, Vote};
 use jurat_store::{DataDir, LogStore, MemFs};
 

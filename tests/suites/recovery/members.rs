@@ -3,7 +3,7 @@
 use std::{fs, sync::Arc, time::Duration};
 
 use data_encoding::BASE64;
-use jurat::core::CouncilHistory;
+use jurat_council::CouncilHistory;
 use jurat_tests::{Council, Load, Node, until_true};
 
 use super::{assert_refused, attest, copy, lose_disk, run, start, until_epoch};

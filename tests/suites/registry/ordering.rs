@@ -8,8 +8,8 @@ use std::{
 use data_encoding::BASE64;
 use jurat_crypto::{Digest, SigningKey};
 use jurat_log::{
-    Entry, Note, OpaqueOperation, Receipt, RefusedEntry, TileCoord, TileKind, TreeSize,
-    internal::StandingEntry, split_bundle,
+    Entry, Note, OpaqueOperation, Receipt, RefusedEntry, StandingEntry, TileCoord, TileKind, TreeSize,
+    split_bundle,
 };
 use jurat_tests::{Answer, Attestor, Council, Federation, jurat, path, until, until_true};
 use jurat_trust::{Act, ActionType, Description, Draft, FederationId, OrderedTime, Relationship, Score};

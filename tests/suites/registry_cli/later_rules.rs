@@ -3,12 +3,13 @@
 use std::{fs, sync::Arc};
 
 use data_encoding::BASE64;
-use jurat::core::{EntryBytes, Record};
+use jurat_codec::EntryBytes;
 use jurat_crypto::{KeyName, SignatureType, SigningKey, Vkey};
 use jurat_log::{
     Checkpoint, Entry, Note, OpaqueOperation, RightEdge, TileCoord, TileKind, TreeSize, leaf_hash,
     push_entry, split_bundle,
 };
+use jurat_member::Record;
 use jurat_store::{DataDir, Journal, StdFs};
 use jurat_tests::{Council, Federation, until};
 use jurat_trust::{Act, Action, Description, Draft, Name, OrderedTime, ProposalId, Settings, WitnessRule};
@@ -29,7 +30,7 @@ fn order_anyway(council: &Council, operation: Vec<u8>) {
     let dir =
         DataDir::open(Arc::new(StdFs), &council.members()[1].dir.join("data"), council.network()).unwrap();
     let mut journal = Journal::open(&dir).unwrap().journal;
-    journal.append(&jurat::codec::encode(&Record::Entries(vec![EntryBytes(entry.into())]))).unwrap();
+    journal.append(&jurat_codec::encode(&Record::Entries(vec![EntryBytes(entry.into())]))).unwrap();
     journal.sync().unwrap();
     drop((journal, dir));
     council.run(1);

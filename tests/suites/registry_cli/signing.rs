@@ -120,10 +120,7 @@ fn teams_rules_and_keys_change() {
     ));
     let successor: jurat_crypto::Vkey =
         fs::read_to_string(office.keys.join("eva-2027.pub")).unwrap().parse().unwrap();
-    assert!(
-        revoked.success().stderr.contains(&jurat_log::internal::fingerprint(successor.key())),
-        "{revoked:?}"
-    );
+    assert!(revoked.success().stderr.contains(&jurat_log::fingerprint(successor.key())), "{revoked:?}");
     assert_eq!(old()["works"], false);
     office.refuses(decide, "was rotated or revoked");
     office

@@ -1,6 +1,6 @@
 //! A member has missed a replacement, and finds too few of the members that it knows.
 
-use jurat::core::CouncilHistory;
+use jurat_council::CouncilHistory;
 use jurat_crypto::Digest;
 use jurat_tests::{jurat, path, until, until_true};
 use jurat_trust::ProposalId;

@@ -3,7 +3,7 @@
 use std::{fs, path::Path};
 
 use data_encoding::BASE64;
-use jurat::core::{Genesis, Member, MemberName};
+use jurat_council::{Genesis, Member, MemberName};
 use jurat_crypto::{Digest, KeyName, KeyUse, Seed, SigningKey};
 use jurat_log::{
     BatchStamp, Checkpoint, Cosignature, Entry, InclusionProof, LeafIndex, Note, NoteText, Origin,

@@ -6,7 +6,7 @@ use std::{
     process::Command,
 };
 
-use jurat_photo::internal::Drawing;
+use jurat_photo::Drawing;
 use jurat_tests::{Process, finish, until_true};
 
 use crate::verify::newsroom::Newsroom;

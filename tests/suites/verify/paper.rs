@@ -6,7 +6,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use jurat::core::{Genesis, Member, MemberName};
+use jurat_council::{Genesis, Member, MemberName};
 use jurat_crypto::{Digest, KeyUse, Seed};
 use jurat_log::{
     Attestation, BatchStamp, Checkpoint, Cosignature, Entry, InclusionProof, LeafIndex, MlDsaCosignature,

@@ -2,8 +2,8 @@
 
 use std::fs;
 
-use jurat_log::internal::StandingEntry;
-use jurat_trust::internal::Topic;
+use jurat_log::StandingEntry;
+use jurat_trust::Topic;
 
 use crate::verify::newsroom::{Newsroom, outcome};
 

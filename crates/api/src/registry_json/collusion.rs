@@ -5,7 +5,7 @@ use jurat_trust::{
 };
 use serde::{Deserialize, Serialize};
 
-use crate::internal::{WholeCollusionReport, WithBars};
+use crate::{WholeCollusionReport, WithBars};
 
 /// The collusion report of all federations.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -20,7 +20,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use jurat_client::{Client, internal::lacks_descriptors};
+use jurat_client::{Client, lacks_descriptors};
 use jurat_log::Attestation;
 use jurat_verify::internal::Pending;
 

@@ -8,7 +8,7 @@ use std::{
     sync::Arc,
 };
 
-use jurat_log::{Attestation, internal::WITHDRAWAL_TYPE, validate_attestation};
+use jurat_log::{Attestation, WITHDRAWAL_TYPE, validate_attestation};
 use jurat_verify::internal::{
     Evidence, PhotoStatement,
     evidence::{Position, parent},

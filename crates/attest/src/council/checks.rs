@@ -3,7 +3,7 @@
 use std::fmt::Display;
 
 use jurat_client::Client;
-use jurat_council::{CouncilHistory, internal::policy_for_epoch};
+use jurat_council::{CouncilHistory, policy_for_epoch};
 use jurat_log::{Checkpoint, EndorsementError, Note, Policy, TreeSize};
 use jurat_verify::internal::{Candidate, View};
 

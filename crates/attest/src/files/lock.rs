@@ -12,7 +12,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use jurat_client::internal::LONG_WAIT;
+use jurat_client::LONG_WAIT;
 use jurat_verify::internal::waits;
 
 use crate::{Failure, names};

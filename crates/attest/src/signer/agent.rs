@@ -67,7 +67,7 @@ impl Agent {
     #[cfg(unix)]
     fn connect(&self) -> io::Result<impl Read + Write> {
         let stream = std::os::unix::net::UnixStream::connect(&self.0)?;
-        stream.set_read_timeout(Some(jurat_client::internal::LONG_WAIT))?;
+        stream.set_read_timeout(Some(jurat_client::LONG_WAIT))?;
         stream.set_write_timeout(Some(TIMEOUT))?;
         Ok(stream)
     }

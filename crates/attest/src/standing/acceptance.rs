@@ -1,6 +1,6 @@
 //! The receipts with which somebody else accepts a change of a file.
 
-use jurat_log::{MAX_RECEIPT_BYTES, internal::withdrawal_subject};
+use jurat_log::{MAX_RECEIPT_BYTES, withdrawal_subject};
 use jurat_verify::{
     Verifier,
     internal::{AttestorKey, KeyRole, Undecided},

@@ -4,7 +4,7 @@
 //! if they were logged during that key's time in the federation.
 
 use jurat_crypto::VerifyingKey;
-use jurat_log::{Attestation, internal::withdrawal_subject};
+use jurat_log::{Attestation, withdrawal_subject};
 use jurat_verify::{
     FederationId,
     internal::{

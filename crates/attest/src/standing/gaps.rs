@@ -9,7 +9,7 @@
 //! | strangers' hidden entries, a log without look-ups that can't be read whole, or one that ends with an undated change | signs only a file without earlier evidence |
 
 use jurat_crypto::VerifyingKey;
-use jurat_log::internal::{Redaction, Tombstone};
+use jurat_log::{Redaction, Tombstone};
 use jurat_verify::{Source, internal::Candidate};
 
 use super::{NodeLog, past::Past};

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use jurat_log::{Attestation, internal::withdrawal_subject, validate_attestation};
+use jurat_log::{Attestation, validate_attestation, withdrawal_subject};
 use jurat_verify::internal::{EntryList, Need, Status};
 
 use super::{Answer, NodeLog, Plain, suspects::Suspects};

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use jurat_log::{Attestation, internal::withdrawal_subject};
+use jurat_log::{Attestation, withdrawal_subject};
 use jurat_photo::{Hash, RELATED_DISTANCE};
 use jurat_verify::internal::{Need, PhotoStatement};
 

@@ -6,7 +6,7 @@ use std::{
     sync::{Arc, Mutex, MutexGuard, PoisonError},
 };
 
-use jurat_log::{Attestation, Entry, internal::withdrawal_subject};
+use jurat_log::{Attestation, Entry, withdrawal_subject};
 use jurat_verify::internal::Need;
 
 use super::{digests_in, public_files_in};

@@ -3,10 +3,7 @@
 use std::collections::{BTreeSet, HashMap};
 
 use jurat_crypto::KeyCache;
-use jurat_log::{
-    Attestation, Entry,
-    internal::{Redaction, Tombstone, withdrawal_subject},
-};
+use jurat_log::{Attestation, Entry, Redaction, Tombstone, withdrawal_subject};
 use jurat_verify::internal::{Lookup, Seen, each_entry};
 
 use super::digests_in;

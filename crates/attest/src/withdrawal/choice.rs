@@ -5,7 +5,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use jurat_log::internal::withdrawal_subject;
+use jurat_log::withdrawal_subject;
 use jurat_text::Command;
 use jurat_verify::internal::{PhotoStatement, check_withdrawable, checkpoint, statement::Nature};
 

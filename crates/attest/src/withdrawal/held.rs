@@ -6,9 +6,7 @@ use std::{
     rc::Rc,
 };
 
-use jurat_log::{
-    Attestation, MAX_RECEIPT_BYTES, Receipt, Subject, internal::withdrawal_subject, validate_attestation,
-};
+use jurat_log::{Attestation, MAX_RECEIPT_BYTES, Receipt, Subject, validate_attestation, withdrawal_subject};
 use jurat_verify::internal::{
     Evidence, Need, PhotoStatement,
     evidence::{parent, privacy::Private, sidecar::Sidecar},

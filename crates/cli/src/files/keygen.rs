@@ -70,7 +70,7 @@ pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
             "wrote {}, fingerprint {}; whoever has this file can attest as {name}. That name is public for ever once \
              the key attests",
             names::shown(&made.key),
-            jurat_log::internal::fingerprint(vkey.key())
+            jurat_log::fingerprint(vkey.key())
         ));
     }
     Ok(())

@@ -6,7 +6,7 @@ use std::{
 };
 
 use clap::Args;
-use jurat_server::internal::PageSettings;
+use jurat_server::PageSettings;
 use jurat_verify::{Draft, PackError, PackEvent, PackScope, Packer, internal::pack::contents::is_named_zip};
 use serde::Serialize;
 

@@ -11,9 +11,9 @@ use std::{
 use clap::Args;
 use jurat_client::time::rfc3339;
 use jurat_crypto::{SignatureType, Vkey};
-use jurat_log::{Policy, internal::fingerprint};
-use jurat_pages::internal::content_security_policy;
-use jurat_server::internal::{PageSettings, PinnedAttestor, PinnedFederation, PinnedKey};
+use jurat_log::{Policy, fingerprint};
+use jurat_pages::content_security_policy;
+use jurat_server::{PageSettings, PinnedAttestor, PinnedFederation, PinnedKey};
 use jurat_trust::{FederationId, KeyBytes, Rejection};
 use jurat_verify::{
     Anchor,

@@ -13,7 +13,7 @@ use std::{
 use clap::Args;
 use data_encoding::HEXLOWER;
 use jurat_client::{
-    internal::{Servers, is_insecure_url, is_url},
+    Servers, is_insecure_url, is_url,
     registry_json::{FederationShown, Query, Summary},
 };
 use jurat_crypto::{SignatureType, Vkey};

@@ -12,9 +12,9 @@ use std::{
 };
 
 use clap::{Args, Subcommand};
-use jurat_api::internal::counts;
+use jurat_api::counts;
+use jurat_council::{CouncilHistory, MAX_HISTORY_BYTES};
 use jurat_log::{Checkpoint, ForkEvidence, MAX_FORK_EVIDENCE_BYTES, Note};
-use jurat_member::{CouncilHistory, MAX_HISTORY_BYTES};
 use jurat_pbft::Evidence;
 use jurat_trust::Act;
 use jurat_verify::{Anchor, internal::Signers};

@@ -8,18 +8,17 @@ use std::{
 };
 
 use clap::{Args, Subcommand};
-use jurat_api::internal::counts;
+use jurat_api::counts;
 use jurat_client::{
-    internal::without_passwords,
     outgoing::{Outgoing, OutgoingConfig},
     url::check_onion,
+    without_passwords,
 };
+use jurat_council::CouncilHistory;
 use jurat_crypto::Digest;
 use jurat_log::{
-    Checkpoint, Note, Origin, Policy, TILE_WIDTH, TileCoord, TreeSize,
-    internal::{all_log_urls, redacted_path},
+    Checkpoint, Note, Origin, Policy, TILE_WIDTH, TileCoord, TreeSize, all_log_urls, redacted_path,
 };
-use jurat_member::CouncilHistory;
 use jurat_server::{LogConfig, LogPeers, LogShown, MAX_MIRRORS, MirrorConfig, Source, SourceError};
 use jurat_store::{MirrorDir, MirrorDirError, MirroredLog, StdFs};
 use serde::Serialize;
@@ -345,7 +344,7 @@ fn absolute(sources: &[String], policy: &Policy) -> Result<Vec<String>, Failure>
     }
     let absolute = |source: String| match Source::new(&source) {
         Ok(Source::Http(url)) => {
-            check_onion(&url).and(jurat_client::internal::check_private_url(&url)).map_err(Failure::Usage)?;
+            check_onion(&url).and(jurat_client::check_private_url(&url)).map_err(Failure::Usage)?;
             // A Reticulum destination keeps the form in which the peers are listed.
             Ok(source.trim_end_matches('/').to_owned())
         }

@@ -5,10 +5,10 @@ mod ask;
 use std::{collections::BTreeSet, path::PathBuf, sync::Arc};
 
 use clap::{Args, Subcommand};
-use jurat_api::internal::counts;
+use jurat_api::counts;
 use jurat_client::time::rfc3339_seconds;
-use jurat_log::{Checkpoint, Cosignature, Note, Origin, internal::LogKey};
-use jurat_member::CouncilHistory;
+use jurat_council::CouncilHistory;
+use jurat_log::{Checkpoint, Cosignature, LogKey, Note, Origin};
 use jurat_server::Config;
 use jurat_store::{StdFs, WitnessDir};
 use serde::Serialize;

@@ -17,8 +17,7 @@ use std::{collections::BTreeSet, path::Path};
 
 use clap::Subcommand;
 use jurat_server::{
-    GateAnswer, GateJson, GateRequest, OwnerAnswer, OwnerRequest,
-    internal::{ReaderAnswer, ReaderRequest},
+    GateAnswer, GateJson, GateRequest, OwnerAnswer, OwnerRequest, ReaderAnswer, ReaderRequest,
 };
 
 use crate::{

@@ -18,15 +18,13 @@ use std::{
 };
 
 use clap::Args;
-use jurat_api::internal::{Trouble, counts};
+use jurat_api::{Trouble, counts};
 use jurat_client::time::rfc3339;
+use jurat_engine::DiskSpace;
 use jurat_server::{
-    Config,
-    internal::{
-        BackupRecord, DiskSpace, LastBackup, Restored, is_same_disk,
-        layout::{BACKUP_LOG, FROM_BACKUP, Setting, VARIABLES},
-        problem_of_copy_disk,
-    },
+    BackupRecord, Config, LastBackup, Restored, is_same_disk,
+    layout::{BACKUP_LOG, FROM_BACKUP, Setting, VARIABLES},
+    problem_of_copy_disk,
 };
 use jurat_store::{DataDir, StdFs};
 use jurat_text::Command;
@@ -130,7 +128,7 @@ pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     builder.permissions(std::os::unix::fs::PermissionsExt::from_mode(0o700));
     let staging = builder.prefix(".jurat-").tempdir_in(files::directory_of(out)).map_err(unwritable)?;
 
-    let made = jurat_server::unix_millis();
+    let made = jurat_engine::unix_millis();
     let time = rfc3339(made);
     let mut mark = format!(
         "{time}\nThis is a backup. To restore the node, run 'jurat council rejoin' on a copy of it.\n{}\n",

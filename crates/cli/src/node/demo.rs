@@ -15,8 +15,8 @@ use std::{
 };
 
 use clap::Args;
+use jurat_api::status_json::Status;
 use jurat_crypto::NetworkId;
-use jurat_server::Status;
 use tempfile::TempDir;
 use tokio::time::sleep;
 

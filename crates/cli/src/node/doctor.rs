@@ -9,8 +9,8 @@ mod safeguards;
 use std::{net::SocketAddr, path::PathBuf};
 
 use clap::Args;
-use jurat_api::internal::{Trouble, Urgency};
-use jurat_server::internal::Restored;
+use jurat_api::{Trouble, Urgency};
+use jurat_server::Restored;
 use serde::Serialize;
 
 use crate::{
@@ -140,7 +140,7 @@ pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     };
     for finding in &mut findings {
         if let (None, Some(advice)) = (&restored, &mut finding.advice) {
-            jurat_server::internal::complete_problem(&mut finding.found, advice, Some(&arguments.dir));
+            jurat_server::complete_problem(&mut finding.found, advice, Some(&arguments.dir));
         } else {
             finding.found = complete(&finding.found);
             finding.advice = finding.advice.as_deref().map(complete);

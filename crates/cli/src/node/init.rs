@@ -15,7 +15,7 @@ use std::path::PathBuf;
 use clap::Args;
 use jurat_bulletin::WorkRules;
 use jurat_text::Command;
-use jurat_trust::internal::WriterMode;
+use jurat_trust::WriterMode;
 use serde::Serialize;
 
 use self::public::{PublicArguments, PublicLog};

@@ -11,10 +11,7 @@ use std::{
 use clap::Args;
 use jurat_client::key_file::KeyFileIoError;
 use jurat_crypto::KeyFileError;
-use jurat_server::{
-    Config, ConfigError, Loss, NodeFiles, RunError,
-    internal::{Role, Service, Startup, Withheld},
-};
+use jurat_server::{Config, ConfigError, Loss, NodeFiles, Role, RunError, Service, Startup, Withheld};
 use tokio::{
     runtime::{Builder, Runtime},
     sync::{oneshot, watch},
@@ -77,10 +74,10 @@ fn start(arguments: &Arguments, dir: &Path) -> Result<(), Failure> {
     let NodeDir { config, mut later, .. } = written.clone().with(&arguments.overrides)?;
     later.file_mib = arguments.overrides.mail_file_mib.or(later.file_mib);
     if arguments.overrides.outgoing_private_only {
-        jurat_client::internal::keep_private();
+        jurat_link::keep_private();
     }
     if arguments.overrides.vector_arithmetic == Some(false) {
-        jurat_crypto::internal::turn_off_vector_arithmetic();
+        jurat_crypto::turn_off_vector_arithmetic();
     }
 
     let startup =

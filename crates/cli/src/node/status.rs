@@ -6,11 +6,11 @@ use std::{
 };
 
 use clap::Args;
-use jurat_api::internal::{NodeStatus, Trouble, Urgency, counts};
-use jurat_server::{
-    FollowingStatus, MemberStatus, ProtocolStatus, PublishingStatus, Status,
-    internal::{complete_problem, problems_of_older_node},
+use jurat_api::{
+    NodeStatus, Trouble, Urgency, counts,
+    status_json::{FollowingStatus, MemberStatus, ProtocolStatus, PublishingStatus, Status},
 };
+use jurat_server::{complete_problem, problems_of_older_node};
 use jurat_text::Message;
 
 use crate::{

@@ -1,9 +1,9 @@
 //! Words for the periods in which the registry refuses a pair's deals.
 
-use jurat_api::internal::{BarShown, WithBars};
+use jurat_api::{BarShown, WithBars};
 use jurat_client::registry_json::{Query, ReciprocityReport, RiskAnswer, Summary};
 use jurat_text::Command;
-use jurat_trust::{Act, FederationId, Operation, Parameter, ProposalId, RulesVersion, internal::Motion};
+use jurat_trust::{Act, FederationId, Motion, Operation, Parameter, ProposalId, RulesVersion};
 
 use crate::shared::registry::OpenRegistry;
 

@@ -1,7 +1,7 @@
 //! `jurat collusion`
 
 use clap::{Args, Subcommand};
-use jurat_api::internal::{WholeCollusionReport, WithBars, counts};
+use jurat_api::{WholeCollusionReport, WithBars, counts};
 use jurat_client::registry_json::{
     AsOf, CollusionReport, PartnerReport, ProposalShown, Query, ReciprocityReport, RiskAnswer,
 };

@@ -1,7 +1,7 @@
 //! The payload of a deal: a whole file, which becomes public, or only the digest of a document.
 
 use jurat_crypto::Digest;
-use jurat_trust::{Act, RulesVersion, internal::Motion};
+use jurat_trust::{Act, Motion, RulesVersion};
 
 /// The text before a document's digest in hex.
 const DOCUMENT: &str = "sha256:";

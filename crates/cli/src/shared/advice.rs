@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use jurat_server::internal::completed;
+use jurat_server::completed;
 use jurat_text::Message;
 use jurat_verify::internal::Advice;
 

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 pub(crate) use jurat_attest::internal::nodes_in;
-use jurat_client::internal::Servers;
+use jurat_client::Servers;
 pub(crate) use jurat_client::{Client, LoggedReceipt};
 
 use crate::{Failure, shared::context::Context};

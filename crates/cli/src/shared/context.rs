@@ -7,11 +7,8 @@ use std::{
     time::Duration,
 };
 
-use jurat_client::{
-    Client,
-    internal::{KnownNodes, Notice, is_url},
-};
-use jurat_member::CouncilHistory;
+use jurat_client::{Client, KnownNodes, Notice, is_url};
+use jurat_council::CouncilHistory;
 use jurat_verify::{Anchor, Location};
 
 use crate::{

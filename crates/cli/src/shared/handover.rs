@@ -17,7 +17,7 @@ use std::{
 use clap::ArgMatches;
 use jurat_server::{
     Config,
-    internal::layout::{FILES, Place},
+    layout::{FILES, Place},
 };
 use rustix::{
     fs::{Dir, Mode, OFlags, openat},

@@ -6,8 +6,8 @@ pub(crate) mod spoken_id;
 use std::{ffi::OsStr, path::Path, time::Duration};
 
 pub(crate) use jurat_attest::internal::fetch_history;
-use jurat_client::internal::{is_url, without_passwords};
-use jurat_member::{CouncilHistory, MAX_HISTORY_BYTES};
+use jurat_client::{is_url, without_passwords};
+use jurat_council::{CouncilHistory, MAX_HISTORY_BYTES};
 use jurat_verify::internal::parse_history;
 
 pub(crate) use self::spoken_id::TypedNetwork;

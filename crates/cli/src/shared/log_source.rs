@@ -12,8 +12,8 @@ use std::{
 };
 
 use clap::Args;
-use jurat_api::internal::counts;
-use jurat_client::internal::{Servers, is_url, without_passwords};
+use jurat_api::counts;
+use jurat_client::{Servers, is_url, without_passwords};
 use jurat_log::{Checkpoint, MAX_NOTE_BYTES, MAX_RECEIPT_BYTES, Note, Receipt, UnixMillis};
 pub(crate) use jurat_verify::internal::{Layout, OpenedLog, Tiles, proof_failure, prove_failure};
 use jurat_verify::{

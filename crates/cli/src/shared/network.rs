@@ -10,7 +10,7 @@ use std::{
 };
 
 use clap::{Arg, ArgAction, ArgMatches, Command, error::ErrorKind};
-use jurat_client::internal::{
+use jurat_client::{
     KnownNodes, Proxy, Servers, allow_insecure_http, check_password, is_insecure_http_allowed,
     is_loopback_url,
 };
@@ -199,7 +199,7 @@ fn known_nodes(files: [Option<&Path>; 2]) -> Vec<String> {
     }
 
     // A history has no URLs of founders.
-    let url_of = |founder: &jurat_member::Member| {
+    let url_of = |founder: &jurat_council::Member| {
         policy
             .as_ref()?
             .logs()

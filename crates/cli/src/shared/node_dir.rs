@@ -9,12 +9,10 @@ use std::{
     time::Duration,
 };
 
+use jurat_api::status_json::Status;
+use jurat_council::CouncilHistory;
 use jurat_crypto::{KeyUse, VerifyingKey};
-use jurat_member::CouncilHistory;
-use jurat_server::{
-    Config, Status,
-    internal::{LastRun, LaterSettings, Position, Restored, Safeguards, layout},
-};
+use jurat_server::{Config, LastRun, LaterSettings, Position, Restored, Safeguards, layout};
 use jurat_store::{DataDir, ScratchFs, StdFs, Vfs as _};
 
 pub(crate) use self::{
@@ -47,7 +45,7 @@ impl NodeDir {
     /// Reads `node.toml` alone.
     #[expect(clippy::disallowed_methods, reason = "all other ways to open a directory build on this one")]
     pub(crate) fn as_written(path: &Path) -> Result<Self, Failure> {
-        let (config, later) = jurat_server::internal::read_settings(path).map_err(Failure::unreachable)?;
+        let (config, later) = jurat_server::read_settings(path).map_err(Failure::unreachable)?;
         Ok(Self { path: path.into(), config, later })
     }
 

@@ -5,7 +5,7 @@ use std::path::Path;
 use clap::Args;
 use jurat_client::time::parse_rfc3339;
 use jurat_crypto::VerifyingKey;
-use jurat_server::unix_millis;
+use jurat_engine::unix_millis;
 use jurat_trust::{FederationId, KeySet, NewTeam, OrderedTime, TeamId, TextError};
 
 use crate::shared::{

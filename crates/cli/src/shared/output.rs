@@ -14,7 +14,7 @@ use std::{
 
 use console::{Alignment, measure_text_width, pad_str};
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
-use jurat_client::internal::without_passwords;
+use jurat_client::without_passwords;
 use jurat_text::Message;
 use serde::Serialize;
 

@@ -9,11 +9,7 @@ use std::{
     time::Duration,
 };
 
-use jurat_server::{
-    OwnerAnswer, OwnerRequest,
-    internal::{Outlook, ReaderAnswer, ReaderRequest},
-    owner_socket,
-};
+use jurat_server::{Outlook, OwnerAnswer, OwnerRequest, ReaderAnswer, ReaderRequest, owner_socket};
 use serde::{Serialize, de::DeserializeOwned};
 
 use crate::{

@@ -2,15 +2,12 @@
 
 use std::{ffi::OsStr, path::Path, rc::Rc};
 
-use jurat_client::internal::without_passwords;
+use jurat_client::without_passwords;
+use jurat_council::CouncilHistory;
 use jurat_log::{Attestation, Entry, Fetch as _, LeafIndex, MAX_RECEIPT_BYTES, Receipt};
-use jurat_member::CouncilHistory;
 use jurat_server::{
-    Config,
-    internal::{
-        BatchFile, HistorySource, LogFiles, LostIndex, NewestHistory, Published, ReadFailure, Remains,
-        RestoreError, layout::BACKUP_LOG,
-    },
+    BatchFile, Config, HistorySource, LogFiles, LostIndex, NewestHistory, Published, ReadFailure, Remains,
+    RestoreError, layout::BACKUP_LOG,
 };
 use jurat_text::Command;
 

@@ -6,9 +6,9 @@ use std::{
 };
 
 use clap::Args;
-use jurat_client::internal::is_url;
+use jurat_client::is_url;
+use jurat_council::MAX_HISTORY_BYTES;
 use jurat_log::{Checkpoint, Note, Policy, TreeSize};
-use jurat_member::MAX_HISTORY_BYTES;
 use jurat_verify::Anchor;
 
 use crate::{

@@ -3,11 +3,8 @@
 use std::{ffi::OsStr, path::Path, time::Duration};
 
 use jurat_attest::Council;
-use jurat_client::{
-    Client,
-    internal::{Lapse, Servers, without_passwords},
-};
-use jurat_member::CouncilHistory;
+use jurat_client::{Client, Lapse, Servers, without_passwords};
+use jurat_council::CouncilHistory;
 use jurat_verify::{Anchor, internal::View};
 
 use crate::{

@@ -6,10 +6,7 @@ use clap::{Args, ValueEnum};
 use hyper::Uri;
 use jurat_client::registry_json::Query;
 use jurat_log::Origin;
-use jurat_trust::{
-    FederationId,
-    internal::{WriterMode, WriterPolicy, WriterSetting},
-};
+use jurat_trust::{FederationId, WriterMode, WriterPolicy, WriterSetting};
 use serde::Deserialize;
 
 use crate::{Failure, shared::client::Client};

@@ -5,7 +5,7 @@ use std::{num::NonZeroUsize, ops::ControlFlow, thread};
 use hyper::{StatusCode, body::Bytes};
 use jurat_crypto::{Difficulty, Digest, KeyCache, NonceSearch, NonceWidth, TapeHash, ZeroBits};
 use jurat_log::{Attestation, Entry, OpaqueOperation, leaf_hash};
-use jurat_trust::internal::stamp_preimage;
+use jurat_trust::stamp_preimage;
 
 use super::{Client, ClientError, Question, Reply};
 use crate::solving::solve;

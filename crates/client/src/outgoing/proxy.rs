@@ -12,7 +12,7 @@ use std::{
 
 use hyper::{Uri, header::HeaderValue};
 use hyper_util::client::proxy::matcher::Matcher;
-use jurat_link::internal::{check_private, check_reachable};
+use jurat_link::{check_private, check_reachable};
 use percent_encoding::percent_decode_str;
 
 use super::{

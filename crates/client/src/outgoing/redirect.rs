@@ -8,7 +8,7 @@ use hyper::{
     body::{Bytes, Incoming},
     header,
 };
-use jurat_link::internal::is_onion;
+use jurat_link::is_onion;
 use url::Url;
 
 use super::{

@@ -2,7 +2,7 @@
 
 use std::{borrow::Cow, time::Duration};
 
-use jurat_link::internal::{check_private, is_private_host};
+use jurat_link::{check_private, is_private_host};
 use url::Url;
 
 const SCHEME: &str = "rns:";
@@ -107,7 +107,7 @@ impl Line {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::internal::Servers;
+    use crate::Servers;
 
     #[test]
     fn a_url_is_read_as_a_browser_reads_it() {

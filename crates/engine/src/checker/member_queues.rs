@@ -6,7 +6,7 @@ use std::{
     ops::Bound::{Excluded, Unbounded},
 };
 
-use jurat_member::EntryBytes;
+use jurat_codec::EntryBytes;
 use jurat_pbft::ReplicaId;
 
 use super::{BATCH, weight};

@@ -3,9 +3,10 @@
 
 use std::{collections::VecDeque, mem::take, sync::Arc};
 
+use jurat_council::CouncilHistory;
 use jurat_crypto::{KeyUse, Seed, VerifyingKey};
 use jurat_log::{LeafIndex, TreeSize};
-use jurat_member::{Core, CouncilHistory, Effects, Frame, Ledger as _, RegistryStep, Sealed, Standing};
+use jurat_member::{Core, Effects, Frame, Ledger as _, RegistryStep, Sealed, Standing};
 use jurat_pbft::{Message, Sequence};
 use jurat_store::{LogError, LogReader};
 use tokio::sync::oneshot;

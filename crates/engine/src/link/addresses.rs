@@ -5,9 +5,11 @@ use std::{
     sync::{Arc, Mutex, MutexGuard, PoisonError},
 };
 
+use jurat_codec::EntryBytes;
+use jurat_council::{CouncilHistory, PeerAddress};
 use jurat_crypto::{KeyUse, Seed};
 use jurat_gossip::{Budget, Verdict};
-use jurat_member::{AddressBook, CouncilHistory, EntryBytes, Frame, MemberAddress, PeerAddress};
+use jurat_member::{AddressBook, Frame, MemberAddress};
 use jurat_pbft::ReplicaId;
 use jurat_store::{AddressFile, DataDir};
 use tokio::sync::watch;

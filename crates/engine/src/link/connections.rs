@@ -8,16 +8,14 @@ use std::{
     time::Duration,
 };
 
-use jurat_codec::{self as codec, MAX_ENCODED};
+use jurat_codec::{self as codec, EntryBytes, MAX_ENCODED};
 use jurat_crypto::{KeyUse, NetworkId, Seed, SigningKey, VerifyingKey};
+use jurat_exchange::{BulletinMessage, Extension as _, Route};
 use jurat_gossip::{Budget, Verdict};
 use jurat_link::{
     ChannelError, Dialer, HandshakeError, Identity, Role, Session, exchange_networks, shake_hands,
 };
-use jurat_member::{
-    BulletinMessage, EntryBytes, Event, Frame, Incompatible, ProtocolVersion,
-    internal::{Echo, Extension as _, RoundTrips, Route},
-};
+use jurat_member::{Echo, Event, Frame, Incompatible, ProtocolVersion, RoundTrips};
 use jurat_pbft::ReplicaId;
 use tokio::{
     net::{TcpListener, TcpStream},

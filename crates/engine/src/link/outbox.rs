@@ -7,7 +7,8 @@ use std::{
 };
 
 use jurat_codec as codec;
-use jurat_member::{Frame, ProtocolVersion, internal::Route};
+use jurat_exchange::Route;
+use jurat_member::{Frame, ProtocolVersion};
 use jurat_pbft::Message;
 use tokio::{
     sync::{Notify, watch},

@@ -8,9 +8,10 @@ use std::{
     time::Duration,
 };
 
+use jurat_council::{CouncilHistory, EpochStep};
 use jurat_link::Session;
 use jurat_log::MAX_COUNCIL_CHANGE_BYTES;
-use jurat_member::{CouncilHistory, EpochStep, Hello, Standing};
+use jurat_member::{Hello, Standing};
 use jurat_pbft::ReplicaId;
 use tokio::{
     io::AsyncRead,

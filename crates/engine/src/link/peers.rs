@@ -5,8 +5,9 @@ use std::{
     sync::{Arc, Mutex, MutexGuard, PoisonError},
 };
 
+use jurat_council::CouncilHistory;
 use jurat_crypto::VerifyingKey;
-use jurat_member::{CouncilHistory, Frame, Learner, Neighbour, former_members, internal::RoundTrips};
+use jurat_member::{Frame, Learner, Neighbour, RoundTrips, former_members};
 use jurat_pbft::{Recipient, ReplicaId};
 use tokio::sync::watch;
 

@@ -7,10 +7,11 @@ use std::{
     time::Duration,
 };
 
+use jurat_codec::EntryBytes;
+use jurat_council::{Genesis, Member, MemberName, RulesVersion};
 use jurat_crypto::{Digest, KeyName, Seed, SignatureType, SigningKey, Vkey};
 use jurat_link::Dialer;
 use jurat_log::{Attestation, Entry, OpaqueOperation, Origin, STATEMENT_PAYLOAD_TYPE, Statement, Subject};
-use jurat_member::{EntryBytes, Genesis, Member, MemberName, RulesVersion};
 use jurat_store::{DataDir, Journal, LogStore, MemFs};
 use jurat_trust::{Operation, SignedOperation};
 use tokio::{net::TcpListener, sync::watch, time::timeout};

@@ -2,10 +2,7 @@
 
 use jurat_bulletin::Refusal;
 use jurat_crypto::Digest;
-use jurat_gossip::{
-    ReconcileMessage, ReconcileSalt, SpreadId,
-    internal::{Misbehaved, Reply},
-};
+use jurat_gossip::{Misbehaved, ReconcileMessage, ReconcileSalt, Reply, SpreadId};
 use jurat_pbft::{Now, ReplicaId};
 use rand::Rng;
 

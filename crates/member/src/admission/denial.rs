@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use jurat_trust::{Rejection, internal::Payer};
+use jurat_trust::{Payer, Rejection};
 
-use crate::OrderRefusal;
+use jurat_council::OrderRefusal;
 
 /// The reason why an entry is not ordered. It leaves nothing in the log, and can be submitted again.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]

@@ -2,15 +2,13 @@
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
-use jurat_council::internal::judge_by_key;
+use jurat_council::judge_by_key;
 use jurat_log::Entry;
-use jurat_trust::{
-    Act, MILLIS_PER_DAY, OrderedTime, Registry, Rejection, SignedOperation,
-    internal::{Payer, Payers},
-};
+use jurat_trust::{Act, MILLIS_PER_DAY, OrderedTime, Payer, Payers, Registry, Rejection, SignedOperation};
 
 use super::{Bill, Denial, Envelope, Hurdle, Records, Search, Terms, Writing, writing::MAX_LASTING_BYTES};
-use crate::{EntryBytes, OrderRefusal};
+use jurat_codec::EntryBytes;
+use jurat_council::OrderRefusal;
 
 /// Time in which a member's ration grows by several revocations.
 const RATION_WAIT: Duration = Duration::from_secs(10);

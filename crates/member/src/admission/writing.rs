@@ -5,15 +5,15 @@ use std::sync::LazyLock;
 use data_encoding::BASE64;
 use jurat_crypto::SignatureType;
 use jurat_log::{
-    Attestation, Entry, STATEMENT_PAYLOAD_TYPE, SearchTerm, Statement, Subject,
-    internal::{Redaction, WITHDRAWAL_TYPE, is_erasable},
-    is_attestation, validate_attestation,
+    Attestation, Entry, Redaction, STATEMENT_PAYLOAD_TYPE, SearchTerm, Statement, Subject, WITHDRAWAL_TYPE,
+    is_attestation, is_erasable, validate_attestation,
 };
 use jurat_trust::{Act, CheckedOperation, KeyBytes};
 use memchr::memmem;
 
 use super::{MAX_COMPARED, Search};
-use crate::{CheckedEntry, EntryBytes, validation::Content};
+use crate::{CheckedEntry, validation::Content};
+use jurat_codec::EntryBytes;
 
 /// The predicates without free text, by type, as they are before the attestor is added.
 const BARE_PREDICATES: [(&str, &str); 3] = [

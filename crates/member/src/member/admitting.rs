@@ -13,7 +13,7 @@ use std::{
 
 use jurat_crypto::Digest;
 use jurat_pbft::{ReplicaId, RequestDigest, Sequence};
-use jurat_trust::{RulesVersion, internal::Payer};
+use jurat_trust::{Payer, RulesVersion};
 
 use super::{Core, intake::Origin, rations::Rations};
 use crate::{

@@ -13,7 +13,8 @@ use jurat_pbft::{Change, EpochLink, Sequence};
 use serde::{Deserialize, Serialize};
 
 use super::Core;
-use crate::{CheckedEntry, CouncilChange, CouncilHistory, EpochStep, Halt, Ledger, electorate::Electorate};
+use crate::{CheckedEntry, Halt, Ledger, electorate::Electorate};
+use jurat_council::{CouncilChange, CouncilHistory, EpochStep};
 
 /// The change made by the last batch of an epoch, until the council has certified it.
 #[derive(Clone, Debug, Serialize, Deserialize)]

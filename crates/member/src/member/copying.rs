@@ -9,11 +9,13 @@
 use std::collections::BTreeSet;
 
 use jurat_crypto::Digest;
-use jurat_log::internal::StandingEntry;
+use jurat_log::StandingEntry;
 use jurat_pbft::{Input, Message, ProvenBatch, Recipient, ReplicaId, RequestDigest, Sequence, Serve};
 
 use super::{Core, entries::FETCH_ANSWER_BYTES};
-use crate::{DecidedBatch, EntryBytes, Frame, Ledger, LedgerError, ProtocolVersion, Sealed, pool::Account};
+use crate::{DecidedBatch, Frame, Ledger, ProtocolVersion, Sealed, pool::Account};
+use jurat_codec::EntryBytes;
+use jurat_exchange::LedgerError;
 
 /// Number of sequences behind a member above which a node requests the entries too.
 pub(super) const FAR: u64 = 32;

@@ -7,10 +7,7 @@
 //! lengthen the chain, or adopt other rules.
 
 use jurat_crypto::Digest;
-use jurat_trust::{
-    Act, CheckedOperation, FederationId,
-    internal::{ERASE, Payer},
-};
+use jurat_trust::{Act, CheckedOperation, ERASE, FederationId, Payer};
 
 use super::Core;
 use crate::{CheckedEntry, Ledger, admission::Denial, pool::Account, validation::Content};

@@ -15,10 +15,9 @@ use jurat_pbft::{Epoch, Recipient, ReplicaId};
 use serde::{Deserialize, Serialize};
 
 use super::{Core, refresh::is_old};
-use crate::{
-    EntryBytes, Frame, Ledger, ProtocolVersion,
-    internal::{Extension, ExtensionKind},
-};
+use crate::{Frame, Ledger, ProtocolVersion};
+use jurat_codec::EntryBytes;
+use jurat_exchange::{Extension, ExtensionKind};
 
 /// Maximum number of checkpoints in an answer.
 const ANSWER_NOTES: usize = 32;

@@ -5,20 +5,18 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use jurat_council::internal::voting_key;
-use jurat_pbft::{
-    Recipient, ReplicaId, Status, View,
-    internal::{Consent, Roster},
-};
+use jurat_council::voting_key;
+use jurat_pbft::{Consent, Recipient, ReplicaId, Roster, Status, View};
 use serde::{Deserialize, Serialize};
 
 use super::{Core, Standing, rejoin::Absence};
 use crate::{
-    Frame, Ledger, MemberName, ProtocolVersion, Sealed,
+    Frame, Ledger, ProtocolVersion, Sealed,
     incarnation::{Incarnation, OldKey},
-    internal::{Extension, ExtensionKind},
     record::Labelled,
 };
+use jurat_council::MemberName;
+use jurat_exchange::{Extension, ExtensionKind};
 
 /// Number of timeouts for which a survivor must have seen no quorum. After a start, its links come up one by one.
 const OUTAGE: u64 = 5;

@@ -3,11 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use jurat_crypto::Digest;
-use jurat_log::{TILE_WIDTH, internal::Redaction};
+use jurat_log::{Redaction, TILE_WIDTH};
 use jurat_pbft::{Input, Recipient, ReplicaId, RequestDigest, Wanted};
 
 use super::Core;
-use crate::{EntryBytes, Frame, Ledger, Limits, pool::Account};
+use crate::{Frame, Ledger, Limits, pool::Account};
+use jurat_codec::EntryBytes;
 
 /// Approximate size of the entries in one frame, in bytes. On a slow line, votes wait for the end of a frame.
 const ENTRIES_FRAME_BYTES: usize = 64 * 1024;

@@ -4,10 +4,9 @@
 //! same for all: a member that lacks an entry has the tombstone that the others made from it.
 
 use jurat_crypto::Digest;
-use jurat_log::internal::{Erasure, Tombstone};
+use jurat_log::{Erasure, Tombstone};
 use jurat_trust::{
-    Act, ActionError, CheckedOperation, DecodeError, Event, OrderedTime, ProposalStatus, Rejection,
-    internal::ERASE,
+    Act, ActionError, CheckedOperation, DecodeError, ERASE, Event, OrderedTime, ProposalStatus, Rejection,
 };
 
 use super::Core;

@@ -6,22 +6,16 @@
 
 use std::{cell::Cell, collections::BTreeSet, sync::Arc};
 
-use jurat_council::internal::{
-    Earlier, Recorder, judge_by_key, judge_subjects, standing_in, standing_subject,
-};
+use jurat_council::{Earlier, Recorder, judge_by_key, judge_subjects, standing_in, standing_subject};
 use jurat_crypto::Digest;
 use jurat_log::UnixMillis;
 use jurat_pbft::{Batch, RequestDigest, Sequence};
-use jurat_trust::{
-    CheckedOperation, KeyBytes, OrderedTime, Registry, RulesVersion,
-    internal::{Notice, Topic},
-};
+use jurat_trust::{CheckedOperation, KeyBytes, Notice, OrderedTime, Registry, RulesVersion, Topic};
 
 use super::Core;
-use crate::{
-    CheckedEntry, CouncilHistory, Halt, Ledger, LedgerError, OrderRefusal, judge_evidence,
-    validation::Content,
-};
+use crate::{CheckedEntry, Halt, Ledger, validation::Content};
+use jurat_council::{CouncilHistory, OrderRefusal, judge_evidence};
+use jurat_exchange::LedgerError;
 
 /// Result of executing a batch's entries.
 #[derive(Default)]

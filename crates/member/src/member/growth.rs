@@ -6,18 +6,15 @@
 use std::collections::BTreeMap;
 
 use jurat_crypto::{Digest, VerifyingKey};
-use jurat_log::{PrivateCommitment, UnixMillis, internal::Redaction};
+use jurat_log::{PrivateCommitment, Redaction, UnixMillis};
 use jurat_pbft::{EpochLink, Message, Recipient, ReplicaId, Sequence};
 use serde::{Deserialize, Serialize};
 
 use super::{Core, Standing};
-use crate::{
-    CheckedEntry, CouncilChange, CouncilHistory, EntryBytes, Event, Frame, Ledger, LedgerError, Record,
-    Sealed,
-    internal::{Extension, ExtensionKind},
-    record::Labelled,
-    validation::find_forgery,
-};
+use crate::{CheckedEntry, Event, Frame, Ledger, Record, Sealed, record::Labelled, validation::find_forgery};
+use jurat_codec::EntryBytes;
+use jurat_council::{CouncilChange, CouncilHistory};
+use jurat_exchange::{Extension, ExtensionKind, LedgerError};
 
 /// Label whose digest is the tag of a new council's commitment to the state that it took over.
 const TAKEOVER: &[u8] = b"jurat/v1/takeover\n";

@@ -3,15 +3,17 @@
 use std::collections::BTreeSet;
 
 use jurat_crypto::Digest;
-use jurat_pbft::{Input, ReplicaId, RequestDigest, internal::Source};
+use jurat_pbft::{Input, ReplicaId, RequestDigest, Source};
 
 use super::{Core, Standing};
 use crate::{
-    CheckedEntry, EntryBytes, EntryRefusal, Ledger, LedgerError,
+    CheckedEntry, EntryRefusal, Ledger,
     pool::{Account, Extra},
     recovery::{entry_records, foreign_records, unverified_records},
     window::Load,
 };
+use jurat_codec::EntryBytes;
+use jurat_exchange::LedgerError;
 
 /// The origin of checked entries.
 #[derive(Clone, Copy, PartialEq, Eq)]

@@ -7,7 +7,8 @@ use jurat_pbft::{Council, Epoch, EpochLink, ReplicaId, Sequence, StateDigest};
 use serde::{Deserialize, Serialize};
 
 use super::{Core, Standing};
-use crate::{CouncilHistory, EpochStep, Event, Halt, Ledger, Record, Seat, StepError, record::Labelled};
+use crate::{Event, Halt, Ledger, Record, record::Labelled};
+use jurat_council::{CouncilHistory, EpochStep, Seat, StepError};
 
 /// The journal's record of a link that arrived before the last batch of its epoch.
 #[derive(Clone, Debug, Serialize, Deserialize)]

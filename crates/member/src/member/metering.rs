@@ -8,17 +8,15 @@ use std::{
 use jurat_crypto::Digest;
 use jurat_log::UnixMillis;
 use jurat_pbft::{Batch, Epoch, Sequence};
-use jurat_trust::{
-    KeyBytes, OrderedTime, Registry, SequenceDomain,
-    internal::{Payer, Payers},
-};
+use jurat_trust::{KeyBytes, OrderedTime, Payer, Payers, Registry, SequenceDomain};
 
 use super::{Core, admitting::Purpose};
 use crate::{
-    CheckedEntry, CouncilHistory, Ledger, Limits,
+    CheckedEntry, Ledger, Limits,
     admission::{Door, Records, Terms, Usage, Writing},
     validation::Content,
 };
+use jurat_council::CouncilHistory;
 
 /// Approximate size of a batch's record without its list of entries, in bytes.
 const RECORD_BYTES: usize = 1024;

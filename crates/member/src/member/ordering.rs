@@ -10,10 +10,11 @@ use jurat_trust::OrderedTime;
 
 use super::{Core, folding::Folded};
 use crate::{
-    Appended, Frame, Halt, Ledger, LedgerError, Record, RegistryStep, Sealed,
+    Appended, Frame, Halt, Ledger, Record, RegistryStep, Sealed,
     recovery::{Executed, NewEntries},
-    state_digest,
 };
+use jurat_council::state_digest;
+use jurat_exchange::LedgerError;
 
 impl<L: Ledger> Core<L> {
     /// Passes an input to the replica and processes its output.

@@ -13,10 +13,9 @@ use jurat_pbft::{Recipient, ReplicaId, Sequence};
 use serde::{Deserialize, Serialize};
 
 use super::{Core, Standing, copying::FAR};
-use crate::{
-    EntryBytes, Frame, Ledger, ProtocolVersion,
-    internal::{Extension, ExtensionKind},
-};
+use crate::{Frame, Ledger, ProtocolVersion};
+use jurat_codec::EntryBytes;
+use jurat_exchange::{Extension, ExtensionKind};
 
 /// Number of sequences by which a voting member is behind at least when it asks for a pause. The pause ends at [`FAR`], and
 /// the lag then grows for a while, because new entries take most of the line.

@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use jurat_crypto::Digest;
 use jurat_gossip::{Budget, Verdict};
 use jurat_pbft::{ReplicaId, RequestDigest};
-use jurat_trust::internal::Payer;
+use jurat_trust::Payer;
 
 use super::{Core, admitting::Purpose};
 use crate::{CheckedEntry, Ledger, validation::Content};

@@ -9,7 +9,8 @@ use jurat_log::{BatchStamp, Checkpoint, MAX_SIGNATURES, Note, NoteSignature};
 use jurat_pbft::{Epoch, Message, Recipient, ReplicaId};
 
 use super::{Core, Standing};
-use crate::{Frame, Ledger, Member, MemberSignatures};
+use crate::{Frame, Ledger, MemberSignatures};
+use jurat_council::Member;
 
 /// Age at which a member renews its cosignature on the whole log, in seconds.
 const INTERVAL: u64 = 300;

@@ -11,13 +11,14 @@ mod trial;
 use std::collections::BTreeSet;
 
 use jurat_crypto::Digest;
-use jurat_log::internal::Redaction;
+use jurat_log::Redaction;
 use jurat_pbft::{Checkpoint, EpochLink, Recipient, ReplicaId, Sequence};
 
 pub(crate) use self::proven::{JournaledBatch, ProvenBatches};
 use self::trial::{Failure, Trial};
 use super::{Core, entries::FETCH_LIMIT};
-use crate::{DecidedBatch, EntryBytes, Frame, Ledger, ProtocolVersion, ledger::MAX_DERIVED_ENTRIES};
+use crate::{DecidedBatch, Frame, Ledger, ProtocolVersion, ledger::MAX_DERIVED_ENTRIES};
+use jurat_codec::EntryBytes;
 
 /// Maximum number of batches that are requested at once, and of proven ones that wait for their execution.
 const RANGE: u64 = 32;

@@ -2,7 +2,7 @@
 //!
 //! `docs/internals/membership.md`, "Rejoining", has the argument.
 
-use jurat_council::internal::MAX_REJOINS;
+use jurat_council::MAX_REJOINS;
 use jurat_crypto::{Digest, KeyUse, Seed, VerifyingKey};
 use jurat_log::TreeSize;
 use jurat_pbft::{Epoch, Recipient, Sequence};
@@ -11,11 +11,11 @@ use jurat_trust::RulesVersion;
 
 use super::{Core, disaster::Muster, renewal::entry_of};
 use crate::{
-    CouncilChange, Frame, Ledger, Sealed, Seat,
+    Frame, Ledger, Sealed,
     incarnation::{Incarnation, renews},
-    internal::Extension as _,
-    state_digest,
 };
+use jurat_council::{CouncilChange, Seat, state_digest};
+use jurat_exchange::Extension as _;
 
 /// Interval at which the request is repeated within an epoch, in milliseconds.
 const REPEAT: u64 = 2_000;

@@ -8,15 +8,14 @@
 //! fill that backup's lane and share of the pool at the primary.
 
 use jurat_crypto::Digest;
-use jurat_log::internal::Redaction;
+use jurat_log::Redaction;
 use jurat_pbft::{Recipient, ReplicaId};
 use serde::{Deserialize, Serialize};
 
 use super::{Core, entries::in_frames};
-use crate::{
-    EntryBytes, Frame, Ledger, ProtocolVersion,
-    internal::{Extension, ExtensionKind},
-};
+use crate::{Frame, Ledger, ProtocolVersion};
+use jurat_codec::EntryBytes;
+use jurat_exchange::{Extension, ExtensionKind};
 
 /// Approximate size of the entries in one regular repeat, in bytes.
 const REPEATED_BYTES: usize = 64 << 10;

@@ -9,11 +9,10 @@ use jurat_pbft::{Epoch, Recipient, ReplicaId};
 use serde::{Deserialize, Serialize};
 
 use super::{Core, Learner, Standing};
-use crate::{
-    CheckedEntry, CouncilChange, EntryBytes, Event, Frame, Ledger, Record, Sealed,
-    internal::{Extension, ExtensionKind},
-    record::Labelled,
-};
+use crate::{CheckedEntry, Event, Frame, Ledger, Record, Sealed, record::Labelled};
+use jurat_codec::EntryBytes;
+use jurat_council::CouncilChange;
+use jurat_exchange::{Extension, ExtensionKind};
 
 /// Maximum number of overtaken changes: as many as can wait at once.
 const MAX_OVERTAKEN: usize = 32;

@@ -11,10 +11,8 @@ use jurat_pbft::{Epoch, Message, Phase, Recipient, ReplicaId, Sequence, Signed, 
 use serde::{Deserialize, Serialize};
 
 use super::Core;
-use crate::{
-    Frame, Ledger, ProtocolVersion,
-    internal::{Extension, ExtensionKind},
-};
+use crate::{Frame, Ledger, ProtocolVersion};
+use jurat_exchange::{Extension, ExtensionKind};
 
 /// Number of stored decisions that are searched for a Commit of the asking member.
 const SEARCHED: u64 = 32;

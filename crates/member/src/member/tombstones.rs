@@ -7,16 +7,15 @@
 use std::sync::Arc;
 
 use jurat_crypto::Digest;
-use jurat_exchange::{
-    BulletinMessage,
-    internal::{Extension, ExtensionKind},
-};
-use jurat_log::{Checkpoint, InclusionProof, Note, internal::Redaction};
+use jurat_exchange::{BulletinMessage, Extension, ExtensionKind};
+use jurat_log::{Checkpoint, InclusionProof, Note, Redaction};
 use jurat_pbft::{Recipient, ReplicaId, RequestDigest};
 use serde::{Deserialize, Serialize};
 
 use super::Core;
-use crate::{CouncilHistory, EntryBytes, Frame, Ledger, Sealed};
+use crate::{Frame, Ledger, Sealed};
+use jurat_codec::EntryBytes;
+use jurat_council::CouncilHistory;
 
 /// Stand-ins of erased entries, with the proof of their decisions.
 #[derive(Clone, Debug, Serialize, Deserialize)]

@@ -10,7 +10,8 @@ use jurat_crypto::Digest;
 use jurat_pbft::{Council, Epoch, Input, ReplicaId, RequestDigest, Sequence};
 
 use super::{Core, Standing, arrival::Arrival};
-use crate::{CheckedEntry, CouncilChange, Ledger, Newcomer};
+use crate::{CheckedEntry, Ledger};
+use jurat_council::{CouncilChange, Newcomer};
 
 /// Maximum number of waiting changes. The same number again is reserved for changes that can be made
 /// immediately, so that requests of nodes that never appear can't prevent the replacement of a dead member.
@@ -415,7 +416,7 @@ impl<L: Ledger> Core<L> {
     /// or for its renewal.
     #[doc(hidden)]
     #[must_use]
-    pub fn keeps(&self, entry: &crate::EntryBytes) -> bool {
+    pub fn keeps(&self, entry: &jurat_codec::EntryBytes) -> bool {
         let leaf = jurat_log::leaf_hash(&entry.0);
         if self.pool.get(&leaf).is_some() || self.ledger.index_of(&leaf).is_ok_and(|index| index.is_some()) {
             return true;

@@ -3,13 +3,12 @@
 use std::collections::BTreeMap;
 
 use jurat_crypto::{Digest, SigningKey, VerifyingKey};
-use jurat_log::internal::Redaction;
-use jurat_pbft::{EpochLink, Record as Promise, Sequence, internal::Roster};
+use jurat_log::Redaction;
+use jurat_pbft::{EpochLink, Record as Promise, Roster, Sequence};
 
 use crate::{
-    CouncilChange, CouncilHistory, EntryBytes, Keys, Record, RecoverError,
+    Keys, Record, RecoverError, Renewal,
     incarnation::Incarnation,
-    internal::Renewal,
     member::{
         growth::{ClaimedErasures, Companions},
         known_steps::EarlyLink,
@@ -17,6 +16,8 @@ use crate::{
     },
     record::Labelled as _,
 };
+use jurat_codec::EntryBytes;
+use jurat_council::{CouncilChange, CouncilHistory};
 
 /// The reason for which a node has stored an entry, the weakest first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

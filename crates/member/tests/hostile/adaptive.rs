@@ -1,7 +1,9 @@
 //! A hostile member that knows the timers gains no time by floods, late views, rejoins or early proposals.
 
+use jurat_codec::EntryBytes;
+use jurat_council::CouncilChange;
 use jurat_crypto::Digest;
-use jurat_member::{Core, CouncilChange, EntryBytes, Event, Frame, Keys, Limits, internal::entries_in};
+use jurat_member::{Core, Event, Frame, Keys, Limits, entries_in};
 use jurat_pbft::{BatchTime, Now, ReplicaId};
 use jurat_trust::RulesVersion;
 

@@ -1,14 +1,14 @@
 //! A hostile member or primary gets nothing past admission, and can't turn it against an honest primary.
 
+use jurat_codec::EntryBytes;
 use jurat_crypto::{Digest, KeyName, KeyUse, NetworkId, SigningKey};
 use jurat_log::{Attestation, Entry, OpaqueOperation, STATEMENT_PAYLOAD_TYPE};
-use jurat_member::{CheckedEntry, EntryBytes, Frame, Limits, State, check_entries, internal::Denial};
+use jurat_member::{CheckedEntry, Denial, Frame, Limits, State, check_entries};
 use jurat_pbft::{Config, Epoch, Message, View};
 use jurat_trust::{
     Act, ActionType, Description, Draft, EnrolmentRequest, FederationId, KeySet, MILLIS_PER_DAY, Name,
     NewTeam, Operation, OrderedTime, Registration, RevocationTerms, RulesVersion, Settings, SignedOperation,
-    TeamId,
-    internal::{WriterMode, WriterPolicy},
+    TeamId, WriterMode, WriterPolicy,
 };
 use rand::{SeedableRng as _, rngs::StdRng};
 
@@ -268,7 +268,7 @@ fn a_revocation_beyond_the_registrys_list_takes_no_room_and_binds_a_primary() {
     let is_stored = [1, 3].map(|member| {
         let stored = net.cores[&member].state(None);
         let state = State::decode(&stored.state, stored.snapshot.as_deref()).unwrap();
-        jurat_member::judge_attestor(&state.registry, &key).is_err()
+        jurat_council::judge_attestor(&state.registry, &key).is_err()
     });
     assert_eq!(is_stored, [false, true]);
 }
@@ -346,7 +346,7 @@ fn a_strangers_federation_revokes_a_key_after_a_member_has_spent_that_allowance(
     net.run(3_000);
 
     assert!(
-        jurat_member::judge_attestor(net.cores[&1].registry(), &public[2]).is_err(),
+        jurat_council::judge_attestor(net.cores[&1].registry(), &public[2]).is_err(),
         "{}",
         net.describe()
     );

@@ -1,7 +1,9 @@
 //! A hostile backup tries to end an honest primary's view before its term is over.
 
+use jurat_codec::EntryBytes;
+use jurat_council::CouncilChange;
 use jurat_crypto::Digest;
-use jurat_member::{CouncilChange, EntryBytes, Event, Frame, Limits};
+use jurat_member::{Event, Frame, Limits};
 use jurat_pbft::ReplicaId;
 use jurat_trust::RulesVersion;
 

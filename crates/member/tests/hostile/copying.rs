@@ -1,6 +1,7 @@
 //! Frames with batches and entries, of sizes that no honest member sends.
 
-use jurat_member::{DecidedBatch, EntryBytes, Frame};
+use jurat_codec::EntryBytes;
+use jurat_member::{DecidedBatch, Frame};
 use jurat_pbft::{Batch, BatchTime, CommitProof, RequestDigest, Sequence, View};
 
 use crate::hostile::net::{Net, START, commitment};

@@ -2,8 +2,10 @@
 
 use std::collections::VecDeque;
 
+use jurat_codec::EntryBytes;
+use jurat_council::CouncilChange;
 use jurat_crypto::Digest;
-use jurat_member::{CouncilChange, EntryBytes, Event, Frame, Limits, ProtocolVersion};
+use jurat_member::{Event, Frame, Limits, ProtocolVersion};
 use jurat_pbft::{Message, ReplicaId};
 use jurat_trust::RulesVersion;
 

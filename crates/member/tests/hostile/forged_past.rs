@@ -1,21 +1,20 @@
 //! A quorum of an ended epoch forges batches, certificates and links for a member that lags.
 
+use jurat_codec::EntryBytes;
+use jurat_council::CouncilHistory;
 use jurat_crypto::{Digest, KeyUse, SigningKey};
-use jurat_log::{
-    LeafIndex,
-    internal::{Cause, Erasure, Redaction, Tombstone},
-};
+use jurat_log::{Cause, Erasure, LeafIndex, Redaction, Tombstone};
 use jurat_member::{
-    CheckedEntry, Core, CouncilHistory, DecidedBatch, EntryBytes, Event, Frame, Keys, Ledger as _, Limits,
-    Record, Sealed, Standing, State, internal::Start,
+    CheckedEntry, Core, DecidedBatch, Event, Frame, Keys, Ledger as _, Limits, Record, Sealed, Standing,
+    Start, State,
 };
 use jurat_pbft::{
     Batch, BatchTime, Checkpoint, CheckpointCertificate, CommitProof, Council, Epoch, Message, Phase,
     ReplicaId, RequestDigest, Sequence, Signed, StateDigest, Status, View, Vote,
 };
 use jurat_trust::{
-    Act, ActionType, Description, Draft, FederationId, KeySet, Name, NewTeam, Operation, OrderedTime,
-    ProposalId, RevocationTerms, RulesVersion, Settings, TeamId, internal::ERASE,
+    Act, ActionType, Description, Draft, ERASE, FederationId, KeySet, Name, NewTeam, Operation, OrderedTime,
+    ProposalId, RevocationTerms, RulesVersion, Settings, TeamId,
 };
 
 use crate::hostile::{

@@ -1,15 +1,11 @@
 //! A newcomer copies the solo log of a hostile founder, and is invited to its council.
 
+use jurat_codec::EntryBytes;
+use jurat_council::{CouncilChange, CouncilHistory};
 use jurat_crypto::Digest;
-use jurat_log::{
-    LeafIndex, UnixMillis,
-    internal::{Erasure, Tombstone},
-    leaf_hash, node_hash,
-};
-use jurat_member::{
-    Core, CouncilChange, CouncilHistory, EntryBytes, Event, Frame, Keys, Ledger as _, Limits, Record,
-    internal::Extension as _,
-};
+use jurat_exchange::Extension as _;
+use jurat_log::{Erasure, LeafIndex, Tombstone, UnixMillis, leaf_hash, node_hash};
+use jurat_member::{Core, Event, Frame, Keys, Ledger as _, Limits, Record};
 use jurat_pbft::{
     Batch, BatchTime, CommitProof, Message, Now, Phase, ReplicaId, RequestDigest, Sequence, View, Vote,
 };

@@ -2,10 +2,12 @@
 
 use std::{cell::RefCell, collections::BTreeMap};
 
+use jurat_codec::EntryBytes;
 use jurat_crypto::Digest;
+use jurat_exchange::LedgerError;
 use jurat_log::{Entry, InclusionProof, LeafIndex, SearchTerm, SubjectRoot, Tree, TreeSize, UnixMillis};
-use jurat_member::{Appended, CheckedEntry, EntryBytes, Ledger, LedgerError};
-use jurat_trust::{KeyBytes, OrderedTime, SignedOperation, internal::Notice};
+use jurat_member::{Appended, CheckedEntry, Ledger};
+use jurat_trust::{KeyBytes, Notice, OrderedTime, SignedOperation};
 
 #[derive(Clone, Debug)]
 pub(crate) struct MemoryLedger {
@@ -126,7 +128,7 @@ impl Ledger for MemoryLedger {
             }
             let index = LeafIndex::new(self.tree.size().value()).unwrap();
             self.items.insert(index, (bytes.clone(), time));
-            self.tree.append(jurat_log::internal::item_hash(&bytes.0));
+            self.tree.append(jurat_log::item_hash(&bytes.0));
             assert!(self.entries.insert(leaf, (index, bytes)).is_none(), "logged twice");
         }
         Ok(Appended { size: self.tree.size(), root: self.tree.root() })

@@ -1,6 +1,8 @@
 //! A hostile primary finds no entry that nobody times: not after restarts, late views or changes of the council.
 
-use jurat_member::{CheckedEntry, CouncilChange, EntryBytes, Frame, Limits};
+use jurat_codec::EntryBytes;
+use jurat_council::CouncilChange;
+use jurat_member::{CheckedEntry, Frame, Limits};
 use jurat_pbft::{Epoch, Message, ReplicaId, View};
 use jurat_trust::RulesVersion;
 

@@ -1,12 +1,14 @@
 //! Members that lose their disks: the dates that they copy, and the stand-ins of a disaster.
 
+use jurat_codec::EntryBytes;
 use jurat_crypto::Digest;
+use jurat_exchange::Extension;
 use jurat_log::TreeSize;
 use jurat_member::{
-    EntryBytes, Event, Frame, Limits, ProtocolVersion, Record,
-    internal::{Absence, Checkpoints, Extension, Incarnation, Muster, Pause, RollCall, Sizes},
+    Absence, Checkpoints, Event, Frame, Incarnation, Limits, Muster, Pause, ProtocolVersion, Record,
+    RollCall, Sizes,
 };
-use jurat_pbft::{Message, Now, ReplicaId, Sequence, Status, internal::Roster};
+use jurat_pbft::{Message, Now, ReplicaId, Roster, Sequence, Status};
 use jurat_trust::RulesVersion;
 
 use crate::hostile::{

@@ -3,12 +3,13 @@
 
 use std::collections::BTreeMap;
 
+use jurat_codec::EntryBytes;
+use jurat_council::Genesis;
 use jurat_crypto::{Digest, KeyName, NetworkId, SignatureType, SigningKey, Vkey};
 use jurat_log::{Attestation, Entry, PrivateCommitment, STATEMENT_PAYLOAD_TYPE, Statement, Subject};
 use jurat_member::{
-    CheckedEntry, Core, EntryBytes, Event, Frame, Genesis, Halt, Keys, Ledger as _, Limits, Record, Sealed,
-    check_entries,
-    internal::{Start, entries_in},
+    CheckedEntry, Core, Event, Frame, Halt, Keys, Ledger as _, Limits, Record, Sealed, Start, check_entries,
+    entries_in,
 };
 use jurat_pbft::{
     Batch, BatchTime, CommitProof, Council, Message, NewView, Now, Phase, Recipient, ReplicaId,

@@ -2,9 +2,11 @@
 
 use std::collections::VecDeque;
 
+use jurat_codec::EntryBytes;
+use jurat_council::CouncilChange;
 use jurat_crypto::Digest;
 use jurat_log::{Entry, OrderedTime, UnixMillis};
-use jurat_member::{CheckedEntry, CouncilChange, EntryBytes, Frame, Limits};
+use jurat_member::{CheckedEntry, Frame, Limits};
 use jurat_pbft::{Config, Epoch, Message, ReplicaId, RequestDigest, View};
 use jurat_trust::RulesVersion;
 

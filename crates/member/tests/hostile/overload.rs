@@ -2,7 +2,8 @@
 
 use std::ops::Range;
 
-use jurat_member::{CheckedEntry, EntryBytes, Event, Frame, Limits};
+use jurat_codec::EntryBytes;
+use jurat_member::{CheckedEntry, Event, Frame, Limits};
 use jurat_pbft::{Message, ReplicaId, View};
 
 use crate::hostile::{

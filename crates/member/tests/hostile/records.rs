@@ -1,14 +1,14 @@
 //! Short operations with many records of standing: their payer is charged, and a batch has only one.
 
-use jurat_council::internal::standing_subject;
+use jurat_council::{Genesis, standing_subject};
 use jurat_crypto::{Digest, KeyUse, SigningKey};
 use jurat_log::Entry;
-use jurat_member::{CheckedEntry, Core, Event, Genesis, Keys, Ledger as _, Limits, Sealed, internal::Denial};
+use jurat_member::{CheckedEntry, Core, Denial, Event, Keys, Ledger as _, Limits, Sealed};
 use jurat_pbft::{BatchTime, Config, Now};
 use jurat_trust::{
-    Act, Action, ActionType, Description, Draft, FederationId, KeySet, KeyStanding, MILLIS_PER_DAY, Name,
-    NewTeam, Operation, OrderedTime, Registration, RevocationTerms, Rotation, RulesVersion, Settings, TeamId,
-    internal::{ERASE, Payer, Topic, WriterMode, WriterPolicy},
+    Act, Action, ActionType, Description, Draft, ERASE, FederationId, KeySet, KeyStanding, MILLIS_PER_DAY,
+    Name, NewTeam, Operation, OrderedTime, Payer, Registration, RevocationTerms, Rotation, RulesVersion,
+    Settings, TeamId, Topic, WriterMode, WriterPolicy,
 };
 use proptest::{
     collection::vec,

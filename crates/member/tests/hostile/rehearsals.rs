@@ -1,14 +1,16 @@
 //! A member that lags behind two replacements has a single source for the rest of its epoch.
 
+use jurat_codec::EntryBytes;
+use jurat_council::CouncilHistory;
 use jurat_crypto::{Digest, KeyUse};
+use jurat_exchange::Extension as _;
 use jurat_log::{
-    BatchStamp, Checkpoint, Cosignature, LeafIndex, Note, SubjectRoot, TreeSize, UnixMillis, UnixSeconds,
-    internal::{Erasure, Tombstone},
-    leaf_hash, node_hash,
+    BatchStamp, Checkpoint, Cosignature, Erasure, LeafIndex, Note, SubjectRoot, Tombstone, TreeSize,
+    UnixMillis, UnixSeconds, leaf_hash, node_hash,
 };
 use jurat_member::{
-    Core, CouncilHistory, DecidedBatch, EntryBytes, Event, Frame, Keys, Ledger as _, Limits, Record,
-    internal::{Extension as _, OtherHistory, RehearsalProgress, records_for_rejoin},
+    Core, DecidedBatch, Event, Frame, Keys, Ledger as _, Limits, OtherHistory, Record, RehearsalProgress,
+    records_for_rejoin,
 };
 use jurat_pbft::{Batch, Epoch, Message, ReplicaId, RequestDigest, Sequence};
 use jurat_trust::RevocationTerms;

@@ -1,6 +1,7 @@
 //! Entries cross each link once, and the few that went missing are still ordered.
 
-use jurat_member::{Event, Frame, internal::Extension};
+use jurat_exchange::Extension;
+use jurat_member::{Event, Frame};
 use jurat_pbft::{Epoch, ReplicaId, Sequence, View};
 
 use crate::hostile::{

@@ -1,12 +1,12 @@
 //! A member that lacks a decided entry takes its stand-in only with proof of the council's decision.
 
+use jurat_codec::EntryBytes;
 use jurat_crypto::{Digest, KeyUse};
+use jurat_exchange::Extension;
 use jurat_log::{
-    Checkpoint, Cosignature, LeafIndex, Note, TreeSize, UnixSeconds,
-    internal::{Erasure, Tombstone},
-    leaf_hash, node_hash,
+    Checkpoint, Cosignature, Erasure, LeafIndex, Note, Tombstone, TreeSize, UnixSeconds, leaf_hash, node_hash,
 };
-use jurat_member::{EntryBytes, Frame, Ledger as _, internal::Extension};
+use jurat_member::{Frame, Ledger as _};
 use serde::{Deserialize, Serialize};
 
 use crate::hostile::{

@@ -2,11 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use jurat_codec::EntryBytes;
+use jurat_council::{CouncilChange, CouncilHistory};
 use jurat_log::{Checkpoint, Note};
-use jurat_member::{
-    CheckedEntry, Core, CouncilChange, CouncilHistory, EntryBytes, Event, Frame, Keys, Ledger as _, Limits,
-    Record, Sealed,
-};
+use jurat_member::{CheckedEntry, Core, Event, Frame, Keys, Ledger as _, Limits, Record, Sealed};
 use jurat_pbft::{BatchTime, Message, Now, Recipient, ReplicaId};
 
 use crate::hostile::{

@@ -3,12 +3,12 @@
 #![allow(dead_code, unreachable_pub, reason = "each test uses only a part")]
 #![expect(clippy::expect_used, reason = "a test fails by panicking")]
 
-use jurat_crypto::{Digest, KeyUse, Seed, Signature};
-use jurat_log::{Origin, TreeSize};
-use jurat_member::{
+use jurat_council::{
     CouncilChange, CouncilHistory, EpochStep, Genesis, HttpUrl, Member, MemberName, MembershipChange,
     Newcomer, PeerAddress, state_digest,
 };
+use jurat_crypto::{Digest, KeyUse, Seed, Signature};
+use jurat_log::{Origin, TreeSize};
 use jurat_pbft::{
     BatchDigest, Checkpoint, CheckpointCertificate, Council, EpochLink, Evidence, Phase, ReplicaId, Sequence,
     Signed, StateDigest, Statement, View, Vote,

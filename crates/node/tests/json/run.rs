@@ -191,7 +191,7 @@ pub(crate) fn all_commands() -> BTreeMap<&'static str, Vec<Printed>> {
 }
 
 fn similar(dir: &Path, node: &str) -> Printed {
-    let photo = || jurat_photo::internal::Drawing::new(1, 480, 320);
+    let photo = || jurat_photo::Drawing::new(1, 480, 320);
     let patch = jurat_photo::Area::new(0.6, 0.2, 0.7, 0.35).unwrap();
     fs::create_dir(dir.join("photos")).unwrap();
     fs::write(dir.join("photos/harbour.png"), photo().png()).unwrap();
@@ -262,7 +262,7 @@ fn fork(dir: &Path) -> Printed {
 fn imported_peers(dir: &Path, node: &str, network: &str) -> Printed {
     let name = KeyName::new("seeds.example").unwrap();
     let key = SigningKey::from_seed(&[2; 32]);
-    let now = jurat::runtime::unix_millis() / 1000;
+    let now = jurat_engine::unix_millis() / 1000;
     let [from, until] = [now - 60, now + 3_600].map(|time| UnixSeconds::new(time).unwrap());
     let peers = vec![(node.parse().unwrap(), Role::Seed)];
     let manifest = BootstrapManifest::new(NetworkId(network.parse().unwrap()), from, until, peers).unwrap();

@@ -165,7 +165,7 @@ impl Shape {
             | (Self::Text, Value::String(_)) => true,
             (Self::Integer, _) => value.is_u64(),
             (Self::BasisPoints, _) => value.as_u64().is_some_and(|points| points <= 10_000),
-            (Self::Time, Value::String(text)) => jurat::time::parse_rfc3339(text).is_some(),
+            (Self::Time, Value::String(text)) => jurat_api::time::parse_rfc3339(text).is_some(),
             (Self::Base64, Value::String(text)) => BASE64.decode(text.as_bytes()).is_ok(),
             (Self::Hex { digits }, Value::String(text)) => {
                 text.len() == *digits && HEXLOWER.decode(text.as_bytes()).is_ok()

@@ -1,6 +1,6 @@
 //! The table of a node's files in `docs/configuration.md`.
 
-use jurat::runtime::internal::layout::{FILES, NodeFile, Place, Transfer};
+use jurat_server::layout::{FILES, NodeFile, Place, Transfer};
 
 const HEADER: &str = "| file | place | content | secret | backup | successor |\n|---|---|---|---|---|---|\n";
 

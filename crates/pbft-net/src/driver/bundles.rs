@@ -1,6 +1,6 @@
 //! Checks and journals bundles, and passes them to the replica.
 
-use jurat_pbft::{ReplicaId, RequestDigest, Wanted, internal::Source};
+use jurat_pbft::{ReplicaId, RequestDigest, Source, Wanted};
 
 use super::{Driver, millis};
 use crate::{

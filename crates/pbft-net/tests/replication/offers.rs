@@ -6,10 +6,7 @@ use jurat_pbft::{
     Change, Checkpoint, CheckpointCertificate, Council, EpochChain, EpochLink, ReplicaId, Sequence,
     StateDigest, Statement,
 };
-use jurat_pbft_net::{
-    Counter, Role,
-    internal::{Frame, Head, Offer},
-};
+use jurat_pbft_net::{Counter, Frame, Head, Offer, Role};
 use jurat_store::Survivors;
 
 use crate::harness::{Harness, List, Update, eventually, key};

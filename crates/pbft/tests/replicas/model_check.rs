@@ -12,7 +12,7 @@
 
 #![expect(clippy::print_stdout, reason = "the check prints its findings")]
 
-use jurat_pbft::{Change, internal::Roster};
+use jurat_pbft::{Change, Roster};
 use stateright::{Checker as _, Model as _};
 
 use crate::{

@@ -5,7 +5,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use jurat_photo::{Area, Picture, internal::Drawing};
+use jurat_photo::{Area, Drawing, Picture};
 use serde_json::Value;
 
 use crate::Outcome;

@@ -2,7 +2,7 @@
 
 use std::{array, hint::black_box, time::Instant};
 
-use jurat_photo::{Hash, Row, Rows, Search, Shape, internal::Drawing};
+use jurat_photo::{Drawing, Hash, Row, Rows, Search, Shape};
 
 use crate::{Outcome, figure};
 

@@ -1,10 +1,7 @@
 //! Decoding files, and refusing them.
 
 use super::cases;
-use crate::{
-    Error, Format, Picture,
-    internal::{Drawing, held_pixels, turned_hashes},
-};
+use crate::{Drawing, Error, Format, Picture, held_pixels, turned_hashes};
 
 fn sample(name: &str) -> Vec<u8> {
     std::fs::read(format!("{}/samples/{name}", env!("CARGO_MANIFEST_DIR"))).unwrap()

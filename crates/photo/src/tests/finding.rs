@@ -6,8 +6,8 @@ use serde_json::Value;
 
 use super::{area, cases};
 use crate::{
-    Area, Candidates, Hash, MAX_DISTANCE, Picture, Row, Rows, Search, Shape, guesses::Guesser,
-    internal::Drawing, sieve::Sieve,
+    Area, Candidates, Drawing, Hash, MAX_DISTANCE, Picture, Row, Rows, Search, Shape, guesses::Guesser,
+    sieve::Sieve,
 };
 
 fn photo(seed: u32) -> Picture {

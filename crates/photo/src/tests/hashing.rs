@@ -3,7 +3,7 @@
 use proptest::prelude::*;
 
 use super::cases;
-use crate::{Error, Hash, Picture, Row, Rows, Shape, internal::Drawing};
+use crate::{Drawing, Error, Hash, Picture, Row, Rows, Shape};
 
 #[test]
 fn hashes_are_those_of_the_reference_implementation() {

@@ -6,8 +6,8 @@ use std::{
     ops::RangeInclusive,
 };
 
+use jurat_council::CouncilHistory;
 use jurat_log::{Checkpoint, Note};
-use jurat_member::CouncilHistory;
 
 use super::{
     BatchFile, MAX_LINE_BYTES, MAX_PUBLISHED_BYTES, MAX_SEARCHED_BATCHES, PUBLISHED_BATCHES, StoredBatch,

@@ -6,10 +6,10 @@ use std::{
 };
 
 use data_encoding::HEXLOWER;
+use jurat_council::CouncilHistory;
 use jurat_crypto::VerifyingKey;
 use jurat_engine::Known;
-use jurat_exchange::internal::GuestStanding;
-use jurat_member::{BulletinExchange, CouncilHistory};
+use jurat_exchange::{BulletinExchange, GuestStanding};
 use jurat_pbft::{Epoch, Now};
 use jurat_trust::{FederationId, KeyStanding, Registry, Status};
 

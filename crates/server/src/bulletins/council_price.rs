@@ -3,9 +3,9 @@
 use std::sync::Arc;
 
 use jurat_bulletin::{Effort, WorkRules};
+use jurat_council::WorkJson;
 use jurat_engine::RegistryView;
 use jurat_log::TreeSize;
-use jurat_member::WorkJson;
 use jurat_trust::{ActionType, BULLETIN_PRICE};
 
 /// Interval between two checks of the registry, in milliseconds.

@@ -11,9 +11,9 @@ use std::{
 
 use jurat_crypto::VerifyingKey;
 use jurat_engine::{Clock, Commitments};
-use jurat_exchange::internal::{FileMessage, RecordChange};
+use jurat_exchange::{BulletinEffects, BulletinExchange, FileMessage, GateRow, MailRow, RecordChange};
 use jurat_log::PrivateCommitment;
-use jurat_member::{BulletinEffects, BulletinExchange, Frame, GateRow, MailRow};
+use jurat_member::Frame;
 use jurat_pbft::{Epoch, Now, Recipient};
 use jurat_store::{BulletinStore, BulletinStoreError};
 use tokio::sync::oneshot;

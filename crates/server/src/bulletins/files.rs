@@ -19,7 +19,7 @@ use std::{
 };
 
 use jurat_crypto::{Digest, SigningKey, VerifyingKey};
-use jurat_exchange::internal::{FileId, Need, NotPaid, Offer, SEALED_CHUNK_BYTES, SecretSeal, Shelf};
+use jurat_exchange::{FileId, Need, NotPaid, Offer, SEALED_CHUNK_BYTES, SecretSeal, Shelf};
 use tracing::warn;
 
 use super::owner::{make_private_dir, private_dir};

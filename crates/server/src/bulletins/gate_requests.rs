@@ -3,11 +3,11 @@
 use data_encoding::{BASE64, HEXLOWER};
 use jurat_client::time::rfc3339_seconds;
 use jurat_crypto::{Digest, VerifyingKey};
-use jurat_gates::{GateError, GateId};
-use jurat_member::{
+use jurat_exchange::{
     BulletinExchange, GateNote, GateState, GateView, Incoming, MAX_SHARED_BYTES, NotDone, Outcome, Outgoing,
     Said,
 };
+use jurat_gates::{GateError, GateId};
 use jurat_pbft::Now;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 

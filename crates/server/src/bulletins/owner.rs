@@ -16,7 +16,7 @@ use std::{
     time::Duration,
 };
 
-use jurat_member::MAX_MESSAGE_BYTES;
+use jurat_exchange::MAX_MESSAGE_BYTES;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 #[cfg(unix)]
 use tokio::net::{UnixListener, UnixStream};

@@ -1,8 +1,9 @@
 //! Requests with which the commands send and read files. They are no promise to other programs.
 
-use jurat_exchange::internal::{Attachment, FileState, Need};
+use jurat_exchange::{
+    Attachment, BulletinExchange, FileState, GateNote, LetterHead, MAX_MESSAGE_BYTES, Need,
+};
 use jurat_gates::GateId;
-use jurat_member::{BulletinExchange, GateNote, LetterHead, MAX_MESSAGE_BYTES};
 use jurat_pbft::Now;
 use serde::{Deserialize, Serialize};
 

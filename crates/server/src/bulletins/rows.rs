@@ -2,9 +2,8 @@
 
 use jurat_bulletin::BulletinKey;
 use jurat_crypto::Digest;
-use jurat_exchange::internal::{RecordChange, RecordName};
+use jurat_exchange::{BulletinEffects, GateRow, MailRow, RecordChange, RecordName};
 use jurat_gates::GateId;
-use jurat_member::{BulletinEffects, GateRow, MailRow};
 use jurat_store::{BulletinChanges, MailName, PostingName};
 
 /// Returns all rows to store and remove.

@@ -2,9 +2,10 @@
 
 use std::sync::Arc;
 
+use jurat_council::CouncilHistory;
 use jurat_crypto::VerifyingKey;
 use jurat_engine::{Clock, Commitments, Handle};
-use jurat_member::{ClockTrouble, CouncilHistory};
+use jurat_member::ClockTrouble;
 use jurat_store::LogReader;
 
 use crate::guest::Guest;

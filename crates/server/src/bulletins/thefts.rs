@@ -9,16 +9,12 @@ use std::{
 };
 
 use data_encoding::HEXLOWER;
-use jurat_council::internal::{standing_in, standing_subject};
+use jurat_council::{CouncilHistory, Seat, standing_in, standing_subject};
 use jurat_crypto::VerifyingKey;
 use jurat_log::SearchTerm;
-use jurat_member::{CouncilHistory, Seat};
 use jurat_store::{LogError, LogReader};
 use jurat_text::Command;
-use jurat_trust::{
-    KeyReport, OrderedTime, Revoker,
-    internal::{Standing, Topic},
-};
+use jurat_trust::{KeyReport, OrderedTime, Revoker, Standing, Topic};
 use serde::{Deserialize, Serialize};
 use tracing::warn;
 

@@ -2,8 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use jurat_exchange::internal::{Courier, FileId, FileMessage, Offer};
-use jurat_member::{BulletinEffects, BulletinExchange};
+use jurat_exchange::{BulletinEffects, BulletinExchange, Courier, FileId, FileMessage, Offer};
 use jurat_pbft::{Now, ReplicaId};
 
 use super::{files::Files, seconds};

@@ -3,9 +3,9 @@
 use std::{io, net::SocketAddr, path::PathBuf};
 
 use jurat_client::key_file::KeyFileIoError;
+use jurat_council::MemberName;
 use jurat_crypto::KeyFileError;
 use jurat_log::PolicyTextError;
-use jurat_member::MemberName;
 
 /// An error reading or checking a configuration.
 #[derive(Debug, thiserror::Error)]

@@ -2,8 +2,9 @@
 
 use std::{path::Path, time::Duration};
 
-use jurat_client::internal::{check_private, check_private_url, keep_private};
-use jurat_engine::internal::ReplicationMode;
+use jurat_client::check_private_url;
+use jurat_engine::ReplicationMode;
+use jurat_link::{check_private, keep_private};
 use jurat_member::Limits;
 use serde::Deserialize;
 use toml::de::{DeTable, DeValue, Deserializer};

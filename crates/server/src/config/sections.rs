@@ -3,7 +3,8 @@
 use std::{collections::BTreeMap, net::SocketAddr, path::PathBuf, time::Duration};
 
 use jurat_bulletin::BoardLimits;
-use jurat_member::{MAX_UNREAD_MESSAGES, PeerAddress, READ_LIFE};
+use jurat_council::PeerAddress;
+use jurat_exchange::{MAX_UNREAD_MESSAGES, READ_LIFE};
 use serde::{Deserialize, Serialize};
 
 /// Settings of the HTTP interface.

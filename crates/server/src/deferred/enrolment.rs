@@ -2,13 +2,13 @@
 
 use std::{sync::Arc, time::Duration};
 
-use jurat_api::internal::{
+use jurat_api::{
     Trouble,
     Urgency::{Note, Warning},
 };
+use jurat_codec::EntryBytes;
 use jurat_engine::{Outcome, Timeouts, unix_millis};
 use jurat_log::{Entry, OpaqueOperation};
-use jurat_member::EntryBytes;
 use jurat_text::Command;
 use jurat_trust::{Act, KeyBytes, KeyRole, KeyStanding, OrderedTime, Registry, SignedOperation};
 use tokio::task::spawn_blocking;

@@ -3,13 +3,10 @@
 
 use std::{fs, io, path::PathBuf};
 
-use jurat_api::{
-    internal::{Trouble, Urgency},
-    time::rfc3339,
-};
+use jurat_api::{Trouble, Urgency, time::rfc3339};
 use jurat_crypto::Digest;
 use jurat_engine::unix_millis;
-use jurat_http::internal::{Submission, SubmittedOperations};
+use jurat_http::{Submission, SubmittedOperations};
 use jurat_log::{Entry, leaf_hash};
 use jurat_trust::{Act, FederationId, KeyBytes, MILLIS_PER_DAY, Operation, SequenceDomain, SignedOperation};
 use serde::{Deserialize, Serialize};

@@ -9,12 +9,12 @@ use std::{
     time::Duration,
 };
 
-use jurat_api::internal::{Trouble, Urgency};
-pub use jurat_council::internal::policy_for_epoch;
+use jurat_api::{Trouble, Urgency};
+pub use jurat_council::policy_for_epoch;
+use jurat_council::{CouncilHistory, Seat};
 use jurat_crypto::Digest;
 use jurat_engine::Handle;
 use jurat_log::{Policy, read_saved_text};
-use jurat_member::{CouncilHistory, Seat};
 use jurat_pbft::Epoch;
 use tokio::{sync::watch, task::spawn_blocking, time::timeout};
 use tracing::{info, warn};

@@ -4,7 +4,7 @@
 
 use std::path::Path;
 
-use jurat_api::internal::counts;
+use jurat_api::counts;
 use jurat_store::{DataDir, StdFs};
 
 use super::{last_run::LastRun, last_stop::LastStop};

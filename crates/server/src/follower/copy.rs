@@ -12,9 +12,8 @@ use std::{
 use jurat_crypto::Digest;
 use jurat_engine::unix_millis;
 use jurat_log::{
-    Checkpoint, LeafIndex, Note, TILE_WIDTH, TileCoord, TileKind, TreeSize, UnixMillis,
-    internal::{Redaction, may_have_redactions},
-    split_bundle,
+    Checkpoint, LeafIndex, Note, Redaction, TILE_WIDTH, TileCoord, TileKind, TreeSize, UnixMillis,
+    may_have_redactions, split_bundle,
 };
 use jurat_store::{Batch, LogEntry, LogError, LogStore};
 use tokio::sync::watch;

@@ -12,7 +12,7 @@ use std::{
 use axum::http::StatusCode;
 use http_body_util::{BodyExt, Full, Limited};
 use hyper::{Request, body::Bytes, header};
-use jurat_client::internal::{Line, retry_after, without_passwords};
+use jurat_client::{Line, retry_after, without_passwords};
 use jurat_gossip::Backoff;
 use jurat_http::Problem;
 use tokio::{

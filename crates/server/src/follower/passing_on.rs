@@ -4,12 +4,12 @@
 use std::sync::{Arc, atomic::Ordering};
 
 use axum::http::StatusCode;
-use jurat_api::internal::counts;
+use jurat_api::{counts, log_json::ReceiptAnswer};
+use jurat_codec::EntryBytes;
 use jurat_crypto::Digest;
-use jurat_engine::{ReceiptAnswer, verified};
-use jurat_http::{Answer, Bodies, Problem, Wait, bad_signature, certified_by, internal::NodeDestination};
+use jurat_engine::verified;
+use jurat_http::{Answer, Bodies, NodeDestination, Problem, Wait, bad_signature, certified_by};
 use jurat_log::{Checkpoint, Entry, Note, leaf_hash, refused_form};
-use jurat_member::EntryBytes;
 use tracing::error;
 
 use super::Following;

@@ -10,13 +10,10 @@ use axum::{
     response::{IntoResponse, Response},
     routing::{get, post},
 };
-use jurat_api::internal::{NodeStatus, counts};
+use jurat_api::{NodeStatus, counts};
 use jurat_crypto::Digest;
-use jurat_engine::internal::DiskSpace;
-use jurat_http::{
-    Problem,
-    internal::{Lane, Reads},
-};
+use jurat_engine::DiskSpace;
+use jurat_http::{Lane, Problem, Reads};
 use prometheus_client::{collector::Collector, encoding::DescriptorEncoder};
 
 use crate::http::{

@@ -3,11 +3,11 @@
 
 use std::sync::Arc;
 
+use jurat_council::CouncilHistory;
 use jurat_crypto::{Digest, Vkey};
 use jurat_engine::Cosigners;
 use jurat_gossip::Judge as _;
 use jurat_log::{Checkpoint, Note, Origin, Policy};
-use jurat_member::CouncilHistory;
 use jurat_store::MirroredLog;
 use tokio::sync::watch;
 

@@ -6,7 +6,7 @@ use std::{
     time::Duration,
 };
 
-use jurat_client::internal::without_passwords;
+use jurat_client::without_passwords;
 use jurat_engine::unix_millis;
 use tracing::{info, warn};
 

@@ -5,15 +5,12 @@ use std::{sync::Arc, time::Duration};
 use data_encoding::HEXLOWER;
 use http_body_util::Full;
 use hyper::{Request, StatusCode, body::Bytes, header};
-use jurat_api::internal::HostJson;
-use jurat_client::{
-    Answer,
-    internal::{Line, http_url},
-};
+use jurat_api::HostJson;
+use jurat_client::{Answer, Line, http_url};
+use jurat_council::MAX_HISTORY_BYTES;
 use jurat_crypto::VerifyingKey;
-use jurat_exchange::internal::{Errand, Session, Ticket};
+use jurat_exchange::{Errand, Session, Ticket};
 use jurat_gossip::Backoff;
-use jurat_member::MAX_HISTORY_BYTES;
 use serde::de::DeserializeOwned;
 use tokio::{
     task::spawn_blocking,

@@ -6,10 +6,10 @@ use std::{
     time::Duration,
 };
 
-use jurat_client::internal::Line;
+use jurat_client::Line;
 use jurat_codec::EntryBytes;
 use jurat_crypto::VerifyingKey;
-use jurat_exchange::internal::{Errand, FileId, Offer};
+use jurat_exchange::{Errand, FileId, Offer};
 use tokio::{task::spawn_blocking, time::Instant};
 
 use super::{

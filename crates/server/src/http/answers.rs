@@ -7,10 +7,7 @@ use axum::{
     http::header,
     response::{IntoResponse, Response},
 };
-use jurat_http::{
-    Problem,
-    internal::{Lane, Reads},
-};
+use jurat_http::{Lane, Problem, Reads};
 
 use super::{
     read::{BRIEF, OCTETS, TEXT},

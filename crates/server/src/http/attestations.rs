@@ -7,9 +7,7 @@ use axum::{
     response::Response,
 };
 use jurat_http::{
-    BoxFuture, Problem, certified_by,
-    internal::{Lane, Reads, of_dropped},
-    receipt_response, submit_attestations,
+    BoxFuture, Lane, Problem, Reads, certified_by, of_dropped, receipt_response, submit_attestations,
 };
 
 use super::{intake::Intake, state::Shared};

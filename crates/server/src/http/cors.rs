@@ -4,7 +4,7 @@ use axum::{
     http::{HeaderValue, Method, header},
     response::Response,
 };
-use jurat_http::internal::RequestHook;
+use jurat_http::RequestHook;
 
 /// Paths about the node itself. A proxy may hide them, so a site that an operator visits must not read them either.
 pub(super) const OPERATORS_PATHS: [&str; 5] = ["/", "/status", "/metrics", "/readyz", "/logs"];

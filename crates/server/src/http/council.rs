@@ -9,12 +9,10 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use data_encoding::BASE64;
-use jurat_api::internal::SubmittedChange;
-use jurat_http::{
-    Problem,
-    internal::{Lane, Reads, of_denial},
-};
-use jurat_member::{ChangeRefusal, CouncilChange, CouncilHistory, internal::Denial};
+use jurat_api::SubmittedChange;
+use jurat_council::{ChangeRefusal, CouncilChange, CouncilHistory};
+use jurat_http::{Lane, Problem, Reads, of_denial};
+use jurat_member::Denial;
 
 use super::{
     read::{BRIEF, JSON},

@@ -11,9 +11,9 @@ use std::{
 use axum::body::{Body, Bytes, HttpBody};
 use flate2::{Compress, Compression, Crc, FlushCompress};
 use hyper::body::{Frame, SizeHint};
-use jurat_http::{BoxFuture, Problem, internal::Seat};
-use jurat_log::{internal::Redaction, push_entry};
-use jurat_store::internal::ItemHead;
+use jurat_http::{BoxFuture, Problem, Seat};
+use jurat_log::{Redaction, push_entry};
+use jurat_store::ItemHead;
 
 /// Size in bytes at which no further item is added to a piece.
 const PIECE_BYTES: usize = 48 << 10;

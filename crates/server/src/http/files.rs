@@ -9,13 +9,10 @@ use axum::{
     http::{Request, StatusCode, Uri, header},
     response::{IntoResponse, Response},
 };
-use jurat_api::internal::{ProgressJson, UploadTermsJson};
+use jurat_api::{ProgressJson, UploadTermsJson};
 use jurat_crypto::{Digest, VerifyingKey};
-use jurat_exchange::internal::{FileId, NotPaid};
-use jurat_http::{
-    Problem,
-    internal::{Lane, Reads},
-};
+use jurat_exchange::{FileId, NotPaid};
+use jurat_http::{Lane, Problem, Reads};
 use serde::Deserialize;
 
 use super::{read::OCTETS, state::Shared};

@@ -10,14 +10,11 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use data_encoding::HEXLOWER;
-use jurat_api::internal::HostJson;
+use jurat_api::HostJson;
 use jurat_codec::EntryBytes;
 use jurat_crypto::VerifyingKey;
-use jurat_exchange::internal::{Errand, GuestStanding, NotHosted, Ticket, TicketError};
-use jurat_http::{
-    Problem,
-    internal::{Lane, Reads},
-};
+use jurat_exchange::{Errand, GuestStanding, NotHosted, Ticket, TicketError};
+use jurat_http::{Lane, Problem, Reads};
 
 use super::{OCTETS, state::Shared};
 use crate::{

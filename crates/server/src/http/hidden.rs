@@ -8,16 +8,10 @@ use axum::{
     http::{StatusCode, header},
     response::{IntoResponse, Response},
 };
-use jurat_api::internal::RedactionList;
+use jurat_api::RedactionList;
 use jurat_crypto::{Digest, NetworkId};
-use jurat_http::{
-    Problem,
-    internal::{Lane, Reads},
-};
-use jurat_log::{
-    Entry, LeafIndex, TileCoord, TileKind,
-    internal::{Redaction, redacted_path},
-};
+use jurat_http::{Lane, Problem, Reads};
+use jurat_log::{Entry, LeafIndex, Redaction, TileCoord, TileKind, redacted_path};
 use jurat_trust::{Act, ProposalId, SignedOperation};
 use prometheus_client::{collector::Collector, encoding::DescriptorEncoder};
 use serde_json::Value;

@@ -9,16 +9,12 @@ use axum::{
     http::{Request, StatusCode, Uri},
     response::{IntoResponse, Response},
 };
-use jurat_api::internal::{SourceTermsJson, WrittenJson};
+use jurat_api::{SourceTermsJson, WrittenJson};
 use jurat_bulletin::{Message, MessageRefusal};
 use jurat_client::{message_json::ReceivedJson, time::rfc3339_seconds};
 use jurat_crypto::Digest;
-use jurat_exchange::internal::Custody;
-use jurat_http::{
-    Problem,
-    internal::{Lane, Reads},
-};
-use jurat_member::NotReceived;
+use jurat_exchange::{Custody, NotReceived};
+use jurat_http::{Lane, Problem, Reads};
 use tokio::time::{sleep, timeout};
 
 use super::{bulletins::not_taken, state::Shared};

@@ -13,10 +13,7 @@ use axum::{
     http::{HeaderValue, header},
     response::{IntoResponse, Response},
 };
-use jurat_http::{
-    Problem,
-    internal::{Lane, Reads},
-};
+use jurat_http::{Lane, Problem, Reads};
 use jurat_member::ProtocolVersion;
 use jurat_pbft::Refusal;
 use prometheus_client::{
@@ -30,7 +27,8 @@ use super::{
     bulletin_metrics::BulletinMetrics, mirror_metrics::MirrorMetrics, publish_metrics::PublishMetrics,
     state::Shared,
 };
-use crate::{MemberStatus, version};
+use jurat_api::status_json::MemberStatus;
+use jurat_engine::version;
 
 const OPENMETRICS: HeaderValue =
     HeaderValue::from_static("application/openmetrics-text; version=1.0.0; charset=utf-8");
@@ -54,7 +52,7 @@ pub(crate) async fn metrics(State(shared): State<Arc<Shared>>, reads: Reads) -> 
     if let Some(publishing) = &shared.publishing {
         registry.register_collector(Box::new(PublishMetrics(publishing.clone())));
     }
-    jurat_engine::internal::register_histograms(&shared.member, &mut registry);
+    jurat_engine::register_histograms(&shared.member, &mut registry);
     shared.requests.register(&mut registry);
     registry.register_collector(Box::new(NodeMetrics(shared)));
     // Reading bulletins may wait for the disk.

@@ -9,10 +9,7 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use jurat_crypto::Digest;
-use jurat_http::{
-    Problem,
-    internal::{Lane, Reads},
-};
+use jurat_http::{Lane, Problem, Reads};
 use jurat_store::DiskError;
 
 use super::{read, state::Shared};

@@ -7,7 +7,7 @@ use axum::{
     response::Response,
 };
 use data_encoding::BASE64;
-use jurat_api::internal::SubmittedOperation;
+use jurat_api::SubmittedOperation;
 use jurat_http::Problem;
 use jurat_log::{Entry, MAX_OPERATION_ENTRY_BYTES, OpaqueOperation};
 use jurat_trust::SignedOperation;

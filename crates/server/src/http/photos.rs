@@ -8,12 +8,9 @@ use axum::{
     http::{StatusCode, header},
     response::{IntoResponse, Response},
 };
-use jurat_api::internal::{MAX_PHOTO_KEYS, PhotoKind};
+use jurat_api::{MAX_PHOTO_KEYS, PhotoKind};
 use jurat_crypto::Digest;
-use jurat_http::{
-    Problem,
-    internal::{Lane, Reads},
-};
+use jurat_http::{Lane, Problem, Reads};
 use jurat_log::LeafIndex;
 use jurat_trust::KeyBytes;
 

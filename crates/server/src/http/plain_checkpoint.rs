@@ -7,10 +7,7 @@ use axum::{
     http::{StatusCode, header},
     response::{IntoResponse, Response},
 };
-use jurat_http::{
-    Problem,
-    internal::{Lane, Reads},
-};
+use jurat_http::{Lane, Problem, Reads};
 use jurat_log::{LeafIndex, Note};
 use jurat_store::LogError;
 use serde::Deserialize;

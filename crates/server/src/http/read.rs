@@ -8,7 +8,7 @@ use axum::{
     http::{HeaderMap, HeaderValue, StatusCode, header},
     response::{IntoResponse, Response},
 };
-use jurat_api::internal::counts;
+use jurat_api::counts;
 use jurat_crypto::{KeyName, KeyUse, Seed};
 use jurat_http::Problem;
 use jurat_log::{Checkpoint, EMPTY_ROOT, Note, Origin, TreeSize};

@@ -19,13 +19,10 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use data_encoding::BASE64;
-use jurat_api::internal::{Growth, Stretch, SubmittedRecords, counts};
-use jurat_http::{
-    Answer, Problem,
-    internal::{Lane, Reads},
-};
+use jurat_api::{Growth, Stretch, SubmittedRecords, counts};
+use jurat_codec::EntryBytes;
+use jurat_http::{Answer, Lane, Problem, Reads};
 use jurat_log::{Entry, LeafIndex, TreeSize};
-use jurat_member::EntryBytes;
 use jurat_store::{LogError, LogReader};
 use serde::{Deserialize, Serialize};
 

@@ -11,16 +11,10 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use data_encoding::BASE64;
-use jurat_api::{
-    internal::{MemberSummary, WaitingVote},
-    time::rfc3339,
-};
+use jurat_api::{MemberSummary, WaitingVote, time::rfc3339};
 use jurat_client::registry_json::{AsOf, KeyQuery, Query, QueryError, Summary};
 use jurat_crypto::Digest;
-use jurat_http::{
-    Problem,
-    internal::{Lane, Reads},
-};
+use jurat_http::{Lane, Problem, Reads};
 use jurat_log::{Entry, LeafIndex, is_attestation};
 use jurat_store::{LogError, LogReader};
 use jurat_trust::{Act, Registry, Rejection, SignedOperation};

@@ -3,8 +3,8 @@
 use std::time::Instant;
 
 use axum::{http::Method, response::Response};
-use jurat_engine::internal::seconds_histogram;
-use jurat_http::internal::RequestHook;
+use jurat_engine::seconds_histogram;
+use jurat_http::RequestHook;
 use prometheus_client::{
     metrics::{family::Family, histogram::Histogram},
     registry::Registry,

@@ -9,10 +9,7 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use jurat_client::time::parse_rfc3339;
-use jurat_http::{
-    Problem,
-    internal::{Lane, Reads},
-};
+use jurat_http::{Lane, Problem, Reads};
 use jurat_log::UnixMillis;
 
 use super::{PAGE_BYTES, state::LogView};

@@ -3,19 +3,16 @@
 use std::collections::VecDeque;
 
 use data_encoding::BASE64;
-use jurat_api::{
-    internal::{LastEntry, SubjectAnswer},
-    log_json::ProvenSubject,
-};
-use jurat_council::internal::standing_in;
+use jurat_api::{LastEntry, SubjectAnswer, log_json::ProvenSubject};
+use jurat_council::standing_in;
 use jurat_crypto::Digest;
 use jurat_http::Problem;
 use jurat_log::{
-    BatchStamp, Checkpoint, LeafIndex, Note, SearchTerm, SubjectEntries, SubjectProof, TreeSize,
-    internal::StandingEntry,
+    BatchStamp, Checkpoint, LeafIndex, Note, SearchTerm, StandingEntry, SubjectEntries, SubjectProof,
+    TreeSize,
 };
 use jurat_store::{LogError, MAX_FOUND};
-use jurat_trust::{OrderedTime, internal::Topic};
+use jurat_trust::{OrderedTime, Topic};
 
 use super::state::LogView;
 use crate::redactions::Withheld;

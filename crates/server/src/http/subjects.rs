@@ -5,12 +5,9 @@ use axum::{
     extract::{Path, Query, State, rejection::QueryRejection},
     http::StatusCode,
 };
-use jurat_api::internal::SubjectAnswer;
+use jurat_api::SubjectAnswer;
 use jurat_crypto::Digest;
-use jurat_http::{
-    Problem,
-    internal::{Lane, Reads},
-};
+use jurat_http::{Lane, Problem, Reads};
 use jurat_log::TreeSize;
 
 use super::state::LogView;

@@ -13,11 +13,8 @@ use axum::{
 };
 use flate2::{Compression, write::GzEncoder};
 use jurat_crypto::Digest;
-use jurat_http::{
-    Problem,
-    internal::{IsDownload, Lane, Reads},
-};
-use jurat_log::{LeafIndex, TILE_WIDTH, TileCoord, TileError, TileKind, internal::Redaction};
+use jurat_http::{IsDownload, Lane, Problem, Reads};
+use jurat_log::{LeafIndex, Redaction, TILE_WIDTH, TileCoord, TileError, TileKind};
 use jurat_store::LogError;
 
 use super::{BRIEF, FOR_EVER, LogView, OCTETS, download::LargeBundle, hidden};

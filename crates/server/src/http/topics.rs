@@ -11,10 +11,7 @@ use axum::{
 use jurat_bulletin::{Board, ContentId, Posting, Rules, TopicId, UnixSeconds, WorkRules};
 use jurat_client::bulletin_json::{BulletinJson, PriceJson, TopicBulletinsJson, TopicJson, TopicsJson};
 use jurat_crypto::Digest;
-use jurat_http::{
-    Problem,
-    internal::{Lane, Reads},
-};
+use jurat_http::{Lane, Problem, Reads};
 use jurat_member::trust_of_node;
 use jurat_trust::FederationId;
 use serde::{Deserialize, Serialize};

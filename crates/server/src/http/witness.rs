@@ -7,10 +7,7 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use jurat_crypto::Digest;
-use jurat_http::{
-    Problem,
-    internal::{Lane, Reads},
-};
+use jurat_http::{Lane, Problem, Reads};
 use jurat_log::{Cosignatures, MAX_ADD_CHECKPOINT_BYTES};
 
 use super::read;

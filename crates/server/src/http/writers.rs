@@ -2,9 +2,9 @@
 
 use std::{fmt, sync::atomic::Ordering::Relaxed};
 
-use jurat_api::internal::Allowance;
-use jurat_engine::{Handle, internal::DiskSpace, unix_millis};
-use jurat_trust::internal::{Payer, WriterMode};
+use jurat_api::Allowance;
+use jurat_engine::{DiskSpace, Handle, unix_millis};
+use jurat_trust::{Payer, WriterMode};
 use prometheus_client::{
     encoding::{DescriptorEncoder, EncodeMetric as _},
     metrics::{MetricType, gauge::ConstGauge},

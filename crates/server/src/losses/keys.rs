@@ -10,8 +10,9 @@ use std::{
 
 use jurat_crypto::{KeyUse, SealingKey, SignedPrekey, SigningKey};
 use jurat_engine::Clock;
-use jurat_exchange::internal::{SEALED_SECRET_BYTES, SecretSeal};
-use jurat_member::{BulletinExchange, GateRow, INBOX_LIFE, MailRow, StorageKey};
+use jurat_exchange::{
+    BulletinExchange, GateRow, INBOX_LIFE, MailRow, SEALED_SECRET_BYTES, SecretSeal, StorageKey,
+};
 use jurat_store::{BulletinStore, DataDir, StdFs};
 use rand::{SeedableRng as _, rngs::StdRng};
 use zeroize::Zeroizing;
@@ -19,8 +20,8 @@ use zeroize::Zeroizing;
 use crate::{
     Config,
     bulletins::{Row, row_of},
-    unix_millis,
 };
+use jurat_engine::unix_millis;
 
 const STORAGE_KEY_ADVICE: &str = "put it back before the node starts. Without it, the messages and gates that it \
     sealed are lost: have the node removed from its gates and invited again; the log is not affected. \

@@ -5,9 +5,9 @@
 
 use std::sync::{Arc, PoisonError, RwLock};
 
+use jurat_council::{CouncilHistory, EpochOfError, MAX_HISTORY_BYTES};
 use jurat_gossip::Judge;
-use jurat_log::{Checkpoint, Note, UnixMillis, internal::CosignedTimes};
-use jurat_member::{CouncilHistory, EpochOfError, MAX_HISTORY_BYTES};
+use jurat_log::{Checkpoint, CosignedTimes, Note, UnixMillis};
 use tokio::time::timeout;
 
 use super::{Getter, Source};

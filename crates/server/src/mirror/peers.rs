@@ -4,7 +4,7 @@
 
 use std::{path::PathBuf, thread::sleep, time::Duration};
 
-use jurat_client::internal::{base_url, without_passwords};
+use jurat_client::{base_url, without_passwords};
 use jurat_engine::unix_millis;
 use jurat_gossip::{
     Address, Bucket, Failure, PeerFileError, PeerKey, PeerStore, PeersFull, Role, Source, SourceState,

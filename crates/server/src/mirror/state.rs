@@ -1,9 +1,8 @@
 //! The states of mirrored logs, as shown by the node.
 
-use jurat_client::internal::without_passwords;
-use jurat_client::time::rfc3339;
+use jurat_api::status_json::SourceShown;
+use jurat_client::{time::rfc3339, without_passwords};
 use jurat_crypto::Digest;
-use jurat_engine::SourceShown;
 use jurat_gossip::{FollowCounts, Follower};
 use jurat_store::MirroredLog;
 use serde::Serialize;

@@ -6,15 +6,14 @@ use std::{
     time::Duration,
 };
 
-use jurat_client::internal::without_passwords;
-use jurat_client::time::rfc3339;
+use jurat_client::{time::rfc3339, without_passwords};
+use jurat_council::{CouncilHistory, HistoryError};
 use jurat_engine::{Clock, unix_millis};
 use jurat_gossip::{
     Bucket, FollowOutput, Follower, GetFailure, PeerKey, PeerStore, RequestId, StoredCheckpointError,
     Supplier, SyncTimes,
 };
 use jurat_log::{TileCoord, UnixMillis};
-use jurat_member::{CouncilHistory, HistoryError};
 use jurat_store::{DiskError, MirrorDir, MirrorDirError, MirrorWriter, MirroredLog};
 use jurat_text::Command;
 use tokio::runtime::Handle;

@@ -4,17 +4,11 @@ use std::{sync::Arc, time::Duration};
 
 use http_body_util::{BodyExt as _, Full, Limited};
 use hyper::{Request, StatusCode, body::Bytes};
-use jurat_client::{
-    internal::{Line, retry_after},
-    outgoing::Outgoing,
-};
+use jurat_client::{Line, outgoing::Outgoing, retry_after};
 use jurat_crypto::{KeyName, KeyUse, Seed, SigningKey};
 use jurat_log::{
-    AddCheckpoint, ConsistencyProof, Note, NoteSignature, TreeSize, WitnessAnswer,
-    internal::{
-        Form, NotCosigned, WitnessClient, is_inside, join_plain, member_urls, plain_checkpoint_path,
-        plain_text,
-    },
+    AddCheckpoint, ConsistencyProof, Form, NotCosigned, Note, NoteSignature, TreeSize, WitnessAnswer,
+    WitnessClient, is_inside, join_plain, member_urls, plain_checkpoint_path, plain_text,
 };
 use jurat_store::LogReader;
 use tokio::{task::JoinSet, time::timeout};

@@ -8,11 +8,11 @@ use std::{
     sync::Arc,
 };
 
-use jurat_api::internal::{PhotoKind, PhotoList, PhotoStatement};
+use jurat_api::{PhotoKind, PhotoList, PhotoStatement};
 use jurat_codec::MAX_ENCODED;
+use jurat_council::standing_in;
 use jurat_crypto::{Digest, Vkey};
 use jurat_log::{Entry, LOOKUP_RUN, TreeSize};
-use jurat_member::internal::standing_in;
 use jurat_photo::{Hash, Row, Rows, Shape};
 use jurat_store::LogReader;
 use jurat_trust::KeyBytes;

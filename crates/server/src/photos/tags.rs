@@ -14,10 +14,7 @@ use std::{
 };
 
 use jurat_crypto::Digest;
-use jurat_log::{
-    LOOKUP_RUN,
-    internal::{Redaction, key_and_payload},
-};
+use jurat_log::{LOOKUP_RUN, Redaction, key_and_payload};
 use jurat_store::LogReader;
 use jurat_trust::KeyBytes;
 use tracing::warn;

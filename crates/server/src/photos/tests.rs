@@ -3,10 +3,7 @@
 use std::fs;
 
 use jurat_crypto::{Digest, KeyName, NetworkId, SigningKey, Vkey};
-use jurat_log::{
-    Attestation, Entry, LeafIndex, UnixMillis,
-    internal::{Cause, Redaction, Tombstone},
-};
+use jurat_log::{Attestation, Cause, Entry, LeafIndex, Redaction, Tombstone, UnixMillis};
 use jurat_store::{Batch, DataDir, LogEntry, LogStore, MemFs};
 
 use super::{tags::Filter, *};
@@ -162,7 +159,7 @@ fn tags_lead_to_the_statement_that_a_withdrawal_names_even_after_an_upgrade() {
         6 => encoded("other"),
         _ => index.to_be_bytes().into(),
     });
-    let wanted = [Filter::Statement(jurat_log::internal::withdrawal_subject(&signed("named")))];
+    let wanted = [Filter::Statement(jurat_log::withdrawal_subject(&signed("named")))];
     let found = || {
         let candidates: Vec<_> = built(&log, data.path()).0.tags.candidates(&wanted, 0..SIZE).collect();
         // Two ids have the same tag once in 65 536 times.

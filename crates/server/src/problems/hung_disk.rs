@@ -5,8 +5,8 @@ use std::{
     time::{Duration, Instant},
 };
 
-use jurat_api::internal::{Trouble, Urgency};
-use jurat_store::{DataDir, internal::Patience};
+use jurat_api::{Trouble, Urgency};
+use jurat_store::{DataDir, Patience};
 
 /// Time after which an unfinished write or sync is a problem.
 const MAX_WRITE: Duration = Duration::from_secs(15);

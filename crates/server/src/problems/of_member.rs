@@ -5,7 +5,7 @@ use std::{
     time::Duration,
 };
 
-use jurat_api::internal::{NodeStatus, Trouble, Urgency};
+use jurat_api::{NodeStatus, Trouble, Urgency};
 use jurat_log::LeafIndex;
 use jurat_store::DataDir;
 use tokio::{sync::watch, task::spawn_blocking, time::timeout};

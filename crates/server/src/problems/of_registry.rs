@@ -1,19 +1,17 @@
 //! The work that the registry asks of a member's operator.
 
 use jurat_api::{
-    internal::{
-        Trouble,
-        Urgency::{Note, Warning},
-        WaitingVote,
-    },
+    Trouble,
+    Urgency::{Note, Warning},
+    WaitingVote,
     registry_json::FederationShown,
 };
+use jurat_council::{CouncilHistory, Seat};
 use jurat_engine::unix_millis;
-use jurat_member::{CouncilHistory, Seat};
 use jurat_text::Command;
 use jurat_trust::{
-    FederationId, KeyBytes, KeyStanding, MILLIS_PER_DAY, Proposals, Registry, RulesVersion, Status,
-    internal::RECLAIM_VOTES,
+    FederationId, KeyBytes, KeyStanding, MILLIS_PER_DAY, Proposals, RECLAIM_VOTES, Registry, RulesVersion,
+    Status,
 };
 use serde::Deserialize;
 

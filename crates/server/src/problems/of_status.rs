@@ -1,14 +1,13 @@
 //! The problems that follow from a node's status. Commands derive them too, for a node that reports no list.
 
 use jurat_api::{
-    internal::{
-        RecoveryStatus, RehearsalShown, RejoinShown, Trouble,
-        Urgency::{Note, Warning, Wrong},
-        counts,
-    },
+    RecoveryStatus, RehearsalShown, RejoinShown, Trouble,
+    Urgency::{Note, Warning, Wrong},
+    counts,
+    status_json::{FollowingStatus, SourceShown, Status},
     time::parse_rfc3339,
 };
-use jurat_engine::{FollowingStatus, OTHER_NETWORK_ADVICE, SourceShown, Status, unix_millis};
+use jurat_engine::{OTHER_NETWORK_ADVICE, unix_millis};
 use jurat_text::Command;
 use jurat_trust::MILLIS_PER_DAY;
 

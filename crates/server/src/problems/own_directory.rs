@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use jurat_api::internal::NodeStatus;
+use jurat_api::NodeStatus;
 
 use super::{Position, Safeguards, complete_problem, completed};
 use crate::{Config, config::later::LaterSettings, directory::last_run::LastRun};

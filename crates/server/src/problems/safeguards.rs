@@ -14,14 +14,14 @@ mod keys;
 
 use std::path::Path;
 
-use jurat_api::internal::{
+use jurat_api::{
     Trouble,
     Urgency::{self, Note, Warning},
 };
 use jurat_client::key_file;
-use jurat_engine::internal::DiskSpace;
+use jurat_council::{CouncilHistory, Seat};
+use jurat_engine::DiskSpace;
 use jurat_log::LeafIndex;
-use jurat_member::{CouncilHistory, Seat};
 use jurat_text::Command;
 
 pub use self::backups::backup_command;

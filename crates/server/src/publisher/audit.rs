@@ -2,11 +2,11 @@
 
 use std::{collections::BTreeSet, sync::Arc, time::Instant};
 
-use jurat_api::internal::PhotoSigners;
+use jurat_api::PhotoSigners;
+use jurat_council::CouncilHistory;
 use jurat_crypto::Digest;
 use jurat_engine::Cosigners;
-use jurat_log::{Checkpoint, Note, TILE_WIDTH, TileCoord, TileKind, TreeSize, internal::redacted_path};
-use jurat_member::CouncilHistory;
+use jurat_log::{Checkpoint, Note, TILE_WIDTH, TileCoord, TileKind, TreeSize, redacted_path};
 use jurat_store::LogReader;
 use tokio::sync::watch;
 

@@ -15,8 +15,7 @@
 use std::collections::BTreeSet;
 
 use jurat_log::{
-    Checkpoint, LOOKUP_RUN, Origin, TILE_WIDTH, TileCoord, TileKind, TreeSize,
-    internal::{bundle_items, item_hash},
+    Checkpoint, LOOKUP_RUN, Origin, TILE_WIDTH, TileCoord, TileKind, TreeSize, bundle_items, item_hash,
 };
 use tokio::sync::watch;
 use tracing::debug;

@@ -2,9 +2,9 @@
 
 use std::cell::RefCell;
 
+use jurat_council::CouncilHistory;
 use jurat_engine::Cosigners;
 use jurat_log::{Note, TreeSize};
-use jurat_member::CouncilHistory;
 use jurat_store::LogError;
 
 use super::{CHECKPOINT, HISTORY, mode::Writers, place::PublishError, source::Source};

@@ -2,12 +2,11 @@
 
 use std::collections::BTreeSet;
 
+use jurat_council::CouncilHistory;
 use jurat_log::{
-    LOOKUP_RUN, Note, TILE_WIDTH, TileCoord, TileKind, TreeSize,
-    internal::{Cause, Redaction, bundle_items, bundle_widths, redacted_path},
-    leaf_hash,
+    Cause, LOOKUP_RUN, Note, Redaction, TILE_WIDTH, TileCoord, TileKind, TreeSize, bundle_items,
+    bundle_widths, leaf_hash, redacted_path,
 };
-use jurat_member::CouncilHistory;
 use jurat_store::LogError;
 
 use super::{

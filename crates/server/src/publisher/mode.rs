@@ -1,6 +1,6 @@
 //! The two ways in which a node writes its copy.
 
-use jurat_engine::internal::Replication;
+use jurat_engine::Replication;
 
 use super::{Place, Progress, commit::Committer, source::Source};
 

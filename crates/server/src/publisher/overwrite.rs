@@ -2,10 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use jurat_log::{
-    Checkpoint, TileCoord, TileKind, TreeSize,
-    internal::{bundle_widths, redacted_path},
-};
+use jurat_log::{Checkpoint, TileCoord, TileKind, TreeSize, bundle_widths, redacted_path};
 use tokio::sync::watch;
 use tracing::{info, warn};
 

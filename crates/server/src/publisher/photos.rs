@@ -8,9 +8,9 @@ use std::{
     sync::Arc,
 };
 
-use jurat_api::internal::{PhotoKind, PhotoList, PhotoSigners};
+use jurat_api::{PhotoKind, PhotoList, PhotoSigners};
 use jurat_crypto::Digest;
-use jurat_log::{LOOKUP_RUN, LeafIndex, TreeSize, internal::Redaction};
+use jurat_log::{LOOKUP_RUN, LeafIndex, Redaction, TreeSize};
 use jurat_photo::{Row, Rows};
 use jurat_trust::KeyBytes;
 

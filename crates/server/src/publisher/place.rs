@@ -7,9 +7,9 @@ use std::{
 };
 
 use hyper::Uri;
-use jurat_client::{internal::Servers, outgoing::Outgoing};
+use jurat_client::{Servers, outgoing::Outgoing};
+use jurat_council::MAX_HISTORY_BYTES;
 use jurat_log::{MAX_ENTRY_BYTES, Origin, TILE_WIDTH, TileCoord, TreeSize};
-use jurat_member::MAX_HISTORY_BYTES;
 use jurat_store::{DiskError, LogError, MirrorDirError};
 use object_store::PutMode;
 use tokio::{runtime::Handle, sync::watch};

@@ -7,9 +7,9 @@ use std::{
     time::{Duration, Instant},
 };
 
-use jurat_api::internal::{Trouble, Urgency};
+use jurat_api::{Trouble, Urgency, status_json::PublishingStatus};
 use jurat_client::time::rfc3339;
-use jurat_engine::{PublishingStatus, internal::DiskSpace, unix_millis};
+use jurat_engine::{DiskSpace, unix_millis};
 use jurat_log::{LeafIndex, TreeSize};
 
 use crate::{http::LogView, redactions::Withheld};

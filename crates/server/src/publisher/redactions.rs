@@ -5,10 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use jurat_log::{
-    LeafIndex, TILE_WIDTH, TileCoord, TileKind, TreeSize,
-    internal::{bundle_widths, redacted_path},
-};
+use jurat_log::{LeafIndex, TILE_WIDTH, TileCoord, TileKind, TreeSize, bundle_widths, redacted_path};
 
 use super::{
     place::{Fetched, PublishError, Writer},

@@ -33,7 +33,7 @@ use std::{
 };
 
 use jurat_crypto::Digest;
-use jurat_log::{Entry, LeafIndex, PrivateCommitment, TileKind, internal::Erasure, leaf_hash};
+use jurat_log::{Entry, Erasure, LeafIndex, PrivateCommitment, TileKind, leaf_hash};
 use rand::{RngExt as _, SeedableRng as _, rngs::StdRng};
 
 pub(super) use self::store::Client;

@@ -10,10 +10,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use jurat_engine::{
-    Cosigners, Stopped,
-    internal::{Replication, ReplicationMode},
-};
+use jurat_engine::{Cosigners, Replication, ReplicationMode, Stopped};
 use jurat_log::TreeSize;
 use jurat_store::{LogError, LogReader};
 use tokio::{

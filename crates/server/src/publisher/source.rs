@@ -2,15 +2,12 @@
 
 use std::{collections::BTreeSet, sync::Arc};
 
-use jurat_engine::{
-    Cosigners,
-    internal::{Replication, Unreplicated},
-};
+use jurat_council::CouncilHistory;
+use jurat_engine::{Cosigners, Replication, Unreplicated};
 use jurat_log::{
     Checkpoint, LOOKUP_RUN, LookupRun, Note, NoteText, Origin, SearchTerm, TileCoord, TileKind, TreeSize,
-    internal::redacted_path,
+    redacted_path,
 };
-use jurat_member::CouncilHistory;
 use jurat_store::{LogError, LogReader};
 use tokio::sync::watch;
 

@@ -6,8 +6,9 @@ use std::time::Duration;
 use http_body_util::{BodyExt, Full, Limited};
 use hyper::{Method, Request, Response, StatusCode, body::Bytes, header};
 use jurat_client::{
-    internal::{Next, Servers, retry_after},
+    Next, Servers,
     outgoing::{Outgoing, root_cause},
+    retry_after,
 };
 use jurat_log::{MAX_ENTRY_BYTES, TILE_WIDTH};
 use object_store::{

@@ -1,8 +1,8 @@
 //! The times that a restore's sources show.
 
 use jurat_api::time::parse_rfc3339;
+use jurat_council::CouncilHistory;
 use jurat_log::{BatchStamp, Note, UnixMillis};
-use jurat_member::CouncilHistory;
 
 use super::{
     Remains, SoloNode,

@@ -1,7 +1,7 @@
 //! A solo node whose data contradicts its published copy, because the one or the other took entries after a rollback.
 
+use jurat_council::CouncilHistory;
 use jurat_log::{Checkpoint, LeafIndex, TreeSize};
-use jurat_member::CouncilHistory;
 use jurat_store::LogReader;
 
 use super::{Published, RestoreError, files::decided_checkpoint, opened::OpenedCopy};

@@ -2,9 +2,9 @@
 
 use std::{io, path::PathBuf};
 
-use jurat_api::internal::counts;
+use jurat_api::counts;
 use jurat_log::{ReadError, TreeSize};
-use jurat_member::internal::Absence;
+use jurat_member::Absence;
 
 use crate::RunError;
 

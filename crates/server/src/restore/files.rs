@@ -2,16 +2,16 @@
 
 use std::{path::Path, rc::Rc, time::Duration};
 
-use jurat_api::internal::RedactedEntry;
+use jurat_api::RedactedEntry;
 use jurat_client::{
     download::{Getter, Source},
     outgoing::{Outgoing, OutgoingConfig},
 };
+use jurat_council::CouncilHistory;
 use jurat_log::{
     Checkpoint, Fetch, MAX_ENTRY_BYTES, MAX_NOTE_BYTES, Note, TILE_WIDTH, TileCoord, TileKind, TreeSize,
-    internal::redacted_path,
+    redacted_path,
 };
-use jurat_member::CouncilHistory;
 use tokio::runtime::{Builder, Runtime};
 
 use super::ReadFailure;

@@ -1,11 +1,7 @@
 //! The entries that have survived in a damaged bundle, or in a shorter version of it. Their leaf hashes prove them.
 
 use jurat_crypto::Digest;
-use jurat_log::{
-    TILE_WIDTH, TileCoord,
-    internal::{Redaction, item_hash, redacted_path},
-    leaf_hash,
-};
+use jurat_log::{Redaction, TILE_WIDTH, TileCoord, item_hash, leaf_hash, redacted_path};
 
 use super::{
     Files,
@@ -92,11 +88,7 @@ pub(super) fn versions<'a>(
 
 #[cfg(test)]
 mod tests {
-    use jurat_log::{
-        Entry, LeafIndex, PrivateCommitment,
-        internal::{Cause, Tombstone},
-        push_entry,
-    };
+    use jurat_log::{Cause, Entry, LeafIndex, PrivateCommitment, Tombstone, push_entry};
 
     use super::*;
 

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use jurat_member::CouncilHistory;
+use jurat_council::CouncilHistory;
 
 use super::{Published, ReadFailure, Warn};
 use crate::Config;

@@ -2,8 +2,8 @@
 
 use std::{path::PathBuf, sync::Arc};
 
+use jurat_council::CouncilHistory;
 use jurat_crypto::{NetworkId, Vkey};
-use jurat_member::CouncilHistory;
 use jurat_store::{DataDir, Journal, LogError, LogStore, StdFs};
 
 use super::{Published, Remains, RestoreError, RestoreLoss, Warn};

@@ -3,11 +3,10 @@
 //! A smaller replacement would drop acknowledged entries, and the node would then sign a second root at their size. So a
 //! replacement must be the same checkpoint, or reach as far as anything else that the source shows.
 
+use jurat_council::CouncilHistory;
 use jurat_log::{
-    BatchStamp, Checkpoint, MAX_NOTE_BYTES, Note, TILE_WIDTH, TileCoord, TileKind, TreeSize,
-    internal::redacted_path,
+    BatchStamp, Checkpoint, MAX_NOTE_BYTES, Note, TILE_WIDTH, TileCoord, TileKind, TreeSize, redacted_path,
 };
-use jurat_member::CouncilHistory;
 
 use super::{
     Files, ReadFailure,

@@ -4,8 +4,7 @@ use std::{cell::OnceCell, rc::Rc};
 
 use jurat_crypto::Digest;
 use jurat_log::{
-    Checkpoint, LogReader, Nodes as _, ReadError, TILE_WIDTH, TiledNodesError, TreeSize, internal::Redaction,
-    tree_root,
+    Checkpoint, LogReader, Nodes as _, ReadError, Redaction, TILE_WIDTH, TiledNodesError, TreeSize, tree_root,
 };
 
 use super::{

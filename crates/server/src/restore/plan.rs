@@ -8,9 +8,9 @@ use std::{
     path::Path,
 };
 
-use jurat_api::internal::counts;
+use jurat_api::counts;
+use jurat_council::CouncilHistory;
 use jurat_log::Checkpoint;
-use jurat_member::CouncilHistory;
 
 use super::{Files, Remains, RestoreError, Warn, files::decided_checkpoint, merged::Merged};
 use crate::{

@@ -8,13 +8,12 @@ use std::{
     rc::Rc,
 };
 
-use jurat_client::internal::without_passwords;
+use jurat_client::without_passwords;
+use jurat_council::{CouncilHistory, EpochStep, MAX_HISTORY_BYTES};
 use jurat_log::{
-    BatchStamp, Checkpoint, LeafIndex, MAX_NOTE_BYTES, Note, TILE_WIDTH, TileCoord, TileKind, TreeSize,
-    UnixMillis,
-    internal::{Cause, Redaction, redacted_path},
+    BatchStamp, Cause, Checkpoint, LeafIndex, MAX_NOTE_BYTES, Note, Redaction, TILE_WIDTH, TileCoord,
+    TileKind, TreeSize, UnixMillis, redacted_path,
 };
-use jurat_member::{CouncilHistory, EpochStep, MAX_HISTORY_BYTES};
 
 use super::{
     Files, ReadFailure,
@@ -236,7 +235,7 @@ mod tests {
     use std::cell::Cell;
 
     use jurat_crypto::Digest;
-    use jurat_log::{Entry, PrivateCommitment, internal::Tombstone, push_entry};
+    use jurat_log::{Entry, PrivateCommitment, Tombstone, push_entry};
 
     use super::*;
 

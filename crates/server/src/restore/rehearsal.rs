@@ -2,10 +2,10 @@
 
 use std::{path::Path, rc::Rc};
 
-use jurat_api::{internal::counts, time::rfc3339};
+use jurat_api::{counts, time::rfc3339};
+use jurat_council::CouncilHistory;
 use jurat_crypto::VerifyingKey;
 use jurat_log::{MAX_NOTE_BYTES, TreeSize};
-use jurat_member::CouncilHistory;
 
 use super::{
     Files as _, NewestHistory, Published, Remains, Restoration, RestoreError, RestoreLoss, SoloNode, Warn,

@@ -2,10 +2,10 @@
 
 use std::{cell::Cell, collections::BTreeMap, path::Path, rc::Rc};
 
-use jurat_api::internal::counts;
+use jurat_api::counts;
+use jurat_council::CouncilHistory;
 use jurat_crypto::Digest;
 use jurat_log::{Checkpoint, LeafIndex, MAX_NOTE_BYTES, Note, TreeSize, leaf_hash};
-use jurat_member::CouncilHistory;
 
 use super::{
     Files, Published, ReadFailure, Warn,

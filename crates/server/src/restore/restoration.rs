@@ -2,12 +2,9 @@
 
 use std::{path::Path, rc::Rc};
 
-use jurat_api::{
-    internal::{RedactedEntry, counts},
-    time::rfc3339,
-};
-use jurat_log::{BatchStamp, LeafIndex, TreeSize, UnixMillis, internal::is_reason};
-use jurat_member::CouncilHistory;
+use jurat_api::{RedactedEntry, counts, time::rfc3339};
+use jurat_council::CouncilHistory;
+use jurat_log::{BatchStamp, LeafIndex, TreeSize, UnixMillis, is_reason};
 use jurat_store::LogReader;
 
 use super::{

@@ -6,9 +6,10 @@
 use std::{collections::BTreeMap, fmt::Display};
 
 use data_encoding::BASE64;
+use jurat_council::CouncilHistory;
 use jurat_crypto::Digest;
 use jurat_log::{BatchStamp, Checkpoint, Entry, Note, TILE_WIDTH, TreeSize, UnixMillis, is_attestation};
-use jurat_member::{CouncilHistory, Position, StateToStore};
+use jurat_member::{Position, StateToStore};
 use jurat_pbft::Sequence;
 use jurat_store::{Batch, LogEntry, LogStore};
 use jurat_trust::{OrderedTime, Registry};

@@ -18,8 +18,8 @@ use crate::{
         layout::RESTORE_DATE,
         replacement::{Kind, replace},
     },
-    unix_millis,
 };
+use jurat_engine::unix_millis;
 
 /// Time by which the record may be ahead of the clock, in milliseconds. Readers accept as much.
 const MAX_AHEAD: u64 = MILLIS_PER_DAY;

@@ -11,13 +11,12 @@ use std::{
 };
 
 use data_encoding::BASE64;
+use jurat_council::CouncilHistory;
 use jurat_crypto::Digest;
 use jurat_log::{
-    BatchStamp, Checkpoint, Entry, Note, TILE_WIDTH,
-    internal::{Erasure, Redaction, StandingEntry},
-    is_attestation, leaf_hash, submitted_form,
+    BatchStamp, Checkpoint, Entry, Erasure, Note, Redaction, StandingEntry, TILE_WIDTH, is_attestation,
+    leaf_hash, submitted_form,
 };
-use jurat_member::CouncilHistory;
 use jurat_pbft::{Batch, CommitProof};
 
 use super::{LogCopy, LogEnd};

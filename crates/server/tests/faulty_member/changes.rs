@@ -1,11 +1,13 @@
 //! Changes of the council that it does not want, submitted by a faulty member.
 
+use jurat_codec::EntryBytes;
+use jurat_council::{
+    ChangeRefusal, CouncilChange, CouncilHistory, EpochStep, HttpUrl, Member, MemberName, MembershipChange,
+    Newcomer, PeerAddress, StepError,
+};
 use jurat_crypto::{Digest, KeyUse};
 use jurat_log::{Entry, OpaqueChange, Origin};
-use jurat_member::{
-    ChangeRefusal, CouncilChange, CouncilHistory, DecidedBatch, EntryBytes, EpochStep, Frame, HttpUrl,
-    Member, MemberName, MembershipChange, Newcomer, PeerAddress, StepError,
-};
+use jurat_member::{DecidedBatch, Frame};
 use jurat_pbft::{
     Batch, BatchTime, CommitProof, Epoch, Message, Phase, Recipient, ReplicaId, RequestDigest, Sequence,
     Statement as _, View, Vote,
@@ -40,7 +42,10 @@ fn a_newcomer_has_a_name_that_a_policy_can_have() {
         let origin = Origin::new(ORIGIN).unwrap();
         let mut members = genesis(4).members().to_vec();
         members[1] = Member::of_seed(MemberName::new(name).unwrap(), &origin, &seed(2)).unwrap();
-        assert!(jurat_member::Genesis::founded_with(RulesVersion::FIRST, origin, members).is_err(), "{name}");
+        assert!(
+            jurat_council::Genesis::founded_with(RulesVersion::FIRST, origin, members).is_err(),
+            "{name}"
+        );
     }
     let history = net.cores[0].history().clone();
     net.submit_change(0, &signed(&history, named(&history, "councils"), 3));

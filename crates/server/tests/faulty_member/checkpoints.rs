@@ -1,10 +1,10 @@
 //! Checkpoints with additional or wrong signatures of a faulty member.
 
 use jurat_crypto::{KeyName, KeyUse, Signature, SignatureType, Vkey};
+use jurat_engine::Receipts;
 use jurat_log::{LeafIndex, NoteSignature, TreeSize};
 use jurat_member::{Frame, Ledger as _, MemberSignatures};
 use jurat_pbft::Recipient;
-use jurat_server::Receipts;
 
 use crate::{
     net::{Net, commitment, id},

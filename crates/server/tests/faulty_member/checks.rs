@@ -2,7 +2,7 @@
 
 use std::{cell::RefCell, rc::Rc};
 
-use jurat_member::{Event, Frame, internal::entries_in};
+use jurat_member::{Event, Frame, entries_in};
 use jurat_pbft::{Message, Phase};
 
 use crate::net::{Net, commitment, id};

@@ -2,10 +2,10 @@
 
 use std::{cell::Cell, rc::Rc};
 
-use jurat_codec as codec;
+use jurat_codec::{self as codec, EntryBytes};
 use jurat_crypto::{Digest, KeyName, SigningKey};
 use jurat_log::{Attestation, Entry, LeafIndex, RefusedEntry, STATEMENT_PAYLOAD_TYPE};
-use jurat_member::{EntryBytes, Event, Frame, Ledger as _, Limits, internal::entries_in};
+use jurat_member::{Event, Frame, Ledger as _, Limits, entries_in};
 use jurat_pbft::{Message, Recipient, Sequence};
 use jurat_trust::RulesVersion;
 

@@ -1,6 +1,7 @@
 //! Nodes that join a council which has just enough working members.
 
-use jurat_member::{CouncilChange, CouncilHistory, Frame, MembershipChange, Newcomer, PeerAddress, Standing};
+use jurat_council::{CouncilChange, CouncilHistory, MembershipChange, Newcomer, PeerAddress};
+use jurat_member::{Frame, Standing};
 
 use crate::{
     net::{Net, commitment, id},

@@ -2,14 +2,17 @@
 
 use std::{collections::VecDeque, path::Path, sync::Arc};
 
+use jurat_codec::EntryBytes;
+use jurat_council::{CouncilChange, Genesis};
 use jurat_crypto::Digest;
+use jurat_engine::StoredLedger;
 use jurat_log::PrivateCommitment;
 use jurat_member::{
-    CheckedEntry, Core, CouncilChange, EntryBytes, Event, Frame, Genesis, Keys, Ledger as _, Limits,
-    Neighbour, Record, RecoverError, Sealed, check_entries, former_members,
+    CheckedEntry, Core, Event, Frame, Keys, Ledger as _, Limits, Neighbour, Record, RecoverError, Sealed,
+    check_entries, former_members,
 };
 use jurat_pbft::{BatchTime, Now, Recipient, ReplicaId};
-use jurat_server::{OnDisk, StoredLedger};
+use jurat_server::OnDisk;
 use jurat_store::{DataDir, MemFs};
 use rand::{SeedableRng as _, rngs::StdRng};
 

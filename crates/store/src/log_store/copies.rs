@@ -2,7 +2,7 @@
 
 use jurat_crypto::Digest;
 use jurat_log::{
-    Checkpoint, Fetch, MAX_NOTE_BYTES, Note, TILE_WIDTH, TileCoord, TileKind, internal::item_hash, leaf_hash,
+    Checkpoint, Fetch, MAX_NOTE_BYTES, Note, TILE_WIDTH, TileCoord, TileKind, item_hash, leaf_hash,
     split_bundle,
 };
 

@@ -7,7 +7,7 @@ use std::{
 };
 
 use jurat_log::{
-    LeafIndex, TILE_WIDTH, TileCoord, TileKind, internal::Redaction, is_attestation, leaf_hash, split_bundle,
+    LeafIndex, Redaction, TILE_WIDTH, TileCoord, TileKind, is_attestation, leaf_hash, split_bundle,
 };
 
 use super::{

@@ -9,10 +9,7 @@ use std::{
 };
 
 use jurat_crypto::Digest;
-use jurat_log::{
-    LeafIndex, TILE_WIDTH,
-    internal::{Erasure, Redaction, Tombstone, bundle_widths, rewrite_bundle},
-};
+use jurat_log::{Erasure, LeafIndex, Redaction, TILE_WIDTH, Tombstone, bundle_widths, rewrite_bundle};
 
 use super::{LogEntry, LogError, LogReader, LogStore, MAX_FOUND};
 

@@ -4,9 +4,8 @@ use std::{collections::BTreeSet, path::PathBuf};
 
 use jurat_crypto::Digest;
 use jurat_log::{
-    LeafIndex, RightEdge, SubjectBatch, TILE_WIDTH, Tile, TileCoord, TileKind, TreeSize,
-    internal::{SubjectRow, SubjectRows, SubjectTrie},
-    split_bundle,
+    LeafIndex, RightEdge, SubjectBatch, SubjectRow, SubjectRows, SubjectTrie, TILE_WIDTH, Tile, TileCoord,
+    TileKind, TreeSize, split_bundle,
 };
 
 use super::{

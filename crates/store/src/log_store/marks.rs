@@ -6,10 +6,7 @@ use std::sync::LazyLock;
 
 use jurat_crypto::Digest;
 use jurat_log::{Entry, LeafIndex, SearchTerm, is_attestation};
-use jurat_trust::{
-    KeyBytes, OrderedTime, SignedOperation,
-    internal::{Notice, envelope_mark, revocation_mark},
-};
+use jurat_trust::{KeyBytes, Notice, OrderedTime, SignedOperation, envelope_mark, revocation_mark};
 use memchr::memmem::Finder;
 
 use super::{LogError, LogReader};

@@ -3,9 +3,8 @@
 //! This is also the conversion of every older index. Each step is committed, so an interrupted rebuild continues.
 
 use jurat_log::{
-    LeafIndex, SubjectBatch, TILE_WIDTH, Tile, TileCoord, TileKind, TreeSize,
-    internal::{Erasure, Redaction, SubjectTrie},
-    leaf_hash, split_bundle,
+    Erasure, LeafIndex, Redaction, SubjectBatch, SubjectTrie, TILE_WIDTH, Tile, TileCoord, TileKind,
+    TreeSize, leaf_hash, split_bundle,
 };
 use tracing::{info, warn};
 

@@ -2,8 +2,7 @@
 //! is the fault of exactly one file.
 
 use jurat_log::{
-    Fetch, RightEdge, TILE_WIDTH, Tile, TileCoord, TileKind, TreeSize, internal::Redaction, leaf_hashes,
-    split_bundle,
+    Fetch, Redaction, RightEdge, TILE_WIDTH, Tile, TileCoord, TileKind, TreeSize, leaf_hashes, split_bundle,
 };
 
 use super::{

@@ -1,10 +1,7 @@
 //! The rows of entries' search terms, and the subject map's view of them.
 
 use jurat_crypto::Digest;
-use jurat_log::{
-    LeafIndex, SearchTerm, SubjectBatch,
-    internal::{SubjectRow, SubjectRows},
-};
+use jurat_log::{LeafIndex, SearchTerm, SubjectBatch, SubjectRow, SubjectRows};
 
 use super::{
     LogEntry, LogError,

@@ -1,8 +1,8 @@
 //! Compares the registry with the model, record by record and query by query.
 
 use jurat_trust::{
-    Health, Outcome, Parameter, ProposalStatus, Registry, RegistryRules, Relationship, Risk,
-    Status as RealStatus, internal::Payers,
+    Health, Outcome, Parameter, Payers, ProposalStatus, Registry, RegistryRules, Relationship, Risk,
+    Status as RealStatus,
 };
 use proptest::{prop_assert, prop_assert_eq, test_runner::TestCaseError};
 

@@ -6,8 +6,7 @@ use jurat_crypto::KeyName;
 use jurat_trust::{
     Act, Action, ActionType, Admission, CheckedOperation, Description, Draft, FederationId, KeyGroup, KeySet,
     Name, NewMember, Operation, OrderedTime, Parameter, PolicyChange, ProposalId, Recovery, Relationship,
-    RevocationTerms, Rotation, RulesVersion, Settings, WitnessRule,
-    internal::{WriterMode, WriterSetting},
+    RevocationTerms, Rotation, RulesVersion, Settings, WitnessRule, WriterMode, WriterSetting,
 };
 use proptest::prelude::*;
 

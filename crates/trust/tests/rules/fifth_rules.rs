@@ -1,10 +1,9 @@
 //! The fifth rules: votes by seats, the way to them, and collusion.
 
 use jurat_trust::{
-    Act, Action, ActionType, Admission, BULLETIN_PRICE, Event, Health, Operation, OrderedTime, Outcome,
-    Parameter, PolicyChange, ProposalId, ProposalStatus, Proposals, Registry, Rejection, RulesVersion,
-    TeamId, WitnessRule,
-    internal::{ERASE, Payer, Payers, WriterMode, WriterSetting},
+    Act, Action, ActionType, Admission, BULLETIN_PRICE, ERASE, Event, Health, Operation, OrderedTime,
+    Outcome, Parameter, Payer, Payers, PolicyChange, ProposalId, ProposalStatus, Proposals, Registry,
+    Rejection, RulesVersion, TeamId, WitnessRule, WriterMode, WriterSetting,
 };
 
 use crate::rules::{

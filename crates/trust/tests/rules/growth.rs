@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use jurat_crypto::{Digest, Signature};
 use jurat_trust::{
-    Act, CheckedOperation, OperationSignature, ProposalId, Registry, RegistryRules, Rejection,
-    RevocationTerms, RulesVersion, SignedOperation, internal::Revision,
+    Act, CheckedOperation, OperationSignature, ProposalId, Registry, RegistryRules, Rejection, Revision,
+    RevocationTerms, RulesVersion, SignedOperation,
 };
 use proptest::prelude::*;
 

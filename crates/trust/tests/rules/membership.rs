@@ -1,8 +1,7 @@
 //! The votes follow the members that order the log. Here, a member's link key is its federation's admin key.
 
 use jurat_trust::{
-    Act, Action, KeyGroup, Outcome, RegistryRules, Rejection, RulesVersion, WitnessRule,
-    internal::RECLAIM_VOTES,
+    Act, Action, KeyGroup, Outcome, RECLAIM_VOTES, RegistryRules, Rejection, RulesVersion, WitnessRule,
 };
 
 use crate::rules::{

@@ -7,7 +7,7 @@ use std::{
     collections::{BTreeMap, BTreeSet},
 };
 
-use jurat_api::internal::{PhotoFile, PhotoStatement};
+use jurat_api::{PhotoFile, PhotoStatement};
 use jurat_crypto::Digest;
 use jurat_log::{Subject, validate_attestation};
 

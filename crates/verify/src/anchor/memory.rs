@@ -10,7 +10,7 @@ use std::{
     time::SystemTime,
 };
 
-use jurat_api::internal::counts;
+use jurat_api::counts;
 use jurat_log::{BatchStamp, Checkpoint, Note};
 use serde::{Deserialize, Serialize};
 

@@ -7,7 +7,7 @@
 use std::cmp::Ordering;
 
 use jurat_api::time::rfc3339_seconds;
-use jurat_log::{Endorsement, TreeSize, UnixMillis, internal::CosignedTimes};
+use jurat_log::{CosignedTimes, Endorsement, TreeSize, UnixMillis};
 
 use super::Anchor;
 use crate::DatedBy;
@@ -94,7 +94,7 @@ impl Anchor {
 
 #[cfg(test)]
 mod tests {
-    use jurat_log::internal::MAX_BATCH_LEAD;
+    use jurat_log::MAX_BATCH_LEAD;
     use jurat_pbft::Config;
 
     /// A smaller lead would move the dates of honest receipts, and a larger one would give old keys more room.

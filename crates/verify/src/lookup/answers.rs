@@ -4,10 +4,7 @@ use std::collections::BTreeSet;
 
 use jurat_api::time::rfc3339_seconds;
 use jurat_crypto::{Digest, VerifyingKey, Vkey};
-use jurat_log::{
-    Attestation, Checkpoint, UnixMillis, Verified,
-    internal::{Redaction, withdrawal_subject},
-};
+use jurat_log::{Attestation, Checkpoint, Redaction, UnixMillis, Verified, withdrawal_subject};
 
 use super::{Keys, Need, Partial};
 use crate::{

@@ -1,6 +1,6 @@
 //! The standing of an attestor's key: who vouches for it, and whether it was revoked.
 
-use jurat_api::{internal::counts, registry_json::KeyShown};
+use jurat_api::{counts, registry_json::KeyShown};
 use jurat_trust::{Status, Voucher};
 use serde::{Serialize, Serializer, ser::Error as _};
 

@@ -5,13 +5,12 @@
 
 use std::{cell::RefCell, collections::BTreeMap};
 
-use jurat_council::internal::standing_subject;
+use jurat_council::standing_subject;
 use jurat_crypto::Digest;
 use jurat_log::{
-    Endorsement, Entry, Nodes as _, Note, Receipt, SubjectProof, TreeSize, UnixMillis,
-    internal::verify_leaf_with,
+    Endorsement, Entry, Nodes as _, Note, Receipt, SubjectProof, TreeSize, UnixMillis, verify_leaf_with,
 };
-use jurat_trust::internal::Topic;
+use jurat_trust::Topic;
 
 use super::{Lookup, Node};
 use crate::{

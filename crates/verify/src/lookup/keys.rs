@@ -3,16 +3,13 @@
 use std::{cell::RefCell, collections::BTreeMap};
 
 use jurat_api::{
-    internal::SubjectAnswer,
+    SubjectAnswer,
     registry_json::{AsOf, KeyQuery, KeyShown},
     time::{parse_rfc3339, rfc3339, rfc3339_seconds},
 };
 use jurat_crypto::{Digest, VerifyingKey};
 use jurat_log::{Checkpoint, UnixMillis};
-use jurat_trust::{
-    FederationId, KeyBytes, KeyRole, Revoker, Status,
-    internal::{KeyRecord, Term},
-};
+use jurat_trust::{FederationId, KeyBytes, KeyRecord, KeyRole, Revoker, Status, Term};
 
 use super::{AttestorKey, Node, Partial, Records, partial::Gaps};
 use crate::{Failure, Statement, replay::Replayed};

@@ -1,7 +1,7 @@
 //! Searches at a node, and proofs that their results are complete.
 
 use jurat_api::{
-    internal::{RedactedEntry, SearchAnswer, SubjectAnswer},
+    RedactedEntry, SearchAnswer, SubjectAnswer,
     log_json::{FoundAttestation, ProvenSubject},
     url::escape,
 };

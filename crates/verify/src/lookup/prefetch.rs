@@ -3,10 +3,10 @@
 
 use std::collections::BTreeSet;
 
-use jurat_council::internal::standing_subject;
+use jurat_council::standing_subject;
 use jurat_crypto::Digest;
 use jurat_log::{Checkpoint, Fetch as _, MAX_ENTRY_BYTES, Note, TILE_WIDTH, TileCoord, TileKind, TreeSize};
-use jurat_trust::{KeyBytes, internal::Topic};
+use jurat_trust::{KeyBytes, Topic};
 
 use super::{Claims, Lookup, Node, Prover, Records};
 use crate::{

@@ -1,11 +1,11 @@
 //! A node's unchecked proofs about a subject that is reserved for records of standing.
 
 use data_encoding::BASE64;
-use jurat_api::internal::{LastEntry, SubjectAnswer};
-use jurat_council::internal::standing_in;
+use jurat_api::{LastEntry, SubjectAnswer};
+use jurat_council::standing_in;
 use jurat_crypto::Digest;
 use jurat_log::{Checkpoint, Entry, InclusionProof, LeafIndex, Note, SubjectEntries, TILE_WIDTH, leaf_hash};
-use jurat_trust::internal::Standing;
+use jurat_trust::Standing;
 
 use super::Node;
 use crate::{

@@ -6,13 +6,13 @@ use std::{
 };
 
 use data_encoding::BASE64;
-use jurat_api::internal::{LastEntry, SubjectAnswer};
-use jurat_council::internal::standing_subject;
+use jurat_api::{LastEntry, SubjectAnswer};
+use jurat_council::standing_subject;
 use jurat_crypto::Digest;
 use jurat_log::{BatchStamp, Checkpoint, LeafIndex, SubjectEntries, UnixMillis};
 use jurat_trust::{
-    FederationId, KeyBytes, KeyReport, OrderedTime, Registry, RulesVersion, Status, Voucher,
-    internal::{KeyRecord, Standing, Topic},
+    FederationId, KeyBytes, KeyRecord, KeyReport, OrderedTime, Registry, RulesVersion, Standing, Status,
+    Topic, Voucher,
 };
 
 use super::{

@@ -7,7 +7,7 @@ use std::{
     sync::{Mutex, OnceLock, PoisonError},
 };
 
-use jurat_api::internal::RedactionList;
+use jurat_api::RedactionList;
 use jurat_log::TILE_WIDTH;
 
 use crate::source::SharedSource;

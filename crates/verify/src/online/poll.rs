@@ -9,10 +9,7 @@ use std::{
     time::{Duration, SystemTime},
 };
 
-use jurat_client::{
-    Client, ClientError,
-    internal::{Lapse, Line, Role},
-};
+use jurat_client::{Client, ClientError, Lapse, Line, Role};
 use jurat_council::CouncilHistory;
 use jurat_log::{Checkpoint, Note};
 use tokio::{

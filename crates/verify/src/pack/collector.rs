@@ -6,12 +6,11 @@ use std::{
     sync::mpsc,
 };
 
-use jurat_api::internal::PhotoStatement;
+use jurat_api::PhotoStatement;
 use jurat_crypto::Digest;
 use jurat_log::{
-    Attestation, Entry, InclusionProof, LeafIndex, MAX_RECEIPT_BYTES, Note, Receipt, SubjectProof,
-    internal::{Redaction, withdrawal_subject},
-    validate_attestation,
+    Attestation, Entry, InclusionProof, LeafIndex, MAX_RECEIPT_BYTES, Note, Receipt, Redaction, SubjectProof,
+    validate_attestation, withdrawal_subject,
 };
 use jurat_trust::KeyBytes;
 

@@ -6,13 +6,12 @@ use std::{
     sync::Arc,
 };
 
-use jurat_api::internal::PhotoStatement;
+use jurat_api::PhotoStatement;
 use jurat_crypto::Digest;
 use jurat_log::{
-    Attestation, Checkpoint, Endorsement, EndorsementError, Failed, InclusionProof, Note, Receipt, Subject,
-    SubjectProof, SubjectRoot,
-    internal::{Redaction, Tombstone, verify_receipt_with, withdrawal_subject},
-    validate_attestation, verify_subject,
+    Attestation, Checkpoint, Endorsement, EndorsementError, Failed, InclusionProof, Note, Receipt, Redaction,
+    Subject, SubjectProof, SubjectRoot, Tombstone, validate_attestation, verify_receipt_with, verify_subject,
+    withdrawal_subject,
 };
 use jurat_trust::KeyBytes;
 
@@ -322,7 +321,7 @@ fn wrong(reason: impl std::fmt::Display) -> Failure {
 
 #[cfg(test)]
 mod tests {
-    use jurat_log::{InclusionProof, LeafIndex, Origin, TreeSize, internal::Erasure, leaf_hash, node_hash};
+    use jurat_log::{Erasure, InclusionProof, LeafIndex, Origin, TreeSize, leaf_hash, node_hash};
 
     use super::*;
 

@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use data_encoding::BASE64;
-use jurat_api::internal::PhotoStatement;
+use jurat_api::PhotoStatement;
 use jurat_crypto::Digest;
 use jurat_log::Attestation;
 

@@ -3,10 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use jurat_crypto::{Digest, Vkey};
-use jurat_log::{
-    Attestation, Checkpoint, LeafIndex, UnixMillis, Verified,
-    internal::{Redaction, Tombstone},
-};
+use jurat_log::{Attestation, Checkpoint, LeafIndex, Redaction, Tombstone, UnixMillis, Verified};
 
 use crate::{
     Anchor, Failure, PackScope, Statement,

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use data_encoding::BASE64;
-use jurat_api::internal::SubjectAnswer;
+use jurat_api::SubjectAnswer;
 use jurat_crypto::Digest;
 
 const LABEL: &str = "Jurat-Record:";

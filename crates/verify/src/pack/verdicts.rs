@@ -9,7 +9,7 @@ use std::{
 };
 
 use jurat_crypto::Digest;
-use jurat_log::internal::Redaction;
+use jurat_log::Redaction;
 
 use super::{Pack, contents::receipt_name};
 use crate::{

@@ -7,9 +7,9 @@ use std::{
     time::Duration,
 };
 
-use jurat_api::internal::{PhotoFile, PhotoStatement};
+use jurat_api::{PhotoFile, PhotoStatement};
 use jurat_client::{
-    internal::{NotFetched, origin_of},
+    NotFetched, origin_of,
     outgoing::{Outgoing, OutgoingConfig},
 };
 use jurat_crypto::Digest;

@@ -1,7 +1,7 @@
 //! A proven statement about a picture, and what has become of it.
 
-use jurat_api::internal::{PhotoFile, PhotoStatement};
-use jurat_log::internal::withdrawal_subject;
+use jurat_api::{PhotoFile, PhotoStatement};
+use jurat_log::withdrawal_subject;
 use serde::Serialize;
 
 use crate::{

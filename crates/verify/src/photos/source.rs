@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, path::Path, time::SystemTime};
 
-use jurat_api::internal::{PhotoKind, PhotoSigner, PhotoStatement};
+use jurat_api::{PhotoKind, PhotoSigner, PhotoStatement};
 use jurat_crypto::{Digest, VerifyingKey};
 use jurat_log::{Attestation, Entry, InclusionProof, LeafIndex, Receipt};
 use jurat_photo::{Hash, Row, Rows, Shape};

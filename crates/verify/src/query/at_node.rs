@@ -2,9 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use jurat_api::{internal::RedactedEntry, log_json::FoundAttestation, time::rfc3339, url::escape};
+use jurat_api::{RedactedEntry, log_json::FoundAttestation, time::rfc3339, url::escape};
 use jurat_crypto::{Digest, Vkey};
-use jurat_log::{TreeSize, internal::Redaction};
+use jurat_log::{Redaction, TreeSize};
 
 use super::{Age, Extent, Found, Listing, Missing, Query, Warning, missing};
 use crate::{

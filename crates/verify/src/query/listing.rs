@@ -7,7 +7,7 @@ use jurat_api::{
     time::parse_rfc3339,
 };
 use jurat_crypto::Vkey;
-use jurat_log::{Attestation, Entry, Subject, UnixMillis, internal::fingerprint, validate_attestation};
+use jurat_log::{Attestation, Entry, Subject, UnixMillis, fingerprint, validate_attestation};
 use serde::Serialize;
 use serde_json::value::RawValue;
 

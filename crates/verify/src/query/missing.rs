@@ -2,8 +2,8 @@
 
 use std::fmt;
 
-use jurat_api::internal::RedactedEntry;
-use jurat_log::internal::Redaction;
+use jurat_api::RedactedEntry;
+use jurat_log::Redaction;
 use serde::Serialize;
 
 use super::{Found, Warning};

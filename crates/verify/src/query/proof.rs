@@ -2,7 +2,7 @@
 
 use std::time::SystemTime;
 
-use jurat_api::{internal::counts, log_json::ProvenSubject, time::rfc3339};
+use jurat_api::{counts, log_json::ProvenSubject, time::rfc3339};
 use jurat_crypto::Digest;
 use jurat_log::{BatchStamp, Checkpoint, Note, SubjectProof, SubjectRoot};
 

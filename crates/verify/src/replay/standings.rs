@@ -2,14 +2,10 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use jurat_council::{
-    CouncilHistory,
-    internal::{Recorder, standing_in},
-};
+use jurat_council::{CouncilHistory, Recorder, standing_in};
 use jurat_pbft::{Epoch, Sequence};
 use jurat_trust::{
-    FederationId, KeyBytes, Operation, Registry, RulesVersion, Status,
-    internal::{Occasion, Standing, Term, Topic},
+    FederationId, KeyBytes, Occasion, Operation, Registry, RulesVersion, Standing, Status, Term, Topic,
 };
 
 use crate::lookup::term_of;

@@ -6,10 +6,7 @@ use std::{
 };
 
 use jurat_crypto::VerifyingKey;
-use jurat_log::{
-    Attestation, Entry, TILE_WIDTH,
-    internal::{Redaction, key_and_payload, may_have_redactions},
-};
+use jurat_log::{Attestation, Entry, Redaction, TILE_WIDTH, key_and_payload, may_have_redactions};
 
 use crate::{Failure, threads::concurrency, tiles::OpenedLog};
 

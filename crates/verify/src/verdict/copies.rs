@@ -10,9 +10,9 @@ use std::{
     sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError},
 };
 
-use jurat_api::internal::PhotoStatement;
+use jurat_api::PhotoStatement;
 use jurat_crypto::Digest;
-use jurat_log::{Entry, internal::withdrawal_subject};
+use jurat_log::{Entry, withdrawal_subject};
 use jurat_trust::KeyBytes;
 
 use crate::{

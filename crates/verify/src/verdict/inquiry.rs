@@ -10,9 +10,9 @@ use std::{
     collections::{BTreeMap, BTreeSet},
 };
 
-use jurat_api::internal::PhotoStatement;
+use jurat_api::PhotoStatement;
 use jurat_crypto::Digest;
-use jurat_log::internal::{Redaction, withdrawal_subject};
+use jurat_log::{Redaction, withdrawal_subject};
 use jurat_trust::{FederationId, KeyBytes};
 
 use super::{Asked, Case, Way, lines::FORKED};

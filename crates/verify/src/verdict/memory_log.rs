@@ -4,20 +4,17 @@ use std::{collections::BTreeMap, convert::Infallible, sync::Arc};
 
 use data_encoding::BASE64;
 use jurat_council::{
-    CouncilHistory, Genesis, Member, MemberName,
-    internal::{Recorder, standing_subject},
-    judge_attestor, judge_evidence,
+    CouncilHistory, Genesis, Member, MemberName, Recorder, judge_attestor, judge_evidence, standing_subject,
 };
 use jurat_crypto::{Digest, KeyUse, Seed, SigningKey};
 use jurat_log::{
-    Attestation, BatchStamp, Checkpoint, Cosignature, Entry, InclusionProof, LeafIndex, Note,
-    OpaqueOperation, Origin, Receipt, SearchTerm, SubjectEntries, SubjectMap, SubjectNode, SubjectNodes,
-    SubjectNodesMut, Tree, TreeSize, UnixMillis, UnixSeconds,
-    internal::{Cause, Redaction, StandingEntry, Tombstone},
+    Attestation, BatchStamp, Cause, Checkpoint, Cosignature, Entry, InclusionProof, LeafIndex, Note,
+    OpaqueOperation, Origin, Receipt, Redaction, SearchTerm, StandingEntry, SubjectEntries, SubjectMap,
+    SubjectNode, SubjectNodes, SubjectNodesMut, Tombstone, Tree, TreeSize, UnixMillis, UnixSeconds,
     leaf_hash,
 };
 use jurat_pbft::{Epoch, Sequence};
-use jurat_trust::{Operation, OrderedTime, Registry, RulesVersion, SignedOperation, internal::Topic};
+use jurat_trust::{Operation, OrderedTime, Registry, RulesVersion, SignedOperation, Topic};
 use serde_json::{Value, json};
 
 use crate::{Failure, Source};

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use jurat_log::{Check, internal::fingerprint};
+use jurat_log::{Check, fingerprint};
 use serde_json::Value;
 
 use super::Verdict;

@@ -6,7 +6,7 @@ use std::{
 };
 
 use jurat_crypto::Digest;
-use jurat_log::{Attestation, internal::WITHDRAWAL_TYPE, validate_attestation};
+use jurat_log::{Attestation, WITHDRAWAL_TYPE, validate_attestation};
 
 use crate::statement::{Nature, SignedFile};
 

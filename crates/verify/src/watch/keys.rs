@@ -3,15 +3,11 @@
 use std::{collections::BTreeSet, fmt};
 
 use jurat_api::time::rfc3339;
-use jurat_council::internal::standing_in;
+use jurat_council::standing_in;
 use jurat_crypto::VerifyingKey;
-use jurat_log::{
-    Attestation, Entry,
-    internal::{Redaction, fingerprint, key_and_payload},
-    is_attestation,
-};
+use jurat_log::{Attestation, Entry, Redaction, fingerprint, is_attestation, key_and_payload};
 use jurat_trust::{
-    Act, FederationId, KeyBytes, Operation, OrderedTime, RevocationTerms, SignedOperation, internal::Standing,
+    Act, FederationId, KeyBytes, Operation, OrderedTime, RevocationTerms, SignedOperation, Standing,
 };
 use serde::Serialize;
 

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use data_encoding::HEXLOWER;
-use jurat_api::internal::counts;
+use jurat_api::counts;
 use jurat_crypto::Digest;
 use jurat_log::{MAX_NOTE_BYTES, Origin};
 use jurat_trust::KeyBytes;

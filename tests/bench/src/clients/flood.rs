@@ -2,9 +2,10 @@
 
 use std::{error::Error, fs};
 
+use jurat_council::Genesis;
 use jurat_crypto::{Digest, KeyUse, SecretKey, SigningKey};
 use jurat_link::{Identity, Role, shake_hands};
-use jurat_member::{Frame, Genesis, Hello, Versions};
+use jurat_member::{Frame, Hello, Versions};
 use jurat_pbft::{BatchDigest, Message, Phase, ReplicaId, Sequence, Signed, Statement as _, View, Vote};
 use tokio::{net::TcpStream, task::JoinSet};
 

@@ -1,8 +1,8 @@
 //! Floods of small messages.
 
-use jurat_member::{
-    CouncilChange, EntryBytes, Frame, HttpUrl, MemberName, MembershipChange, Newcomer, PeerAddress,
-};
+use jurat_codec::EntryBytes;
+use jurat_council::{CouncilChange, HttpUrl, MemberName, MembershipChange, Newcomer, PeerAddress};
+use jurat_member::Frame;
 use jurat_pbft::{
     Checkpoint, CheckpointCertificate, Council, Epoch, Message, Sequence, Status, View, ViewChange,
 };

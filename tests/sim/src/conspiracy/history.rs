@@ -1,9 +1,9 @@
 //! False histories of how the conspirators became members.
 
-use jurat_crypto::Digest;
-use jurat_member::{
+use jurat_council::{
     CouncilChange, CouncilHistory, EpochStep, HttpUrl, MemberName, MembershipChange, Newcomer, PeerAddress,
 };
+use jurat_crypto::Digest;
 use jurat_trust::ProposalId;
 
 use super::{Memory, Scene};

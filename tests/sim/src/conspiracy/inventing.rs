@@ -1,8 +1,10 @@
 //! Entries that conspirators invent, to fill batches, lanes and pools.
 
+use jurat_codec::EntryBytes;
+use jurat_council::{CouncilChange, MembershipChange};
 use jurat_crypto::Digest;
 use jurat_log::{Entry, PrivateCommitment, leaf_hash};
-use jurat_member::{CouncilChange, EntryBytes, Frame, MembershipChange};
+use jurat_member::Frame;
 use jurat_pbft::{Batch, BatchTime, Epoch, Message, Phase, ReplicaId, RequestDigest, Sequence, Vote};
 
 use super::{Audience, Memory, Node, Scene, Whisper, archive::Archive};

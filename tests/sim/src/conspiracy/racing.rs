@@ -1,7 +1,8 @@
 //! Entries that race a change of admission, so that honest members judge them differently.
 
+use jurat_codec::EntryBytes;
 use jurat_log::Entry;
-use jurat_member::{EntryBytes, Frame};
+use jurat_member::Frame;
 use jurat_pbft::Message;
 
 use super::{Memory, Scene, Whisper};

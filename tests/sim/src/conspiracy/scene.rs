@@ -1,7 +1,8 @@
 //! The conspirators' view of the council, which includes everything.
 
+use jurat_council::CouncilHistory;
 use jurat_crypto::Digest;
-use jurat_member::{Core, CouncilHistory};
+use jurat_member::Core;
 use jurat_pbft::{BatchTime, Council, Input, Now, Replica, ReplicaId, Signed, Statement, View};
 
 use crate::{

@@ -1,7 +1,8 @@
 //! Single frames that would be costly to read in full.
 
+use jurat_codec::EntryBytes;
 use jurat_crypto::Digest;
-use jurat_member::{DecidedBatch, EntryBytes, Frame};
+use jurat_member::{DecidedBatch, Frame};
 use jurat_pbft::{Batch, BatchTime, CommitProof, Message, RequestDigest, Sequence, View};
 
 use super::{Memory, Scene, Whisper, inventing::tell, telling::Audience};

@@ -1,6 +1,6 @@
 //! The recipients and times of messages from a conspirator's node.
 
-use jurat_member::{Frame, internal::entries_in};
+use jurat_member::{Frame, entries_in};
 use jurat_pbft::{Council, Epoch, Message, Phase, ReplicaId, Sequence, View};
 
 use super::{Scene, plot::fingerprint};

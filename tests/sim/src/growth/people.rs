@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use jurat_codec::EntryBytes;
+use jurat_council::{CouncilChange, CouncilHistory, MembershipChange};
 use jurat_crypto::Digest;
 use jurat_log::UnixMillis;
-use jurat_member::{
-    CouncilChange, CouncilHistory, EntryBytes, Event, MembershipChange, Standing, check_entries,
-};
+use jurat_member::{Event, Standing, check_entries};
 use jurat_pbft::Epoch;
 
 use super::{LATECOMER, World, whole_copy};

@@ -2,7 +2,7 @@
 //! one. Members that disagree about an entry keep their honest primary for its term, and never stall a batch.
 
 use jurat_member::{Core, Ledger as _};
-use jurat_trust::internal::WriterMode;
+use jurat_trust::WriterMode;
 
 use super::{Facts, Invariant, Stepped, Tampered, Verdict, tenure::TERM};
 use crate::{Scenario, writers::STRANGER};

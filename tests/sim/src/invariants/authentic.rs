@@ -2,8 +2,9 @@
 //!
 //! Cachin, Kursawe, Petzold and Shoup, CRYPTO 2001 (external validity).
 
+use jurat_codec::EntryBytes;
 use jurat_log::{Attestation, Entry};
-use jurat_member::{EntryBytes, Record};
+use jurat_member::Record;
 
 use super::{Facts, Invariant, Stepped, Verdict};
 use crate::Attestor;

@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 
-use jurat_log::internal::CosignedTimes;
+use jurat_log::CosignedTimes;
 use jurat_member::{Core, Frame};
 use jurat_pbft::ReplicaId;
 

@@ -2,7 +2,7 @@
 //!
 //! Anyone who knows the genesis can ask any member for the history, and so learns whose signatures count.
 
-use jurat_member::CouncilHistory;
+use jurat_council::CouncilHistory;
 
 use super::{Facts, Violation};
 

@@ -5,15 +5,14 @@
 
 use std::collections::BTreeMap;
 
+use jurat_council::{Recorder, standing_in};
 use jurat_crypto::Digest;
 use jurat_log::{
-    BatchStamp, Checkpoint, Entry, LeafIndex, Note, OpaqueOperation, RefusedEntry,
-    internal::{Erasure, Redaction},
+    BatchStamp, Checkpoint, Entry, Erasure, LeafIndex, Note, OpaqueOperation, Redaction, RefusedEntry,
 };
-use jurat_member::internal::{Recorder, standing_in};
 use jurat_member::{Core, Ledger as _};
 use jurat_pbft::{ReplicaId, Sequence};
-use jurat_trust::{KeyStanding, OrderedTime, ProposalId, Rejection, SignedOperation, internal::Standing};
+use jurat_trust::{KeyStanding, OrderedTime, ProposalId, Rejection, SignedOperation, Standing};
 
 use super::{Facts, Invariant, Stepped, Tampered, Verdict};
 

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use jurat_crypto::Digest;
-use jurat_member::{SentState, SentView};
+use jurat_exchange::{SentState, SentView};
 
 use crate::{
     Violation,

@@ -6,9 +6,10 @@ use std::{
     ops::Range,
 };
 
+use jurat_codec::EntryBytes;
 use jurat_crypto::{Digest, KeyName, NetworkId, SignatureType, SigningKey, Vkey};
 use jurat_log::{Attestation, Entry, STATEMENT_PAYLOAD_TYPE, Statement, Subject};
-use jurat_member::{CheckedEntry, EntryBytes, check_entries};
+use jurat_member::{CheckedEntry, check_entries};
 use rand::{SeedableRng as _, rngs::StdRng};
 
 /// Length of the periods in a report, in milliseconds.

@@ -6,12 +6,10 @@ use std::{
     rc::Rc,
 };
 
+use jurat_council::{Genesis, Member, MemberName};
 use jurat_crypto::{Digest, Seed};
 use jurat_log::{Origin, TreeSize};
-use jurat_member::{
-    Core, Event, Frame, Genesis, Keys, Limits, Member, MemberName, Sealed, Standing,
-    internal::{Incarnation, Start, entries_in},
-};
+use jurat_member::{Core, Event, Frame, Incarnation, Keys, Limits, Sealed, Standing, Start, entries_in};
 use jurat_pbft::{BatchTime, Epoch, Message, Now, Recipient, ReplicaId};
 use jurat_trust::RulesVersion;
 

@@ -1,11 +1,11 @@
 //! The adversary: its twins, and the checkpoints that it dates again.
 
+use jurat_codec::EntryBytes;
+use jurat_council::Seat;
 use jurat_crypto::KeyUse;
+use jurat_exchange::Extension as _;
 use jurat_log::{Checkpoint, Cosignature, Note, NoteSignature, TreeSize, UnixSeconds};
-use jurat_member::{
-    EntryBytes, Frame, Ledger as _, Seat,
-    internal::{Checkpoints, Extension as _, Sizes},
-};
+use jurat_member::{Checkpoints, Frame, Ledger as _, Sizes};
 use jurat_pbft::{Message, Recipient, ReplicaId};
 
 use super::{BEAT, Phase, Victim, World};

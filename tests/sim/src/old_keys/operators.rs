@@ -2,9 +2,10 @@
 
 use std::sync::Arc;
 
+use jurat_council::{CouncilChange, CouncilHistory};
 use jurat_crypto::Digest;
 use jurat_log::UnixMillis;
-use jurat_member::{CouncilChange, CouncilHistory, Event, Frame, Standing, internal::Incarnation};
+use jurat_member::{Event, Frame, Incarnation, Standing};
 use jurat_pbft::{Epoch, Message};
 
 use super::{Phase, Victim, World};

@@ -1,8 +1,8 @@
 //! Readers, for whom the adversary dates true checkpoints again and assembles false ones.
 
+use jurat_council::CouncilHistory;
 use jurat_crypto::{Digest, KeyUse};
-use jurat_log::{BatchStamp, Checkpoint, Note, SubjectRoot, TreeSize, UnixMillis, internal::MAX_BATCH_LEAD};
-use jurat_member::CouncilHistory;
+use jurat_log::{BatchStamp, Checkpoint, MAX_BATCH_LEAD, Note, SubjectRoot, TreeSize, UnixMillis};
 use jurat_pbft::Epoch;
 use jurat_verify::Anchor;
 

@@ -1,11 +1,8 @@
 //! Drawing of conspiracies against admission, in logs with small allowances.
 
-use jurat_member::Genesis;
+use jurat_council::Genesis;
 use jurat_pbft::{Config, Epoch, max_faulty};
-use jurat_trust::{
-    RulesVersion,
-    internal::{WriterMode, WriterPolicy},
-};
+use jurat_trust::{RulesVersion, WriterMode, WriterPolicy};
 
 use super::{Plan, Submission, Treason};
 use crate::{

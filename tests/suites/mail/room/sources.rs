@@ -1,6 +1,6 @@
 //! Sources who come back for their answers.
 
-use jurat::time::parse_rfc3339;
+use jurat_api::time::parse_rfc3339;
 use jurat_tests::until;
 
 use super::{Mailroom, PEOPLE};

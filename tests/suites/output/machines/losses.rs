@@ -6,7 +6,7 @@ use std::{
 };
 
 use jurat_crypto::Digest;
-use jurat_photo::internal::Drawing;
+use jurat_photo::Drawing;
 use jurat_tests::{Finished, finish};
 
 use super::{

@@ -6,7 +6,7 @@
 use std::{collections::BTreeMap, fs};
 
 use jurat_crypto::Digest;
-use jurat_photo::internal::Drawing;
+use jurat_photo::Drawing;
 use jurat_tests::{Finished, Http};
 use rand::{RngExt as _, SeedableRng as _, rngs::StdRng, seq::IndexedRandom as _};
 

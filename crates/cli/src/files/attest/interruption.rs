@@ -13,7 +13,7 @@ use std::{
 };
 
 use jurat_attest::Pause;
-use jurat_client::internal::{LONG_WAIT, lacks_descriptors, local_runtime, unblock};
+use jurat_client::{LONG_WAIT, lacks_descriptors, local_runtime, unblock};
 #[cfg(unix)]
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::time::sleep;

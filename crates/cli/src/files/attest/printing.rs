@@ -241,7 +241,7 @@ impl Printer {
     pub(super) fn finish(self) {
         let last_time = self.last_time.into_inner().unwrap_or_else(PoisonError::into_inner);
         let logged = last_time.as_deref().and_then(parse_rfc3339).unwrap_or(0);
-        let ahead = logged.saturating_sub(jurat_server::unix_millis());
+        let ahead = logged.saturating_sub(jurat_engine::unix_millis());
         if ahead > Limits::default().max_behind_log() {
             self.output.complain(&format!(
                 "the log's time is {} s ahead of this machine's clock. If this clock is right, the council's clocks \

@@ -7,7 +7,7 @@ mod words;
 use std::{ffi::OsString, path::Path, time::SystemTime};
 
 use jurat_attest::internal::format_of;
-use jurat_client::internal::{Servers, without_passwords};
+use jurat_client::{Servers, without_passwords};
 use jurat_photo::Format;
 use jurat_verify::{Anchor, PhotoSearch, Similar};
 
@@ -135,7 +135,7 @@ fn search_all(
             return Ok(context.history(arguments.node.as_deref().unwrap_or_default())?.into());
         };
         let history =
-            log_source::source_in(context, log)?.get("api/v1/council", jurat_member::MAX_HISTORY_BYTES)?;
+            log_source::source_in(context, log)?.get("api/v1/council", jurat_council::MAX_HISTORY_BYTES)?;
         Anchor::parse(
             history
                 .ok_or_else(|| Failure::Usage("the log has no history: give --council or --policy".into()))?,

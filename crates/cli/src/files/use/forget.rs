@@ -5,7 +5,7 @@ use std::{
     path::{self, Path},
 };
 
-use jurat_log::internal::fingerprint;
+use jurat_log::fingerprint;
 
 use crate::{
     Failure, names,
@@ -76,7 +76,7 @@ pub(super) fn find_log(typed: &OsStr, known: &Defaults) -> Result<Option<usize>,
     let network = TypedNetwork::new(&word).ok();
     let is_meant = |pin: &Pin| {
         let history = pin.history().ok().flatten();
-        let genesis = history.as_ref().map(jurat_member::CouncilHistory::genesis);
+        let genesis = history.as_ref().map(jurat_council::CouncilHistory::genesis);
         let mut nodes = pin.node.iter().flat_map(|nodes| nodes.split(','));
         genesis.is_some_and(|genesis| {
             genesis.origin().as_str() == word || network.is_some_and(|typed| typed.is(genesis.network()))

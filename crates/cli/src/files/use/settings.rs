@@ -5,8 +5,8 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use jurat_client::internal::without_passwords;
-use jurat_log::internal::fingerprint;
+use jurat_client::without_passwords;
+use jurat_log::fingerprint;
 use jurat_trust::FederationId;
 use serde::Serialize;
 
@@ -106,7 +106,7 @@ impl LogSettings {
         let advice =
             "'jurat use URL --network ID' restores a history, and 'jurat use --forget FILE' unpins it";
         let history = pin.history().map_err(|failure| failure.map(|reason| format!("{reason}; {advice}")))?;
-        let genesis = history.as_ref().map(jurat_member::CouncilHistory::genesis);
+        let genesis = history.as_ref().map(jurat_council::CouncilHistory::genesis);
         let trusted = pin.read_keys(config)?;
         let federations = pin.trusted_federations.iter().map(|id| format!("the attestors of {id}"));
         let nodes = pin.node.as_deref().map(without_passwords);

@@ -3,9 +3,9 @@
 use std::{collections::BTreeSet, ffi::OsString, path::Path, sync::mpsc, thread, time::Instant};
 
 use jurat_attest::internal::nodes_in;
-use jurat_client::internal::{Lapse, is_url};
-use jurat_member::CouncilHistory;
-use jurat_server::internal::layout;
+use jurat_client::{Lapse, is_url};
+use jurat_council::CouncilHistory;
+use jurat_server::layout;
 use jurat_text::Command;
 use jurat_verify::internal::GRACE;
 

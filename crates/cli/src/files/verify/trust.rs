@@ -4,7 +4,7 @@ mod search;
 
 use std::{ffi::OsStr, time::SystemTime};
 
-use jurat_client::internal::is_url;
+use jurat_client::is_url;
 use jurat_crypto::VerifyingKey;
 use jurat_trust::FederationId;
 use jurat_verify::{Anchor, Log, PinnedLog, Verifier};

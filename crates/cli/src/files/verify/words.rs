@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use jurat_log::{Verified, internal::fingerprint};
+use jurat_log::{Verified, fingerprint};
 use jurat_verify::{
     Verdict,
     internal::{Assessment, Holds, Report, Status},

@@ -2,8 +2,8 @@
 
 use std::path::{Path, PathBuf};
 
-use jurat_api::internal::counts;
-use jurat_log::{Checkpoint, ForkEvidence, ForkSigners, NoteKey, Policy, internal::LogKey};
+use jurat_api::counts;
+use jurat_log::{Checkpoint, ForkEvidence, ForkSigners, LogKey, NoteKey, Policy};
 use serde::Serialize;
 
 use crate::names;

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use jurat_member::CouncilHistory;
+use jurat_council::CouncilHistory;
 use jurat_pbft::{Epoch, ReplicaId};
 use jurat_verify::internal::first_conflict;
 use serde::Serialize;

@@ -2,8 +2,8 @@
 
 use std::path::{Path, PathBuf};
 
+use jurat_council::CouncilHistory;
 use jurat_crypto::Vkey;
-use jurat_member::CouncilHistory;
 use jurat_pbft::{Checkpoint, Contradiction, Evidence, EvidenceError, Phase, Signed, Vote};
 use serde::Serialize;
 

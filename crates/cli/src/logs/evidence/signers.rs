@@ -2,9 +2,9 @@
 
 use std::path::Path;
 
-use jurat_api::internal::counts;
+use jurat_api::counts;
+use jurat_council::{CouncilHistory, Seat};
 use jurat_log::{Checkpoint, ForkEvidence, Note, NoteKey, Policy, PolicyDraft, PolicyError, PolicyWord};
-use jurat_member::{CouncilHistory, Seat};
 use jurat_verify::internal::Signers;
 
 use super::{fork::Fork, proves};

@@ -8,7 +8,7 @@ use std::{
     sync::Arc,
 };
 
-use jurat_api::internal::counts;
+use jurat_api::counts;
 use jurat_crypto::Digest;
 use jurat_log::{
     Checkpoint, LeafIndex, Note, PagedSubjects, SearchTerm, SubjectBatch, SubjectCache, SubjectPages,

@@ -2,7 +2,7 @@
 
 use clap::Args;
 use data_encoding::BASE64;
-use jurat_api::internal::counts;
+use jurat_api::counts;
 use jurat_log::{ConsistencyProof, tree_root};
 use serde::Serialize;
 

@@ -6,8 +6,8 @@ use std::{
 };
 
 use clap::Args;
-use jurat_api::internal::counts;
-use jurat_log::{RightEdge, TileCoord, TileKind, internal::redacted_path, push_entry};
+use jurat_api::counts;
+use jurat_log::{RightEdge, TileCoord, TileKind, push_entry, redacted_path};
 use serde::Serialize;
 
 use crate::{

@@ -5,15 +5,13 @@ mod other_copy;
 use std::{path::PathBuf, sync::Arc};
 
 use clap::Args;
-use jurat_api::internal::counts;
-use jurat_client::internal::without_passwords;
+use jurat_api::counts;
+use jurat_client::without_passwords;
+use jurat_council::{CouncilHistory, Genesis};
 use jurat_crypto::Digest;
 use jurat_log::{LeafIndex, Note, TreeSize};
-use jurat_member::{CouncilHistory, Genesis, State};
-use jurat_server::{
-    Config, Loss,
-    internal::{audit_copy, is_unused},
-};
+use jurat_member::State;
+use jurat_server::{Config, Loss, audit_copy, is_unused};
 use jurat_store::{DataDir, FsckReport, LogError, LogReader, LogStore, RepairReport, ScratchFs, StdFs, Vfs};
 use serde::Serialize;
 

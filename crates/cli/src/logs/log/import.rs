@@ -5,9 +5,9 @@ mod plan;
 use std::{collections::BTreeSet, ffi::OsString, time::Duration};
 
 use clap::Args;
-use jurat_api::internal::counts;
+use jurat_api::counts;
 use jurat_crypto::Digest;
-use jurat_log::{Attestation, Entry, TILE_WIDTH, internal::withdrawal_subject};
+use jurat_log::{Attestation, Entry, TILE_WIDTH, withdrawal_subject};
 use jurat_verify::{Anchor, internal::Replayed};
 use serde::Serialize;
 use serde_json::Value;

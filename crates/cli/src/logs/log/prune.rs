@@ -7,8 +7,8 @@ use std::{
 };
 
 use clap::Args;
-use jurat_api::internal::counts;
-use jurat_log::{TileCoord, internal::redacted_path};
+use jurat_api::counts;
+use jurat_log::{TileCoord, redacted_path};
 use serde::Serialize;
 
 use crate::{

@@ -3,17 +3,13 @@
 use std::time::Duration;
 
 use clap::Args;
+use jurat_api::RedactedEntry;
+use jurat_council::{CouncilChange, LayoutError};
 use jurat_log::{
-    BatchStamp, Checkpoint, Entry, Note, OrderedTime, PrivateCommitment, TILE_WIDTH,
-    internal::{Erasure, Redaction, StandingEntry, may_have_redactions},
-    validate_attestation,
+    BatchStamp, Checkpoint, Entry, Erasure, Note, OrderedTime, PrivateCommitment, Redaction, StandingEntry,
+    TILE_WIDTH, may_have_redactions, validate_attestation,
 };
-use jurat_member::{CouncilChange, LayoutError};
-use jurat_server::internal::RedactedEntry;
-use jurat_trust::{
-    Operation, ProposalId, SequenceDomain, SignedOperation,
-    internal::{Standing, Topic},
-};
+use jurat_trust::{Operation, ProposalId, SequenceDomain, SignedOperation, Standing, Topic};
 use serde::Serialize;
 use tokio::runtime::Runtime;
 

@@ -7,14 +7,8 @@ use std::{
 };
 
 use clap::Args;
-use jurat_log::{
-    LeafIndex,
-    internal::{Erasure, MAX_REASON_BYTES, is_reason},
-};
-use jurat_server::{
-    Config,
-    internal::{WITHHOLDING_CHECK, Withheld, layout},
-};
+use jurat_log::{Erasure, LeafIndex, MAX_REASON_BYTES, is_reason};
+use jurat_server::{Config, WITHHOLDING_CHECK, Withheld, layout};
 use serde::Serialize;
 
 use crate::{

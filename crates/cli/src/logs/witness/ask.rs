@@ -12,11 +12,11 @@ use std::{
 
 use clap::Args;
 use jurat_log::{
-    AddCheckpoint, Checkpoint, ConsistencyProof, MAX_RECEIPT_BYTES, Note, NoteSignature, Origin, Policy,
-    Receipt, TreeSize, WitnessAnswer, WitnessAnswerError,
-    internal::{Form, NotCosigned, WitnessClient, join_plain, member_urls, plain_checkpoint_path},
+    AddCheckpoint, Checkpoint, ConsistencyProof, Form, MAX_RECEIPT_BYTES, NotCosigned, Note, NoteSignature,
+    Origin, Policy, Receipt, TreeSize, WitnessAnswer, WitnessAnswerError, WitnessClient, join_plain,
+    member_urls, plain_checkpoint_path,
 };
-use jurat_server::internal::UNDATED_COSIGNATURES;
+use jurat_server::UNDATED_COSIGNATURES;
 use serde::Serialize;
 use tokio::runtime::Runtime;
 
@@ -261,7 +261,7 @@ struct Requester<'a> {
 impl<'a> Requester<'a> {
     fn new(source: &OsStr, log: &'a OpenedLog, policy: &'a Policy) -> Result<Self, Failure> {
         let mut signers = member_urls(policy, log.checkpoint.origin());
-        if let Some(url) = source.to_str().filter(|source| jurat_client::internal::is_url(source)) {
+        if let Some(url) = source.to_str().filter(|source| jurat_client::is_url(source)) {
             signers.retain(|signer| signer != url);
             signers.insert(0, url.into());
         }

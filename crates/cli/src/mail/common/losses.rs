@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, path::Path};
 
-use jurat_server::internal::{LossJson, ReaderRequest};
+use jurat_server::{LossJson, ReaderRequest};
 
 use super::text::short_id;
 use crate::{

@@ -6,9 +6,8 @@ use std::{
 };
 
 use data_encoding::BASE64;
-use jurat_exchange::internal::{Attachment, FileState};
-use jurat_member::MAX_MESSAGE_BYTES;
-use jurat_server::internal::{FileContent, HeldFile, files_dir};
+use jurat_exchange::{Attachment, FileState, MAX_MESSAGE_BYTES};
+use jurat_server::{FileContent, HeldFile, files_dir};
 use zeroize::Zeroizing;
 
 use crate::{

@@ -6,7 +6,7 @@ use hyper::body::Bytes;
 use jurat_bulletin::{Effort, EffortRule, Rules, StampSubject, UnixSeconds, WorkDone, WorkRules};
 use jurat_client::solving::solve;
 use jurat_crypto::WorkFunction;
-use jurat_server::unix_millis;
+use jurat_engine::unix_millis;
 
 use crate::{
     Failure,

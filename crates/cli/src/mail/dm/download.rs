@@ -2,8 +2,8 @@
 
 use std::{io, path::Path};
 
-use jurat_exchange::internal::{FileId, SEALED_CHUNK_BYTES};
-use jurat_server::internal::{intact_chunks, write_chunks};
+use jurat_exchange::{FileId, SEALED_CHUNK_BYTES};
+use jurat_server::{intact_chunks, write_chunks};
 
 use super::line::Line;
 use crate::{Failure, shared::output::Output};

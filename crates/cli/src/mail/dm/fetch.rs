@@ -5,12 +5,13 @@ use std::{path::PathBuf, time::Duration};
 use clap::Args;
 use data_encoding::HEXLOWER;
 use hyper::{StatusCode, body::Bytes};
-use jurat_client::{internal::without_passwords, time::rfc3339_seconds};
+use jurat_client::{time::rfc3339_seconds, without_passwords};
+use jurat_council::CouncilHistory;
 use jurat_crypto::{SigningKey, VerifyingKey};
-use jurat_exchange::internal::{
-    Attachment, GapNotice, TipReport, answer_number, expired_answers, open_gap_notices, open_reports,
+use jurat_exchange::{
+    AnswerLetter, Attachment, GapNotice, Incoming, TipReport, answer_number, expired_answers, open_answers,
+    open_gap_notices, open_reports,
 };
-use jurat_member::{AnswerLetter, CouncilHistory, Incoming, open_answers};
 use serde::Serialize;
 
 use super::{download::download, line::Line, losses, words::WordsArguments};

@@ -4,16 +4,13 @@ use std::time::Duration;
 
 use data_encoding::HEXLOWER;
 use hyper::StatusCode;
+use jurat_api::{SourceTermsJson, WrittenJson};
 use jurat_bulletin::{Effort, Message, Rules};
-use jurat_client::{
-    internal::without_passwords, key_file, message_json::MessageTermsJson, time::parse_rfc3339,
-};
+use jurat_client::{key_file, message_json::MessageTermsJson, time::parse_rfc3339, without_passwords};
 use jurat_crypto::{
     Digest, Letter, LetterId, NetworkId, SealingPublicKey, SignedPrekey, SigningKey, VerifyingKey, seal,
 };
-use jurat_exchange::internal::end_of_use;
-use jurat_member::INBOX_LIFE;
-use jurat_server::internal::{SourceTermsJson, WrittenJson};
+use jurat_exchange::{INBOX_LIFE, end_of_use};
 use zeroize::Zeroizing;
 
 use super::line::{Line, parsed};

@@ -8,8 +8,7 @@ use std::{
 use clap::Args;
 use jurat_crypto::{Digest, Phrase};
 use jurat_server::{
-    LetterJson, OwnerAnswer, OwnerRequest,
-    internal::{HeldFile, Marked, ReaderAnswer, ReaderRequest, marked_name},
+    HeldFile, LetterJson, Marked, OwnerAnswer, OwnerRequest, ReaderAnswer, ReaderRequest, marked_name,
 };
 use serde::Serialize;
 

@@ -6,7 +6,7 @@ use std::{
 };
 
 use jurat_client::{Answer, ClientError};
-use jurat_server::internal::MAX_CHUNKS_AT_ONCE;
+use jurat_server::MAX_CHUNKS_AT_ONCE;
 use serde::de::DeserializeOwned;
 use tokio::runtime::Runtime;
 

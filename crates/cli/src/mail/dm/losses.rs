@@ -2,9 +2,9 @@
 
 use data_encoding::HEXLOWER;
 use jurat_client::time::rfc3339_seconds;
+use jurat_council::CouncilHistory;
 use jurat_crypto::VerifyingKey;
-use jurat_exchange::internal::{GapNotice, GapScope};
-use jurat_member::CouncilHistory;
+use jurat_exchange::{GapNotice, GapScope};
 use jurat_verify::internal::Gone;
 
 /// Returns the warning for a source who wrote to a key that has left or is stolen. `departures` has the nodes' lists.

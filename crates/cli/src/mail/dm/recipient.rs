@@ -6,9 +6,9 @@
 
 use std::time::Instant;
 
-use jurat_client::internal::without_passwords;
+use jurat_client::without_passwords;
+use jurat_council::{CouncilHistory, RulesVersion};
 use jurat_crypto::{NetworkId, VerifyingKey};
-use jurat_member::{CouncilHistory, RulesVersion};
 use jurat_verify::{Location, internal::Gone};
 
 use super::host::{Asked, Offer, TIMEOUT};

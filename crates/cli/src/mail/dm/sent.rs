@@ -4,8 +4,7 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use jurat_server::{
-    OwnerAnswer, OwnerRequest, SentJson,
-    internal::{ReaderAnswer, ReaderRequest, SentReport, marked_name},
+    OwnerAnswer, OwnerRequest, ReaderAnswer, ReaderRequest, SentJson, SentReport, marked_name,
 };
 
 use crate::{

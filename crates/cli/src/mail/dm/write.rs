@@ -4,13 +4,13 @@ use std::{cmp::Reverse, io::Read as _, num::NonZeroUsize, path::PathBuf};
 
 use clap::Args;
 use data_encoding::HEXLOWER;
+use jurat_api::WrittenJson;
 use jurat_client::{
-    internal::without_passwords,
     message_json::{MessageTermsJson, ReceivedJson},
+    without_passwords,
 };
 use jurat_crypto::{Digest, SigningKey, VerifyingKey};
-use jurat_member::{MAX_MESSAGE_BYTES, MAX_SHARED_BYTES, Outgoing};
-use jurat_server::internal::WrittenJson;
+use jurat_exchange::{MAX_MESSAGE_BYTES, MAX_SHARED_BYTES, Outgoing};
 use serde::Serialize;
 use zeroize::Zeroizing;
 

@@ -6,10 +6,10 @@ use std::{
 };
 
 use clap::Args;
-use jurat_exchange::internal::FileState;
+use jurat_exchange::FileState;
 use jurat_server::{
-    GateJson, GateRequest, NoteJson, PlacedNoteJson,
-    internal::{HeldNote, ReaderAnswer, ReaderRequest, Selection, marked_name},
+    GateJson, GateRequest, HeldNote, NoteJson, PlacedNoteJson, ReaderAnswer, ReaderRequest, Selection,
+    marked_name,
 };
 use serde::Serialize;
 

@@ -2,8 +2,8 @@
 
 use std::{collections::BTreeSet, path::Path};
 
-use jurat_exchange::internal::ReaderTrouble;
-use jurat_server::internal::TroubledReader;
+use jurat_exchange::ReaderTrouble;
+use jurat_server::TroubledReader;
 use jurat_text::Command;
 
 use crate::shared::{output::Output, owner::health};

@@ -3,7 +3,7 @@
 use std::{collections::BTreeSet, time::Duration};
 
 use clap::Args;
-use jurat_api::internal::counts;
+use jurat_api::counts;
 use jurat_client::bulletin_json::BulletinJson;
 use serde_json::Value;
 

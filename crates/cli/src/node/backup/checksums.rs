@@ -4,11 +4,8 @@ use std::{fs, path::Path};
 
 use jurat_crypto::Digest;
 use jurat_server::{
-    Config,
-    internal::{
-        Withheld,
-        layout::{FROM_BACKUP, SETTINGS},
-    },
+    Config, Withheld,
+    layout::{FROM_BACKUP, SETTINGS},
 };
 
 use super::copying::{MAX_FILE_BYTES, read_small, read_withheld};

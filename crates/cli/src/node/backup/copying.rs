@@ -6,11 +6,8 @@ use std::{
 };
 
 use jurat_server::{
-    Config,
-    internal::{
-        Withheld,
-        layout::{FILES, MIRROR_SETTINGS, NodeFile, Transfer},
-    },
+    Config, Withheld,
+    layout::{FILES, MIRROR_SETTINGS, NodeFile, Transfer},
 };
 use zeroize::Zeroizing;
 

@@ -3,12 +3,9 @@
 use std::{path::Path, sync::Arc};
 
 use jurat_client::outgoing::Outgoing;
+use jurat_council::CouncilHistory;
 use jurat_crypto::{KeyUse, VerifyingKey};
-use jurat_member::CouncilHistory;
-use jurat_server::{
-    Config,
-    internal::{BatchFile, Remains, Restored, layout::BACKUP_LOG},
-};
+use jurat_server::{BatchFile, Config, Remains, Restored, layout::BACKUP_LOG};
 use jurat_store::{MirrorDir, StdFs, WitnessDir};
 
 use super::{HAS_TILES, Interruption, KeyText, checksums, copying::read_withheld, has_line};

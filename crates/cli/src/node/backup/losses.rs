@@ -3,11 +3,8 @@
 use std::{fs, path::Path};
 
 use jurat_server::{
-    Config,
-    internal::{
-        Restored, Withheld,
-        layout::{LAST_RUN, VARIABLES},
-    },
+    Config, Restored, Withheld,
+    layout::{LAST_RUN, VARIABLES},
 };
 use jurat_text::Command;
 

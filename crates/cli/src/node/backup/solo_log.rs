@@ -3,9 +3,8 @@
 use std::{fs::File, io::BufWriter, path::Path, sync::Arc};
 
 use jurat_crypto::NetworkId;
-use jurat_server::internal::{
-    BatchFile, DiskSpace, ReaderAnswer, ReaderRequest, StoredBatch, stored_batches,
-};
+use jurat_engine::DiskSpace;
+use jurat_server::{BatchFile, ReaderAnswer, ReaderRequest, StoredBatch, stored_batches};
 use jurat_store::{DataDir, DataDirError, LogStore, ScratchFs};
 
 use super::Interruption;

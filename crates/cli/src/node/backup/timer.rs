@@ -2,7 +2,7 @@
 
 use std::{fs, io::ErrorKind, path::Path};
 
-use jurat_server::internal::place_of_backups;
+use jurat_server::place_of_backups;
 
 use crate::{
     Failure, names,

@@ -6,13 +6,10 @@ use std::{
 };
 
 use clap::Args;
-use jurat_member::{Genesis, MAX_HISTORY_BYTES, Member};
-use jurat_server::{
-    Config,
-    internal::{Enrolment, LastBackup, layout},
-};
+use jurat_council::{Genesis, MAX_HISTORY_BYTES, Member};
+use jurat_server::{Config, Enrolment, LastBackup, layout};
 use jurat_text::Command;
-use jurat_trust::{FederationId, internal::WriterMode};
+use jurat_trust::{FederationId, WriterMode};
 use serde::Serialize;
 
 use super::{

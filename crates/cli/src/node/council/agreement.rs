@@ -1,8 +1,8 @@
 //! The terms that a council's founders agree on: members, rules and the network's id.
 
 use jurat_bulletin::WorkRules;
-use jurat_member::{Genesis, GenesisError, WorkJson};
-use jurat_trust::internal::WriterPolicy;
+use jurat_council::{Genesis, GenesisError, WorkJson};
+use jurat_trust::WriterPolicy;
 use serde::Serialize;
 
 use super::member_file::MemberFile;

@@ -6,8 +6,9 @@ use std::{
 };
 
 use clap::Args;
+use jurat_engine::unix_millis;
 use jurat_log::UnixMillis;
-use jurat_server::{internal::CallOff, unix_millis};
+use jurat_server::CallOff;
 use serde::Serialize;
 
 use crate::{

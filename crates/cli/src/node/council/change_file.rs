@@ -4,8 +4,8 @@
 use std::path::Path;
 
 use data_encoding::BASE64;
-use jurat_api::internal::counts;
-use jurat_member::{CouncilChange, CouncilHistory, MembershipChange, Newcomer};
+use jurat_api::counts;
+use jurat_council::{CouncilChange, CouncilHistory, MembershipChange, Newcomer};
 use jurat_pbft::ReplicaId;
 use jurat_trust::FederationId;
 use serde::{Deserialize, Serialize};

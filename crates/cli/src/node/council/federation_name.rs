@@ -1,7 +1,7 @@
 //! The choice of an id for a newcomer's federation. Anyone who may write can have registered its name.
 
 use jurat_client::registry_json::{FederationShown, Query};
-use jurat_server::internal::free_federation;
+use jurat_server::free_federation;
 use jurat_trust::FederationId;
 
 use crate::shared::{client::Client, registry::ask_node};

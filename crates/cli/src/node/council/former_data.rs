@@ -6,9 +6,9 @@ use std::{
     sync::Arc,
 };
 
+use jurat_council::{Genesis, Member};
 use jurat_crypto::NetworkId;
 use jurat_log::{Checkpoint, MAX_NOTE_BYTES, Note};
-use jurat_member::{Genesis, Member};
 use jurat_server::Config;
 use jurat_store::{DataDir, DataDirError, StdFs};
 

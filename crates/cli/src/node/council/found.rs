@@ -3,8 +3,8 @@
 use std::path::PathBuf;
 
 use clap::Args;
-use jurat_member::{Genesis, Member, RulesVersion};
-use jurat_trust::internal::WriterMode;
+use jurat_council::{Genesis, Member, RulesVersion};
+use jurat_trust::WriterMode;
 use serde::Serialize;
 
 use super::{

@@ -5,15 +5,12 @@ use std::{
     time::{Duration, Instant},
 };
 
-use jurat_api::internal::NodeStatus;
+use jurat_api::NodeStatus;
+use jurat_council::{ChangeRefusal, CouncilChange, CouncilHistory, EpochStep, MembershipChange, Newcomer};
+use jurat_engine::unix_millis;
 use jurat_log::UnixMillis;
-use jurat_member::{ChangeRefusal, CouncilChange, CouncilHistory, EpochStep, MembershipChange, Newcomer};
 use jurat_pbft::{ChangeError, CouncilError};
-use jurat_server::{
-    Config,
-    internal::{CallOff, registration_of},
-    unix_millis,
-};
+use jurat_server::{CallOff, Config, registration_of};
 use jurat_text::Command;
 
 use super::{change_file, federation_name};

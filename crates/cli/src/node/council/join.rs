@@ -8,11 +8,11 @@ use std::{
 };
 
 use clap::Args;
-use jurat_api::internal::counts;
-use jurat_client::{internal::is_url, key_file, url::check_peer};
+use jurat_api::counts;
+use jurat_client::{is_url, key_file, url::check_peer};
+use jurat_council::{CouncilChange, CouncilHistory, Member, MemberName, MembershipChange, Newcomer, Seat};
 use jurat_crypto::{KeyUse, Seed};
-use jurat_member::{CouncilChange, CouncilHistory, Member, MemberName, MembershipChange, Newcomer, Seat};
-use jurat_server::internal::{Enrolment, Succession, predecessor_of};
+use jurat_server::{Enrolment, Succession, predecessor_of};
 use jurat_text::Command;
 use jurat_trust::FederationId;
 use serde::Serialize;

@@ -3,10 +3,10 @@
 use std::{ffi::OsString, path::PathBuf};
 
 use clap::Args;
-use jurat_api::internal::counts;
-use jurat_member::{ChangeRefusal, CouncilChange, CouncilHistory, MembershipChange, Seat};
+use jurat_api::counts;
+use jurat_council::{ChangeRefusal, CouncilChange, CouncilHistory, MembershipChange, Seat};
 use jurat_pbft::{ChangeError, ReplicaId};
-use jurat_server::internal::RETRACTION;
+use jurat_server::RETRACTION;
 use serde::Serialize;
 
 use super::change_file;

@@ -5,9 +5,9 @@ use std::path::{Path, PathBuf};
 
 use data_encoding::BASE64;
 use jurat_client::time::{parse_rfc3339, rfc3339_seconds};
+use jurat_council::{CouncilChange, Founder, MemberName};
+use jurat_engine::unix_millis;
 use jurat_log::{Origin, UnixMillis, UnixSeconds};
-use jurat_member::{CouncilChange, Founder, MemberName};
-use jurat_server::unix_millis;
 use serde::{Deserialize, Serialize};
 
 use super::reachable;

@@ -9,10 +9,10 @@ use std::{
 
 use clap::Args;
 use jurat_client::key_file;
+use jurat_council::{Genesis, Member, MemberName, RulesVersion};
 use jurat_crypto::Seed;
-use jurat_member::{Genesis, Member, MemberName, RulesVersion};
 use jurat_text::Command;
-use jurat_trust::internal::WriterMode;
+use jurat_trust::WriterMode;
 use serde::Serialize;
 
 use super::{

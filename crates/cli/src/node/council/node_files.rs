@@ -9,8 +9,8 @@ use std::{
 
 use hyper::Uri;
 use jurat_client::key_file;
+use jurat_council::{Genesis, HttpUrl, Member, MemberName};
 use jurat_crypto::{KeyName, SecretKey, Seed};
-use jurat_member::{Genesis, HttpUrl, Member, MemberName};
 use jurat_server::Config;
 use jurat_store::{DataDir, StdFs};
 use jurat_text::Command;

@@ -3,8 +3,8 @@
 use std::ffi::OsString;
 
 use clap::Args;
+use jurat_council::Member;
 use jurat_log::{Policy, TreeSize};
-use jurat_member::Member;
 use jurat_pbft::Epoch;
 use serde::Serialize;
 

@@ -4,10 +4,11 @@ use std::{net::SocketAddr, path::PathBuf};
 
 use clap::Args;
 use jurat_client::{key_file, time::rfc3339_seconds};
+use jurat_council::{Founder, Genesis, MemberName, RulesVersion};
 use jurat_crypto::Seed;
+use jurat_engine::unix_millis;
 use jurat_log::UnixSeconds;
-use jurat_member::{Founder, Genesis, MemberName, RulesVersion};
-use jurat_server::{Config, unix_millis};
+use jurat_server::Config;
 use jurat_text::Command;
 use serde::Serialize;
 

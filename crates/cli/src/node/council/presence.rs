@@ -2,9 +2,10 @@
 
 use std::{collections::BTreeSet, time::Duration};
 
-use jurat_log::internal::member_urls;
-use jurat_member::CouncilHistory;
-use jurat_server::{Config, Status, internal::layout};
+use jurat_api::status_json::Status;
+use jurat_council::CouncilHistory;
+use jurat_log::member_urls;
+use jurat_server::{Config, layout};
 use tokio::{task::JoinSet, time::sleep};
 
 use crate::{

@@ -9,14 +9,11 @@ use std::{
 };
 
 use clap::Args;
-use jurat_api::internal::counts;
-use jurat_member::{CouncilHistory, MemberName};
+use jurat_api::counts;
+use jurat_council::{CouncilHistory, MemberName};
 use jurat_server::{
-    Config, NodeFiles,
-    internal::{
-        KeptData, LastRun, LastStop, Plan, Published, ReadFailure, Remains, Restoration, Restored, Salvage,
-        SoloNode, check_former_data, layout,
-    },
+    Config, KeptData, LastRun, LastStop, NodeFiles, Plan, Published, ReadFailure, Remains, Restoration,
+    Restored, Salvage, SoloNode, check_former_data, layout,
 };
 use serde::Serialize;
 

@@ -3,8 +3,8 @@
 use std::{ffi::OsString, path::PathBuf};
 
 use clap::Args;
-use jurat_api::internal::counts;
-use jurat_member::CouncilHistory;
+use jurat_api::counts;
+use jurat_council::CouncilHistory;
 use jurat_trust::ProposalId;
 use serde::Serialize;
 

@@ -7,10 +7,10 @@ use std::{
 
 use clap::Args;
 use data_encoding::BASE64;
-use jurat_api::internal::{NodeStatus, SubmittedChange, Trouble};
+use jurat_api::{NodeStatus, SubmittedChange, Trouble};
 use jurat_client::registry_json::{KeyQuery, KeyShown};
+use jurat_council::{ChangeRefusal, CouncilChange, CouncilHistory, MembershipChange, Newcomer};
 use jurat_crypto::VerifyingKey;
-use jurat_member::{ChangeRefusal, CouncilChange, CouncilHistory, MembershipChange, Newcomer};
 use jurat_text::Command;
 use jurat_trust::RulesVersion;
 

@@ -11,11 +11,11 @@ mod proxy;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use jurat_api::internal::Trouble;
+use jurat_api::Trouble;
 use jurat_client::key_file;
+use jurat_council::{CouncilChange, CouncilHistory, MembershipChange, Seat};
 use jurat_crypto::Seed;
-use jurat_member::{CouncilChange, CouncilHistory, MembershipChange, Seat};
-use jurat_server::{Config, internal::Succession};
+use jurat_server::{Config, Succession};
 use jurat_text::Command;
 
 use crate::{

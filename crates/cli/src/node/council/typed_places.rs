@@ -5,8 +5,8 @@ use std::net::SocketAddr;
 
 use hyper::{Uri, http::uri::Authority};
 use jurat_client::url::check_peer;
+use jurat_council::{HttpUrl, PeerAddress};
 use jurat_log::Origin;
-use jurat_member::{HttpUrl, PeerAddress};
 use jurat_server::share_port;
 
 use super::{

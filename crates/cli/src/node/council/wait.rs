@@ -2,8 +2,9 @@
 
 use std::time::{Duration, Instant};
 
-use jurat_member::{CouncilChange, Newcomer, ProtocolVersion};
-use jurat_server::Status;
+use jurat_api::status_json::Status;
+use jurat_council::{CouncilChange, Newcomer};
+use jurat_member::ProtocolVersion;
 
 use crate::{Failure, shared::output::Output};
 

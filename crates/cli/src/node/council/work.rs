@@ -2,7 +2,7 @@
 
 use clap::Args;
 use jurat_bulletin::WorkRules;
-use jurat_member::WorkJson;
+use jurat_council::WorkJson;
 
 use crate::Failure;
 

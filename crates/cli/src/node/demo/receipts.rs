@@ -5,8 +5,8 @@ use std::{
     time::{Duration, Instant},
 };
 
+use jurat_api::status_json::Status;
 use jurat_crypto::KeyName;
-use jurat_server::Status;
 use jurat_text::Command;
 
 use super::program;

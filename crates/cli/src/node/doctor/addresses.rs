@@ -3,8 +3,8 @@
 
 use std::io::ErrorKind;
 
-use jurat_api::internal::Urgency;
-use jurat_server::{Status, internal::Position};
+use jurat_api::{Urgency, status_json::Status};
+use jurat_server::Position;
 use jurat_text::Command;
 use url::Url;
 

@@ -2,8 +2,8 @@
 
 use std::path::Path;
 
-use jurat_api::internal::{Urgency, counts};
-use jurat_server::internal::Restored;
+use jurat_api::{Urgency, counts};
+use jurat_server::Restored;
 use jurat_text::Command;
 use zeroize::Zeroizing;
 

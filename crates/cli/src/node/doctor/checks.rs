@@ -8,15 +8,16 @@ use std::{
     time::Duration,
 };
 
-use jurat_api::internal::{Trouble, Urgency, counts};
-use jurat_client::{key_file, outgoing::Outgoing, time::rfc3339};
-use jurat_log::{BatchStamp, Checkpoint, MAX_NOTE_BYTES, Note};
-use jurat_member::{CouncilHistory, Limits};
-use jurat_server::{
-    Config, Loss, MemberStatus, RunError, Status, addresses_of_members,
-    internal::{DiskSpace, Succession, problem_of_disk},
-    losses,
+use jurat_api::{
+    Trouble, Urgency, counts,
+    status_json::{MemberStatus, Status},
 };
+use jurat_client::{key_file, outgoing::Outgoing, time::rfc3339};
+use jurat_council::CouncilHistory;
+use jurat_engine::DiskSpace;
+use jurat_log::{BatchStamp, Checkpoint, MAX_NOTE_BYTES, Note};
+use jurat_member::Limits;
+use jurat_server::{Config, Loss, RunError, Succession, addresses_of_members, losses, problem_of_disk};
 use jurat_store::DataDirError;
 use jurat_text::Command;
 
@@ -177,7 +178,7 @@ fn data(
         }
         let state =
             if findings.iter().any(|finding| finding.check == "data") { "can be opened" } else { "is whole" };
-        let latest = jurat_server::internal::check_latest_data(path, config, &files);
+        let latest = jurat_server::check_latest_data(path, config, &files);
         findings.push(match latest.and_then(|()| jurat_server::examine(config, &files)) {
             Ok(Some(known)) => {
                 history = Some(known);
@@ -200,7 +201,7 @@ fn data(
 
 /// Compares the clock with the last batch, which was ordered at a time that the council agreed on.
 fn clock(config: &Config) -> Finding {
-    let now = jurat_server::unix_millis();
+    let now = jurat_engine::unix_millis();
     let path = config.data.join("log").join("checkpoint");
     let last = files::read_up_to(&path, MAX_NOTE_BYTES, "checkpoint").ok().and_then(|bytes| {
         let note = Note::parse(&bytes).ok()?;
@@ -282,10 +283,7 @@ fn port(check: &'static str, address: SocketAddr, key: &str) -> Finding {
 
 /// Connects to a `HOST:PORT`, and closes the connection at once.
 pub(super) fn reach(address: &str) -> io::Result<()> {
-    jurat_client::internal::check_reachable(
-        address.rsplit_once(':').map_or(address, |(host, _)| host),
-        false,
-    )?;
+    jurat_link::check_reachable(address.rsplit_once(':').map_or(address, |(host, _)| host), false)?;
     let mut last = io::Error::new(io::ErrorKind::NotFound, "the name has no address");
     for address in address.to_socket_addrs()? {
         match TcpStream::connect_timeout(&address, CONNECT) {
@@ -337,7 +335,7 @@ fn members(config: &Config, history: Option<&CouncilHistory>, running: Option<&R
         })
     };
     if let Some(proxy) = config.outgoing.proxy {
-        if let Err(error) = jurat_client::internal::check_private(&proxy.ip().to_string()) {
+        if let Err(error) = jurat_link::check_private(&proxy.ip().to_string()) {
             return vec![Finding::wrong("proxy", error.to_string(), "name a proxy on this machine")];
         }
         // With a proxy, no name may be looked up and nobody may be reached without it.

@@ -2,11 +2,8 @@
 
 use std::path::Path;
 
-use jurat_api::internal::{Trouble, Urgency, counts};
-use jurat_server::{
-    Config, Status,
-    internal::{Health, LastStop, Suspect},
-};
+use jurat_api::{Trouble, Urgency, counts, status_json::Status};
+use jurat_server::{Config, Health, LastStop, Suspect};
 use jurat_text::Command;
 
 use super::{Finding, Verdict};

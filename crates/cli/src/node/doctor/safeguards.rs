@@ -1,7 +1,7 @@
 //! The safeguards that a node lacks, beside those that it has reported itself.
 
-use jurat_api::internal::{Trouble, Urgency};
-use jurat_server::internal::{Position, Safeguards, Withheld};
+use jurat_api::{Trouble, Urgency};
+use jurat_server::{Position, Safeguards, Withheld};
 
 use super::Finding;
 use crate::{node::init::steps::Machine, shared::node_dir::NodeDir};

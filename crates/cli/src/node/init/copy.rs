@@ -1,10 +1,8 @@
 //! The copy of a new public log. `init` writes it, so that an empty place is an error from the node's first start on.
 
 use jurat_server::{
-    Config, NodeFiles,
-    internal::{
-        BETTER_STORES, BucketReader, BucketTrial, LaterSettings, NewCopy, WITHOUT_CONDITIONS, run_with,
-    },
+    BETTER_STORES, BucketReader, BucketTrial, Config, LaterSettings, NewCopy, NodeFiles, WITHOUT_CONDITIONS,
+    run_with,
 };
 use tokio::sync::watch;
 

@@ -6,12 +6,9 @@ use std::{
 };
 
 use jurat_attest::Signer;
+use jurat_council::MemberName;
 use jurat_crypto::{NetworkId, SecretKey};
-use jurat_member::MemberName;
-use jurat_server::{
-    Config, NodeFiles,
-    internal::{KnownAdmins, LaterSettings, run_with},
-};
+use jurat_server::{Config, KnownAdmins, LaterSettings, NodeFiles, run_with};
 use jurat_trust::{
     Act, EnrolmentRequest, FederationId, KeyGroup, KeySet, Name, Operation, OperationSignature, Registration,
     Settings, SignedOperation,

@@ -2,10 +2,10 @@
 
 use std::{net::SocketAddr, path::PathBuf};
 
-use jurat_client::internal::{Line, Proxy, is_private_url, keep_private, without_passwords};
-use jurat_client::key_file;
+use jurat_client::{Line, Proxy, is_private_url, key_file, without_passwords};
+use jurat_council::{CouncilHistory, MemberName};
 use jurat_crypto::{KeyName, KeyUse, SecretKey, Seed};
-use jurat_member::{CouncilHistory, MemberName};
+use jurat_link::keep_private;
 use jurat_server::follower_witness;
 use jurat_store::MirroredLog;
 use jurat_text::Command;

@@ -8,11 +8,8 @@ use std::{
 };
 
 use clap::Args;
-use jurat_server::{
-    NodeFiles,
-    internal::{layout, place_of_backups},
-};
-use jurat_trust::{FederationId, internal::WriterMode};
+use jurat_server::{NodeFiles, layout, place_of_backups};
+use jurat_trust::{FederationId, WriterMode};
 use serde::Serialize;
 
 use super::{Arguments, Made, copy, enrolment, keys, mail, site::Site, steps, undo::Undo};

@@ -4,7 +4,7 @@
 use std::path::{Path, PathBuf};
 
 use jurat_client::key_file;
-use jurat_server::internal::{
+use jurat_server::{
     Service, backup_command, is_same_disk,
     layout::{self, Setting},
     place_of_backups,

@@ -18,7 +18,7 @@ use std::{
     time::Duration,
 };
 
-use jurat_server::{LogConfig, LogFormat, internal::DROPPED_LOG_LINES};
+use jurat_server::{DROPPED_LOG_LINES, LogConfig, LogFormat};
 use tracing_appender::non_blocking::{NonBlocking, NonBlockingBuilder};
 use tracing_subscriber::{
     Layer as _,

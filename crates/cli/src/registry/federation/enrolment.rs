@@ -9,7 +9,7 @@ use std::{
 use clap::Args;
 use jurat_client::registry_json::{FederationShown, Query};
 use jurat_crypto::{NetworkId, VerifyingKey};
-use jurat_log::internal::fingerprint;
+use jurat_log::fingerprint;
 use jurat_text::Command;
 use jurat_trust::{Act, EnrolmentRequest, FederationId, MAX_KEYS, OrderedTime, RulesVersion};
 use serde::Serialize;

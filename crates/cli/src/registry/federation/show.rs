@@ -1,7 +1,7 @@
 //! `jurat federation show`
 
 use clap::Args;
-use jurat_api::internal::counts;
+use jurat_api::counts;
 use jurat_client::registry_json::{AsOf, FederationShown, KeyShown, Query};
 use jurat_trust::FederationId;
 use serde::Serialize;

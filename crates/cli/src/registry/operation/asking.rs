@@ -14,8 +14,8 @@ use jurat_client::{
     Refusal,
     registry_json::{Query, Summary},
 };
+use jurat_council::CouncilHistory;
 use jurat_crypto::{Digest, VerifyingKey};
-use jurat_member::CouncilHistory;
 use jurat_text::Command;
 use jurat_trust::{
     Act, EnrolmentRequest, FederationId, Operation, ProposalId, RegistryRules, RevocationTerms, RulesVersion,

@@ -7,9 +7,9 @@ use std::{
     time::{Duration, Instant},
 };
 
-use jurat_api::internal::Trouble;
+use jurat_api::Trouble;
 use jurat_crypto::NetworkId;
-use jurat_server::internal::{Enrolment, PreparedKey};
+use jurat_server::{Enrolment, PreparedKey};
 use jurat_text::Command;
 use jurat_trust::{Act, Operation};
 

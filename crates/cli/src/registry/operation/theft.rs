@@ -4,14 +4,14 @@
 
 use std::{collections::BTreeSet, path::PathBuf};
 
-use jurat_api::internal::counts;
+use jurat_api::counts;
 use jurat_client::{
-    internal::without_passwords,
     registry_json::{FederationShown, KeyShown, Query, TeamShown},
     time::{parse_rfc3339, rfc3339},
+    without_passwords,
 };
 use jurat_crypto::{KeyCache, VerifyingKey};
-use jurat_log::{BatchStamp, Checkpoint, Entry, TILE_WIDTH, internal::Cause};
+use jurat_log::{BatchStamp, Cause, Checkpoint, Entry, TILE_WIDTH};
 use jurat_text::Command;
 use jurat_trust::{Act, FederationId, KeyRole, RevocationTerms, SignedOperation};
 use serde::Serialize;

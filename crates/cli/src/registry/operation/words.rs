@@ -5,7 +5,7 @@ use jurat_crypto::{Digest, VerifyingKey};
 use jurat_pbft::Evidence;
 use jurat_trust::{
     Act, Action, ActionType, Admission, BULLETIN_PRICE, Draft, FederationId, KeyBytes, KeySet, Operation,
-    OrderedTime, RevocationTerms, RulesVersion, Settings, TeamId, WitnessRule, internal::WriterSetting,
+    OrderedTime, RevocationTerms, RulesVersion, Settings, TeamId, WitnessRule, WriterSetting,
 };
 
 use crate::registry::payload::document_in;
@@ -49,10 +49,10 @@ pub(crate) fn resolution_in_words(action: &ActionType, payload: &[u8]) -> Option
             if admitted { "admits" } else { "ends the admission of" }
         ));
     }
-    if action.as_str() == jurat_trust::internal::ERASE {
+    if action.as_str() == jurat_trust::ERASE {
         return crate::shared::log_source::redactions::erasure_in_words(payload);
     }
-    if action.as_str() == jurat_trust::internal::RECLAIM_VOTES {
+    if action.as_str() == jurat_trust::RECLAIM_VOTES {
         return Some(
             "the registry uses version 4 of its rules, if the approvers are a quorum of the members".into(),
         );

@@ -1,8 +1,8 @@
 //! The way to newer rules. Those before the fifth treat the adoption as a deal between the federations that it names, so
 //! these need teams, and must do without a witness if the remaining operators are absent.
 
+use jurat_api::status_json::MemberStatus;
 use jurat_client::registry_json::{FederationShown, Query, Summary};
-use jurat_server::MemberStatus;
 use jurat_text::Command;
 use jurat_trust::{FederationId, KeyRole, RegistryRules, RulesVersion, Status};
 

@@ -2,7 +2,7 @@
 
 use clap::Args;
 use data_encoding::BASE64;
-use jurat_api::internal::{WithBars, counts};
+use jurat_api::{WithBars, counts};
 use jurat_client::registry_json::{
     AsOf, EligibleWitnesses, ProposalShown, Query, RequirementsWithVote, RiskAnswer, VoteShown, WitnessScore,
 };

@@ -5,14 +5,13 @@ use std::path::PathBuf;
 use clap::Args;
 use jurat_bulletin::{Effort, WorkRules};
 use jurat_client::registry_json::{Query, Summary};
+use jurat_council::{CouncilChange, WorkJson};
 use jurat_crypto::VerifyingKey;
-use jurat_member::{CouncilChange, WorkJson};
 use jurat_text::Command;
 use jurat_trust::{
     Act, Action, ActionType, Admission, BULLETIN_PRICE, Description, Draft, FederationId, KeySet,
-    MAX_PAYLOAD_BYTES, NewMember, OrderedTime, Parameter, PolicyChange, ProposalId, Recovery, RulesVersion,
-    Stance, TeamId, TextError, WitnessRule,
-    internal::{Motion, RECLAIM_VOTES, WriterMode, WriterSetting},
+    MAX_PAYLOAD_BYTES, Motion, NewMember, OrderedTime, Parameter, PolicyChange, ProposalId, RECLAIM_VOTES,
+    Recovery, RulesVersion, Stance, TeamId, TextError, WitnessRule, WriterMode, WriterSetting,
 };
 
 use super::{
@@ -373,7 +372,7 @@ pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
         arguments.ask.require_fourth_rules(context, "an erasure")?;
         let tombstones =
             crate::shared::log_source::redactions::tombstones_at(node, &arguments.what.erase, output)?;
-        (ActionType::new(jurat_trust::internal::ERASE).map_err(Failure::unreachable)?, tombstones)
+        (ActionType::new(jurat_trust::ERASE).map_err(Failure::unreachable)?, tombstones)
     } else {
         arguments.what.read()?
     };

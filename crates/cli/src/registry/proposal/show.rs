@@ -2,7 +2,7 @@
 
 use clap::Args;
 use data_encoding::BASE64;
-use jurat_api::internal::counts;
+use jurat_api::counts;
 use jurat_client::registry_json::{AsOf, ProposalShown, Query};
 use jurat_crypto::Digest;
 use jurat_trust::{Action, FederationId, Outcome, ProposalStatus, TeamId};

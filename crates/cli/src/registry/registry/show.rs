@@ -1,7 +1,7 @@
 //! `jurat registry show`
 
 use clap::Args;
-use jurat_api::internal::counts;
+use jurat_api::counts;
 use jurat_client::registry_json::{AsOf, Query, Summary};
 use jurat_trust::FederationId;
 

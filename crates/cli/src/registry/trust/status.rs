@@ -1,7 +1,7 @@
 //! `jurat trust status`
 
 use clap::Args;
-use jurat_api::internal::counts;
+use jurat_api::counts;
 use jurat_client::{
     registry_json::{AsOf, BootstrapShown, Query},
     time::parse_rfc3339,

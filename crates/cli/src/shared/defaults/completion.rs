@@ -3,7 +3,7 @@
 use std::{ffi::OsString, mem::take, path::Path};
 
 use clap::Arg;
-use jurat_client::internal::{Servers, is_url};
+use jurat_client::{Servers, is_url};
 
 use super::{Defaults, Invocation, Naming, Typed};
 use crate::shared::{history::read_history, network::join_nodes, node_dir::NodeDir, output::Output};

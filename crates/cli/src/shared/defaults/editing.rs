@@ -2,7 +2,7 @@
 
 use std::{fmt, path::Path};
 
-use jurat_client::internal::without_passwords;
+use jurat_client::without_passwords;
 use toml_edit::{Array, ArrayOfTables, DocumentMut, Item, Table, Value};
 
 use super::{

@@ -2,7 +2,7 @@
 
 use std::{ffi::OsStr, path::PathBuf};
 
-use jurat_client::internal::Servers;
+use jurat_client::Servers;
 
 use crate::shared::needs::{Access, Needs};
 

@@ -2,8 +2,8 @@
 
 use std::path::{Path, PathBuf};
 
-use jurat_client::internal::{Proxy, Servers};
-use jurat_member::CouncilHistory;
+use jurat_client::{Proxy, Servers};
+use jurat_council::CouncilHistory;
 use jurat_text::Command;
 use jurat_trust::FederationId;
 use jurat_verify::Anchor;

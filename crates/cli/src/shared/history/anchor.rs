@@ -3,8 +3,8 @@
 
 use std::path::Path;
 
+use jurat_council::CouncilHistory;
 use jurat_crypto::Digest;
-use jurat_member::CouncilHistory;
 use jurat_text::Command;
 use jurat_verify::internal::first_conflict;
 

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use data_encoding::HEXLOWER;
 use jurat_crypto::VerifyingKey;
-use jurat_log::internal::fingerprint;
+use jurat_log::fingerprint;
 
 use crate::{
     names::printable,

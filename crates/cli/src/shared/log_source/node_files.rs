@@ -2,11 +2,8 @@
 
 use std::path::{Path, PathBuf};
 
-use jurat_log::{
-    TileCoord, TileKind,
-    internal::{Cause, Redaction, Tombstone, rewrite_bundle},
-};
-use jurat_server::{Config, internal::Withheld};
+use jurat_log::{Cause, Redaction, TileCoord, TileKind, Tombstone, rewrite_bundle};
+use jurat_server::{Config, Withheld};
 use jurat_verify::{Location, Source};
 
 use super::directory;

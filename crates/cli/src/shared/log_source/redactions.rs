@@ -2,10 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use jurat_log::{
-    LeafIndex, TILE_WIDTH,
-    internal::{MAX_TOMBSTONES, Tombstone, is_erasable},
-};
+use jurat_log::{LeafIndex, MAX_TOMBSTONES, TILE_WIDTH, Tombstone, is_erasable};
 pub(crate) use jurat_verify::internal::withheld_warning;
 
 use super::{LogArguments, OpenedLog};

@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, fmt, path::Path};
 
 use jurat_server::{
     Config,
-    internal::layout::{self, Transfer},
+    layout::{self, Transfer},
 };
 use toml_edit::{DocumentMut, Item, Key, TableLike, Value};
 

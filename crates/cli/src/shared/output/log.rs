@@ -2,7 +2,7 @@
 
 use std::{fmt, path::PathBuf};
 
-use jurat_server::internal::completed;
+use jurat_server::completed;
 use jurat_text::printable;
 use tracing::field::{Field, Visit};
 use tracing_subscriber::{

@@ -2,8 +2,8 @@
 
 use std::path::Path;
 
-use jurat_api::internal::counts;
-use jurat_server::internal::{Health, ReaderAnswer, ReaderRequest};
+use jurat_api::counts;
+use jurat_server::{Health, ReaderAnswer, ReaderRequest};
 use jurat_text::Message;
 
 use super::{Unserved, ask_reader, other_answer};

@@ -6,7 +6,7 @@ use std::{
 };
 
 use clap::Args;
-use jurat_member::CouncilHistory;
+use jurat_council::CouncilHistory;
 use jurat_verify::{
     Anchor,
     internal::{Lookup, Replayed},

@@ -1,8 +1,8 @@
 //! The work that a council has to do on its registry, as a node's summary shows it.
 
-use jurat_api::internal::Trouble;
+use jurat_api::Trouble;
 use jurat_client::registry_json::Query;
-use jurat_server::internal::{Upkeep, problems_of_registry};
+use jurat_server::{Upkeep, problems_of_registry};
 
 use crate::shared::client::Client;
 

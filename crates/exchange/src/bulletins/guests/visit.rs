@@ -14,10 +14,7 @@ use super::{
     backlog::Backlog,
     feed::{Feed, MAX_NAMES, Parcel, Peer},
 };
-use crate::{
-    BulletinMessage, MAX_GATES,
-    internal::{Extension, ExtensionKind},
-};
+use crate::{BulletinMessage, Extension, ExtensionKind, MAX_GATES};
 
 /// Maximum number of parcels in a visit or a reply.
 const MAX_PARCELS: usize = 64;

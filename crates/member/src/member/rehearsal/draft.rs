@@ -4,13 +4,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use jurat_crypto::Digest;
 use jurat_log::{
-    Frontier, LeafIndex, SearchTerm, SubjectRoot, TreeSize, UnixMillis,
-    internal::{Erasure, StandingEntry, item_hash},
+    Erasure, Frontier, LeafIndex, SearchTerm, StandingEntry, SubjectRoot, TreeSize, UnixMillis, item_hash,
     leaf_hash,
 };
-use jurat_trust::{KeyBytes, internal::Notice};
+use jurat_trust::{KeyBytes, Notice};
 
-use crate::{Appended, CheckedEntry, EntryBytes, Ledger, LedgerError, ledger::digest_of_tombstone};
+use crate::{Appended, CheckedEntry, Ledger, ledger::digest_of_tombstone};
+use jurat_codec::EntryBytes;
+use jurat_exchange::LedgerError;
 
 /// The parts of further entries that execution reads.
 #[derive(Debug)]

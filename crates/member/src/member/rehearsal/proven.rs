@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use jurat_crypto::Digest;
-use jurat_log::internal::Redaction;
+use jurat_log::Redaction;
 use jurat_pbft::{Checkpoint, ReplicaId};
 use serde::{Deserialize, Serialize};
 

@@ -3,13 +3,15 @@
 use std::collections::BTreeMap;
 
 use jurat_crypto::Digest;
-use jurat_log::{BatchStamp, UnixMillis, internal::Redaction};
+use jurat_log::{BatchStamp, Redaction, UnixMillis};
 use jurat_pbft::{Batch, CommitProof, RequestDigest, Sequence, StateDigest};
 use jurat_trust::Registry;
 use serde::{Deserialize, Serialize};
 
 use super::draft::{Draft, Overlay};
-use crate::{CheckedEntry, Core, DecidedBatch, EntryBytes, Keys, Ledger, state_digest};
+use crate::{CheckedEntry, Core, DecidedBatch, Keys, Ledger};
+use jurat_codec::EntryBytes;
+use jurat_council::state_digest;
 
 /// Approximate memory for a batch without its signatures and entries, in bytes.
 const BATCH_MEMORY: usize = 384;

@@ -3,10 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use jurat_pbft::{
-    ReplicaId,
-    internal::{Consent, Roster},
-};
+use jurat_pbft::{Consent, ReplicaId, Roster};
 use stateright::{Model, Property};
 
 /// At most q - s lost members vote, so no quorum lacks a survivor.

@@ -1,9 +1,9 @@
 //! The price of a source's file, and its payment.
 
-use jurat_api::internal::UploadTermsJson;
+use jurat_api::UploadTermsJson;
 use jurat_bulletin::{Effort, UnixSeconds};
 use jurat_crypto::VerifyingKey;
-use jurat_exchange::internal::{FileId, Payment};
+use jurat_exchange::{FileId, Payment};
 
 use super::{FileError, offset, write_chunks};
 use crate::bulletins::{Bulletins, seconds};

@@ -6,12 +6,9 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use data_encoding::BASE64;
-use jurat_api::internal::SubjectAnswer;
+use jurat_api::SubjectAnswer;
 use jurat_crypto::Digest;
-use jurat_http::{
-    Problem,
-    internal::{Lane, Reads},
-};
+use jurat_http::{Lane, Problem, Reads};
 use jurat_log::{LeafIndex, SearchTerm, TreeSize};
 use jurat_store::{LogError, LogReader};
 use serde::{Deserialize, Serialize};

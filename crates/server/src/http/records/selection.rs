@@ -5,10 +5,7 @@ use std::{collections::BTreeMap, ops::Range};
 use jurat_client::time::parse_rfc3339;
 use jurat_crypto::Digest;
 use jurat_http::Problem;
-use jurat_log::{
-    LeafIndex, SearchTerm, UnixMillis,
-    internal::{Redaction, WITHDRAWAL_TYPE, key_and_payload},
-};
+use jurat_log::{LeafIndex, Redaction, SearchTerm, UnixMillis, WITHDRAWAL_TYPE, key_and_payload};
 use jurat_store::{LogError, LogReader};
 use jurat_trust::{FederationId, KeyBytes};
 use serde::Deserialize;

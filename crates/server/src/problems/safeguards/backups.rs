@@ -6,10 +6,8 @@
 use std::path::{Path, PathBuf};
 
 use jurat_api::{
-    internal::{
-        Trouble,
-        Urgency::{self, Note, Warning},
-    },
+    Trouble,
+    Urgency::{self, Note, Warning},
     time::rfc3339_seconds,
 };
 use jurat_engine::unix_millis;

@@ -1,16 +1,14 @@
 //! The safeguards that are in the registry: a writer, a spare admin key, and a solo log's limit on strangers.
 
 use jurat_api::{
-    internal::{
-        Trouble,
-        Urgency::{Note, Warning},
-    },
+    Trouble,
+    Urgency::{Note, Warning},
     registry_json::FederationShown,
 };
+use jurat_council::{CouncilHistory, Seat};
 use jurat_crypto::VerifyingKey;
-use jurat_member::{CouncilHistory, Seat};
 use jurat_text::Command;
-use jurat_trust::{KeyBytes, KeyStanding, Registry, SequenceDomain, Status, internal::WriterMode};
+use jurat_trust::{KeyBytes, KeyStanding, Registry, SequenceDomain, Status, WriterMode};
 
 use super::{Position, SOLO_LOG, Safeguards};
 use crate::problems::of_registry::keygen;

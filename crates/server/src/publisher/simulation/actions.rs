@@ -3,10 +3,7 @@
 use std::time::Duration;
 
 use jurat_crypto::Digest;
-use jurat_log::{
-    LeafIndex, TileCoord,
-    internal::{Erasure, Tombstone},
-};
+use jurat_log::{Erasure, LeafIndex, TileCoord, Tombstone};
 use rand::{RngExt as _, SeedableRng as _, rngs::StdRng, seq::IteratorRandom as _};
 
 use super::{

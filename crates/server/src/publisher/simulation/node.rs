@@ -7,16 +7,13 @@ use std::{
     time::Duration,
 };
 
-use jurat_client::{internal::Servers, outgoing::Outgoing};
+use jurat_client::{Servers, outgoing::Outgoing};
+use jurat_council::{CouncilHistory, Genesis, Member, MemberName, RulesVersion};
 use jurat_crypto::{KeyUse, Seed};
-use jurat_engine::{
-    Cosigners,
-    internal::{Replication, ReplicationMode},
-};
+use jurat_engine::{Cosigners, Replication, ReplicationMode};
 use jurat_log::{
     BatchStamp, Checkpoint, Cosignature, Note, Origin, TreeSize, UnixMillis, UnixSeconds, leaf_hash,
 };
-use jurat_member::{CouncilHistory, Genesis, Member, MemberName, RulesVersion};
 use jurat_pbft::{
     BatchTime, CommitProof, Phase, ReplicaId, RequestDigest, Sequence, Statement as _, View, Vote,
 };

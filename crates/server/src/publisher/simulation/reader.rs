@@ -4,12 +4,11 @@
 
 use std::convert::Infallible;
 
+use jurat_council::CouncilHistory;
 use jurat_crypto::Digest;
 use jurat_log::{
-    Checkpoint, Fetch, LogReader, Note, TILE_WIDTH, TileCoord, TileKind,
-    internal::{item_hash, redacted_path},
+    Checkpoint, Fetch, LogReader, Note, TILE_WIDTH, TileCoord, TileKind, item_hash, redacted_path,
 };
-use jurat_member::CouncilHistory;
 
 use super::{store::Files, tile_at};
 use crate::{

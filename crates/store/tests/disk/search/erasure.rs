@@ -3,11 +3,7 @@
 use std::path::Path;
 
 use jurat_crypto::Digest;
-use jurat_log::{
-    SearchTerm, UnixMillis,
-    internal::{Erasure, Tombstone},
-    leaf_hash, refused_form, submitted_form,
-};
+use jurat_log::{Erasure, SearchTerm, Tombstone, UnixMillis, leaf_hash, refused_form, submitted_form};
 use jurat_store::{Batch, Fault, LogEntry, LogStore, MemFs, Vfs as _, fsck, scrub};
 use proptest::{collection::vec, prelude::*};
 

@@ -7,9 +7,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use jurat_crypto::{Digest, Vkey};
 use jurat_log::{
-    Attestation, Entry, Statement, Subject,
-    internal::{Redaction, Tombstone, WITHDRAWAL_TYPE, withdrawal_subject},
-    validate_attestation,
+    Attestation, Entry, Redaction, Statement, Subject, Tombstone, WITHDRAWAL_TYPE, validate_attestation,
+    withdrawal_subject,
 };
 use jurat_trust::{KeyBytes, KeyRole};
 use jurat_verify::internal::{Replayed, each_entry};

@@ -2,12 +2,9 @@
 
 use std::path::Path;
 
-use jurat_api::{internal::counts, time::rfc3339};
-use jurat_server::{
-    Config,
-    internal::{Restoration, Restored, SoloNode, UsedCopy},
-    unix_millis,
-};
+use jurat_api::{counts, time::rfc3339};
+use jurat_engine::unix_millis;
+use jurat_server::{Config, Restoration, Restored, SoloNode, UsedCopy};
 use jurat_trust::MILLIS_PER_DAY;
 
 use crate::{

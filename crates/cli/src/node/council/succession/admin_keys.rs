@@ -1,11 +1,11 @@
 //! The two operations that move a federation to a successor: the new link key becomes an admin key, and the old one is
 //! retired.
 
-use jurat_api::internal::Trouble;
+use jurat_api::Trouble;
 use jurat_attest::Signer;
 use jurat_client::registry_json::{FederationShown, Query, Sequences, Summary};
 use jurat_crypto::{KeyUse, SecretKey, SignatureType, VerifyingKey};
-use jurat_server::internal::Succession;
+use jurat_server::Succession;
 use jurat_text::Command;
 use jurat_trust::{
     Act, FederationId, KeyBytes, KeyGroup, Operation, OperationSignature, OrderedTime, RegistryRules,

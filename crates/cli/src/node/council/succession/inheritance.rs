@@ -2,13 +2,10 @@
 
 use std::{collections::BTreeMap, path::Path, sync::Arc};
 
+use jurat_council::{CouncilHistory, Member, Seat};
 use jurat_crypto::{KeyUse, Vkey};
 use jurat_log::{Checkpoint, Cosignature, Note};
-use jurat_member::{CouncilHistory, Member, Seat};
-use jurat_server::{
-    Config,
-    internal::{Restored, is_unused, layout},
-};
+use jurat_server::{Config, Restored, is_unused, layout};
 use jurat_store::{StdFs, WitnessDir};
 
 use super::{Successor, proxy};

@@ -1,6 +1,6 @@
 //! The effects of a key change on mail, which belongs to the key and moves to no successor.
 
-use jurat_member::{CouncilHistory, Newcomer};
+use jurat_council::{CouncilHistory, Newcomer};
 use jurat_text::Command;
 
 use crate::shared::{keys::key_names::hex, output::Output};

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use jurat_server::internal::{Restored, layout};
+use jurat_server::{Restored, layout};
 
 use crate::{
     Failure, names,

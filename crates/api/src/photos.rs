@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use jurat_crypto::Digest;
-use jurat_log::internal::key_and_payload;
+use jurat_log::key_and_payload;
 use jurat_trust::{FederationId, KeyBytes};
 use serde::{Deserialize, Serialize, de::IgnoredAny};
 use serde_json::Value;

@@ -1,9 +1,6 @@
 //! Entries that a node does not serve.
 
-use jurat_log::{
-    LeafIndex,
-    internal::{Cause, Redaction},
-};
+use jurat_log::{Cause, LeafIndex, Redaction};
 use serde::{Deserialize, Serialize};
 
 use crate::log_json::Found;

@@ -1,6 +1,6 @@
 //! The parts of the registry's summary that only a running member knows.
 
-use jurat_trust::{Voucher, internal::WriterPolicy};
+use jurat_trust::{Voucher, WriterPolicy};
 use serde::{Deserialize, Serialize};
 
 use crate::registry_json::Summary;
