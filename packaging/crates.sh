@@ -11,7 +11,7 @@ target=$1
 out=$target/crates
 cd "$(dirname "$0")/.."
 rm -rf "$out"
-cargo package --workspace --exclude jurat-features --exclude jurat-tests --exclude jurat-sim --exclude xtask --allow-dirty --no-verify --target-dir "$out"
+cargo package --workspace --exclude jurat-features --exclude jurat-pins --exclude jurat-tests --exclude jurat-sim --exclude xtask --allow-dirty --no-verify --target-dir "$out"
 
 # Each choice of macros would build their parser with other features, and then everything again that uses a macro.
 mkdir -p "$out/macros/src"

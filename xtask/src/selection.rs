@@ -11,7 +11,8 @@ pub(crate) const SAME_FEATURES: &str = "--package jurat-features";
 const OTHER_FOLDERS: [&str; 3] = ["tests/sim", "tests", "xtask"];
 
 /// Files that every package is built with.
-const SETTINGS: [&str; 5] = ["Cargo.toml", "clippy.toml", "rustfmt.toml", ".cargo/", "tests/features/"];
+const SETTINGS: [&str; 6] =
+    ["Cargo.toml", "clippy.toml", "rustfmt.toml", ".cargo/", "tests/features/", "tests/pins/"];
 
 /// A package of the workspace.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]

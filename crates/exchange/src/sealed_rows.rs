@@ -32,6 +32,11 @@ pub(crate) struct PlainRow<R> {
 }
 
 impl<R> PlainRow<R> {
+    #[cfg(test)]
+    pub(crate) fn into_bytes(self) -> Vec<u8> {
+        self.value.unwrap().to_vec()
+    }
+
     pub(crate) const fn removed(name: R) -> Self {
         Self { name, value: None }
     }

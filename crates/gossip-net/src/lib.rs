@@ -6,6 +6,8 @@ mod address;
 mod handle;
 mod host;
 mod link;
+#[cfg(test)]
+mod pins;
 mod records;
 mod runner;
 

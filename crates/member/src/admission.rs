@@ -207,3 +207,18 @@ impl Terms {
         }
     }
 }
+
+#[cfg(test)]
+mod pins {
+    use jurat_pins::check_with;
+
+    use super::*;
+
+    #[test]
+    fn usage() {
+        let usage =
+            Usage { as_of: OrderedTime(1), bytes: [(Payer::Federation(2), 3)].into(), records: [].into() };
+        let with_records = Usage { records: [(Payer::Admins(4), 5)].into(), ..usage.clone() };
+        check_with("usage", &[usage, with_records], Usage::encode, |bytes| Usage::decode(bytes).ok());
+    }
+}

@@ -19,6 +19,8 @@ mod member;
 mod member_address;
 mod neighbours;
 mod pace;
+#[cfg(test)]
+mod pins;
 mod pool;
 mod protocol;
 mod record;

@@ -643,3 +643,34 @@ mod tests {
         assert!(matches!(State::decode(&second.state, Some(&damaged[..31])), Err(StateError::Short(_))));
     }
 }
+
+#[cfg(test)]
+mod pins {
+    use jurat_pins::{check, check_with, digest, pinned};
+
+    use super::*;
+    use crate::pins::{batch, proof};
+
+    #[test]
+    fn position() {
+        let position = Position {
+            sequence: 6,
+            time: 7,
+            council: vec![8],
+            ending: Some(codec::decode(&pinned("ending")[0]).unwrap()),
+            stamp: Some(Stamp { epoch: 9, sequence: 10, time: 11, registry: digest(12) }),
+            signed: Some((13, digest(14), 15)),
+            usage: None,
+        };
+        check("position", &[position]);
+    }
+
+    #[test]
+    fn executed_batch() {
+        let encode = |(batch, proof): &(Batch, CommitProof)| {
+            Executed { batch: batch.clone(), proof: proof.clone(), entries: NewEntries::Copies(Vec::new()) }
+                .to_record()
+        };
+        check_with("executed batch", &[(batch(), proof())], encode, |bytes| Executed::of_record(bytes).ok());
+    }
+}

@@ -89,3 +89,17 @@ mod tests {
         assert_eq!(exchange(1), Some(0));
     }
 }
+
+#[cfg(test)]
+mod pins {
+    use super::*;
+    use crate::pins::check_extension;
+
+    #[test]
+    fn echo() {
+        check_extension(
+            "echo frame",
+            &[Echo { sent: 1, returned: None }, Echo { sent: 2, returned: Some(3) }],
+        );
+    }
+}

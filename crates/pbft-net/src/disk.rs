@@ -39,6 +39,7 @@ pub(crate) struct DirectoryId(pub(crate) [u8; 16]);
 
 /// A record of the journal. New variants go at the end.
 #[derive(Serialize, Deserialize)]
+#[cfg_attr(test, derive(Debug))]
 pub(crate) enum Entry {
     /// The first record of every journal.
     Header {

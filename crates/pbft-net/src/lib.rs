@@ -19,6 +19,8 @@ mod nesting;
 mod network;
 mod node;
 mod output_tree;
+#[cfg(test)]
+mod pins;
 mod pool;
 mod promises;
 mod proof;

@@ -9,6 +9,8 @@ use super::{
 const LAYERS: &[&[&str]] = &[
     &["codec", "lanes", "pages", "photo", "text"],
     &["crypto"],
+    // Only tests use it.
+    &["pins"],
     &["log", "trust", "bulletin", "gates", "pbft"],
     &["api", "council", "gossip", "link", "store"],
     &["exchange", "gossip-net", "pbft-net"],
@@ -33,7 +35,7 @@ const SANS_IO: &[&str] = &[
 ];
 
 /// Members of the workspace in addition to `crates/*`.
-const OTHER_MEMBERS: &[&str] = &["tests", "tests/features", "tests/sim", "xtask"];
+const OTHER_MEMBERS: &[&str] = &["tests", "tests/features", "tests/pins", "tests/sim", "xtask"];
 
 /// Versions are in the workspace's table, so that two crates can't require different ones.
 pub(super) fn versions_in_one_place(repository: &Repository) -> Vec<Finding> {

@@ -408,3 +408,53 @@ fn offered(origin: Origin, account: Account, offer: &Offer, now: u32) -> FileRec
         repeated: None,
     }
 }
+
+#[cfg(test)]
+mod pins {
+    use jurat_pins::{bytes, check, check_enum, check_with, digest};
+
+    use super::*;
+    use crate::files::FileMessage;
+
+    const ID: FileId = FileId { signer: [1; 32], chunks: 2 };
+
+    #[test]
+    fn records() {
+        check_enum(
+            "file account",
+            &[Account::Node([1; 32]), Account::Guests([2; 32]), Account::Copies([3; 32]), Account::Sources],
+        );
+        check_enum(
+            "file origin",
+            &[
+                Origin::Staged,
+                Origin::Sent,
+                Origin::Guest { key: [1; 32], federation: [2; 32] },
+                Origin::Fetched,
+                Origin::Upload { paid: 2, for_guest: true },
+            ],
+        );
+        let (letter, repeated) = (Some(digest(4)), Some(5));
+        let record =
+            FileRecord { origin: Origin::Sent, account: Account::Sources, until: 3, letter, repeated };
+        check("file record", &[(ID, record)]);
+    }
+
+    #[test]
+    fn messages() {
+        let offer = || Offer { id: ID, until: 3, letter: Some(digest(4)), for_guest: true };
+        check("file offer", &[offer()]);
+        let messages = [
+            FileMessage::Offers(vec![offer()]),
+            FileMessage::Want(ID, 3, 4),
+            FileMessage::Chunk(ID, 3, bytes("chunk")),
+            FileMessage::Lack(ID),
+            FileMessage::Copies(vec![offer()]),
+        ];
+        check_enum("file message", &messages);
+        let encode = |message: &FileMessage| jurat_codec::encode(&message.wrapped());
+        check_with("file frame", &messages, encode, |bytes| {
+            FileMessage::of(&jurat_codec::decode(bytes).ok()?)
+        });
+    }
+}

@@ -165,3 +165,17 @@ mod tests {
         }
     }
 }
+
+#[cfg(test)]
+mod pins {
+    use jurat_pins::{check_with, digest};
+
+    use super::*;
+
+    #[test]
+    fn answered_row() {
+        let answered = Answered { count: 1, until: 2, notices_left: 3, copies: vec![vec![4]] };
+        let encode = |answered: &Answered| answered.row(digest(5)).into_bytes();
+        check_with("answered row", &[answered], encode, Answered::decode);
+    }
+}

@@ -130,6 +130,7 @@ pub(super) struct HeldGate {
 
 /// The first part of a gate's row, before the state of the gate itself. A [`Removal`] follows it if there is one.
 #[derive(Serialize, Deserialize)]
+#[cfg_attr(test, derive(Debug))]
 struct Header {
     name: String,
     cursor: u64,
@@ -140,6 +141,7 @@ struct Header {
 }
 
 #[derive(Serialize, Deserialize)]
+#[cfg_attr(test, derive(Debug))]
 struct StoredNote {
     gate: [u8; 32],
     number: u64,
@@ -150,6 +152,7 @@ struct StoredNote {
 }
 
 #[derive(Serialize, Deserialize)]
+#[cfg_attr(test, derive(Debug))]
 enum StoredSaid {
     Post(Vec<u8>),
     Change {
@@ -506,4 +509,81 @@ pub(super) fn decode_note(bytes: &[u8]) -> Option<(GateId, u64, GateNote)> {
     };
     let note = GateNote { id, time: stored.time, written, epoch: stored.epoch, by: key(&stored.by)?, said };
     Some((GateId(Digest::from_bytes(stored.gate)), stored.number, note))
+}
+
+#[cfg(test)]
+mod pins {
+    use jurat_pins::{check, check_enum, check_with, digest, key, pinned};
+
+    use super::*;
+
+    fn sample<T: serde::de::DeserializeOwned>(name: &str) -> T {
+        codec::decode(&pinned(name)[0]).unwrap()
+    }
+
+    /// Returns a gate that this node has left, and which therefore has no MLS state.
+    fn gate(removal: Option<Removal>) -> HeldGate {
+        let header = &pinned("gate header")[0];
+        let length = u32::try_from(header.len()).unwrap().to_be_bytes();
+        HeldGate { removal, ..HeldGate::decode(&[&length[..], header].concat()).unwrap() }
+    }
+
+    #[test]
+    fn gate_row() {
+        let unsent = vec![Unsent { to: vec![[5; 32]], invitation: vec![6] }];
+        let header = Header {
+            name: "desk".into(),
+            cursor: 2,
+            last_note: 3,
+            won: [[4; 32]].into(),
+            unsent,
+            is_removed: true,
+        };
+        check("gate header", &[header]);
+        check_with(
+            "gate row",
+            &[gate(None), gate(Some(sample("gate removal")))],
+            HeldGate::encode,
+            HeldGate::decode,
+        );
+    }
+
+    #[test]
+    fn read_row() {
+        let held = HeldGate {
+            read: [(1, 2)].into(),
+            aside: [3].into(),
+            numbering: sample("gate numbering"),
+            outage: sample("gate outage"),
+            readers: sample("gate readers"),
+            ..gate(None)
+        };
+        let encode = |held: &HeldGate| held.read_row(&GateId(digest(4))).into_bytes();
+        check_with("gate read row", &[held], encode, |bytes| {
+            let mut held = gate(None);
+            held.restore_read(bytes, 0).then_some(held)
+        });
+    }
+
+    #[test]
+    fn note_rows() {
+        let content = || b"post".to_vec();
+        let said = || {
+            [
+                StoredSaid::Post(content()),
+                StoredSaid::Change { added: vec![*key(6).as_bytes()], removed: vec![*key(7).as_bytes()] },
+                StoredSaid::Joined,
+                StoredSaid::Named { id: [6; 32], content: content() },
+                StoredSaid::Dated { id: [6; 32], second: 7, count: 8, content: content() },
+            ]
+        };
+        check_enum("gate note content", &said());
+        let note =
+            |said| StoredNote { gate: [1; 32], number: 2, time: 3, epoch: 4, by: *key(5).as_bytes(), said };
+        check("gate note row", &said().map(note));
+        for row in pinned("gate note row") {
+            let (gate, number, note) = decode_note(&row).unwrap();
+            assert_eq!(encode(&gate, number, &note), row);
+        }
+    }
 }

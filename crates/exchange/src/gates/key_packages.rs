@@ -134,3 +134,19 @@ impl GateExchange {
         refusal
     }
 }
+
+#[cfg(test)]
+mod pins {
+    use jurat_pins::{digest, key, pinned};
+
+    use super::*;
+
+    /// Key packages are random, so the row is decoded first.
+    #[test]
+    fn member_packages() {
+        let row = &pinned("member packages row")[0];
+        let packages = MemberPackages::decode(row, key(1).as_bytes(), NetworkId(digest(2))).unwrap();
+        assert_eq!(packages.0.iter().map(|known| known.is_used).collect::<Vec<_>>(), [true, false]);
+        assert_eq!(packages.encode(), *row);
+    }
+}

@@ -93,3 +93,19 @@ impl Numbering {
         self.gaps.iter().find(|gap| gap.before == *post).map_or(0, |gap| gap.missing)
     }
 }
+
+#[cfg(test)]
+mod pins {
+    use jurat_pins::{check, digest};
+
+    use super::*;
+
+    #[test]
+    fn numbering() {
+        let gaps = [Gap { author: [1; 32], first: 2, end: 3, missing: 4, before: digest(5) }].into();
+        check(
+            "gate numbering",
+            &[Numbering { joined: 6, own: (7, 8), highest: [([9; 32], 10)].into(), gaps }],
+        );
+    }
+}

@@ -281,3 +281,17 @@ fn decode_report(text: &[u8]) -> Option<(GateId, u64, u8)> {
     let mut reader = ByteReader(text);
     Some((GateId(Digest::from_bytes(*reader.array()?)), reader.u64()?, reader.u8()?))
 }
+
+#[cfg(test)]
+mod pins {
+    use jurat_pins::{check, check_enum};
+
+    use super::*;
+
+    #[test]
+    fn outage() {
+        check_enum("gate status", &[Status::Following, Status::CutOff, Status::Stalled]);
+        let reported = [([3; 32], (Report { epoch: 4, status: Status::Stalled }, 5))].into();
+        check("gate outage", &[Outage { since: Some(2), has_lost: true, reported, awaited_since: None }]);
+    }
+}

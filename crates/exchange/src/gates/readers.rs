@@ -170,3 +170,22 @@ impl GateExchange {
             .collect()
     }
 }
+
+#[cfg(test)]
+mod pins {
+    use jurat_pins::check;
+
+    use super::*;
+
+    #[test]
+    fn readers() {
+        let reader = Reader {
+            added: Moment { epoch: 2, second: 3 },
+            invitation: 4,
+            is_uninvited: true,
+            active: Moment { epoch: 5, second: 6 },
+            report: Some((Report { epoch: 7, status: Status::CutOff }, 8)),
+        };
+        check("gate readers", &[Readers { joined: 9, members: [([10; 32], reader)].into() }]);
+    }
+}

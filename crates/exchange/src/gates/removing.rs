@@ -143,3 +143,15 @@ impl GateExchange {
         }
     }
 }
+
+#[cfg(test)]
+mod pins {
+    use jurat_pins::check;
+
+    use super::*;
+
+    #[test]
+    fn removal() {
+        check("gate removal", &[Removal { change: [1; 32], members: vec![[2; 32]], repeats: 3, due: 0 }]);
+    }
+}

@@ -235,3 +235,36 @@ impl MailExchange {
             .expire(|gap| gap.seen_in_inbox.is_some_and(|seen| seen.saturating_add(SENT_LIFE) < now.0));
     }
 }
+
+#[cfg(test)]
+mod pins {
+    use jurat_pins::{check, check_enum};
+
+    use super::*;
+
+    #[test]
+    fn gap() {
+        check_enum(
+            "gap cause",
+            &[
+                GapCause::Restored,
+                GapCause::Replaced,
+                GapCause::HostRestored,
+                GapCause::MessagesExpired,
+                GapCause::PostsExpired,
+                GapCause::CutOff,
+                GapCause::InvitedLate,
+            ],
+        );
+        check_enum("gap start", &[GapStart::LastContact, GapStart::Unknown]);
+        let gap = Gap {
+            from: Some(1),
+            until: 2,
+            cause: GapCause::CutOff,
+            seen_in_inbox: Some(3),
+            seen_in_gates: Some(4),
+            of_guests: Some(GapStart::Unknown),
+        };
+        check("gap", &[gap]);
+    }
+}

@@ -91,6 +91,7 @@ pub(super) type Letters<'a> = (Option<&'a Head>, Vec<(Digest, &'a Filed)>);
 
 /// The stored record of a letter.
 #[derive(Serialize, Deserialize)]
+#[cfg_attr(test, derive(Debug))]
 struct Stored {
     writer: Writer,
     from: [u8; 32],
@@ -530,5 +531,29 @@ impl MailExchange {
     pub(super) fn restore_read(&mut self, id: &Digest, value: &[u8]) -> bool {
         let read = value.first_chunk().map(|read| u32::from_be_bytes(*read));
         read.filter(|_| self.inbox.contains_key(id)).map(|read| self.mark_read(id, read)).is_some()
+    }
+}
+
+#[cfg(test)]
+mod pins {
+    use jurat_pins::{check, check_enum, key, pinned};
+
+    use super::*;
+
+    #[test]
+    fn kept_letter() {
+        check_enum("letter writer", &[Writer::Member, Writer::Anybody]);
+        let letter = Stored {
+            writer: Writer::Anybody,
+            from: *key(2).as_bytes(),
+            time: 3,
+            arrived: 4,
+            sequence: 5,
+            order: Some(([6; 32], [7; 32])),
+            content: b"content".into(),
+        };
+        check("kept row", &[letter]);
+        let row = &pinned("kept row")[0];
+        assert_eq!(Filed::decode(row).unwrap().encode(), *row);
     }
 }

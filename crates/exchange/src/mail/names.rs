@@ -190,3 +190,19 @@ impl MailExchange {
             self.records.names.values().filter_map(open).map(|guest| (guest.key, guest)).collect();
     }
 }
+
+#[cfg(test)]
+mod pins {
+    use jurat_pins::{check, check_enum};
+
+    use super::*;
+
+    #[test]
+    fn known_guest() {
+        check_enum("guest title", &[Title::None, Title::First, Title::Confirmed]);
+        check(
+            "known guest",
+            &[KnownGuest { key: [1; 32], name: "name".into(), title: Title::Confirmed, since: 3 }],
+        );
+    }
+}

@@ -141,3 +141,72 @@ impl Records {
         self.tables().into_iter().flat_map(|(kind, table)| table.take_changes(kind)).collect()
     }
 }
+
+#[cfg(test)]
+mod pins {
+    use jurat_pins::{check_enum, digest, pinned};
+
+    use super::*;
+    use crate::gates::GapScope;
+
+    fn table<V>(value: V) -> Table<V> {
+        Table { rows: [(digest(0), value)].into(), changed: [digest(0)].into() }
+    }
+
+    fn records() -> Records {
+        let loss = |time| Loss { author: Some([1; 32]), time, reason: LossReason::Away(2), seen: Some(3) };
+        Records {
+            reached: table(4),
+            replaced: table(5),
+            losses: table(loss(6)),
+            deferred: table(loss(7)),
+            awaited: table(8),
+            orphans: table(()),
+            returned: table((LossReason::NoRoom, 9)),
+            unsent: table(10),
+            introduced: table(11),
+            gaps: table(codec::decode(&pinned("gap")[0]).unwrap()),
+            announced: table(12),
+            notices: table(vec![GapNotice {
+                author: [13; 32],
+                scope: GapScope::Absence,
+                from: 14,
+                until: 15,
+            }]),
+            thefts: table(()),
+            names: table(vec![16]),
+        }
+    }
+
+    #[test]
+    fn enums() {
+        check_enum("gap scope", &[GapScope::Own, GapScope::Everybody, GapScope::Absence]);
+        check_enum(
+            "loss reason",
+            &[
+                LossReason::Unopened,
+                LossReason::Incomplete,
+                LossReason::NoRoom,
+                LossReason::Unreadable,
+                LossReason::RolledBack,
+                LossReason::Away(1),
+            ],
+        );
+    }
+
+    /// Each pin is the kind of a row, followed by its value.
+    #[test]
+    fn a_row_of_each_table() {
+        let (mut written, mut restored) = (records(), Records::default());
+        let rows = written
+            .take_changes()
+            .into_iter()
+            .map(|((kind, _), value)| [vec![kind], value.unwrap()].concat());
+        let rows: Vec<_> = rows.collect();
+        assert_eq!(rows, pinned("mail record"));
+        for row in rows {
+            restored.restore((row[0], digest(0)), &row[1..]);
+        }
+        assert_eq!(format!("{restored:?}"), format!("{written:?}"));
+    }
+}

@@ -214,3 +214,19 @@ impl MailExchange {
         true
     }
 }
+
+#[cfg(test)]
+mod pins {
+    use jurat_pins::check;
+
+    use super::*;
+
+    #[test]
+    fn sent_letter() {
+        let (waiting, delivered, read) = (vec![[6; 32]], Some(7), Some(8));
+        check(
+            "sent row",
+            &[Sent { to: [1; 32], time: 2, sequence: 3, until: 4, length: 5, waiting, delivered, read }],
+        );
+    }
+}

@@ -155,3 +155,16 @@ impl<L: Ledger> Core<L> {
         steps.chain(&self.links).filter(move |link| link.sequence() >= sequence)
     }
 }
+
+#[cfg(test)]
+mod pins {
+    use jurat_pins::{check, digest};
+
+    use super::*;
+
+    #[test]
+    fn ending() {
+        let ending = Ending { sequence: 1, change: vec![2], size: 3, root: digest(4), registry: digest(5) };
+        check("ending", &[ending]);
+    }
+}

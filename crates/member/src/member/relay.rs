@@ -26,7 +26,7 @@ const BULKY: usize = 4 << 10;
 const SEARCH_INTERVAL: u64 = 100;
 
 /// Entries that the sender has received from other members.
-#[derive(Serialize, Deserialize)]
+#[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct Relayed(pub(super) Vec<EntryBytes>);
 
 impl Extension for Relayed {
@@ -141,5 +141,18 @@ impl<L: Ledger> Core<L> {
 
     pub(super) fn has_lanes(&self, member: ReplicaId) -> bool {
         self.version_of(member) >= ProtocolVersion::EXTENSIONS
+    }
+}
+
+#[cfg(test)]
+mod pins {
+    use jurat_pins::bytes;
+
+    use super::*;
+    use crate::pins::check_extension;
+
+    #[test]
+    fn relayed_entries() {
+        check_extension("relayed frame", &[Relayed(vec![bytes("one"), bytes("two")])]);
     }
 }

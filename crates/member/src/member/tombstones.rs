@@ -131,3 +131,18 @@ impl<L: Ledger> Core<L> {
             .filter(|later| self.has_known_steps(later) && !self.has_doubtful_growth(later))
     }
 }
+
+#[cfg(test)]
+mod pins {
+    use jurat_pins::{bytes, digest};
+
+    use super::*;
+    use crate::pins::check_extension;
+
+    #[test]
+    fn proven_erasures() {
+        let erased = vec![(bytes("placeholder"), vec![digest(1)])];
+        let proven = ProvenErasures { history: bytes("history"), checkpoint: bytes("note"), erased };
+        check_extension("proven erasures frame", &[proven]);
+    }
+}

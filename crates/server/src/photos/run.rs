@@ -150,3 +150,16 @@ pub(super) fn checksum(body: &[u8], number: u64, log: &LogReader) -> io::Result<
     let root = log.root_at(end).map_err(io::Error::other)?;
     Ok(Digest::of(&[LAYOUT, root.as_bytes(), body].concat()))
 }
+
+#[cfg(test)]
+mod pins {
+    use jurat_pins::check;
+
+    use super::*;
+
+    #[test]
+    fn run() {
+        let run: Stored = (vec![([1; 32], vec![2])], vec![([3; 32], vec![4])], vec![vec![5]]);
+        check("photo run", &[run]);
+    }
+}

@@ -154,3 +154,33 @@ impl Notice {
         self.time.saturating_add(u64::from(life) * 1_000)
     }
 }
+
+#[cfg(test)]
+mod pins {
+    use jurat_pins::{bytes, check, check_enum, digest};
+
+    use super::*;
+
+    #[test]
+    fn contents() {
+        let (name, prekey, packages) = (bytes("name"), bytes("prekey"), vec![bytes("package")]);
+        check_enum(
+            "notice content",
+            &[
+                Content::List(vec![([1; 32], Some(bytes("federation"))), ([2; 32], None)]),
+                Content::Card(Card { name, prekey, packages, from_anybody: 1, effort: 2 }),
+                Content::Confirmation { to: [1; 32], of: digest(2) },
+                Content::Claim(digest(1)),
+                Content::Message { to: [1; 32], id: digest(2), message: bytes("message") },
+                Content::FormerPrice(1),
+                Content::Price(1),
+            ],
+        );
+    }
+
+    #[test]
+    fn signed_notice() {
+        let (key, network) = (SigningKey::from_seed(&[1; 32]), NetworkId(digest(2)));
+        check("notice", &[Notice::sign(Content::Price(3), 4, &key, network)]);
+    }
+}

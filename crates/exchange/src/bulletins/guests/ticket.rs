@@ -151,3 +151,33 @@ fn context(network: NetworkId, member: &VerifyingKey) -> SealContext {
         epoch: 0,
     }
 }
+
+#[cfg(test)]
+mod pins {
+    use jurat_pins::{bytes, check_enum, digest, key, pinned};
+
+    use super::*;
+
+    #[test]
+    fn errands() {
+        let offer: Offer = codec::decode(&pinned("file offer")[0]).unwrap();
+        let id = offer.id;
+        check_enum(
+            "guest request",
+            &[
+                Errand::Mail(codec::decode(&pinned("visit")[0]).unwrap()),
+                Errand::Upload { offer, from: 5, chunks: bytes("chunks") },
+                Errand::Download { id, from: 5, count: 6 },
+            ],
+        );
+    }
+
+    /// Sealing is random, so the pinned request and reply are only opened.
+    #[test]
+    fn sealed_request_and_reply() {
+        let (member, network) = (SigningKey::from_seed(&[2; 32]), NetworkId(digest(3)));
+        let sealed = pinned("sealed guest request and reply");
+        let (ticket, guest, request) = Ticket::open::<u32>(&sealed[0], &member, network, 1_000).unwrap();
+        assert_eq!((guest, request, ticket.open_reply(&sealed[1])), (key(1), 4, Some(5_u32)));
+    }
+}

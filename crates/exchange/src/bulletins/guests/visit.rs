@@ -351,3 +351,43 @@ impl BulletinExchange {
 const fn pace(now: Now) -> Budget {
     Budget::new(PACE.0, PACE.1, now.elapsed)
 }
+
+#[cfg(test)]
+mod pins {
+    use jurat_pins::{bytes, check, check_enum, check_with, digest, pinned};
+
+    use super::*;
+
+    #[test]
+    fn visits_and_replies() {
+        let notice = codec::decode(&pinned("notice")[0]).unwrap();
+        check_enum(
+            "parcel",
+            &[Parcel::Notice(notice), Parcel::Letter(bytes("letter")), Parcel::Item(bytes("item"))],
+        );
+
+        let visit = Visit {
+            number: 1,
+            seen: (2, 3),
+            wanted: vec![digest(4)],
+            offered: vec![digest(5)],
+            parcels: vec![Parcel::Letter(bytes("letter"))],
+            orders: vec![(digest(6), digest(7))],
+        };
+        check("visit", std::slice::from_ref(&visit));
+        let reply = Reply {
+            number: 1,
+            seen: (2, 3),
+            listed: vec![digest(4)],
+            parcels: vec![Some(Parcel::Item(bytes("item"))), None],
+            lacking: vec![digest(5)],
+            settled: vec![true, false],
+        };
+        let frames = [GuestFrame::Visit(visit), GuestFrame::Reply(reply)];
+        check_enum("guest message", &frames);
+        let encode = |frame: &GuestFrame| codec::encode(&frame.wrap());
+        check_with("guest frame", &frames, encode, |bytes| {
+            GuestFrame::unwrap_from(&codec::decode(bytes).ok()?)
+        });
+    }
+}

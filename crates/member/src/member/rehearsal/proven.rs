@@ -28,7 +28,7 @@ pub(crate) struct ProvenBatches {
 }
 
 /// The journal's record of a proven batch. It has only the stand-ins, since any member supplies the other entries.
-#[derive(Serialize, Deserialize)]
+#[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct JournaledBatch {
     end: Checkpoint,
     relies_on: Option<Digest>,
@@ -148,5 +148,21 @@ impl<L: Ledger> Core<L> {
             }
         }
         self.rehearsed = Some(proven);
+    }
+}
+
+#[cfg(test)]
+mod pins {
+    use jurat_pins::{bytes, digest};
+
+    use super::*;
+    use crate::pins::{batch, check_labelled, checkpoint, proof};
+
+    #[test]
+    fn journaled_batch() {
+        let rehearsed =
+            Rehearsed { batch: batch(), proof: proof(), entries: vec![(digest(1), bytes("entry"))] };
+        let batch = JournaledBatch { end: checkpoint(), relies_on: Some(digest(2)), rehearsed };
+        check_labelled("rehearsed batch record", &[batch]);
     }
 }

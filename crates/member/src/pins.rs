@@ -1,0 +1,252 @@
+//! The bytes of frames and journal records, with those of `jurat-pbft` inside them.
+
+use jurat_council::MemberName;
+use jurat_exchange::{BulletinMessage, Extension};
+use jurat_pbft::{
+    Batch, BatchDigest, BatchTime, Change, Checkpoint, CheckpointCertificate, CommitProof, Epoch, EpochLink,
+    Message, NewView, Phase, PreparedCertificate, ReplicaId, RequestDigest, Roster, Sequence, Signed,
+    StateDigest, Status, View, ViewChange, Vote,
+};
+use jurat_pins::{bytes, check_enum, check_with, digest, key, signature};
+use jurat_trust::Payer;
+
+use crate::{
+    DecidedBatch, Frame, MemberSignatures, Record,
+    incarnation::{Incarnation, OldKey},
+    member::{
+        dates::{Checkpoints, Sizes},
+        disaster::Muster,
+        growth::{ClaimedErasures, Companions, Copied},
+        known_steps::EarlyLink,
+        pausing::Pause,
+        renewal::Renewal,
+        roll_call::RollCall,
+    },
+    record::Labelled,
+};
+
+/// Checks an extension, inside the frame that carries it.
+#[track_caller]
+pub(crate) fn check_extension<T: Extension + std::fmt::Debug>(name: &str, values: &[T]) {
+    let encode = |value: &T| jurat_codec::encode(&Frame::Bulletins(value.wrap()));
+    check_with(name, values, encode, |bytes| match jurat_codec::decode(bytes).ok()? {
+        Frame::Bulletins(message) => T::unwrap_from(&message),
+        _ => None,
+    });
+}
+
+/// Checks a labelled record, inside the record that carries it.
+#[track_caller]
+pub(crate) fn check_labelled<T: Labelled + std::fmt::Debug>(name: &str, values: &[T]) {
+    let encode = |value: &T| jurat_codec::encode(&value.labelled());
+    check_with(name, values, encode, |bytes| T::of_record(&jurat_codec::decode(bytes).ok()?));
+}
+
+fn signed<S>(statement: S) -> Signed<S> {
+    Signed { signer: ReplicaId(1), statement, signature: signature(2) }
+}
+
+fn vote() -> Signed<Vote> {
+    signed(Vote {
+        phase: Phase::Prepare,
+        view: View(3),
+        sequence: Sequence(4),
+        batch: BatchDigest(digest(5)),
+    })
+}
+
+pub(crate) fn batch() -> Batch {
+    Batch { time: BatchTime(6), requests: vec![RequestDigest(digest(7))] }
+}
+
+pub(crate) fn checkpoint() -> Checkpoint {
+    Checkpoint { sequence: Sequence(8), state: StateDigest(digest(9)), next: Some(digest(10)) }
+}
+
+fn certificate() -> CheckpointCertificate {
+    CheckpointCertificate { checkpoint: checkpoint(), signatures: vec![(ReplicaId(11), signature(12))] }
+}
+
+pub(crate) fn proof() -> CommitProof {
+    let commits = vec![(ReplicaId(16), signature(17))];
+    CommitProof { view: View(13), sequence: Sequence(14), batch: BatchDigest(digest(15)), commits }
+}
+
+fn prepared() -> PreparedCertificate {
+    PreparedCertificate {
+        view: View(18),
+        sequence: Sequence(19),
+        batch: BatchDigest(digest(20)),
+        pre_prepare: signature(21),
+        prepares: vec![(ReplicaId(22), signature(23))],
+    }
+}
+
+fn view_change() -> Signed<ViewChange> {
+    signed(ViewChange { view: View(24), stable: Some(certificate()), prepared: vec![prepared()] })
+}
+
+fn new_view() -> Signed<NewView> {
+    signed(NewView { view: View(25), view_changes: vec![view_change()], pre_prepares: vec![vote()] })
+}
+
+fn renewal() -> Change {
+    Change::renewal(ReplicaId(26), key(27))
+}
+
+fn link() -> EpochLink {
+    EpochLink { change: renewal(), certificate: certificate() }
+}
+
+fn roster() -> Roster {
+    Roster { epoch: Epoch(28), survivors: vec![ReplicaId(29)], stand_ins: vec![ReplicaId(30)] }
+}
+
+#[test]
+fn consensus_messages() {
+    check_enum("consensus phase", &[Phase::PrePrepare, Phase::Prepare, Phase::Commit]);
+    let status = Status {
+        epoch: Epoch(1),
+        view: View(2),
+        changing: true,
+        executed: Sequence(3),
+        stable: Sequence(4),
+        council: digest(5),
+    };
+    check_enum(
+        "consensus message",
+        &[
+            Message::PrePrepare(vote(), batch()),
+            Message::Vote(vote()),
+            Message::Checkpoint(signed(checkpoint())),
+            Message::Stable(certificate()),
+            Message::ViewChange(view_change()),
+            Message::NewView(new_view()),
+            Message::Status(status),
+            Message::FetchDecided(Sequence(1), Sequence(2)),
+            Message::Decided(batch(), proof()),
+            Message::FetchBatch(Sequence(1), BatchDigest(digest(2))),
+            Message::Batch(Sequence(1), batch()),
+            Message::Epoch(link()),
+            Message::Complaint(Epoch(1), View(2)),
+        ],
+    );
+}
+
+#[test]
+fn consensus_records() {
+    use jurat_pbft::Record;
+
+    let replace = Change::Replace { leave: ReplicaId(3), join: key(4) };
+    check_enum("consensus change", &[Change::Add(key(1)), Change::Remove(ReplicaId(2)), replace, renewal()]);
+    check_enum(
+        "consensus record",
+        &[
+            Record::Accepted(vote(), batch()),
+            Record::Batch(Sequence(1), batch()),
+            Record::Prepared(prepared()),
+            Record::Decided(batch(), proof()),
+            Record::Stable(certificate()),
+            Record::ViewChange(view_change()),
+            Record::NewView(new_view()),
+            Record::Checkpoint(signed(checkpoint()), None),
+            Record::Checkpoint(signed(checkpoint()), Some(renewal())),
+            Record::Epoch(link()),
+        ],
+    );
+}
+
+#[test]
+fn frames() {
+    let signatures = MemberSignatures { size: 1, log: signature(2), time: 3, cosignature: signature(4) };
+    check_enum(
+        "member frame",
+        &[
+            Frame::Clock(1),
+            Frame::Consensus(Message::Vote(vote())),
+            Frame::Entries(vec![bytes("one"), bytes("two")]),
+            Frame::FetchEntries(vec![digest(1)]),
+            Frame::Signatures(signatures),
+            Frame::FetchCheckpoint(1),
+            Frame::Checkpoint("note".into()),
+            Frame::Bulletins(BulletinMessage::Mail(bytes("letter"))),
+            Frame::Bulletins(BulletinMessage::Postings { covered: 1, postings: vec![bytes("posting")] }),
+            Frame::Addresses(vec![bytes("address")]),
+            Frame::FetchBatches(Sequence(1), Sequence(2)),
+            Frame::Batches(vec![DecidedBatch {
+                batch: batch(),
+                proof: proof(),
+                entries: vec![bytes("entry")],
+            }]),
+        ],
+    );
+}
+
+#[test]
+fn recovery_frames() {
+    let votes = [Some((Epoch(31), digest(32), vote())), None];
+    let roll_call = [RollCall::Question(Sequence(1)), RollCall::Answer { has_journal: true, votes }];
+    check_enum("roll call", &roll_call);
+    check_extension("roll call frame", &roll_call);
+
+    let recovery =
+        [Muster::Notice { stands_in: true }, Muster::Request(roster()), Muster::Accepted(roster())];
+    check_enum("recovery message", &recovery);
+    check_extension("recovery frame", &recovery);
+
+    let pause = [Pause::End, Pause::Begin, Pause::SentAfter(Sequence(1))];
+    check_enum("pause", &pause);
+    check_extension("pause frame", &pause);
+
+    let sizes = Sizes { after: 1, through: 2 };
+    let checkpoints = [Checkpoints::Request(sizes), Checkpoints::Answer(sizes, vec![bytes("note")])];
+    check_enum("checkpoints", &checkpoints);
+    check_extension("checkpoints frame", &checkpoints);
+
+    check_extension("renewal frame", &[Renewal(bytes("change"))]);
+    check_extension("copied frame", &[Copied { sequence: Sequence(1), dated: 2 }]);
+}
+
+#[test]
+fn records() {
+    check_enum(
+        "member record",
+        &[
+            Record::Entries(vec![bytes("one"), bytes("two")]),
+            Record::Entries(Vec::new()),
+            Record::Consensus(jurat_pbft::Record::Accepted(vote(), batch())),
+            Record::Cosigned { size: 1, root: digest(2), time: 3 },
+        ],
+    );
+
+    let incarnation = Incarnation {
+        nonce: digest(1),
+        lost: vec![MemberName::new("node-2").unwrap()],
+        minimum: vec![(3, digest(4))],
+        stands_in: Some(OldKey(ReplicaId(5), Some(digest(6)))),
+    };
+    check_labelled("incarnation record", &[incarnation]);
+    check_labelled("roster record", &[roster()]);
+    check_labelled("companions record", &[Companions(vec![key(1), key(2)])]);
+    check_labelled("claimed erasures record", &[ClaimedErasures(vec![digest(1)])]);
+    check_labelled("early link record", &[EarlyLink(link())]);
+    check_labelled("overtaken record", &[Renewal(bytes("change"))]);
+}
+
+#[test]
+fn payers() {
+    check_enum(
+        "payer",
+        &[
+            Payer::Strangers,
+            Payer::Federation(1),
+            Payer::Admins(2),
+            Payer::Guests,
+            Payer::Commitments,
+            Payer::Repeats,
+            Payer::Asked(3),
+            Payer::Seats,
+            Payer::Ballots(4),
+        ],
+    );
+}
