@@ -14,8 +14,8 @@ mod selection;
 
 use std::path::{Path, PathBuf};
 
-use jurat_client::demand_descriptors;
 use jurat_log::Attestation;
+use jurat_os::descriptors::demand_descriptors;
 
 pub use self::{pause::Pause, receipts::Saved, selection::Files};
 use self::{

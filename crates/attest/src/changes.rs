@@ -17,6 +17,7 @@ use std::{
 };
 
 use jurat_log::Attestation;
+use jurat_os::files;
 
 pub(crate) use self::{
     losses::{Absent, Deviation, Fate, skeleton},
@@ -27,7 +28,6 @@ pub(crate) use self::{
 use crate::{
     Digest, Event, Failure, Flaw, Warning,
     event::Reporter,
-    files,
     manifest::{Content, folder},
     trust::Inquiry,
     warning::MAX_NAMED,
@@ -89,7 +89,7 @@ impl Past {
             }
             // Opening a pipe would wait for its writer.
             Ok(_) if file.exists() && !file.is_file() => return Status::Changed,
-            _ => files::digest(file).map(Content::File),
+            _ => files::digest(file).map(Content::File).map_err(Failure::from),
         };
         content.map_or_else(Status::Unreadable, |content| self.compare(content, inquiry))
     }

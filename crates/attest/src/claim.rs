@@ -4,12 +4,14 @@ use std::path::Path;
 
 use jurat_crypto::Digest;
 use jurat_log::Attestation;
+use jurat_os::files;
+use jurat_text::names;
 use jurat_verify::{PLAIN_TYPE, internal::statement::Nature};
 use serde::de::IgnoredAny;
 use serde_json::json;
 
 use crate::{
-    Failure, Photo, Signer, Warning, checksums, files, manifest, names,
+    Failure, Photo, Signer, Warning, checksums, manifest,
     naming::{self, SignedFile, SignedName},
     secrets,
     standing::caption_in,
@@ -270,7 +272,7 @@ impl Claim {
 
     /// Returns the name under which a file is attested. A bare digest has none.
     pub(crate) fn name_of(&self, file: &Path, digest: &Digest) -> Option<SignedName> {
-        if let Some((name, _)) = crate::files::reference(file) {
+        if let Some((name, _)) = jurat_os::files::reference(file) {
             let bound = self.bind(SignedName::Plain(name.into()), digest)?;
             return Some(if bound.plain().is_some() { bound } else { SignedName::hash_of(file, digest) });
         }

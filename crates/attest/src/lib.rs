@@ -11,7 +11,6 @@ mod changes;
 mod claim;
 mod council;
 mod event;
-mod files;
 mod manifests;
 mod naming;
 mod photo;
@@ -25,7 +24,7 @@ mod trust;
 mod warning;
 mod withdrawal;
 
-use jurat_verify::internal::{checksums, evidence::sidecar, manifest, names, threads};
+use jurat_verify::internal::{checksums, evidence::sidecar, manifest};
 
 pub use attester::{Attested, Attester};
 pub use batch::{Batch, Files, Pause, Saved};
@@ -49,19 +48,8 @@ pub mod internal {
         council::{checked_log::CheckedLog, checks::fetch_history, first_node_in, nodes_in, with_spares},
         photo::format_of,
         place::named::{add_signatures, check_receipt_place, write_receipt},
-        secrets::{PASSPHRASE_VARIABLE, embedded::pieces_of_secrets},
+        secrets::{PASSPHRASE_VARIABLE, embedded::pieces_of_secrets, holds_key},
         signer::public_key::PublicKey,
         standing::public_files_in,
     };
-
-    pub mod files {
-        pub use crate::files::{
-            holds_key, holds_secret,
-            lock::lock_directory_of,
-            write::{
-                aside_path, cause, check_place, copy_aside, put_new, sync, sync_directory_of, unsynced,
-                unwritable, write_new, write_new_private, write_whole,
-            },
-        };
-    }
 }

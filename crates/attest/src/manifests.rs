@@ -16,6 +16,8 @@ use std::{
 use data_encoding::HEXLOWER;
 use jurat_client::key_file;
 use jurat_crypto::Digest;
+use jurat_os::files::{self, affixed, directory_of};
+use jurat_text::names;
 use jurat_verify::internal::{Evidence, LeftOut, Omissions, evidence::parent};
 use serde_json::value::RawValue;
 
@@ -27,14 +29,12 @@ use crate::{
     changes::{Finder, Origin, State},
     claim::on_one_line,
     event::Reporter,
-    files::{self, affixed, directory_of},
     manifest::{
         self, Content, Item, Loaded, Manifest,
         exclusions::Exclusions,
         folder::{Folder, Kind},
         paths,
     },
-    names,
     sidecar::{MANIFEST_SUFFIX, further_manifest, is_aside, with_own_name},
     standing::{admission::unknown_past, contents::Retraction},
 };

@@ -10,11 +10,13 @@ use std::{
 
 use jurat_api::url::escape;
 use jurat_client::origin_of;
+use jurat_os::files;
 use jurat_photo::{Error, Format, Hash, MAX_FILE_BYTES, MAX_PIXELS, Picture, held_pixels, inner_picture};
+use jurat_text::names::shown;
 use jurat_verify::internal::{MAX_RENDITIONS, PhotoStatement, read_picture, statement::Nature};
 use serde::Serialize;
 
-use crate::{Claim, Digest, Failure, Warning, files, names::shown, naming::SignedName};
+use crate::{Claim, Digest, Failure, Warning, naming::SignedName};
 
 /// Number of bytes that tell the format of a picture.
 const START_BYTES: usize = 64;

@@ -27,7 +27,15 @@ use std::{
 
 use jurat_crypto::{Digest, Vkey};
 use jurat_log::{Attestation, MAX_RECEIPT_BYTES, Note, Origin, Receipt, Subject, validate_attestation};
-use jurat_verify::{Anchor, internal::statement::Nature};
+use jurat_os::files::{self, directory_of};
+use jurat_verify::{
+    Anchor,
+    internal::{
+        evidence::sidecar::{RECEIPT_SUFFIX, receipt_path},
+        is_receipt, restore_signed,
+        statement::Nature,
+    },
+};
 use tempfile::TempPath;
 
 use self::merge::{is_earlier, merged, origin_of};
@@ -35,14 +43,7 @@ pub(crate) use self::{
     dead::Fresh,
     room::{Sent, retain_named, retain_writable},
 };
-use crate::{
-    Failure,
-    council::CheckedLog,
-    files::{self, RECEIPT_SUFFIX, directory_of, receipt_path},
-    naming,
-    sidecar::entry_id,
-    standing::digests_in,
-};
+use crate::{Failure, council::CheckedLog, naming, sidecar::entry_id, standing::digests_in};
 
 /// The place for the receipt of a file.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -303,7 +304,7 @@ fn update(path: &Path, known: &str, other: &str, anchor: Option<&Anchor>) -> Res
     if let Some(earliest) = [known, other].into_iter().find(|receipt| is_earlier(receipt, &merged)) {
         files::write_whole(&files::aside_path(path, &Digest::of(earliest.as_bytes())), earliest.as_bytes())?;
     }
-    if merged == known { Ok(()) } else { files::write_whole(path, merged.as_bytes()) }
+    if merged == known { Ok(()) } else { Ok(files::write_whole(path, merged.as_bytes())?) }
 }
 
 /// Marks the places beside files in directories that have no receipts.
@@ -371,7 +372,7 @@ fn read(path: &Path) -> io::Result<Option<String>> {
     };
     let mut bytes = Vec::with_capacity(length.min(MAX_RECEIPT_BYTES) + 1);
     io::Read::read_to_end(&mut io::Read::take(file, MAX_RECEIPT_BYTES as u64 + 1), &mut bytes)?;
-    Ok(Some(String::from_utf8_lossy(&files::restore_signed(bytes, files::is_receipt)).into_owned()))
+    Ok(Some(String::from_utf8_lossy(&restore_signed(bytes, is_receipt)).into_owned()))
 }
 
 fn occupant(

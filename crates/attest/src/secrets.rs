@@ -2,7 +2,11 @@
 
 pub(crate) mod embedded;
 
+use std::path::Path;
+
 use jurat_crypto::{SECRET_MARKS, is_secret};
+use jurat_log::restore_text;
+use jurat_os::files::{holds_secret, start_of};
 
 use crate::Failure;
 
@@ -33,6 +37,16 @@ pub(crate) fn refuse_in(what: &str, text: &str) -> Result<(), Failure> {
         return Err(Failure::Usage(message));
     }
     Ok(())
+}
+
+/// Returns true if a file holds a secret key. A text that only mentions a kind of key doesn't count.
+pub fn holds_key(path: &Path) -> bool {
+    is_key(&start_of(path))
+}
+
+/// Returns true if a file holds a secret of several lines, as the key files of other programs do.
+pub(crate) fn holds_foreign_key(path: &Path) -> bool {
+    holds_secret(path) && restore_text(&start_of(path)).trim_ascii_end().contains(&b'\n')
 }
 
 #[cfg(test)]

@@ -10,10 +10,14 @@ use jurat_crypto::{
     KeyUse, NetworkId, SecretKey, Signature, SignatureType, SigningKey, VerifyingKey, Vkey, is_secret,
 };
 use jurat_log::{Attestation, AttestationError, STATEMENT_PAYLOAD_TYPE, Statement, Subject};
+use jurat_os::files;
 use zeroize::Zeroizing;
 
 use self::{agent::Agent, public_key::PublicKey};
-use crate::{Digest, Failure, files, secrets};
+use crate::{
+    Digest, Failure,
+    secrets::{self, holds_foreign_key},
+};
 
 /// A key that signs statements, and operations of the registry.
 ///
@@ -60,7 +64,7 @@ impl Signer {
         passphrase: impl FnOnce() -> Result<Option<Zeroizing<Vec<u8>>>, Failure>,
     ) -> Result<Self, Failure> {
         let path = path.as_ref();
-        jurat_verify::internal::waits::report_pipe(path);
+        jurat_os::waits::report_pipe(path);
         if may_be_public(path) {
             match PublicKey::read(path) {
                 Ok(public) => return Self::in_agent(public),
@@ -72,7 +76,7 @@ impl Signer {
         let secret = key_file::read(path, passphrase.as_deref().map(Vec::as_slice)).map_err(|error| {
             let advice =
                 "; to sign with an SSH key of type Ed25519, add it with ssh-add and give its .pub file";
-            let advice = if files::holds_foreign_key(path) { advice } else { "" };
+            let advice = if holds_foreign_key(path) { advice } else { "" };
             Failure::Unreachable(format!("{error}{advice}"))
         })?;
         Ok(secret.into())

@@ -2,10 +2,10 @@
 
 use std::path::PathBuf;
 
-use jurat_text::Command;
+use jurat_text::{Command, names::shown};
 use jurat_verify::internal::statement::shortened;
 
-use crate::{Digest, Failure, FederationId, Vkey, names::shown};
+use crate::{Digest, Failure, FederationId, Vkey};
 
 /// Maximum number of changed or missing files that one warning names.
 pub(crate) const MAX_NAMED: usize = 20;

@@ -25,9 +25,10 @@ use clap::{
 };
 use jurat_verify::{
     Failure,
-    internal::{checksums, manifest, names, statement},
+    internal::{checksums, manifest, statement},
 };
 
+use jurat_text::{printable, printable_lines};
 use shared::{
     confirmation,
     context::Context,
@@ -129,8 +130,8 @@ pub fn main() -> ExitCode {
     };
     #[cfg(unix)]
     let _handover = shared::handover::Handover::begin(&matches);
-    jurat_client::survive_file_size_limit();
-    jurat_verify::internal::waits::observe(files::attest::interruption::tell_wait);
+    jurat_os::runtime::survive_file_size_limit();
+    jurat_os::waits::observe(files::attest::interruption::tell_wait);
     let context = &context;
     let output = Output::new(arguments.json);
     let outcome = context.check_nodes().and_then(|()| match &arguments.command {
@@ -240,7 +241,7 @@ fn with_printable_words(mut error: clap::Error) -> clap::Error {
         if let Some(ContextValue::String(word)) = error.get(kind).cloned()
             && word.contains('\n')
         {
-            error.insert(kind, ContextValue::String(names::printable(&word)));
+            error.insert(kind, ContextValue::String(printable(&word)));
             // The tip repeats the word.
             error.remove(ContextKind::Suggested);
         }
@@ -253,7 +254,7 @@ fn with_printable_words(mut error: clap::Error) -> clap::Error {
 fn explain(error: &clap::Error) -> ExitCode {
     let text = error.render().to_string();
     let shown = jurat_client::without_passwords(&secrets::without_secrets(&text));
-    let shown = names::printable_lines(&shown);
+    let shown = printable_lines(&shown);
     if error.use_stderr() {
         let _ = if *shown == *text { error.print() } else { io::stderr().write_all(shown.as_bytes()) };
         return ExitCode::from(2);
@@ -267,7 +268,7 @@ fn explain(error: &clap::Error) -> ExitCode {
 
 /// Creates the runtime for commands that talk to nodes.
 fn runtime() -> Result<tokio::runtime::Runtime, Failure> {
-    jurat_client::runtime().map_err(Failure::unreachable)
+    jurat_os::runtime::runtime().map_err(Failure::unreachable)
 }
 
 /// Returns all commands, for tests that read their help.

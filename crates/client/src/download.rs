@@ -202,7 +202,7 @@ impl Getter {
             }
             Source::Directory(dir) => {
                 let file = dir.join(path);
-                let read = crate::resources::unblock(move || read_file(&file, limit));
+                let read = jurat_os::runtime::unblock(move || read_file(&file, limit));
                 match timeout(self.timeout, read).await {
                     Ok(Ok(content)) => Ok(content?),
                     Ok(Err(error)) => Err(failure(&error).into()),
@@ -291,7 +291,7 @@ impl Getter {
                 let body =
                     self.read_body(url, answer.into_body(), limit + limit / 512 + 1024, progress).await?;
                 // A few kilobytes can unpack to the whole limit, which must not hold up the node's other tasks.
-                let unpacked = crate::resources::unblock(move || {
+                let unpacked = jurat_os::runtime::unblock(move || {
                     let mut content = Vec::new();
                     GzDecoder::new(&body[..])
                         .take(limit as u64 + 1)

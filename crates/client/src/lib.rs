@@ -10,7 +10,6 @@ mod client;
 pub mod download;
 pub mod key_file;
 pub mod outgoing;
-mod resources;
 pub mod solving;
 pub mod url;
 
@@ -21,7 +20,7 @@ pub use jurat_api::{bulletin_json, message_json, registry_json, stamp_json, time
 pub use outgoing::{
     confined::{NotFetched, origin_of},
     failover::{Next, Role, Servers, retry_after},
-    known_nodes::{KnownNodes, LONG_WAIT, Notice},
+    known_nodes::{KnownNodes, Notice},
     password::{
         allow_insecure_http, check_password, is_insecure_http_allowed, is_insecure_url, without_passwords,
     },
@@ -29,8 +28,4 @@ pub use outgoing::{
     redirect::SendError,
     reticulum::{Line, base_url, check_private_url, http_url, is_private_url, is_url},
     silence::Lapse,
-};
-pub use resources::{
-    concurrency, demand_descriptors, lacks_descriptors, local_runtime, runtime, survive_file_size_limit,
-    unblock,
 };

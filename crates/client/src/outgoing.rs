@@ -77,7 +77,7 @@ impl Outgoing {
         let tls = Arc::new(Tls::new(config.roots.as_deref())?);
         let connector = Connector { routes: routes.clone(), tls, tcp_timeout, timeout };
         let mut builder = Client::builder(TokioExecutor::new());
-        if crate::resources::lacks_descriptors() {
+        if jurat_os::descriptors::lacks_descriptors() {
             builder.pool_max_idle_per_host(0);
         }
         Ok(Self { client: builder.build(connector), routes })

@@ -5,8 +5,11 @@
 mod built;
 mod command;
 mod message;
+pub mod names;
+mod secrets;
 mod terminal;
 
 pub use command::Command;
 pub use message::Message;
-pub use terminal::{printable, replace_hidden};
+pub use secrets::without_values;
+pub use terminal::{printable, printable_lines, replace_hidden};

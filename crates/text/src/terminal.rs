@@ -22,6 +22,11 @@ pub fn printable(text: &str) -> String {
     replace_hidden(text, |hidden, text| text.extend(hidden.escape_default()))
 }
 
+/// Makes each line of a text [`printable`], whoever wrote its parts.
+pub fn printable_lines(text: &str) -> String {
+    text.split('\n').map(printable).collect::<Vec<_>>().join("\n")
+}
+
 /// Like [`printable`], but `replace` writes what stands in for a hidden character.
 pub fn replace_hidden(text: &str, replace: impl Fn(char, &mut String)) -> String {
     let mut shown = String::with_capacity(text.len());

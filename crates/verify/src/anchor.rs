@@ -15,10 +15,11 @@ use jurat_log::{
     read_saved_text, restore_text,
 };
 use jurat_pbft::Epoch;
+use jurat_text::without_values;
 
 use self::verified_notes::VerifiedNotes;
 pub use self::{memory::Memory, recency::Recency};
-use crate::{Failure, Source, advice::Advice, secrets::without_values, witnesses::Witnesses};
+use crate::{Failure, Source, advice::Advice, witnesses::Witnesses};
 
 const HISTORY_MEMBER: &[u8] = b"\"genesis\"";
 

@@ -7,8 +7,10 @@ use std::{
 
 use jurat_crypto::Digest;
 use jurat_log::{EncodingError, decode_text};
+use jurat_os::files;
+use jurat_text::names;
 
-use crate::{Failure, evidence::parent, files, names};
+use crate::{Failure, evidence::parent};
 
 /// Maximum size of a list, in bytes.
 const MAX_BYTES: usize = 64 << 20;

@@ -15,6 +15,7 @@ use std::{
 };
 
 use jurat_crypto::Digest;
+use jurat_os::files::{affixed, located};
 
 pub use self::claimed::{Claimed, Position};
 use self::{
@@ -23,7 +24,7 @@ use self::{
 };
 use crate::{
     Failure,
-    files::{affixed, located, receipt_path},
+    evidence::sidecar::receipt_path,
     manifest::{self, Loaded, exclusions::Exclusions, folder::Folder, paths},
 };
 

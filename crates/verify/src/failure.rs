@@ -2,6 +2,8 @@
 
 use std::fmt::Display;
 
+use jurat_os::files::FileError;
+
 #[cfg(feature = "online")]
 use jurat_client::Refusal;
 
@@ -112,6 +114,16 @@ impl Failure {
             Self::NodeAbsent(message) => Self::NodeAbsent(change(message)),
             #[cfg(feature = "online")]
             Self::Refused { refusal, failure } => failure.map(change).caused_by(*refusal),
+        }
+    }
+}
+
+impl From<FileError> for Failure {
+    fn from(error: FileError) -> Self {
+        match error {
+            FileError::Io(error) => Self::unreachable(error),
+            FileError::TooLarge(message) => Self::False(message),
+            FileError::Malformed(message) => Self::Usage(message),
         }
     }
 }

@@ -5,7 +5,6 @@ pub use crate::{
     left_out::LeftOut,
     matching::Matcher,
     omissions::{Omissions, Root, clutter},
-    secrets::without_values,
     targets::{Request, Target, Targets},
 };
 
@@ -17,10 +16,6 @@ pub mod evidence {
     pub use crate::evidence::*;
 }
 
-pub mod files {
-    pub use crate::files::*;
-}
-
 pub mod manifest {
     pub use crate::manifest::*;
 }
@@ -28,12 +23,4 @@ pub mod manifest {
 #[cfg(feature = "pack")]
 pub mod pack {
     pub use crate::pack::*;
-}
-
-pub mod threads {
-    pub use crate::threads::*;
-}
-
-pub mod waits {
-    pub use crate::waits::*;
 }

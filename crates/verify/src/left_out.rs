@@ -4,7 +4,7 @@ use std::path::Path;
 
 use jurat_api::counts;
 
-use crate::names;
+use jurat_text::names;
 
 /// Maximum number of skipped files that are listed by name.
 const NAMED: usize = 10;

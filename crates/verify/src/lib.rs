@@ -10,11 +10,10 @@ mod anchor;
 mod checksums;
 mod dated_by;
 mod failure;
-mod files;
 mod growth;
+mod limits;
 mod log;
 mod matching;
-mod names;
 #[cfg(feature = "online")]
 mod online;
 mod outcome;
@@ -25,13 +24,11 @@ mod pack_scope;
 mod photos;
 mod pinned_log;
 mod query;
-mod secrets;
+mod saved;
 mod source;
 mod statement;
-mod threads;
 mod verdict;
 mod verifier;
-mod waits;
 mod watch;
 mod witnesses;
 
@@ -120,6 +117,7 @@ pub mod internal {
         recipient::Gone,
         replay::{Refusal, Replayed},
         report::{Conclusion, Report, cosigner_name, no_later_than},
+        saved::{is_note, is_receipt, restore_signed},
         search::{Matches, What},
         theft::{Provenance, Undecided, WAYS_OUT},
         tiles::{
@@ -138,10 +136,6 @@ pub mod internal {
     #[cfg(feature = "photos")]
     pub use crate::photos::{lists::scan_photos_of, originals::read_picture};
     pub use jurat_api::{MAX_RENDITIONS, PhotoFile, PhotoStatement};
-
-    pub mod names {
-        pub use crate::names::*;
-    }
 
     pub mod statement {
         pub use crate::statement::*;

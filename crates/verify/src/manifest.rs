@@ -13,6 +13,7 @@ use std::{collections::HashSet, fmt, marker::PhantomData, path::Path};
 
 use jurat_crypto::Digest;
 use jurat_log::check_nesting;
+use jurat_os::files;
 use serde::{Deserialize, Deserializer, Serialize, de};
 use serde_json::value::{RawValue, to_raw_value};
 
@@ -22,7 +23,7 @@ pub use self::{
     loaded::Loaded,
     report::{Earlier, ManifestReport},
 };
-use crate::{Failure, files};
+use crate::Failure;
 
 /// The predicate type by which an attestor endorses the content of a manifest.
 pub const PREDICATE_TYPE: &str = "urn:jurat:manifest:v1";
@@ -231,7 +232,7 @@ impl Content {
 
 /// Reads the bytes of a manifest.
 pub fn read(path: &Path) -> Result<Vec<u8>, Failure> {
-    files::read_content(path, MAX_BYTES, "manifest")
+    Ok(files::read_content(path, MAX_BYTES, "manifest")?)
 }
 
 /// Returns a manifest without the byte-order mark and the line end that an editor may have added.

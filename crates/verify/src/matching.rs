@@ -13,6 +13,8 @@ use std::{
 };
 
 use jurat_crypto::Digest;
+use jurat_os::files::{located, reference};
+use jurat_text::names;
 
 use crate::{
     Failure, PinnedLog, Selection, Survey, Verdict, Verifier,
@@ -21,14 +23,12 @@ use crate::{
     evidence::{
         Claimed, Enclosing, Evidence, MAX_CANDIDATES,
         pool::Pool,
-        sidecar::{Kind, Sidecar, is_aside, is_hidden},
+        sidecar::{Kind, Sidecar, is_aside, is_hidden, receipt_path},
     },
-    files::{located, receipt_path, reference},
     manifest::{
         Content, Endorsed, Item, Loaded,
         folder::{Hashes, Progress},
     },
-    names,
     report::Report,
     targets::{Listed, Target},
 };

@@ -6,10 +6,11 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use jurat_os::files::located;
+
 use crate::{
     Failure,
     checksums::Line,
-    files::located,
     manifest::{exclusions::Exclusions, paths},
 };
 

@@ -16,6 +16,7 @@ use jurat_client::{
     download::{self, DownloadError, Getter},
     outgoing::{Outgoing, OutgoingConfig},
 };
+use jurat_os::descriptors::concurrency;
 use tokio::sync::Semaphore;
 
 use self::outage::Outage;
@@ -23,7 +24,7 @@ pub use self::workers::Pending;
 pub(crate) use self::workers::Workers;
 use crate::{
     Anchor, Failure, Source,
-    threads::{OPEN_REQUESTS, concurrency},
+    limits::OPEN_REQUESTS,
     view::{Candidate, MAX_VIEW_AGE, View},
 };
 

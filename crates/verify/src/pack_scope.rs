@@ -3,9 +3,10 @@
 use std::fmt;
 
 use jurat_api::{RedactedEntry, counts};
+use jurat_text::printable;
 use serde::Serialize;
 
-use crate::{DatedBy, Failure, manifest::NOT_DISCOVERED, names};
+use crate::{DatedBy, Failure, manifest::NOT_DISCOVERED};
 
 /// Width of the column of labels, in characters.
 pub(crate) const LABEL_WIDTH: usize = 13;
@@ -76,5 +77,5 @@ impl fmt::Display for PackScope {
 
 /// Formats a labelled line. No value can start another line.
 pub(crate) fn line(label: &str, value: &str) -> String {
-    format!("  {label:<LABEL_WIDTH$}{}\n", names::printable(value))
+    format!("  {label:<LABEL_WIDTH$}{}\n", printable(value))
 }

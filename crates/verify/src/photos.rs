@@ -10,6 +10,7 @@ use std::{cmp::Reverse, collections::BTreeSet, ffi::OsStr, path::Path, sync::Arc
 
 use jurat_api::PhotoKind;
 use jurat_photo::{CLOSE_DISTANCE, Picture, RELATED_DISTANCE, Search};
+use jurat_text::names;
 
 use self::{
     originals::{Compared, Originals, read_picture},
@@ -19,7 +20,7 @@ pub use self::{
     ranking::Resemblance,
     signed::{Searched, SignedPhoto},
 };
-use crate::{Digest, Failure, Outcome, Source, Verifier, names};
+use crate::{Digest, Failure, Outcome, Source, Verifier};
 
 /// A search for the pictures that one copy resembles. This is `jurat find --similar`.
 ///

@@ -7,6 +7,7 @@ use std::{
 
 use jurat_api::time::{rfc3339, rfc3339_seconds};
 use jurat_log::{CosignedTimes, Cosigner, Endorsement, Policy, fingerprint};
+use jurat_text::{names, without_values};
 use serde::Serialize;
 use serde_json::value::RawValue;
 
@@ -17,8 +18,6 @@ use crate::{
     assessment::Holds,
     lookup::AttestorKey,
     manifest::ManifestReport,
-    names,
-    secrets::without_values,
     statement::{NameCheck, predicate_json, signed_name},
     withdrawal::{Status, Withdrawal},
 };

@@ -7,6 +7,8 @@ use std::{collections::BTreeMap, path::Path};
 
 use jurat_crypto::{Digest, Vkey};
 use jurat_log::Subject;
+use jurat_os::files::reference;
+use jurat_text::printable;
 use serde_json::{
     Deserializer, Value,
     value::{RawValue, to_raw_value},
@@ -18,7 +20,6 @@ pub use self::{
     logged::Statement,
     signed_file::{NameCheck, SignedFile, SignedName},
 };
-use crate::{files::reference, names::printable};
 
 /// The predicate type of a statement that only vouches for a file.
 pub const PLAIN_TYPE: &str = "urn:jurat:attestation:v1";

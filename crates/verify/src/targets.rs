@@ -7,6 +7,7 @@ use std::{
 };
 
 use jurat_crypto::Digest;
+use jurat_os::files;
 
 use crate::{
     Failure, checksums,
@@ -15,7 +16,6 @@ use crate::{
         pool::digests_in,
         sidecar::{Kind, Sidecar, is_hidden, is_named_like, with_own_name},
     },
-    files,
     left_out::LeftOut,
     manifest::{self, Manifest},
     omissions::{Omissions, Root, clutter},

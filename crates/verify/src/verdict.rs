@@ -19,6 +19,7 @@ use std::{
 use jurat_api::{counts, time::rfc3339_seconds};
 use jurat_crypto::Digest;
 use jurat_log::{Checkpoint, UnixMillis, withdrawal_subject};
+use jurat_text::{names, printable};
 
 use crate::{
     Account, DatedBy, Doubt, Failure, Log, Outcome, Question, Statement, Verifier,
@@ -26,7 +27,6 @@ use crate::{
     assessment::Assessment,
     growth::Early,
     lookup::{Answers, Keys, Lookup, Need},
-    names,
     outcome::{Decision, Facts, Fate},
     report::{Conclusion, Report},
     statement::{shortened, system_time, unix_millis},
@@ -339,7 +339,7 @@ impl Verdict {
         let Some(statement) =
             self.facts.voucher(&self.account).filter(|_| self.outcome() == Outcome::Trusted)
         else {
-            return Err(NotTrusted::Outcome(self.outcome(), names::printable(self.reason())));
+            return Err(NotTrusted::Outcome(self.outcome(), printable(self.reason())));
         };
         if !statement.is_plain() && self.case.verifier.predicate_type.is_none() {
             return Err(NotTrusted::NotPlain(shortened(statement.predicate_type())));
@@ -510,7 +510,7 @@ impl Verdict {
 /// Describes the verdict on one line, with control characters escaped.
 impl fmt::Display for Verdict {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (file, reason) = (names::shown(self.path()), names::printable(self.reason()));
+        let (file, reason) = (names::shown(self.path()), printable(self.reason()));
         write!(f, "{file}: {} ({}): {reason}", self.outcome(), self.basis())
     }
 }

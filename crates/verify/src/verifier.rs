@@ -7,6 +7,7 @@ use jurat_log::{
     Attestation, EndorsementError, Failed, MAX_RECEIPT_BYTES, Note, Receipt, SubjectProof,
     verify_receipt_with,
 };
+use jurat_os::files;
 use jurat_trust::{FederationId, KeyBytes, KeyRole, Term};
 
 use crate::{
@@ -14,10 +15,10 @@ use crate::{
     advice::Advice,
     anchor::{FailedCheck, checkpoint},
     assessment::{Assessment, Holds, Judged},
-    files,
     log::GivenLog,
     lookup::Keys,
     report::Report,
+    saved::{is_receipt, restore_signed},
 };
 
 /// Judges files for a reader who relies on a council, and trusts some keys and federations.
@@ -112,7 +113,7 @@ impl Verifier {
     /// compared with the signed one.
     pub fn verify_digest(&self, name: &str, digest: &Digest, receipt: &[u8]) -> Verdict {
         let file = Path::new(name);
-        let receipt = files::restore_signed(receipt.into(), files::is_receipt);
+        let receipt = restore_signed(receipt.into(), is_receipt);
         self.with_open_log(|verifier, confirm| {
             let judged = verifier.judge_bytes(file, &receipt, digest);
             confirm(verifier.conclude(file, Some(*digest), vec![verifier.assess(file, file, judged, None)]))
@@ -132,7 +133,7 @@ impl Verifier {
         // Reading one byte more than the limit is enough to refuse the file.
         let bytes = match files::read_start(receipt, MAX_RECEIPT_BYTES + 1, "receipt") {
             Ok(bytes) => bytes,
-            Err(failure) => return unchecked(failure),
+            Err(failure) => return unchecked(failure.into()),
         };
         let judged = self.judge_bytes(file, &bytes, sha256);
         // A receipt that holds is not a key file, and no editor has changed it. Looking for either is slow.
@@ -140,9 +141,9 @@ impl Verifier {
             return judged;
         }
         match files::refuse_secret(receipt, &bytes, "receipt") {
-            Err(failure) => unchecked(failure),
-            Ok(()) if files::is_receipt(&bytes) => judged,
-            Ok(()) => self.judge_bytes(file, &files::restore_signed(bytes, files::is_receipt), sha256),
+            Err(failure) => unchecked(failure.into()),
+            Ok(()) if is_receipt(&bytes) => judged,
+            Ok(()) => self.judge_bytes(file, &restore_signed(bytes, is_receipt), sha256),
         }
     }
 

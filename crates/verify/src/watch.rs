@@ -16,6 +16,7 @@ use jurat_api::time::rfc3339;
 use jurat_council::standing_in;
 use jurat_crypto::VerifyingKey;
 use jurat_log::validate_attestation;
+use jurat_text::printable;
 use jurat_trust::{KeyBytes, OrderedTime, Revoker, Standing};
 
 pub use self::{
@@ -27,7 +28,7 @@ use self::{
     position::Position,
 };
 use crate::{
-    Anchor, Failure, Found, Listing, Missing, Source, Statement, Warning, lookup::Lookup, names::printable,
+    Anchor, Failure, Found, Listing, Missing, Source, Statement, Warning, lookup::Lookup,
     query::warn_if_stale, source::SharedSource, statement::system_time, tiles::scan, view::View,
 };
 

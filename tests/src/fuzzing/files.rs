@@ -28,7 +28,7 @@ pub(super) fn manifest_seeds() -> Vec<Seed> {
 
 pub(super) fn checksums(input: &[u8]) -> Option<()> {
     let typed = String::from_utf8_lossy(input);
-    if let Ok(digest) = jurat_verify::internal::files::parse_digest(&typed) {
+    if let Ok(digest) = jurat_os::files::parse_digest(&typed) {
         assert!(typed.to_lowercase().contains(&digest.to_string()));
     }
     internal::paths_in_checksums(input).map(|paths| paths.iter().for_each(assert_inside))

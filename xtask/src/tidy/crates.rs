@@ -12,7 +12,7 @@ const LAYERS: &[&[&str]] = &[
     // Only tests use it.
     &["pins"],
     &["log", "trust", "bulletin", "gates", "pbft"],
-    &["api", "council", "gossip", "link", "store"],
+    &["api", "council", "gossip", "link", "os", "store"],
     &["exchange", "gossip-net", "pbft-net"],
     &["member"],
     &["engine"],

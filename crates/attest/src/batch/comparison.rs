@@ -5,12 +5,16 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use jurat_os::{
+    files,
+    threads::{busy_threads, in_parallel},
+};
+
 use super::{Files, Guard, Selected, photos::Photos, selection::Selection};
 use crate::{
     Digest, Failure, Warning,
     changes::{Absent, Changes, Deviation, Fate, Finder, Past, Replaced, Scope, Status, skeleton},
     event::Reporter,
-    files,
     manifest::Content,
     manifests::Written,
     place::Place,
@@ -20,7 +24,6 @@ use crate::{
         held::Held,
         replacements::Effect,
     },
-    threads::{busy_threads, in_parallel},
     trust::Inquiry,
 };
 
@@ -150,13 +153,13 @@ impl Before {
             }
         };
 
-        let digest = digest.map_or_else(|| files::digest(file), Ok);
+        let digest = digest.map_or_else(|| files::digest(file), Ok).map_err(Failure::from);
         // That saves reading the receipt of each unchanged file again.
         if !digest.as_ref().is_ok_and(|digest| place.vouches_for(digest)) {
             compare(file, &digest);
         }
         for size in self.renditions.iter().filter(|size| self.pasts.contains_key(*size)) {
-            compare(size, &files::digest(size));
+            compare(size, &files::digest(size).map_err(Failure::from));
         }
 
         if self.heirs.contains(file) && !self.pasts.contains_key(file) {

@@ -7,6 +7,7 @@ use std::{
 
 use jurat_crypto::{Digest, Vkey};
 use jurat_log::{Attestation, EnvelopeError, MAX_ENVELOPE_BYTES, StatementError, validate_attestation};
+use jurat_os::files::{self, directory_of};
 use jurat_text::Command;
 use serde_json::{Value, json, value::RawValue};
 
@@ -16,7 +17,6 @@ use super::{
 };
 use crate::{
     Failure,
-    files::{self, directory_of},
     manifest::{
         exclusions::Exclusions,
         folder::{Folder, Kind},

@@ -2,13 +2,14 @@
 
 use std::path::Path;
 
-use super::Selected;
-use crate::{
-    Failure,
-    checksums::Line,
-    files, names,
+use jurat_os::{
+    files,
     threads::{busy_threads, in_parallel},
 };
+use jurat_text::names;
+
+use super::Selected;
+use crate::{Failure, checksums::Line};
 
 /// A line that is not attested.
 pub(super) enum Refused {
@@ -31,7 +32,7 @@ pub(super) fn check(list: &Path, lines: Vec<Line>) -> Vec<Result<Line, Refused>>
                 names::shown(&file)
             )))),
             Err(failure) => {
-                Err(Refused::Unreadable(Selected { file, below: line.below, digest: None }, failure))
+                Err(Refused::Unreadable(Selected { file, below: line.below, digest: None }, failure.into()))
             }
         }
     };

@@ -7,6 +7,8 @@ use std::{
     thread,
 };
 
+use jurat_text::names;
+
 use super::{
     Files, Prepared,
     publication::Guard,
@@ -15,7 +17,6 @@ use super::{
 use crate::{
     Claim, Digest, Failure, Photo, Signer, Warning, checksums,
     event::Reporter,
-    names,
     photo::{
         Described, MAX_DECODERS,
         earlier::{self, EarlierPhotos},

@@ -20,8 +20,9 @@ use std::{
     time::{Duration, Instant},
 };
 
-use jurat_client::{Client, lacks_descriptors};
+use jurat_client::Client;
 use jurat_log::Attestation;
+use jurat_os::descriptors::lacks_descriptors;
 use jurat_verify::internal::Pending;
 
 use super::{

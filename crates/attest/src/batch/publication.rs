@@ -8,13 +8,15 @@ use std::{
 };
 
 use jurat_crypto::Digest;
+use jurat_os::files;
+use jurat_text::names;
 use jurat_verify::internal::{Evidence, LeftOut, evidence::privacy::Private};
 
 use super::{
     Files,
     selection::{Selected, Selection},
 };
-use crate::{Failure, Warning, event::Reporter, files, names};
+use crate::{Failure, Warning, event::Reporter};
 
 /// Decides which files may become public. By default all may, which suits the digests of manifests, and a claim that
 /// publishes private files.

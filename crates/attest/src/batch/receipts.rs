@@ -4,6 +4,10 @@ use std::{collections::BTreeSet, path::PathBuf, time::Duration};
 
 use jurat_client::{LoggedReceipt, Problem, ReceiptChecker, Refusal};
 use jurat_log::{Attestation, Origin};
+use jurat_os::{
+    files::{self, directory_of},
+    threads::{busy_threads, in_parallel},
+};
 use serde::Deserialize;
 use tempfile::TempPath;
 
@@ -11,9 +15,7 @@ use super::Prepared;
 use crate::{
     Council, Failure, Warning,
     council::CheckedLog,
-    files::{self, directory_of},
     place::{Fresh, Kept, Place},
-    threads::{busy_threads, in_parallel},
 };
 
 /// Number of threads that sync receipts one by one. A disk does many such syncs together.
@@ -98,7 +100,7 @@ pub(super) fn keep_all(
     let sync = |dir: PathBuf| files::sync_directory(&dir).map_err(|error| files::unwritable(&dir, &error));
     let synced =
         in_parallel(WRITERS, Vec::from_iter(with_new_names), |dirs| dirs.into_iter().map(sync).collect());
-    kept.extend(synced.into_iter().filter_map(Result::err).map(Err));
+    kept.extend(synced.into_iter().filter_map(Result::err).map(|error| Err(error.into())));
     kept
 }
 
@@ -144,7 +146,7 @@ fn keep(draft: Draft, is_synced: bool, log: &CheckedLog) -> Result<(Saved, Attes
         _ => Ok(()),
     };
     let Prepared { file, place, attestation, sizes, mut changed, .. } = prepared;
-    synced.map_err(|failure| with_advice(failure, line.index))?;
+    synced.map_err(|failure| with_advice(failure.into(), line.index))?;
 
     let anchor = log.anchor.as_ref();
     let fresh = Fresh {

@@ -9,7 +9,12 @@ use std::{
 
 use jurat_crypto::{Digest, Vkey};
 use jurat_log::{Statement, Subject};
-use jurat_verify::internal::Evidence;
+use jurat_os::{
+    files::{self, directory_of},
+    threads::{busy_threads, in_parallel},
+};
+use jurat_text::names;
+use jurat_verify::internal::{Evidence, evidence::sidecar::receipt_path};
 
 use super::{
     Files, Pause, Prepared,
@@ -23,15 +28,12 @@ use crate::{
     Claim, Council, Event, Failure, Signer, Trust, Warning,
     changes::{Deviation, Finder},
     event::Reporter,
-    files::{self, directory_of, receipt_path},
     manifests::{self, Provisional},
-    names,
     naming::SignedFile,
     place::{Place, Sent, note_vacancies, retain_writable},
     revision::Reviser,
     sidecar::{Sidecar, with_own_name},
     standing::{digests_in, retractions::Revival},
-    threads::{busy_threads, in_parallel},
     trust::Inquiry,
 };
 
@@ -372,7 +374,7 @@ impl Unsigned<'_> {
         if prepared.place.content().is_some_and(|signed| signed != digest) {
             let error =
                 std::io::Error::other("it changed while it was read; try again when nothing writes to it");
-            return Err(files::unreadable(&prepared.file, &error));
+            return Err(files::unreadable(&prepared.file, &error).into());
         }
         prepared.prefer_receipt();
         if self.purpose == Purpose::Envelopes

@@ -7,15 +7,15 @@ use std::{
 };
 
 use jurat_crypto::Digest;
+use jurat_os::files::{self, unreadable};
+use jurat_text::names;
 use jurat_verify::internal::{Evidence, LeftOut, Omissions, Root, clutter};
 
 use super::lists::{self, Refused};
 use crate::{
     Claim, Failure,
     checksums::{self, Line},
-    files::{self, unreadable},
     manifest::folder::Folder,
-    names,
     secrets::is_key,
     sidecar::{Kind, Sidecar, is_aside, is_hidden},
 };
@@ -279,7 +279,7 @@ impl Selection {
     fn add_directory(&mut self, root: &Root, dir: &Path, below: &Path) {
         let entries = match files::sorted_entries(dir) {
             Ok(entries) => entries,
-            Err(error) => return self.unreadable.push(unreadable(dir, &error)),
+            Err(error) => return self.unreadable.push(unreadable(dir, &error).into()),
         };
         self.walked.push(dir.into());
 
@@ -288,7 +288,7 @@ impl Selection {
             let kind = match kind {
                 Ok(kind) => kind,
                 Err(error) => {
-                    self.unreadable.push(unreadable(&path, &error));
+                    self.unreadable.push(unreadable(&path, &error).into());
                     continue;
                 }
             };

@@ -6,11 +6,12 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use jurat_os::files;
 use jurat_verify::internal::evidence::parent;
 
 use super::{Past, Status, records::Trace};
 use crate::{
-    Failure, files,
+    Failure,
     manifest::{Content, paths},
     place,
     standing::contents::Retraction,

@@ -6,17 +6,19 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use jurat_os::{
+    files,
+    threads::{busy_threads, in_parallel},
+};
 use jurat_verify::internal::{Omissions, clutter, evidence::parent};
 
 use super::{Absent, Changes, Deviation, Finder, Line, Neighbour, Past, State};
 use crate::{
     batch::Selected,
-    files,
     manifest::{Loaded, paths},
     manifests,
     place::Place,
     sidecar::{Kind, Sidecar, is_aside, is_hidden},
-    threads::{busy_threads, in_parallel},
 };
 
 /// A file that has evidence, with its line if that is in a folder's manifest.

@@ -8,6 +8,8 @@ use std::{
 };
 
 use jurat_log::Attestation;
+use jurat_os::files;
+use jurat_text::names::shown;
 use jurat_verify::internal::{Need, PhotoStatement};
 
 use super::{
@@ -17,8 +19,6 @@ use super::{
 use crate::{
     Claim, Council, Digest, Failure, Signer, Warning, checksums,
     council::CheckedLog,
-    files,
-    names::shown,
     place::Place,
     standing::{Plain, Reader, digests_in, past::Past},
 };

@@ -10,6 +10,7 @@ use std::{
 
 use jurat_crypto::Digest;
 use jurat_log::{Attestation, BatchStamp, Checkpoint, Origin, Receipt};
+use jurat_os::files;
 use jurat_verify::Anchor;
 
 use super::{
@@ -17,7 +18,7 @@ use super::{
     merge::{has_line, note_of, origin_of},
     read,
 };
-use crate::{Failure, Warning, files};
+use crate::{Failure, Warning};
 
 /// A receipt that has just been checked, and so stands for the log's present history.
 pub(crate) struct Fresh<'a> {

@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use jurat_log::Receipt;
+use jurat_os::files::{self, directory_of};
 
 use super::{
     cant_write,
@@ -11,10 +12,7 @@ use super::{
     read,
     room::{ROOM_FOR_CHECKPOINT, Trials},
 };
-use crate::{
-    Failure,
-    files::{self, directory_of},
-};
+use crate::Failure;
 
 /// Checks, before anything is sent, that a receipt can be written to a place that the user named, and that
 /// there is room for it.
@@ -32,7 +30,7 @@ pub fn check_receipt_place(path: &Path) -> Result<(), Failure> {
 }
 
 fn check_named(path: &Path) -> Result<(), Failure> {
-    files::check_place(path, "a receipt", |there| Receipt::parse(there).is_ok())
+    Ok(files::check_place(path, "a receipt", |there| Receipt::parse(there).is_ok())?)
 }
 
 /// Writes a receipt of any kind of entry to a place that the user named. Cosignatures that were collected for
@@ -46,12 +44,12 @@ pub fn write_receipt(path: &Path, receipt: &str) -> Result<Option<PathBuf>, Fail
     check_named(path)?;
     let known = if path.is_file() { read(path).map_err(|error| cant_write(path, &error))? } else { None };
     let Some(known) = known.filter(|known| !known.is_empty()) else {
-        return files::write_whole(path, receipt.as_bytes()).map(|()| None);
+        return Ok(files::write_whole(path, receipt.as_bytes()).map(|()| None)?);
     };
     if origin_of(&known) == origin_of(receipt) && are_forked(&known, receipt) {
         let evidence = evidence_path(path, &known);
         files::write_whole(&evidence, known.as_bytes())?;
-        return files::write_whole(path, receipt.as_bytes()).map(|()| Some(evidence));
+        return Ok(files::write_whole(path, receipt.as_bytes()).map(|()| Some(evidence))?);
     }
     let parts = |receipt: &str| {
         let parsed = Receipt::parse(receipt.as_bytes()).ok()?;
@@ -62,14 +60,15 @@ pub fn write_receipt(path: &Path, receipt: &str) -> Result<Option<PathBuf>, Fail
     {
         if before.text() == now.text() {
             let joined = joined(receipt, &known);
-            return files::write_whole(path, joined.as_deref().unwrap_or(receipt).as_bytes()).map(|()| None);
+            files::write_whole(path, joined.as_deref().unwrap_or(receipt).as_bytes())?;
+            return Ok(None);
         }
         if !is_earlier(&known, receipt) && before.signatures().iter().all(|line| has_line(&now, line)) {
-            return files::write_whole(path, receipt.as_bytes()).map(|()| None);
+            return Ok(files::write_whole(path, receipt.as_bytes()).map(|()| None)?);
         }
     }
     let aside = files::copy_aside(path)?;
-    files::write_whole(path, receipt.as_bytes()).map(|()| Some(aside))
+    Ok(files::write_whole(path, receipt.as_bytes()).map(|()| Some(aside))?)
 }
 
 /// Adds the signatures of `cosigned` to the receipt at a path. Returns false if another command has replaced it by
@@ -83,6 +82,6 @@ pub fn add_signatures(path: &Path, cosigned: &str) -> Result<bool, Failure> {
     if subject(&known) != subject(cosigned) {
         return Ok(false);
     }
-    files::write_whole(path, joined(cosigned, &known).as_deref().unwrap_or(cosigned).as_bytes())
-        .map(|()| true)
+    Ok(files::write_whole(path, joined(cosigned, &known).as_deref().unwrap_or(cosigned).as_bytes())
+        .map(|()| true)?)
 }

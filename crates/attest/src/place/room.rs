@@ -9,14 +9,11 @@ use std::{
 };
 
 use jurat_log::{Attestation, Origin};
+use jurat_os::files::{self, PORTABLE_NAME_BYTES, directory_of};
 use tempfile::{TempDir, TempPath};
 
 use super::{Occupant, Place, occupant};
-use crate::{
-    Failure,
-    batch::Prepared,
-    files::{self, PORTABLE_NAME_BYTES, directory_of},
-};
+use crate::{Failure, batch::Prepared};
 
 /// Approximate size of a receipt without its attestation, in bytes: a proof and the signatures of a large
 /// council.

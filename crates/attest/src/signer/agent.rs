@@ -8,7 +8,7 @@ use std::{
 };
 
 use jurat_crypto::{Signature, VerifyingKey};
-use jurat_verify::internal::waits;
+use jurat_os::waits;
 use ssh_key::{
     encoding::Encode,
     public::{Ed25519PublicKey, KeyData},
@@ -67,7 +67,7 @@ impl Agent {
     #[cfg(unix)]
     fn connect(&self) -> io::Result<impl Read + Write> {
         let stream = std::os::unix::net::UnixStream::connect(&self.0)?;
-        stream.set_read_timeout(Some(jurat_client::LONG_WAIT))?;
+        stream.set_read_timeout(Some(jurat_os::waits::LONG_WAIT))?;
         stream.set_write_timeout(Some(TIMEOUT))?;
         Ok(stream)
     }

@@ -5,9 +5,10 @@ use std::{ffi::OsStr, path::Path};
 use data_encoding::{BASE64, HEXLOWER_PERMISSIVE};
 use jurat_crypto::{KeyName, SecretKey, SignatureType, VerifyingKey, Vkey, is_secret};
 use jurat_log::restore_text;
+use jurat_os::files;
 use spki::{ObjectIdentifier, SubjectPublicKeyInfoRef, der::pem};
 
-use crate::{Failure, files};
+use crate::Failure;
 
 /// Maximum size of a file with a public key, in bytes. One of RSA takes a few hundred.
 const MAX_BYTES: usize = 16 * 1024;

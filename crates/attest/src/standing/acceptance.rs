@@ -1,13 +1,14 @@
 //! The receipts with which somebody else accepts a change of a file.
 
 use jurat_log::{MAX_RECEIPT_BYTES, withdrawal_subject};
+use jurat_os::files;
 use jurat_verify::{
     Verifier,
     internal::{AttestorKey, KeyRole, Undecided},
 };
 
 use super::{Answer, NodeLog, authorship::State};
-use crate::{Digest, Failure, Trust, Vkey, changes::Entry, files};
+use crate::{Digest, Failure, Trust, Vkey, changes::Entry};
 
 impl NodeLog {
     /// Returns true if a receipt about a digest verifies, is a colleague's or a trusted signer's, and is not known to be

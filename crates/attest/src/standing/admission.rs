@@ -3,12 +3,11 @@
 use std::path::Path;
 
 use jurat_log::Attestation;
+use jurat_text::names;
 use jurat_verify::internal::{PhotoStatement, statement::is_renamed};
 
 use super::{NodeLog, Plain, Reader, digests_in, past::Past};
-use crate::{
-    Digest, Failure, Warning, batch::Prepared, names, naming, photo::has_other_sizes, revision::Reviser,
-};
+use crate::{Digest, Failure, Warning, batch::Prepared, naming, photo::has_other_sizes, revision::Reviser};
 
 /// The result of looking at a file's past. A past that a later attempt may show is a failure instead.
 pub(super) enum Admission {

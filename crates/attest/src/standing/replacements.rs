@@ -5,10 +5,11 @@ use std::{cell::OnceCell, path::PathBuf};
 
 use jurat_log::Attestation;
 use jurat_photo::{CLOSE_DISTANCE, Hash};
+use jurat_text::names;
 use jurat_verify::internal::PhotoStatement;
 
 use super::{Answer, NodeLog, Reader, authorship::Authorship};
-use crate::{Failure, Vkey, Warning, changes::Replaced, names, photo};
+use crate::{Failure, Vkey, Warning, changes::Replaced, photo};
 
 /// The effect of a file's earlier contents on a routine run.
 pub(crate) enum Effect {

@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 
 use jurat_log::Attestation;
+use jurat_os::threads::in_parallel;
+use jurat_text::names;
 
 use super::{
     NodeLog, Plain, Reader,
@@ -13,8 +15,8 @@ use super::{
     suspects::Suspects,
 };
 use crate::{
-    Council, Failure, Warning, batch::Prepared, council::CheckedLog, event::Reporter, names, naming,
-    place::Place, revision::Reviser, threads::in_parallel,
+    Council, Failure, Warning, batch::Prepared, council::CheckedLog, event::Reporter, naming, place::Place,
+    revision::Reviser,
 };
 
 /// Maximum number of threads that ask about files. They mostly wait for the node.

@@ -7,6 +7,7 @@
 use std::path::Path;
 
 use jurat_log::Attestation;
+use jurat_text::names;
 use jurat_verify::internal::{Undecided, WAYS_OUT};
 
 use super::{
@@ -15,7 +16,7 @@ use super::{
     digests_in,
     past::Past,
 };
-use crate::{Claim, Failure, Warning, names};
+use crate::{Claim, Failure, Warning};
 
 impl Authored {
     /// Returns true if it is undecided, and another node may prove it to be clean or void.

@@ -6,12 +6,12 @@ use std::{
 };
 
 use jurat_log::withdrawal_subject;
-use jurat_text::Command;
+use jurat_text::{Command, names};
 use jurat_verify::internal::{PhotoStatement, check_withdrawable, checkpoint, statement::Nature};
 
 use super::held::{AttestedFile, Held};
 use crate::{
-    Digest, Failure, Vkey, Warning, names,
+    Digest, Failure, Vkey, Warning,
     naming::SignedFile,
     standing::{
         Found, NodeLog, Plain,

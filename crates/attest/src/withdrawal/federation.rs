@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use jurat_text::names;
 use jurat_verify::internal::{PhotoStatement, Provenance, Undecided, statement::Nature};
 
 use super::{
@@ -9,7 +10,7 @@ use super::{
     held::{AttestedFile, Held},
 };
 use crate::{
-    Digest, Failure, Warning, names,
+    Digest, Failure, Warning,
     photo::has_other_sizes,
     standing::{Found, authorship::Authored, digests_in, family::Family},
 };

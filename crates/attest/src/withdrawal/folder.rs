@@ -5,10 +5,11 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use jurat_os::files;
 use jurat_verify::internal::{Evidence, LeftOut};
 
 use crate::{
-    Failure, Warning, files,
+    Failure, Warning,
     sidecar::{Sidecar, is_hidden},
 };
 

@@ -7,16 +7,22 @@ use std::{
 };
 
 use jurat_log::{Attestation, MAX_RECEIPT_BYTES, Receipt, Subject, validate_attestation, withdrawal_subject};
+use jurat_os::files;
+use jurat_text::names;
 use jurat_verify::internal::{
     Evidence, Need, PhotoStatement,
-    evidence::{parent, privacy::Private, sidecar::Sidecar},
+    evidence::{
+        parent,
+        privacy::Private,
+        sidecar::{RECEIPT_SUFFIX, Sidecar},
+    },
+    is_receipt, restore_signed,
     statement::{NameCheck, Nature},
 };
 
 use crate::{
-    Digest, Failure, files,
+    Digest, Failure,
     manifest::{self, Content, Item, Loaded},
-    names,
     naming::SignedFile,
     place,
     standing::{Found, Plain, caption_in},
@@ -54,7 +60,7 @@ pub(super) struct Held {
 
 impl Named {
     pub(super) fn at(path: &Path) -> Result<Self, Failure> {
-        if path.extension() == Some(files::RECEIPT_SUFFIX.as_ref()) {
+        if path.extension() == Some(RECEIPT_SUFFIX.as_ref()) {
             return Held::read(path).map(|held| Self::Receipt(held.into()));
         }
 
@@ -166,7 +172,7 @@ impl Held {
     pub(super) fn of_bytes(path: &Path, bytes: Vec<u8>) -> Result<Self, Failure> {
         let unreadable =
             || Failure::Unreachable(format!("{} is not the receipt of an attestation", names::shown(path)));
-        let bytes = files::restore_signed(bytes, files::is_receipt);
+        let bytes = restore_signed(bytes, is_receipt);
         let receipt = Receipt::parse(&bytes).map_err(|_| unreadable())?;
         let attestation = Attestation::from_envelope(receipt.extra()).map_err(|_| unreadable())?;
         Ok(Self {

@@ -14,6 +14,7 @@ use std::{
 use clap::Args;
 use jurat_crypto::{Digest, KeyName, SignatureType, Vkey};
 use jurat_log::SubjectProof;
+use jurat_text::names;
 use jurat_trust::FederationId;
 use jurat_verify::{
     Anchor, Extent, Found, Query, Watched,
@@ -24,7 +25,6 @@ pub(crate) use self::similar::advice as advice_on_copy;
 use crate::{
     Failure,
     manifest::NOT_DISCOVERED,
-    names,
     shared::{
         context::Context, files, keys::public_key::PublicKey, log_source, operation_arguments::federation_id,
         output::Output, signers, target::Demand,
@@ -352,5 +352,5 @@ fn read_term(what: &OsStr) -> Result<Term, Failure> {
         let message = format!("{what} is neither a file, nor a SHA-256 digest of 64 hex digits, nor a vkey");
         return Err(Failure::Usage(message));
     }
-    files::digest(Path::new(what)).map(Term::File)
+    Ok(files::digest(Path::new(what)).map(Term::File)?)
 }

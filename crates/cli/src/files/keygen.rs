@@ -5,11 +5,12 @@ use std::path::PathBuf;
 use clap::Args;
 use jurat_client::key_file;
 use jurat_crypto::{KeyName, SecretKey, SignatureType, SigningKey, Vkey};
+use jurat_text::names;
 use serde::Serialize;
 use zeroize::Zeroizing;
 
 use crate::{
-    Failure, names,
+    Failure,
     shared::{
         keys::{
             new_passphrase,
@@ -45,7 +46,7 @@ struct Made {
     /// The public key.
     vkey: String,
     /// The file with the secret key.
-    #[serde(serialize_with = "crate::names::serialize")]
+    #[serde(serialize_with = "jurat_text::names::serialize")]
     key: PathBuf,
 }
 

@@ -6,12 +6,14 @@ use std::{
 };
 
 use clap::Args;
+use jurat_attest::internal::holds_key;
 use jurat_server::PageSettings;
+use jurat_text::names;
 use jurat_verify::{Draft, PackError, PackEvent, PackScope, Packer, internal::pack::contents::is_named_zip};
 use serde::Serialize;
 
 use crate::{
-    Failure, names,
+    Failure,
     shared::{
         context::Context,
         files,
@@ -91,7 +93,7 @@ pub(crate) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
         return Err(Failure::False("the node belongs to another network than --council".into()));
     }
 
-    let packer = Packer::new(anchor).recognise_keys(files::holds_key);
+    let packer = Packer::new(anchor).recognise_keys(holds_key);
     let packer = arguments.receipts.iter().fold(packer, Packer::receipts);
     let packer = if arguments.public { packer.public() } else { packer };
     let draft = collect(context, &packer, arguments, output)?;

@@ -14,6 +14,7 @@ use jurat_crypto::{SignatureType, Vkey};
 use jurat_log::{Policy, fingerprint};
 use jurat_pages::content_security_policy;
 use jurat_server::{PageSettings, PinnedAttestor, PinnedFederation, PinnedKey};
+use jurat_text::{names, printable};
 use jurat_trust::{FederationId, KeyBytes, Rejection};
 use jurat_verify::{
     Anchor,
@@ -25,7 +26,6 @@ use self::sources::{lookup_url, origin};
 use crate::{
     Failure,
     files::{r#use::written_out, verify::public_key},
-    names,
     shared::{
         context::Context,
         files,
@@ -96,7 +96,7 @@ pub(crate) struct Arguments {
 #[derive(Serialize)]
 struct Written<'a> {
     /// The page.
-    #[serde(serialize_with = "crate::names::serialize")]
+    #[serde(serialize_with = "jurat_text::names::serialize")]
     file: &'a PathBuf,
     /// Its size in bytes.
     bytes: usize,
@@ -220,7 +220,7 @@ fn pin_attestor(typed: &OsStr, lookup: Option<&Lookup>, output: Output) -> Resul
     let standing = lookup.and_then(|lookup| lookup.key(&key)).map(|record| record.answer);
 
     let shown = label.or(name.as_ref().map(jurat_crypto::KeyName::as_str)).unwrap_or("a key");
-    output.say(&format!("pinned {}: {}", names::printable(shown), fingerprint(&key)));
+    output.say(&format!("pinned {}: {}", printable(shown), fingerprint(&key)));
     if let Some(words) = standing.iter().find_map(jurat_client::registry_json::KeyShown::revocation_in_words)
     {
         output.complain(&format!("{shown} was {words}"));

@@ -5,10 +5,11 @@ use std::path::PathBuf;
 use clap::Args;
 use jurat_client::key_file::{self, KeyFileIoError};
 use jurat_crypto::SecretKey;
+use jurat_text::names;
 use serde::Serialize;
 
 use crate::{
-    Failure, names,
+    Failure,
     node::backup::KeyText,
     shared::{
         files,
@@ -40,7 +41,7 @@ pub(crate) struct Arguments {
 #[derive(Debug, Serialize)]
 struct Resealed {
     /// The key file.
-    #[serde(serialize_with = "crate::names::serialize")]
+    #[serde(serialize_with = "jurat_text::names::serialize")]
     key: PathBuf,
     /// True if the key had another passphrase, and false if it had none.
     was_sealed: bool,

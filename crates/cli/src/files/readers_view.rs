@@ -6,10 +6,10 @@ use std::{
 };
 
 use jurat_attest::{Attester, Digest};
+use jurat_text::names;
 use jurat_verify::{Author, Outcome, Statement, Verdict};
 
 use crate::{
-    names,
     shared::output::Output,
     statement::{NameCheck, shortened},
 };

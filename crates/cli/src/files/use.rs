@@ -17,6 +17,7 @@ use jurat_client::{
     registry_json::{FederationShown, Query, Summary},
 };
 use jurat_crypto::{SignatureType, Vkey};
+use jurat_text::names;
 use jurat_trust::FederationId;
 use jurat_verify::Anchor;
 
@@ -24,7 +25,6 @@ use self::sources::{Source, Sources};
 use crate::{
     Failure,
     files::{attest::Attestor, verify::public_key},
-    names,
     shared::{
         context::Context,
         defaults::{ConfigText, Defaults, List, Pin, config_path, places},

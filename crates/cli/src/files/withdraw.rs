@@ -8,13 +8,12 @@ use std::{
 use clap::{Args, builder::NonEmptyStringValueParser};
 use jurat_attest::{Attester, Digest, Target, Vkey, Warning, Withdrawal, Yank};
 use jurat_log::Receipt;
-use jurat_text::Command;
+use jurat_text::{Command, names};
 use serde::Serialize;
 
 use crate::{
     Failure,
     files::{attest::warn_of_file_name, readers_view},
-    names,
     shared::{
         confirmation::{ask, can_ask, confirm},
         context::Context,
@@ -441,5 +440,5 @@ fn check_place(out: &Path, target: &Target) -> Result<(), Failure> {
     let envelope = target.withdrawal.to_envelope();
     let is_same =
         |there: &[u8]| Receipt::parse(there).is_ok_and(|there| there.extra() == envelope.as_bytes());
-    files::check_place(out, "the receipt of this withdrawal", is_same)
+    Ok(files::check_place(out, "the receipt of this withdrawal", is_same)?)
 }

@@ -17,16 +17,20 @@ use jurat_council::{CouncilHistory, MAX_HISTORY_BYTES};
 use jurat_log::{Checkpoint, ForkEvidence, MAX_FORK_EVIDENCE_BYTES, Note};
 use jurat_pbft::Evidence;
 use jurat_trust::Act;
-use jurat_verify::{Anchor, internal::Signers};
+use jurat_verify::{
+    Anchor,
+    internal::{Signers, restore_signed},
+};
 use serde::Serialize;
 
 use crate::{
-    Failure, names,
+    Failure,
     registry::operation::{AskArguments, ask},
     shared::{context::Context, files, history::TypedNetwork, operation_arguments::By, output::Output},
 };
 use fork::Fork;
 use history::Conflict;
+use jurat_text::names;
 use member::Lie;
 use subjects::FalseMap;
 
@@ -221,9 +225,8 @@ fn read(file: &Path) -> Result<Read, Failure> {
 
     let checkpoint =
         |bytes: &[u8]| Note::parse(bytes).ok().filter(|note| Checkpoint::parse(note.text()).is_ok());
-    let bytes = files::restore_signed(bytes, |bytes| {
-        ForkEvidence::parse(bytes).is_ok() || checkpoint(bytes).is_some()
-    });
+    let bytes =
+        restore_signed(bytes, |bytes| ForkEvidence::parse(bytes).is_ok() || checkpoint(bytes).is_some());
     if let Some(note) = checkpoint(&bytes) {
         return Ok(Read::Subjects(note));
     }

@@ -21,11 +21,12 @@ use jurat_log::{
 };
 use jurat_server::{LogConfig, LogPeers, LogShown, MAX_MIRRORS, MirrorConfig, Source, SourceError};
 use jurat_store::{MirrorDir, MirrorDirError, MirroredLog, StdFs};
+use jurat_text::names;
 use serde::Serialize;
 use tokio::sync::watch;
 
 use crate::{
-    Failure, names,
+    Failure,
     node::run,
     shared::{history::TypedNetwork, node_dir::NodeDir, output::Output, signers},
 };

@@ -16,6 +16,7 @@ use jurat_gossip::{Address, BootstrapManifest, Bucket, Peer, PeerKey, Reach, Rol
 use jurat_log::{MAX_NOTE_BYTES, Origin, UnixMillis};
 use jurat_server::{LogPeers as Peers, PeersError};
 use jurat_store::{MAX_SOURCES, MirrorDir, MirroredLog};
+use jurat_verify::internal::{is_note, restore_signed};
 use serde::Serialize;
 use serde_json::Value;
 
@@ -353,7 +354,7 @@ fn sizes(dir: &Path, log: &MirroredLog) -> Vec<(Address, u64)> {
 fn import(arguments: &ImportArguments, output: Output) -> Result<(), Failure> {
     let (dir, log) = chosen(&arguments.log)?;
     let bytes = files::read_bounded(&arguments.manifest, MAX_NOTE_BYTES, "manifest")?;
-    let bytes = files::restore_signed(bytes, files::is_note);
+    let bytes = restore_signed(bytes, is_note);
     let now = UnixMillis(unix_millis());
     let manifest =
         BootstrapManifest::open_if(&bytes, &arguments.signer, |network| arguments.network.is(network), now)

@@ -103,7 +103,7 @@ struct Shown {
     /// The time of that cosignature.
     time: Option<String>,
     /// Files with evidence that the log has forked.
-    #[serde(serialize_with = "crate::names::serialize_all")]
+    #[serde(serialize_with = "jurat_text::names::serialize_all")]
     forks: Vec<PathBuf>,
 }
 
@@ -268,7 +268,7 @@ fn describe(shown: &Shown) -> String {
         _ => text += "\n  cosigned  nothing yet",
     }
     for fork in &shown.forks {
-        text += &format!("\n  FORKED    {}", crate::names::shown(fork));
+        text += &format!("\n  FORKED    {}", jurat_text::names::shown(fork));
     }
     text
 }

@@ -324,7 +324,7 @@ impl PreimageArguments {
             (_, Some(hex), _) => HEXLOWER_PERMISSIVE
                 .decode(hex.as_bytes())
                 .map_err(|error| Failure::Usage(format!("--from-hex is not hexadecimal: {error}"))),
-            (_, _, Some(path)) => files::read_bounded(path, MAX_PREIMAGE_BYTES, "preimage"),
+            (_, _, Some(path)) => Ok(files::read_bounded(path, MAX_PREIMAGE_BYTES, "preimage")?),
             _ => files::read_standard_input(MAX_PREIMAGE_BYTES, "preimage"),
         }
     }

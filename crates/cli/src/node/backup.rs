@@ -27,7 +27,7 @@ use jurat_server::{
     problem_of_copy_disk,
 };
 use jurat_store::{DataDir, StdFs};
-use jurat_text::Command;
+use jurat_text::{Command, names};
 use serde::Serialize;
 
 pub(crate) use self::{
@@ -42,7 +42,7 @@ use self::{
     solo_log::SoloLog,
 };
 use crate::{
-    Failure, names,
+    Failure,
     node::{council, init::steps},
     shared::{
         advice, files,
@@ -87,7 +87,7 @@ pub(crate) struct Arguments {
 #[derive(Debug, Serialize)]
 struct Saved {
     /// The new directory.
-    #[serde(serialize_with = "crate::names::serialize")]
+    #[serde(serialize_with = "jurat_text::names::serialize")]
     dir: PathBuf,
     /// The node's name.
     name: String,
@@ -250,8 +250,8 @@ fn write_record(config: &Config, record: &BackupRecord) -> Result<(), Failure> {
     let LastBackup(path) = LastBackup::of(config);
     // Root may run this in the node's directory. So it follows no link there, and lets the node's user read the file.
     let access = files::Access { mode: Some(0o644), replaces_link: true, ..files::Access::default() };
-    files::replace(&path, record.to_string().as_bytes(), access)
-        .map_err(|error| files::unwritable(&path, &error))
+    Ok(files::replace(&path, record.to_string().as_bytes(), access)
+        .map_err(|error| files::unwritable(&path, &error))?)
 }
 
 /// Returns true if a backup lies where a node was or is expected, as it does during a restoration.
@@ -306,7 +306,8 @@ fn check_place(config: &Config, out: &Path) -> Result<(), Failure> {
     // Web servers are pointed at most of these folders, and the others would be copied into themselves.
     let folder = files::directory_of(out);
     let parent = folder.canonicalize().map_err(|error| {
-        files::unwritable(out, &error).map(|reason| format!("{reason}; is {} there?", names::shown(folder)))
+        Failure::from(files::unwritable(out, &error))
+            .map(|reason| format!("{reason}; is {} there?", names::shown(folder)))
     })?;
     let published = config.publish.iter().map(|publish| &publish.to);
     let mut own = published.chain([&config.data, &config.mirrors, &config.witness]);

@@ -21,7 +21,7 @@ use tempfile::TempDir;
 use tokio::time::sleep;
 
 use crate::{
-    Failure, names,
+    Failure,
     node::{
         council::{self, Founded},
         run::{check_system, interrupted},
@@ -29,6 +29,7 @@ use crate::{
     },
     shared::{client::Client, history::read_history, output::Output},
 };
+use jurat_text::names;
 use nodes::Nodes;
 use photo::Desk;
 use receipts::{POLICY, Receipts};

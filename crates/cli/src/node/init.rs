@@ -14,7 +14,7 @@ use std::path::PathBuf;
 
 use clap::Args;
 use jurat_bulletin::WorkRules;
-use jurat_text::Command;
+use jurat_text::{Command, names};
 use jurat_trust::WriterMode;
 use serde::Serialize;
 
@@ -22,7 +22,6 @@ use self::public::{PublicArguments, PublicLog};
 use crate::{
     Failure,
     logs::mirror::RuleArguments,
-    names,
     node::council,
     shared::{
         keys::{
@@ -96,7 +95,7 @@ struct Made {
     /// The log's origin.
     origin: String,
     /// The policy file.
-    #[serde(serialize_with = "crate::names::serialize")]
+    #[serde(serialize_with = "jurat_text::names::serialize")]
     policy: PathBuf,
     #[serde(flatten)]
     node: council::FoundedMember,

@@ -12,6 +12,7 @@ use clap::Args;
 use jurat_client::key_file::KeyFileIoError;
 use jurat_crypto::KeyFileError;
 use jurat_server::{Config, ConfigError, Loss, NodeFiles, Role, RunError, Service, Startup, Withheld};
+use jurat_text::names;
 use tokio::{
     runtime::{Builder, Runtime},
     sync::{oneshot, watch},
@@ -19,7 +20,7 @@ use tokio::{
 
 pub(crate) use self::logging::{log_filter, start_logging, with_log_queue};
 use crate::{
-    Failure, names,
+    Failure,
     node::init::steps::credential_command,
     shared::{
         advice,

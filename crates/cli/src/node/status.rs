@@ -11,11 +11,10 @@ use jurat_api::{
     status_json::{FollowingStatus, MemberStatus, ProtocolStatus, PublishingStatus, Status},
 };
 use jurat_server::{complete_problem, problems_of_older_node};
-use jurat_text::Message;
+use jurat_text::{Message, printable};
 
 use crate::{
     Failure,
-    names::printable,
     shared::{advice, client::Client, context::Context, node_dir::NodeDir, output::Output},
 };
 

@@ -6,8 +6,9 @@ use std::{
 };
 
 use clap::Args;
+use jurat_text::names;
 
-use crate::{Failure, names, shared::output::Output};
+use crate::{Failure, shared::output::Output};
 
 /// Generate man pages
 #[derive(Debug, Args)]

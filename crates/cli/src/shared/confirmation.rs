@@ -6,9 +6,10 @@ use std::{
 };
 
 use clap::{Arg, ArgAction, ArgMatches, Command};
+use jurat_text::printable_lines;
 use jurat_trust::Act;
 
-use crate::{Failure, names::printable_lines, shared::needs::Needs};
+use crate::{Failure, shared::needs::Needs};
 
 /// True if `--yes` was typed.
 static IS_CONFIRMED: AtomicBool = AtomicBool::new(false);

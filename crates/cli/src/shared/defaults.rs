@@ -14,6 +14,7 @@ use std::{
 };
 
 use clap::error::ErrorKind;
+use jurat_text::names;
 use jurat_trust::FederationId;
 use jurat_verify::Anchor;
 use serde::Deserialize;
@@ -26,7 +27,7 @@ pub(crate) use self::{
     typed::Typed,
 };
 use crate::{
-    Failure, names,
+    Failure,
     shared::{
         files,
         keys::{public_key::PublicKey, secrets::without_values},

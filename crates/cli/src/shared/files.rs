@@ -5,10 +5,9 @@ use std::{
     path::{Path, PathBuf},
 };
 
-pub(crate) use jurat_attest::internal::files::*;
 use jurat_crypto::Digest;
 use jurat_log::{Policy, read_saved_text};
-pub(crate) use jurat_verify::internal::files::*;
+pub(crate) use jurat_os::files::*;
 
 use crate::{Failure, shared::output::Output};
 
@@ -34,13 +33,13 @@ pub(crate) fn write_result(
     is_one: impl Fn(&[u8]) -> bool,
 ) -> Result<(), Failure> {
     check_place(path, what, is_one)?;
-    write_whole(path, content)
+    Ok(write_whole(path, content)?)
 }
 
 /// Moves a file out of the way of a new one, and prints its new path.
 pub(crate) fn set_aside(path: &Path, output: Output) -> Result<(), Failure> {
     tell_aside(path, &copy_aside(path)?, output);
-    std::fs::remove_file(path).map_err(|error| unwritable(path, &error))
+    Ok(std::fs::remove_file(path).map_err(|error| unwritable(path, &error))?)
 }
 
 pub(crate) fn tell_aside(path: &Path, aside: &Path, output: Output) {

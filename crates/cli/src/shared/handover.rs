@@ -19,13 +19,14 @@ use jurat_server::{
     Config,
     layout::{FILES, Place},
 };
+use jurat_text::names;
 use rustix::{
     fs::{Dir, Mode, OFlags, openat},
     process::geteuid,
 };
 
 use crate::{
-    Failure, names,
+    Failure,
     shared::{files::directory_of, node_dir::NodeDir, output::Output},
 };
 

@@ -8,11 +8,12 @@ use std::{ffi::OsStr, path::Path, time::Duration};
 pub(crate) use jurat_attest::internal::fetch_history;
 use jurat_client::{is_url, without_passwords};
 use jurat_council::{CouncilHistory, MAX_HISTORY_BYTES};
+use jurat_text::names;
 use jurat_verify::internal::parse_history;
 
 pub(crate) use self::spoken_id::TypedNetwork;
 use crate::{
-    Failure, names,
+    Failure,
     shared::{context::Context, files, node_dir::NodeDir},
 };
 

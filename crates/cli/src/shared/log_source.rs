@@ -15,16 +15,17 @@ use clap::Args;
 use jurat_api::counts;
 use jurat_client::{Servers, is_url, without_passwords};
 use jurat_log::{Checkpoint, MAX_NOTE_BYTES, MAX_RECEIPT_BYTES, Note, Receipt, UnixMillis};
+use jurat_text::names;
 pub(crate) use jurat_verify::internal::{Layout, OpenedLog, Tiles, proof_failure, prove_failure};
 use jurat_verify::{
     Anchor, Location, Source,
-    internal::{Lookup, View},
+    internal::{Lookup, View, is_note, is_receipt, restore_signed},
 };
 
 use self::node_files::NodeFiles;
 pub(crate) use self::node_files::stored_log;
 use crate::{
-    Failure, names,
+    Failure,
     shared::{
         context::Context,
         files,
@@ -179,7 +180,7 @@ impl LogArguments {
 /// Reads a checkpoint from a file of its own, or from a receipt.
 pub(crate) fn read_checkpoint(path: &Path) -> Result<Note, Failure> {
     let bytes = files::read_bounded(path, MAX_RECEIPT_BYTES.max(MAX_NOTE_BYTES), "checkpoint")?;
-    let bytes = files::restore_signed(bytes, |bytes| files::is_receipt(bytes) || files::is_note(bytes));
+    let bytes = restore_signed(bytes, |bytes| is_receipt(bytes) || is_note(bytes));
     let no_checkpoint = |error: &dyn std::fmt::Display| {
         Failure::False(format!("{} is neither a checkpoint nor a receipt: {error}", path.display()))
     };

@@ -14,13 +14,14 @@ use jurat_council::CouncilHistory;
 use jurat_crypto::{KeyUse, VerifyingKey};
 use jurat_server::{Config, LastRun, LaterSettings, Position, Restored, Safeguards, layout};
 use jurat_store::{DataDir, ScratchFs, StdFs, Vfs as _};
+use jurat_text::names;
 
 pub(crate) use self::{
     overrides::{Overrides, variables},
     settings::Settings,
 };
 use crate::{
-    Failure, names,
+    Failure,
     shared::{client::Client, history::read_history, output::Output, registry::OpenRegistry},
 };
 

@@ -15,12 +15,11 @@ use std::{
 use console::{Alignment, measure_text_width, pad_str};
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use jurat_client::without_passwords;
-use jurat_text::Message;
+use jurat_text::{Message, printable, printable_lines};
 use serde::Serialize;
 
 use crate::{
     Failure,
-    names::{printable, printable_lines},
     shared::keys::secrets::{without_secrets, without_values},
 };
 #[cfg(unix)]

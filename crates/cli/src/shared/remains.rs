@@ -9,10 +9,11 @@ use jurat_server::{
     BatchFile, Config, HistorySource, LogFiles, LostIndex, NewestHistory, Published, ReadFailure, Remains,
     RestoreError, layout::BACKUP_LOG,
 };
-use jurat_text::Command;
+use jurat_text::{Command, names};
+use jurat_verify::internal::{is_receipt, restore_signed};
 
 use crate::{
-    Failure, names,
+    Failure,
     shared::{
         files,
         history::read_history,
@@ -92,7 +93,7 @@ pub(crate) fn stopped(error: impl Into<RestoreError>) -> Failure {
             "{error} with:{}",
             Command::new("touch").path(new_copy, "FILE").line()
         )),
-        RestoreError::Spool { folder, error } => files::unwritable(folder, error),
+        RestoreError::Spool { folder, error } => files::unwritable(folder, error).into(),
         _ => Failure::unreachable(error),
     }
 }
@@ -105,7 +106,7 @@ pub(crate) fn warner(output: Output) -> impl Fn(&str) {
 /// Returns the attestation in a file with its index, if that is the receipt of one.
 fn entry_in(file: &Path) -> Option<(LeafIndex, Entry)> {
     let bytes = files::read_bounded(file, MAX_RECEIPT_BYTES, "receipt").ok()?;
-    let receipt = Receipt::parse(&files::restore_signed(bytes, files::is_receipt)).ok()?;
+    let receipt = Receipt::parse(&restore_signed(bytes, is_receipt)).ok()?;
     Some((receipt.index(), Entry::Attestation(Attestation::from_envelope(receipt.extra()).ok()?)))
 }
 

@@ -9,10 +9,11 @@ use clap::Args;
 use jurat_client::is_url;
 use jurat_council::MAX_HISTORY_BYTES;
 use jurat_log::{Checkpoint, Note, Policy, TreeSize};
+use jurat_text::names;
 use jurat_verify::Anchor;
 
 use crate::{
-    Failure, names,
+    Failure,
     shared::{
         context::Context,
         files,

@@ -21,7 +21,7 @@ impl Client {
         while reply.answer.status == StatusCode::PAYMENT_REQUIRED
             && let Some(price) = reply.answer.price().filter(|price| (paid + 1..=MAX_PRICE).contains(price))
             && let Some(leaves) = leaves_of(&question)
-            && let Ok(Some(nonce)) = crate::resources::unblock(move || stamp(&leaves, price)).await
+            && let Ok(Some(nonce)) = jurat_os::runtime::unblock(move || stamp(&leaves, price)).await
         {
             let separator = if question.path.contains('?') { '&' } else { '?' };
             let path = format!("{}{separator}stamp={nonce}", question.path);

@@ -165,7 +165,7 @@ impl Service<Name> for Resolver {
     }
 
     fn call(&mut self, name: Name) -> Self::Future {
-        Box::pin(async { crate::resources::unblock(move || (name.as_str(), 0).to_socket_addrs()).await? })
+        Box::pin(async { jurat_os::runtime::unblock(move || (name.as_str(), 0).to_socket_addrs()).await? })
     }
 }
 

@@ -13,6 +13,7 @@ use std::{
 };
 
 use hyper::{HeaderMap, Response, Uri, header};
+use jurat_os::waits::LONG_WAIT;
 use tokio::{
     sync::watch,
     time::{Instant, timeout},
@@ -20,7 +21,7 @@ use tokio::{
 
 use super::{
     Outgoing,
-    known_nodes::{KnownNodes, LONG_WAIT, Notice, VERY_LONG_WAIT},
+    known_nodes::{KnownNodes, Notice, VERY_LONG_WAIT},
     password::without_passwords,
     progress::Progress,
     proxy::Routes,

@@ -4,9 +4,6 @@ use std::{collections::BTreeMap, time::Duration};
 
 use super::silence::Lapses;
 
-/// Time after which a command says what it waits for.
-pub const LONG_WAIT: Duration = Duration::from_secs(3);
-
 /// Further time after which it also says so without a terminal.
 pub(super) const VERY_LONG_WAIT: Duration = Duration::from_secs(12);
 

@@ -4,9 +4,13 @@ use std::path::Path;
 
 use jurat_crypto::Digest;
 use jurat_log::{Attestation, MAX_RECEIPT_BYTES, Receipt, Subject, validate_attestation};
+use jurat_os::files;
 
 use super::sidecar::entry_id;
-use crate::{files, statement::SignedFile};
+use crate::{
+    saved::{is_receipt, restore_signed},
+    statement::SignedFile,
+};
 
 /// The files and the entry that a receipt claims to be about.
 pub struct Claimed {
@@ -27,7 +31,7 @@ impl Claimed {
         // A pipe can be read only once.
         let bytes =
             files::read_content(Some(receipt).filter(|path| path.is_file())?, MAX_RECEIPT_BYTES, "receipt");
-        let receipt = Receipt::parse(&files::restore_signed(bytes.ok()?, files::is_receipt)).ok()?;
+        let receipt = Receipt::parse(&restore_signed(bytes.ok()?, is_receipt)).ok()?;
         let attestation = Attestation::from_envelope(receipt.extra()).ok()?;
         let statement = validate_attestation(&attestation).ok()?;
         Some(Self {

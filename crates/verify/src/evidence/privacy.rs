@@ -11,15 +11,13 @@ use std::{
 };
 
 use jurat_crypto::Digest;
+use jurat_os::files::{self, located};
 
 use super::{
     Claimed, Evidence, parent,
     sidecar::{Kind, Sidecar, with_own_name},
 };
-use crate::{
-    files::{self, located},
-    manifest::{Content, folder::MAX_ENTRIES},
-};
+use crate::manifest::{Content, folder::MAX_ENTRIES};
 
 /// Number of bytes at the start of a manifest that hold its salt, after the longest name and all patterns.
 const HEAD_BYTES: usize = 256 << 10;

@@ -9,12 +9,10 @@ use std::{
 
 use jurat_crypto::Digest;
 use jurat_log::{Attestation, Entry};
+use jurat_os::files::affixed;
 
 use super::claimed::Claimed;
-use crate::{
-    files::{RECEIPT_SUFFIX, affixed, receipt_path},
-    manifest,
-};
+use crate::manifest;
 
 /// The end of a manifest's name: `NAME.jurat.json`.
 pub const MANIFEST_SUFFIX: &str = ".jurat.json";
@@ -254,4 +252,15 @@ fn without_id(path: &Path) -> Option<PathBuf> {
 
 fn without_extension(path: &Path) -> Option<PathBuf> {
     Some(path.with_file_name(path.file_stem()?))
+}
+
+/// The extension of receipts. The receipt of a file lies beside it: `NAME.jurat`.
+pub const RECEIPT_SUFFIX: &str = "jurat";
+
+/// Returns the path for the receipt of a file.
+pub fn receipt_path(file: &Path) -> PathBuf {
+    let mut name = file.file_name().unwrap_or_default().to_owned();
+    name.push(".");
+    name.push(RECEIPT_SUFFIX);
+    file.with_file_name(name)
 }

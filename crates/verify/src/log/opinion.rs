@@ -2,10 +2,12 @@
 
 use std::{cmp::Ordering, ops::ControlFlow, time::SystemTime};
 
+use jurat_os::threads::in_parallel;
+
 use crate::{
     Log, Outcome, Verdict, Verifier,
+    limits::OPEN_REQUESTS,
     lookup::{Answers, Keys, Lookup},
-    threads::{OPEN_REQUESTS, in_parallel},
 };
 
 /// One node's verdict, with the reasons to ask another.

@@ -1,10 +1,11 @@
 //! The standing of an attestor's key: who vouches for it, and whether it was revoked.
 
 use jurat_api::{counts, registry_json::KeyShown};
+use jurat_text::printable;
 use jurat_trust::{Status, Voucher};
 use serde::{Serialize, Serializer, ser::Error as _};
 
-use crate::{names::printable, withdrawal::NODES_WORD};
+use crate::withdrawal::NODES_WORD;
 
 /// The standing of the key that attested, as `--json` prints it.
 #[derive(Debug, Clone, Serialize)]

@@ -6,14 +6,11 @@ use std::collections::BTreeSet;
 use jurat_council::standing_subject;
 use jurat_crypto::Digest;
 use jurat_log::{Checkpoint, Fetch as _, MAX_ENTRY_BYTES, Note, TILE_WIDTH, TileCoord, TileKind, TreeSize};
+use jurat_os::threads::in_parallel;
 use jurat_trust::{KeyBytes, Topic};
 
 use super::{Claims, Lookup, Node, Prover, Records};
-use crate::{
-    Failure,
-    threads::{OPEN_REQUESTS, in_parallel},
-    tiles::Tiles,
-};
+use crate::{Failure, limits::OPEN_REQUESTS, tiles::Tiles};
 
 const WIDTH: u64 = TILE_WIDTH as u64;
 /// Maximum size of a tile of hashes, in bytes.

@@ -4,12 +4,13 @@ use std::sync::Arc;
 
 use jurat_crypto::Digest;
 use jurat_log::{Note, UnixMillis};
+use jurat_os::threads::in_parallel;
 
 use super::{Bundles, Claims, Lookup, Node, Redactions};
 use crate::{
     Failure,
+    limits::OPEN_REQUESTS,
     source::SharedSource,
-    threads::{OPEN_REQUESTS, in_parallel},
     tiles::{OpenedLog, Tiles},
     verdict::copies::CopyCache,
 };

@@ -5,11 +5,12 @@ use std::{
     rc::Rc,
 };
 
+use jurat_text::names;
+
 use super::{Content, Item, Loaded, folder::Differences};
 use crate::{
     Verifier,
     assessment::{Assessment, Judged},
-    names,
     report::Report,
     statement::{is_renamed, shortened},
 };

@@ -10,13 +10,15 @@ use std::{
 };
 
 use jurat_crypto::Digest;
+use jurat_os::{
+    files,
+    threads::{busy_threads, in_parallel},
+};
+use jurat_text::names;
 use serde::Serialize;
 
 use super::{Content, Item, MAX_SUBJECTS, exclusions::Exclusions, paths};
-use crate::{
-    Failure, files, names,
-    threads::{busy_threads, in_parallel},
-};
+use crate::Failure;
 
 /// Maximum number of files, links and subfolders that are listed.
 pub(crate) const MAX_ENTRIES: usize = 2 * MAX_SUBJECTS;
@@ -218,7 +220,7 @@ impl Differences {
 impl Entry {
     pub fn content(&self) -> Result<Content, Failure> {
         if self.kind == Kind::File {
-            return files::digest(&self.path).map(Content::File);
+            return Ok(files::digest(&self.path).map(Content::File)?);
         }
         let target = fs::read_link(&self.path).map_err(|error| files::unreadable(&self.path, &error))?;
         Ok(Content::Link(match target.to_str() {

@@ -2,11 +2,12 @@
 
 use std::path::PathBuf;
 
+use jurat_text::names;
 use serde::Serialize;
 use serde_json::value::RawValue;
 
 use super::folder::Differences;
-use crate::{DatedBy, names};
+use crate::DatedBy;
 
 /// The manifest behind a verdict, as `--json` prints it.
 #[derive(Debug, Clone, Serialize)]

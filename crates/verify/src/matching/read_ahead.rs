@@ -10,12 +10,9 @@ use std::{
 };
 
 use jurat_crypto::Digest;
+use jurat_os::{descriptors::concurrency, files};
 
-use crate::{
-    files,
-    targets::{Listed, Target},
-    threads::concurrency,
-};
+use crate::targets::{Listed, Target};
 
 /// Runs `judge` with a function that returns the digest of the target at a position, if that is a readable regular file.
 pub(super) fn with_digests<T>(

@@ -10,6 +10,7 @@ use std::{
 };
 
 use jurat_crypto::Digest;
+use jurat_text::names;
 use jurat_trust::KeyBytes;
 
 use super::unchecked;
@@ -19,7 +20,6 @@ use crate::{
     evidence::Position,
     lookup::Keys,
     manifest::{Endorsed, Manifest, folder::Differences},
-    names,
 };
 
 /// The digests that no receipt has published, each with the keys that have attested it privately.

@@ -10,16 +10,16 @@ use std::{
 
 use jurat_crypto::Digest;
 use jurat_log::Check;
+use jurat_os::files;
 
 use super::{Matcher, read_ahead::with_digests, unchecked};
 use crate::{
     Failure, Outcome, PinnedLog, Verdict,
     assessment::Assessment,
     evidence::{Claimed, Evidence},
-    files,
+    limits::FILES_AT_ONCE,
     manifest::Endorsed,
     targets::{Request, Target, Targets},
-    threads::FILES_AT_ONCE,
 };
 
 /// Time after which the files that were read so far get their verdicts, so that large files don't hold up the output.

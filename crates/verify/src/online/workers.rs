@@ -5,7 +5,7 @@ use std::{
     thread,
 };
 
-use jurat_client::local_runtime;
+use jurat_os::runtime::local_runtime;
 use tokio::{
     runtime::{Handle, Runtime},
     sync::oneshot,

@@ -10,10 +10,10 @@ use std::{
 };
 
 use jurat_crypto::Digest;
+use jurat_os::files;
 use zip::{CompressionMethod, ZipArchive, ZipWriter, write::SimpleFileOptions};
 
 use crate::{
-    files,
     manifest::{
         exclusions::Exclusions,
         folder::{Folder, Kind},

@@ -12,6 +12,7 @@ use jurat_log::{
     Attestation, Entry, InclusionProof, LeafIndex, MAX_RECEIPT_BYTES, Note, Receipt, Redaction, SubjectProof,
     validate_attestation, withdrawal_subject,
 };
+use jurat_os::files;
 use jurat_trust::KeyBytes;
 
 use super::{
@@ -25,11 +26,11 @@ use crate::{
     account::AuthorId,
     anchor::checkpoint,
     evidence::sidecar::MANIFEST_SUFFIX,
-    files,
+    limits::FILES_AT_ONCE,
     lookup::{Answers as _, Hit, Lookup, Node, Prover, Records},
     manifest,
+    saved::{is_receipt, restore_signed},
     statement::Nature,
-    threads::FILES_AT_ONCE,
     tiles::prove_failure,
     withdrawal::Status,
 };
@@ -372,7 +373,7 @@ impl<'a> Collector<'a> {
 fn read_kept(kept: &Kept, index: u64) -> impl Iterator<Item = Vec<u8>> {
     let paths = kept.get(&index).into_iter().flatten();
     let contents = paths.filter_map(|path| files::read_content(path, MAX_RECEIPT_BYTES, "receipt").ok());
-    contents.map(|bytes| files::restore_signed(bytes, files::is_receipt))
+    contents.map(|bytes| restore_signed(bytes, is_receipt))
 }
 
 /// Lets a receipt at hand save the bundle of its entry. The node must still serve the entry in a receipt of its own, so

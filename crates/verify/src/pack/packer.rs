@@ -11,6 +11,8 @@ use std::{
 };
 
 use jurat_council::CouncilHistory;
+use jurat_os::files;
+use jurat_text::{names, printable};
 
 use super::{
     Pack,
@@ -25,14 +27,12 @@ use crate::{
     Anchor, Failure, Source, Verdict, Verifier,
     anchor::history_at,
     evidence::{Evidence, sidecar::MANIFEST_SUFFIX},
-    files,
+    limits::FILES_AT_ONCE,
     lookup::Lookup,
     manifest::paths,
-    names,
     report::Report,
     source::SharedSource,
     statement::unix_millis,
-    threads::FILES_AT_ONCE,
     view::{Candidate, View},
 };
 
@@ -286,7 +286,7 @@ impl Draft {
         for report in self.verdicts.iter().flat_map(Verdict::reports) {
             let file = names::shown(&report.file);
             if let Some(reason) = &report.reason {
-                news.push(format!("{file}: {}", names::printable(reason)));
+                news.push(format!("{file}: {}", printable(reason)));
             } else if report.attestor_key.is_some_and(|key| key.signed_after_theft) {
                 news.push(format!(
                     "{file}: a thief may have signed entry {}",

@@ -8,6 +8,8 @@ use std::{
 };
 
 use jurat_crypto::Digest;
+use jurat_os::files::{located, unreadable};
+use jurat_text::names;
 
 use super::{PackError, PackEvent, Packer, packer::not_valid};
 use crate::{
@@ -16,9 +18,8 @@ use crate::{
     evidence::{
         Claimed, Evidence, parent,
         privacy::Private,
-        sidecar::{Kind, Sidecar, is_hidden, is_named_like, with_own_name},
+        sidecar::{Kind, Sidecar, is_hidden, is_named_like, receipt_path, with_own_name},
     },
-    files::{self, located, unreadable},
     left_out::LeftOut,
     manifest::{
         Item, Loaded, ManifestReport,
@@ -26,7 +27,6 @@ use crate::{
         paths,
     },
     matching::Matcher,
-    names,
     omissions::{clutter, is_litter},
     report::Report,
     statement::Nature,
@@ -325,7 +325,7 @@ impl Selection {
             } else if (self.holds_key)(&entry.path) {
                 return Err(PackError::SecretKey(entry.path));
             } else {
-                self.keep_receipt(&files::receipt_path(&entry.path));
+                self.keep_receipt(&receipt_path(&entry.path));
                 let digest = matcher.digest(&entry.path)?;
                 self.add(&name.join(entry.name), Chosen { path: entry.path, digest, is_evidence: false })?;
             }

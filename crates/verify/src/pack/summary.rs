@@ -2,6 +2,7 @@
 
 use std::{collections::BTreeMap, path::Path};
 
+use jurat_text::names;
 use serde_json::value::RawValue;
 
 use super::{
@@ -14,7 +15,6 @@ use crate::{
     assessment::Assessment,
     lookup::AttestorKey,
     manifest::ManifestReport,
-    names,
     pack_scope::{LABEL_WIDTH, line},
     report::Report,
     statement::{Nature, compact},

@@ -10,6 +10,7 @@ use std::{
 
 use jurat_crypto::Digest;
 use jurat_log::Redaction;
+use jurat_text::names;
 
 use super::{Pack, contents::receipt_name};
 use crate::{
@@ -19,7 +20,6 @@ use crate::{
     lookup::Answers,
     manifest::{Content, Earlier, Endorsed, Item, Loaded, folder::Differences, paths},
     matching::states::States,
-    names,
     report::Report,
     statement::{NameCheck, SignedFile, SignedName, is_renamed, signed_name},
     withdrawal::Status,

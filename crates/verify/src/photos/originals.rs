@@ -13,13 +13,14 @@ use jurat_client::{
     outgoing::{Outgoing, OutgoingConfig},
 };
 use jurat_crypto::Digest;
+use jurat_os::files;
 use jurat_photo::{CLOSE_DISTANCE, Comparison, Error, Hash, MAX_FILE_BYTES, Picture, Search, Shape};
+use jurat_text::names;
 
 use super::SignedPhoto;
 use crate::{
-    Failure, files,
+    Failure,
     manifest::{exclusions::Exclusions, folder::Folder},
-    names,
     online::Workers,
     statement::SignedFile,
 };
@@ -159,7 +160,7 @@ pub fn read_picture(path: &Path) -> Result<Vec<u8>, Failure> {
     if path.metadata().is_ok_and(|file| file.len() > MAX_FILE_BYTES) {
         return Err(Failure::False(format!("{}: {}", names::shown(path), Error::FileTooLarge)));
     }
-    files::read_content(path, usize::try_from(MAX_FILE_BYTES).unwrap_or_default(), "picture")
+    Ok(files::read_content(path, usize::try_from(MAX_FILE_BYTES).unwrap_or_default(), "picture")?)
 }
 
 /// Returns true if a file has the shape of the photo.

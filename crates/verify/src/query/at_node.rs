@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use jurat_api::{RedactedEntry, log_json::FoundAttestation, time::rfc3339, url::escape};
 use jurat_crypto::{Digest, Vkey};
 use jurat_log::{Redaction, TreeSize};
+use jurat_text::printable;
 
 use super::{Age, Extent, Found, Listing, Missing, Query, Warning, missing};
 use crate::{
@@ -12,7 +13,6 @@ use crate::{
     advice::Advice,
     anchor::checkpoint,
     lookup::{Claims, Hit, Lookup, Node, by_attestor},
-    names::printable,
     search::What,
     statement::unix_millis,
     tiles::scan::{each_entry, signed_by},

@@ -8,6 +8,7 @@ use jurat_api::{
 };
 use jurat_crypto::Vkey;
 use jurat_log::{Attestation, Entry, Subject, UnixMillis, fingerprint, validate_attestation};
+use jurat_text::printable;
 use serde::Serialize;
 use serde_json::value::RawValue;
 
@@ -15,7 +16,6 @@ use super::Found;
 use crate::{
     Failure, PLAIN_TYPE, Statement,
     lookup::{AttestorKey, Lookup},
-    names::printable,
     statement::{claim, claim_in_words, predicate_json},
     withdrawal::{Status, Withdrawal},
 };

@@ -4,10 +4,11 @@ use std::fmt;
 
 use jurat_api::RedactedEntry;
 use jurat_log::Redaction;
+use jurat_text::printable;
 use serde::Serialize;
 
 use super::{Found, Warning};
-use crate::{names::printable, tiles::redactions::withheld_warning};
+use crate::tiles::redactions::withheld_warning;
 
 /// An entry that is erased or withheld. It is serialised as `jurat find --json` prints it.
 #[derive(Debug, Clone, Serialize)]

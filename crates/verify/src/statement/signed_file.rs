@@ -4,12 +4,12 @@ use std::{collections::BTreeMap, path::Path};
 
 use jurat_crypto::Digest;
 use jurat_log::Attestation;
+use jurat_os::files::reference;
 use serde::Deserialize;
 use serde_json::{json, value::RawValue};
 use unicode_normalization::UnicodeNormalization as _;
 
 use super::{comparable_name, is_renamed};
-use crate::files::reference;
 
 const NAME_HASH_LABEL: &[u8] = b"jurat/v1/file-name\n";
 

@@ -2,9 +2,10 @@
 
 use jurat_crypto::Digest;
 use jurat_log::{Nodes as _, Redaction, leaf_hash, may_have_redactions};
+use jurat_text::printable;
 
 use super::{OpenedLog, proof_failure};
-use crate::{Failure, names::printable};
+use crate::Failure;
 
 impl OpenedLog {
     /// Decodes an item of this log's bundles if it is a stand-in. That of an erased entry is proven.

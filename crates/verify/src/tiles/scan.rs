@@ -7,8 +7,9 @@ use std::{
 
 use jurat_crypto::VerifyingKey;
 use jurat_log::{Attestation, Entry, Redaction, TILE_WIDTH, key_and_payload, may_have_redactions};
+use jurat_os::descriptors::concurrency;
 
-use crate::{Failure, threads::concurrency, tiles::OpenedLog};
+use crate::{Failure, tiles::OpenedLog};
 
 /// Maximum number of bundles that are fetched and checked at a time.
 const MAX_READERS: usize = 8;

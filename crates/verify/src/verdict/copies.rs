@@ -13,11 +13,11 @@ use std::{
 use jurat_api::PhotoStatement;
 use jurat_crypto::Digest;
 use jurat_log::{Entry, withdrawal_subject};
+use jurat_os::files::reference;
 use jurat_trust::KeyBytes;
 
 use crate::{
     Anchor, Statement,
-    files::reference,
     lookup::{Answers, Need},
     statement::{Nature, SignedFile, SignedName},
 };

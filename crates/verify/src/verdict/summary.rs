@@ -3,13 +3,13 @@
 use std::path::Path;
 
 use jurat_log::{Check, fingerprint};
+use jurat_text::names;
 use serde_json::Value;
 
 use super::Verdict;
 use crate::{
     Outcome, Statement,
     growth::vouchers,
-    names,
     outcome::Fate,
     report::Report,
     statement::{claim_in_words, shortened},

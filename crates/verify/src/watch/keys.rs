@@ -11,7 +11,7 @@ use jurat_trust::{
 };
 use serde::Serialize;
 
-use crate::names::printable;
+use jurat_text::printable;
 
 /// The name in which entries are signed.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -6,11 +6,13 @@ use data_encoding::HEXLOWER;
 use jurat_api::counts;
 use jurat_crypto::Digest;
 use jurat_log::{MAX_NOTE_BYTES, Origin};
+use jurat_os::files;
+use jurat_text::names;
 use jurat_trust::KeyBytes;
 use serde::{Deserialize, Serialize};
 
 use super::keys::{KeySet, Watched};
-use crate::{Failure, anchor::checkpoint, files, lookup::Lookup, names};
+use crate::{Failure, anchor::checkpoint, lookup::Lookup};
 
 /// Maximum size of a position's file, in bytes. JSON's escapes make a note longer, and a federation can have many keys.
 const MAX_BYTES: usize = 2 * MAX_NOTE_BYTES + (64 << 20);

@@ -13,7 +13,11 @@ use std::{
 };
 
 use jurat_attest::Pause;
-use jurat_client::{LONG_WAIT, lacks_descriptors, local_runtime, unblock};
+use jurat_os::{
+    descriptors::lacks_descriptors,
+    runtime::{local_runtime, unblock},
+    waits::LONG_WAIT,
+};
 #[cfg(unix)]
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::time::sleep;

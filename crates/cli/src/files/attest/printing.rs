@@ -10,9 +10,10 @@ use jurat_attest::{Digest, Event, Flaw, Saved, Warning, internal::public_files_i
 use jurat_client::time::parse_rfc3339;
 use jurat_log::{Attestation, Receipt};
 use jurat_member::Limits;
+use jurat_text::names;
 use serde::Serialize;
 
-use crate::{files::readers_view, names, shared::output::Output};
+use crate::{files::readers_view, shared::output::Output};
 
 /// Maximum number of named files that get a line each on a terminal.
 const MAX_LINES: u64 = 10;

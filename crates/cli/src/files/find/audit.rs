@@ -2,11 +2,12 @@
 
 use std::ffi::OsStr;
 
+use jurat_text::names;
 use jurat_verify::{Audit, Extent, internal::checksums};
 
 use super::{Arguments, print};
 use crate::{
-    Failure, names,
+    Failure,
     shared::{context::Context, log_source::source_in, output::Output},
 };
 

@@ -10,12 +10,13 @@ use std::{
     time::{Duration, Instant},
 };
 
+use jurat_text::names;
 use jurat_verify::{Found, Watch};
 
 use self::alerts::Alerts;
 use super::{Arguments, print};
 use crate::{
-    Failure, names,
+    Failure,
     shared::{
         context::Context,
         defaults::places::{create_directory, state_directory},

@@ -9,13 +9,13 @@ use std::{ffi::OsString, path::Path, time::SystemTime};
 use jurat_attest::internal::format_of;
 use jurat_client::{Servers, without_passwords};
 use jurat_photo::Format;
+use jurat_text::names;
 use jurat_verify::{Anchor, PhotoSearch, Similar};
 
 use super::Arguments;
 use crate::{
     Failure,
     files::verify,
-    names,
     shared::{context::Context, log_source, output::Output},
 };
 

@@ -5,11 +5,12 @@ use std::{
     path::PathBuf,
 };
 
+use jurat_text::names;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use crate::{
-    Failure, names,
+    Failure,
     shared::{files, output::Output},
 };
 

@@ -6,9 +6,10 @@ use std::{
 };
 
 use jurat_log::fingerprint;
+use jurat_text::names;
 
 use crate::{
-    Failure, names,
+    Failure,
     shared::{
         defaults::{ConfigText, Defaults, List, Pin},
         history::TypedNetwork,

@@ -7,11 +7,12 @@ use std::{
 
 use jurat_client::without_passwords;
 use jurat_log::fingerprint;
+use jurat_text::names;
 use jurat_trust::FederationId;
 use serde::Serialize;
 
 use crate::{
-    Failure, names,
+    Failure,
     shared::{
         defaults::{Defaults, Pin},
         history::spoken_id::spoken,

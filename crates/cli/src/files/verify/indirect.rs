@@ -7,9 +7,11 @@ use data_encoding::{BASE64, BASE64URL};
 use jurat_log::{
     Attestation, MAX_ENVELOPE_BYTES, MAX_RECEIPT_BYTES, Receipt, Statement, Subject, validate_attestation,
 };
+use jurat_text::names;
+use jurat_verify::internal::{is_receipt, restore_signed};
 use serde_json::Value;
 
-use crate::{names, registry::operation, shared::files};
+use crate::{registry::operation, shared::files};
 
 /// Explains how to check a receipt that belongs to the envelope or the operation in the file. It proves nothing
 /// about the file: others may have attested only the files that its envelope names.
@@ -17,7 +19,7 @@ pub(super) fn explain(file: &Path, receipt: &Path) -> Option<String> {
     // A pipe can be read only once.
     let content =
         files::read_up_to(Some(receipt).filter(|path| path.is_file())?, MAX_RECEIPT_BYTES, "receipt");
-    let content = files::restore_signed(content.ok()?, files::is_receipt);
+    let content = restore_signed(content.ok()?, is_receipt);
     let (parsed, receipt) = (Receipt::parse(&content).ok()?, names::shown(receipt));
     if parsed.extra().is_empty() {
         let leaf = operation::leaf_hash(file)?;

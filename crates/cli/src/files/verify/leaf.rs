@@ -5,7 +5,11 @@ use std::path::Path;
 use jurat_client::time::rfc3339;
 use jurat_crypto::Digest;
 use jurat_log::{MAX_RECEIPT_BYTES, Receipt, verify_leaf};
-use jurat_verify::DatedBy;
+use jurat_text::printable;
+use jurat_verify::{
+    DatedBy,
+    internal::{is_receipt, restore_signed},
+};
 use serde::Serialize;
 
 use super::{
@@ -13,7 +17,7 @@ use super::{
     lines::{complaint, cosigned_by, dated_by, name, no_later_than, ordered},
 };
 use crate::{
-    Failure, names,
+    Failure,
     shared::{files, output::Output},
 };
 
@@ -51,7 +55,7 @@ struct LeafVerdict {
 
 pub(super) fn run(leaf: &Digest, receipt: &Path, trust: &Trust<'_>, output: Output) -> Result<(), Failure> {
     let text = files::read_up_to(receipt, MAX_RECEIPT_BYTES + 1, "receipt")?;
-    let text = files::restore_signed(text, files::is_receipt);
+    let text = restore_signed(text, is_receipt);
     let parsed = Receipt::parse(&text).ok();
     let note = parsed.as_ref().map_or_default(Receipt::checkpoint);
     let verified = checkpoints::check(trust, note, |policy| verify_leaf(&text, leaf, policy))?;
@@ -95,7 +99,7 @@ pub(super) fn run(leaf: &Digest, receipt: &Path, trust: &Trust<'_>, output: Outp
     output.result(&verdict, || {
         let ordered = ordered(endorsement, verdict.no_later_than.as_deref(), &verdict.dated_by);
         let cosigned = cosigned_by(endorsement, &policy);
-        let origin = names::printable(origin.as_str());
+        let origin = printable(origin.as_str());
         format!("{leaf}: valid\n{ordered}  log          {origin}, entry {index} of {size}\n{cosigned}")
     });
     Ok(())

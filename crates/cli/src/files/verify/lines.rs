@@ -5,16 +5,16 @@ use jurat_log::{Endorsement, Policy};
 use jurat_verify::DatedBy;
 pub(super) use jurat_verify::internal::{cosigner_name as name, dated_by, no_later_than};
 
-use crate::names;
+use jurat_text::printable;
 
 /// Formats a labelled line of a verdict. No value can start another line.
 pub(crate) fn line(label: &str, value: &str) -> String {
-    format!("  {label:<13}{}\n", names::printable(value))
+    format!("  {label:<13}{}\n", printable(value))
 }
 
 /// Formats a message that something is not valid, or that it could not be checked.
 pub(super) fn complaint(what: &str, checked: bool, check: &str, reason: &str) -> String {
-    let reason = names::printable(reason);
+    let reason = printable(reason);
     if checked {
         format!("{what}: NOT VALID\n  {check} check failed: {reason}")
     } else {
@@ -43,7 +43,7 @@ pub(super) fn ordered(endorsement: &Endorsement, no_later_than: Option<&str>, da
 
 pub(super) fn cosigned_by(endorsement: &Endorsement, policy: &Policy) -> String {
     let cosigners = endorsement.cosigners.iter().map(|cosigner| {
-        let name = names::printable(&name(cosigner, policy));
+        let name = printable(&name(cosigner, policy));
         match cosigner.time.value() {
             // A cosigner that does not claim to have seen no larger tree gives no date.
             0 => name,

@@ -2,10 +2,11 @@
 
 use std::{path::Path, time::SystemTime};
 
+use jurat_text::names;
 use jurat_verify::{Log, Outcome, Verifier, internal::Report};
 
 use super::{lines::line, printing::Printer};
-use crate::{Failure, names};
+use crate::Failure;
 
 /// Checks a pack against the reader's anchor, and its files against the `log` if that is asked.
 pub(super) fn judge(path: &Path, verifier: &Verifier, log: Option<&Log>, printer: &mut Printer<'_>) {

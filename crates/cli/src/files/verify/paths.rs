@@ -3,10 +3,11 @@
 use std::path::PathBuf;
 
 use indicatif::ProgressBar;
+use jurat_text::names;
 use jurat_verify::{PinnedLog, Selection, Survey};
 
 use super::{Arguments, Trust, pack, printing::Printer};
-use crate::{Failure, names, shared::output::Output};
+use crate::{Failure, shared::output::Output};
 
 /// The limit of checking a folder file by file.
 const INCOMPLETE: &str = "receipts of single files can't show that a folder is complete: a file deleted with its \

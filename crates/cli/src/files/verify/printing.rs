@@ -2,11 +2,12 @@
 
 use std::{collections::BTreeSet, path::Path};
 
+use jurat_text::names;
 use jurat_verify::{Doubt, Outcome, Question, Tally, Verdict, internal::Report};
 
 use super::{Arguments, Trust, answer, indirect, total::Total, words};
 use crate::{
-    Failure, names,
+    Failure,
     shared::{network::tell_once, output::Output},
 };
 

@@ -5,7 +5,11 @@ use std::{path::Path, time::SystemTime};
 use jurat_client::time::rfc3339;
 use jurat_crypto::Digest;
 use jurat_log::{MAX_SUBJECT_PROOF_BYTES, Policy, SubjectProof, VerifiedSubject, verify_subject};
-use jurat_verify::{Anchor, DatedBy, Doubt, Outcome, Selection, Survey, Verdict, internal::is_proof};
+use jurat_text::{names, printable};
+use jurat_verify::{
+    Anchor, DatedBy, Doubt, Outcome, Selection, Survey, Verdict,
+    internal::{is_proof, is_receipt, restore_signed},
+};
 use serde::Serialize;
 
 use super::{
@@ -16,7 +20,6 @@ use super::{
 use crate::{
     Failure,
     manifest::NOT_DISCOVERED,
-    names,
     shared::{files, output::Output},
 };
 
@@ -68,7 +71,7 @@ pub(super) fn run(what: &Path, proof: &Path, trust: &Trust<'_>, output: Output) 
     // A file that is named like a digest need not have that digest.
     let sha256 = if what.is_file() { files::digest(what)? } else { files::digest_or_hex(what.as_os_str())? };
     let text = files::read_up_to(proof, MAX_SUBJECT_PROOF_BYTES + 1, "proof")?;
-    let text = files::restore_signed(text, is_proof);
+    let text = restore_signed(text, is_proof);
     let parsed = SubjectProof::parse(&text).ok();
     let note = parsed.as_ref().and_then(SubjectProof::checkpoint).unwrap_or_default();
     let arguments = trust.arguments;
@@ -95,7 +98,7 @@ pub(super) fn run(what: &Path, proof: &Path, trust: &Trust<'_>, output: Output) 
     let (verified, policy, anchor) = match verified {
         Ok(verified) => verified,
         Err(mut failed) => {
-            if failed.check == "receipt" && files::is_receipt(&text) {
+            if failed.check == "receipt" && is_receipt(&text) {
                 failed.reason += "; this is a receipt: give it with --receipt";
             }
             let complaint = complaint(&names::shown(what), failed.checked, failed.check, &failed.reason);
@@ -216,7 +219,7 @@ fn describe(verified: &VerifiedSubject, policy: &Policy, verdict: &SubjectVerdic
             format!("first attested by entry {first}, {count} in all before size {size}{time}")
         }
     };
-    let log = names::printable(endorsement.checkpoint.origin().as_str());
+    let log = printable(endorsement.checkpoint.origin().as_str());
     format!(
         "{finding}\n{}  scope        {NOT_DISCOVERED}\n  log          {log}\n{}",
         backers(&verdict.dated_by),

@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use jurat_log::{Verified, fingerprint};
+use jurat_text::names;
 use jurat_verify::{
     Verdict,
     internal::{Assessment, Holds, Report, Status},
@@ -13,7 +14,7 @@ use super::{
     lines::{complaint, cosigned_by, line, ordered},
     manifest_report,
 };
-use crate::{names, statement::claim};
+use crate::statement::claim;
 
 /// Describes a file: its headline, each reported receipt, and the grounds of its outcome.
 pub(super) fn describe(verdict: &Verdict, lines: &[Assessment], context: &Context<'_>) -> String {

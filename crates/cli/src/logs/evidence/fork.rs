@@ -6,13 +6,13 @@ use jurat_api::counts;
 use jurat_log::{Checkpoint, ForkEvidence, ForkSigners, LogKey, NoteKey, Policy};
 use serde::Serialize;
 
-use crate::names;
+use jurat_text::names;
 
 /// The content of the evidence, as `--json` prints it.
 #[derive(Debug, Serialize)]
 pub(super) struct Fork {
     /// The evidence file.
-    #[serde(serialize_with = "crate::names::serialize")]
+    #[serde(serialize_with = "jurat_text::names::serialize")]
     file: PathBuf,
     /// True if the signatures were verified.
     verified: bool,

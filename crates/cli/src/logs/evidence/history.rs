@@ -4,17 +4,18 @@ use std::path::{Path, PathBuf};
 
 use jurat_council::CouncilHistory;
 use jurat_pbft::{Epoch, ReplicaId};
+use jurat_text::names;
 use jurat_verify::internal::first_conflict;
 use serde::Serialize;
 
 use super::{Description, proves};
-use crate::{Failure, names};
+use crate::Failure;
 
 /// The content of the evidence, as `--json` prints it.
 #[derive(Debug, Serialize)]
 pub(super) struct Conflict {
     /// The evidence file.
-    #[serde(serialize_with = "crate::names::serialize")]
+    #[serde(serialize_with = "jurat_text::names::serialize")]
     file: PathBuf,
     /// True if the signatures were verified.
     verified: bool,

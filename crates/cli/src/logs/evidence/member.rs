@@ -7,13 +7,13 @@ use jurat_crypto::Vkey;
 use jurat_pbft::{Checkpoint, Contradiction, Evidence, EvidenceError, Phase, Signed, Vote};
 use serde::Serialize;
 
-use crate::names;
+use jurat_text::names;
 
 /// The content of the evidence, as `--json` prints it.
 #[derive(Debug, Serialize)]
 pub(super) struct Lie {
     /// The evidence file.
-    #[serde(serialize_with = "crate::names::serialize")]
+    #[serde(serialize_with = "jurat_text::names::serialize")]
     file: PathBuf,
     /// True if both signatures were verified under the given council.
     verified: bool,

@@ -14,11 +14,12 @@ use jurat_log::{
     Checkpoint, LeafIndex, Note, PagedSubjects, SearchTerm, SubjectBatch, SubjectCache, SubjectPages,
     SubjectProofError, SubjectRegion, SubjectRoot, TILE_WIDTH, TreeSize,
 };
+use jurat_text::names;
 use serde::Serialize;
 
 use super::{Description, proves};
 use crate::{
-    Failure, names,
+    Failure,
     shared::{
         context::Context,
         log_source::{LogArguments, OpenedLog},
@@ -30,7 +31,7 @@ use crate::{
 #[derive(Debug, Serialize)]
 pub(super) struct FalseMap {
     /// The evidence file.
-    #[serde(serialize_with = "crate::names::serialize")]
+    #[serde(serialize_with = "jurat_text::names::serialize")]
     file: PathBuf,
     /// True if the evidence was verified.
     verified: bool,

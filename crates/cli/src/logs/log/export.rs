@@ -8,10 +8,11 @@ use std::{
 use clap::Args;
 use jurat_api::counts;
 use jurat_log::{RightEdge, TileCoord, TileKind, push_entry, redacted_path};
+use jurat_text::names;
 use serde::Serialize;
 
 use crate::{
-    Failure, names,
+    Failure,
     shared::{
         context::Context,
         files,
@@ -40,7 +41,7 @@ pub(crate) struct Arguments {
 #[derive(Debug, Serialize)]
 pub(crate) struct Exported {
     /// The new directory.
-    #[serde(serialize_with = "crate::names::serialize")]
+    #[serde(serialize_with = "jurat_text::names::serialize")]
     dir: PathBuf,
     /// The log's origin.
     origin: String,
@@ -121,5 +122,5 @@ fn write(dir: &Path, path: &str, bytes: &[u8]) -> Result<(), Failure> {
     let unwritable =
         |error: std::io::Error| Failure::Unreachable(format!("can't write {}: {error}", names::shown(&path)));
     fs::create_dir_all(path.parent().unwrap_or(dir)).map_err(unwritable)?;
-    files::write_whole(&path, bytes)
+    Ok(files::write_whole(&path, bytes)?)
 }

@@ -13,11 +13,12 @@ use jurat_log::{LeafIndex, Note, TreeSize};
 use jurat_member::State;
 use jurat_server::{Config, Loss, audit_copy, is_unused};
 use jurat_store::{DataDir, FsckReport, LogError, LogReader, LogStore, RepairReport, ScratchFs, StdFs, Vfs};
+use jurat_text::names;
 use serde::Serialize;
 
 use self::other_copy::OtherCopy;
 use crate::{
-    Failure, names,
+    Failure,
     shared::{
         node_data::{IF_IT_HAS_RUN, denied_access, other_owner},
         node_dir::NodeDir,
@@ -50,7 +51,7 @@ pub(crate) struct Arguments {
 #[derive(Debug, Serialize)]
 struct Report {
     /// The data directory.
-    #[serde(serialize_with = "crate::names::serialize")]
+    #[serde(serialize_with = "jurat_text::names::serialize")]
     data: PathBuf,
     /// The log's size, according to its index.
     log_size: u64,
@@ -74,7 +75,7 @@ struct Report {
 #[derive(Debug, Serialize)]
 struct Finding {
     /// The faulty file.
-    #[serde(serialize_with = "crate::names::serialize")]
+    #[serde(serialize_with = "jurat_text::names::serialize")]
     path: PathBuf,
     /// The fault, in words.
     problem: String,

@@ -5,7 +5,7 @@ use std::fmt;
 use data_encoding::BASE64;
 use serde::{Serialize, Serializer};
 
-use crate::names::printable;
+use jurat_text::printable;
 
 /// The bytes of an entry. They are base64 in JSON; people see text as text.
 #[derive(Debug)]

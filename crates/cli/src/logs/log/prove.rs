@@ -4,12 +4,12 @@ use std::path::PathBuf;
 
 use clap::Args;
 use jurat_log::{Entry, InclusionProof, LeafIndex, Receipt};
+use jurat_text::{names, printable};
 use serde::Serialize;
 
 use crate::{
     Failure,
     files::attest::write_receipt,
-    names,
     shared::{
         context::Context,
         log_source::{CheckedLogArguments, prove_failure},
@@ -52,8 +52,7 @@ pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
     let log = arguments.log.open(context)?;
     let bytes = log.entry(arguments.index)?;
     if let Some(redaction) = log.redaction(&bytes) {
-        output
-            .complain(&names::printable(&format!("the receipt proves only a leaf hash, since {redaction}")));
+        output.complain(&printable(&format!("the receipt proves only a leaf hash, since {redaction}")));
     }
     let index = LeafIndex::new(arguments.index).map_err(|error| Failure::Usage(error.to_string()))?;
     let proof = InclusionProof::generate(&log.reader, index, log.size()).map_err(prove_failure)?;

@@ -9,10 +9,11 @@ use std::{
 use clap::Args;
 use jurat_api::counts;
 use jurat_log::{TileCoord, redacted_path};
+use jurat_text::names;
 use serde::Serialize;
 
 use crate::{
-    Failure, names,
+    Failure,
     shared::{log_source::LogArguments, node_dir::NodeDir, output::Output},
 };
 
@@ -33,7 +34,7 @@ pub(crate) struct Arguments {
 #[derive(Debug, Serialize)]
 struct Pruned {
     /// The directory of tiles.
-    #[serde(serialize_with = "crate::names::serialize")]
+    #[serde(serialize_with = "jurat_text::names::serialize")]
     dir: PathBuf,
     /// The log size in its checkpoint.
     log_size: u64,

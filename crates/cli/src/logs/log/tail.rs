@@ -9,6 +9,7 @@ use jurat_log::{
     BatchStamp, Checkpoint, Entry, Erasure, Note, OrderedTime, PrivateCommitment, Redaction, StandingEntry,
     TILE_WIDTH, may_have_redactions, validate_attestation,
 };
+use jurat_text::printable;
 use jurat_trust::{Operation, ProposalId, SequenceDomain, SignedOperation, Standing, Topic};
 use serde::Serialize;
 use tokio::runtime::Runtime;
@@ -16,7 +17,6 @@ use tokio::runtime::Runtime;
 use super::opaque::Opaque;
 use crate::{
     Failure,
-    names::printable,
     shared::{
         client::Client,
         context::Context,

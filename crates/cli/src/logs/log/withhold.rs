@@ -9,10 +9,11 @@ use std::{
 use clap::Args;
 use jurat_log::{Erasure, LeafIndex, MAX_REASON_BYTES, is_reason};
 use jurat_server::{Config, WITHHOLDING_CHECK, Withheld, layout};
+use jurat_text::names;
 use serde::Serialize;
 
 use crate::{
-    Failure, names,
+    Failure,
     node::{backup::write_withheld, status},
     shared::{
         advice,

@@ -252,5 +252,5 @@ fn write_state(path: &std::path::Path, seen: &Frontier) -> Result<(), Failure> {
         log_size: seen.size().value(),
         roots: seen.roots().iter().map(ToString::to_string).collect(),
     };
-    files::write_whole(path, &serde_json::to_vec(&state).map_err(Failure::unreachable)?)
+    Ok(files::write_whole(path, &serde_json::to_vec(&state).map_err(Failure::unreachable)?)?)
 }

@@ -17,11 +17,13 @@ use jurat_log::{
     member_urls, plain_checkpoint_path,
 };
 use jurat_server::UNDATED_COSIGNATURES;
+use jurat_text::names;
+use jurat_verify::internal::{is_receipt, restore_signed};
 use serde::Serialize;
 use tokio::runtime::Runtime;
 
 use crate::{
-    Failure, names,
+    Failure,
     shared::{
         client::Client,
         context::Context,
@@ -65,14 +67,17 @@ pub(crate) struct Arguments {
 #[derive(Debug, Serialize)]
 struct Asked {
     /// The receipt, to which the new lines were added.
-    #[serde(serialize_with = "crate::names::serialize")]
+    #[serde(serialize_with = "jurat_text::names::serialize")]
     file: PathBuf,
     /// The log size in its checkpoint.
     log_size: u64,
     /// Names of all keys that signed the checkpoint.
     signers: Vec<String>,
     /// Only if the receipt's ML-DSA cosignatures have no date: a second receipt, whose checkpoint has one.
-    #[serde(serialize_with = "crate::names::serialize_optional", skip_serializing_if = "Option::is_none")]
+    #[serde(
+        serialize_with = "jurat_text::names::serialize_optional",
+        skip_serializing_if = "Option::is_none"
+    )]
     dated_receipt: Option<PathBuf>,
 }
 
@@ -240,8 +245,7 @@ fn group(paths: &[PathBuf], origin: &Origin) -> Result<BTreeMap<(TreeSize, Strin
 }
 
 fn read_receipt(file: &Path) -> Result<Receipt, Failure> {
-    let bytes =
-        files::restore_signed(files::read_bounded(file, MAX_RECEIPT_BYTES, "receipt")?, files::is_receipt);
+    let bytes = restore_signed(files::read_bounded(file, MAX_RECEIPT_BYTES, "receipt")?, is_receipt);
     Receipt::parse(&bytes).map_err(|error| Failure::False(format!("{}: {error}", names::shown(file))))
 }
 

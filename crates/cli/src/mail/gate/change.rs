@@ -67,7 +67,7 @@ pub(super) fn propose(
                     )));
                 }
                 OutcomeJson::Waits => {
-                    if start.elapsed() > jurat_client::LONG_WAIT {
+                    if start.elapsed() > jurat_os::waits::LONG_WAIT {
                         crate::shared::network::tell_wait("the council to order the change");
                     }
                     sleep(POLL);

@@ -36,10 +36,10 @@ pub(crate) fn write_withheld(withheld: &Withheld, config: &Config) -> Result<(),
     if !mark.contains(&old_line) {
         return Ok(());
     }
-    files::write_whole(
+    Ok(files::write_whole(
         &FROM_BACKUP.path(config),
         mark.replace(&old_line, &withheld_line(withheld)).as_bytes(),
-    )
+    )?)
 }
 
 fn contradicts(config: &Config, name: &str, line: &str) -> bool {

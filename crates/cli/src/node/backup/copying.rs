@@ -9,10 +9,11 @@ use jurat_server::{
     Config, Withheld,
     layout::{FILES, MIRROR_SETTINGS, NodeFile, Transfer},
 };
+use jurat_text::names;
 use zeroize::Zeroizing;
 
 use crate::{
-    Failure, names,
+    Failure,
     shared::{files, node_dir::NodeDir},
 };
 
@@ -74,7 +75,7 @@ pub(super) fn copy(from: &Path, to: &Path) -> Result<(), Failure> {
     }
     let Some(content) = read_small(from, MAX_FILE_BYTES)? else { return Ok(()) };
     fs::create_dir_all(files::directory_of(to)).map_err(|error| files::unwritable(to, &error))?;
-    files::write_new_private(to, &content).map(drop)
+    Ok(files::write_new_private(to, &content).map(drop)?)
 }
 
 /// Reads an ordinary file of at most `limit` bytes, if it exists.
@@ -102,7 +103,7 @@ pub(super) fn is_small_file(path: &Path, limit: usize) -> Result<bool, Failure> 
 pub(crate) fn sync_folders(folder: &Path) -> Result<(), Failure> {
     let below: Vec<_> = names_in(folder)?.iter().map(|name| folder.join(name)).collect();
     below.iter().filter(|path| path.is_dir()).try_for_each(|path| sync_folders(path))?;
-    below.first().map_or(Ok(()), |first| files::sync_directory_of(first))
+    below.first().map_or(Ok(()), |first| Ok(files::sync_directory_of(first)?))
 }
 
 fn names_in(folder: &Path) -> Result<Vec<PathBuf>, Failure> {

@@ -6,10 +6,11 @@ use data_encoding::BASE64;
 use jurat_client::key_file;
 use jurat_crypto::{KeyName, PassphraseCost, SecretKey, Seed};
 use jurat_log::restore_text;
+use jurat_text::names;
 use zeroize::Zeroizing;
 
 use super::copying::read_small;
-use crate::{Failure, names};
+use crate::Failure;
 
 /// Maximum size of a key file, in bytes.
 const MAX_BYTES: usize = 4096;

@@ -6,11 +6,11 @@ use jurat_server::{
     Config, Restored, Withheld,
     layout::{LAST_RUN, VARIABLES},
 };
-use jurat_text::Command;
+use jurat_text::{Command, names};
 
 use super::checksums;
 use crate::{
-    Failure, names,
+    Failure,
     shared::{files, output::Output},
 };
 
@@ -85,5 +85,5 @@ pub(crate) fn accept(restored: &Restored, dir: &Path) -> Result<(), Failure> {
         fs::remove_file(&record).map_err(|error| files::unwritable(&record, &error))?;
     }
     fs::remove_file(&restored.mark).map_err(|error| files::unwritable(&restored.mark, &error))?;
-    files::sync_directory_of(&restored.mark)
+    Ok(files::sync_directory_of(&restored.mark)?)
 }

@@ -6,10 +6,11 @@ use jurat_crypto::NetworkId;
 use jurat_engine::DiskSpace;
 use jurat_server::{BatchFile, ReaderAnswer, ReaderRequest, StoredBatch, stored_batches};
 use jurat_store::{DataDir, DataDirError, LogStore, ScratchFs};
+use jurat_text::names;
 
 use super::Interruption;
 use crate::{
-    Failure, names,
+    Failure,
     shared::{files, log_source::LogArguments, node_dir::NodeDir, output::Output, owner},
 };
 
@@ -107,7 +108,7 @@ impl SoloLog<'_> {
                 batch.write_line(&mut file).map_err(unwritable)?;
                 if batch.end >= size {
                     let file = file.into_inner().map_err(|failed| unwritable(failed.into_error()))?;
-                    return file.sync_all().map_err(unwritable);
+                    return Ok(file.sync_all().map_err(unwritable)?);
                 }
                 next += 1;
             }

@@ -3,9 +3,10 @@
 use std::{fs, io::ErrorKind, path::Path};
 
 use jurat_server::place_of_backups;
+use jurat_text::names;
 
 use crate::{
-    Failure, names,
+    Failure,
     shared::{files, node_dir::NodeDir, output::Output},
 };
 

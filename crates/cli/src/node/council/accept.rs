@@ -8,7 +8,7 @@ use std::{
 use clap::Args;
 use jurat_council::{Genesis, MAX_HISTORY_BYTES, Member};
 use jurat_server::{Config, Enrolment, LastBackup, layout};
-use jurat_text::Command;
+use jurat_text::{Command, names};
 use jurat_trust::{FederationId, WriterMode};
 use serde::Serialize;
 
@@ -20,7 +20,7 @@ use super::{
     setup::{NewMember, SetupArguments},
 };
 use crate::{
-    Failure, names,
+    Failure,
     node::init::steps,
     shared::{
         files,
@@ -62,15 +62,18 @@ pub(crate) struct Arguments {
 #[derive(Debug, Serialize)]
 struct Accepted {
     /// The completed directory.
-    #[serde(serialize_with = "crate::names::serialize")]
+    #[serde(serialize_with = "jurat_text::names::serialize")]
     dir: PathBuf,
     /// Name of the directory's member.
     name: String,
     /// The policy file for verifiers.
-    #[serde(serialize_with = "crate::names::serialize")]
+    #[serde(serialize_with = "jurat_text::names::serialize")]
     policy: PathBuf,
     /// Only if the node had run with another genesis: where that data was moved.
-    #[serde(serialize_with = "crate::names::serialize_optional", skip_serializing_if = "Option::is_none")]
+    #[serde(
+        serialize_with = "jurat_text::names::serialize_optional",
+        skip_serializing_if = "Option::is_none"
+    )]
     put_aside: Option<PathBuf>,
     /// Only with `--key`: the steps that are left to do, for people.
     #[serde(skip_serializing_if = "Vec::is_empty")]

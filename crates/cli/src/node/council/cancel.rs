@@ -9,10 +9,11 @@ use clap::Args;
 use jurat_engine::unix_millis;
 use jurat_log::UnixMillis;
 use jurat_server::CallOff;
+use jurat_text::names;
 use serde::Serialize;
 
 use crate::{
-    Failure, names,
+    Failure,
     node::status,
     shared::{
         client::Client,

@@ -128,7 +128,7 @@ pub(super) fn write_invited(
 
 fn write_document(path: &Path, document: &Document) -> Result<(), Failure> {
     let json = serde_json::to_string_pretty(document).map_err(Failure::unreachable)? + "\n";
-    files::write_whole(path, json.as_bytes())
+    Ok(files::write_whole(path, json.as_bytes())?)
 }
 
 /// Writes a new request. If the file has the same request, the signatures in it are kept; another request is

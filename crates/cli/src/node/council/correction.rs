@@ -6,11 +6,11 @@ use std::path::Path;
 use jurat_council::{CouncilHistory, Founder, MAX_HISTORY_BYTES, Member};
 use jurat_crypto::KeyName;
 use jurat_server::{Enrolment, layout};
-use jurat_text::Command;
+use jurat_text::{Command, names};
 
 use super::{accept, addresses::Addresses, setup};
 use crate::{
-    Failure, names,
+    Failure,
     node::init::{site::Site, steps::Machine},
     shared::{
         files,
@@ -164,5 +164,5 @@ fn correct_policy(node: &NodeDir, member: &Member, url: &str) -> Result<(), Fail
             _ => format!("{line}\n"),
         };
     }
-    files::write_whole(&path, corrected.as_bytes())
+    Ok(files::write_whole(&path, corrected.as_bytes())?)
 }

@@ -11,8 +11,9 @@ use jurat_crypto::NetworkId;
 use jurat_log::{Checkpoint, MAX_NOTE_BYTES, Note};
 use jurat_server::Config;
 use jurat_store::{DataDir, DataDirError, StdFs};
+use jurat_text::names;
 
-use crate::{Failure, names, shared::files};
+use crate::{Failure, shared::files};
 
 /// The moves that give a node the data of the network whose genesis it accepts.
 ///

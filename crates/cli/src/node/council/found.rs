@@ -4,6 +4,7 @@ use std::path::PathBuf;
 
 use clap::Args;
 use jurat_council::{Genesis, Member, RulesVersion};
+use jurat_text::names;
 use jurat_trust::WriterMode;
 use serde::Serialize;
 
@@ -15,7 +16,7 @@ use super::{
     work::WorkArguments,
 };
 use crate::{
-    Failure, names,
+    Failure,
     shared::{
         files,
         node_dir::NodeDir,
@@ -47,7 +48,7 @@ pub(crate) struct Arguments {
 #[derive(Debug, Serialize)]
 struct Founded {
     /// The written file.
-    #[serde(serialize_with = "crate::names::serialize")]
+    #[serde(serialize_with = "jurat_text::names::serialize")]
     genesis: PathBuf,
     #[serde(flatten)]
     agreement: Agreement,

@@ -11,11 +11,11 @@ use jurat_engine::unix_millis;
 use jurat_log::UnixMillis;
 use jurat_pbft::{ChangeError, CouncilError};
 use jurat_server::{CallOff, Config, registration_of};
-use jurat_text::Command;
+use jurat_text::{Command, names};
 
 use super::{change_file, federation_name};
 use crate::{
-    Failure, names,
+    Failure,
     node::status,
     shared::{advice, client::Client, output::Output},
 };

@@ -13,7 +13,7 @@ use jurat_client::{is_url, key_file, url::check_peer};
 use jurat_council::{CouncilChange, CouncilHistory, Member, MemberName, MembershipChange, Newcomer, Seat};
 use jurat_crypto::{KeyUse, Seed};
 use jurat_server::{Enrolment, Succession, predecessor_of};
-use jurat_text::Command;
+use jurat_text::{Command, names};
 use jurat_trust::FederationId;
 use serde::Serialize;
 use zeroize::Zeroizing;
@@ -32,7 +32,7 @@ use super::{
     typed_places::Places,
 };
 use crate::{
-    Failure, names,
+    Failure,
     node::init::steps,
     registry::operation::client_of,
     shared::{
@@ -108,10 +108,10 @@ pub(super) struct NewcomerArguments {
 #[derive(Debug, Serialize)]
 struct Requested {
     /// The newcomer's directory, for `jurat run`.
-    #[serde(serialize_with = "crate::names::serialize")]
+    #[serde(serialize_with = "jurat_text::names::serialize")]
     dir: PathBuf,
     /// The request, for `jurat council sign`.
-    #[serde(serialize_with = "crate::names::serialize")]
+    #[serde(serialize_with = "jurat_text::names::serialize")]
     change: PathBuf,
     /// The newcomer's name.
     name: String,

@@ -7,11 +7,12 @@ use jurat_api::counts;
 use jurat_council::{ChangeRefusal, CouncilChange, CouncilHistory, MembershipChange, Seat};
 use jurat_pbft::{ChangeError, ReplicaId};
 use jurat_server::RETRACTION;
+use jurat_text::names;
 use serde::Serialize;
 
 use super::change_file;
 use crate::{
-    Failure, names,
+    Failure,
     shared::{history::read_history, output::Output},
 };
 
@@ -37,7 +38,7 @@ pub(crate) struct Arguments {
 #[derive(Debug, Serialize)]
 struct Requested {
     /// The request, for `jurat council sign`.
-    #[serde(serialize_with = "crate::names::serialize")]
+    #[serde(serialize_with = "jurat_text::names::serialize")]
     change: PathBuf,
     /// The epoch that the change ends.
     epoch: u64,

@@ -142,8 +142,7 @@ pub(super) fn read_own(node: &NodeDir) -> Option<MemberFile> {
 }
 
 fn read(path: &Path, expiry: Expiry) -> Result<MemberFile, String> {
-    let json =
-        files::read_text(path, MAX_BYTES, "member file").map_err(|error| error.message().to_owned())?;
+    let json = files::read_text(path, MAX_BYTES, "member file").map_err(|error| error.to_string())?;
     let shown = path.display();
     let not_one = |error: &dyn std::fmt::Display| {
         format!(
@@ -175,5 +174,5 @@ fn read(path: &Path, expiry: Expiry) -> Result<MemberFile, String> {
 
 pub(super) fn write(path: &Path, founder: &Founder) -> Result<(), Failure> {
     let json = serde_json::to_string_pretty(&Document::new(founder)).map_err(Failure::unreachable)? + "\n";
-    files::write_whole(path, json.as_bytes())
+    Ok(files::write_whole(path, json.as_bytes())?)
 }

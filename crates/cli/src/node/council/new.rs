@@ -11,7 +11,7 @@ use clap::Args;
 use jurat_client::key_file;
 use jurat_council::{Genesis, Member, MemberName, RulesVersion};
 use jurat_crypto::Seed;
-use jurat_text::Command;
+use jurat_text::{Command, names};
 use jurat_trust::WriterMode;
 use serde::Serialize;
 
@@ -21,7 +21,7 @@ use super::{
     work::WorkArguments,
 };
 use crate::{
-    Failure, names,
+    Failure,
     shared::{
         files,
         keys::passphrase::{PassphraseArguments, for_new_node},
@@ -62,7 +62,7 @@ pub(crate) struct Founded {
     /// The log's origin.
     pub(crate) origin: String,
     /// The policy file.
-    #[serde(serialize_with = "crate::names::serialize")]
+    #[serde(serialize_with = "jurat_text::names::serialize")]
     pub(crate) policy: PathBuf,
     /// The members, in the order of the genesis.
     pub(crate) members: Vec<FoundedMember>,
@@ -74,7 +74,7 @@ pub(crate) struct FoundedMember {
     /// The node's name.
     pub(crate) name: String,
     /// Its directory, for `jurat run`.
-    #[serde(serialize_with = "crate::names::serialize")]
+    #[serde(serialize_with = "jurat_text::names::serialize")]
     pub(crate) dir: PathBuf,
     /// The URL of its HTTP interface, as configured.
     pub(crate) http: String,

@@ -13,11 +13,11 @@ use jurat_council::{Genesis, HttpUrl, Member, MemberName};
 use jurat_crypto::{KeyName, SecretKey, Seed};
 use jurat_server::Config;
 use jurat_store::{DataDir, StdFs};
-use jurat_text::Command;
+use jurat_text::{Command, names};
 use zeroize::Zeroizing;
 
 use crate::{
-    Failure, names,
+    Failure,
     node::backup::KeyText,
     shared::{
         files,
@@ -52,7 +52,7 @@ pub(super) fn encrypt_key(config: &Config, passphrase: &[u8]) -> Result<(), Fail
     let key = &config.key;
     let text = KeyText::encode(key, &KeyText::read(key)?.open(None)?, Some(passphrase))?;
     let access = files::Access { owner: files::Owner::Required, ..files::Access::default() };
-    files::replace(key, text.as_bytes(), access).map_err(|error| files::unwritable(key, &error))
+    Ok(files::replace(key, text.as_bytes(), access).map_err(|error| files::unwritable(key, &error))?)
 }
 
 /// Reads a node's seed, and says how to give a missing passphrase.

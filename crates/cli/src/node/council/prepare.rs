@@ -9,7 +9,7 @@ use jurat_crypto::Seed;
 use jurat_engine::unix_millis;
 use jurat_log::UnixSeconds;
 use jurat_server::Config;
-use jurat_text::Command;
+use jurat_text::{Command, names};
 use serde::Serialize;
 
 use super::{
@@ -21,7 +21,7 @@ use super::{
     typed_places::{self, Places},
 };
 use crate::{
-    Failure, names,
+    Failure,
     node::init::steps,
     shared::{
         files,
@@ -76,10 +76,10 @@ pub(crate) struct Arguments {
 #[derive(Debug, Serialize)]
 struct Prepared {
     /// The node's directory, for `jurat run`.
-    #[serde(serialize_with = "crate::names::serialize")]
+    #[serde(serialize_with = "jurat_text::names::serialize")]
     dir: PathBuf,
     /// The member file, for the other founders.
-    #[serde(serialize_with = "crate::names::serialize")]
+    #[serde(serialize_with = "jurat_text::names::serialize")]
     member: PathBuf,
     /// The founder's name.
     name: String,

@@ -15,12 +15,13 @@ use jurat_server::{
     Config, KeptData, LastRun, LastStop, NodeFiles, Plan, Published, ReadFailure, Remains, Restoration,
     Restored, Salvage, SoloNode, check_former_data, layout,
 };
+use jurat_text::names;
 use serde::Serialize;
 
 use self::solo::Report;
 use super::{leave, presence};
 use crate::{
-    Failure, names,
+    Failure,
     node::{
         backup::{losses, record_restore, timer},
         init::steps,

@@ -8,12 +8,12 @@ use jurat_client::key_file;
 use jurat_council::{Genesis, MemberName, RulesVersion};
 use jurat_crypto::{KeyName, SecretKey, Seed, VerifyingKey};
 use jurat_server::{Enrolment, LastBackup, PreparedKey, layout, place_of_backups};
-use jurat_text::Command;
+use jurat_text::{Command, names};
 use jurat_trust::{FederationId, SignedOperation};
 
 use super::{addresses::Addresses, former_data::has_logged};
 use crate::{
-    Failure, names,
+    Failure,
     node::{
         backup::timer,
         init::{

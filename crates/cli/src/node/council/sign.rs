@@ -8,12 +8,12 @@ use std::{
 use clap::Args;
 use jurat_client::key_file;
 use jurat_crypto::SecretKey;
-use jurat_text::Command;
+use jurat_text::{Command, names};
 use serde::Serialize;
 
 use super::{change_file, invitation};
 use crate::{
-    Failure, names,
+    Failure,
     shared::{
         history::read_history,
         keys::passphrase::PassphraseArguments,
@@ -49,7 +49,7 @@ pub(crate) struct Arguments {
 #[derive(Debug, Serialize)]
 struct Progress {
     /// The signed file; of an invitation, the first.
-    #[serde(serialize_with = "crate::names::serialize")]
+    #[serde(serialize_with = "jurat_text::names::serialize")]
     change: PathBuf,
     /// Names of the members with valid signatures.
     signed_by: Vec<String>,

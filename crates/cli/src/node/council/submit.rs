@@ -11,18 +11,22 @@ use jurat_api::{NodeStatus, SubmittedChange, Trouble};
 use jurat_client::registry_json::{KeyQuery, KeyShown};
 use jurat_council::{ChangeRefusal, CouncilChange, CouncilHistory, MembershipChange, Newcomer};
 use jurat_crypto::VerifyingKey;
-use jurat_text::Command;
+use jurat_text::{Command, printable};
 use jurat_trust::RulesVersion;
 
 use super::{change_file, invitation, show, succession, wait::Wait};
 use crate::{
     Failure,
-    names::printable,
     node::status,
-    shared::registry,
     shared::{
-        advice::for_url, client::Client, confirmation::confirm, context::Context, history::fetch_history,
-        node_dir::NodeDir, output::Output, registry::TypedProposal,
+        advice::for_url,
+        client::Client,
+        confirmation::confirm,
+        context::Context,
+        history::fetch_history,
+        node_dir::NodeDir,
+        output::Output,
+        registry::{self, TypedProposal},
     },
 };
 

@@ -118,7 +118,7 @@ impl Successor<'_> {
     fn write_mark(&self, marks: &Succession, more: &str) -> Result<(), Failure> {
         let text =
             format!("This node replaces {} of the same organisation.\n{more}", self.former.member.link);
-        files::write_whole(&marks.predecessor, text.as_bytes())
+        Ok(files::write_whole(&marks.predecessor, text.as_bytes())?)
     }
 }
 

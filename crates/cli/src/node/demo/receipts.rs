@@ -7,7 +7,7 @@ use std::{
 
 use jurat_api::status_json::Status;
 use jurat_crypto::KeyName;
-use jurat_text::Command;
+use jurat_text::{Command, names};
 
 use super::program;
 use crate::{
@@ -16,7 +16,6 @@ use crate::{
         attest::{Attested, Attestor, attest_one},
         keygen, verify,
     },
-    names,
     node::council::Founded,
     shared::{client::Client, files, output::Output},
 };
@@ -90,7 +89,7 @@ pub(super) fn save_policy(council: &Founded, output: Output) -> Result<(), Failu
     if path.is_file() {
         files::set_aside(path, output)?;
     }
-    files::write_whole(path, &text)
+    Ok(files::write_whole(path, &text)?)
 }
 
 /// Returns the file to attest if the user names none.

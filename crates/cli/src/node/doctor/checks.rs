@@ -19,11 +19,11 @@ use jurat_log::{BatchStamp, Checkpoint, MAX_NOTE_BYTES, Note};
 use jurat_member::Limits;
 use jurat_server::{Config, Loss, RunError, Succession, addresses_of_members, losses, problem_of_disk};
 use jurat_store::DataDirError;
-use jurat_text::Command;
+use jurat_text::{Command, names};
 
 use super::{Finding, Verdict, reports};
 use crate::{
-    Failure, names,
+    Failure,
     node::{backup::low_copy_disk, init::steps::Machine, status},
     shared::{
         client::Client,

@@ -30,12 +30,12 @@ struct Made {
     /// The origin of the log that it follows.
     origin: String,
     /// A copy of the policy file, or that of the council's last known epoch.
-    #[serde(serialize_with = "crate::names::serialize")]
+    #[serde(serialize_with = "jurat_text::names::serialize")]
     policy: PathBuf,
     /// The node's name.
     name: String,
     /// Its directory, for `jurat run`.
-    #[serde(serialize_with = "crate::names::serialize")]
+    #[serde(serialize_with = "jurat_text::names::serialize")]
     dir: PathBuf,
     /// The URL of its HTTP interface, as configured.
     http: String,

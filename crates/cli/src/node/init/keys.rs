@@ -5,13 +5,13 @@ use std::path::Path;
 use jurat_attest::Signer;
 use jurat_client::key_file;
 use jurat_crypto::KeyName;
+use jurat_text::names;
 use zeroize::Zeroizing;
 
 use super::undo::Undo;
 use crate::{
     Failure,
     files::keygen,
-    names,
     shared::{files, keys::passphrase},
 };
 

@@ -9,12 +9,13 @@ use std::{
 
 use clap::Args;
 use jurat_server::{NodeFiles, layout, place_of_backups};
+use jurat_text::names;
 use jurat_trust::{FederationId, WriterMode};
 use serde::Serialize;
 
 use super::{Arguments, Made, copy, enrolment, keys, mail, site::Site, steps, undo::Undo};
 use crate::{
-    Failure, names,
+    Failure,
     node::council,
     shared::{
         files,
@@ -73,14 +74,14 @@ pub(super) struct PublicLog {
     /// The first writer's vkey.
     writer: String,
     /// The file with the spare admin key.
-    #[serde(serialize_with = "crate::names::serialize")]
+    #[serde(serialize_with = "jurat_text::names::serialize")]
     spare: PathBuf,
     /// True if the new keys are encrypted with a passphrase.
     sealed: bool,
     /// The directory or URL of the published copy.
     copy: String,
     /// The configuration for nginx.
-    #[serde(serialize_with = "crate::names::serialize")]
+    #[serde(serialize_with = "jurat_text::names::serialize")]
     proxy: PathBuf,
     /// The steps that are left to do, for people.
     left_to_do: Vec<String>,

@@ -9,12 +9,12 @@ use jurat_server::{
     layout::{self, Setting},
     place_of_backups,
 };
-use jurat_text::Command;
+use jurat_text::{Command, names};
 use jurat_trust::FederationId;
 
 use super::site::Site;
 use crate::{
-    Failure, names,
+    Failure,
     shared::{node_data::foreign_places, node_dir::NodeDir},
 };
 

@@ -10,13 +10,13 @@ use clap::Args;
 use jurat_client::registry_json::{FederationShown, Query};
 use jurat_crypto::{NetworkId, VerifyingKey};
 use jurat_log::fingerprint;
-use jurat_text::Command;
+use jurat_text::{Command, names};
 use jurat_trust::{Act, EnrolmentRequest, FederationId, MAX_KEYS, OrderedTime, RulesVersion};
 use serde::Serialize;
 
 use super::{expiry, keys::sorted, request_file::RequestFile};
 use crate::{
-    Failure, names,
+    Failure,
     registry::operation::{AskArguments, ask_with_requests, client_of, history_of},
     shared::{
         context::Context,
@@ -61,7 +61,7 @@ pub(crate) struct RequestArguments {
 #[derive(Debug, Serialize)]
 struct Requested {
     /// The file with the request.
-    #[serde(serialize_with = "crate::names::serialize")]
+    #[serde(serialize_with = "jurat_text::names::serialize")]
     file: PathBuf,
     /// The federation that is asked.
     federation: FederationId,

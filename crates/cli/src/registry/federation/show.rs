@@ -3,12 +3,12 @@
 use clap::Args;
 use jurat_api::counts;
 use jurat_client::registry_json::{AsOf, FederationShown, KeyShown, Query};
+use jurat_text::printable;
 use jurat_trust::FederationId;
 use serde::Serialize;
 
 use crate::{
     Failure,
-    names::printable,
     shared::{
         context::Context,
         keys::key_names::KeyNames,

@@ -16,7 +16,7 @@ use jurat_client::{
 };
 use jurat_council::CouncilHistory;
 use jurat_crypto::{Digest, VerifyingKey};
-use jurat_text::Command;
+use jurat_text::{Command, names};
 use jurat_trust::{
     Act, EnrolmentRequest, FederationId, Operation, ProposalId, RegistryRules, RevocationTerms, RulesVersion,
     SequenceDomain, SignedOperation,
@@ -34,7 +34,6 @@ use super::{
 use crate::{
     Failure,
     files::attest::write_receipt,
-    names,
     registry::{bars, payload},
     shared::{
         client::{Client, LoggedReceipt},
@@ -118,7 +117,7 @@ impl Identity {
 #[derive(Debug, Serialize)]
 struct Written {
     /// The file with the operation.
-    #[serde(serialize_with = "crate::names::serialize")]
+    #[serde(serialize_with = "jurat_text::names::serialize")]
     file: PathBuf,
     #[serde(flatten)]
     identity: Identity,
@@ -142,7 +141,7 @@ struct Taken {
     /// The members that cosigned the checkpoint, according to the node.
     cosigners: Vec<String>,
     /// Path of the receipt, or null.
-    #[serde(serialize_with = "crate::names::serialize_optional")]
+    #[serde(serialize_with = "jurat_text::names::serialize_optional")]
     receipt: Option<PathBuf>,
     /// Only for a theft with a date, and if the log can be read: the keys that the stolen one has brought in since.
     #[serde(skip_serializing_if = "Option::is_none")]

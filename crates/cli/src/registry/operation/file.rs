@@ -149,7 +149,7 @@ impl OperationFile {
     }
 
     pub(super) fn write(&self, path: &Path) -> Result<(), Failure> {
-        files::write_whole(path, self.to_json()?.as_bytes())
+        Ok(files::write_whole(path, self.to_json()?.as_bytes())?)
     }
 
     /// Writes a new operation. If the file has the same operation, the signatures in it are kept; another

@@ -4,6 +4,7 @@ use std::{path::PathBuf, time::Duration};
 
 use clap::Args;
 use jurat_trust::Act;
+use jurat_verify::internal::evidence::sidecar::receipt_path;
 
 use super::{
     asking::{Origin, submit},
@@ -12,7 +13,7 @@ use super::{
 };
 use crate::{
     Failure,
-    shared::{context::Context, files, keys::passphrase::PassphraseArguments, output::Output},
+    shared::{context::Context, keys::passphrase::PassphraseArguments, output::Output},
 };
 
 /// Time limit for a submission. It is longer than a node waits, so that the node reports why there is no
@@ -69,7 +70,7 @@ pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
     }
     sign(&mut file, &arguments.signers, &arguments.passphrase)?;
 
-    let receipt = arguments.receipt.clone().unwrap_or_else(|| files::receipt_path(first));
+    let receipt = arguments.receipt.clone().unwrap_or_else(|| receipt_path(first));
     submit(
         context,
         &file,

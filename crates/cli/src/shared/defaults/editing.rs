@@ -3,6 +3,7 @@
 use std::{fmt, path::Path};
 
 use jurat_client::without_passwords;
+use jurat_text::names;
 use toml_edit::{Array, ArrayOfTables, DocumentMut, Item, Table, Value};
 
 use super::{
@@ -10,7 +11,7 @@ use super::{
     places::{self, Readers},
 };
 use crate::{
-    Failure, names,
+    Failure,
     shared::{
         files,
         toml_values::{self, text},

@@ -4,14 +4,14 @@ use std::path::{Path, PathBuf};
 
 use jurat_client::{Proxy, Servers};
 use jurat_council::CouncilHistory;
-use jurat_text::Command;
+use jurat_text::{Command, names};
 use jurat_trust::FederationId;
 use jurat_verify::Anchor;
 use serde::Deserialize;
 
 use super::beside;
 use crate::{
-    Failure, names,
+    Failure,
     shared::{client::nodes_in, history::read_history, keys::public_key::PublicKey, signers},
 };
 

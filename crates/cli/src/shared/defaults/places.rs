@@ -71,7 +71,7 @@ pub(crate) enum Readers {
 pub(crate) fn replace(path: &Path, content: &[u8], readers: Readers) -> Result<(), Failure> {
     let mode = (readers == Readers::Owner).then_some(0o600);
     let access = files::Access { mode, owner: files::Owner::User, replaces_link: false };
-    files::replace(path, content, access).map_err(|error| files::unwritable(path, &error))
+    Ok(files::replace(path, content, access).map_err(|error| files::unwritable(path, &error))?)
 }
 
 /// Gives a directory that root has created to the owner of the one above it. It works on open descriptors, since the user

@@ -5,12 +5,12 @@ use std::path::Path;
 
 use jurat_council::CouncilHistory;
 use jurat_crypto::Digest;
-use jurat_text::Command;
+use jurat_text::{Command, names};
 use jurat_verify::internal::first_conflict;
 
 use super::read_history;
 use crate::{
-    Failure, names,
+    Failure,
     shared::{
         defaults::places::{self, Readers},
         files,

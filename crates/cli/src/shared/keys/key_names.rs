@@ -5,11 +5,9 @@ use std::collections::BTreeMap;
 use data_encoding::HEXLOWER;
 use jurat_crypto::VerifyingKey;
 use jurat_log::fingerprint;
+use jurat_text::printable;
 
-use crate::{
-    names::printable,
-    shared::{defaults::Defaults, keys::public_key::PublicKey},
-};
+use crate::shared::{defaults::Defaults, keys::public_key::PublicKey};
 
 /// Names of keys, by the keys in hex.
 #[derive(Debug, Default)]

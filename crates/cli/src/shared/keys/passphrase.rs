@@ -9,6 +9,7 @@ use std::{
 
 use clap::Args;
 use console::{Key, Term};
+use jurat_attest::internal::holds_key;
 use jurat_client::key_file;
 use jurat_log::decode_text;
 use jurat_text::printable;
@@ -193,7 +194,7 @@ fn ask(question: &str) -> Result<Zeroizing<Vec<u8>>, Failure> {
 pub(crate) fn read_new(file: Option<&Path>) -> Result<Zeroizing<Vec<u8>>, Failure> {
     match file {
         // Sealing a key with its own text destroys the only copy of the passphrase.
-        Some(path) if files::holds_key(path) => Err(Failure::Usage(format!(
+        Some(path) if holds_key(path) => Err(Failure::Usage(format!(
             "{} is a key, not a file with a passphrase; nothing was written",
             path.display()
         ))),

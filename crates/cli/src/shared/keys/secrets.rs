@@ -7,7 +7,7 @@ pub(crate) use jurat_attest::internal::PASSPHRASE_VARIABLE;
 use jurat_attest::internal::pieces_of_secrets;
 use jurat_crypto::SECRET_MARKS;
 pub(crate) use jurat_crypto::is_secret;
-pub(crate) use jurat_verify::internal::without_values;
+pub(crate) use jurat_text::without_values;
 
 /// The pieces of other programs' secrets in this process's arguments and variables. Hiding these, and not all
 /// that looks like a key, works however a message quotes them, and leaves a key in a received letter readable.

@@ -5,9 +5,10 @@ use std::{fmt::Display, path::Path};
 use jurat_attest::Signer;
 use jurat_client::key_file;
 use jurat_crypto::{NetworkId, SigningKey};
+use jurat_text::names;
 
 use crate::{
-    Failure, names,
+    Failure,
     shared::{
         client::Client,
         files,

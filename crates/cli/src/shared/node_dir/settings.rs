@@ -6,10 +6,11 @@ use jurat_server::{
     Config,
     layout::{self, Transfer},
 };
+use jurat_text::names;
 use toml_edit::{DocumentMut, Item, Key, TableLike, Value};
 
 use crate::{
-    Failure, names,
+    Failure,
     shared::{files, toml_values},
 };
 
@@ -35,7 +36,7 @@ impl Settings {
     }
 
     pub(crate) fn write(&self, dir: &Path) -> Result<(), Failure> {
-        files::write_whole(&dir.join(layout::SETTINGS), self.to_string().as_bytes())
+        Ok(files::write_whole(&dir.join(layout::SETTINGS), self.to_string().as_bytes())?)
     }
 
     pub(crate) fn set(&mut self, key: &str, value: impl Into<Value>) -> Result<(), Failure> {

@@ -10,8 +10,8 @@ use crate::{
     Doubt, Statement,
     account::links::Tie,
     advice::Advice,
+    limits::FILES_AT_ONCE,
     lookup::{Answers, MAX_LISTED, Need, lacked_by_pack},
-    threads::FILES_AT_ONCE,
     verdict::{Asked, Case, Way},
 };
 

@@ -7,10 +7,12 @@ use std::{
     time::{Duration, Instant},
 };
 
-use jurat_verify::{Found, internal::files};
+use jurat_os::files;
+use jurat_text::names;
+use jurat_verify::Found;
 
 use crate::{
-    Failure, names,
+    Failure,
     shared::{output::Output, shell},
 };
 

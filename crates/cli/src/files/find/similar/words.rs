@@ -2,10 +2,11 @@
 
 use std::path::Path;
 
+use jurat_text::names;
 use jurat_verify::{Outcome, Resemblance, Searched, SignedPhoto, Similar};
 
 use super::pixels::PixelComparison;
-use crate::{files::verify::lines::line, names, statement::shortened};
+use crate::{files::verify::lines::line, statement::shortened};
 
 /// Maximum number of lines about earlier and withdrawn words.
 const MAX_HISTORY: usize = 10;

@@ -6,7 +6,7 @@ use jurat_attest::Signer;
 use jurat_client::registry_json::{FederationShown, Query, Sequences, Summary};
 use jurat_crypto::{KeyUse, SecretKey, SignatureType, VerifyingKey};
 use jurat_server::Succession;
-use jurat_text::Command;
+use jurat_text::{Command, names};
 use jurat_trust::{
     Act, FederationId, KeyBytes, KeyGroup, Operation, OperationSignature, OrderedTime, RegistryRules,
     SignedOperation, Status,
@@ -14,7 +14,7 @@ use jurat_trust::{
 
 use super::Successor;
 use crate::{
-    Failure, names,
+    Failure,
     shared::{
         client::Client,
         keys::signer,

@@ -7,10 +7,11 @@ use jurat_crypto::{KeyUse, Vkey};
 use jurat_log::{Checkpoint, Cosignature, Note};
 use jurat_server::{Config, Restored, is_unused, layout};
 use jurat_store::{StdFs, WitnessDir};
+use jurat_text::names;
 
 use super::{Successor, proxy};
 use crate::{
-    Failure, names,
+    Failure,
     node::backup::{add_withheld, carry_over, losses, sync_folders, timer},
     shared::{
         files,

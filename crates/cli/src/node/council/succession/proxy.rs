@@ -3,9 +3,10 @@
 use std::fs;
 
 use jurat_server::{Restored, layout};
+use jurat_text::names;
 
 use crate::{
-    Failure, names,
+    Failure,
     node::council::new,
     shared::{
         files,

@@ -1,12 +1,13 @@
-//! Safe output of names and texts from others: none of them can end a line, colour it or reverse its direction.
+//! Names of files, for people and for JSON. No name can end a line, colour it or reverse its direction.
 
 use std::{
     fmt::Write as _,
     path::{Path, PathBuf},
 };
 
-pub use jurat_text::printable;
 use serde::{Serialize, Serializer};
+
+use crate::printable;
 
 /// Returns a file's name for people, on one line. A name that could be taken for more than a name, such as
 /// `report.pdf: valid`, is in quotes.
@@ -23,11 +24,6 @@ pub fn shown(path: &Path) -> String {
         return text;
     }
     format!("\"{}\"", text.replace('"', "\\\""))
-}
-
-/// Makes each line of a text [`printable`], whoever wrote its parts.
-pub fn printable_lines(text: &str) -> String {
-    text.split('\n').map(printable).collect::<Vec<_>>().join("\n")
 }
 
 /// Serialises a path. Octets that are not UTF-8 become U+FFFD, since without a name there would be no object.

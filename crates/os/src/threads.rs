@@ -2,23 +2,11 @@
 
 use std::{num::NonZero, panic::resume_unwind, sync::mpsc, thread};
 
-#[cfg(feature = "online")]
-pub(crate) use jurat_client::concurrency;
-
-/// Maximum number of requests that are under way at a node. The manual's reverse proxy allows a reader twice as many.
-pub(crate) const OPEN_REQUESTS: usize = 16;
-/// Number of files that are asked about together, before any of their answers is used.
-pub(crate) const FILES_AT_ONCE: usize = 8 * OPEN_REQUESTS;
+use crate::descriptors::concurrency;
 
 /// Returns the number of threads for work that mostly computes, and sometimes waits for the disk.
 pub fn busy_threads() -> usize {
     2 * thread::available_parallelism().map_or(1, NonZero::get)
-}
-
-/// Returns the number of jobs, up to `wanted`, for which the process has enough descriptors.
-#[cfg(not(feature = "online"))]
-pub(crate) const fn concurrency(wanted: usize) -> usize {
-    wanted
 }
 
 /// Divides items among up to this many threads, and returns their results in order. Each thread gets neighbouring items.

@@ -11,25 +11,25 @@ use std::{
 
 use data_encoding::HEXLOWER;
 use jurat_crypto::{Digest, ParseDigestError};
+use jurat_text::names;
 use sha2::{Digest as _, Sha512};
 
-use super::{open, unreadable};
-use crate::{Failure, names};
+use super::{FileError, open, unreadable};
 
 /// Returns the SHA-256 digest of a file of any size.
-pub fn digest(path: &Path) -> Result<Digest, Failure> {
+pub fn digest(path: &Path) -> Result<Digest, FileError> {
     hash(path, |file| digest_of_stream(file))
 }
 
 /// Returns the SHA-512 digest of a file, in hex.
-pub fn sha512(path: &Path) -> Result<String, Failure> {
+pub fn sha512(path: &Path) -> Result<String, FileError> {
     let mut hasher = Sha512::new();
     hash(path, |file| each_chunk(file, |chunk| hasher.update(chunk)))?;
     Ok(HEXLOWER.encode(&hasher.finalize()))
 }
 
 /// Hashes a file. One that changes meanwhile is refused, since it may never have had the bytes that were read.
-fn hash<T>(path: &Path, read: impl FnOnce(&File) -> io::Result<T>) -> Result<T, Failure> {
+fn hash<T>(path: &Path, read: impl FnOnce(&File) -> io::Result<T>) -> Result<T, FileError> {
     let hashed = open(path).and_then(|file| {
         let before = version(&file)?;
         let hash = read(&file)?;
@@ -43,8 +43,8 @@ fn hash<T>(path: &Path, read: impl FnOnce(&File) -> io::Result<T>) -> Result<T, 
     hashed.map_err(|error| unreadable(path, &error))
 }
 
-/// Returns the SHA-256 digest of a stream. TLS links `ring` anyway, which is faster on CPUs without SHA instructions.
-#[cfg(feature = "online")]
+/// Returns the SHA-256 digest of a stream. `ring` is faster on CPUs without SHA instructions.
+#[cfg(feature = "ring")]
 pub fn digest_of_stream(stream: impl Read) -> io::Result<Digest> {
     let mut hasher = ring::digest::Context::new(&ring::digest::SHA256);
     each_chunk(stream, |chunk| hasher.update(chunk))?;
@@ -52,7 +52,7 @@ pub fn digest_of_stream(stream: impl Read) -> io::Result<Digest> {
 }
 
 /// Returns the SHA-256 digest of a stream, without any C code.
-#[cfg(not(feature = "online"))]
+#[cfg(not(feature = "ring"))]
 pub fn digest_of_stream(stream: impl Read) -> io::Result<Digest> {
     let mut hasher = sha2::Sha256::new();
     each_chunk(stream, |chunk| hasher.update(chunk))?;
@@ -99,14 +99,14 @@ pub fn reference(path: &Path) -> Option<(&str, Digest)> {
 }
 
 /// Parses a digest with or without a name, or else computes that of the file with this name.
-pub fn digest_or_hex(what: &OsStr) -> Result<Digest, Failure> {
+pub fn digest_or_hex(what: &OsStr) -> Result<Digest, FileError> {
     if let Some((_, digest)) = reference(Path::new(what)) {
         return Ok(digest);
     }
     match parse_digest(what.to_str().unwrap_or_default()) {
         Ok(digest) => Ok(digest),
         Err(_) if Path::new(what).exists() => digest(Path::new(what)),
-        Err(_) => Err(Failure::Usage(not_file_or_digest(Path::new(what)))),
+        Err(_) => Err(FileError::Malformed(not_file_or_digest(Path::new(what)))),
     }
 }
 

@@ -12,10 +12,10 @@ use std::{
     time::{Duration, Instant},
 };
 
-use jurat_client::LONG_WAIT;
-use jurat_verify::internal::waits;
+use jurat_text::names;
 
-use crate::{Failure, names};
+use super::{FileError, IoError};
+use crate::waits::{self, LONG_WAIT};
 
 const NAME: &str = ".jurat-lock";
 /// Time between two attempts.
@@ -34,7 +34,7 @@ pub struct DirectoryLock {
 }
 
 /// Locks the directory of a file. Where no file can be created or locked, only threads are kept out.
-pub fn lock_directory_of(path: &Path) -> Result<DirectoryLock, Failure> {
+pub fn lock_directory_of(path: &Path) -> Result<DirectoryLock, FileError> {
     static THREADS: Mutex<Blocked> = Mutex::new(None);
     let mut blocked = THREADS.lock().unwrap_or_else(PoisonError::into_inner);
     let path = super::directory_of(path).join(NAME);
@@ -52,7 +52,8 @@ pub fn lock_directory_of(path: &Path) -> Result<DirectoryLock, Failure> {
             let awaited = format!("another jurat to release {}", names::shown(&path));
             if waits::report(&awaited).is_break() || waited > TIMEOUT {
                 let seconds = waited.as_secs();
-                return Err(Failure::Unreachable(format!("gave up after waiting {seconds} s for {awaited}")));
+                let message = format!("gave up after waiting {seconds} s for {awaited}");
+                return Err(IoError::of_kind(path, ErrorKind::TimedOut, message).into());
             }
         }
         thread::sleep(RETRY_DELAY);

@@ -1,8 +1,11 @@
 //! Waits for other programs on this machine. The libraries print nothing, so a command installs an observer to name them.
 
-use std::{ops::ControlFlow, path::Path, sync::OnceLock};
+use std::{ops::ControlFlow, path::Path, sync::OnceLock, time::Duration};
 
-use crate::names;
+use jurat_text::names;
+
+/// Time after which a command says what it waits for.
+pub const LONG_WAIT: Duration = Duration::from_secs(3);
 
 /// A function that gets what is awaited. It breaks if the process is about to end.
 pub type Observer = fn(&str) -> ControlFlow<()>;
