@@ -1,6 +1,6 @@
 //! The parts of [`internal`](crate::internal) that concern files and their evidence.
 
-pub use crate::{
+pub use crate::files::{
     evidence::Evidence,
     left_out::LeftOut,
     matching::Matcher,
@@ -9,15 +9,18 @@ pub use crate::{
 };
 
 pub mod checksums {
-    pub use crate::checksums::*;
+    pub use crate::files::checksums::*;
 }
 
 pub mod evidence {
-    pub use crate::evidence::*;
+    pub use crate::files::evidence::*;
 }
 
 pub mod manifest {
-    pub use crate::manifest::*;
+    pub use crate::rules::manifest::*;
+    pub mod folder {
+        pub use crate::files::folder::*;
+    }
 }
 
 #[cfg(feature = "pack")]

@@ -27,7 +27,7 @@ use jurat_council::CouncilHistory;
 
 pub use self::packer::{Draft, PackError, PackEvent, Packer};
 use self::{contents::Contents, recording::Recording};
-use crate::{Failure, PackScope, Verdict, Verifier, statement::shortened};
+use crate::{Failure, PackScope, Verdict, Verifier, rules::statement::shortened};
 
 /// A pack that is proven to account for every entry about its files, from [`Verifier::open_pack`].
 ///

@@ -1,8 +1,21 @@
 //! Places from which a log is read.
 
+pub(crate) mod limits;
+pub(crate) mod log;
+pub(crate) mod lookup;
+#[cfg(feature = "online")]
+pub(crate) mod online;
+pub(crate) mod query;
+pub(crate) mod recipient;
+pub(crate) mod replay;
+pub(crate) mod search;
+pub(crate) mod tiles;
+pub(crate) mod view;
+pub(crate) mod watch;
+
 use std::sync::Arc;
 
-use crate::{Anchor, Failure, view::View};
+use crate::{Anchor, Failure, source::view::View};
 
 /// Maximum size of a node's answer to a question, in bytes.
 const MAX_ANSWER_BYTES: usize = 256 << 20;

@@ -12,13 +12,15 @@ use jurat_trust::{FederationId, KeyBytes, KeyRole, Term};
 
 use crate::{
     Anchor, Failure, Verdict,
-    advice::Advice,
-    anchor::{FailedCheck, checkpoint},
-    assessment::{Assessment, Holds, Judged},
-    log::GivenLog,
-    lookup::Keys,
-    report::Report,
-    saved::{is_receipt, restore_signed},
+    rules::{
+        advice::Advice,
+        anchor::{FailedCheck, checkpoint},
+        assessment::{Assessment, Holds, Judged},
+        keys::Keys,
+        report::Report,
+        saved::{is_receipt, restore_signed},
+    },
+    source::log::GivenLog,
 };
 
 /// Judges files for a reader who relies on a council, and trusts some keys and federations.

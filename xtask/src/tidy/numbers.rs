@@ -95,7 +95,7 @@ const NUMBERS: &[Stated] = &[
     stated("trust", "bounds(\"collusion.window-days\",", 1, &[("registry.md", "within {} days")]),
     stated("trust", "bounds(\"trust.initial-most\",", 1, &[("registry.md", "at most {} at first")]),
     stated("trust", "bounds(\"trust.witness-least\",", 1, &[("registry.md", "score of at least {}")]),
-    stated("verify/src/online", "const PATIENCE:", 1, &[("network.md", "about {} seconds")]),
+    stated("verify/src/source/online", "const PATIENCE:", 1, &[("network.md", "about {} seconds")]),
     stated(
         "verify",
         "const MAX_AHEAD: Duration",

@@ -14,12 +14,11 @@ use jurat_os::files;
 use zip::{CompressionMethod, ZipArchive, ZipWriter, write::SimpleFileOptions};
 
 use crate::{
-    manifest::{
-        exclusions::Exclusions,
+    files::{
         folder::{Folder, Kind},
-        paths,
+        omissions::is_litter,
     },
-    omissions::is_litter,
+    rules::manifest::{exclusions::Exclusions, paths},
 };
 
 /// Maximum number of entries in an archive.

@@ -23,16 +23,22 @@ use super::{
 };
 use crate::{
     Anchor, Failure,
-    account::AuthorId,
-    anchor::checkpoint,
-    evidence::sidecar::MANIFEST_SUFFIX,
-    limits::FILES_AT_ONCE,
-    lookup::{Answers as _, Hit, Lookup, Node, Prover, Records},
-    manifest,
-    saved::{is_receipt, restore_signed},
-    statement::Nature,
-    tiles::prove_failure,
-    withdrawal::Status,
+    files::evidence::sidecar::MANIFEST_SUFFIX,
+    rules::{
+        account::AuthorId,
+        anchor::checkpoint,
+        answers::Answers as _,
+        keys::records::Records,
+        manifest,
+        saved::{is_receipt, restore_signed},
+        statement::Nature,
+        withdrawal::Status,
+    },
+    source::{
+        limits::FILES_AT_ONCE,
+        lookup::{Hit, Lookup, Node, Prover},
+        tiles::prove_failure,
+    },
 };
 
 /// Maximum number of entries about one subject.

@@ -23,14 +23,17 @@ use super::{
 };
 use crate::{
     Anchor, DatedBy, Failure, PackScope, Statement,
-    anchor::{Rule, checkpoint, has_only_members},
-    assessment::Holds,
-    dated_by::Date,
-    evidence::MAX_CANDIDATES,
-    lookup::{Answers, Keys},
-    statement::Nature,
-    theft::Timeline,
-    withdrawal::Status,
+    files::evidence::MAX_CANDIDATES,
+    rules::{
+        anchor::{Rule, checkpoint, has_only_members},
+        answers::Answers,
+        assessment::Holds,
+        dated_by::Date,
+        keys::Keys,
+        statement::Nature,
+        theft::Timeline,
+        withdrawal::Status,
+    },
 };
 
 /// Checks the receipts and proofs of a pack. The records of keys are checked when a verdict needs them, as a node's are.

@@ -12,7 +12,7 @@ use super::{
     linked::{parse_linked, to_line},
     records::{RecordProofs, is_marked, parse_records},
 };
-use crate::{evidence::sidecar::MANIFEST_SUFFIX, manifest};
+use crate::{files::evidence::sidecar::MANIFEST_SUFFIX, rules::manifest};
 
 const FILES: &str = "files/";
 const HISTORY: &str = "council.json";

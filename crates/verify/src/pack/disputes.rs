@@ -9,7 +9,10 @@ use std::{
 use jurat_crypto::Digest;
 
 use super::{Pack, linked::sizes_in, recording::Recording};
-use crate::{Statement, lookup::Answers, statement::Nature, withdrawal::Status};
+use crate::{
+    Statement,
+    rules::{answers::Answers, statement::Nature, withdrawal::Status},
+};
 
 /// A finding, with the first packed file that it is about.
 pub(super) struct Dispute<'a> {

@@ -25,15 +25,14 @@ use super::{
 };
 use crate::{
     Anchor, Failure, Source, Verdict, Verifier,
-    anchor::history_at,
-    evidence::{Evidence, sidecar::MANIFEST_SUFFIX},
-    limits::FILES_AT_ONCE,
-    lookup::Lookup,
-    manifest::paths,
-    report::Report,
-    source::SharedSource,
-    statement::unix_millis,
-    view::{Candidate, View},
+    files::evidence::{Evidence, sidecar::MANIFEST_SUFFIX},
+    rules::{anchor::history_at, manifest::paths, report::Report, statement::unix_millis},
+    source::{
+        SharedSource,
+        limits::FILES_AT_ONCE,
+        lookup::Lookup,
+        view::{Candidate, View},
+    },
 };
 
 /// The folder below which a draft shows its files.

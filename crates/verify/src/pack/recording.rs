@@ -7,11 +7,14 @@ use jurat_log::{Attestation, Checkpoint, LeafIndex, Redaction, Tombstone, UnixMi
 
 use crate::{
     Anchor, Failure, PackScope, Statement,
-    assessment::Holds,
-    dated_by::Date,
-    lookup::{Answers, Keys, Partial, lacked_by_pack},
-    theft::Timeline,
-    tiles::redactions::withheld_warning,
+    rules::{
+        answers::{Answers, lacked_by_pack, partial::Partial},
+        assessment::Holds,
+        dated_by::Date,
+        keys::Keys,
+        theft::Timeline,
+    },
+    source::tiles::redactions::withheld_warning,
 };
 
 /// All statements about the files of a pack, all withdrawals of these, and the standing of their keys.

@@ -14,23 +14,24 @@ use jurat_text::names;
 use super::{PackError, PackEvent, Packer, packer::not_valid};
 use crate::{
     Failure, Verifier,
-    assessment::Assessment,
-    evidence::{
-        Claimed, Evidence, parent,
-        privacy::Private,
-        sidecar::{Kind, Sidecar, is_hidden, is_named_like, receipt_path, with_own_name},
-    },
-    left_out::LeftOut,
-    manifest::{
-        Item, Loaded, ManifestReport,
+    files::{
+        evidence::{
+            Claimed, Evidence, parent,
+            privacy::Private,
+            sidecar::{Kind, Sidecar, is_hidden, is_named_like, receipt_path, with_own_name},
+        },
         folder::{self, Folder},
-        paths,
+        left_out::LeftOut,
+        matching::Matcher,
+        omissions::{clutter, is_litter},
+        targets::Target,
     },
-    matching::Matcher,
-    omissions::{clutter, is_litter},
-    report::Report,
-    statement::Nature,
-    targets::Target,
+    rules::{
+        assessment::Assessment,
+        manifest::{Item, Loaded, ManifestReport, paths},
+        report::Report,
+        statement::Nature,
+    },
 };
 
 /// Maximum number of files in a pack. Each needs proofs of its own.

@@ -12,13 +12,15 @@ use super::{
 };
 use crate::{
     Statement, Verdict,
-    assessment::Assessment,
-    lookup::AttestorKey,
-    manifest::ManifestReport,
-    pack_scope::{LABEL_WIDTH, line},
-    report::Report,
-    statement::{Nature, compact},
-    withdrawal::Status,
+    rules::{
+        assessment::Assessment,
+        keys::attestor_key::AttestorKey,
+        manifest::ManifestReport,
+        pack_scope::{LABEL_WIDTH, line},
+        report::Report,
+        statement::{Nature, compact},
+        withdrawal::Status,
+    },
 };
 
 const WITH_PAGE: &str = "\
@@ -146,7 +148,7 @@ fn genuine(report: &Report, statement: &Statement) -> String {
     text.extend(report.manifest.as_deref().map(manifest));
     match statement.name().map(|name| names::shown(Path::new(name))) {
         name if report.renamed => {
-            let name = crate::statement::other_name(name.as_deref());
+            let name = crate::rules::statement::other_name(name.as_deref());
             text += &line("WARNING", &format!("it was attested under another name{name}"));
         }
         Some(name) => text += &line("signed name", &name),

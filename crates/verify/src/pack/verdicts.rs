@@ -15,14 +15,18 @@ use jurat_text::names;
 use super::{Pack, contents::receipt_name};
 use crate::{
     Verdict,
-    assessment::{Assessment, Judged},
-    evidence::sidecar::{Sidecar, is_aside},
-    lookup::Answers,
-    manifest::{Content, Earlier, Endorsed, Item, Loaded, folder::Differences, paths},
-    matching::states::States,
-    report::Report,
-    statement::{NameCheck, SignedFile, SignedName, is_renamed, signed_name},
-    withdrawal::Status,
+    files::{
+        evidence::sidecar::{Sidecar, is_aside},
+        folder::Differences,
+    },
+    rules::{
+        answers::Answers,
+        assessment::{Assessment, Judged},
+        manifest::{Content, Earlier, Endorsed, Item, Loaded, paths, states::States},
+        report::Report,
+        statement::{NameCheck, SignedFile, SignedName, is_renamed, signed_name},
+        withdrawal::Status,
+    },
 };
 
 /// Maximum number of missing entries that are repeated with each file.

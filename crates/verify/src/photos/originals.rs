@@ -20,9 +20,9 @@ use jurat_text::names;
 use super::SignedPhoto;
 use crate::{
     Failure,
-    manifest::{exclusions::Exclusions, folder::Folder},
-    online::Workers,
-    statement::SignedFile,
+    files::folder::Folder,
+    rules::{manifest::exclusions::Exclusions, statement::SignedFile},
+    source::online::Workers,
 };
 
 /// Maximum size of a file that is fetched, in bytes.

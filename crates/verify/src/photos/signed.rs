@@ -5,8 +5,9 @@ use jurat_log::withdrawal_subject;
 use serde::Serialize;
 
 use crate::{
-    Account, Author, Digest, FederationId, Outcome, Statement, Verdict, lookup::Lookup, outcome::Fate,
-    statement::Nature,
+    Account, Author, Digest, FederationId, Outcome, Statement, Verdict,
+    rules::{outcome::Fate, statement::Nature},
+    source::lookup::Lookup,
 };
 
 /// The reason why a signer's photos are searched.

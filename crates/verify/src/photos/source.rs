@@ -11,9 +11,12 @@ use jurat_trust::{KeyBytes, KeyRole};
 use super::{Searched, SignedPhoto, lists};
 use crate::{
     Failure, Log, Outcome, Statement, Verifier,
-    lookup::{Answers as _, Lookup},
-    source::SharedSource,
-    tiles::{prove_failure, scan::each_entry},
+    rules::answers::Answers as _,
+    source::{
+        SharedSource,
+        lookup::Lookup,
+        tiles::{prove_failure, scan::each_entry},
+    },
 };
 
 /// One source of a log, as one reader searches it.

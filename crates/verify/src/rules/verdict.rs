@@ -1,0 +1,516 @@
+//! The verdict on one file or folder.
+
+pub(crate) mod copies;
+mod inquiry;
+mod lines;
+mod summary;
+pub(crate) mod tally;
+
+use std::{
+    fmt,
+    path::{Path, PathBuf},
+    time::SystemTime,
+};
+
+use jurat_api::{counts, time::rfc3339_seconds};
+use jurat_crypto::Digest;
+use jurat_log::{Checkpoint, UnixMillis, withdrawal_subject};
+use jurat_text::{names, printable};
+
+use crate::{
+    Account, DatedBy, Doubt, Failure, Log, Outcome, Question, Statement, Verifier,
+    rules::{
+        advice::Advice,
+        answers::Answers,
+        assessment::Assessment,
+        growth::Early,
+        keys::Keys,
+        outcome::{Decision, Facts, Fate},
+        report::{Conclusion, Report},
+        statement::{shortened, system_time, unix_millis},
+    },
+    source::lookup::{Lookup, Need},
+};
+
+/// Maximum number of a file's reports that repeat its account, which grows with the number of reports.
+const MAX_ACCOUNTS: usize = 64;
+
+/// The verdict on a file or folder. Call [`trusted`](Self::trusted) for a yes or no.
+#[derive(Debug, Clone)]
+#[must_use = "a verdict may be that the file is forged"]
+pub struct Verdict {
+    case: Case,
+    /// The assessments that are reported, with the log's answers.
+    lines: Vec<Assessment>,
+    pub(crate) facts: Facts,
+    account: Account,
+    decision: Decision,
+    log_asked: bool,
+    /// True if the answers are those of the file's pack.
+    is_by_pack: bool,
+    as_of: Option<UnixMillis>,
+    answer_dated_by: DatedBy,
+    /// The backers of the deciding statement, if it dates from before a solo log grew and has no receipt at hand.
+    early: Option<Early>,
+}
+
+/// A reader's question, with the evidence at hand.
+#[derive(Debug, Clone)]
+struct Case {
+    verifier: Verifier,
+    file: PathBuf,
+    digest: Option<Digest>,
+    assessments: Vec<Assessment>,
+    /// The checkpoint of the pack that has the file.
+    pack: Option<Checkpoint>,
+    /// The digests of the pack's manifests that list the file, and whose entries are erased or withheld.
+    unread_manifests: Vec<Digest>,
+}
+
+/// A log that is asked about a case.
+#[derive(Clone, Copy)]
+struct Asked<'a> {
+    answers: Result<&'a dyn Answers, &'a Failure>,
+    way: Way,
+    /// The reason why the answers may be out of date.
+    staleness: Option<&'a str>,
+    /// Those who vouch for the time of the answers.
+    dated_by: &'a DatedBy,
+}
+
+/// The way in which a log is asked.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Way {
+    /// A node answers, and so learns each question.
+    Node,
+    Replay,
+    /// A pack has recorded the answers.
+    Pack,
+}
+
+impl<'a> Asked<'a> {
+    fn keys(self) -> Option<&'a Keys> {
+        self.answers.ok()?.keys()
+    }
+}
+
+/// The reason why [`Verdict::trusted`] says no.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum NotTrusted {
+    /// The outcome is not [`Outcome::Trusted`], for this reason.
+    #[error("{0}: {1}")]
+    Outcome(Outcome, String),
+    /// The file was signed under this other name, which is empty unless it is public. It may be an old release in the place
+    /// of a new one.
+    #[error("it was signed under another name{}", crate::rules::statement::other_name(Some(.0)))]
+    Renamed(String),
+    /// The statement has this type and isn't plain, so it may say that the file is false. See [`Verifier::require_type`].
+    #[error("the statement says more than a caption, and you did not ask for its type, {0}")]
+    NotPlain(String),
+}
+
+impl Verifier {
+    /// Judges a file again, with what a log says: withdrawals, findings, thefts, and statements whose receipts are not at
+    /// hand. This replaces the answers of any log before. `now` tells whether the log is stale.
+    ///
+    /// A node learns the digest even of a file without evidence at hand, though never that of a private one.
+    ///
+    /// The log must be at least as new as a file's pack. If its answer has gaps, or leaves out private files, the pack's bad
+    /// news stands. For a folder of more than 10 000 files, the log is replayed.
+    #[expect(clippy::needless_pass_by_value, reason = "the new verdict replaces it")]
+    pub fn confirm(&self, verdict: Verdict, log: &Log, now: SystemTime) -> Verdict {
+        if let Ok(lookup) = &log.lookup
+            && verdict.outcome() != Outcome::Invalid
+            && self.anchor.endorse(&lookup.log.note).is_ok()
+        {
+            lookup.prefetch(verdict.case.first_needs(lookup));
+        }
+        self.replay_if_needed(self.confirm_in_view(&verdict, log, now), log, now)
+    }
+
+    pub(crate) fn confirm_at_one_node(&self, verdict: Verdict, log: &Log, now: SystemTime) -> Verdict {
+        let lookup = log.lookup.as_ref().map_err(Failure::clone);
+        let mut dated_by = DatedBy::default();
+        let mut superseded = None;
+        let lookup = lookup.and_then(|lookup| {
+            // The log may have been opened for a reader who relies on another council.
+            let (endorsement, times) = self.anchor.endorse(&lookup.log.note)?;
+            Self::check_source(lookup, &verdict.case)?;
+            dated_by = DatedBy::of(&endorsement, times);
+            superseded = self.anchor.recency(&endorsement).superseded;
+            Ok(lookup)
+        });
+        let staleness = superseded.map(String::from).or_else(|| {
+            let lookup = lookup.as_ref().ok()?;
+            let undated =
+                lookup.as_of.is_none().then(|| "the policy proves no time of the log's answer".into());
+            lookup.staleness(unix_millis(now)).or(undated)
+        });
+        let asked = Asked {
+            answers: lookup.as_ref().map(|lookup| *lookup as &dyn Answers),
+            way: if log.is_replay { Way::Replay } else { Way::Node },
+            staleness: staleness.as_deref(),
+            dated_by: &dated_by,
+        };
+
+        let by_pack = verdict.is_by_pack.then(|| verdict.clone());
+        let confirmed = Case { verifier: self.clone(), ..verdict.case }.judge(Some(asked));
+        match by_pack {
+            Some(by_pack) if confirmed.may_miss_news_of(&by_pack) => Verdict { log_asked: true, ..by_pack },
+            _ => confirmed,
+        }
+    }
+
+    /// Refuses a log that can't speak about a case.
+    fn check_source(lookup: &Lookup, case: &Case) -> Result<(), Failure> {
+        let Some(pack) = &case.pack else { return Ok(()) };
+        if pack.origin() == lookup.log.checkpoint.origin() && lookup.size() < pack.size().value() {
+            return Err(Failure::Unreachable(format!(
+                "the log ends with {}, before the pack with {}: bring the copy up to date, or name another source",
+                counts::entries(lookup.size()),
+                pack.size()
+            )));
+        }
+        if lookup.has_in_history(pack).map_err(Failure::Unreachable)? {
+            return Ok(());
+        }
+        Err(Failure::False(
+            "the pack belongs to another history than this log, although both are signed: keep it as evidence of a fork".into(),
+        ))
+    }
+
+    /// Returns the offline verdict on a file, from all of its evidence.
+    pub(crate) fn conclude(
+        &self,
+        file: &Path,
+        digest: Option<Digest>,
+        assessments: Vec<Assessment>,
+    ) -> Verdict {
+        Case {
+            verifier: self.clone(),
+            file: file.into(),
+            digest,
+            assessments,
+            pack: None,
+            unread_manifests: Vec::new(),
+        }
+        .judge(None)
+    }
+
+    /// Returns the verdict on a file in a pack, from its evidence and the answers that the pack has recorded.
+    #[cfg(feature = "pack")]
+    pub(crate) fn conclude_by_pack(
+        &self,
+        file: &Path,
+        digest: Option<Digest>,
+        assessments: Vec<Assessment>,
+        unread_manifests: Vec<Digest>,
+        pack: &dyn Answers,
+        dated_by: &DatedBy,
+    ) -> Verdict {
+        let checkpoint = Some(pack.checkpoint().clone());
+        let case = Case {
+            verifier: self.clone(),
+            file: file.into(),
+            digest,
+            assessments,
+            pack: checkpoint,
+            unread_manifests,
+        };
+        case.judge(Some(Asked { answers: Ok(pack), way: Way::Pack, staleness: None, dated_by }))
+    }
+}
+
+impl Case {
+    /// Returns the requests that follow from the receipts at hand. They name only what these receipts have published.
+    fn first_needs(&self, lookup: &Lookup) -> Vec<Need> {
+        let mut needs = Vec::new();
+        for holds in
+            self.assessments.iter().filter(|given| given.counts()).filter_map(|given| given.holds.as_ref())
+        {
+            let receipt = &holds.verified;
+            if lookup.reaches(&receipt.endorsement.checkpoint) {
+                needs.extend(receipt.subject.sha256().map(Need::Proof));
+                needs.extend([
+                    Need::Key(receipt.attestor.key().into()),
+                    Need::List(withdrawal_subject(&holds.attestation)),
+                    Need::Tree(receipt.endorsement.checkpoint.size().value()),
+                ]);
+                if lookup.may_be_redacted(receipt.index.value()) {
+                    needs.push(Need::Entry(receipt.index.value()));
+                }
+            }
+        }
+        needs
+    }
+
+    fn judge(mut self, asked: Option<Asked<'_>>) -> Verdict {
+        let keys = asked.and_then(Asked::keys);
+        let gathered = Keys::relied_on(keys, || {
+            if let Some(keys) = keys {
+                self.settle_folder(keys);
+            }
+            let answered: Vec<_> =
+                self.assessments.iter().map(|given| lines::answer(given, &self.verifier, asked)).collect();
+            // The lines say whom the reader has named, so any further signers are added only after them.
+            let for_file = self.verifier.for_evidence(&self.assessments);
+            let named = std::mem::replace(&mut self.verifier, for_file);
+            let facts = inquiry::gather(&self, &answered, asked);
+            self.verifier = named;
+            (facts, answered)
+        });
+
+        let mut unproven = None;
+        let (mut facts, answered) = gathered.noting_gap(&mut unproven);
+        if unproven.is_some() && facts.has_pins {
+            let open = if facts.theirs.is_empty() {
+                "whose key signed it"
+            } else {
+                "that nobody reported the key stolen"
+            };
+            facts
+                .doubts
+                .push((Doubt::KeyUnproven, format!("this source can't prove {open}; {}", Advice::Replay)));
+        }
+
+        let is_by_pack = asked.is_some_and(|asked| asked.way == Way::Pack);
+        // The account asks its questions last, so that an unproven answer to one of them changes no outcome.
+        let account = Account::of(&facts, asked.and_then(|asked| asked.answers.ok()), &self.verifier.anchor);
+        let decision = facts.decide(&account);
+        let lines = lines::sift(answered);
+        let index = decision.statement.as_ref().map(Statement::index);
+        let early = index
+            .filter(|index| lines.iter().all(|line| line.report.index != Some(*index)))
+            .and_then(|index| Early::of(index, asked?.answers.ok()?, &self.verifier.anchor));
+        Verdict {
+            case: self,
+            lines,
+            decision,
+            early,
+            facts,
+            account,
+            log_asked: asked.is_some() && !is_by_pack,
+            is_by_pack,
+            as_of: asked.and_then(|asked| asked.answers.ok()?.time()),
+            answer_dated_by: asked.map_or_default(|asked| asked.dated_by.clone()),
+        }
+    }
+
+    /// Chooses again among a folder's manifests, now that it is known whose keys signed them.
+    fn settle_folder(&mut self, keys: &Keys) {
+        let Some(states) = self.assessments.iter().find_map(|given| given.states.clone()) else { return };
+        if self.verifier.federations.is_empty() {
+            return;
+        }
+        let were_named = self.assessments.iter().any(|given| given.report.receipt.is_some());
+        self.assessments = states.assess(&self.file, &self.verifier, Some(keys));
+
+        let are_several = self.assessments.iter().filter(|given| !given.is_spare).count() > 1;
+        if were_named || are_several {
+            for given in &mut self.assessments {
+                given.report.receipt = Some(given.source.clone());
+            }
+        }
+    }
+}
+
+impl Verdict {
+    /// Returns the statement that vouches for the file, as `jurat verify --strict` demands: the file is
+    /// [trusted](Self::trusted_under_any_name), and has its signed name.
+    pub fn trusted(&self) -> Result<&Statement, NotTrusted> {
+        let statement = self.trusted_under_any_name()?;
+        // One author must not lend the name to the statements of the others.
+        let (renamed, named): (Vec<&Statement>, Vec<_>) =
+            self.facts.vouchers(&self.account).partition(|it| it.is_renamed);
+        let shortfall = renamed.first().copied().filter(|_| named.len() < self.facts.min_authors);
+        if let Some(other) = Some(statement).filter(|it| it.is_renamed).or(shortfall) {
+            return Err(NotTrusted::Renamed(shortened(other.name().unwrap_or_default())));
+        }
+        Ok(statement)
+    }
+
+    /// Returns the statement that vouches for the file's content, as `jurat verify` demands: the outcome is trusted, and
+    /// the statement is plain or of the [required type](Verifier::require_type).
+    ///
+    /// If its author has corrected the caption, this is the correction, with its own date. The [account](Self::account) has
+    /// the first date.
+    pub fn trusted_under_any_name(&self) -> Result<&Statement, NotTrusted> {
+        let Some(statement) =
+            self.facts.voucher(&self.account).filter(|_| self.outcome() == Outcome::Trusted)
+        else {
+            return Err(NotTrusted::Outcome(self.outcome(), printable(self.reason())));
+        };
+        if !statement.is_plain() && self.case.verifier.predicate_type.is_none() {
+            return Err(NotTrusted::NotPlain(shortened(statement.predicate_type())));
+        }
+        Ok(statement)
+    }
+
+    /// All that became of the file: its first date, its current words, its sizes, withdrawals and findings. A file that
+    /// is invalid has no account.
+    pub fn account(&self) -> Option<&Account> {
+        (self.outcome() != Outcome::Invalid).then_some(&self.account)
+    }
+
+    /// The file or folder.
+    pub fn path(&self) -> &Path {
+        &self.case.file
+    }
+
+    /// The outcome, which is the same in the command, the packages for other languages, and the pages.
+    pub const fn outcome(&self) -> Outcome {
+        self.decision.outcome
+    }
+
+    /// The kind of doubt, if the outcome is unchecked.
+    pub const fn doubt(&self) -> Option<Doubt> {
+        self.decision.doubt
+    }
+
+    /// The reason for the outcome, for people.
+    pub fn reason(&self) -> &str {
+        &self.decision.reason
+    }
+
+    /// The statement on which the outcome rests, such as the finding against a disputed file. It is no sign of trust.
+    pub const fn statement(&self) -> Option<&Statement> {
+        self.decision.statement.as_ref()
+    }
+
+    /// Number of statements about the file that are not by a trusted key.
+    pub const fn strangers(&self) -> usize {
+        self.facts.strangers
+    }
+
+    /// False if the verdict rests only on the evidence at hand, which may be a pack.
+    pub const fn log_asked(&self) -> bool {
+        self.log_asked
+    }
+
+    /// The questions that neither a log nor a pack was asked. The outcome may miss bad news of these kinds.
+    ///
+    /// Offline, that is all of them. A node is not asked for findings about a private file, since it would learn the
+    /// digest. A pack [may have no records of keys](crate::PackScope::has_keys), and may lack the findings about some sizes
+    /// of a photo.
+    pub fn not_asked(&self) -> &[Question] {
+        &self.facts.not_asked
+    }
+
+    /// The time up to which the log is known, if the log or a pack has proven one.
+    pub fn as_of(&self) -> Option<SystemTime> {
+        self.as_of.and_then(system_time)
+    }
+
+    /// Those who vouch for [`as_of`](Self::as_of).
+    pub const fn answer_dated_by(&self) -> &DatedBy {
+        &self.answer_dated_by
+    }
+
+    /// Returns true if an earlier verdict has bad news that this one's source has not disproved.
+    fn may_miss_news_of(&self, earlier: &Self) -> bool {
+        let has_gaps = matches!(self.doubt(), Some(Doubt::Incomplete | Doubt::KeyUnproven));
+        // A node is not asked for the findings about private files.
+        let is_unsearched = self.outcome() == Outcome::Trusted && !self.covers_parts();
+        match (earlier.outcome(), earlier.doubt()) {
+            (Outcome::Disputed, _) => has_gaps || is_unsearched,
+            (Outcome::Withdrawn | Outcome::Stolen, _) => has_gaps,
+            (_, doubt) => doubt == Some(Doubt::VoidedFinding) && is_unsearched,
+        }
+    }
+
+    /// True if the outcome is open because a folder has more files than a node is asked about.
+    pub(crate) fn needs_replay(&self) -> bool {
+        self.facts.has_too_many_parts && self.outcome() == Outcome::Unchecked
+    }
+
+    /// Number of statements that another source may prove to be before or after the theft or the end of their key.
+    pub(crate) fn undecided(&self) -> usize {
+        self.facts.unsettled.len()
+    }
+}
+
+#[doc(hidden)]
+impl Verdict {
+    /// Returns the assessments that are reported, each with the file's outcome.
+    pub fn lines(&self) -> Vec<Assessment> {
+        let mut lines = self.lines.clone();
+        for (place, line) in lines.iter_mut().enumerate() {
+            if let Some(early) = self.early.as_ref().filter(|_| line.report.is_absent) {
+                line.report.sole_operator = Some(early.operator.clone());
+                line.report.council_since = Some(early.council_since.clone());
+            }
+            line.report.conclusion = Conclusion {
+                valid: self.trusted_under_any_name().is_ok(),
+                outcome: Some(self.outcome()),
+                outcome_reason: Some(self.reason().into()),
+                doubt: self.doubt(),
+                log_asked: self.log_asked,
+                as_of: self.as_of.map(|time| rfc3339_seconds(time.0 / 1000)),
+                not_asked: self.not_asked().to_vec(),
+                strangers: self.strangers(),
+                decisive: self.statement().map(Into::into),
+                account: if place < MAX_ACCOUNTS { self.account().map(Into::into) } else { None },
+            };
+        }
+        lines
+    }
+
+    pub fn reports(&self) -> Vec<Report> {
+        self.lines().into_iter().map(|line| line.report).collect()
+    }
+
+    /// Returns the receipts and manifests that were passed over because they are about other content.
+    pub fn left_out(&self) -> Vec<&Path> {
+        let is_sifted = self.lines.iter().any(Assessment::counts);
+        let others = self
+            .case
+            .assessments
+            .iter()
+            .filter(|other| is_sifted && other.is_about_other_content() && !other.is_unwanted);
+        others.map(|other| other.source.as_path()).collect()
+    }
+
+    /// Returns a standing finding by a trusted key or, if the reader trusts nobody, by a receipt's signer.
+    pub fn finding(&self) -> Option<&Statement> {
+        self.facts.finding(Fate::Stands)
+    }
+
+    /// Returns true if the log was searched for findings about the files of a folder.
+    pub fn covers_parts(&self) -> bool {
+        !self.not_asked().contains(&Question::Findings)
+    }
+
+    /// Says for people whether the log was asked, as of when and on whose word, and what it was not asked.
+    pub fn basis(&self) -> String {
+        let time = self.as_of.map(|time| rfc3339_seconds(time.0 / 1000) + &self.answer_dated_by.clauses());
+        let basis = match time {
+            Some(time) if self.is_by_pack => format!("by the pack, as of {time}"),
+            Some(time) => format!("as of {time}"),
+            None if self.is_by_pack => "by the pack".into(),
+            None if self.log_asked => return "the log gave no dated answer".into(),
+            None => return "the log was not asked".into(),
+        };
+        let gap = match self.not_asked() {
+            // Nothing that the log could say changes that outcome.
+            _ if self.outcome() == Outcome::Invalid => "",
+            [] => "",
+            [Question::Findings] if self.is_by_pack => {
+                "; it can't show findings about all sizes of the photo"
+            }
+            [Question::Findings] => "; findings were not looked for",
+            [Question::Keys] => "; it can't show thefts",
+            [Question::Findings, Question::Keys] => "; it can't show findings or thefts",
+            _ => "; nothing was looked up",
+        };
+        basis + gap
+    }
+}
+
+/// Describes the verdict on one line, with control characters escaped.
+impl fmt::Display for Verdict {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (file, reason) = (names::shown(self.path()), printable(self.reason()));
+        write!(f, "{file}: {} ({}): {reason}", self.outcome(), self.basis())
+    }
+}

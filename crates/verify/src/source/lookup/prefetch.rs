@@ -1,0 +1,170 @@
+//! Parallel requests for responses that are about to be needed. They only fill the cache, so each response is still
+//! checked where it is used.
+
+use std::collections::BTreeSet;
+
+use jurat_council::standing_subject;
+use jurat_crypto::Digest;
+use jurat_log::{Checkpoint, Fetch as _, MAX_ENTRY_BYTES, Note, TILE_WIDTH, TileCoord, TileKind, TreeSize};
+use jurat_os::threads::in_parallel;
+use jurat_trust::{KeyBytes, Topic};
+
+use super::{Claims, Lookup, Node, Prover};
+use crate::{
+    Failure,
+    rules::keys::records::Records,
+    source::{limits::OPEN_REQUESTS, tiles::Tiles},
+};
+
+const WIDTH: u64 = TILE_WIDTH as u64;
+/// Maximum size of a tile of hashes, in bytes.
+const TILE_BYTES: usize = size_of::<Digest>() * TILE_WIDTH;
+/// Maximum size of a bundle of entries, in bytes.
+const BUNDLE_BYTES: usize = TILE_WIDTH * (2 + MAX_ENTRY_BYTES);
+
+/// Something that a reader is about to look up.
+#[derive(Debug, Clone, Copy)]
+pub enum Need {
+    /// The entry at an index.
+    Entry(u64),
+    /// The root of the log at an earlier size.
+    Tree(u64),
+    /// The proof about a subject, and the list of its entries if there are several.
+    Proof(Digest),
+    /// The proof about a subject, and the list of its entries.
+    List(Digest),
+    /// The records of a key and of its federation.
+    Key(KeyBytes),
+    /// The receipt of the entry with a leaf hash.
+    Receipt(Digest),
+}
+
+impl Need {
+    /// Number of entries that are fetched together. Their bundles have to fit into the cache.
+    pub const ENTRIES_AT_ONCE: usize = 4 * OPEN_REQUESTS;
+
+    /// Returns the work for this need in a log whose partial tiles of hashes are known.
+    fn requests(self, size: TreeSize) -> Vec<Request> {
+        match self {
+            Self::Entry(index) => {
+                let bundle = TileCoord::in_tree(TileKind::Entries, index / WIDTH, size);
+                let mut requests = Self::Tree(index).requests(size);
+                requests.extend(bundle.map(|tile| Request::Tile { path: tile.path(), limit: BUNDLE_BYTES }));
+                requests
+            }
+            Self::Tree(leaf) => {
+                tiles_above(leaf, size).filter(|tile| tile.is_full()).map(Request::of_hashes).collect()
+            }
+            Self::Proof(subject) => vec![Request::Proof(subject)],
+            Self::List(subject) => vec![Request::List(subject)],
+            Self::Key(key) => vec![Request::Key(key)],
+            Self::Receipt(leaf) => vec![Request::Receipt(leaf)],
+        }
+    }
+}
+
+/// The work for a [`Need`]. Neighbouring entries share their tiles.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum Request {
+    Tile { path: String, limit: usize },
+    Proof(Digest),
+    List(Digest),
+    Key(KeyBytes),
+    Receipt(Digest),
+}
+
+impl Request {
+    fn of_hashes(tile: TileCoord) -> Self {
+        Self::Tile { path: tile.path(), limit: TILE_BYTES }
+    }
+}
+
+impl Lookup {
+    /// Fetches independent things from a node in parallel.
+    pub fn prefetch(&self, needs: impl IntoIterator<Item = Need>) {
+        if !matches!(self.claims, Claims::Node) || self.has_prefetch_failed.get() {
+            return;
+        }
+        let requests: BTreeSet<_> = needs.into_iter().flat_map(|need| self.requests_for(need)).collect();
+        if requests.len() < 2 {
+            return;
+        }
+
+        let node = &self.node;
+        let tiles = &self.log.source;
+        let checkpoint = &self.log.checkpoint;
+        let prover = Prover::new(node.clone(), &self.log);
+        let successes = in_parallel(OPEN_REQUESTS, Vec::from_iter(requests), |requests| {
+            let prover = prover.clone();
+            let records = Records::new(checkpoint.clone(), move |subject| prover.ask(subject));
+            let succeeds = |request: &Request| match request {
+                Request::Tile { path, limit } => tiles.clone().fetch(path, *limit).is_ok(),
+                Request::Proof(subject) => node.proof(subject, checkpoint).is_ok_and(|proof| {
+                    proof.proven.entries < 2 || node.entries_about(subject, None, checkpoint).is_ok()
+                }),
+                Request::List(subject) => node.entries_about(subject, None, checkpoint).is_ok(),
+                Request::Key(key) => records.membership(key).is_some() || !records.has_failed(),
+                Request::Receipt(leaf) => tiles.receipt(leaf).is_ok(),
+            };
+            vec![requests.iter().all(succeeds)]
+        });
+        self.has_prefetch_failed.set(successes.contains(&false));
+    }
+
+    fn requests_for(&self, need: Need) -> Vec<Request> {
+        match need {
+            Need::Entry(index) if matches!(*self.bundle.borrow(), Some((last, _)) if last == index / WIDTH) => {
+                Vec::new()
+            }
+            Need::Entry(index) if self.is_offered(index) => Need::Tree(index).requests(self.log.size()),
+            Need::Key(key) if self.keys.records.as_ref().is_none_or(|records| records.has_asked(&key)) => {
+                Vec::new()
+            }
+            _ => need.requests(self.log.size()),
+        }
+    }
+}
+
+/// Fetches the tiles on a tree's right edge, and the record with which every question about a key begins. That proof
+/// also makes the node keep this size's proofs cheap, although the next may come only after a large file is hashed.
+///
+/// The first request of each need goes with them, as far as all fit into one round trip. Returns false if one of those
+/// has failed.
+pub(super) fn for_opening(tiles: &Tiles, node: &Node, note: &Note, needs: &[Need]) -> Result<bool, Failure> {
+    let Ok(checkpoint) = Checkpoint::parse(note.text()) else { return Ok(true) };
+    let size = checkpoint.size();
+    let start = standing_subject(&Topic::Start);
+    let edge: BTreeSet<_> = tiles_above(size.value(), size).map(Request::of_hashes).collect();
+    let fetch = |request: &Request| match request {
+        Request::Tile { path, limit } => match tiles.clone().fetch(path, *limit) {
+            Err(failure) if edge.contains(request) => Err(Failure::unreachable(failure.about(path))),
+            fetched => Ok(fetched.is_ok()),
+        },
+        // A published log has no proofs, and can still be opened.
+        Request::Proof(subject) | Request::List(subject) => {
+            Ok(node.proof(subject, &checkpoint).is_ok() || *subject == start)
+        }
+        Request::Key(key) => Ok(node.proof(&standing_subject(&Topic::Key(*key)), &checkpoint).is_ok()),
+        Request::Receipt(leaf) => Ok(tiles.receipt(leaf).is_ok()),
+    };
+
+    let mut requests: BTreeSet<_> = tiles_above(size.value(), size).map(Request::of_hashes).collect();
+    requests.insert(Request::Proof(start));
+    for request in needs.iter().flat_map(|need| need.requests(size)) {
+        if requests.len() < OPEN_REQUESTS {
+            requests.insert(request);
+        }
+    }
+    let results = in_parallel(OPEN_REQUESTS, Vec::from_iter(&requests), |some| {
+        // A thread stops at its first failure, since each may take a timeout.
+        vec![some.into_iter().map(fetch).find(|result| *result != Ok(true)).unwrap_or(Ok(true))]
+    });
+    results.into_iter().try_fold(true, |all, result| Ok(all & result?))
+}
+
+/// Returns the tiles of hashes between a leaf's position and the root.
+fn tiles_above(leaf: u64, size: TreeSize) -> impl Iterator<Item = TileCoord> {
+    (0..7).filter_map(move |level: u8| {
+        TileCoord::in_tree(TileKind::Hashes(level), leaf / WIDTH.pow(u32::from(level) + 1), size)
+    })
+}

@@ -1,0 +1,89 @@
+//! Asking a node about many files side by side. Each thread has its own lookup, and all share one checkpoint.
+
+use std::sync::Arc;
+
+use jurat_crypto::Digest;
+use jurat_log::{Note, UnixMillis};
+use jurat_os::threads::in_parallel;
+
+use super::{Bundles, Claims, Lookup, Node, Redactions};
+use crate::{
+    Failure,
+    rules::verdict::copies::CopyCache,
+    source::{
+        SharedSource,
+        limits::OPEN_REQUESTS,
+        tiles::{OpenedLog, Tiles},
+    },
+};
+
+/// A node and its checked checkpoint, from which any thread can open a lookup.
+#[derive(Clone)]
+pub(crate) struct Snapshot {
+    tiles: Tiles,
+    note: Note,
+    node: Node,
+    as_of: Option<UnixMillis>,
+    superseded: Option<&'static str>,
+    target: u64,
+    remembered: u64,
+    proves_keys: bool,
+    bundles: Arc<Bundles>,
+    redactions: Option<Arc<Redactions>>,
+    copies: Arc<CopyCache>,
+    has_prefetch_failed: bool,
+    spares: Vec<SharedSource>,
+}
+
+impl Snapshot {
+    pub(crate) fn open(&self) -> Result<Lookup, Failure> {
+        let log = OpenedLog::new(self.tiles.clone(), &self.note, self.note.clone())?;
+        let mut lookup = Lookup::new(log, self.node.clone(), self.as_of).with_target(self.target);
+        if self.proves_keys {
+            lookup.prove_keys();
+        }
+        Ok(Lookup {
+            claims: Claims::Node,
+            superseded: self.superseded,
+            remembered: self.remembered,
+            bundles: self.bundles.clone(),
+            redactions: self.redactions.clone(),
+            copies: self.copies.clone(),
+            has_prefetch_failed: self.has_prefetch_failed.into(),
+            ..lookup.with_spares(self.spares.clone())
+        })
+    }
+}
+
+impl Lookup {
+    /// Captures the lookup of a node for other threads.
+    pub(crate) fn snapshot(&self) -> Snapshot {
+        Snapshot {
+            tiles: self.log.source.clone(),
+            note: self.log.note.clone(),
+            node: self.node.clone(),
+            as_of: self.as_of,
+            superseded: self.superseded,
+            target: self.target,
+            remembered: self.remembered,
+            proves_keys: self.keys.records.is_some(),
+            bundles: self.bundles.clone(),
+            redactions: self.redactions.clone(),
+            copies: self.copies.clone(),
+            has_prefetch_failed: self.has_prefetch_failed.get(),
+            spares: self.dates.spares.clone(),
+        }
+    }
+
+    /// Fetches side by side all answers that `rehearse` needs about each subject, so that later questions needn't wait.
+    pub fn prefetch_with(&self, subjects: &[Digest], rehearse: impl Fn(&Self, &Digest) -> Option<()> + Sync) {
+        if subjects.len() < 2 {
+            return;
+        }
+        let snapshot = self.snapshot();
+        in_parallel(OPEN_REQUESTS, subjects.to_vec(), |subjects| {
+            let Ok(lookup) = snapshot.open() else { return Vec::new() };
+            subjects.iter().map_while(|subject| rehearse(&lookup, subject)).collect()
+        });
+    }
+}

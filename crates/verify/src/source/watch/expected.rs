@@ -1,0 +1,76 @@
+//! The list of all that was meant to be signed in a name.
+
+use std::{
+    collections::BTreeMap,
+    path::{Path, PathBuf},
+};
+
+use jurat_crypto::Digest;
+use jurat_log::{Attestation, WITHDRAWAL_TYPE, validate_attestation};
+
+use crate::rules::statement::{Nature, SignedFile};
+
+/// The name of a line for content that has none, as `sha256sum` prints it for standard input.
+const NO_NAME: &str = "-";
+
+/// The lines of a list, and what a pass over the log has seen of them.
+#[derive(Debug, Clone, Default)]
+pub(super) struct Expected {
+    files: BTreeMap<Digest, Listed>,
+}
+
+#[derive(Debug, Clone, Default)]
+struct Listed {
+    names: Vec<PathBuf>,
+    /// True once a statement has bound one of the names. Until then, they may be mere labels.
+    are_signed: bool,
+}
+
+impl Expected {
+    pub(super) fn new(lines: impl IntoIterator<Item = (PathBuf, Digest)>) -> Self {
+        let mut expected = Self::default();
+        for (name, digest) in lines {
+            expected.files.entry(digest).or_default().names.push(name);
+        }
+        expected
+    }
+
+    /// Reads the next statement, and returns true if the list accounts for it.
+    pub(super) fn read(&mut self, attestation: &Attestation) -> bool {
+        let Ok(statement) = validate_attestation(attestation) else { return false };
+        // A withdrawal vouches for nothing. But a finding counts for readers, whatever its type.
+        if statement.predicate_type() == WITHDRAWAL_TYPE
+            && Nature::of(WITHDRAWAL_TYPE, statement.predicate()) != Nature::Finding
+        {
+            return true;
+        }
+
+        let mut has_all = true;
+        let subjects = SignedFile::all_in(attestation);
+        for digest in statement.subjects().iter().map(jurat_log::Subject::sha256) {
+            let listed = digest.and_then(|digest| Some((digest, self.files.get_mut(&digest)?)));
+            has_all &= listed.is_some_and(|(digest, listed)| listed.read(&digest, &subjects));
+        }
+        has_all
+    }
+}
+
+impl Listed {
+    /// Returns false if the file gets a further name. A thief could so pass off an old release as a new one.
+    fn read(&mut self, digest: &Digest, subjects: &[SignedFile]) -> bool {
+        let (listed, others): (Vec<_>, Vec<_>) = subjects
+            .iter()
+            .filter(|subject| subject.digest == Some(*digest))
+            .partition(|subject| self.names.iter().any(|name| binds(subject, name, digest)));
+        self.are_signed |= !listed.is_empty();
+        others.is_empty() || !self.are_signed
+    }
+}
+
+/// A line doesn't say whether it means a file or an image.
+fn binds(subject: &SignedFile, name: &Path, digest: &Digest) -> bool {
+    if subject.name.is_none() {
+        return name == Path::new(NO_NAME);
+    }
+    subject.has_name_of(name) || subject.has_name_of(format!("{}@sha256:{digest}", name.display()).as_ref())
+}
