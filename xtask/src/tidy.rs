@@ -1,9 +1,9 @@
 //! House rules that no linter checks. Each is a function over the files of the checkout.
 
-mod commands;
 mod crates;
 mod figures;
 mod fuzzing;
+mod imports;
 mod manifest;
 mod numbers;
 mod printed_commands;
@@ -54,7 +54,8 @@ const RULES: &[fn(&Repository) -> Vec<Finding>] = &[
     publishing::crates_can_be_found,
     publishing::readmes_work_outside_the_repository,
     crates::all_tests_are_built,
-    commands::shared_code_imports_no_command,
+    imports::shared_code_imports_no_command,
+    imports::rules_of_a_verdict_stand_alone,
     printed_commands::commands_are_built_from_words,
     figures::tables_match_the_records,
     numbers::guides_state_the_numbers_of_the_code,

@@ -18,7 +18,10 @@ use jurat_client::key_file;
 use jurat_crypto::Digest;
 use jurat_os::files::{self, affixed, directory_of};
 use jurat_text::names;
-use jurat_verify::internal::{Evidence, LeftOut, Omissions, evidence::parent};
+use jurat_verify::internal::{
+    Evidence, LeftOut, Omissions,
+    evidence::{parent, read_manifest},
+};
 use serde_json::value::RawValue;
 
 use self::written::Public;
@@ -353,7 +356,7 @@ fn predicate_of(claim: &Claim) -> Result<Box<RawValue>, Failure> {
 pub(crate) fn store(base: &Path, bytes: &[u8], is_private: bool) -> Result<PathBuf, Failure> {
     let places = [affixed("", base, MANIFEST_SUFFIX), further_manifest(base, &Digest::of(bytes))];
     let has_it = |path: &Path| {
-        path.is_file() && manifest::read(path).is_ok_and(|known| manifest::trimmed(&known) == bytes)
+        path.is_file() && read_manifest(path).is_ok_and(|known| manifest::trimmed(&known) == bytes)
     };
     if let Some(path) = places.iter().find(|path| has_it(path)) {
         return Ok(path.clone());

@@ -7,4 +7,5 @@ pub(crate) mod left_out;
 pub(crate) mod matching;
 pub(crate) mod omissions;
 pub(crate) mod pinned_log;
+mod receipts;
 pub(crate) mod targets;

@@ -66,28 +66,33 @@ pub mod internal {
                 FailedCheck, Recency, Rule, Signers, checkpoint, first_conflict, memory::shorter_log,
                 parse_history,
             },
+            answers::{Need, withheld_warning},
             assessment::{Assessment, Holds},
             dated_by::dated_by,
-            keys::attestor_key::{AttestorKey, describe_federation},
+            keys::{
+                attestor_key::{AttestorKey, describe_federation},
+                replayed::{Refusal, Replayed},
+            },
             report::{Conclusion, Report, cosigner_name, no_later_than},
-            saved::{is_note, is_receipt, restore_signed},
+            saved::{is_note, is_proof, is_receipt, restore_signed},
             theft::{Provenance, Undecided, WAYS_OUT},
-            withdrawal::{Seen, Status, Withdrawal, check_withdrawable},
+            withdrawal::{Status, Withdrawal},
         },
         source::{
-            lookup::{Claims, EntryList, Hit, Lookup, Need, Node, Shortfall, by_attestor},
+            lookup::{
+                Claims, EntryList, Hit, Lookup, Node, Shortfall, by_attestor,
+                withdrawable::check_withdrawable,
+            },
             query::proof::{FetchedProof, ProofAt, fetch_proof},
             recipient::Gone,
-            replay::{Refusal, Replayed},
             search::{Matches, What},
+            seen::Seen,
             tiles::{
                 Layout, OpenedLog, Tiles, proof_failure, prove_failure,
-                redactions::withheld_warning,
                 scan::{each_entry, signed_by},
             },
             view::{Candidate, View},
         },
-        verifier::is_proof,
     };
 
     pub use crate::internal_files::*;

@@ -66,8 +66,8 @@ impl Pack {
         let offered = CouncilHistory::from_json(&contents.history)
             .map_err(|error| Failure::False(format!("its council.json is not valid: {error}")))?;
         // The pack's history can only continue the reader's, by steps that the reader's council signed.
-        verifier.anchor.extend(offered)?;
-        let recording = completeness::verify(&contents, &verifier.anchor)?;
+        verifier.criteria.anchor.extend(offered)?;
+        let recording = completeness::verify(&contents, &verifier.criteria.anchor)?;
         Ok(Self { root: root.into(), contents, verifier, recording })
     }
 

@@ -5,6 +5,7 @@ pub(crate) mod advice;
 pub(crate) mod anchor;
 pub(crate) mod answers;
 pub(crate) mod assessment;
+pub(crate) mod criteria;
 pub(crate) mod dated_by;
 pub(crate) mod growth;
 pub(crate) mod keys;

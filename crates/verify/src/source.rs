@@ -1,6 +1,6 @@
 //! Places from which a log is read.
 
-pub(crate) mod limits;
+pub(crate) mod history;
 pub(crate) mod log;
 pub(crate) mod lookup;
 #[cfg(feature = "online")]
@@ -9,6 +9,7 @@ pub(crate) mod query;
 pub(crate) mod recipient;
 pub(crate) mod replay;
 pub(crate) mod search;
+pub(crate) mod seen;
 pub(crate) mod tiles;
 pub(crate) mod view;
 pub(crate) mod watch;

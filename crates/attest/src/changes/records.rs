@@ -11,8 +11,8 @@ use std::{
 use jurat_log::{Attestation, WITHDRAWAL_TYPE, validate_attestation};
 use jurat_verify::internal::{
     Evidence, PhotoStatement,
-    evidence::{Position, parent},
-    statement::Nature,
+    evidence::parent,
+    statement::{Nature, Position},
 };
 
 use super::{Replaced, Status};

@@ -15,9 +15,9 @@ use std::{
 };
 
 use jurat_crypto::Digest;
-use jurat_os::files::{affixed, located};
+use jurat_os::files::{self, affixed, located};
 
-pub use self::claimed::{Claimed, Position};
+pub use self::claimed::Claimed;
 use self::{
     pool::Pool,
     sidecar::{Kind, Listing, Sidecar, further_manifest, is_aside, with_own_name},
@@ -25,7 +25,10 @@ use self::{
 use crate::{
     Failure,
     files::{evidence::sidecar::receipt_path, folder::Folder},
-    rules::manifest::{self, Loaded, exclusions::Exclusions, paths},
+    rules::{
+        manifest::{self, Loaded, exclusions::Exclusions, paths},
+        statement::Position,
+    },
 };
 
 /// Maximum number of receipts and manifests under other names that are tried for one file. A folder may have
@@ -218,7 +221,7 @@ impl Evidence {
     }
 
     pub fn manifest(&mut self, path: &Path) -> Result<Rc<Loaded>, Failure> {
-        let read = || Ok(Rc::new(Loaded::new(path, &manifest::read(path)?)));
+        let read = || Ok(Rc::new(Loaded::new(path, &read_manifest(path)?)));
         self.manifests.entry(path.into()).or_insert_with(read).clone()
     }
 
@@ -324,4 +327,9 @@ pub fn ends(path: &Path) -> impl DoubleEndedIterator<Item = (&Path, &Path)> {
 /// Returns the directory of a path as it is spelled there, which is empty for a bare name.
 pub fn parent(path: &Path) -> &Path {
     path.parent().unwrap_or(Path::new(""))
+}
+
+/// Reads the bytes of a manifest.
+pub fn read_manifest(path: &Path) -> Result<Vec<u8>, Failure> {
+    Ok(files::read_content(path, manifest::MAX_BYTES, "manifest")?)
 }

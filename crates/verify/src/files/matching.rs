@@ -28,7 +28,7 @@ use crate::{
         targets::{Listed, Target},
     },
     rules::{
-        assessment::Assessment,
+        assessment::{Assessment, unchecked},
         manifest::{Content, Endorsed, Item, Loaded},
         report::Report,
     },
@@ -72,7 +72,7 @@ impl Verifier {
     pub fn verify_without_receipt(&self, digest: &Digest) -> Verdict {
         let name = format!("sha256:{digest}");
         let file = Path::new(&name);
-        self.conclude(file, Some(*digest), vec![Assessment::absent(file, no_receipt(file))])
+        self.criteria.conclude(file, Some(*digest), vec![Assessment::absent(file, no_receipt(file))])
     }
 
     fn verify_one(&self, path: &Path, store: Option<&Path>) -> Result<Verdict, Failure> {
@@ -125,7 +125,7 @@ impl<'a> Matcher<'a> {
     /// Returns the verdict on a target. An error means that it can't be read.
     pub fn verdict(&mut self, target: &Target) -> Result<Verdict, Failure> {
         let (digest, assessments) = self.assess(target)?;
-        Ok(self.verifier.conclude(&target.file, digest, assessments))
+        Ok(self.verifier.criteria.conclude(&target.file, digest, assessments))
     }
 
     /// Returns the digest of a file, which is not read again if it was assessed.
@@ -372,7 +372,7 @@ impl<'a> Matcher<'a> {
     }
 
     fn by_receipt(&self, file: &Path, receipt: &Path, digest: &Digest) -> Assessment {
-        self.verifier.assess(file, receipt, self.verifier.judge_receipt(file, receipt, digest), None)
+        self.verifier.criteria.assess(file, receipt, self.verifier.judge_receipt(file, receipt, digest), None)
     }
 
     pub(crate) fn endorsed(&mut self, path: &Path) -> Result<Rc<Endorsed>, Failure> {
@@ -396,7 +396,7 @@ impl<'a> Matcher<'a> {
             let judged = self.verifier.judge_receipt(path, &receipt, digest);
             (receipt, judged)
         });
-        let endorsed = Rc::new(Endorsed::new(self.verifier, manifest.clone(), judged.collect()));
+        let endorsed = Rc::new(Endorsed::new(&self.verifier.criteria, manifest.clone(), judged.collect()));
         self.endorsed.insert(path.into(), endorsed.clone());
         Ok(endorsed)
     }
@@ -430,10 +430,6 @@ fn warn_of_later_content(shown: &mut [Assessment], other: Option<&Assessment>) {
             one.report.notes.push(("WARNING", warning.clone()));
         }
     }
-}
-
-pub(crate) fn unchecked(file: &Path, check: &'static str, reason: String, source: &Path) -> Assessment {
-    Assessment::failed(Report::unchecked(file, check, reason), source)
 }
 
 /// Returns the assessment of a manifest that has no receipt.

@@ -38,7 +38,7 @@ impl<'a> PinnedLog<'a> {
     /// Asks the verifier's [log](Verifier::with_log), or else relies on the evidence at hand.
     pub fn new(mut verifier: Verifier) -> Self {
         let open = verifier.log.take().map(|given| -> Open<'a> { Box::new(move |it| Ok(given.open(it))) });
-        verifier.is_discreet = true;
+        verifier.criteria.is_discreet = true;
         Self {
             verifier,
             open,
@@ -60,7 +60,7 @@ impl<'a> PinnedLog<'a> {
     /// Also asks about files without any evidence at hand, as `jurat verify --online` does. A node learns their digests.
     #[must_use]
     pub fn about_any_file(mut self) -> Self {
-        self.verifier.is_discreet = false;
+        self.verifier.criteria.is_discreet = false;
         self
     }
 

@@ -16,6 +16,7 @@ use crate::{
         evidence::{
             Claimed, Evidence, Named, ends, parent,
             pool::digests_in,
+            read_manifest,
             sidecar::{Kind, Sidecar, is_hidden, is_named_like, with_own_name},
         },
         left_out::LeftOut,
@@ -307,7 +308,7 @@ impl Targets {
         let parses = |kind: Kind| match kind {
             Kind::Receipt => Claimed::by(path).is_some(),
             Kind::Manifest => {
-                manifest::read(path).is_ok_and(|it| Manifest::parse(manifest::trimmed(&it)).is_ok())
+                read_manifest(path).is_ok_and(|it| Manifest::parse(manifest::trimmed(&it)).is_ok())
             }
         };
         Sidecar::of(path)

@@ -23,11 +23,11 @@ use super::{
 };
 use crate::{
     Anchor, Failure,
-    files::evidence::sidecar::MANIFEST_SUFFIX,
+    files::evidence::{read_manifest, sidecar::MANIFEST_SUFFIX},
     rules::{
         account::AuthorId,
         anchor::checkpoint,
-        answers::Answers as _,
+        answers::{Answers as _, limits::FILES_AT_ONCE},
         keys::records::Records,
         manifest,
         saved::{is_receipt, restore_signed},
@@ -35,7 +35,6 @@ use crate::{
         withdrawal::Status,
     },
     source::{
-        limits::FILES_AT_ONCE,
         lookup::{Hit, Lookup, Node, Prover},
         tiles::prove_failure,
     },
@@ -272,7 +271,7 @@ impl<'a> Collector<'a> {
     /// Returns a manifest as it was attested, without the additions of an editor, or `None` if it never was. One that
     /// a folder's manifest lists stays as it is.
     fn read_manifest(&self, source: &Chosen) -> Result<Option<Vec<u8>>, Failure> {
-        let saved = manifest::read(&source.path)?;
+        let saved = read_manifest(&source.path)?;
         if !source.is_evidence {
             return Ok(Some(saved));
         }

@@ -261,7 +261,7 @@ fn begin(contents: &Contents, anchor: &Anchor) -> Result<Recording, Failure> {
     };
 
     let records = contents.records.clone();
-    let mut keys = Keys::new(checkpoint.clone(), time, None);
+    let mut keys = Keys::new(checkpoint.clone(), time);
     keys.prove_with(move |subject| {
         records.get(subject).cloned().ok_or_else(|| Failure::unreachable("the pack lacks the record"))
     });

@@ -26,10 +26,10 @@ use super::{
 use crate::{
     Anchor, Failure, Source, Verdict, Verifier,
     files::evidence::{Evidence, sidecar::MANIFEST_SUFFIX},
-    rules::{anchor::history_at, manifest::paths, report::Report, statement::unix_millis},
+    rules::{answers::limits::FILES_AT_ONCE, manifest::paths, report::Report, statement::unix_millis},
     source::{
         SharedSource,
-        limits::FILES_AT_ONCE,
+        history::history_at,
         lookup::Lookup,
         view::{Candidate, View},
     },

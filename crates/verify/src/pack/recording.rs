@@ -8,13 +8,12 @@ use jurat_log::{Attestation, Checkpoint, LeafIndex, Redaction, Tombstone, UnixMi
 use crate::{
     Anchor, Failure, PackScope, Statement,
     rules::{
-        answers::{Answers, lacked_by_pack, partial::Partial},
+        answers::{Answers, lacked_by_pack, partial::Partial, withheld_warning},
         assessment::Holds,
         dated_by::Date,
         keys::Keys,
         theft::Timeline,
     },
-    source::tiles::redactions::withheld_warning,
 };
 
 /// All statements about the files of a pack, all withdrawals of these, and the standing of their keys.

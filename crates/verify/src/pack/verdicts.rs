@@ -15,14 +15,11 @@ use jurat_text::names;
 use super::{Pack, contents::receipt_name};
 use crate::{
     Verdict,
-    files::{
-        evidence::sidecar::{Sidecar, is_aside},
-        folder::Differences,
-    },
+    files::evidence::sidecar::{Sidecar, is_aside},
     rules::{
         answers::Answers,
         assessment::{Assessment, Judged},
-        manifest::{Content, Earlier, Endorsed, Item, Loaded, paths, states::States},
+        manifest::{Content, Differences, Earlier, Endorsed, Item, Loaded, paths, states::States},
         report::Report,
         statement::{NameCheck, SignedFile, SignedName, is_renamed, signed_name},
         withdrawal::Status,
@@ -80,7 +77,7 @@ impl<'a> Sorter<'a> {
         for (name, bytes) in &pack.contents.manifests {
             let manifest = Rc::new(Loaded::new(name.as_ref(), bytes));
             let mut endorsed =
-                Endorsed::new(&pack.verifier, manifest.clone(), self.receipts(&manifest.digest));
+                Endorsed::new(&pack.verifier.criteria, manifest.clone(), self.receipts(&manifest.digest));
             // Other statements about a manifest are reported with it, as with any file.
             endorsed.receipts = endorsed
                 .receipts
@@ -150,7 +147,7 @@ impl<'a> Sorter<'a> {
                 add_earlier_dates(assessment, manifest, manifests);
             });
         }
-        Arc::new(states).assess(&path, &self.pack.verifier, self.pack.recording.keys())
+        Arc::new(states).assess(&path, &self.pack.verifier.criteria, self.pack.recording.keys())
     }
 
     /// Applies the manifest of one file, or that of a folder of which only some files were packed.
@@ -193,7 +190,7 @@ impl<'a> Sorter<'a> {
                 copies.iter().map(|(name, files)| (SignedName::hash(name, digest), files)).collect();
             for (receipt, judged) in self.receipts(digest) {
                 let assessment =
-                    self.identified(self.pack.verifier.assess(self.root, &receipt, judged, None));
+                    self.identified(self.pack.verifier.criteria.assess(self.root, &receipt, judged, None));
                 if is_applied && assessment.holds.as_ref().is_some_and(|holds| holds.is_endorsement()) {
                     continue;
                 }
@@ -302,7 +299,7 @@ impl<'a> Sorter<'a> {
             report.receipt = (*source != file).then(|| source.clone());
         }
         let recording = &self.pack.recording;
-        self.pack.verifier.conclude_by_pack(
+        self.pack.verifier.criteria.conclude_by_pack(
             &file,
             digest,
             assessments,
@@ -317,7 +314,8 @@ impl<'a> Sorter<'a> {
         if let Some(holds) = &assessment.holds {
             let inner_type =
                 assessment.report.manifest.as_ref().map(|manifest| manifest.predicate_type.as_str());
-            let objection = self.pack.verifier.objection(holds, inner_type, self.pack.recording.keys());
+            let objection =
+                self.pack.verifier.criteria.objection(holds, inner_type, self.pack.recording.keys());
             assessment.is_unwanted = objection.is_some();
         }
         assessment

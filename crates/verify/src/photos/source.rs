@@ -56,13 +56,14 @@ impl PhotoSource {
 
     fn keys(&self, signers: &[PhotoSigner]) -> BTreeSet<KeyBytes> {
         let verifier = &self.verifier;
-        let pinned: BTreeSet<String> = verifier.pinned_keys().iter().map(ToString::to_string).collect();
+        let pinned: BTreeSet<String> =
+            verifier.criteria.pinned_keys().iter().map(ToString::to_string).collect();
         let hinted = signers.iter().filter(|signer| {
-            verifier.federations.contains(&signer.federation)
+            verifier.criteria.federations.contains(&signer.federation)
                 || signer.successors.iter().any(|key| pinned.contains(key))
                 || (signer.admitted && !verifier.trusts_anybody())
         });
-        hinted.filter_map(lists::key_of).chain(verifier.pinned_keys().iter().copied()).collect()
+        hinted.filter_map(lists::key_of).chain(verifier.criteria.pinned_keys().iter().copied()).collect()
     }
 
     /// Makes the rows from the entries, for a copy of a log whose lists are missing or behind.
@@ -119,7 +120,7 @@ impl PhotoSource {
         };
         judge = judge.offline();
         // Each copy's statement may have another address.
-        judge.reads_every_copy = true;
+        judge.criteria.reads_every_copy = true;
         let digest = photo.original.digest;
         let name = photo.original.name.as_deref().unwrap_or_default();
         let Some((receipt, statement)) = receipt_of(&judge, lookup, index, &attestation, &digest)? else {
@@ -154,13 +155,13 @@ fn row_of(photo: &PhotoStatement, index: u64) -> Option<Row> {
 
 /// Returns the reason why a key's entry is searched, if it is.
 fn searched(verifier: &Verifier, lookup: &Lookup, key: &VerifyingKey, index: u64) -> Option<Searched> {
-    if verifier.trusts(&key.into(), index, lookup.keys()) {
+    if verifier.criteria.trusts(&key.into(), index, lookup.keys()) {
         return Some(Searched::Trusted);
     }
     // On a node's mere word, any stranger could be made to claim a look-alike.
     let standing = lookup.standing(key, index, None).filter(|standing| standing.proven)?;
     let shown = &standing.shown;
-    if verifier.pinned_keys().iter().any(|pin| shown.successor == Some(pin.to_string())) {
+    if verifier.criteria.pinned_keys().iter().any(|pin| shown.successor == Some(pin.to_string())) {
         return Some(Searched::Predecessor);
     }
 
@@ -197,8 +198,12 @@ fn receipt_of(
 ) -> Result<Option<(String, Statement)>, Failure> {
     let checked = |receipt: String| {
         let file = Path::new("");
-        let assessment =
-            verifier.assess(file, file, verifier.judge_bytes(file, receipt.as_bytes(), digest), None);
+        let assessment = verifier.criteria.assess(
+            file,
+            file,
+            verifier.criteria.judge_bytes(file, receipt.as_bytes(), digest),
+            None,
+        );
         let checkpoint = &assessment.holds.as_ref()?.verified.endorsement.checkpoint;
         let statement = Statement::of_receipt(&assessment)?;
         let fits = statement.index == index && lookup.has_in_history(checkpoint) == Ok(true);

@@ -12,14 +12,12 @@ use std::{
 use jurat_crypto::{Digest, VerifyingKey, Vkey};
 use jurat_trust::{FederationId, KeyBytes};
 
-use crate::{
-    Anchor, Statement,
-    rules::{
-        answers::Answers,
-        keys::Keys,
-        outcome::{Facts, Fate},
-        statement::Nature,
-    },
+use crate::rules::{
+    anchor::Anchor,
+    answers::Answers,
+    keys::Keys,
+    outcome::{Facts, Fate},
+    statement::{Nature, Statement},
 };
 
 /// All that became of a file, from [`Verdict::account`](crate::Verdict::account). It explains the outcome, and is no sign

@@ -10,7 +10,7 @@ use std::{
     sync::{Arc, Mutex, PoisonError},
 };
 
-use jurat_council::{CouncilHistory, EpochStep, Genesis, MAX_HISTORY_BYTES};
+use jurat_council::{CouncilHistory, EpochStep, Genesis};
 use jurat_log::{
     BatchStamp, Check, Checkpoint, CosignedTimes, Endorsement, EndorsementError, Failed, Note, Policy,
     read_saved_text, restore_text,
@@ -21,7 +21,7 @@ use jurat_text::without_values;
 use self::verified_notes::VerifiedNotes;
 pub use self::{memory::Memory, recency::Recency};
 use crate::{
-    Failure, Source,
+    Failure,
     rules::{advice::Advice, anchor::witnesses::Witnesses},
 };
 
@@ -210,16 +210,6 @@ impl Anchor {
         match self.signers() {
             Signers::Policy(_) => None,
             Signers::Council(history) => Some(history),
-        }
-    }
-
-    /// Learns the council's later epochs, if the source has any. Each step is signed by the council before it, so the
-    /// source needs no trust. Fails only if its history conflicts with this one.
-    pub fn update(&mut self, source: &dyn Source) -> Result<(), Failure> {
-        let Some(known) = self.history() else { return Ok(()) };
-        match history_at(source) {
-            Ok(offered) if offered.genesis().network() == known.genesis().network() => self.extend(offered),
-            _ => Ok(()),
         }
     }
 }
@@ -445,16 +435,6 @@ pub fn parse_history(json: &[u8]) -> Result<CouncilHistory, Failure> {
     CouncilHistory::from_json(json).map_err(|error| {
         Failure::False(format!("not valid: {error}; take a fresh copy from a node's /api/v1/council"))
     })
-}
-
-/// Returns the history that a source offers. Its genesis is only the source's word.
-pub(crate) fn history_at(source: &dyn Source) -> Result<CouncilHistory, Failure> {
-    for path in ["api/v1/council", "council.json", "genesis.json"] {
-        if let Some(json) = source.get(path, MAX_HISTORY_BYTES)? {
-            return parse_history(&json).map_err(|failure| failure.about(&path));
-        }
-    }
-    Err(Failure::unreachable("the source has no history of its council"))
 }
 
 /// Parses the checkpoint in a note, without verifying it.

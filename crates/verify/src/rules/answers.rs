@@ -1,26 +1,53 @@
 //! The questions that a verdict puts to a log, which a node, a replay and a pack all answer.
 
+pub(crate) mod limits;
 pub(crate) mod partial;
+pub(crate) mod proofs;
 
 use std::collections::BTreeSet;
 
 use jurat_api::time::rfc3339_seconds;
 use jurat_crypto::{Digest, VerifyingKey, Vkey};
 use jurat_log::{Attestation, Checkpoint, Redaction, UnixMillis, Verified, withdrawal_subject};
+use jurat_text::printable;
+use jurat_trust::KeyBytes;
 
 use crate::{
-    Anchor, Failure, Statement,
+    Failure,
     rules::{
         advice::Advice,
-        answers::partial::Partial,
+        anchor::Anchor,
+        answers::{limits::OPEN_REQUESTS, partial::Partial},
         dated_by::Date,
         keys::Keys,
+        statement::Statement,
         theft::Timeline,
         verdict::copies::CopyCache,
         withdrawal::{Claim, Status, Withdrawal},
     },
-    source::lookup::Need,
 };
+
+/// Something that a reader is about to look up.
+#[derive(Debug, Clone, Copy)]
+pub enum Need {
+    /// The entry at an index.
+    Entry(u64),
+    /// The root of the log at an earlier size.
+    Tree(u64),
+    /// The proof about a subject, and the list of its entries if there are several.
+    Proof(Digest),
+    /// The proof about a subject, and the list of its entries.
+    List(Digest),
+    /// The records of a key and of its federation.
+    Key(KeyBytes),
+    /// The receipt of the entry with a leaf hash.
+    Receipt(Digest),
+}
+
+impl Need {
+    /// Number of entries that are fetched together. Their bundles have to fit into the cache.
+    pub const ENTRIES_AT_ONCE: usize = 4 * OPEN_REQUESTS;
+}
 
 /// A log at one checkpoint. Every answer is proven under that checkpoint, or says that it is not.
 pub(crate) trait Answers {
@@ -224,4 +251,9 @@ impl dyn Answers + '_ {
         }
         Ok(claim.upheld(federation))
     }
+}
+
+/// Returns the warning that a result may be incomplete.
+pub fn withheld_warning(withheld: &Redaction) -> String {
+    printable(&format!("this source is incomplete, try another: {withheld}"))
 }

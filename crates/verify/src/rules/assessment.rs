@@ -9,14 +9,12 @@ use jurat_crypto::Digest;
 use jurat_log::{Attestation, Check, CosignedTimes, UnixMillis, Verified};
 use jurat_trust::KeyBytes;
 
-use crate::{
-    DatedBy,
-    rules::{
-        anchor::Rule,
-        manifest::{self, states::States},
-        report::Report,
-        statement::Nature,
-    },
+use crate::rules::{
+    anchor::Rule,
+    dated_by::DatedBy,
+    manifest::{self, states::States},
+    report::Report,
+    statement::Nature,
 };
 
 /// A genuine receipt.
@@ -137,4 +135,8 @@ impl Assessment {
         let leaf = |assessment: &Self| assessment.holds.as_ref().map(|holds| holds.verified.leaf_hash);
         leaf(self).is_some() && leaf(self) == leaf(other)
     }
+}
+
+pub(crate) fn unchecked(file: &Path, check: &'static str, reason: String, source: &Path) -> Assessment {
+    Assessment::failed(Report::unchecked(file, check, reason), source)
 }

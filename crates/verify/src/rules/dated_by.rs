@@ -6,9 +6,9 @@ use jurat_api::time::rfc3339_seconds;
 use jurat_log::{CosignedTimes, Endorsement, Policy, UnixMillis, UnixSeconds};
 use serde::Serialize;
 
-use crate::{
-    Anchor,
-    rules::{anchor::Rule, statement::shortened},
+use crate::rules::{
+    anchor::{Anchor, Rule},
+    statement::shortened,
 };
 
 /// Those who vouch for a date. Show it wherever you show the date.

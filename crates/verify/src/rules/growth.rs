@@ -4,13 +4,9 @@
 //! entry is in the true history, or that nothing was logged later.
 
 use jurat_api::time::rfc3339_seconds;
-use jurat_log::{Checkpoint, TreeSize, UnixMillis, leaf_hash};
+use jurat_log::{Checkpoint, TreeSize};
 
-use crate::{
-    Anchor,
-    rules::{answers::Answers, report::Report},
-    source::lookup::Lookup,
-};
+use crate::rules::{anchor::Anchor, answers::Answers, report::Report};
 
 impl Anchor {
     /// Returns the name of the operator who alone signed a checkpoint, if the log has grown into a council since.
@@ -22,26 +18,6 @@ impl Anchor {
     /// Returns the name of the operator who alone logged an entry, if the log has grown into a council since.
     pub(crate) fn sole_operator_at(&self, index: u64) -> Option<&str> {
         Some(self.history()?.sole_operator(TreeSize::new(index.checked_add(1)?).ok()?)?.member.name.as_str())
-    }
-}
-
-impl Lookup {
-    /// Returns the earliest time that this source proves for the council's signatures on the solo log.
-    pub(crate) fn find_takeover(&self, anchor: &Anchor) -> Option<UnixMillis> {
-        let first = anchor.history()?.growth()?.size.value();
-        if self.size() <= first {
-            return None;
-        }
-        let latest = anchor.endorse(&self.log.note).ok()?.1?.no_later_than;
-
-        // A node has the first checkpoint of the council in the receipt of its first entry.
-        let receipt = self
-            .log
-            .entry(first)
-            .ok()
-            .and_then(|entry| self.first_covering(&leaf_hash(&entry), anchor).ok()?);
-        let of_council = receipt.filter(|checkpoint| checkpoint.size > first).and_then(|it| it.date);
-        Some(of_council.map_or(latest, |date| date.time.min(latest)))
     }
 }
 

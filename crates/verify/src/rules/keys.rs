@@ -2,13 +2,14 @@
 
 pub(crate) mod attestor_key;
 pub(crate) mod records;
+pub(crate) mod replayed;
 pub(crate) mod standings;
 
 use std::{cell::RefCell, collections::BTreeMap};
 
 use jurat_api::{
     SubjectAnswer,
-    registry_json::{AsOf, KeyQuery, KeyShown},
+    registry_json::{AsOf, KeyShown},
     time::{parse_rfc3339, rfc3339, rfc3339_seconds},
 };
 use jurat_crypto::{Digest, VerifyingKey};
@@ -16,13 +17,16 @@ use jurat_log::{Checkpoint, UnixMillis};
 use jurat_trust::{FederationId, KeyBytes, KeyRecord, KeyRole, Revoker, Status, Term};
 
 use crate::{
-    Failure, Statement,
+    Failure,
     rules::{
         answers::partial::{Gaps, Partial},
-        keys::{attestor_key::AttestorKey, records::Records},
+        keys::{attestor_key::AttestorKey, records::Records, replayed::Replayed},
+        statement::Statement,
     },
-    source::{lookup::Node, replay::Replayed},
 };
+
+/// Returns a node's unproven record of a key.
+type AskNode = dyn Fn(&VerifyingKey) -> Option<AsOf<KeyShown>> + Send;
 
 /// All that a log shows about keys at one checkpoint.
 pub(crate) struct Keys {
@@ -30,8 +34,8 @@ pub(crate) struct Keys {
     as_of: Option<UnixMillis>,
     pub(crate) replayed: Option<Box<Replayed>>,
     pub(crate) records: Option<Box<Records>>,
-    /// The node to ask about the keys that nothing proves.
-    node: Option<Node>,
+    /// Asks a node about a key that nothing proves.
+    ask_node: Option<Box<AskNode>>,
     /// That node's word on each key.
     said: RefCell<BTreeMap<[u8; 32], Option<AsOf<KeyShown>>>>,
     /// The questions that got no proven answer. With each, a source can hide a theft or an admin's withdrawal.
@@ -66,16 +70,24 @@ pub(crate) fn term_of(record: &KeyRecord, end_of_federation: Option<u64>) -> Ter
 
 impl Keys {
     /// Starts without any proofs. `as_of` is the time for which the members vouch.
-    pub(crate) fn new(checkpoint: Checkpoint, as_of: Option<UnixMillis>, node: Option<Node>) -> Self {
+    pub(crate) fn new(checkpoint: Checkpoint, as_of: Option<UnixMillis>) -> Self {
         Self {
             checkpoint,
             as_of,
             replayed: None,
             records: None,
-            node,
+            ask_node: None,
             said: RefCell::default(),
             unproven: Gaps::default(),
         }
+    }
+
+    /// Falls back on a node's word for the keys that nothing proves.
+    pub(crate) fn asking(
+        self,
+        ask: impl Fn(&VerifyingKey) -> Option<AsOf<KeyShown>> + Send + 'static,
+    ) -> Self {
+        Self { ask_node: Some(Box::new(ask)), ..self }
     }
 
     /// Takes the records of standing from `ask`, which returns the unchecked proof about a subject.
@@ -123,7 +135,7 @@ impl Keys {
     /// Returns the registry's record of a key, proven if possible. A published log answers no such query.
     pub(crate) fn key(&self, key: &VerifyingKey) -> Option<AsOf<KeyShown>> {
         self.noting_gap(self.proven_key(&key.into())).or_else(|| {
-            let ask = || self.node.as_ref()?.get(&KeyQuery::Key(key.into()).path()).ok();
+            let ask = || self.ask_node.as_ref()?(key);
             self.said.borrow_mut().entry(*key.as_bytes()).or_insert_with(ask).clone()
         })
     }

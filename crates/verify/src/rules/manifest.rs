@@ -1,5 +1,6 @@
 //! Manifests: in-toto statements that stay outside the log, which has only their digest (`docs/formats.md`).
 
+mod differences;
 mod endorsement;
 pub mod exclusions;
 mod loaded;
@@ -9,21 +10,20 @@ pub(crate) mod states;
 #[cfg(test)]
 mod tests;
 
-use std::{collections::HashSet, fmt, marker::PhantomData, path::Path};
+use std::{collections::HashSet, fmt, marker::PhantomData};
 
 use jurat_crypto::Digest;
 use jurat_log::check_nesting;
-use jurat_os::files;
 use serde::{Deserialize, Deserializer, Serialize, de};
 use serde_json::value::{RawValue, to_raw_value};
 
 use self::exclusions::{Exclusions, MAX_PATTERNS};
 pub use self::{
+    differences::Differences,
     endorsement::Endorsed,
     loaded::Loaded,
     report::{Earlier, ManifestReport},
 };
-use crate::Failure;
 
 /// The predicate type by which an attestor endorses the content of a manifest.
 pub const PREDICATE_TYPE: &str = "urn:jurat:manifest:v1";
@@ -228,11 +228,6 @@ impl Content {
             Self::Link(digest) => DigestJson { sha256: None, symlink: Some(digest.to_string()) },
         }
     }
-}
-
-/// Reads the bytes of a manifest.
-pub fn read(path: &Path) -> Result<Vec<u8>, Failure> {
-    Ok(files::read_content(path, MAX_BYTES, "manifest")?)
 }
 
 /// Returns a manifest without the byte-order mark and the line end that an editor may have added.

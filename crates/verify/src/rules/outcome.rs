@@ -7,17 +7,14 @@ use std::{
 
 use serde::Serialize;
 
-use crate::{
-    Account, Author, Statement,
-    rules::{
-        account::{
-            captioned,
-            links::{Links, Tie},
-            replaces,
-        },
-        statement::Nature,
-        theft::{WAYS_OUT, WAYS_OUT_OF_LINK},
+use crate::rules::{
+    account::{
+        Account, Author, captioned,
+        links::{Links, Tie},
+        replaces,
     },
+    statement::{Nature, Statement},
+    theft::{WAYS_OUT, WAYS_OUT_OF_LINK},
 };
 
 /// The answer about a file: the first of these that applies.

@@ -6,7 +6,10 @@ use jurat_api::{RedactedEntry, counts};
 use jurat_text::printable;
 use serde::Serialize;
 
-use crate::{DatedBy, Failure, rules::manifest::NOT_DISCOVERED};
+use crate::{
+    Failure,
+    rules::{dated_by::DatedBy, manifest::NOT_DISCOVERED},
+};
 
 /// Width of the column of labels, in characters.
 pub(crate) const LABEL_WIDTH: usize = 13;

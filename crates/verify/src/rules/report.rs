@@ -11,17 +11,17 @@ use jurat_text::{names, without_values};
 use serde::Serialize;
 use serde_json::value::RawValue;
 
-use crate::{
-    DatedBy, Doubt, Outcome, PackScope, Question, Statement,
-    rules::{
-        account::json::AccountShown,
-        anchor::Rule,
-        assessment::Holds,
-        keys::attestor_key::AttestorKey,
-        manifest::ManifestReport,
-        statement::{NameCheck, predicate_json, signed_name},
-        withdrawal::{Status, Withdrawal},
-    },
+use crate::rules::{
+    account::json::AccountShown,
+    anchor::Rule,
+    assessment::Holds,
+    dated_by::DatedBy,
+    keys::attestor_key::AttestorKey,
+    manifest::ManifestReport,
+    outcome::{Doubt, Outcome, Question},
+    pack_scope::PackScope,
+    statement::{NameCheck, Statement, predicate_json, signed_name},
+    withdrawal::{Status, Withdrawal},
 };
 
 /// The checks of one receipt against one file, as `--json` prints them.

@@ -1,6 +1,6 @@
 //! Signed texts, as an editor, a mail or Windows may have saved them.
 
-use jurat_log::{Note, Receipt, read_saved_text};
+use jurat_log::{Note, Receipt, SubjectProof, read_saved_text};
 
 /// Restores a file that ends with a signed note to its signed bytes. They stay as they are if `reads` accepts
 /// them; otherwise changes to line ends by an editor, a mail or Windows are undone. If `reads` accepts neither,
@@ -19,4 +19,10 @@ pub fn is_receipt(bytes: &[u8]) -> bool {
 pub fn is_note(bytes: &[u8]) -> bool {
     Note::parse(bytes).is_ok()
         && !["\u{feff}", "\n", " "].iter().any(|start| bytes.starts_with(start.as_bytes()))
+}
+
+/// Returns true if these are the bytes of a subject proof with its checkpoint.
+pub fn is_proof(bytes: &[u8]) -> bool {
+    let is_note = |note: &str| Note::parse(note.as_bytes()).is_ok();
+    SubjectProof::parse(bytes).is_ok_and(|proof| proof.checkpoint().is_some_and(is_note))
 }

@@ -138,3 +138,17 @@ pub fn other_name(signed: Option<&str>) -> String {
 pub(crate) fn comparable_name(name: &str) -> String {
     name.rsplit('/').next().unwrap_or(name).nfc().collect()
 }
+
+/// The place of an entry.
+#[derive(Debug, Clone)]
+pub struct Position {
+    pub origin: String,
+    pub index: u64,
+}
+
+impl Position {
+    /// Returns true if this is a later entry of the same log.
+    pub fn follows(&self, other: &Self) -> bool {
+        self.origin == other.origin && self.index > other.index
+    }
+}

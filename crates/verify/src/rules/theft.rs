@@ -11,7 +11,10 @@ use jurat_log::UnixMillis;
 use jurat_trust::Revoker;
 
 pub(crate) use self::timeline::{Stamp, Timeline, without_skew};
-use crate::{Anchor, Failure, Statement, rules::answers::Answers};
+use crate::{
+    Failure,
+    rules::{anchor::Anchor, answers::Answers, statement::Statement},
+};
 
 /// The ways to settle an undecided caption, for the end of a message that names its entry.
 pub const WAYS_OUT: &str = "ask another node, preferably a member, or have the signer's federation date the theft, \

@@ -12,24 +12,26 @@ use std::{
     time::SystemTime,
 };
 
-use jurat_api::{counts, time::rfc3339_seconds};
+use jurat_api::time::rfc3339_seconds;
 use jurat_crypto::Digest;
-use jurat_log::{Checkpoint, UnixMillis, withdrawal_subject};
+use jurat_log::{Checkpoint, UnixMillis};
 use jurat_text::{names, printable};
 
 use crate::{
-    Account, DatedBy, Doubt, Failure, Log, Outcome, Question, Statement, Verifier,
+    Failure,
     rules::{
+        account::Account,
         advice::Advice,
         answers::Answers,
-        assessment::Assessment,
+        assessment::{Assessment, Holds},
+        criteria::Criteria,
+        dated_by::DatedBy,
         growth::Early,
         keys::Keys,
-        outcome::{Decision, Facts, Fate},
+        outcome::{Decision, Doubt, Facts, Fate, Outcome, Question},
         report::{Conclusion, Report},
-        statement::{shortened, system_time, unix_millis},
+        statement::{Statement, shortened, system_time},
     },
-    source::lookup::{Lookup, Need},
 };
 
 /// Maximum number of a file's reports that repeat its account, which grows with the number of reports.
@@ -57,7 +59,7 @@ pub struct Verdict {
 /// A reader's question, with the evidence at hand.
 #[derive(Debug, Clone)]
 struct Case {
-    verifier: Verifier,
+    criteria: Criteria,
     file: PathBuf,
     digest: Option<Digest>,
     assessments: Vec<Assessment>,
@@ -69,18 +71,18 @@ struct Case {
 
 /// A log that is asked about a case.
 #[derive(Clone, Copy)]
-struct Asked<'a> {
-    answers: Result<&'a dyn Answers, &'a Failure>,
-    way: Way,
+pub(crate) struct Asked<'a> {
+    pub(crate) answers: Result<&'a dyn Answers, &'a Failure>,
+    pub(crate) way: Way,
     /// The reason why the answers may be out of date.
-    staleness: Option<&'a str>,
+    pub(crate) staleness: Option<&'a str>,
     /// Those who vouch for the time of the answers.
-    dated_by: &'a DatedBy,
+    pub(crate) dated_by: &'a DatedBy,
 }
 
 /// The way in which a log is asked.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Way {
+pub(crate) enum Way {
     /// A node answers, and so learns each question.
     Node,
     Replay,
@@ -105,79 +107,20 @@ pub enum NotTrusted {
     /// of a new one.
     #[error("it was signed under another name{}", crate::rules::statement::other_name(Some(.0)))]
     Renamed(String),
-    /// The statement has this type and isn't plain, so it may say that the file is false. See [`Verifier::require_type`].
+    /// The statement has this type and isn't plain, so it may say that the file is false. See [`Verifier::require_type`](crate::Verifier::require_type).
     #[error("the statement says more than a caption, and you did not ask for its type, {0}")]
     NotPlain(String),
 }
 
-impl Verifier {
-    /// Judges a file again, with what a log says: withdrawals, findings, thefts, and statements whose receipts are not at
-    /// hand. This replaces the answers of any log before. `now` tells whether the log is stale.
-    ///
-    /// A node learns the digest even of a file without evidence at hand, though never that of a private one.
-    ///
-    /// The log must be at least as new as a file's pack. If its answer has gaps, or leaves out private files, the pack's bad
-    /// news stands. For a folder of more than 10 000 files, the log is replayed.
-    #[expect(clippy::needless_pass_by_value, reason = "the new verdict replaces it")]
-    pub fn confirm(&self, verdict: Verdict, log: &Log, now: SystemTime) -> Verdict {
-        if let Ok(lookup) = &log.lookup
-            && verdict.outcome() != Outcome::Invalid
-            && self.anchor.endorse(&lookup.log.note).is_ok()
-        {
-            lookup.prefetch(verdict.case.first_needs(lookup));
-        }
-        self.replay_if_needed(self.confirm_in_view(&verdict, log, now), log, now)
-    }
-
-    pub(crate) fn confirm_at_one_node(&self, verdict: Verdict, log: &Log, now: SystemTime) -> Verdict {
-        let lookup = log.lookup.as_ref().map_err(Failure::clone);
-        let mut dated_by = DatedBy::default();
-        let mut superseded = None;
-        let lookup = lookup.and_then(|lookup| {
-            // The log may have been opened for a reader who relies on another council.
-            let (endorsement, times) = self.anchor.endorse(&lookup.log.note)?;
-            Self::check_source(lookup, &verdict.case)?;
-            dated_by = DatedBy::of(&endorsement, times);
-            superseded = self.anchor.recency(&endorsement).superseded;
-            Ok(lookup)
-        });
-        let staleness = superseded.map(String::from).or_else(|| {
-            let lookup = lookup.as_ref().ok()?;
-            let undated =
-                lookup.as_of.is_none().then(|| "the policy proves no time of the log's answer".into());
-            lookup.staleness(unix_millis(now)).or(undated)
-        });
-        let asked = Asked {
-            answers: lookup.as_ref().map(|lookup| *lookup as &dyn Answers),
-            way: if log.is_replay { Way::Replay } else { Way::Node },
-            staleness: staleness.as_deref(),
-            dated_by: &dated_by,
-        };
-
+impl Criteria {
+    /// Judges a file again, with the answers of a log in place of any earlier ones.
+    pub(crate) fn judge_again(&self, verdict: Verdict, asked: Asked<'_>) -> Verdict {
         let by_pack = verdict.is_by_pack.then(|| verdict.clone());
-        let confirmed = Case { verifier: self.clone(), ..verdict.case }.judge(Some(asked));
+        let confirmed = Case { criteria: self.clone(), ..verdict.case }.judge(Some(asked));
         match by_pack {
             Some(by_pack) if confirmed.may_miss_news_of(&by_pack) => Verdict { log_asked: true, ..by_pack },
             _ => confirmed,
         }
-    }
-
-    /// Refuses a log that can't speak about a case.
-    fn check_source(lookup: &Lookup, case: &Case) -> Result<(), Failure> {
-        let Some(pack) = &case.pack else { return Ok(()) };
-        if pack.origin() == lookup.log.checkpoint.origin() && lookup.size() < pack.size().value() {
-            return Err(Failure::Unreachable(format!(
-                "the log ends with {}, before the pack with {}: bring the copy up to date, or name another source",
-                counts::entries(lookup.size()),
-                pack.size()
-            )));
-        }
-        if lookup.has_in_history(pack).map_err(Failure::Unreachable)? {
-            return Ok(());
-        }
-        Err(Failure::False(
-            "the pack belongs to another history than this log, although both are signed: keep it as evidence of a fork".into(),
-        ))
     }
 
     /// Returns the offline verdict on a file, from all of its evidence.
@@ -188,7 +131,7 @@ impl Verifier {
         assessments: Vec<Assessment>,
     ) -> Verdict {
         Case {
-            verifier: self.clone(),
+            criteria: self.clone(),
             file: file.into(),
             digest,
             assessments,
@@ -211,7 +154,7 @@ impl Verifier {
     ) -> Verdict {
         let checkpoint = Some(pack.checkpoint().clone());
         let case = Case {
-            verifier: self.clone(),
+            criteria: self.clone(),
             file: file.into(),
             digest,
             assessments,
@@ -223,28 +166,6 @@ impl Verifier {
 }
 
 impl Case {
-    /// Returns the requests that follow from the receipts at hand. They name only what these receipts have published.
-    fn first_needs(&self, lookup: &Lookup) -> Vec<Need> {
-        let mut needs = Vec::new();
-        for holds in
-            self.assessments.iter().filter(|given| given.counts()).filter_map(|given| given.holds.as_ref())
-        {
-            let receipt = &holds.verified;
-            if lookup.reaches(&receipt.endorsement.checkpoint) {
-                needs.extend(receipt.subject.sha256().map(Need::Proof));
-                needs.extend([
-                    Need::Key(receipt.attestor.key().into()),
-                    Need::List(withdrawal_subject(&holds.attestation)),
-                    Need::Tree(receipt.endorsement.checkpoint.size().value()),
-                ]);
-                if lookup.may_be_redacted(receipt.index.value()) {
-                    needs.push(Need::Entry(receipt.index.value()));
-                }
-            }
-        }
-        needs
-    }
-
     fn judge(mut self, asked: Option<Asked<'_>>) -> Verdict {
         let keys = asked.and_then(Asked::keys);
         let gathered = Keys::relied_on(keys, || {
@@ -252,12 +173,12 @@ impl Case {
                 self.settle_folder(keys);
             }
             let answered: Vec<_> =
-                self.assessments.iter().map(|given| lines::answer(given, &self.verifier, asked)).collect();
+                self.assessments.iter().map(|given| lines::answer(given, &self.criteria, asked)).collect();
             // The lines say whom the reader has named, so any further signers are added only after them.
-            let for_file = self.verifier.for_evidence(&self.assessments);
-            let named = std::mem::replace(&mut self.verifier, for_file);
+            let for_file = self.criteria.for_evidence(&self.assessments);
+            let named = std::mem::replace(&mut self.criteria, for_file);
             let facts = inquiry::gather(&self, &answered, asked);
-            self.verifier = named;
+            self.criteria = named;
             (facts, answered)
         });
 
@@ -276,13 +197,13 @@ impl Case {
 
         let is_by_pack = asked.is_some_and(|asked| asked.way == Way::Pack);
         // The account asks its questions last, so that an unproven answer to one of them changes no outcome.
-        let account = Account::of(&facts, asked.and_then(|asked| asked.answers.ok()), &self.verifier.anchor);
+        let account = Account::of(&facts, asked.and_then(|asked| asked.answers.ok()), &self.criteria.anchor);
         let decision = facts.decide(&account);
         let lines = lines::sift(answered);
         let index = decision.statement.as_ref().map(Statement::index);
         let early = index
             .filter(|index| lines.iter().all(|line| line.report.index != Some(*index)))
-            .and_then(|index| Early::of(index, asked?.answers.ok()?, &self.verifier.anchor));
+            .and_then(|index| Early::of(index, asked?.answers.ok()?, &self.criteria.anchor));
         Verdict {
             case: self,
             lines,
@@ -300,11 +221,11 @@ impl Case {
     /// Chooses again among a folder's manifests, now that it is known whose keys signed them.
     fn settle_folder(&mut self, keys: &Keys) {
         let Some(states) = self.assessments.iter().find_map(|given| given.states.clone()) else { return };
-        if self.verifier.federations.is_empty() {
+        if self.criteria.federations.is_empty() {
             return;
         }
         let were_named = self.assessments.iter().any(|given| given.report.receipt.is_some());
-        self.assessments = states.assess(&self.file, &self.verifier, Some(keys));
+        self.assessments = states.assess(&self.file, &self.criteria, Some(keys));
 
         let are_several = self.assessments.iter().filter(|given| !given.is_spare).count() > 1;
         if were_named || are_several {
@@ -331,7 +252,7 @@ impl Verdict {
     }
 
     /// Returns the statement that vouches for the file's content, as `jurat verify` demands: the outcome is trusted, and
-    /// the statement is plain or of the [required type](Verifier::require_type).
+    /// the statement is plain or of the [required type](crate::Verifier::require_type).
     ///
     /// If its author has corrected the caption, this is the correction, with its own date. The [account](Self::account) has
     /// the first date.
@@ -341,7 +262,7 @@ impl Verdict {
         else {
             return Err(NotTrusted::Outcome(self.outcome(), printable(self.reason())));
         };
-        if !statement.is_plain() && self.case.verifier.predicate_type.is_none() {
+        if !statement.is_plain() && self.case.criteria.predicate_type.is_none() {
             return Err(NotTrusted::NotPlain(shortened(statement.predicate_type())));
         }
         Ok(statement)
@@ -405,6 +326,16 @@ impl Verdict {
     /// Those who vouch for [`as_of`](Self::as_of).
     pub const fn answer_dated_by(&self) -> &DatedBy {
         &self.answer_dated_by
+    }
+
+    /// The checkpoint of the pack that has the file.
+    pub(crate) const fn pack_checkpoint(&self) -> Option<&Checkpoint> {
+        self.case.pack.as_ref()
+    }
+
+    /// The genuine receipts at hand that are of a kind that the reader asked for.
+    pub(crate) fn wanted_receipts(&self) -> impl Iterator<Item = &Holds> {
+        self.case.assessments.iter().filter(|given| given.counts()).filter_map(|given| given.holds.as_deref())
     }
 
     /// Returns true if an earlier verdict has bad news that this one's source has not disproved.

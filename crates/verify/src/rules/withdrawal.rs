@@ -1,22 +1,15 @@
 //! Withdrawals of statements: how they are recognised, and what a log shows about them.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use jurat_api::counts;
 use jurat_crypto::{Digest, Vkey};
-use jurat_log::{
-    Attestation, Entry, Receipt, Redaction, SearchTerm, Subject, Tombstone, WITHDRAWAL_TYPE, key_and_payload,
-    validate_attestation,
-};
+use jurat_log::{Attestation, Entry, Subject, WITHDRAWAL_TYPE, key_and_payload, validate_attestation};
 use jurat_trust::FederationId;
 use serde::Serialize;
 use serde_json::value::RawValue;
 
-use crate::{
-    Failure,
-    rules::{advice::Advice, anchor::checkpoint, statement::shortened},
-    source::lookup::Lookup,
-};
+use crate::rules::{advice::Advice, statement::shortened};
 
 /// The mark of a fact that a lying node could have invented.
 pub(crate) const NODES_WORD: &str = " (the node's word)";
@@ -55,7 +48,7 @@ impl Claim {
     }
 
     /// Reads an encoded entry as a withdrawal. A text search rules out most entries without parsing them.
-    fn of_entry(index: u64, entry: &[u8]) -> Option<Self> {
+    pub(crate) fn of_entry(index: u64, entry: &[u8]) -> Option<Self> {
         let (_, payload) = key_and_payload(entry)?;
         let text = str::from_utf8(payload).ok()?;
         // JSON may spell the type with escapes.
@@ -70,62 +63,6 @@ impl Claim {
 fn reason_in(predicate: &str) -> Option<String> {
     let members: BTreeMap<String, &RawValue> = serde_json::from_str(predicate).ok()?;
     serde_json::from_str(members.get("reason")?.get()).ok()
-}
-
-/// The positions of the entries that were noted while reading a log, by subject.
-#[derive(Debug, Clone, Default)]
-pub struct Seen {
-    /// The first bytes of a subject, with an entry about it. Readers compare the whole subject with the entry.
-    entries: BTreeSet<([u8; 8], u64)>,
-    erased: Vec<Tombstone>,
-    /// The first withheld entry. It may be about anything, unlike an erased one.
-    withheld: Option<u64>,
-}
-
-impl Seen {
-    /// Remembers an entry if it is a withdrawal, or may be one.
-    pub fn note(&mut self, index: u64, entry: &[u8]) {
-        if Redaction::decode(entry).is_some_and(|redaction| redaction.decision().is_none()) {
-            self.withheld.get_or_insert(index);
-        }
-        let subjects = Claim::of_entry(index, entry).into_iter().flat_map(|claim| claim.subjects);
-        self.entries.extend(subjects.map(|subject| (start_of(&subject), index)));
-    }
-
-    /// Remembers a statement of any type. Unlike [`note`](Self::note), this parses every entry.
-    pub(crate) fn note_any(&mut self, index: u64, entry: &[u8]) {
-        match Redaction::decode(entry) {
-            Some(erased) if erased.decision().is_some() => self.erased.push(erased.tombstone),
-            Some(_) => self.withheld = self.withheld.or(Some(index)),
-            None => {
-                for term in SearchTerm::of_entry(entry) {
-                    if let SearchTerm::Subject(subject) = term {
-                        self.entries.insert((start_of(&subject), index));
-                    }
-                }
-            }
-        }
-    }
-
-    pub(crate) const fn has_withheld(&self) -> bool {
-        self.withheld.is_some()
-    }
-
-    pub fn is_empty(&self) -> bool {
-        self.entries.is_empty() && self.erased.is_empty() && self.withheld.is_none()
-    }
-
-    /// Returns the entries that may be about a subject.
-    pub fn about(&self, subject: &Digest) -> Vec<u64> {
-        let start = start_of(subject);
-        let served = self.entries.range((start, 0)..=(start, u64::MAX)).map(|(_, index)| *index);
-        let erased = self.erased.iter().filter(|erased| erased.has(SearchTerm::Subject(*subject)));
-        served.chain(erased.map(|erased| erased.index.value())).chain(self.withheld).collect()
-    }
-}
-
-fn start_of(subject: &Digest) -> [u8; 8] {
-    subject.as_bytes().first_chunk().copied().unwrap_or_default()
 }
 
 /// Whether a statement was withdrawn.
@@ -198,43 +135,5 @@ impl Withdrawal {
                 }
             }
         }
-    }
-}
-
-/// Refuses a withdrawal that readers would ignore. The log itself accepts any.
-pub fn check_withdrawable(
-    receipt: &Receipt,
-    statement: &Attestation,
-    by: &Vkey,
-    lookup: &Lookup,
-) -> Result<(), Failure> {
-    if Claim::of(receipt.index().value(), statement).is_some() {
-        return Err(Failure::False(
-            "a withdrawal is final: attest the file again, with another predicate".into(),
-        ));
-    }
-    if statement.verify_signature().is_err() {
-        return Err(Failure::False(
-            "the attestor's signature does not verify: the receipt was altered".into(),
-        ));
-    }
-
-    let origin = lookup.log.checkpoint.origin();
-    if checkpoint(receipt.checkpoint()).is_none_or(|checkpoint| checkpoint.origin() != origin) {
-        return Err(Failure::False(format!("the receipt does not belong to this node's log, {origin}")));
-    }
-
-    let signer = statement.attestor();
-    if by.key() == signer.key() {
-        return Ok(());
-    }
-    match lookup.administers(by.key(), signer.key()) {
-        Ok(Some(_)) => Ok(()),
-        Ok(None) => {
-            Err(Failure::False(format!("only {signer} or an admin of its federation can withdraw this")))
-        }
-        Err(_) => Err(Failure::Unreachable(
-            "the node can't say whether this is an admin's key: ask a member".into(),
-        )),
     }
 }

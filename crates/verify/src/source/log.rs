@@ -1,5 +1,6 @@
 //! A log that a reader has asked.
 
+mod confirmation;
 mod given;
 mod opinion;
 
@@ -9,8 +10,8 @@ pub(crate) use self::given::GivenLog;
 use self::given::Method;
 use crate::{
     Anchor, Failure, Source, Verifier, Warning,
-    rules::{advice::Advice, anchor::history_at, answers::Answers, keys::Keys, statement::unix_millis},
-    source::{SharedSource, lookup::Lookup, view::View},
+    rules::{advice::Advice, answers::Answers, keys::Keys, statement::unix_millis},
+    source::{SharedSource, history::history_at, lookup::Lookup, view::View},
 };
 
 /// A log at its latest checkpoint, from [`Verifier::replay`] or [`Verifier::ask`]. One serves many files, for up to an
@@ -166,11 +167,12 @@ impl Verifier {
         open: impl FnOnce(View, &Anchor) -> Result<Log, Failure>,
     ) -> Log {
         let failed = |failure| Log::new(Err(failure), is_replay);
-        let opened =
-            View::of(source, Some(&self.anchor)).and_then(|view| match view.update(&mut self.anchor) {
-                Ok(()) => open(view, &self.anchor),
+        let opened = View::of(source, Some(&self.criteria.anchor)).and_then(|view| {
+            match view.update(&mut self.criteria.anchor) {
+                Ok(()) => open(view, &self.criteria.anchor),
                 Err(conflict) => Ok(Log { is_in_conflict: true, ..failed(conflict) }),
-            });
+            }
+        });
         opened.unwrap_or_else(failed)
     }
 }

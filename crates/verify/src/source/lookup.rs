@@ -4,12 +4,13 @@ mod at_hand;
 mod bundles;
 mod cache;
 mod dates;
-pub(crate) mod node;
+mod node;
 mod prefetch;
 mod pruned;
-pub(crate) mod record_proof;
+mod record_proof;
 mod redaction_list;
 mod snapshot;
+pub(crate) mod withdrawable;
 
 use std::{
     cell::{Cell, OnceCell, RefCell},
@@ -20,7 +21,7 @@ use std::{
 
 use jurat_api::{
     counts,
-    registry_json::{AsOf, KeyShown},
+    registry_json::{AsOf, KeyQuery, KeyShown},
     time::rfc3339_seconds,
 };
 use jurat_council::CouncilHistory;
@@ -41,28 +42,27 @@ use crate::{
         advice::Advice,
         anchor::{Recency, memory::shorter_log},
         answers::{
-            Answers,
+            Answers, Need,
             partial::{Gaps, Partial},
+            withheld_warning,
         },
         dated_by::Date,
-        keys::{Keys, attestor_key::AttestorKey},
+        keys::{Keys, attestor_key::AttestorKey, replayed::Replayed},
         statement::unix_millis,
         theft::{Provenance, Timeline},
         verdict::copies::CopyCache,
-        withdrawal::{Seen, Withdrawal},
+        withdrawal::Withdrawal,
     },
     source::{
         SharedSource,
-        replay::Replayed,
         search::Search,
-        tiles::{OpenedLog, Tiles, redactions::withheld_warning},
+        seen::Seen,
+        tiles::{OpenedLog, Tiles},
     },
 };
 
 pub(crate) use cache::Cache;
-pub(crate) use node::MAX_LISTED;
 pub use node::{EntryList, Hit, Node, Shortfall, by_attestor};
-pub use prefetch::Need;
 pub(crate) use record_proof::Prover;
 pub(crate) use snapshot::Snapshot;
 
@@ -133,8 +133,10 @@ impl Lookup {
     }
 
     fn new(log: OpenedLog, node: Node, as_of: Option<UnixMillis>) -> Self {
+        let asked = node.clone();
+        let ask = move |key: &VerifyingKey| asked.get(&KeyQuery::Key(key.into()).path()).ok();
         Self {
-            keys: Keys::new(log.checkpoint.clone(), as_of, Some(node.clone())),
+            keys: Keys::new(log.checkpoint.clone(), as_of).asking(ask),
             log,
             claims: Claims::Partial(Seen::default()),
             node,

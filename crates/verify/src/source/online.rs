@@ -24,10 +24,8 @@ pub use self::workers::Pending;
 pub(crate) use self::workers::Workers;
 use crate::{
     Anchor, Failure, Source,
-    source::{
-        limits::OPEN_REQUESTS,
-        view::{Candidate, MAX_VIEW_AGE, View},
-    },
+    rules::answers::limits::OPEN_REQUESTS,
+    source::view::{Candidate, MAX_VIEW_AGE, View},
 };
 
 const TIMEOUT: Duration = Duration::from_secs(30);

@@ -13,8 +13,8 @@ use jurat_crypto::{Digest, Vkey};
 pub use self::{listing::Listing, missing::Missing};
 use crate::{
     Anchor, Failure, KeyChange, Source,
-    rules::anchor::history_at,
     source::{
+        history::history_at,
         lookup::{Claims, Lookup},
         search::What,
         view::View,

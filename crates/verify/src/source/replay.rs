@@ -6,40 +6,26 @@ mod erasures;
 
 use std::sync::Arc;
 
-use jurat_api::registry_json::KeyShown;
 use jurat_council::{CouncilHistory, OrderRefusal, judge_attestation, judge_evidence, judge_subjects};
-use jurat_crypto::{Digest, KeyCache};
+use jurat_crypto::KeyCache;
 use jurat_log::{
-    Attestation, BatchStamp, Checkpoint, Entry, OpaqueOperation, Redaction, RefusedEntry, SearchTerm,
+    Attestation, BatchStamp, Entry, OpaqueOperation, Redaction, RefusedEntry, SearchTerm,
     validate_attestation,
 };
 use jurat_pbft::{Epoch, Sequence};
-use jurat_trust::{KeyBytes, OrderedTime, Registry, RulesVersion, SignedOperation, Term};
-use serde::Serialize;
+use jurat_trust::{OrderedTime, Registry, RulesVersion, SignedOperation};
 
 use crate::{
     Anchor, Failure,
-    rules::{advice::Advice, keys::standings::Standings},
+    rules::{
+        advice::Advice,
+        keys::{
+            replayed::{Refusal, Replayed},
+            standings::Standings,
+        },
+    },
     source::tiles::OpenedLog,
 };
-
-/// A registry that was rebuilt from a log.
-pub struct Replayed {
-    /// The registry after the checkpoint's batch.
-    pub registry: Registry,
-    pub checkpoint: Checkpoint,
-    /// The checkpoint's statement about its batch and registry.
-    pub stamp: BatchStamp,
-    /// Number of operations that took effect.
-    pub operations: u64,
-    /// The first [`MAX_REFUSALS`] entries that were refused when it was their turn.
-    pub refusals: Vec<Refusal>,
-    /// Number of all refused entries.
-    pub refused: u64,
-    /// The first entry that the source withholds.
-    pub withheld: Option<Redaction>,
-    standings: Standings,
-}
 
 impl Replayed {
     /// Reads a whole log, which the anchor's signers must have certified, and shows each entry to `visit`.
@@ -108,26 +94,6 @@ impl Replayed {
         Ok(Self { registry, checkpoint, stamp, operations, refusals, refused, withheld, standings })
     }
 
-    /// Returns the standing of a key.
-    pub fn key(&self, key: &KeyBytes) -> KeyShown {
-        KeyShown::of(&self.registry, key)
-    }
-
-    /// Returns the places in the log at which a key's standing changed. The end of its federation retires it.
-    pub fn term(&self, key: &KeyBytes) -> Term {
-        self.standings.term(key)
-    }
-
-    /// Returns the index of the first record of standing.
-    pub(crate) const fn start_index(&self) -> Option<u64> {
-        self.standings.start
-    }
-
-    /// The digest of the rebuilt registry.
-    pub fn digest(&self) -> Digest {
-        self.registry.digest()
-    }
-
     /// Compares the result with the certified one.
     pub fn confirm(&self) -> Result<(), Failure> {
         let (digest, certified) = (self.digest(), self.stamp.registry);
@@ -163,15 +129,6 @@ struct Fold<'h> {
 
 /// Maximum number of refusals that are reported with their reasons; the others are only counted.
 const MAX_REFUSALS: usize = 100;
-
-/// An entry that was refused when it was its turn.
-#[derive(Debug, Serialize)]
-pub struct Refusal {
-    /// The index of the entry in the log.
-    pub index: u64,
-    /// The reason for refusing it.
-    pub reason: String,
-}
 
 impl<'h> Fold<'h> {
     fn new(registry: Registry, history: &'h CouncilHistory) -> Self {
@@ -264,6 +221,7 @@ impl<'h> Fold<'h> {
 
 #[cfg(test)]
 mod tests {
+    use jurat_crypto::Digest;
     use std::sync::LazyLock;
 
     use jurat_council::{Genesis, Member, MemberName};

@@ -11,9 +11,9 @@ use jurat_log::{
 
 use crate::{
     Failure,
-    rules::withdrawal::Seen,
     source::{
         lookup::{Claims, Lookup, by_attestor},
+        seen::Seen,
         tiles::{OpenedLog, scan},
     },
 };

@@ -18,13 +18,12 @@ use jurat_log::{Checkpoint, Note};
 
 use crate::{
     Anchor, Failure, Source,
-    rules::{
-        anchor::{history_at, memory::shorter_log},
-        withdrawal::Seen,
-    },
+    rules::{anchor::memory::shorter_log, answers::Need},
     source::{
         SharedSource,
-        lookup::{Cache, Claims, Lookup, Need, Snapshot},
+        history::history_at,
+        lookup::{Cache, Claims, Lookup, Snapshot},
+        seen::Seen,
         tiles::scan::each_entry,
     },
 };

@@ -11,11 +11,8 @@ use super::lies::{
 };
 use crate::{
     Anchor, Digest, Failure, Outcome, Verifier,
-    rules::{
-        advice::Advice,
-        anchor::{history_at, parse_history},
-        report::Report,
-    },
+    rules::{advice::Advice, anchor::parse_history, report::Report},
+    source::history::history_at,
 };
 
 fn note_in(telling: &Telling) -> Option<Note> {
@@ -53,9 +50,11 @@ fn a_receipt_that_lacks_a_witness_accuses_nobody_and_spoils_no_other() {
         let verifier = Verifier::new(anchor_of(&lacking).unwrap());
         let (file, digest) = (Path::new("photo"), Digest::of(lacking.bytes("file")));
         let outcome = |all: &[&Telling]| {
-            let judged = all.iter().map(|it| verifier.judge_bytes(file, it.bytes("receipt"), &digest));
-            let assessments = judged.map(|judged| verifier.assess(file, file, judged, None)).collect();
-            verifier.conclude(file, Some(digest), assessments).outcome()
+            let judged =
+                all.iter().map(|it| verifier.criteria.judge_bytes(file, it.bytes("receipt"), &digest));
+            let assessments =
+                judged.map(|judged| verifier.criteria.assess(file, file, judged, None)).collect();
+            verifier.criteria.conclude(file, Some(digest), assessments).outcome()
         };
         assert_eq!(outcome(&[&lacking]), Outcome::Unchecked, "{name}");
         assert_eq!(outcome(&[&lacking, &sufficient]), Outcome::UnknownSigner, "{name}");

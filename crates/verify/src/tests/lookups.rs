@@ -20,12 +20,12 @@ use crate::{
     Anchor,
     rules::{
         anchor::checkpoint,
-        answers::Answers,
+        answers::{Answers, Need},
         keys::Keys,
         theft::{Provenance, Undecided},
     },
     source::{
-        lookup::{Cache, Claims, EntryList, Lookup, Need, Node, Prover, Shortfall},
+        lookup::{Cache, Claims, EntryList, Lookup, Node, Prover, Shortfall},
         tiles::{OpenedLog, Tiles},
         view::View,
     },
@@ -597,7 +597,7 @@ fn saved_records_prove_a_key_only_if_they_are_whole() {
     let telling = table::named("nodes", "a statement just after the end of its federation").lie;
     let (lookup, signer) = (at_node(&telling).unwrap(), *attestation_of(&telling).attestor().key());
     // Like those of a pack, these keys have no node to ask, and nothing has sifted their records.
-    let saved = || Keys::new(lookup.log.checkpoint.clone(), None, None);
+    let saved = || Keys::new(lookup.log.checkpoint.clone(), None);
     assert!(saved().key(&signer).is_none());
 
     let found = [None, Some(u64::MAX)].map(|index| {

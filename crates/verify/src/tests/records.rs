@@ -6,7 +6,7 @@ use jurat_trust::{ActionType, Description, Draft, KeySet, Name, NewTeam, Setting
 use serde_json::Value;
 
 use super::*;
-use crate::source::lookup::{Lookup, MAX_LISTED};
+use crate::{rules::answers::limits::MAX_LISTED, source::lookup::Lookup};
 
 impl Story {
     fn adopt_fifth_rules(&mut self) {

@@ -1,7 +1,7 @@
 //! The part of a verdict that is about its manifest.
 
 use jurat_text::names;
-use jurat_verify::internal::manifest::{ManifestReport, folder::Differences};
+use jurat_verify::internal::manifest::{Differences, ManifestReport};
 use serde_json::value::RawValue;
 
 use super::lines::line;

@@ -9,7 +9,7 @@ use jurat_os::files;
 use super::sidecar::entry_id;
 use crate::rules::{
     saved::{is_receipt, restore_signed},
-    statement::SignedFile,
+    statement::{Position, SignedFile},
 };
 
 /// The files and the entry that a receipt claims to be about.
@@ -17,13 +17,6 @@ pub struct Claimed {
     pub digests: Vec<Digest>,
     pub position: Position,
     attestation: Attestation,
-}
-
-/// The place of an entry.
-#[derive(Debug, Clone)]
-pub struct Position {
-    pub origin: String,
-    pub index: u64,
 }
 
 impl Claimed {
@@ -58,12 +51,5 @@ impl Claimed {
     /// Returns true if a receipt claims to be about this content.
     pub fn names_digest(receipt: &Path, digest: &Digest) -> bool {
         Self::by(receipt).is_some_and(|claimed| claimed.digests.contains(digest))
-    }
-}
-
-impl Position {
-    /// Returns true if this is a later entry of the same log.
-    pub fn follows(&self, other: &Self) -> bool {
-        self.origin == other.origin && self.index > other.index
     }
 }

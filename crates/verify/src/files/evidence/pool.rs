@@ -9,7 +9,10 @@ use super::{
     Claimed,
     sidecar::{Kind, Sidecar, is_hidden},
 };
-use crate::rules::manifest::{self, Content, Manifest};
+use crate::{
+    files::evidence::read_manifest,
+    rules::manifest::{self, Content, Manifest},
+};
 
 /// Positions of sidecars by the digests that they name.
 type Index = HashMap<Digest, Vec<usize>>;
@@ -63,7 +66,7 @@ pub fn digests_in(path: &Path, kind: Kind) -> Vec<Digest> {
     if kind == Kind::Receipt {
         return Claimed::by(path).map_or_default(|claimed| claimed.digests);
     }
-    let bytes = manifest::read(path).unwrap_or_default();
+    let bytes = read_manifest(path).unwrap_or_default();
     let manifest = Manifest::parse(manifest::trimmed(&bytes)).ok().filter(|it| it.exclusions.is_none());
     match manifest.and_then(|manifest| Some(manifest.subjects.first()?.content)) {
         Some(Content::File(digest)) => vec![digest],

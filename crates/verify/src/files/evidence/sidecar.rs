@@ -12,7 +12,7 @@ use jurat_log::{Attestation, Entry};
 use jurat_os::files::affixed;
 
 use super::claimed::Claimed;
-use crate::rules::manifest;
+use crate::{files::evidence::read_manifest, rules::manifest};
 
 /// The end of a manifest's name: `NAME.jurat.json`.
 pub const MANIFEST_SUFFIX: &str = ".jurat.json";
@@ -116,7 +116,7 @@ impl Sidecar {
         {
             return true;
         }
-        manifest::read(&self.path).is_ok_and(|bytes| fits(&Digest::of(manifest::trimmed(&bytes))))
+        read_manifest(&self.path).is_ok_and(|bytes| fits(&Digest::of(manifest::trimmed(&bytes))))
     }
 
     /// Returns this sidecar under its former name, if it is named like one that was set aside.

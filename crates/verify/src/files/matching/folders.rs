@@ -12,14 +12,14 @@ use crate::{
             Enclosing, parent,
             sidecar::{is_aside, with_own_name},
         },
-        folder::{Differences, Folder},
+        folder::Folder,
         omissions::Omissions,
         targets::Target,
     },
     rules::{
         assessment::Assessment,
         keys::Keys,
-        manifest::{Loaded, states::States},
+        manifest::{Differences, Loaded, states::States},
     },
 };
 
@@ -67,7 +67,7 @@ impl Matcher<'_> {
         {
             states.lost = self.evidence.lost_manifests(parent(first), &named);
         }
-        Ok(Arc::new(states).assess(dir, self.verifier, None))
+        Ok(Arc::new(states).assess(dir, &self.verifier.criteria, None))
     }
 
     /// Returns the failure of a part of an attested folder, if it has one that the verdicts on its files can't show.
@@ -108,7 +108,7 @@ impl Matcher<'_> {
                 let is_hidden = is_aside(&endorsed.manifest.path, &folder);
                 states.add(dir, endorsed, &differences, is_hidden, |_| {});
             }
-            return Ok(Some(states.faults_of_part(self.verifier, keys)));
+            return Ok(Some(states.faults_of_part(&self.verifier.criteria, keys)));
         }
         Ok(None)
     }

@@ -16,11 +16,14 @@ use crate::{
     Failure, Outcome, PinnedLog, Verdict,
     files::{
         evidence::{Claimed, Evidence},
-        matching::{Matcher, read_ahead::with_digests, unchecked},
+        matching::{Matcher, read_ahead::with_digests},
         targets::{Request, Target, Targets},
     },
-    rules::{assessment::Assessment, manifest::Endorsed},
-    source::limits::FILES_AT_ONCE,
+    rules::{
+        answers::limits::FILES_AT_ONCE,
+        assessment::{Assessment, unchecked},
+        manifest::Endorsed,
+    },
 };
 
 /// Time after which the files that were read so far get their verdicts, so that large files don't hold up the output.
@@ -294,7 +297,7 @@ impl<'a> Panel<'a> {
             for (place, (file, views)) in files.iter_mut().enumerate() {
                 for view in views.extract_if(.., |view| view.log == number) {
                     places.push(place);
-                    offline.push(log.verifier().conclude(file, view.digest, view.assessments));
+                    offline.push(log.verifier().criteria.conclude(file, view.digest, view.assessments));
                 }
             }
             for (place, verdict) in places.into_iter().zip(log.confirm(offline)?) {

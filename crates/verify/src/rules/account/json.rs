@@ -4,7 +4,7 @@ use jurat_trust::FederationId;
 use serde::Serialize;
 
 use super::{Account, Author, Retraction, Size};
-use crate::{DatedBy, Statement};
+use crate::rules::{dated_by::DatedBy, statement::Statement};
 
 /// All that became of a file.
 #[derive(Debug, Clone, Serialize)]

@@ -3,7 +3,7 @@
 use jurat_crypto::Vkey;
 
 use super::{Author, Retraction};
-use crate::{Statement, rules::statement::shortened};
+use crate::rules::statement::{Statement, shortened};
 
 /// Maximum number of statements that are quoted for one reason, so that they crowd out no other reason.
 const MAX_QUOTED: usize = 2;

@@ -12,7 +12,7 @@ use jurat_crypto::Digest;
 use jurat_log::{Subject, validate_attestation};
 
 use super::{AuthorId, Size};
-use crate::Statement;
+use crate::rules::statement::Statement;
 
 /// A trusted photo statement, unless it is void.
 #[derive(Debug, Clone)]

@@ -10,7 +10,7 @@ use jurat_api::time::rfc3339_seconds;
 use jurat_log::{CosignedTimes, Endorsement, TreeSize, UnixMillis};
 
 use super::Anchor;
-use crate::DatedBy;
+use crate::rules::dated_by::DatedBy;
 
 const BEFORE_COUNCIL: &str = "the source shows the log only from before its council took over, which is one operator's \
     word; try another node or a newer copy";

@@ -17,8 +17,10 @@ use jurat_trust::{
 
 use crate::{
     Failure,
-    rules::keys::{Membership, term_of},
-    source::lookup::{node::entries_in, record_proof::record_in},
+    rules::{
+        answers::proofs::{entries_in, record_in},
+        keys::{Membership, term_of},
+    },
 };
 
 /// Maximum number of rotations that are followed to name a key's successor. No outcome depends on it.

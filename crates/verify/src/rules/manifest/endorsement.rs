@@ -8,14 +8,12 @@ use std::{
 use jurat_text::names;
 
 use super::{Content, Item, Loaded};
-use crate::{
-    Verifier,
-    files::folder::Differences,
-    rules::{
-        assessment::{Assessment, Judged},
-        report::Report,
-        statement::{is_renamed, shortened},
-    },
+use crate::rules::{
+    assessment::{Assessment, Judged},
+    criteria::Criteria,
+    manifest::Differences,
+    report::Report,
+    statement::{is_renamed, shortened},
 };
 
 /// A manifest with its checked receipts. Without any, it is no evidence.
@@ -25,9 +23,9 @@ pub struct Endorsed {
 }
 
 impl Endorsed {
-    pub(crate) fn new(verifier: &Verifier, manifest: Rc<Loaded>, receipts: Vec<(PathBuf, Judged)>) -> Self {
+    pub(crate) fn new(criteria: &Criteria, manifest: Rc<Loaded>, receipts: Vec<(PathBuf, Judged)>) -> Self {
         let receipts =
-            receipts.into_iter().map(|(path, judged)| assess(verifier, &manifest, &path, judged)).collect();
+            receipts.into_iter().map(|(path, judged)| assess(criteria, &manifest, &path, judged)).collect();
         Self { manifest, receipts }
     }
 
@@ -95,12 +93,12 @@ impl Endorsed {
     }
 }
 
-fn assess(verifier: &Verifier, manifest: &Loaded, receipt: &Path, judged: Judged) -> Assessment {
+fn assess(criteria: &Criteria, manifest: &Loaded, receipt: &Path, judged: Judged) -> Assessment {
     let path = names::shown(&manifest.path);
     // A malformed manifest has no type, and is refused for its form.
     let inner_type = manifest.parsed.as_ref().ok().map(|manifest| manifest.predicate_type.as_str());
     let mut assessment =
-        verifier.assess(&manifest.path, receipt, judged, inner_type.or(verifier.predicate_type.as_deref()));
+        criteria.assess(&manifest.path, receipt, judged, inner_type.or(criteria.predicate_type.as_deref()));
 
     match (&mut assessment.holds, &manifest.parsed) {
         (None, _) if assessment.report.failed == Some("subject") => {

@@ -10,9 +10,9 @@ use jurat_crypto::Digest;
 use serde_json::value::RawValue;
 
 use super::{Content, Item, Manifest, ManifestReport, exclusions::Exclusions, paths, trimmed};
-use crate::{
-    files::folder::Differences,
-    rules::statement::{Nature, predicate_json},
+use crate::rules::{
+    manifest::Differences,
+    statement::{Nature, predicate_json},
 };
 
 /// Maximum size of a predicate that a verdict repeats, in bytes.

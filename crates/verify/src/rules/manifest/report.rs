@@ -6,7 +6,7 @@ use jurat_text::names;
 use serde::Serialize;
 use serde_json::value::RawValue;
 
-use crate::{DatedBy, files::folder::Differences};
+use crate::rules::{dated_by::DatedBy, manifest::Differences};
 
 /// The manifest behind a verdict, as `--json` prints it.
 #[derive(Debug, Clone, Serialize)]

@@ -13,14 +13,12 @@ use jurat_crypto::Digest;
 use jurat_text::names;
 use jurat_trust::KeyBytes;
 
-use crate::{
-    Verifier,
-    files::{evidence::Position, folder::Differences, matching::unchecked},
-    rules::{
-        assessment::{Assessment, Holds},
-        keys::Keys,
-        manifest::{Endorsed, Manifest},
-    },
+use crate::rules::{
+    assessment::{Assessment, Holds, unchecked},
+    criteria::Criteria,
+    keys::Keys,
+    manifest::{Differences, Endorsed, Manifest},
+    statement::Position,
 };
 
 /// The digests that no receipt has published, each with the keys that have attested it privately.
@@ -83,16 +81,16 @@ impl Attested {
             && self.state.outline.is_of_same_folder(&other.state.outline)
     }
 
-    fn is_unwanted(&self, verifier: &Verifier, keys: Option<&Keys>) -> bool {
-        verifier.objection(&self.holds, Some(&self.state.outline.predicate_type), keys).is_some()
+    fn is_unwanted(&self, criteria: &Criteria, keys: Option<&Keys>) -> bool {
+        criteria.objection(&self.holds, Some(&self.state.outline.predicate_type), keys).is_some()
     }
 
     /// Returns true unless the statement is known not to be one that the reader relies on.
-    fn may_be_theirs(&self, verifier: &Verifier, keys: Option<&Keys>) -> bool {
+    fn may_be_theirs(&self, criteria: &Criteria, keys: Option<&Keys>) -> bool {
         let signer = self.holds.verified.attestor.key().into();
         let is_outside_term =
-            verifier.names(&signer, keys) == Some(true) && !verifier.trusts(&signer, self.index(), keys);
-        !self.is_unwanted(verifier, keys) && !is_outside_term
+            criteria.names(&signer, keys) == Some(true) && !criteria.trusts(&signer, self.index(), keys);
+        !self.is_unwanted(criteria, keys) && !is_outside_term
     }
 }
 
@@ -135,10 +133,10 @@ impl States {
     pub(crate) fn assess(
         self: &Arc<Self>,
         folder: &Path,
-        verifier: &Verifier,
+        criteria: &Criteria,
         keys: Option<&Keys>,
     ) -> Vec<Assessment> {
-        let mut assessments = self.settle(verifier, keys);
+        let mut assessments = self.settle(criteria, keys);
         let mut faults = self.faults.clone();
         if assessments.iter().any(Assessment::counts) {
             // An altered manifest may have been the latest, so it must not pass for one of other content.
@@ -160,27 +158,27 @@ impl States {
 
     /// Returns the failures of a part of a folder. Its files have verdicts of their own, so a signer who may be a stranger
     /// can show a fault, but not hide one.
-    pub(crate) fn faults_of_part(mut self, verifier: &Verifier, keys: Option<&Keys>) -> Vec<Assessment> {
+    pub(crate) fn faults_of_part(mut self, criteria: &Criteria, keys: Option<&Keys>) -> Vec<Assessment> {
         let faults = |states: &Self| -> Vec<Assessment> {
-            states.settle(verifier, keys).into_iter().filter(|one| one.holds.is_none()).collect()
+            states.settle(criteria, keys).into_iter().filter(|one| one.holds.is_none()).collect()
         };
         let found = faults(&self);
         if !found.is_empty() {
             return found;
         }
         self.attested
-            .retain(|one| verifier.trusts(&one.holds.verified.attestor.key().into(), one.index(), keys));
+            .retain(|one| criteria.trusts(&one.holds.verified.attestor.key().into(), one.index(), keys));
         faults(&self)
     }
 
     /// Returns the assessments that follow from the genuine receipts.
-    fn settle(&self, verifier: &Verifier, keys: Option<&Keys>) -> Vec<Assessment> {
+    fn settle(&self, criteria: &Criteria, keys: Option<&Keys>) -> Vec<Assessment> {
         let mut all: Vec<_> = self.attested.iter().collect();
         all.sort_by_key(|one| one.age());
 
         // A stranger's manifest neither outdates a state nor brings it back.
         let mut deciding: Vec<_> =
-            all.iter().copied().filter(|one| one.may_be_theirs(verifier, keys)).collect();
+            all.iter().copied().filter(|one| one.may_be_theirs(criteria, keys)).collect();
         if deciding.is_empty() {
             deciding.clone_from(&all);
         }
@@ -210,7 +208,7 @@ impl States {
                 own().any(|other| other.index() < one.index() && other.state.claim == one.state.claim);
             assessments.push(Assessment {
                 is_spare: is_repeated || one.state.is_hidden,
-                is_unwanted: one.is_unwanted(verifier, keys),
+                is_unwanted: one.is_unwanted(criteria, keys),
                 ..one.assessment.clone()
             });
         }

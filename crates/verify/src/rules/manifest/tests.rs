@@ -1,5 +1,7 @@
 //! Tests of the format of manifests, with the vectors that all verifiers share.
 
+use std::path::Path;
+
 use proptest::prelude::*;
 use serde_json::Value;
 

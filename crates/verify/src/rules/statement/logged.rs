@@ -13,12 +13,9 @@ use jurat_log::{Attestation, Subject, UnixMillis, validate_attestation};
 use serde_json::value::RawValue;
 
 use super::{NameCheck, Nature, PLAIN_TYPE, claim, compact, shortened, signed_name};
-use crate::{
-    DatedBy,
-    rules::{
-        assessment::{Assessment, Holds},
-        dated_by::Date,
-    },
+use crate::rules::{
+    assessment::{Assessment, Holds},
+    dated_by::{Date, DatedBy},
 };
 
 /// Something that a key said about a file, and that the log contains. If a manifest lists the file, the name and the

@@ -7,7 +7,7 @@ use std::{
 
 use jurat_log::{BatchStamp, Endorsement, UnixMillis};
 
-use crate::Anchor;
+use crate::rules::anchor::Anchor;
 
 /// Time by which a batch may be dated ahead of an honest member's clock, in milliseconds. Members refuse to order one
 /// that is further ahead.

@@ -16,13 +16,10 @@ use jurat_log::{Entry, withdrawal_subject};
 use jurat_os::files::reference;
 use jurat_trust::KeyBytes;
 
-use crate::{
-    Anchor, Statement,
-    rules::{
-        answers::Answers,
-        statement::{Nature, SignedFile, SignedName},
-    },
-    source::lookup::Need,
+use crate::rules::{
+    anchor::Anchor,
+    answers::{Answers, Need},
+    statement::{Nature, SignedFile, SignedName, Statement},
 };
 
 /// Number of entries about a content from which grouping them pays.

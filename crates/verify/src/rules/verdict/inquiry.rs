@@ -16,24 +16,20 @@ use jurat_log::{Redaction, withdrawal_subject};
 use jurat_trust::{FederationId, KeyBytes};
 
 use super::{Asked, Case, Way, lines::FORKED};
-use crate::{
-    Doubt, Question, Statement,
-    rules::{
-        account::{
-            AuthorId,
-            links::{Link, Tie},
-        },
-        advice::Advice,
-        answers::{Answers, lacked_by_pack},
-        assessment::Assessment,
-        keys::{InTerm, Keys},
-        manifest,
-        outcome::{Facts, Fate},
-        statement::Nature,
-        theft::Provenance,
-        withdrawal::{Status, Withdrawal},
+use crate::rules::{
+    account::{
+        AuthorId,
+        links::{Link, Tie},
     },
-    source::tiles::redactions::withheld_warning,
+    advice::Advice,
+    answers::{Answers, lacked_by_pack, withheld_warning},
+    assessment::Assessment,
+    keys::{InTerm, Keys},
+    manifest,
+    outcome::{Doubt, Facts, Fate, Question},
+    statement::{Nature, Statement},
+    theft::Provenance,
+    withdrawal::{Status, Withdrawal},
 };
 
 struct Inquiry<'a> {
@@ -80,7 +76,7 @@ enum About<'a> {
 pub(super) fn gather(case: &Case, answered: &[Assessment], asked: Option<Asked<'_>>) -> Facts {
     let facts = inquire(case, answered, asked, &BTreeSet::new());
     // Only now is it known who the colleagues are. Strangers can log too much to keep their statements until then.
-    let federations = colleagues::federations_in(&facts, &case.verifier, asked.and_then(Asked::keys));
+    let federations = colleagues::federations_in(&facts, &case.criteria, asked.and_then(Asked::keys));
     if federations.is_empty() {
         return facts;
     }
@@ -96,14 +92,14 @@ fn inquire(
     asked: Option<Asked<'_>>,
     federations: &BTreeSet<FederationId>,
 ) -> Facts {
-    let (wants_type, min_authors) = (case.verifier.predicate_type.is_some(), case.verifier.min_authors);
+    let (wants_type, min_authors) = (case.criteria.predicate_type.is_some(), case.criteria.min_authors);
     let mut inquiry = Inquiry {
         case,
         answers: asked.and_then(|asked| asked.answers.ok()),
         keys: asked.and_then(Asked::keys),
         is_by_pack: asked.is_some_and(|asked| asked.way == Way::Pack),
         federations,
-        facts: Facts { has_pins: case.verifier.has_pins(), wants_type, min_authors, ..Facts::default() },
+        facts: Facts { has_pins: case.criteria.has_pins(), wants_type, min_authors, ..Facts::default() },
         candidates: BTreeMap::new(),
         strangers: BTreeSet::new(),
         strangers_unread: 0,
@@ -204,7 +200,7 @@ impl Inquiry<'_> {
         if statement.index < known.index {
             (known.index, known.attestation) = (statement.index, statement.attestation);
             // The receipt at hand is a copy's, and proves only the copy's date.
-            known.date(self.answers.and_then(|answers| answers.logged_by(known, &self.case.verifier.anchor)));
+            known.date(self.answers.and_then(|answers| answers.logged_by(known, &self.case.criteria.anchor)));
         }
     }
 
@@ -215,7 +211,7 @@ impl Inquiry<'_> {
     fn may_be_theirs(&self, statement: &Statement) -> bool {
         let key = statement.attestor().key().into();
         if self.facts.has_pins {
-            self.case.verifier.names(&key, self.keys) == Some(true)
+            self.case.criteria.names(&key, self.keys) == Some(true)
         } else {
             self.signers.contains(&key)
         }
@@ -228,7 +224,7 @@ impl Inquiry<'_> {
         }
         if redaction.decision().is_none() {
             self.doubt(Doubt::Incomplete, withheld_warning(redaction));
-        } else if self.case.verifier.trusts(&KeyBytes(redaction.tombstone.signer), index, self.keys) {
+        } else if self.case.criteria.trusts(&KeyBytes(redaction.tombstone.signer), index, self.keys) {
             self.facts.erased = self.facts.erased.max(Some(index));
         }
     }
@@ -269,7 +265,7 @@ impl Inquiry<'_> {
         withdrawal: &mut Option<Withdrawal>,
     ) -> Option<Link> {
         let key = *statement.attestor().key();
-        if !self.case.verifier.trusts(&(&key).into(), statement.index, self.keys) {
+        if !self.case.criteria.trusts(&(&key).into(), statement.index, self.keys) {
             return None;
         }
         let tie = match self.provenance(statement) {
@@ -307,7 +303,7 @@ impl Inquiry<'_> {
     }
 
     fn finish(mut self) -> Facts {
-        let verifier = &self.case.verifier;
+        let criteria = &self.case.criteria;
         self.facts.strangers = self.strangers.len() + self.strangers_unread;
         if self.candidates.is_empty() && self.facts.strangers == 0 {
             let reason = self.case.assessments.iter().find_map(|given| given.report.reason.as_deref());
@@ -316,7 +312,7 @@ impl Inquiry<'_> {
 
         for (id, (mut statement, withdrawal)) in std::mem::take(&mut self.candidates) {
             let index = statement.index;
-            let is_trusted = verifier.trusts(&statement.attestor().key().into(), index, self.keys);
+            let is_trusted = criteria.trusts(&statement.attestor().key().into(), index, self.keys);
             let is_other_type = !self.has_wanted_type(&statement);
             let is_objection = !is_trusted && self.is_objection(&statement);
             let is_theirs = is_trusted || (is_objection && statement.nature == Nature::Finding);
@@ -358,14 +354,14 @@ impl Inquiry<'_> {
         if self.is_by_pack && self.keys.is_none() && self.facts.has_pins && !self.facts.theirs.is_empty() {
             self.doubt(Doubt::KeyUnproven, lacked_by_pack("the proof that nobody reported the key stolen"));
         }
-        if self.keys.is_none() && !verifier.federations.is_empty() && self.facts.strangers > 0 {
+        if self.keys.is_none() && !criteria.federations.is_empty() && self.facts.strangers > 0 {
             self.doubt(
                 Doubt::KeyUnproven,
                 "only the log proves who is in a federation, and it was not asked",
             );
         }
 
-        if self.keys.is_none() && verifier.min_authors > 1 {
+        if self.keys.is_none() && criteria.min_authors > 1 {
             self.doubt(
                 Doubt::KeyUnproven,
                 "only the log or a pack proves that two keys have different owners",
@@ -421,14 +417,14 @@ impl Inquiry<'_> {
     /// Dates a statement that has no receipt at hand.
     fn date(&self, statement: &mut Statement) {
         if let (Some(answers), None) = (self.answers, statement.logged_by) {
-            statement.date(answers.logged_by(statement, &self.case.verifier.anchor));
+            statement.date(answers.logged_by(statement, &self.case.criteria.anchor));
         }
     }
 
     /// Judges a statement by the theft of its key, and notes it if another source may know more.
     fn provenance(&self, statement: &mut Statement) -> Provenance {
         let Some(answers) = self.answers else { return Provenance::Unknown };
-        let provenance = answers.provenance(statement, Some(&self.case.verifier.anchor));
+        let provenance = answers.provenance(statement, Some(&self.case.criteria.anchor));
         if provenance.may_be_settled() {
             self.unsettled.borrow_mut().insert(statement.index);
         }
@@ -445,7 +441,7 @@ impl Inquiry<'_> {
         if statement.is_before(end) {
             return true;
         }
-        let search = answers.date_against(statement, end, &self.case.verifier.anchor);
+        let search = answers.date_against(statement, end, &self.case.criteria.anchor);
         let is_decided = statement.is_before(end) || answers.timeline().proves_later(statement.index, end);
         if search.is_err() || !is_decided {
             self.unsettled.borrow_mut().insert(statement.index);
@@ -457,7 +453,7 @@ impl Inquiry<'_> {
     /// can't show that.
     fn is_cleared(&self, finding: &Statement) -> bool {
         let Some((answers, keys)) = self.answers.zip(self.keys) else { return false };
-        let was_enrolled = keys.was_enrolled(finding, &self.case.verifier.federations);
+        let was_enrolled = keys.was_enrolled(finding, &self.case.criteria.federations);
 
         let is_clean = |index| {
             let Ok(attestation) = answers.attestation(index) else { return false };

@@ -4,12 +4,14 @@ use jurat_api::time::rfc3339_seconds;
 
 use super::{Asked, Way};
 use crate::{
-    Anchor, DatedBy, Failure, Verifier,
+    Failure,
     rules::{
         advice::Advice,
+        anchor::Anchor,
         answers::Answers,
         assessment::{Assessment, Holds},
-        dated_by::Date,
+        criteria::Criteria,
+        dated_by::{Date, DatedBy},
         report::Report,
         withdrawal::Withdrawal,
     },
@@ -19,7 +21,7 @@ use crate::{
 pub(super) const FORKED: &str = "the receipt belongs to another history than this log, although both are signed: keep it as evidence of a fork";
 
 /// Adds the reader's demands and the log's answer to the report on a genuine receipt.
-pub(super) fn answer(given: &Assessment, verifier: &Verifier, asked: Option<Asked<'_>>) -> Assessment {
+pub(super) fn answer(given: &Assessment, criteria: &Criteria, asked: Option<Asked<'_>>) -> Assessment {
     let mut line = given.clone();
     let Some(holds) = &given.holds else { return line };
     let checkpoint = &holds.verified.endorsement.checkpoint;
@@ -27,9 +29,9 @@ pub(super) fn answer(given: &Assessment, verifier: &Verifier, asked: Option<Aske
     let keys = answers.filter(|answers| answers.reaches(checkpoint)).and_then(|answers| answers.keys());
 
     let inner_type = given.report.manifest.as_ref().map(|manifest| manifest.predicate_type.as_str());
-    let objection = verifier.objection(holds, inner_type, keys);
+    let objection = criteria.objection(holds, inner_type, keys);
     line.is_unwanted = objection.is_some();
-    let is_named = verifier.names(&holds.verified.attestor.key().into(), keys);
+    let is_named = criteria.names(&holds.verified.attestor.key().into(), keys);
     line.report.pinned = is_named == Some(true);
     match (objection, asked) {
         (Some((check, reason)), _) => line.report.fail(check, reason, true),
@@ -50,14 +52,14 @@ pub(super) fn answer(given: &Assessment, verifier: &Verifier, asked: Option<Aske
     }
 
     if let Some(answers) = answers.filter(|_| line.report.index.is_some()) {
-        correct_date(&mut line, answers, &verifier.anchor);
+        correct_date(&mut line, answers, &criteria.anchor);
     }
 
     // A report of a failed check has no index, and says nothing about the receipt.
-    if let Some(operator) = verifier.anchor.sole_operator(checkpoint).filter(|_| line.report.index.is_some())
+    if let Some(operator) = criteria.anchor.sole_operator(checkpoint).filter(|_| line.report.index.is_some())
     {
         let confirming = answers.filter(|answers| answers.has_in_history(checkpoint) == Ok(true));
-        let since = confirming.and_then(|answers| answers.council_since(&verifier.anchor));
+        let since = confirming.and_then(|answers| answers.council_since(&criteria.anchor));
         line.report.sole_operator = Some(operator.into());
         line.report.council_since = since.map(|time| rfc3339_seconds(time.0 / 1000));
     }

@@ -7,15 +7,12 @@ use jurat_text::names;
 use serde_json::Value;
 
 use super::Verdict;
-use crate::{
-    Outcome, Statement,
-    rules::{
-        growth::vouchers,
-        outcome::Fate,
-        report::Report,
-        statement::{claim_in_words, shortened},
-        withdrawal::Status,
-    },
+use crate::rules::{
+    growth::vouchers,
+    outcome::{Fate, Outcome},
+    report::Report,
+    statement::{Statement, claim_in_words, shortened},
+    withdrawal::Status,
 };
 
 impl Verdict {

@@ -1,7 +1,10 @@
 //! One answer for many files, which is the exit code of `jurat verify`.
 
 use super::{NotTrusted, Verdict};
-use crate::{Failure, Outcome, Statement};
+use crate::{
+    Failure,
+    rules::{outcome::Outcome, statement::Statement},
+};
 
 /// Sums up verdicts, as the exit code of `jurat verify` does.
 ///

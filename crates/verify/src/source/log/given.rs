@@ -85,13 +85,13 @@ impl Verifier {
     pub(crate) fn with_open_log<T>(&self, judge: impl FnOnce(&Self, &dyn Fn(Verdict) -> Verdict) -> T) -> T {
         let Some(given) = &self.log else { return judge(self, &|verdict| verdict) };
         let mut verifier = self.clone().offline();
-        verifier.is_discreet = true;
+        verifier.criteria.is_discreet = true;
         let kept = given.swap_last(None).filter(|last| last.at.elapsed() < REPLAY_LIFETIME);
         let opened = kept.unwrap_or_else(|| {
             let log = given.open(&mut verifier);
-            Opened { log, anchor: verifier.anchor.clone(), at: Instant::now() }
+            Opened { log, anchor: verifier.criteria.anchor.clone(), at: Instant::now() }
         });
-        verifier.anchor.clone_from(&opened.anchor);
+        verifier.criteria.anchor.clone_from(&opened.anchor);
 
         let result = judge(&verifier, &|verdict| verifier.confirm(verdict, &opened.log, SystemTime::now()));
         if opened.log.is_replay && opened.log.failure().is_none() {

@@ -6,8 +6,11 @@ use jurat_os::threads::in_parallel;
 
 use crate::{
     Log, Outcome, Verdict, Verifier,
-    rules::{answers::Answers, keys::Keys},
-    source::{limits::OPEN_REQUESTS, lookup::Lookup},
+    rules::{
+        answers::{Answers, limits::OPEN_REQUESTS},
+        keys::Keys,
+    },
+    source::lookup::Lookup,
 };
 
 /// One node's verdict, with the reasons to ask another.

@@ -8,7 +8,8 @@ use std::{cell::RefCell, collections::BTreeMap};
 use jurat_council::standing_subject;
 use jurat_crypto::Digest;
 use jurat_log::{
-    Endorsement, Entry, Nodes as _, Note, Receipt, SubjectProof, TreeSize, UnixMillis, verify_leaf_with,
+    Endorsement, Entry, Nodes as _, Note, Receipt, SubjectProof, TreeSize, UnixMillis, leaf_hash,
+    verify_leaf_with,
 };
 use jurat_trust::Topic;
 
@@ -355,4 +356,24 @@ fn leaf_of(statement: &Statement) -> Digest {
 fn next_size_in(refusal: &Failure) -> Option<u64> {
     let (_, rest) = refusal.message().split_once(NEXT_SIZE)?;
     rest.split(|character: char| !character.is_ascii_digit()).next()?.parse().ok()
+}
+
+impl Lookup {
+    /// Returns the earliest time that this source proves for the council's signatures on the solo log.
+    pub(crate) fn find_takeover(&self, anchor: &Anchor) -> Option<UnixMillis> {
+        let first = anchor.history()?.growth()?.size.value();
+        if self.size() <= first {
+            return None;
+        }
+        let latest = anchor.endorse(&self.log.note).ok()?.1?.no_later_than;
+
+        // A node has the first checkpoint of the council in the receipt of its first entry.
+        let receipt = self
+            .log
+            .entry(first)
+            .ok()
+            .and_then(|entry| self.first_covering(&leaf_hash(&entry), anchor).ok()?);
+        let of_council = receipt.filter(|checkpoint| checkpoint.size > first).and_then(|it| it.date);
+        Some(of_council.map_or(latest, |date| date.time.min(latest)))
+    }
 }

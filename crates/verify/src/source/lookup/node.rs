@@ -1,21 +1,22 @@
 //! Searches at a node, and proofs that their results are complete.
 
-use jurat_api::{
-    RedactedEntry, SearchAnswer, SubjectAnswer,
-    log_json::{FoundAttestation, ProvenSubject},
-    url::escape,
-};
+use jurat_api::{RedactedEntry, SearchAnswer, SubjectAnswer, log_json::FoundAttestation, url::escape};
 use jurat_crypto::{Digest, Vkey};
-use jurat_log::{Checkpoint, LeafIndex, SubjectEntries, SubjectProof, SubjectRoot};
+use jurat_log::{Checkpoint, LeafIndex};
 use serde::de::DeserializeOwned;
 use std::collections::VecDeque;
 
-use crate::{Failure, source::SharedSource};
+use crate::{
+    Failure,
+    rules::answers::{
+        limits::MAX_LISTED,
+        proofs::{entries_in, nonsense},
+    },
+    source::SharedSource,
+};
 
 /// Maximum number of results that a node puts on one page.
 const MAX_PAGE: usize = 1000;
-/// Maximum number of entries about one subject that are read from a node's list.
-pub(crate) const MAX_LISTED: usize = 10_000;
 /// Maximum number of pages without a result in one search. Each covers thousands of entries.
 const MAX_EMPTY_PAGES: usize = 1000;
 /// Number of results after which a search for the last ones gives up, since a node could send them for ever.
@@ -223,21 +224,4 @@ impl Node {
         }
         Ok(EntryList { indexes, shortfall: Some(shortfall) })
     }
-}
-
-/// Verifies a proof about a subject against a checkpoint, and returns the entries that it shows.
-pub(crate) fn entries_in(
-    proven: &ProvenSubject,
-    subject: &Digest,
-    checkpoint: &Checkpoint,
-) -> Result<Option<SubjectEntries>, Failure> {
-    let proof = SubjectProof::parse(proven.proof.as_bytes()).map_err(nonsense)?;
-    if proof.subject() != subject {
-        return Err(nonsense("its proof is about another subject"));
-    }
-    SubjectRoot::of(checkpoint).and_then(|root| proof.verify(&root)).map_err(nonsense)
-}
-
-fn nonsense(error: impl std::fmt::Display) -> Failure {
-    Failure::Unreachable(format!("the node's answer makes no sense: {error}"))
 }

@@ -12,8 +12,11 @@ use jurat_trust::{KeyBytes, Topic};
 use super::{Claims, Lookup, Node, Prover};
 use crate::{
     Failure,
-    rules::keys::records::Records,
-    source::{limits::OPEN_REQUESTS, tiles::Tiles},
+    rules::{
+        answers::{Need, limits::OPEN_REQUESTS},
+        keys::records::Records,
+    },
+    source::tiles::Tiles,
 };
 
 const WIDTH: u64 = TILE_WIDTH as u64;
@@ -22,27 +25,7 @@ const TILE_BYTES: usize = size_of::<Digest>() * TILE_WIDTH;
 /// Maximum size of a bundle of entries, in bytes.
 const BUNDLE_BYTES: usize = TILE_WIDTH * (2 + MAX_ENTRY_BYTES);
 
-/// Something that a reader is about to look up.
-#[derive(Debug, Clone, Copy)]
-pub enum Need {
-    /// The entry at an index.
-    Entry(u64),
-    /// The root of the log at an earlier size.
-    Tree(u64),
-    /// The proof about a subject, and the list of its entries if there are several.
-    Proof(Digest),
-    /// The proof about a subject, and the list of its entries.
-    List(Digest),
-    /// The records of a key and of its federation.
-    Key(KeyBytes),
-    /// The receipt of the entry with a leaf hash.
-    Receipt(Digest),
-}
-
 impl Need {
-    /// Number of entries that are fetched together. Their bundles have to fit into the cache.
-    pub const ENTRIES_AT_ONCE: usize = 4 * OPEN_REQUESTS;
-
     /// Returns the work for this need in a log whose partial tiles of hashes are known.
     fn requests(self, size: TreeSize) -> Vec<Request> {
         match self {

@@ -6,7 +6,8 @@ use std::collections::BTreeSet;
 use jurat_crypto::Digest;
 use jurat_log::{LeafIndex, SearchTerm, TILE_WIDTH};
 
-use super::{EntryList, Lookup, Shortfall, node::entries_in};
+use super::{EntryList, Lookup, Shortfall};
+use crate::rules::answers::proofs::entries_in;
 
 const WIDTH: u64 = TILE_WIDTH as u64;
 

@@ -1,15 +1,13 @@
 //! A node's unchecked proofs about a subject that is reserved for records of standing.
 
-use data_encoding::BASE64;
 use jurat_api::{LastEntry, SubjectAnswer};
-use jurat_council::standing_in;
 use jurat_crypto::Digest;
-use jurat_log::{Checkpoint, Entry, InclusionProof, LeafIndex, Note, SubjectEntries, TILE_WIDTH, leaf_hash};
-use jurat_trust::Standing;
+use jurat_log::{Checkpoint, Entry, InclusionProof, LeafIndex, Note, SubjectEntries, TILE_WIDTH};
 
 use super::Node;
 use crate::{
     Failure,
+    rules::answers::proofs::record_in,
     source::tiles::{OpenedLog, Tiles},
 };
 
@@ -23,18 +21,6 @@ pub(crate) struct Prover {
     tiles: Tiles,
     note: Note,
     checkpoint: Checkpoint,
-}
-
-/// Returns the record in an entry, if its proof leads to a checkpoint.
-pub(crate) fn record_in(proven: &LastEntry, checkpoint: &Checkpoint) -> Option<Standing> {
-    let entry = BASE64.decode(proven.entry.as_ref()?.as_bytes()).ok()?;
-    let hashes = proven.hashes.iter().map(|hash| hash.parse().ok()).collect::<Option<_>>()?;
-    let index = LeafIndex::new(proven.index).ok()?;
-    InclusionProof::new(hashes)
-        .ok()?
-        .verify(index, checkpoint.size(), &leaf_hash(&entry), checkpoint.root())
-        .ok()?;
-    standing_in(&entry)
 }
 
 impl Prover {

@@ -9,10 +9,9 @@ use jurat_os::threads::in_parallel;
 use super::{Bundles, Claims, Lookup, Node, Redactions};
 use crate::{
     Failure,
-    rules::verdict::copies::CopyCache,
+    rules::{answers::limits::OPEN_REQUESTS, verdict::copies::CopyCache},
     source::{
         SharedSource,
-        limits::OPEN_REQUESTS,
         tiles::{OpenedLog, Tiles},
     },
 };

@@ -10,10 +10,11 @@ use jurat_text::printable;
 use super::{Age, Extent, Found, Listing, Missing, Query, Warning, missing};
 use crate::{
     Failure,
-    rules::{advice::Advice, anchor::checkpoint, statement::unix_millis, withdrawal::Seen},
+    rules::{advice::Advice, anchor::checkpoint, statement::unix_millis},
     source::{
         lookup::{Claims, Hit, Lookup, Node, by_attestor},
         search::What,
+        seen::Seen,
         tiles::scan::{each_entry, signed_by},
         view::{Candidate, View},
     },

@@ -8,7 +8,7 @@ use jurat_text::printable;
 use serde::Serialize;
 
 use super::{Found, Warning};
-use crate::source::tiles::redactions::withheld_warning;
+use crate::rules::answers::withheld_warning;
 
 /// An entry that is erased or withheld. It is serialised as `jurat find --json` prints it.
 #[derive(Debug, Clone, Serialize)]

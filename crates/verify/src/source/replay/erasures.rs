@@ -4,10 +4,7 @@ use jurat_log::{Entry, Erasure, Redaction, RefusedEntry, Tombstone, is_erasable,
 use jurat_trust::{Act, ProposalId, SignedOperation};
 
 use super::Fold;
-use crate::{
-    Failure,
-    source::tiles::{OpenedLog, redactions::withheld_warning},
-};
+use crate::{Failure, rules::answers::withheld_warning, source::tiles::OpenedLog};
 
 /// Reports a log that does not add up. After a withheld entry, that proves nothing against the council.
 pub(super) fn mismatch(withheld: Option<&Redaction>, message: String) -> Failure {

@@ -2,7 +2,6 @@
 
 use jurat_crypto::Digest;
 use jurat_log::{Nodes as _, Redaction, leaf_hash, may_have_redactions};
-use jurat_text::printable;
 
 use super::{OpenedLog, proof_failure};
 use crate::Failure;
@@ -44,9 +43,4 @@ impl OpenedLog {
         }
         Ok(())
     }
-}
-
-/// Returns the warning that a result may be incomplete.
-pub fn withheld_warning(withheld: &Redaction) -> String {
-    printable(&format!("this source is incomplete, try another: {withheld}"))
 }

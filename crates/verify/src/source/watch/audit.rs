@@ -11,10 +11,10 @@ use super::{
 };
 use crate::{
     Anchor, Extent, Failure, Found, Listing, Missing, Source,
-    rules::withdrawal::Seen,
     source::{
         lookup::{Claims, Lookup},
         query::Age,
+        seen::Seen,
         tiles::scan,
         view::View,
     },

@@ -8,19 +8,17 @@ use std::collections::BTreeSet;
 use jurat_trust::{FederationId, KeyRole};
 
 use super::Inquiry;
-use crate::{
-    Statement, Verifier,
-    rules::{
-        keys::Keys,
-        outcome::{Facts, Fate},
-        statement::Nature,
-    },
+use crate::rules::{
+    criteria::Criteria,
+    keys::Keys,
+    outcome::{Facts, Fate},
+    statement::{Nature, Statement},
 };
 
 /// Returns the federations whose attestors are colleagues, unless the reader trusts them anyway.
 pub(super) fn federations_in(
     facts: &Facts,
-    verifier: &Verifier,
+    criteria: &Criteria,
     keys: Option<&Keys>,
 ) -> BTreeSet<FederationId> {
     let Some(keys) = keys.filter(|_| facts.has_pins && facts.strangers > 0) else { return BTreeSet::new() };
@@ -28,7 +26,7 @@ pub(super) fn federations_in(
     let vouching =
         facts.theirs.iter().filter(|(it, fate)| it.nature != Nature::Finding && *fate != Fate::Void);
     let federations = vouching.filter_map(|(statement, _)| keys.holder_of(statement)).map(|(id, _)| id);
-    federations.filter(|id| !verifier.federations.contains(id)).collect()
+    federations.filter(|id| !criteria.federations.contains(id)).collect()
 }
 
 impl Inquiry<'_> {

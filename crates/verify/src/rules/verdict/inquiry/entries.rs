@@ -8,16 +8,16 @@ use jurat_trust::KeyBytes;
 
 use super::{About, Inquiry};
 use crate::{
-    Doubt, Failure, Statement,
+    Failure,
     rules::{
-        answers::Answers,
-        statement::Nature,
+        answers::{Answers, Need},
+        outcome::Doubt,
+        statement::{Nature, Statement},
         verdict::{
             Case,
             copies::{Copies, Group, needs_of_fate},
         },
     },
-    source::lookup::Need,
 };
 
 impl Inquiry<'_> {
@@ -66,7 +66,7 @@ impl Inquiry<'_> {
     ) -> (Vec<u64>, Option<Failure>) {
         // A receipt that the log has not confirmed is not at hand, and would be counted twice.
         let are_confirmed = self.facts.doubts.iter().all(|(doubt, _)| *doubt != Doubt::Incomplete);
-        let reads_all = self.case.verifier.reads_every_copy || matches!(about, About::Manifest(_));
+        let reads_all = self.case.criteria.reads_every_copy || matches!(about, About::Manifest(_));
         let cache = if are_confirmed && !reads_all { answers.copies() } else { None };
         let cached = || cache?.get(subject, answers);
         let mut select = |copies: &Copies| match about {
@@ -98,7 +98,7 @@ impl Inquiry<'_> {
         answers: &dyn Answers,
         at_hand: &BTreeSet<u64>,
     ) -> Vec<u64> {
-        let Case { file, verifier, assessments, .. } = self.case;
+        let Case { file, criteria, assessments, .. } = self.case;
         let may_be_corrected =
             copies.has_corrections || assessments.iter().any(|given| given.report.manifest.is_some());
         let mut selected: BTreeSet<u64> = copies.others.iter().chain(at_hand).copied().collect();
@@ -109,7 +109,7 @@ impl Inquiry<'_> {
             } else if !self.is_uniform(group) || (may_be_corrected && group.first.caption().is_some()) {
                 selected.extend(&group.indexes);
             } else {
-                selected.extend(group.decisive(file, at_hand, answers, &verifier.anchor));
+                selected.extend(group.decisive(file, at_hand, answers, &criteria.anchor));
                 if !self.facts.has_pins {
                     self.strangers_unread += group.count_without(&selected);
                 }
@@ -138,7 +138,7 @@ impl Inquiry<'_> {
                     &self.case.file,
                     at_hand,
                     answers,
-                    &self.case.verifier.anchor,
+                    &self.case.criteria.anchor,
                 ));
             } else {
                 selected.extend(&group.indexes);
@@ -149,14 +149,14 @@ impl Inquiry<'_> {
 
     /// Returns true if the reader accepts all statements of a group alike, and a thief can have signed none.
     fn is_uniform(&self, Group { first, indexes, .. }: &Group) -> bool {
-        let verifier = &self.case.verifier;
+        let criteria = &self.case.criteria;
         let key = first.attestor().key();
         // A key's term has no gaps, so its ends decide.
         let mut ends = indexes.first().into_iter().chain(indexes.last());
         let is_wanted =
-            verifier.predicate_type.as_ref().is_none_or(|wanted| wanted == first.predicate_type());
+            criteria.predicate_type.as_ref().is_none_or(|wanted| wanted == first.predicate_type());
         is_wanted
-            && (!self.facts.has_pins || ends.all(|index| verifier.trusts(&key.into(), *index, self.keys)))
+            && (!self.facts.has_pins || ends.all(|index| criteria.trusts(&key.into(), *index, self.keys)))
             && self
                 .keys
                 .and_then(|keys| keys.standing(key, first.index, None))
@@ -169,7 +169,7 @@ impl Inquiry<'_> {
             statements.iter().filter(|it| matches!(about, About::File) || it.nature == Nature::Finding);
         let key_of = |statement: &Statement| KeyBytes::from(statement.attestor().key());
         let is_open = |it: &&Statement| {
-            self.case.verifier.names(&key_of(it), None).is_none() || self.needs_colleagues(it)
+            self.case.criteria.names(&key_of(it), None).is_none() || self.needs_colleagues(it)
         };
         answers.prefetch(counting.clone().filter(is_open).map(key_of).map(Need::Key).collect());
         answers.prefetch(

@@ -6,18 +6,16 @@ use jurat_crypto::{Digest, Vkey};
 use jurat_trust::KeyBytes;
 
 use super::{About, Inquiry};
-use crate::{
-    Doubt, Statement,
-    rules::{
-        account::links::Tie,
-        advice::Advice,
-        answers::{Answers, lacked_by_pack},
-        verdict::{Asked, Case, Way},
+use crate::rules::{
+    account::links::Tie,
+    advice::Advice,
+    answers::{
+        Answers, Need, lacked_by_pack,
+        limits::{FILES_AT_ONCE, MAX_LISTED},
     },
-    source::{
-        limits::FILES_AT_ONCE,
-        lookup::{MAX_LISTED, Need},
-    },
+    outcome::Doubt,
+    statement::Statement,
+    verdict::{Asked, Case, Way},
 };
 
 impl Inquiry<'_> {
@@ -150,7 +148,7 @@ impl Inquiry<'_> {
 
     /// Returns false if a private manifest is proven to be a stranger's. Anyone could hide a file's findings with one.
     fn may_be_trusted(&self, signer: &KeyBytes) -> bool {
-        self.case.verifier.names(signer, self.keys) != Some(false)
+        self.case.criteria.names(signer, self.keys) != Some(false)
     }
 
     fn has_private_manifest(&self) -> bool {
@@ -187,11 +185,11 @@ impl Inquiry<'_> {
                 && !file.with_added_extension("jurat.json.jurat").exists()
         };
         let is_listed = self.signers.iter().any(|signer| self.may_ask_about(signer));
-        (is_listed || (!self.case.verifier.is_discreet && has_no_evidence())).then_some(digest)
+        (is_listed || (!self.case.criteria.is_discreet && has_no_evidence())).then_some(digest)
     }
 
     /// Returns true if a node may learn of the files in this signer's public manifests.
     fn may_ask_about(&self, signer: &KeyBytes) -> bool {
-        !self.case.verifier.is_discreet || self.case.verifier.names(signer, self.keys) == Some(true)
+        !self.case.criteria.is_discreet || self.case.criteria.names(signer, self.keys) == Some(true)
     }
 }

@@ -6,15 +6,16 @@
 use std::collections::BTreeSet;
 
 use super::Inquiry;
-use crate::{
-    Statement,
-    rules::{account::AuthorId, outcome::Fate, statement::Nature},
+use crate::rules::{
+    account::AuthorId,
+    outcome::Fate,
+    statement::{Nature, Statement},
 };
 
 impl Inquiry<'_> {
     /// Returns false if the reader asks for another type. A finding of any type counts.
     pub(super) fn has_wanted_type(&self, statement: &Statement) -> bool {
-        let wanted = self.case.verifier.predicate_type.as_deref();
+        let wanted = self.case.criteria.predicate_type.as_deref();
         statement.nature == Nature::Finding
             || wanted.is_none_or(|wanted| wanted == statement.predicate_type())
     }

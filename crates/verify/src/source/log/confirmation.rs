@@ -1,0 +1,102 @@
+//! The confirmation of a verdict by a log.
+
+use std::time::SystemTime;
+
+use jurat_api::counts;
+use jurat_log::withdrawal_subject;
+
+use crate::{
+    DatedBy, Failure, Log, Outcome, Verdict, Verifier,
+    rules::{
+        answers::{Answers, Need},
+        statement::unix_millis,
+        verdict::{Asked, Way},
+    },
+    source::lookup::Lookup,
+};
+
+impl Verifier {
+    /// Judges a file again, with what a log says: withdrawals, findings, thefts, and statements whose receipts are not at
+    /// hand. This replaces the answers of any log before. `now` tells whether the log is stale.
+    ///
+    /// A node learns the digest even of a file without evidence at hand, though never that of a private one.
+    ///
+    /// The log must be at least as new as a file's pack. If its answer has gaps, or leaves out private files, the pack's bad
+    /// news stands. For a folder of more than 10 000 files, the log is replayed.
+    #[expect(clippy::needless_pass_by_value, reason = "the new verdict replaces it")]
+    pub fn confirm(&self, verdict: Verdict, log: &Log, now: SystemTime) -> Verdict {
+        if let Ok(lookup) = &log.lookup
+            && verdict.outcome() != Outcome::Invalid
+            && self.criteria.anchor.endorse(&lookup.log.note).is_ok()
+        {
+            lookup.prefetch(first_needs(&verdict, lookup));
+        }
+        self.replay_if_needed(self.confirm_in_view(&verdict, log, now), log, now)
+    }
+
+    pub(crate) fn confirm_at_one_node(&self, verdict: Verdict, log: &Log, now: SystemTime) -> Verdict {
+        let lookup = log.lookup.as_ref().map_err(Failure::clone);
+        let mut dated_by = DatedBy::default();
+        let mut superseded = None;
+        let lookup = lookup.and_then(|lookup| {
+            // The log may have been opened for a reader who relies on another council.
+            let (endorsement, times) = self.criteria.anchor.endorse(&lookup.log.note)?;
+            Self::check_source(lookup, &verdict)?;
+            dated_by = DatedBy::of(&endorsement, times);
+            superseded = self.criteria.anchor.recency(&endorsement).superseded;
+            Ok(lookup)
+        });
+        let staleness = superseded.map(String::from).or_else(|| {
+            let lookup = lookup.as_ref().ok()?;
+            let undated =
+                lookup.as_of.is_none().then(|| "the policy proves no time of the log's answer".into());
+            lookup.staleness(unix_millis(now)).or(undated)
+        });
+        let asked = Asked {
+            answers: lookup.as_ref().map(|lookup| *lookup as &dyn Answers),
+            way: if log.is_replay { Way::Replay } else { Way::Node },
+            staleness: staleness.as_deref(),
+            dated_by: &dated_by,
+        };
+
+        self.criteria.judge_again(verdict, asked)
+    }
+
+    /// Refuses a log that can't speak about a verdict's file.
+    fn check_source(lookup: &Lookup, verdict: &Verdict) -> Result<(), Failure> {
+        let Some(pack) = verdict.pack_checkpoint() else { return Ok(()) };
+        if pack.origin() == lookup.log.checkpoint.origin() && lookup.size() < pack.size().value() {
+            return Err(Failure::Unreachable(format!(
+                "the log ends with {}, before the pack with {}: bring the copy up to date, or name another source",
+                counts::entries(lookup.size()),
+                pack.size()
+            )));
+        }
+        if lookup.has_in_history(pack).map_err(Failure::Unreachable)? {
+            return Ok(());
+        }
+        Err(Failure::False(
+            "the pack belongs to another history than this log, although both are signed: keep it as evidence of a fork".into(),
+        ))
+    }
+}
+
+/// Returns the requests that follow from the receipts at hand. They name only what these receipts have published.
+fn first_needs(verdict: &Verdict, lookup: &Lookup) -> Vec<Need> {
+    let mut needs = Vec::new();
+    for holds in verdict.wanted_receipts() {
+        let receipt = &holds.verified;
+        if lookup.reaches(&receipt.endorsement.checkpoint) {
+            needs.extend(receipt.subject.sha256().map(Need::Proof));
+            needs.extend([
+                Need::Key(receipt.attestor.key().into()),
+                Need::List(withdrawal_subject(&holds.attestation)),
+                Need::Tree(receipt.endorsement.checkpoint.size().value()),
+            ]);
+            if lookup.may_be_redacted(receipt.index.value()) {
+                needs.push(Need::Entry(receipt.index.value()));
+            }
+        }
+    }
+    needs
+}
