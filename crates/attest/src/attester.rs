@@ -6,7 +6,7 @@ use std::{
 };
 
 use jurat_log::{Attestation, Receipt};
-use jurat_verify::{FederationId, internal::checkpoint};
+use jurat_verify::{FederationId, rules::checkpoint};
 
 use crate::{
     Anchor, Batch, Claim, Council, Digest, Event, Failure, Files, LoggedReceipt, Saved, Signer, Trust,

@@ -18,6 +18,7 @@ use std::{
 
 use jurat_log::Attestation;
 use jurat_os::files;
+use jurat_verify::{files::folder, rules::manifest::Content};
 
 pub(crate) use self::{
     losses::{Absent, Deviation, Fate, skeleton},
@@ -25,13 +26,7 @@ pub(crate) use self::{
     others::Scope,
     records::{Entry, Finder, Line, Past, State},
 };
-use crate::{
-    Digest, Event, Failure, Flaw, Warning,
-    event::Reporter,
-    manifest::{Content, folder},
-    trust::Inquiry,
-    warning::MAX_NAMED,
-};
+use crate::{Digest, Event, Failure, Flaw, Warning, event::Reporter, trust::Inquiry, warning::MAX_NAMED};
 
 /// The advice for a file that a run with `--accept-changes` wouldn't sign either.
 const NEVER_SIGNED: &str = "not attested: restore it, or name it in --exclude";

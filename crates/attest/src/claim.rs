@@ -6,12 +6,16 @@ use jurat_crypto::Digest;
 use jurat_log::Attestation;
 use jurat_os::files;
 use jurat_text::names;
-use jurat_verify::{PLAIN_TYPE, internal::statement::Nature};
+use jurat_verify::{
+    PLAIN_TYPE,
+    files::checksums,
+    rules::{Nature, manifest},
+};
 use serde::de::IgnoredAny;
 use serde_json::json;
 
 use crate::{
-    Failure, Photo, Signer, Warning, checksums, manifest,
+    Failure, Photo, Signer, Warning,
     naming::{self, SignedFile, SignedName},
     secrets,
     standing::caption_in,

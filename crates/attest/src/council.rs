@@ -11,15 +11,17 @@ use std::{
 
 use jurat_client::{Client, ClientError, LoggedReceipt};
 use jurat_council::CouncilHistory;
-use jurat_log::{Attestation, Policy};
+use jurat_log::Attestation;
+use jurat_trust::Revoker;
 use jurat_verify::{
     Location, Source as _,
-    internal::{Candidate, Revoker, View},
+    source::{Candidate, View},
 };
 
 pub(crate) use self::checked_log::CheckedLog;
 use crate::{
     Anchor, Failure, Signer, Vkey,
+    nodes::{first_node_in, with_spares},
     standing::{NodeLog, Patience, Reader, Recent},
 };
 
@@ -75,7 +77,6 @@ impl Council {
     }
 
     /// Names the council at a command's location, whose view it then shares.
-    #[doc(hidden)]
     pub fn at(location: Location, anchor: Option<Anchor>) -> Self {
         Self {
             location,
@@ -86,7 +87,6 @@ impl Council {
     }
 
     /// Returns the history or policy that the log must satisfy, if there is one.
-    #[doc(hidden)]
     pub fn pinned(&self) -> Option<Anchor> {
         self.anchor().clone()
     }
@@ -102,7 +102,6 @@ impl Council {
     }
 
     /// Returns the view of the log, which is polled again if it is old or has failed.
-    #[doc(hidden)]
     pub fn view(&self) -> Result<View, Failure> {
         let anchor = self.anchor().clone();
         self.location.view(anchor.as_ref())
@@ -116,7 +115,6 @@ impl Council {
     }
 
     /// Checks that the log is the right one for the anchor and the signer, before anything becomes public.
-    #[doc(hidden)]
     pub fn check(&self, signer: Option<&Signer>) -> Result<CheckedLog, Failure> {
         let log =
             CheckedLog::open(self.location.clone(), self.view()?).map_err(|failure| self.report(failure))?;
@@ -182,25 +180,4 @@ fn client_of(node: &Candidate) -> Result<Client, Failure> {
     let client =
         node.client.as_ref().ok_or_else(|| Failure::Usage("a directory takes no submissions".into()))?;
     Ok(client.with_timeout(TIMEOUT))
-}
-
-/// Adds the nodes whose URLs are in an anchor, which are asked if the client's own fail.
-pub fn with_spares(mut client: Client, anchor: &Anchor) -> Result<Client, Failure> {
-    for spare in nodes_in(&anchor.present_policy()?) {
-        client.add_spare(spare);
-    }
-    Ok(client)
-}
-
-/// Returns the first URL in an anchor.
-pub fn first_node_in(anchor: &Anchor) -> Result<String, Failure> {
-    let first = nodes_in(&anchor.present_policy()?).next().map(String::from);
-    first.ok_or_else(|| Failure::Usage("the history or policy does not name the nodes of one log".into()))
-}
-
-/// Returns the URLs of a log's nodes. A policy of several logs has none, since it doesn't say which log is meant.
-pub fn nodes_in(policy: &Policy) -> impl Iterator<Item = &str> {
-    let has_one_log = policy.origins().all(|origin| Some(origin) == policy.origins().next());
-    let logs = if has_one_log { policy.logs() } else { &[] };
-    logs.iter().filter_map(|log| str::from_utf8(log.url.as_ref()?.as_bytes()).ok())
 }

@@ -11,11 +11,14 @@ mod changes;
 mod claim;
 mod council;
 mod event;
+pub mod keys;
 mod manifests;
 mod naming;
+pub mod nodes;
 mod photo;
 mod place;
 mod readers;
+pub mod receipts;
 mod revision;
 mod secrets;
 mod signer;
@@ -23,8 +26,6 @@ mod standing;
 mod trust;
 mod warning;
 mod withdrawal;
-
-use jurat_verify::internal::{checksums, evidence::sidecar, manifest};
 
 pub use attester::{Attested, Attester};
 pub use batch::{Batch, Files, Pause, Saved};
@@ -40,16 +41,3 @@ pub use withdrawal::{Target, Withdrawal, Withdrawn, Yank};
 pub use jurat_client::LoggedReceipt;
 pub use jurat_crypto::SecretKey;
 pub use jurat_verify::{Anchor, Digest, Failure, FederationId, Memory, Refusal, Vkey};
-
-/// Items for the other commands of the program, which also read keys and write receipts. They may change in any version.
-#[doc(hidden)]
-pub mod internal {
-    pub use crate::{
-        council::{checked_log::CheckedLog, checks::fetch_history, first_node_in, nodes_in, with_spares},
-        photo::format_of,
-        place::named::{add_signatures, check_receipt_place, write_receipt},
-        secrets::{PASSPHRASE_VARIABLE, embedded::pieces_of_secrets, holds_key},
-        signer::public_key::PublicKey,
-        standing::public_files_in,
-    };
-}

@@ -18,9 +18,14 @@ use jurat_client::key_file;
 use jurat_crypto::Digest;
 use jurat_os::files::{self, affixed, directory_of};
 use jurat_text::names;
-use jurat_verify::internal::{
-    Evidence, LeftOut, Omissions,
-    evidence::{parent, read_manifest},
+use jurat_verify::{
+    files::{
+        Evidence, LeftOut, Omissions,
+        folder::{Folder, Kind},
+        parent, read_manifest,
+        sidecar::{MANIFEST_SUFFIX, further_manifest, is_aside, with_own_name},
+    },
+    rules::manifest::{self, Content, Item, Loaded, Manifest, exclusions::Exclusions, paths},
 };
 use serde_json::value::RawValue;
 
@@ -32,13 +37,6 @@ use crate::{
     changes::{Finder, Origin, State},
     claim::on_one_line,
     event::Reporter,
-    manifest::{
-        self, Content, Item, Loaded, Manifest,
-        exclusions::Exclusions,
-        folder::{Folder, Kind},
-        paths,
-    },
-    sidecar::{MANIFEST_SUFFIX, further_manifest, is_aside, with_own_name},
     standing::{admission::unknown_past, contents::Retraction},
 };
 

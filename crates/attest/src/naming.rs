@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use jurat_log::{Attestation, Statement, validate_attestation};
-pub(crate) use jurat_verify::internal::statement::{SignedFile, SignedName};
+pub(crate) use jurat_verify::rules::{SignedFile, SignedName};
 use serde_json::Value;
 
 use crate::{Claim, Digest, Failure, Signer, standing::Plain};

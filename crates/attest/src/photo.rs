@@ -8,18 +8,19 @@ use std::{
     sync::{Mutex, RwLock},
 };
 
-use jurat_api::url::escape;
+use jurat_api::{MAX_RENDITIONS, PhotoStatement, url::escape};
 use jurat_client::origin_of;
 use jurat_os::files;
 use jurat_photo::{Error, Format, Hash, MAX_FILE_BYTES, MAX_PIXELS, Picture, held_pixels, inner_picture};
 use jurat_text::names::shown;
-use jurat_verify::internal::{MAX_RENDITIONS, PhotoStatement, read_picture, statement::Nature};
+use jurat_verify::{
+    photos::{FORMAT_BYTES, format_of, read_picture},
+    rules::Nature,
+};
 use serde::Serialize;
 
 use crate::{Claim, Digest, Failure, Warning, naming::SignedName};
 
-/// Number of bytes that tell the format of a picture.
-const START_BYTES: usize = 64;
 /// Maximum number of photos of a batch that are decoded at a time.
 pub(crate) const MAX_DECODERS: usize = 4;
 
@@ -238,7 +239,7 @@ fn model_among<'a>(all: &'a [Decoded<'_>]) -> Result<(&'a Path, &'a Picture), Fa
 
 impl<'a> Decoded<'a> {
     fn read(path: &'a Path) -> Result<Self, Failure> {
-        let start = files::read_start(path, START_BYTES, "picture")?;
+        let start = files::read_start(path, FORMAT_BYTES, "picture")?;
         let error = match Format::of(&start) {
             None if files::holds_secret(path) => {
                 return Err(Failure::False(format!("{} is a secret key, and not a picture", shown(path))));
@@ -281,10 +282,4 @@ pub(crate) fn hashes_of(path: &Path) -> Option<Vec<Hash>> {
     format_of(path)?;
     let _turn = ONE_AT_A_TIME.lock();
     Some(jurat_photo::turned_hashes(&decode_in_turn(&read_picture(path).ok()?).ok()?))
-}
-
-/// Returns the format of a file, if it is a picture. One that can't be read has none.
-pub fn format_of(path: &Path) -> Option<Format> {
-    // Opening a pipe would wait for its writer.
-    Format::of(&path.is_file().then(|| files::read_start(path, START_BYTES, "picture"))?.ok()?)
 }

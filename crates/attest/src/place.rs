@@ -30,11 +30,8 @@ use jurat_log::{Attestation, MAX_RECEIPT_BYTES, Note, Origin, Receipt, Subject, 
 use jurat_os::files::{self, directory_of};
 use jurat_verify::{
     Anchor,
-    internal::{
-        evidence::sidecar::{RECEIPT_SUFFIX, receipt_path},
-        is_receipt, restore_signed,
-        statement::Nature,
-    },
+    files::sidecar::{RECEIPT_SUFFIX, entry_id, receipt_path},
+    rules::{Nature, is_receipt, restore_signed},
 };
 use tempfile::TempPath;
 
@@ -43,7 +40,7 @@ pub(crate) use self::{
     dead::Fresh,
     room::{Sent, retain_named, retain_writable},
 };
-use crate::{Failure, council::CheckedLog, naming, sidecar::entry_id, standing::digests_in};
+use crate::{Failure, council::CheckedLog, naming, standing::digests_in};
 
 /// The place for the receipt of a file.
 #[derive(Debug, Clone, PartialEq, Eq)]

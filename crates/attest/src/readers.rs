@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, time::SystemTime};
 
-use jurat_verify::{Outcome, Verdict, Verifier, internal::Need};
+use jurat_verify::{Outcome, Verdict, Verifier, rules::Need};
 
 use crate::{
     Anchor, Attester, Digest, Failure,
@@ -12,7 +12,6 @@ use crate::{
 impl Attester {
     /// Returns true if the log was asked before this file was attested, and had no statement of the author about any of
     /// its sizes. Its caption has then replaced nothing.
-    #[doc(hidden)]
     pub fn was_new(&self, file: &Digest) -> bool {
         self.council.recent.was_new(file)
     }

@@ -3,8 +3,8 @@
 //! A routine run never makes an outdated caption current, nor replaces a colleague's correction. A correction covers the
 //! names that were signed before.
 
+use jurat_api::MAX_RENDITIONS;
 use jurat_log::Attestation;
-use jurat_verify::internal::MAX_RENDITIONS;
 
 use crate::{
     Claim, Digest, Failure, Signer, Warning,

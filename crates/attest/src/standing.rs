@@ -29,7 +29,8 @@ use jurat_crypto::{Digest, Vkey};
 use jurat_log::{Attestation, Origin, Subject, validate_attestation, withdrawal_subject};
 use jurat_verify::{
     Source,
-    internal::{Claims, EntryList, Lookup, Need, Shortfall, Status, statement::Nature, withheld_warning},
+    rules::{Nature, Need, Status, withheld_warning},
+    source::{Claims, EntryList, Lookup, Shortfall},
 };
 use serde::Deserialize;
 
@@ -110,7 +111,7 @@ pub(crate) fn digests_in(attestation: &Attestation) -> Vec<Digest> {
 /// Returns the digests of a statement's files, unless a manifest hides them.
 pub fn public_files_in(attestation: &Attestation) -> Vec<Digest> {
     let is_manifest = validate_attestation(attestation)
-        .is_ok_and(|it| it.predicate_type() == crate::manifest::PREDICATE_TYPE);
+        .is_ok_and(|it| it.predicate_type() == jurat_verify::rules::manifest::PREDICATE_TYPE);
     if is_manifest { Vec::new() } else { digests_in(attestation) }
 }
 

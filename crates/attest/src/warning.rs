@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use jurat_text::{Command, names::shown};
-use jurat_verify::internal::statement::shortened;
+use jurat_verify::rules::shortened;
 
 use crate::{Digest, Failure, FederationId, Vkey};
 

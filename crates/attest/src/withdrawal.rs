@@ -11,7 +11,7 @@ use std::{
 };
 
 use jurat_log::{Attestation, Subject, WITHDRAWAL_TYPE, withdrawal_subject};
-use jurat_verify::internal::Need;
+use jurat_verify::{files::checksums, rules::Need};
 use serde_json::json;
 
 pub use self::folder::Yank;
@@ -20,7 +20,7 @@ use self::{
     held::{Held, Named},
 };
 use crate::{
-    Attester, Council, Digest, Failure, LoggedReceipt, Vkey, Warning, checksums,
+    Attester, Council, Digest, Failure, LoggedReceipt, Vkey, Warning,
     council::CheckedLog,
     naming::SignedFile,
     standing::{Found, NodeLog, Reader, authorship::Authorship, public_files_in},

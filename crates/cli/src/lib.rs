@@ -3,8 +3,6 @@
 #![cfg_attr(any(doc, doctest), doc = include_str!("../README.md"))]
 
 mod files;
-#[doc(hidden)]
-pub mod internal;
 mod logs;
 mod mail;
 mod node;
@@ -23,10 +21,7 @@ use clap::{
     CommandFactory, FromArgMatches, Parser, Subcommand,
     error::{ContextKind, ContextValue, ErrorKind},
 };
-use jurat_verify::{
-    Failure,
-    internal::{checksums, manifest, statement},
-};
+use jurat_verify::Failure;
 
 use jurat_text::{printable, printable_lines};
 use shared::{
@@ -122,7 +117,7 @@ pub fn main() -> ExitCode {
             print(panic);
         }
     }));
-    jurat_verify::internal::Advice::use_wording(shared::advice::with_flags);
+    jurat_verify::rules::Advice::use_wording(shared::advice::with_flags);
     #[cfg_attr(not(unix), expect(unused_variables, reason = "files have no owners there"))]
     let (arguments, matches, context) = match read_arguments() {
         Ok(read) => read,

@@ -22,7 +22,6 @@ pub enum Failure {
     #[error("{0}")]
     Unreachable(String),
     /// Like `Unreachable`, if the user's own node is down or stuck. Only the commands make this variant.
-    #[doc(hidden)]
     #[error("{0}")]
     NodeAbsent(String),
     /// A server has refused a request. Only a caller who asks for it gets this variant, with
@@ -58,8 +57,8 @@ impl Failure {
     }
 }
 
-#[doc(hidden)]
 impl Failure {
+    /// The text for people.
     pub fn message(&self) -> &str {
         match self {
             Self::False(message)
@@ -83,7 +82,7 @@ impl Failure {
 
     /// Like [`plain`](Self::plain), for a caller who hasn't asked for refusals.
     #[must_use]
-    pub fn into_plain(self) -> Self {
+    pub(crate) fn into_plain(self) -> Self {
         #[cfg(feature = "online")]
         if let Self::Refused { failure, .. } = self {
             return *failure;

@@ -5,15 +5,13 @@
 #![cfg(any(not(doctest), feature = "photos"))]
 
 mod failure;
-mod files;
-#[doc(hidden)]
-mod internal_files;
+pub mod files;
 #[cfg(feature = "pack")]
-mod pack;
+pub mod pack;
 #[cfg(feature = "photos")]
-mod photos;
-mod rules;
-mod source;
+pub mod photos;
+pub mod rules;
+pub mod source;
 #[cfg(test)]
 mod tests;
 mod verifier;
@@ -22,8 +20,10 @@ pub use failure::Failure;
 pub use files::matching::survey::{Selection, Survey};
 pub use files::pinned_log::PinnedLog;
 #[cfg(feature = "pack")]
+#[doc(inline)]
 pub use pack::{Draft, Pack, PackError, PackEvent, Packer};
 #[cfg(feature = "photos")]
+#[doc(inline)]
 pub use photos::{PhotoSearch, Resemblance, Scanned, Searched, SignedPhoto, Similar};
 pub use rules::outcome::{Doubt, Outcome, Question};
 pub use rules::pack_scope::PackScope;
@@ -36,9 +36,12 @@ pub use rules::{
     statement::{PLAIN_TYPE, Statement},
     verdict::{NotTrusted, Verdict, tally::Tally},
 };
+#[doc(inline)]
 pub use source::log::Log;
 #[cfg(feature = "online")]
+#[doc(inline)]
 pub use source::online::Location;
+#[doc(inline)]
 pub use source::{
     Source,
     query::{Extent, Found, Listing, Missing, Query, Warning},
@@ -52,57 +55,3 @@ pub use jurat_crypto::{Digest, VerifyingKey, Vkey};
 #[cfg(feature = "photos")]
 pub use jurat_photo::Comparison;
 pub use jurat_trust::FederationId;
-
-/// Items for the other crates of this workspace. They may change in any version.
-#[doc(hidden)]
-pub mod internal {
-    pub use jurat_trust::{KeyRole, Revoker};
-
-    pub use crate::{
-        rules::{
-            account::json::AccountShown,
-            advice::Advice,
-            anchor::{
-                FailedCheck, Recency, Rule, Signers, checkpoint, first_conflict, memory::shorter_log,
-                parse_history,
-            },
-            answers::{Need, withheld_warning},
-            assessment::{Assessment, Holds},
-            dated_by::dated_by,
-            keys::{
-                attestor_key::{AttestorKey, describe_federation},
-                replayed::{Refusal, Replayed},
-            },
-            report::{Conclusion, Report, cosigner_name, no_later_than},
-            saved::{is_note, is_proof, is_receipt, restore_signed},
-            theft::{Provenance, Undecided, WAYS_OUT},
-            withdrawal::{Status, Withdrawal},
-        },
-        source::{
-            lookup::{
-                Claims, EntryList, Hit, Lookup, Node, Shortfall, by_attestor,
-                withdrawable::check_withdrawable,
-            },
-            query::proof::{FetchedProof, ProofAt, fetch_proof},
-            recipient::Gone,
-            search::{Matches, What},
-            seen::Seen,
-            tiles::{
-                Layout, OpenedLog, Tiles, proof_failure, prove_failure,
-                scan::{each_entry, signed_by},
-            },
-            view::{Candidate, View},
-        },
-    };
-
-    pub use crate::internal_files::*;
-    #[cfg(feature = "photos")]
-    pub use crate::photos::{lists::scan_photos_of, originals::read_picture};
-    #[cfg(feature = "online")]
-    pub use crate::source::online::{Pending, poll::GRACE};
-    pub use jurat_api::{MAX_RENDITIONS, PhotoFile, PhotoStatement};
-
-    pub mod statement {
-        pub use crate::rules::statement::*;
-    }
-}

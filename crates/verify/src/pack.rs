@@ -1,19 +1,15 @@
 //! Packs: files with every statement about them, and the proof that there were no others.
 
-#[doc(hidden)]
-pub mod bag;
+mod bag;
 mod collector;
 mod completeness;
-#[doc(hidden)]
-pub mod contents;
+pub(crate) mod contents;
 mod disputes;
 mod inclusion;
-#[doc(hidden)]
-pub mod linked;
+mod linked;
 mod packer;
 mod recording;
-#[doc(hidden)]
-pub mod records;
+mod records;
 mod selection;
 mod summary;
 mod verdicts;
@@ -25,8 +21,13 @@ use std::{
 
 use jurat_council::CouncilHistory;
 
-pub use self::packer::{Draft, PackError, PackEvent, Packer};
 use self::{contents::Contents, recording::Recording};
+pub use self::{
+    contents::is_named_zip,
+    linked::parse_linked,
+    packer::{Draft, PackError, PackEvent, Packer},
+    records::parse_records,
+};
 use crate::{Failure, PackScope, Verdict, Verifier, rules::statement::shortened};
 
 /// A pack that is proven to account for every entry about its files, from [`Verifier::open_pack`].
@@ -48,8 +49,7 @@ impl Verifier {
     /// means that this anchor can't check it, as when a policy demands a witness that has not cosigned it.
     pub fn open_pack(&self, path: impl AsRef<Path>) -> Result<Pack, Failure> {
         let path = path.as_ref();
-        let contents = Contents::read(path).map_err(|error| Failure::False(shortened(&error.to_string())))?;
-        Pack::new(path, contents, self.clone())
+        Pack::new(path, read(path)?, self.clone())
     }
 
     /// Returns the [verdicts](Pack::verdicts) on a pack. Unlike [`open_pack`](Self::open_pack), this refuses one that is
@@ -69,6 +69,11 @@ impl Pack {
         verifier.criteria.anchor.extend(offered)?;
         let recording = completeness::verify(&contents, &verifier.criteria.anchor)?;
         Ok(Self { root: root.into(), contents, verifier, recording })
+    }
+
+    /// Lists the paths of the files in a pack, without checking its proofs.
+    pub fn list(path: impl AsRef<Path>) -> Result<Vec<PathBuf>, Failure> {
+        Ok(read(path.as_ref())?.files.into_keys().map(PathBuf::from).collect())
     }
 
     /// The pack's date and size, and what it can't show.
@@ -94,4 +99,8 @@ impl fmt::Debug for Pack {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Pack").field("root", &self.root).field("scope", self.scope()).finish_non_exhaustive()
     }
+}
+
+fn read(path: &Path) -> Result<Contents, Failure> {
+    Contents::read(path).map_err(|error| Failure::False(shortened(&error.to_string())))
 }

@@ -12,13 +12,15 @@ use jurat_api::PhotoKind;
 use jurat_photo::{CLOSE_DISTANCE, Picture, RELATED_DISTANCE, Search};
 use jurat_text::names;
 
-use self::{
-    originals::{Compared, Originals, read_picture},
-    source::PhotoSource,
-};
 pub use self::{
+    lists::scan_photos_of,
+    originals::{FORMAT_BYTES, format_of, read_picture},
     ranking::Resemblance,
     signed::{Searched, SignedPhoto},
+};
+use self::{
+    originals::{Compared, Originals},
+    source::PhotoSource,
 };
 use crate::{Digest, Failure, Outcome, Source, Verifier};
 

@@ -1,4 +1,7 @@
-//! Places from which a log is read.
+//! Reading a log entry by entry, for a program that needs more than verdicts and searches.
+//!
+//! A [`View`] ranks the nodes of a [`Source`], and opens a [`Lookup`] at one of them. That checks each answer against one
+//! checkpoint.
 
 pub(crate) mod history;
 pub(crate) mod log;
@@ -14,9 +17,20 @@ pub(crate) mod tiles;
 pub(crate) mod view;
 pub(crate) mod watch;
 
+#[cfg(feature = "online")]
+pub use self::online::{Pending, poll::GRACE};
+pub use self::{
+    lookup::{Claims, EntryList, Lookup, Node, Shortfall, withdrawable::check_withdrawable},
+    query::proof::{FetchedProof, ProofAt, fetch_proof},
+    recipient::Gone,
+    seen::Seen,
+    tiles::{Layout, OpenedLog, Tiles, proof_failure, prove_failure, scan::each_entry},
+    view::{Candidate, View},
+};
+
 use std::sync::Arc;
 
-use crate::{Anchor, Failure, source::view::View};
+use crate::{Anchor, Failure};
 
 /// Maximum size of a node's answer to a question, in bytes.
 const MAX_ANSWER_BYTES: usize = 256 << 20;
@@ -42,20 +56,12 @@ pub trait Source: Send + Sync + 'static {
             .ok_or_else(|| Failure::Unreachable(format!("the source does not answer {path}")))
     }
 
-    /// Like [`ask`](Self::ask), but a refusal keeps its values even if the application hasn't asked for them.
-    #[doc(hidden)]
-    fn ask_exactly(&self, path: &str) -> Result<Vec<u8>, Failure> {
-        self.ask(path)
-    }
-
     /// Returns a failure in the form that the application has asked for: with its refusal, or without.
-    #[doc(hidden)]
     fn report(&self, failure: Failure) -> Failure {
         failure
     }
 
-    /// Returns the view of the nodes behind this source, if it has any.
-    #[doc(hidden)]
+    /// Returns the view of the nodes behind this source. Only a source that wraps a `Location` needs to pass this on.
     fn polled_view(&self, _anchor: Option<&Anchor>) -> Option<Result<View, Failure>> {
         None
     }

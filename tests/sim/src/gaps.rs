@@ -237,7 +237,7 @@ impl World<'_> {
     /// Returns the size of a process's first certified checkpoint of at least `from` entries.
     fn certified_from(&self, p: usize, from: u64) -> Option<TreeSize> {
         let note = self.processes[p].core()?.ledger().certified_from(TreeSize::new(from).ok()?).ok()??;
-        Some(jurat_verify::internal::checkpoint(&note)?.size())
+        Some(jurat_verify::rules::checkpoint(&note)?.size())
     }
 }
 

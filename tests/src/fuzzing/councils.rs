@@ -73,7 +73,7 @@ pub(super) fn step_seeds() -> Vec<Seed> {
 pub(super) fn document(input: &[u8]) -> Option<()> {
     // Readers also take a genesis alone, and a text that an editor has saved.
     let anchor = jurat_verify::Anchor::parse(input);
-    if let (Ok(anchor), Ok(history)) = (anchor, jurat_verify::internal::parse_history(input)) {
+    if let (Ok(anchor), Ok(history)) = (anchor, jurat_verify::rules::parse_history(input)) {
         assert_eq!(anchor.history(), Some(&history));
     }
 

@@ -1,16 +1,15 @@
 //! Data tiles of Go checksum databases and of Certificate Transparency logs.
 
-use jurat_cli::internal::leaves_in_data_tile;
 use jurat_log::{TileCoord, TileKind};
+use jurat_verify::source::Layout;
 
 use super::{Seed, seed};
 
 /// The first byte chooses the layout, and the second the tile's width.
 pub(super) fn tile(input: &[u8]) -> Option<()> {
     let ([layout, last], data) = input.split_first_chunk()?;
-    let leaves_of = |width| {
-        Some(leaves_in_data_tile(layout % 2 == 1, TileCoord::new(TileKind::Entries, 1, width).ok()?, data))
-    };
+    let layout = if layout % 2 == 1 { Layout::Go } else { Layout::C2sp };
+    let leaves_of = |width| Some(layout.leaves(TileCoord::new(TileKind::Entries, 1, width).ok()?, data));
     let width = usize::from(*last) + 1;
     let leaves = leaves_of(width)?;
 

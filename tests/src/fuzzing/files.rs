@@ -2,8 +2,11 @@
 
 use std::path::{Component, Path};
 
-use jurat_cli::internal;
-use jurat_verify::internal::{MAX_RENDITIONS, PhotoStatement};
+use jurat_api::{MAX_RENDITIONS, PhotoStatement};
+use jurat_verify::{
+    Pack,
+    rules::manifest::{Item, Manifest},
+};
 
 use super::{Seed, seed};
 
@@ -12,7 +15,10 @@ fn assert_inside(path: impl AsRef<Path>) {
 }
 
 pub(super) fn manifest(input: &[u8]) -> Option<()> {
-    internal::paths_in_manifest(input).map(|paths| paths.iter().for_each(assert_inside))
+    let Manifest { subjects, exclusions, .. } = Manifest::parse(input).ok()?;
+    let exclusions = exclusions?;
+    subjects.iter().map(Item::name).filter(|name| !exclusions.cover(name)).for_each(assert_inside);
+    Some(())
 }
 
 pub(super) fn manifest_seeds() -> Vec<Seed> {
@@ -31,7 +37,9 @@ pub(super) fn checksums(input: &[u8]) -> Option<()> {
     if let Ok(digest) = jurat_os::files::parse_digest(&typed) {
         assert!(typed.to_lowercase().contains(&digest.to_string()));
     }
-    internal::paths_in_checksums(input).map(|paths| paths.iter().for_each(assert_inside))
+    jurat_verify::files::checksums::parse(input)
+        .ok()
+        .map(|lines| lines.iter().map(|(path, _)| path).for_each(assert_inside))
 }
 
 pub(super) fn checksums_seeds() -> Vec<Seed> {
@@ -41,7 +49,7 @@ pub(super) fn checksums_seeds() -> Vec<Seed> {
 pub(super) fn pack(input: &[u8]) -> Option<()> {
     let archive = tempfile::NamedTempFile::new().expect("a temporary file");
     std::fs::write(archive.path(), input).expect("room for the archive");
-    internal::paths_in_pack(archive.path()).map(|paths| paths.iter().for_each(assert_inside))
+    Pack::list(archive.path()).ok().map(|paths| paths.iter().for_each(assert_inside))
 }
 
 /// The seed comes from Python's `zipfile`, and has both stored and deflated entries.
@@ -67,8 +75,8 @@ pub(super) fn photo_statement_seeds() -> Vec<Seed> {
 }
 
 pub(super) fn bag_info(input: &[u8]) -> Option<()> {
-    jurat_verify::internal::pack::linked::parse_linked(input);
-    for (subject, proof) in jurat_verify::internal::pack::records::parse_records(input)? {
+    jurat_verify::pack::parse_linked(input);
+    for (subject, proof) in jurat_verify::pack::parse_records(input)? {
         assert_eq!(proof.proven.sha256.parse().ok(), Some(subject));
     }
     Some(())

@@ -9,13 +9,13 @@ use jurat_os::{
     files,
     threads::{busy_threads, in_parallel},
 };
+use jurat_verify::rules::manifest::Content;
 
 use super::{Files, Guard, Selected, photos::Photos, selection::Selection};
 use crate::{
     Digest, Failure, Warning,
     changes::{Absent, Changes, Deviation, Fate, Finder, Past, Replaced, Scope, Status, skeleton},
     event::Reporter,
-    manifest::Content,
     manifests::Written,
     place::Place,
     standing::{

@@ -9,6 +9,10 @@ use jurat_crypto::{Digest, Vkey};
 use jurat_log::{Attestation, EnvelopeError, MAX_ENVELOPE_BYTES, StatementError, validate_attestation};
 use jurat_os::files::{self, directory_of};
 use jurat_text::Command;
+use jurat_verify::{
+    files::folder::{Folder, Kind},
+    rules::manifest::exclusions::Exclusions,
+};
 use serde_json::{Value, json, value::RawValue};
 
 use super::{
@@ -17,10 +21,6 @@ use super::{
 };
 use crate::{
     Failure,
-    manifest::{
-        exclusions::Exclusions,
-        folder::{Folder, Kind},
-    },
     naming::{SignedFile, SignedName},
     place::Place,
     secrets,

@@ -7,9 +7,10 @@ use jurat_os::{
     threads::{busy_threads, in_parallel},
 };
 use jurat_text::names;
+use jurat_verify::files::checksums::Line;
 
 use super::Selected;
-use crate::{Failure, checksums::Line};
+use crate::Failure;
 
 /// A line that is not attested.
 pub(super) enum Refused {

@@ -8,6 +8,7 @@ use std::{
 };
 
 use jurat_text::names;
+use jurat_verify::{files::checksums, photos::format_of};
 
 use super::{
     Files, Prepared,
@@ -15,12 +16,11 @@ use super::{
     selection::{Selected, Selection},
 };
 use crate::{
-    Claim, Digest, Failure, Photo, Signer, Warning, checksums,
+    Claim, Digest, Failure, Photo, Signer, Warning,
     event::Reporter,
     photo::{
         Described, MAX_DECODERS,
         earlier::{self, EarlierPhotos},
-        format_of,
     },
     place::Place,
 };

@@ -23,7 +23,7 @@ use std::{
 use jurat_client::Client;
 use jurat_log::Attestation;
 use jurat_os::descriptors::lacks_descriptors;
-use jurat_verify::internal::Pending;
+use jurat_verify::source::Pending;
 
 use super::{
     Pause, Prepared, Saved,

@@ -10,7 +10,7 @@ use std::{
 use jurat_crypto::Digest;
 use jurat_os::files;
 use jurat_text::names;
-use jurat_verify::internal::{Evidence, LeftOut, evidence::privacy::Private};
+use jurat_verify::files::{Evidence, LeftOut, Private};
 
 use super::{
     Files,

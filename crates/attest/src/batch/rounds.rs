@@ -14,7 +14,10 @@ use jurat_os::{
     threads::{busy_threads, in_parallel},
 };
 use jurat_text::names;
-use jurat_verify::internal::{Evidence, evidence::sidecar::receipt_path};
+use jurat_verify::files::{
+    Evidence,
+    sidecar::{Sidecar, receipt_path, with_own_name},
+};
 
 use super::{
     Files, Pause, Prepared,
@@ -32,7 +35,6 @@ use crate::{
     naming::SignedFile,
     place::{Place, Sent, note_vacancies, retain_writable},
     revision::Reviser,
-    sidecar::{Sidecar, with_own_name},
     standing::{digests_in, retractions::Revival},
     trust::Inquiry,
 };

@@ -9,16 +9,16 @@ use std::{
 use jurat_crypto::Digest;
 use jurat_os::files::{self, unreadable};
 use jurat_text::names;
-use jurat_verify::internal::{Evidence, LeftOut, Omissions, Root, clutter};
-
-use super::lists::{self, Refused};
-use crate::{
-    Claim, Failure,
+use jurat_verify::files::{
+    Evidence, LeftOut, Omissions, Root,
     checksums::{self, Line},
-    manifest::folder::Folder,
-    secrets::is_key,
+    clutter,
+    folder::Folder,
     sidecar::{Kind, Sidecar, is_aside, is_hidden},
 };
+
+use super::lists::{self, Refused};
+use crate::{Claim, Failure, secrets::is_key};
 
 /// Maximum size of a key file, in bytes. Larger files are not opened to look for a key.
 const MAX_KEY_BYTES: usize = 4096;

@@ -7,16 +7,13 @@ use std::{
 };
 
 use jurat_os::files;
-use jurat_verify::internal::evidence::parent;
+use jurat_verify::{
+    files::parent,
+    rules::manifest::{Content, paths},
+};
 
 use super::{Past, Status, records::Trace};
-use crate::{
-    Failure,
-    manifest::{Content, paths},
-    place,
-    standing::contents::Retraction,
-    trust::Inquiry,
-};
+use crate::{Failure, place, standing::contents::Retraction, trust::Inquiry};
 
 /// A name that has evidence, and no file.
 pub(crate) struct Absent {

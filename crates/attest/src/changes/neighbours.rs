@@ -8,16 +8,16 @@ use std::{
     path::Path,
 };
 
+use jurat_verify::{
+    files::sidecar::{Kind, is_aside, with_own_name},
+    rules::manifest::Content,
+};
+
 use super::{
     Absent, Finder, State,
     others::{is_of_other_folder, listed, name_of},
 };
-use crate::{
-    Digest,
-    manifest::Content,
-    manifests,
-    sidecar::{Kind, is_aside, with_own_name},
-};
+use crate::{Digest, manifests};
 
 /// A folder that lies, or lay, beside that of a run.
 pub(crate) struct Neighbour {

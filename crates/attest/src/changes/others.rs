@@ -10,16 +10,16 @@ use jurat_os::{
     files,
     threads::{busy_threads, in_parallel},
 };
-use jurat_verify::internal::{Omissions, clutter, evidence::parent};
+use jurat_verify::{
+    files::{
+        Omissions, clutter, parent,
+        sidecar::{Kind, Sidecar, is_aside, is_hidden},
+    },
+    rules::manifest::{Loaded, paths},
+};
 
 use super::{Absent, Changes, Deviation, Finder, Line, Neighbour, Past, State};
-use crate::{
-    batch::Selected,
-    manifest::{Loaded, paths},
-    manifests,
-    place::Place,
-    sidecar::{Kind, Sidecar, is_aside, is_hidden},
-};
+use crate::{batch::Selected, manifests, place::Place};
 
 /// A file that has evidence, with its line if that is in a folder's manifest.
 type Known = (PathBuf, Option<Line>);

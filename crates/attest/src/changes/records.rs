@@ -8,20 +8,24 @@ use std::{
     sync::Arc,
 };
 
+use jurat_api::PhotoStatement;
 use jurat_log::{Attestation, WITHDRAWAL_TYPE, validate_attestation};
-use jurat_verify::internal::{
-    Evidence, PhotoStatement,
-    evidence::parent,
-    statement::{Nature, Position},
+use jurat_verify::{
+    files::{
+        Evidence, parent,
+        sidecar::{Kind, is_aside},
+    },
+    rules::{
+        Nature, Position,
+        manifest::{Content, Loaded, paths},
+    },
 };
 
 use super::{Replaced, Status};
 use crate::{
     Digest,
-    manifest::{Content, Loaded, paths},
     naming::SignedFile,
     place::{self, Place},
-    sidecar::{Kind, is_aside},
     standing::digests_in,
     trust::Inquiry,
 };

@@ -11,7 +11,7 @@ use jurat_council::CouncilHistory;
 use jurat_log::{Checkpoint, Note, Origin, Receipt, TreeSize};
 use jurat_verify::{
     Location,
-    internal::{Candidate, Lookup, Node, Tiles, View},
+    source::{Candidate, Lookup, Node, Tiles, View},
 };
 
 use super::{checks, client_of, receipts::LargestReceipt};

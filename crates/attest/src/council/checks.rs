@@ -5,7 +5,7 @@ use std::fmt::Display;
 use jurat_client::Client;
 use jurat_council::{CouncilHistory, policy_for_epoch};
 use jurat_log::{Checkpoint, EndorsementError, Note, Policy, TreeSize};
-use jurat_verify::internal::{Candidate, View};
+use jurat_verify::source::{Candidate, View};
 
 use super::client_of;
 use crate::{Anchor, Failure};

@@ -7,7 +7,7 @@ use std::{
 };
 
 use jurat_log::Note;
-use jurat_verify::internal::shorter_log;
+use jurat_verify::rules::shorter_log;
 
 use super::{CheckedLog, Council};
 use crate::{

@@ -7,14 +7,18 @@ use std::{
     rc::Rc,
 };
 
-use jurat_verify::internal::evidence::parent;
+use jurat_verify::{
+    files::{
+        parent,
+        sidecar::{Sidecar, with_own_name},
+    },
+    rules::manifest::{Content, Item, Loaded, Manifest},
+};
 
 use super::{Writer, stored};
 use crate::{
     Failure,
     changes::{Absent, Changes, Fate, Line, Neighbour, Origin, State},
-    manifest::{Content, Item, Loaded, Manifest},
-    sidecar::{Sidecar, with_own_name},
 };
 
 impl Writer<'_> {

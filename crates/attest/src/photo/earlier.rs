@@ -7,17 +7,18 @@ use std::{
     sync::{Mutex, OnceLock, PoisonError},
 };
 
+use jurat_api::PhotoStatement;
 use jurat_log::Attestation;
 use jurat_os::files;
 use jurat_text::names::shown;
-use jurat_verify::internal::{Need, PhotoStatement};
+use jurat_verify::{files::checksums, rules::Need};
 
 use super::{
     Described, format_of, has_other_sizes,
     inheritance::{Inherited, Lineage},
 };
 use crate::{
-    Claim, Council, Digest, Failure, Signer, Warning, checksums,
+    Claim, Council, Digest, Failure, Signer, Warning,
     council::CheckedLog,
     place::Place,
     standing::{Plain, Reader, digests_in, past::Past},

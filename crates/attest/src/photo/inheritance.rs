@@ -2,8 +2,8 @@
 
 use std::{collections::BTreeSet, path::Path};
 
+use jurat_api::{MAX_RENDITIONS, PhotoFile, PhotoStatement};
 use jurat_log::Attestation;
-use jurat_verify::internal::{MAX_RENDITIONS, PhotoFile, PhotoStatement};
 
 use super::has_other_sizes;
 use crate::{

@@ -2,9 +2,10 @@
 
 use jurat_log::{MAX_RECEIPT_BYTES, withdrawal_subject};
 use jurat_os::files;
+use jurat_trust::KeyRole;
 use jurat_verify::{
     Verifier,
-    internal::{AttestorKey, KeyRole, Undecided},
+    rules::{AttestorKey, Undecided},
 };
 
 use super::{Answer, NodeLog, authorship::State};

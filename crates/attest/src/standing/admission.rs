@@ -2,9 +2,10 @@
 
 use std::path::Path;
 
+use jurat_api::PhotoStatement;
 use jurat_log::Attestation;
 use jurat_text::names;
-use jurat_verify::internal::{PhotoStatement, statement::is_renamed};
+use jurat_verify::rules::is_renamed;
 
 use super::{NodeLog, Plain, Reader, digests_in, past::Past};
 use crate::{Digest, Failure, Warning, batch::Prepared, naming, photo::has_other_sizes, revision::Reviser};

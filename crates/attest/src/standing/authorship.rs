@@ -3,13 +3,13 @@
 //! Each of them can bring bad news: that it was withdrawn, or outlives a withdrawal. A colleague's words and sizes count only
 //! if they were logged during that key's time in the federation.
 
+use jurat_api::PhotoStatement;
 use jurat_crypto::VerifyingKey;
 use jurat_log::{Attestation, withdrawal_subject};
+use jurat_trust::KeyRole;
 use jurat_verify::{
     FederationId,
-    internal::{
-        AttestorKey, KeyRole, Need, PhotoStatement, Provenance, Status, Undecided, statement::Nature,
-    },
+    rules::{AttestorKey, Nature, Need, Provenance, Status, Undecided},
 };
 
 use super::{

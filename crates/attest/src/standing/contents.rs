@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use jurat_verify::internal::Need;
+use jurat_verify::rules::Need;
 
 use super::{Answer, NodeLog, suspects::Suspects};
 use crate::{Digest, Failure, Vkey};

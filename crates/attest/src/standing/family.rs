@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use jurat_api::PhotoStatement;
 use jurat_log::Attestation;
-use jurat_verify::internal::PhotoStatement;
 
 use super::digests_in;
 use crate::Digest;

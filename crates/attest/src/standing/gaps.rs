@@ -10,7 +10,7 @@
 
 use jurat_crypto::VerifyingKey;
 use jurat_log::{Redaction, Tombstone};
-use jurat_verify::{Source, internal::Candidate};
+use jurat_verify::{Source, source::Candidate};
 
 use super::{NodeLog, past::Past};
 use crate::{Anchor, Digest, Failure};

@@ -6,10 +6,13 @@
 use std::collections::BTreeSet;
 
 use jurat_log::{Attestation, validate_attestation, withdrawal_subject};
-use jurat_verify::internal::{EntryList, Need, Status};
+use jurat_verify::{
+    rules::{Need, Status, manifest},
+    source::EntryList,
+};
 
 use super::{Answer, NodeLog, Plain, suspects::Suspects};
-use crate::{Digest, Failure, Vkey, changes::Entry, manifest, place};
+use crate::{Digest, Failure, Vkey, changes::Entry, place};
 
 /// A file or a manifest with its receipts.
 pub(crate) struct Held<'a> {

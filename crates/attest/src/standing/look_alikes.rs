@@ -3,8 +3,9 @@
 
 use std::collections::BTreeSet;
 
+use jurat_api::PhotoStatement;
 use jurat_photo::{Hash, RELATED_DISTANCE};
-use jurat_verify::internal::{PhotoStatement, scan_photos_of};
+use jurat_verify::photos::scan_photos_of;
 
 use super::{Found, NodeLog};
 use crate::{Digest, Failure, Vkey, Warning};

@@ -2,9 +2,10 @@
 
 use std::collections::BTreeSet;
 
+use jurat_api::PhotoStatement;
 use jurat_log::{Attestation, withdrawal_subject};
 use jurat_photo::{Hash, RELATED_DISTANCE};
-use jurat_verify::internal::{Need, PhotoStatement};
+use jurat_verify::rules::Need;
 
 use super::{
     Found, NodeLog, Plain, Reader,

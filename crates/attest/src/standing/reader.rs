@@ -8,7 +8,8 @@ use std::{
 use jurat_log::Attestation;
 use jurat_verify::{
     FederationId,
-    internal::{Candidate, Need, View},
+    rules::Need,
+    source::{Candidate, View},
 };
 
 use super::{Answer, NodeLog, Patience, Recent, digests_in, gaps};

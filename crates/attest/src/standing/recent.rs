@@ -7,7 +7,7 @@ use std::{
 };
 
 use jurat_log::{Attestation, Entry, withdrawal_subject};
-use jurat_verify::internal::Need;
+use jurat_verify::rules::Need;
 
 use super::{digests_in, public_files_in};
 use crate::Digest;

@@ -3,10 +3,10 @@
 
 use std::{cell::OnceCell, path::PathBuf};
 
+use jurat_api::PhotoStatement;
 use jurat_log::Attestation;
 use jurat_photo::{CLOSE_DISTANCE, Hash};
 use jurat_text::names;
-use jurat_verify::internal::PhotoStatement;
 
 use super::{Answer, NodeLog, Reader, authorship::Authorship};
 use crate::{Failure, Vkey, Warning, changes::Replaced, photo};

@@ -4,7 +4,7 @@ use std::collections::{BTreeSet, HashMap};
 
 use jurat_crypto::KeyCache;
 use jurat_log::{Attestation, Entry, Redaction, Tombstone, withdrawal_subject};
-use jurat_verify::internal::{Lookup, Seen, each_entry};
+use jurat_verify::source::{Lookup, Seen, each_entry};
 
 use super::digests_in;
 use crate::{Digest, Failure};

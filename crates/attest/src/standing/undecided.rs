@@ -8,7 +8,7 @@ use std::path::Path;
 
 use jurat_log::Attestation;
 use jurat_text::names;
-use jurat_verify::internal::{Undecided, WAYS_OUT};
+use jurat_verify::rules::{Undecided, WAYS_OUT};
 
 use super::{
     Plain, Reader,

@@ -5,9 +5,13 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use jurat_api::PhotoStatement;
 use jurat_log::withdrawal_subject;
 use jurat_text::{Command, names};
-use jurat_verify::internal::{PhotoStatement, check_withdrawable, checkpoint, statement::Nature};
+use jurat_verify::{
+    rules::{Nature, checkpoint},
+    source::check_withdrawable,
+};
 
 use super::held::{AttestedFile, Held};
 use crate::{

@@ -2,8 +2,9 @@
 
 use std::collections::BTreeSet;
 
+use jurat_api::PhotoStatement;
 use jurat_text::names;
-use jurat_verify::internal::{PhotoStatement, Provenance, Undecided, statement::Nature};
+use jurat_verify::rules::{Nature, Provenance, Undecided};
 
 use super::{
     choice::{Choice, Chooser, still_vouching},

@@ -6,12 +6,12 @@ use std::{
 };
 
 use jurat_os::files;
-use jurat_verify::internal::{Evidence, LeftOut};
-
-use crate::{
-    Failure, Warning,
+use jurat_verify::files::{
+    Evidence, LeftOut,
     sidecar::{Sidecar, is_hidden},
 };
+
+use crate::{Failure, Warning};
 
 /// The files, receipts and folders with manifests that some paths mean. [Withdraw](crate::Attester::withdraw) them in this
 /// order: a file is not fully withdrawn while a folder's manifest lists it.

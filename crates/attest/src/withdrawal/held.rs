@@ -6,23 +6,24 @@ use std::{
     rc::Rc,
 };
 
+use jurat_api::PhotoStatement;
 use jurat_log::{Attestation, MAX_RECEIPT_BYTES, Receipt, Subject, validate_attestation, withdrawal_subject};
 use jurat_os::files;
 use jurat_text::names;
-use jurat_verify::internal::{
-    Evidence, Need, PhotoStatement,
-    evidence::{
-        parent,
-        privacy::Private,
+use jurat_verify::{
+    files::{
+        Evidence, Private, parent,
         sidecar::{RECEIPT_SUFFIX, Sidecar},
     },
-    is_receipt, restore_signed,
-    statement::{NameCheck, Nature},
+    rules::{
+        NameCheck, Nature, Need, is_receipt,
+        manifest::{self, Content, Item, Loaded},
+        restore_signed,
+    },
 };
 
 use crate::{
     Digest, Failure,
-    manifest::{self, Content, Item, Loaded},
     naming::SignedFile,
     place,
     standing::{Found, Plain, caption_in},

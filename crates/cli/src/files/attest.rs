@@ -10,10 +10,10 @@ use std::{
 };
 
 use clap::{Args, builder::NonEmptyStringValueParser};
-pub(crate) use jurat_attest::internal::add_signatures;
+pub(crate) use jurat_attest::receipts::add_signatures;
 use jurat_attest::{
     Anchor, Attester, Batch, Claim, Council, Event, Files, Photo, Signer, Trust, Warning,
-    internal::{first_node_in, with_spares},
+    nodes::{first_node_in, with_spares},
 };
 
 use crate::{
@@ -390,7 +390,7 @@ fn revival_in(warning: &Warning, arguments: &Arguments) -> Option<String> {
 
 /// Writes a receipt of any kind of entry to a place that the user named, and says where an earlier one went.
 pub(crate) fn write_receipt(path: &Path, receipt: &str, output: Output) -> Result<(), Failure> {
-    if let Some(aside) = jurat_attest::internal::write_receipt(path, receipt)? {
+    if let Some(aside) = jurat_attest::receipts::write_receipt(path, receipt)? {
         files::tell_aside(path, &aside, output);
     }
     Ok(())

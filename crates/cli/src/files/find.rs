@@ -18,13 +18,14 @@ use jurat_text::names;
 use jurat_trust::FederationId;
 use jurat_verify::{
     Anchor, Extent, Found, Query, Watched,
-    internal::{Evidence, FetchedProof, ProofAt, View, evidence::privacy::Private, fetch_proof},
+    files::{Evidence, Private},
+    rules::manifest::NOT_DISCOVERED,
+    source::{FetchedProof, ProofAt, View, fetch_proof},
 };
 
 pub(crate) use self::similar::advice as advice_on_copy;
 use crate::{
     Failure,
-    manifest::NOT_DISCOVERED,
     shared::{
         context::Context, files, keys::public_key::PublicKey, log_source, operation_arguments::federation_id,
         output::Output, signers, target::Demand,

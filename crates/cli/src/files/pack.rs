@@ -6,10 +6,10 @@ use std::{
 };
 
 use clap::Args;
-use jurat_attest::internal::holds_key;
+use jurat_attest::keys::holds_key;
 use jurat_server::PageSettings;
 use jurat_text::names;
-use jurat_verify::{Draft, PackError, PackEvent, PackScope, Packer, internal::pack::contents::is_named_zip};
+use jurat_verify::{Draft, PackError, PackEvent, PackScope, Packer, pack::is_named_zip};
 use serde::Serialize;
 
 use crate::{

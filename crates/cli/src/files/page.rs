@@ -18,7 +18,8 @@ use jurat_text::{names, printable};
 use jurat_trust::{FederationId, KeyBytes, Rejection};
 use jurat_verify::{
     Anchor,
-    internal::{Lookup, Signers, describe_federation},
+    rules::{Signers, describe_federation},
+    source::Lookup,
 };
 use serde::Serialize;
 

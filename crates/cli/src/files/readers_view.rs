@@ -7,12 +7,12 @@ use std::{
 
 use jurat_attest::{Attester, Digest};
 use jurat_text::names;
-use jurat_verify::{Author, Outcome, Statement, Verdict};
-
-use crate::{
-    shared::output::Output,
-    statement::{NameCheck, shortened},
+use jurat_verify::{
+    Author, Outcome, Statement, Verdict,
+    rules::{NameCheck, shortened},
 };
+
+use crate::shared::output::Output;
 
 /// Maximum number of files that are looked up, not counting their other sizes. Each takes several requests.
 pub(super) const MAX_FILES: usize = 32;

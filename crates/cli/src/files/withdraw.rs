@@ -9,6 +9,7 @@ use clap::{Args, builder::NonEmptyStringValueParser};
 use jurat_attest::{Attester, Digest, Target, Vkey, Warning, Withdrawal, Yank};
 use jurat_log::Receipt;
 use jurat_text::{Command, names};
+use jurat_verify::rules::shortened;
 use serde::Serialize;
 
 use crate::{
@@ -21,7 +22,6 @@ use crate::{
         keys::{passphrase::PassphraseArguments, signer},
         output::Output,
     },
-    statement::shortened,
 };
 
 /// Withdraw your statements about files, or one statement, publicly and permanently

@@ -19,7 +19,7 @@ use jurat_pbft::Evidence;
 use jurat_trust::Act;
 use jurat_verify::{
     Anchor,
-    internal::{Signers, restore_signed},
+    rules::{Signers, restore_signed},
 };
 use serde::Serialize;
 

@@ -16,7 +16,7 @@ use jurat_gossip::{Address, BootstrapManifest, Bucket, Peer, PeerKey, Reach, Rol
 use jurat_log::{MAX_NOTE_BYTES, Origin, UnixMillis};
 use jurat_server::{LogPeers as Peers, PeersError};
 use jurat_store::{MAX_SOURCES, MirrorDir, MirroredLog};
-use jurat_verify::internal::{is_note, restore_signed};
+use jurat_verify::rules::{is_note, restore_signed};
 use serde::Serialize;
 use serde_json::Value;
 

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use jurat_server::completed;
 use jurat_text::Message;
-use jurat_verify::internal::Advice;
+use jurat_verify::rules::Advice;
 
 /// Words the library's advice for a user of the command.
 pub(crate) const fn with_flags(advice: Advice) -> &'static str {

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-pub(crate) use jurat_attest::internal::nodes_in;
+pub(crate) use jurat_attest::nodes::nodes_in;
 use jurat_client::Servers;
 pub(crate) use jurat_client::{Client, LoggedReceipt};
 

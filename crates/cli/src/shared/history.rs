@@ -5,11 +5,11 @@ pub(crate) mod spoken_id;
 
 use std::{ffi::OsStr, path::Path, time::Duration};
 
-pub(crate) use jurat_attest::internal::fetch_history;
+pub(crate) use jurat_attest::nodes::fetch_history;
 use jurat_client::{is_url, without_passwords};
 use jurat_council::{CouncilHistory, MAX_HISTORY_BYTES};
 use jurat_text::names;
-use jurat_verify::internal::parse_history;
+use jurat_verify::rules::parse_history;
 
 pub(crate) use self::spoken_id::TypedNetwork;
 use crate::{

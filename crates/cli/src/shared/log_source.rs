@@ -16,10 +16,11 @@ use jurat_api::counts;
 use jurat_client::{Servers, is_url, without_passwords};
 use jurat_log::{Checkpoint, MAX_NOTE_BYTES, MAX_RECEIPT_BYTES, Note, Receipt, UnixMillis};
 use jurat_text::names;
-pub(crate) use jurat_verify::internal::{Layout, OpenedLog, Tiles, proof_failure, prove_failure};
+pub(crate) use jurat_verify::source::{OpenedLog, Tiles, proof_failure, prove_failure};
 use jurat_verify::{
     Anchor, Location, Source,
-    internal::{Lookup, View, is_note, is_receipt, restore_signed},
+    rules::{is_note, is_receipt, restore_signed},
+    source::{Lookup, View},
 };
 
 use self::node_files::NodeFiles;

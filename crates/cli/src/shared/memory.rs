@@ -12,7 +12,7 @@ use std::{
 
 use jurat_crypto::Digest;
 use jurat_log::MAX_NOTE_BYTES;
-use jurat_verify::{Anchor, Memory, internal::Signers};
+use jurat_verify::{Anchor, Memory, rules::Signers};
 
 use crate::{
     Failure,

@@ -14,7 +14,7 @@ use jurat_client::{
     KnownNodes, Proxy, Servers, allow_insecure_http, check_password, is_insecure_http_allowed,
     is_loopback_url,
 };
-use jurat_verify::internal::Signers;
+use jurat_verify::rules::Signers;
 
 use crate::shared::{
     client::nodes_in,

@@ -10,7 +10,7 @@ use jurat_server::{
     RestoreError, layout::BACKUP_LOG,
 };
 use jurat_text::{Command, names};
-use jurat_verify::internal::{is_receipt, restore_signed};
+use jurat_verify::rules::{is_receipt, restore_signed};
 
 use crate::{
     Failure,

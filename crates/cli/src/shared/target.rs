@@ -5,7 +5,7 @@ use std::{ffi::OsStr, path::Path, time::Duration};
 use jurat_attest::Council;
 use jurat_client::{Client, Lapse, Servers, without_passwords};
 use jurat_council::CouncilHistory;
-use jurat_verify::{Anchor, internal::View};
+use jurat_verify::{Anchor, source::View};
 
 use crate::{
     Failure,

@@ -4,8 +4,8 @@
 //! verified.
 
 mod claimed;
-pub mod pool;
-pub mod privacy;
+pub(crate) mod pool;
+pub(crate) mod privacy;
 pub mod sidecar;
 
 use std::{
@@ -17,7 +17,7 @@ use std::{
 use jurat_crypto::Digest;
 use jurat_os::files::{self, affixed, located};
 
-pub use self::claimed::Claimed;
+pub(crate) use self::claimed::Claimed;
 use self::{
     pool::Pool,
     sidecar::{Kind, Listing, Sidecar, further_manifest, is_aside, with_own_name},
@@ -33,7 +33,7 @@ use crate::{
 
 /// Maximum number of receipts and manifests under other names that are tried for one file. A folder may have
 /// thousands of empty files.
-pub const MAX_CANDIDATES: usize = 64;
+pub(crate) const MAX_CANDIDATES: usize = 64;
 
 /// Finds evidence. It lists each directory and reads each manifest once.
 #[derive(Default)]
@@ -54,45 +54,52 @@ pub struct Evidence {
 /// The evidence that is named after a file or folder, including what was set aside.
 #[derive(Debug, Clone, Default)]
 pub struct Named {
+    /// The paths of its receipts.
     pub receipts: BTreeSet<PathBuf>,
+    /// The paths of its manifests.
     pub manifests: BTreeSet<PathBuf>,
 }
 
 /// An attested folder above a file.
 pub struct Enclosing {
+    /// The folder's path.
     pub folder: PathBuf,
+    /// The paths of the folder's manifests.
     pub manifests: BTreeSet<PathBuf>,
     /// The file's path in the folder, as a manifest spells it.
     pub name: String,
 }
 
 impl Named {
-    pub fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.receipts.is_empty() && self.manifests.is_empty()
     }
 
-    pub fn one(kind: Kind, path: PathBuf) -> Self {
+    pub(crate) fn one(kind: Kind, path: PathBuf) -> Self {
         match kind {
             Kind::Receipt => Self { receipts: [path].into(), ..Self::default() },
             Kind::Manifest => Self { manifests: [path].into(), ..Self::default() },
         }
     }
 
-    pub fn extend(&mut self, other: Self) {
+    pub(crate) fn extend(&mut self, other: Self) {
         self.receipts.extend(other.receipts);
         self.manifests.extend(other.manifests);
     }
 }
 
 impl Evidence {
+    /// Looks beside the files, and also in `store` if the evidence is kept in a directory of its own.
     pub fn new(store: Option<&Path>) -> Self {
         Self { store: store.map(Into::into), ..Self::default() }
     }
 
+    /// The directory in which evidence is kept apart from its files.
     pub fn store(&self) -> Option<&Path> {
         self.store.as_deref()
     }
 
+    /// Returns true if a directory is the [store](Self::store).
     pub fn is_store(&self, dir: &Path) -> bool {
         self.store.as_ref().is_some_and(|store| store.canonicalize().ok() == dir.canonicalize().ok())
     }
@@ -203,7 +210,7 @@ impl Evidence {
     }
 
     /// Returns the manifests that are named after a file or folder, both beside it and in the store.
-    pub fn manifests_anywhere(&mut self, path: &Path) -> BTreeSet<PathBuf> {
+    pub(crate) fn manifests_anywhere(&mut self, path: &Path) -> BTreeSet<PathBuf> {
         let mut manifests = self.named_in(parent(path), path).manifests;
         if self.store.is_some() {
             manifests.extend(self.named(path, Path::new("")).manifests);
@@ -220,6 +227,7 @@ impl Evidence {
         receipts.into_iter().filter(|path| !is_aside(path, file)).collect()
     }
 
+    /// Reads a manifest, without checking its receipts.
     pub fn manifest(&mut self, path: &Path) -> Result<Rc<Loaded>, Failure> {
         let read = || Ok(Rc::new(Loaded::new(path, &read_manifest(path)?)));
         self.manifests.entry(path.into()).or_insert_with(read).clone()
@@ -286,7 +294,7 @@ impl Evidence {
     }
 
     /// Returns the sidecars in the store, at any depth.
-    pub fn stored(&mut self) -> Result<Vec<Sidecar>, Failure> {
+    pub(crate) fn stored(&mut self) -> Result<Vec<Sidecar>, Failure> {
         let Some(store) = &self.store else { return Ok(Vec::new()) };
         let entries = Folder::list(store, &Exclusions::default())?.entries;
         let dirs: BTreeSet<_> = entries.iter().map(|entry| parent(&entry.path)).collect();
@@ -294,12 +302,13 @@ impl Evidence {
     }
 
     /// Returns the sidecars of all directories that were searched so far, for a search by content.
-    pub fn pool(&self) -> Pool {
+    pub(crate) fn pool(&self) -> Pool {
         let mut all: Vec<_> = self.listings.values().flat_map(|listing| &listing.all).cloned().collect();
         all.sort_by(|one, other| one.path.as_os_str().cmp(other.path.as_os_str()));
         Pool::new(all)
     }
 
+    /// Lists the receipts and manifests in a directory.
     pub fn listing(&mut self, dir: &Path) -> Rc<Listing> {
         self.listings.entry(dir.into()).or_insert_with(|| Listing::of(dir).into()).clone()
     }
@@ -312,7 +321,7 @@ fn has_hidden_twin(manifest: &Path, digest: &Digest) -> bool {
 }
 
 /// Returns the ways to divide a path into a folder and a path inside it, the longest inner path first.
-pub fn ends(path: &Path) -> impl DoubleEndedIterator<Item = (&Path, &Path)> {
+pub(crate) fn ends(path: &Path) -> impl DoubleEndedIterator<Item = (&Path, &Path)> {
     let mut ends = Vec::new();
     for folder in path.ancestors().skip(1) {
         if let Ok(end) = path.strip_prefix(folder)

@@ -1,4 +1,4 @@
-//! The content of a folder, and its differences from a manifest.
+//! The content of a folder on the disk, and its comparison with a manifest.
 //!
 //! Paths come only from listing the folder, never from a manifest, and links are not followed. So nothing
 //! outside the folder is read.
@@ -39,31 +39,39 @@ pub struct Folder {
     /// Everything but subfolders, sorted by name.
     pub entries: Vec<Entry>,
     subfolders: Vec<String>,
+    /// The paths that a pattern excludes.
     pub excluded: Vec<String>,
 }
 
+/// Anything in a folder except a subfolder.
 pub struct Entry {
     /// The path as a manifest spells it.
     pub name: String,
+    /// The path on the disk.
     pub path: PathBuf,
+    /// The type of the file.
     pub kind: Kind,
 }
 
+/// The type of a folder's entry.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Kind {
+    /// A regular file.
     File,
+    /// A symbolic link.
     Link,
     /// An entry that no manifest can describe, with the reason.
     Unfit(&'static str),
 }
 
 impl Folder {
+    /// Lists a folder and its subfolders, without reading any file.
     pub fn list(root: &Path, exclusions: &Exclusions) -> Result<Self, Failure> {
         Self::list_part(root, "", exclusions)
     }
 
     /// Lists a subfolder. `prefix` is its path in the whole folder, with a final slash.
-    pub fn list_part(root: &Path, prefix: &str, exclusions: &Exclusions) -> Result<Self, Failure> {
+    pub(crate) fn list_part(root: &Path, prefix: &str, exclusions: &Exclusions) -> Result<Self, Failure> {
         let mut folder = Self::default();
         let mut pending = vec![(root.to_owned(), prefix.to_owned())];
         while let Some((dir, prefix)) = pending.pop() {
@@ -146,7 +154,7 @@ impl Folder {
     }
 
     /// Compares the folder with the subjects of a manifest. Added files are not read.
-    pub fn compare(self, subjects: &[Item], hashes: &mut Hashes<'_>) -> Result<Differences, Failure> {
+    pub(crate) fn compare(self, subjects: &[Item], hashes: &mut Hashes<'_>) -> Result<Differences, Failure> {
         let mut differences = Differences { excluded: self.excluded, ..Differences::default() };
         let mut unseen: HashMap<_, _> = subjects.iter().map(|item| (item.name(), item.content)).collect();
         let mut present = Vec::new();
@@ -174,6 +182,7 @@ impl Folder {
 }
 
 impl Entry {
+    /// Hashes the file, or the text of the link.
     pub fn content(&self) -> Result<Content, Failure> {
         if self.kind == Kind::File {
             return Ok(files::digest(&self.path).map(Content::File)?);
@@ -187,12 +196,12 @@ impl Entry {
 }
 
 impl<'a> Hashes<'a> {
-    pub fn new(progress: Progress<'a>) -> Self {
+    pub(crate) fn new(progress: Progress<'a>) -> Self {
         Self { known: HashMap::new(), progress }
     }
 
     /// Returns the digest of a file, or of the file behind a link.
-    pub fn file(&mut self, path: &Path) -> Result<Digest, Failure> {
+    pub(crate) fn file(&mut self, path: &Path) -> Result<Digest, Failure> {
         if let Some(Content::File(digest)) = self.known.get(path) {
             return Ok(*digest);
         }

@@ -14,10 +14,12 @@ const NAMED: usize = 10;
 pub struct LeftOut {
     named: Vec<String>,
     more: usize,
+    /// Number of skipped receipts, which are not named.
     pub receipts: usize,
 }
 
 impl LeftOut {
+    /// Records a skipped file. Only the first ten are named.
     pub fn add(&mut self, path: &Path, reason: &str) {
         if self.named.len() < NAMED {
             self.named.push(format!("{} ({reason})", names::shown(path)));

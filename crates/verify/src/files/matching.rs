@@ -86,7 +86,7 @@ impl Verifier {
 }
 
 /// Judges files and folders. It hashes each file once, and checks the receipts of each manifest once.
-pub struct Matcher<'a> {
+pub(crate) struct Matcher<'a> {
     verifier: &'a Verifier,
     evidence: &'a mut Evidence,
     pool: Pool,
@@ -110,7 +110,7 @@ struct Own {
 
 impl<'a> Matcher<'a> {
     /// Starts after all targets were looked up, since a search by content covers their directories.
-    pub fn new(verifier: &'a Verifier, evidence: &'a mut Evidence, progress: Progress<'a>) -> Self {
+    pub(crate) fn new(verifier: &'a Verifier, evidence: &'a mut Evidence, progress: Progress<'a>) -> Self {
         let pool = evidence.pool();
         Self {
             verifier,
@@ -123,23 +123,23 @@ impl<'a> Matcher<'a> {
     }
 
     /// Returns the verdict on a target. An error means that it can't be read.
-    pub fn verdict(&mut self, target: &Target) -> Result<Verdict, Failure> {
+    pub(crate) fn verdict(&mut self, target: &Target) -> Result<Verdict, Failure> {
         let (digest, assessments) = self.assess(target)?;
         Ok(self.verifier.criteria.conclude(&target.file, digest, assessments))
     }
 
     /// Returns the digest of a file, which is not read again if it was assessed.
-    pub fn digest(&mut self, file: &Path) -> Result<Digest, Failure> {
+    pub(crate) fn digest(&mut self, file: &Path) -> Result<Digest, Failure> {
         self.hashes.file(file)
     }
 
     /// Returns a manifest, which is not read again if it was assessed.
-    pub fn manifest(&mut self, path: &Path) -> Result<Rc<Loaded>, Failure> {
+    pub(crate) fn manifest(&mut self, path: &Path) -> Result<Rc<Loaded>, Failure> {
         self.evidence.manifest(path)
     }
 
     /// Returns the assessments of a target, and its digest if it is a file.
-    pub fn assess(&mut self, target: &Target) -> Result<(Option<Digest>, Vec<Assessment>), Failure> {
+    pub(crate) fn assess(&mut self, target: &Target) -> Result<(Option<Digest>, Vec<Assessment>), Failure> {
         let Target { file, named, .. } = target;
         if let Some(problem) = &target.problem {
             return Err(Failure::Unreachable(problem.clone()));

@@ -58,12 +58,14 @@ enum Part {
 pub struct Root(Vec<String>);
 
 impl Root {
+    /// Resolves a folder's path.
     pub fn of(dir: &Path) -> Self {
         Self(parts(dir.canonicalize().ok()))
     }
 }
 
 impl Omissions {
+    /// Parses the values of `--exclude`.
     pub fn new(typed: &[String]) -> Result<Self, Failure> {
         typed
             .iter()

@@ -27,7 +27,7 @@ use crate::{
 
 /// The files that a reader asks about, and the places of their evidence.
 #[derive(Debug, Clone, Copy, Default)]
-pub struct Request<'a> {
+pub(crate) struct Request<'a> {
     pub paths: &'a [PathBuf],
     /// A list whose digests stand for files.
     pub checksums: Option<&'a Path>,
@@ -44,7 +44,7 @@ pub struct Request<'a> {
 
 /// A file or folder to check.
 #[derive(Debug, Default)]
-pub struct Target {
+pub(crate) struct Target {
     pub file: PathBuf,
     /// The digest, if the file need not be read.
     pub digest: Option<Digest>,
@@ -59,7 +59,7 @@ pub struct Target {
 
 /// The treatment of a file in a list of checksums.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Listed {
+pub(crate) enum Listed {
     /// It must have the digest in the list.
     Compared,
     /// There is no such file, so only its digest in the list is judged.
@@ -85,7 +85,7 @@ impl Listed {
 
 /// Targets in the order in which they are named, without duplicates.
 #[derive(Default)]
-pub struct Targets {
+pub(crate) struct Targets {
     pub list: Vec<Target>,
     /// The named folders that are checked file by file.
     pub walked: Vec<PathBuf>,
@@ -102,7 +102,7 @@ pub struct Targets {
 
 impl Target {
     /// Returns a file or folder with all its evidence. `below` is its directory, relative to the named one.
-    pub fn of(file: &Path, below: &Path, evidence: &mut Evidence) -> Self {
+    pub(crate) fn of(file: &Path, below: &Path, evidence: &mut Evidence) -> Self {
         let mut named = evidence.named(file, below);
         if named.is_empty()
             && with_own_name(file).is_symlink()
@@ -123,7 +123,7 @@ impl Target {
 }
 
 impl Targets {
-    pub fn of(request: &Request<'_>) -> Result<Self, Failure> {
+    pub(crate) fn of(request: &Request<'_>) -> Result<Self, Failure> {
         let omissions = Omissions::new(request.exclude)?;
         let mut targets = Self {
             omissions,

@@ -37,7 +37,7 @@ pub(super) const INFO: &str = "bag-info.txt";
 const PAYLOAD: &str = "data/";
 
 /// Writes a bag.
-pub struct BagWriter<'a> {
+pub(crate) struct BagWriter<'a> {
     zip: ZipWriter<BufWriter<FailsOnce<'a>>>,
     root: String,
     checksums: Vec<String>,
@@ -74,7 +74,7 @@ impl io::Seek for FailsOnce<'_> {
 }
 
 impl<'a> BagWriter<'a> {
-    pub fn new(file: &'a File, root: &str) -> io::Result<Self> {
+    pub(crate) fn new(file: &'a File, root: &str) -> io::Result<Self> {
         let mut bag = Self {
             zip: ZipWriter::new(BufWriter::new(FailsOnce { file, has_failed: false })),
             root: root.into(),
@@ -86,19 +86,25 @@ impl<'a> BagWriter<'a> {
     }
 
     /// Adds a file to the payload. The caller reads the bag back, which shows whether the digest is right.
-    pub fn add(&mut self, name: &str, content: impl Read, length: u64, digest: &Digest) -> io::Result<()> {
+    pub(crate) fn add(
+        &mut self,
+        name: &str,
+        content: impl Read,
+        length: u64,
+        digest: &Digest,
+    ) -> io::Result<()> {
         self.start(&format!("{PAYLOAD}{name}"), length)?;
         self.bytes += io::copy(&mut content.take(length), &mut self.zip)?;
         self.checksums.push(checksum_line(name, digest) + "\n");
         Ok(())
     }
 
-    pub fn add_bytes(&mut self, name: &str, bytes: &[u8]) -> io::Result<()> {
+    pub(crate) fn add_bytes(&mut self, name: &str, bytes: &[u8]) -> io::Result<()> {
         self.add(name, bytes, bytes.len() as u64, &files::digest_of_stream(bytes)?)
     }
 
     /// Ends the bag. `more_info` has further lines for its metadata.
-    pub fn finish(mut self, more_info: &str) -> io::Result<()> {
+    pub(crate) fn finish(mut self, more_info: &str) -> io::Result<()> {
         let info = format!(
             "Bag-Software-Agent: jurat pack\nPayload-Oxum: {}.{}\n{more_info}",
             self.bytes,
@@ -123,7 +129,7 @@ impl<'a> BagWriter<'a> {
 }
 
 /// A bag whose payload matches its checksums.
-pub struct Bag {
+pub(crate) struct Bag {
     container: Container,
     /// The position and digest of each file, by its path below `data/`.
     pub payload: BTreeMap<String, (usize, Digest)>,
@@ -138,7 +144,7 @@ enum Container {
 
 impl Bag {
     /// Returns true if a directory, or the only one in it, is a bag that has all these paths.
-    pub fn is_unpacked_in(dir: &Path, names: &[&str]) -> bool {
+    pub(crate) fn is_unpacked_in(dir: &Path, names: &[&str]) -> bool {
         let is_bag = |dir: &Path| {
             dir.join(DECLARATION).is_file() && names.iter().all(|name| dir.join(PAYLOAD).join(name).exists())
         };
@@ -153,7 +159,7 @@ impl Bag {
 
     /// Returns whether a file is a ZIP with a bag that has all these paths, or `None` if it begins like a bag and
     /// can't be opened.
-    pub fn has(path: &Path, names: &[&str]) -> Option<bool> {
+    pub(crate) fn has(path: &Path, names: &[&str]) -> Option<bool> {
         let start = files::read_up_to(path, 512, "archive").unwrap_or_default();
         if !start.starts_with(b"PK\x03\x04") {
             return Some(false);
@@ -165,7 +171,7 @@ impl Bag {
         Some(wanted.all(|wanted| zip.file_names().flatten().any(|name| name.contains(&wanted))))
     }
 
-    pub fn open(path: &Path) -> io::Result<Self> {
+    pub(crate) fn open(path: &Path) -> io::Result<Self> {
         let (container, entries) = if path.is_dir() {
             list_directory(path)?
         } else {
@@ -197,7 +203,7 @@ impl Bag {
     }
 
     /// Reads an entry of at most `limit` bytes.
-    pub fn read(&mut self, place: usize, limit: usize) -> io::Result<Vec<u8>> {
+    pub(crate) fn read(&mut self, place: usize, limit: usize) -> io::Result<Vec<u8>> {
         let (name, size) = match &mut self.container {
             Container::Zip(zip) => {
                 let entry = zip.by_index_data(place)?;

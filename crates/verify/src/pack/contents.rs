@@ -16,8 +16,8 @@ use crate::{files::evidence::sidecar::MANIFEST_SUFFIX, rules::manifest};
 
 const FILES: &str = "files/";
 const HISTORY: &str = "council.json";
-pub const PAGE: &str = "verify.html";
-pub const SUMMARY: &str = "SUMMARY.txt";
+pub(crate) const PAGE: &str = "verify.html";
+pub(crate) const SUMMARY: &str = "SUMMARY.txt";
 /// Maximum size of all receipts, proofs and manifests of a pack together, in bytes.
 const MAX_EVIDENCE_BYTES: usize = 256 << 20;
 /// Number of bytes at the head of a summary in which it says that the pack has records.
@@ -25,7 +25,7 @@ const SUMMARY_HEAD_BYTES: u64 = 128;
 
 /// The unverified contents of a pack.
 #[derive(Default)]
-pub struct Contents {
+pub(crate) struct Contents {
     pub files: BTreeMap<String, Digest>,
     /// The bytes of those files that are named like manifests.
     pub manifests: BTreeMap<String, Vec<u8>>,
@@ -47,14 +47,14 @@ pub struct Contents {
 
 impl Contents {
     /// Returns whether a file or directory is a pack, or `None` for a bag that can't be opened.
-    pub fn is_pack(path: &Path) -> Option<bool> {
+    pub(crate) fn is_pack(path: &Path) -> Option<bool> {
         if path.is_dir() {
             return Some(Bag::is_unpacked_in(path, &[HISTORY, FILES]));
         }
         if is_named_zip(path) && path.is_file() { Bag::has(path, &[HISTORY, FILES]) } else { Some(false) }
     }
 
-    pub fn read(path: &Path) -> io::Result<Self> {
+    pub(crate) fn read(path: &Path) -> io::Result<Self> {
         let mut bag = Bag::open(path)?;
         let records = parse_records(&bag.info)
             .ok_or_else(|| io::Error::other("a record in bag-info.txt is damaged"))?;
@@ -129,7 +129,11 @@ impl Contents {
     }
 
     /// Adds the payload to a bag. `source` gives the path of each file.
-    pub fn write<'a>(&self, bag: &mut BagWriter<'_>, source: impl Fn(&str) -> &'a Path) -> io::Result<()> {
+    pub(crate) fn write<'a>(
+        &self,
+        bag: &mut BagWriter<'_>,
+        source: impl Fn(&str) -> &'a Path,
+    ) -> io::Result<()> {
         for (name, digest) in &self.files {
             let packed = format!("{FILES}{name}");
             if let Some(bytes) = self.manifests.get(name) {
@@ -151,7 +155,7 @@ pub fn is_named_zip(path: &Path) -> bool {
     path.extension().is_some_and(|extension| extension.eq_ignore_ascii_case("zip"))
 }
 
-pub fn receipt_name(index: u64) -> String {
+pub(crate) fn receipt_name(index: u64) -> String {
     format!("receipts/{index}.jurat")
 }
 

@@ -11,7 +11,7 @@ const LABEL: &str = "Jurat-Record:";
 const MARK: &str = "Jurat-Keys: recorded";
 
 /// A node's unchecked proofs about the subjects that are reserved for records, by subject.
-pub type RecordProofs = BTreeMap<Digest, SubjectAnswer>;
+pub(crate) type RecordProofs = BTreeMap<Digest, SubjectAnswer>;
 
 /// Returns the lines for `bag-info.txt`.
 pub(super) fn to_lines(proofs: &RecordProofs) -> serde_json::Result<String> {

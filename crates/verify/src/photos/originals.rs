@@ -14,7 +14,7 @@ use jurat_client::{
 };
 use jurat_crypto::Digest;
 use jurat_os::files;
-use jurat_photo::{CLOSE_DISTANCE, Comparison, Error, Hash, MAX_FILE_BYTES, Picture, Search, Shape};
+use jurat_photo::{CLOSE_DISTANCE, Comparison, Error, Format, Hash, MAX_FILE_BYTES, Picture, Search, Shape};
 use jurat_text::names;
 
 use super::SignedPhoto;
@@ -25,6 +25,8 @@ use crate::{
     source::online::Workers,
 };
 
+/// Number of bytes that tell the format of a picture.
+pub const FORMAT_BYTES: usize = 64;
 /// Maximum size of a file that is fetched, in bytes.
 const MAX_FETCHED_BYTES: usize = 32 << 20;
 /// Time limit for fetching one file.
@@ -173,4 +175,10 @@ fn has_its_shape(photo: &PhotoStatement, file: &PhotoFile) -> bool {
 fn rank(photo: &PhotoStatement, file: &PhotoFile) -> (bool, bool, u32) {
     let side = file.size.map_or(0, |(width, height)| width.max(height));
     (!has_its_shape(photo, file), side < AMPLE_PIXELS, side.abs_diff(AMPLE_PIXELS))
+}
+
+/// Returns the format of a file, if it is a picture. One that can't be read has none.
+pub fn format_of(path: &Path) -> Option<Format> {
+    // Opening a pipe would wait for its writer.
+    Format::of(&path.is_file().then(|| files::read_start(path, FORMAT_BYTES, "picture"))?.ok()?)
 }

@@ -52,7 +52,6 @@ pub enum Signers {
 
 /// The rule by which one checkpoint is checked.
 #[derive(Debug)]
-#[doc(hidden)]
 pub struct Rule {
     /// A checkpoint that this accepts must also pass [`check_witnesses`](Self::check_witnesses).
     pub policy: Policy,
@@ -123,9 +122,10 @@ impl Rule {
 
 /// A failed check, with the reason.
 #[derive(Debug)]
-#[doc(hidden)]
 pub struct FailedCheck {
+    /// The name of the check, as in [`Report::failed`](super::Report::failed).
     pub check: &'static str,
+    /// The reason for people.
     pub reason: String,
     /// False if the policy or the receipt can't be parsed, the history is too old, or a witness is lacking. That says nothing
     /// about the file.
@@ -168,7 +168,6 @@ impl Anchor {
     }
 
     /// Like [`parse`](Self::parse), with a name for the content in errors.
-    #[doc(hidden)]
     pub fn of_file(content: &[u8], name: &str) -> Result<Self, Failure> {
         let text = restore_text(content);
         let parsed = if text.trim_ascii_start().starts_with(b"{") {
@@ -214,8 +213,8 @@ impl Anchor {
     }
 }
 
-#[doc(hidden)]
 impl Anchor {
+    /// The history or the policy.
     pub fn signers(&self) -> &Signers {
         &self.signers
     }
@@ -243,6 +242,7 @@ impl Anchor {
         }
     }
 
+    /// The last epoch of the history. A policy has none.
     pub fn epoch(&self) -> Option<Epoch> {
         self.history().map(CouncilHistory::epoch)
     }

@@ -20,13 +20,15 @@ use crate::rules::{
 /// A genuine receipt.
 #[derive(Debug, Clone)]
 pub struct Holds {
+    /// The result of checking it against the anchor.
     pub verified: Verified,
+    /// The rule by which its checkpoint was checked.
     pub rule: Arc<Rule>,
-    pub attestation: Attestation,
+    pub(crate) attestation: Attestation,
     /// The meaning of its statement, or of the manifest that it endorses.
-    pub claim: Nature,
+    pub(crate) claim: Nature,
     /// The digests of the files in the folder, if the verdict is about one.
-    pub files: Arc<[Digest]>,
+    pub(crate) files: Arc<[Digest]>,
     /// The time by which the entry was logged: the receipt's, unless a node has disproved that.
     pub(crate) logged_by: Option<UnixMillis>,
     pub(crate) dated_by: DatedBy,
@@ -66,15 +68,17 @@ pub(crate) enum Judged {
 /// A report, with the receipt or manifest on which it rests.
 #[derive(Debug, Clone)]
 pub struct Assessment {
+    /// The result of the checks.
     pub report: Report,
+    /// The path of the receipt or manifest.
     pub source: PathBuf,
     /// The proven facts, if the receipt is genuine and about the file.
     pub holds: Option<Box<Holds>>,
     /// True if the receipt is of an attestor, a type or a log that the reader didn't ask for, if it lacks a witness, or
     /// if the source is a manifest that was attested as an ordinary file.
-    pub is_unwanted: bool,
+    pub(crate) is_unwanted: bool,
     /// True if it counts for the outcome, but is reported only if no valid receipt is better.
-    pub is_spare: bool,
+    pub(crate) is_spare: bool,
     /// True if a private manifest lists the file, even one that is not reported.
     pub(crate) is_private: bool,
     /// The keys that have attested the file's content privately, under any name.
@@ -84,7 +88,7 @@ pub struct Assessment {
 }
 
 impl Assessment {
-    pub fn failed(report: Report, source: &Path) -> Self {
+    pub(crate) fn failed(report: Report, source: &Path) -> Self {
         Self {
             report,
             source: source.into(),
@@ -98,12 +102,12 @@ impl Assessment {
     }
 
     /// Stands for the evidence of a file that has none.
-    pub fn absent(file: &Path, reason: String) -> Self {
+    pub(crate) fn absent(file: &Path, reason: String) -> Self {
         Self::failed(Report { is_absent: true, ..Report::unchecked(file, "receipt", reason) }, file)
     }
 
     /// Returns true if the receipt is genuine, and of a kind that the reader asked for.
-    pub const fn counts(&self) -> bool {
+    pub(crate) const fn counts(&self) -> bool {
         self.holds.is_some() && !self.is_unwanted
     }
 
@@ -113,12 +117,12 @@ impl Assessment {
     }
 
     /// Returns true if the source is about other content: an earlier version, or a neighbour.
-    pub fn is_about_other_content(&self) -> bool {
+    pub(crate) fn is_about_other_content(&self) -> bool {
         self.report.failed == Some(Check::Subject.as_str())
     }
 
     /// Returns true if both are valid and by one key in one log, and this one proves an earlier time.
-    pub fn precedes(&self, other: &Self) -> bool {
+    pub(crate) fn precedes(&self, other: &Self) -> bool {
         let (Some(ours), Some(theirs)) = (&self.holds, &other.holds) else { return false };
         let [first, second] = [ours, theirs].map(|holds| {
             let verified = &holds.verified;
@@ -131,7 +135,7 @@ impl Assessment {
         self.report.valid && other.report.valid && first.0 == second.0 && first.1 < second.1
     }
 
-    pub fn is_of_same_entry(&self, other: &Self) -> bool {
+    pub(crate) fn is_of_same_entry(&self, other: &Self) -> bool {
         let leaf = |assessment: &Self| assessment.holds.as_ref().map(|holds| holds.verified.leaf_hash);
         leaf(self).is_some() && leaf(self) == leaf(other)
     }

@@ -10,7 +10,6 @@ use crate::rules::{anchor::Anchor, answers::Answers, report::Report};
 
 impl Anchor {
     /// Returns the name of the operator who alone signed a checkpoint, if the log has grown into a council since.
-    #[doc(hidden)]
     pub fn sole_operator(&self, checkpoint: &Checkpoint) -> Option<&str> {
         Some(self.history()?.sole_operator(checkpoint.size())?.member.name.as_str())
     }

@@ -32,7 +32,7 @@ pub const MAX_BYTES: usize = 256 << 20;
 /// Maximum number of files and links in a manifest.
 pub const MAX_SUBJECTS: usize = 500_000;
 /// Maximum depth of arrays and objects in a manifest, which itself counts as 1.
-pub const MAX_NESTING: usize = 256;
+pub(crate) const MAX_NESTING: usize = 256;
 /// The limit of every search and proof by digest.
 pub const NOT_DISCOVERED: &str = "this covers only files attested by their own digest, not files inside manifests (folders, private attestations)";
 
@@ -41,6 +41,7 @@ const STATEMENT_TYPE: &str = "https://in-toto.io/Statement/v1";
 /// A statement about a file or a folder.
 #[derive(Debug, Default)]
 pub struct Manifest<'a> {
+    /// The files and links.
     pub subjects: Vec<Item>,
     /// The paths that don't count. Only the manifest of a whole folder has them.
     pub exclusions: Option<Exclusions>,
@@ -50,21 +51,27 @@ pub struct Manifest<'a> {
     pub source: Option<String>,
     /// A number that makes the manifest a new one, if its folder has returned to an earlier state.
     pub revision: Option<u64>,
+    /// URI of the kind of claim.
     pub predicate_type: String,
+    /// The claim itself.
     pub predicate: Option<&'a RawValue>,
 }
 
 /// A subject of a manifest.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Item {
+    /// The path in the folder, or the name of a single file if that is signed.
     pub name: Option<String>,
+    /// The digest.
     pub content: Content,
 }
 
 /// The digest of a file's bytes, or of the text of a link.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Content {
+    /// The digest of a file's bytes.
     File(Digest),
+    /// The digest of a link's text.
     Link(Digest),
 }
 
@@ -111,7 +118,7 @@ struct AnnotationsJson {
 
 impl<'a> Manifest<'a> {
     /// Parses a manifest. The error is the reason for refusing it.
-    pub fn parse(bytes: &'a [u8]) -> Result<Self, String> {
+    pub(crate) fn parse(bytes: &'a [u8]) -> Result<Self, String> {
         let text = str::from_utf8(bytes).map_err(|_| "it is not UTF-8")?;
         check_depth(text)?;
         let statement: StatementJson<'_, AtMost<&RawValue, MAX_SUBJECTS>> = object(text, "the statement")?;
@@ -192,7 +199,7 @@ impl<'a> Manifest<'a> {
 
     /// Returns true if two manifests of one name describe states of one folder. Only those that are stored away from
     /// their folders may not: they come from other places, or have nothing in common, like two cards in one reader.
-    pub fn is_of_same_folder(&self, other: &Manifest<'_>) -> bool {
+    pub(crate) fn is_of_same_folder(&self, other: &Manifest<'_>) -> bool {
         let (Some(ours), Some(theirs)) = (&self.source, &other.source) else { return true };
         ours == theirs && {
             let (names, contents): (HashSet<_>, HashSet<_>) =
@@ -203,10 +210,11 @@ impl<'a> Manifest<'a> {
 }
 
 impl Item {
-    pub fn is_file(&self, digest: &Digest) -> bool {
+    pub(crate) fn is_file(&self, digest: &Digest) -> bool {
         self.content == Content::File(*digest)
     }
 
+    /// The name, which is empty if there is none.
     pub fn name(&self) -> &str {
         self.name.as_deref().unwrap_or_default()
     }

@@ -121,6 +121,7 @@ pub struct Report {
     /// was judged.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub read: Option<bool>,
+    /// The part that is about the file as a whole.
     #[serde(flatten)]
     pub conclusion: Conclusion,
     /// A reason why a valid receipt is not enough.
@@ -200,7 +201,7 @@ fn optional_path<S: serde::Serializer>(path: &Option<PathBuf>, serializer: S) ->
 }
 
 impl Report {
-    pub fn good(file: &Path, Holds { verified, rule, attestation, dated_by, .. }: &Holds) -> Self {
+    pub(crate) fn good(file: &Path, Holds { verified, rule, attestation, dated_by, .. }: &Holds) -> Self {
         let Rule { policy, council, .. } = &**rule;
         let checkpoint = &verified.endorsement.checkpoint;
         let digest = verified.subject.sha256();
@@ -236,7 +237,7 @@ impl Report {
 
     /// Adds what the log shows about a withdrawal. Only a statement that is known to stand stays valid.
     #[must_use]
-    pub fn with_withdrawal(mut self, withdrawal: Withdrawal) -> Self {
+    pub(crate) fn with_withdrawal(mut self, withdrawal: Withdrawal) -> Self {
         if withdrawal.status != Status::NotWithdrawn {
             self.valid = false;
             self.checked = withdrawal.status == Status::Withdrawn;
@@ -247,7 +248,7 @@ impl Report {
     }
 
     /// Turns this into the report of a failed check on the same receipt.
-    pub fn fail(&mut self, check: &'static str, reason: String, checked: bool) {
+    pub(crate) fn fail(&mut self, check: &'static str, reason: String, checked: bool) {
         let (receipt, conclusion) = (self.receipt.take(), std::mem::take(&mut self.conclusion));
         *self =
             Self { checked, receipt, read: self.read, conclusion, ..Self::bad(&self.file, check, reason) };
@@ -258,6 +259,7 @@ impl Report {
         Self { valid: true, pack: Some(scope), ..Self::empty(file) }
     }
 
+    /// Reports a check that has failed.
     pub fn bad(file: &Path, check: &'static str, reason: String) -> Self {
         let shorter = match without_values(&reason) {
             Cow::Owned(shorter) => Some(shorter),
@@ -266,11 +268,12 @@ impl Report {
         Self { failed: Some(check), reason: shorter.or(Some(reason)), ..Self::empty(file) }
     }
 
+    /// Reports a check that could not be made.
     pub fn unchecked(file: &Path, check: &'static str, reason: String) -> Self {
         Self { checked: false, ..Self::bad(file, check, reason) }
     }
 
-    pub fn empty(file: &Path) -> Self {
+    pub(crate) fn empty(file: &Path) -> Self {
         Self {
             file: file.into(),
             valid: false,

@@ -37,8 +37,8 @@ pub enum Nature {
     Other,
 }
 
-#[doc(hidden)]
 impl Nature {
+    /// Classifies a predicate.
     pub fn of(predicate_type: &str, predicate: Option<&str>) -> Self {
         let members = serde_json::from_str::<BTreeMap<String, &RawValue>>(predicate.unwrap_or("{}"));
         let is_key = |value: &RawValue| {
@@ -55,7 +55,7 @@ impl Nature {
 }
 
 /// Returns a predicate for `--json`. One that common parsers refuse, as for the number 1e999, becomes a string.
-pub fn predicate_json(predicate: &str) -> Option<Box<RawValue>> {
+pub(crate) fn predicate_json(predicate: &str) -> Option<Box<RawValue>> {
     match serde_json::from_str::<Value>(predicate) {
         Ok(_) => RawValue::from_string(compact(predicate)).ok(),
         Err(_) => to_raw_value(predicate).ok(),
@@ -114,7 +114,11 @@ pub(crate) fn compact(mut json: &str) -> String {
 }
 
 /// Returns the name under which a file was attested. Among copies with the same content, its own name wins.
-pub fn signed_name<'a>(statement: &'a jurat_log::Statement, sha256: &Digest, file: &Path) -> Option<&'a str> {
+pub(crate) fn signed_name<'a>(
+    statement: &'a jurat_log::Statement,
+    sha256: &Digest,
+    file: &Path,
+) -> Option<&'a str> {
     let copies = statement.subjects().iter().filter(|subject| subject.sha256() == Some(*sha256));
     let own = copies.filter_map(Subject::name).find(|name| !is_renamed(name, file));
     own.or_else(|| statement.subject(sha256)?.name())
@@ -142,8 +146,8 @@ pub(crate) fn comparable_name(name: &str) -> String {
 /// The place of an entry.
 #[derive(Debug, Clone)]
 pub struct Position {
-    pub origin: String,
-    pub index: u64,
+    pub(crate) origin: String,
+    pub(crate) index: u64,
 }
 
 impl Position {

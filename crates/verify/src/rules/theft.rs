@@ -50,7 +50,7 @@ pub enum Undecided {
 
 impl Provenance {
     /// Returns true if another source may prove the statement to be clean or void.
-    pub const fn may_be_settled(&self) -> bool {
+    pub(crate) const fn may_be_settled(&self) -> bool {
         matches!(self, Self::Undecided(Undecided::Unproven | Undecided::Failed(_)))
     }
 }

@@ -361,7 +361,6 @@ impl Verdict {
     }
 }
 
-#[doc(hidden)]
 impl Verdict {
     /// Returns the assessments that are reported, each with the file's outcome.
     pub fn lines(&self) -> Vec<Assessment> {
@@ -387,6 +386,7 @@ impl Verdict {
         lines
     }
 
+    /// Returns the reports of the [lines](Self::lines), as `--json` prints them.
     pub fn reports(&self) -> Vec<Report> {
         self.lines().into_iter().map(|line| line.report).collect()
     }

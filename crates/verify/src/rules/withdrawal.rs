@@ -69,8 +69,11 @@ fn reason_in(predicate: &str) -> Option<String> {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Status {
+    /// The log has no withdrawal that counts.
     NotWithdrawn,
+    /// The signer or an admin of their federation has withdrawn it.
     Withdrawn,
+    /// The source has failed, or may have left a withdrawal out.
     #[default]
     Unknown,
 }
@@ -100,7 +103,7 @@ pub struct Withdrawal {
 }
 
 impl Withdrawal {
-    pub fn unknown(reason: &str) -> Self {
+    pub(crate) fn unknown(reason: &str) -> Self {
         Self { reason: Some(reason.into()), ..Self::default() }
     }
 
@@ -112,6 +115,7 @@ impl Withdrawal {
         format!("WITHDRAWN by {by}{source} in entry {}", self.index.unwrap_or_default())
     }
 
+    /// Describes the result for people.
     pub fn describe(&self) -> String {
         let reason = shortened(self.reason.as_deref().unwrap_or("no reason given"));
         match self.status {

@@ -29,7 +29,7 @@ pub struct Log {
 }
 
 impl Log {
-    #[doc(hidden)]
+    /// Wraps a log that was opened as a [`Lookup`]. `is_replay` says that all of it was read.
     pub const fn new(lookup: Result<Lookup, Failure>, is_replay: bool) -> Self {
         Self { lookup, is_replay, is_in_conflict: false, view: None, source: None }
     }

@@ -62,7 +62,8 @@ use crate::{
 };
 
 pub(crate) use cache::Cache;
-pub use node::{EntryList, Hit, Node, Shortfall, by_attestor};
+pub use node::{EntryList, Node, Shortfall};
+pub(crate) use node::{Hit, by_attestor};
 pub(crate) use record_proof::Prover;
 pub(crate) use snapshot::Snapshot;
 
@@ -73,8 +74,11 @@ const MAX_AHEAD: Duration = Duration::from_hours(24);
 
 /// A log at one checkpoint. Every entry that an answer rests on is checked against that checkpoint.
 pub struct Lookup {
+    /// The log's checkpoint and tiles.
     pub log: OpenedLog,
+    /// The source of the entries about a subject.
     pub claims: Claims,
+    /// The node that answers searches.
     pub node: Node,
     keys: Keys,
     search: RefCell<Search>,
@@ -249,14 +253,17 @@ impl Lookup {
         Ok(Self { claims: Claims::All(seen), ..lookup })
     }
 
+    /// The registry, if the log was [replayed](Self::replay).
     pub fn replayed(&self) -> Option<&Replayed> {
         self.keys.replayed.as_deref()
     }
 
+    /// The number of entries under the checkpoint.
     pub const fn size(&self) -> u64 {
         self.log.checkpoint.size().value()
     }
 
+    /// The time for which the present members vouch, in RFC 3339.
     pub fn as_of(&self) -> Option<String> {
         self.as_of.map(|time| rfc3339_seconds(time.0 / 1000))
     }
@@ -341,7 +348,7 @@ impl Lookup {
     }
 
     /// Returns the decision that erased a receipt's entry, if the source shows one and the checkpoint proves it.
-    pub fn erased_by(&self, receipt: &Verified) -> Option<u64> {
+    pub(crate) fn erased_by(&self, receipt: &Verified) -> Option<u64> {
         if !self.may_be_redacted(receipt.index.value()) {
             return None;
         }

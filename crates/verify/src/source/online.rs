@@ -150,7 +150,6 @@ impl Location {
     }
 }
 
-#[doc(hidden)]
 impl Location {
     /// Names the log at a client's nodes, and shares its connections.
     pub fn of_client(client: &Client) -> Result<Self, Failure> {
@@ -257,13 +256,10 @@ impl Source for Location {
     }
 
     fn ask(&self, path: &str) -> Result<Vec<u8>, Failure> {
-        self.ask_exactly(path).map_err(|failure| self.report(failure))
-    }
-
-    fn ask_exactly(&self, path: &str) -> Result<Vec<u8>, Failure> {
         let client = self.client()?.clone();
         let path = format!("/{path}");
         self.request(async move { Ok(client.get_reply(&path).await?.success()?.into()) })
+            .map_err(|failure| self.report(failure))
     }
 
     fn report(&self, failure: Failure) -> Failure {

@@ -26,7 +26,7 @@ const MAX_REDACTED: usize = 4096;
 
 /// The matches of a search, up to its limit.
 #[derive(Default)]
-pub struct Matches {
+pub(crate) struct Matches {
     pub entries: Vec<(u64, Attestation)>,
     /// Stand-ins that match, or are withheld.
     pub redacted: Vec<Redaction>,
@@ -34,14 +34,14 @@ pub struct Matches {
 }
 
 /// The term to look for.
-pub enum What {
+pub(crate) enum What {
     File(Digest),
     Attestor(Vkey),
 }
 
 impl What {
     /// Returns true if a stand-in describes a matching attestation.
-    pub fn matches_redacted(&self, Redaction { tombstone, .. }: &Redaction) -> bool {
+    pub(crate) fn matches_redacted(&self, Redaction { tombstone, .. }: &Redaction) -> bool {
         match self {
             Self::File(digest) => tombstone.has(SearchTerm::Subject(*digest)),
             Self::Attestor(attestor) => {
@@ -51,7 +51,7 @@ impl What {
     }
 
     /// Returns a file's first matches in a log, or a key's last. Afterwards the lookup knows the withdrawals that were passed.
-    pub fn search(&self, lookup: &mut Lookup, limit: usize) -> Result<Matches, Failure> {
+    pub(crate) fn search(&self, lookup: &mut Lookup, limit: usize) -> Result<Matches, Failure> {
         match self {
             Self::File(digest) => by_subject(lookup, digest, limit),
             Self::Attestor(attestor) => by_key(lookup, attestor, limit),
@@ -59,14 +59,14 @@ impl What {
     }
 
     /// Returns the term as a node's query parameter.
-    pub fn query(&self) -> String {
+    pub(crate) fn query(&self) -> String {
         match self {
             Self::File(digest) => format!("subject={digest}"),
             Self::Attestor(attestor) => by_attestor(attestor),
         }
     }
 
-    pub fn matches(&self, attestation: &Attestation) -> bool {
+    pub(crate) fn matches(&self, attestation: &Attestation) -> bool {
         match self {
             Self::File(digest) => {
                 validate_attestation(attestation).is_ok_and(|statement| statement.subject(digest).is_some())

@@ -46,6 +46,7 @@ impl Seen {
         self.withheld.is_some()
     }
 
+    /// Returns true if nothing was noted.
     pub fn is_empty(&self) -> bool {
         self.entries.is_empty() && self.erased.is_empty() && self.withheld.is_none()
     }

@@ -19,10 +19,13 @@ use crate::{Failure, source::SharedSource};
 
 /// A log at one of its checkpoints.
 pub struct OpenedLog {
+    /// The checkpoint with its signatures.
     pub note: Note,
+    /// The checkpoint.
     pub checkpoint: Checkpoint,
     /// Reads the log at the latest checkpoint of the source, which extends `checkpoint`.
     pub reader: LogReader<Tiles>,
+    /// The source of its tiles.
     pub source: Tiles,
 }
 
@@ -75,6 +78,7 @@ impl OpenedLog {
         confirmed.map_err(|error| read_failure(&error))
     }
 
+    /// The number of entries under the checkpoint.
     pub const fn size(&self) -> TreeSize {
         self.checkpoint.size()
     }
@@ -169,6 +173,7 @@ impl OpenedLog {
 }
 
 impl Tiles {
+    /// Wraps a source. Nothing is read yet.
     pub fn new(source: SharedSource) -> Self {
         Self { source, layout: Layout::C2sp }
     }
@@ -259,7 +264,7 @@ fn read_failure(error: &ReadError<Failure>) -> Failure {
     }
 }
 
-/// Like [`read_failure`], for errors while making a proof.
+/// Classifies an error that occurred while a proof was made from tiles.
 pub fn proof_failure(error: TiledNodesError<ReadError<Failure>>) -> Failure {
     match error {
         TiledNodesError::Read(_, error) => read_failure(&error),
@@ -267,6 +272,7 @@ pub fn proof_failure(error: TiledNodesError<ReadError<Failure>>) -> Failure {
     }
 }
 
+/// Like [`proof_failure`], for a proof that may also be impossible.
 pub fn prove_failure(error: ProveError<TiledNodesError<ReadError<Failure>>>) -> Failure {
     match error {
         ProveError::Nodes(error) => proof_failure(error),

@@ -5,7 +5,7 @@ mod table;
 
 use std::sync::Arc;
 
-use jurat_verify::{Source, internal::checkpoint};
+use jurat_verify::{Source, rules::checkpoint};
 use serde_json::json;
 
 use super::*;

@@ -6,7 +6,7 @@ use std::{
 };
 
 use indicatif::ProgressBar;
-use jurat_attest::{Digest, Event, Flaw, Saved, Warning, internal::public_files_in};
+use jurat_attest::{Digest, Event, Flaw, Saved, Warning, receipts::public_files_in};
 use jurat_client::time::parse_rfc3339;
 use jurat_log::{Attestation, Receipt};
 use jurat_member::Limits;

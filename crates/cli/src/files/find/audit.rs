@@ -3,7 +3,7 @@
 use std::ffi::OsStr;
 
 use jurat_text::names;
-use jurat_verify::{Audit, Extent, internal::checksums};
+use jurat_verify::{Audit, Extent, files::checksums};
 
 use super::{Arguments, print};
 use crate::{

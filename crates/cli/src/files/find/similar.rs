@@ -6,11 +6,10 @@ mod words;
 
 use std::{ffi::OsString, path::Path, time::SystemTime};
 
-use jurat_attest::internal::format_of;
 use jurat_client::{Servers, without_passwords};
 use jurat_photo::Format;
 use jurat_text::names;
-use jurat_verify::{Anchor, PhotoSearch, Similar};
+use jurat_verify::{Anchor, PhotoSearch, Similar, photos::format_of};
 
 use super::Arguments;
 use crate::{

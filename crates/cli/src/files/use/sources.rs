@@ -2,12 +2,12 @@
 
 use std::{collections::BTreeSet, ffi::OsString, path::Path, sync::mpsc, thread, time::Instant};
 
-use jurat_attest::internal::nodes_in;
+use jurat_attest::nodes::nodes_in;
 use jurat_client::{Lapse, is_url};
 use jurat_council::CouncilHistory;
 use jurat_server::layout;
 use jurat_text::Command;
-use jurat_verify::internal::GRACE;
+use jurat_verify::source::GRACE;
 
 use super::forget;
 use crate::{

@@ -7,10 +7,9 @@ use std::{
 
 use jurat_client::time::rfc3339_seconds;
 use jurat_text::names;
-use jurat_verify::{Author, NotTrusted, Outcome, PLAIN_TYPE, Question, Statement, Verdict};
+use jurat_verify::{Author, NotTrusted, Outcome, PLAIN_TYPE, Question, Statement, Verdict, rules::shortened};
 
 use super::lines::{backers, line};
-use crate::statement::shortened;
 
 /// Maximum number of lines of one kind.
 const MAX_SHOWN: usize = 10;

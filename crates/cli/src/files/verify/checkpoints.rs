@@ -3,7 +3,7 @@
 use jurat_log::{Endorsement, Failed, Policy, VerifiedLeaf, VerifiedSubject};
 use jurat_verify::{
     Anchor,
-    internal::{FailedCheck, checkpoint},
+    rules::{FailedCheck, checkpoint},
 };
 
 use super::Trust;

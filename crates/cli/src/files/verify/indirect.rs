@@ -8,7 +8,7 @@ use jurat_log::{
     Attestation, MAX_ENVELOPE_BYTES, MAX_RECEIPT_BYTES, Receipt, Statement, Subject, validate_attestation,
 };
 use jurat_text::names;
-use jurat_verify::internal::{is_receipt, restore_signed};
+use jurat_verify::rules::{is_receipt, restore_signed};
 use serde_json::Value;
 
 use crate::{registry::operation, shared::files};

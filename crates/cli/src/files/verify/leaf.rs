@@ -8,7 +8,7 @@ use jurat_log::{MAX_RECEIPT_BYTES, Receipt, verify_leaf};
 use jurat_text::printable;
 use jurat_verify::{
     DatedBy,
-    internal::{is_receipt, restore_signed},
+    rules::{is_receipt, restore_signed},
 };
 use serde::Serialize;
 

@@ -3,7 +3,7 @@
 use jurat_client::time::rfc3339_seconds;
 use jurat_log::{Endorsement, Policy};
 use jurat_verify::DatedBy;
-pub(super) use jurat_verify::internal::{cosigner_name as name, dated_by, no_later_than};
+pub(super) use jurat_verify::rules::{cosigner_name as name, dated_by, no_later_than};
 
 use jurat_text::printable;
 

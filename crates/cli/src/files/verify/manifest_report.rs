@@ -1,11 +1,13 @@
 //! The part of a verdict that is about its manifest.
 
 use jurat_text::names;
-use jurat_verify::internal::manifest::{Differences, ManifestReport};
+use jurat_verify::rules::{
+    manifest::{Differences, ManifestReport},
+    shortened,
+};
 use serde_json::value::RawValue;
 
 use super::lines::line;
-use crate::statement::shortened;
 
 /// Maximum number of paths of one kind that people are shown; `--json` has all.
 const MAX_SHOWN_PATHS: usize = 20;

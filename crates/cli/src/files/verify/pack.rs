@@ -3,7 +3,7 @@
 use std::{path::Path, time::SystemTime};
 
 use jurat_text::names;
-use jurat_verify::{Log, Outcome, Verifier, internal::Report};
+use jurat_verify::{Log, Outcome, Verifier, rules::Report};
 
 use super::{lines::line, printing::Printer};
 use crate::Failure;

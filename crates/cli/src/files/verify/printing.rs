@@ -3,7 +3,7 @@
 use std::{collections::BTreeSet, path::Path};
 
 use jurat_text::names;
-use jurat_verify::{Doubt, Outcome, Question, Tally, Verdict, internal::Report};
+use jurat_verify::{Doubt, Outcome, Question, Tally, Verdict, rules::Report};
 
 use super::{Arguments, Trust, answer, indirect, total::Total, words};
 use crate::{

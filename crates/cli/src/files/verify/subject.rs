@@ -8,7 +8,7 @@ use jurat_log::{MAX_SUBJECT_PROOF_BYTES, Policy, SubjectProof, VerifiedSubject, 
 use jurat_text::{names, printable};
 use jurat_verify::{
     Anchor, DatedBy, Doubt, Outcome, Selection, Survey, Verdict,
-    internal::{is_proof, is_receipt, restore_signed},
+    rules::{is_proof, is_receipt, manifest::NOT_DISCOVERED, restore_signed},
 };
 use serde::Serialize;
 
@@ -19,7 +19,6 @@ use super::{
 };
 use crate::{
     Failure,
-    manifest::NOT_DISCOVERED,
     shared::{files, output::Output},
 };
 

@@ -5,13 +5,15 @@ use std::{
     time::SystemTime,
 };
 
-use jurat_verify::{Author, Doubt, Outcome, Statement, Verdict, internal::Status};
+use jurat_verify::{
+    Author, Doubt, Outcome, Statement, Verdict,
+    rules::{Status, shortened},
+};
 
 use super::{
     answer::{self, Context},
     lines::line,
 };
-use crate::statement::shortened;
 
 /// Maximum number of untrusted files by the same signers that are listed as exceptions.
 const MAX_LISTED: usize = 10;

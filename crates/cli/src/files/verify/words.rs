@@ -6,7 +6,7 @@ use jurat_log::{Verified, fingerprint};
 use jurat_text::names;
 use jurat_verify::{
     Verdict,
-    internal::{Assessment, Holds, Report, Status},
+    rules::{Assessment, Holds, Report, Status, claim},
 };
 
 use super::{
@@ -14,7 +14,6 @@ use super::{
     lines::{complaint, cosigned_by, line, ordered},
     manifest_report,
 };
-use crate::statement::claim;
 
 /// Describes a file: its headline, each reported receipt, and the grounds of its outcome.
 pub(super) fn describe(verdict: &Verdict, lines: &[Assessment], context: &Context<'_>) -> String {
@@ -139,7 +138,7 @@ fn signer(report: &Report, verified: &Verified) -> String {
 fn statement(report: &Report, verified: &Verified) -> String {
     let mut text = match report.subject_name.as_deref().map(|name| names::shown(Path::new(name))) {
         name if report.renamed => {
-            let name = crate::statement::other_name(name.as_deref());
+            let name = jurat_verify::rules::other_name(name.as_deref());
             line("WARNING", &format!("the file was attested under another name{name}"))
         }
         Some(name) => line("signed name", &name),
@@ -147,7 +146,7 @@ fn statement(report: &Report, verified: &Verified) -> String {
     };
     text += &match (&report.manifest, verified.statement.predicate_type()) {
         (Some(manifest), _) => manifest_report::describe(manifest),
-        (None, kind @ crate::manifest::PREDICATE_TYPE) => {
+        (None, kind @ jurat_verify::rules::manifest::PREDICATE_TYPE) => {
             line("statement", &format!("{kind}; the files that this manifest lists were NOT CHECKED"))
         }
         (None, kind) => line("statement", kind),

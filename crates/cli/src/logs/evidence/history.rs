@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use jurat_council::CouncilHistory;
 use jurat_pbft::{Epoch, ReplicaId};
 use jurat_text::names;
-use jurat_verify::internal::first_conflict;
+use jurat_verify::rules::first_conflict;
 use serde::Serialize;
 
 use super::{Description, proves};

@@ -8,7 +8,7 @@ use clap::Args;
 use jurat_api::counts;
 use jurat_crypto::Digest;
 use jurat_log::{Attestation, Entry, TILE_WIDTH, withdrawal_subject};
-use jurat_verify::{Anchor, internal::Replayed};
+use jurat_verify::{Anchor, rules::Replayed};
 use serde::Serialize;
 use serde_json::Value;
 

@@ -18,7 +18,7 @@ use jurat_log::{
 };
 use jurat_server::UNDATED_COSIGNATURES;
 use jurat_text::names;
-use jurat_verify::internal::{is_receipt, restore_signed};
+use jurat_verify::rules::{is_receipt, restore_signed};
 use serde::Serialize;
 use tokio::runtime::Runtime;
 

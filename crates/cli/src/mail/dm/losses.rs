@@ -5,7 +5,7 @@ use jurat_client::time::rfc3339_seconds;
 use jurat_council::CouncilHistory;
 use jurat_crypto::VerifyingKey;
 use jurat_exchange::{GapNotice, GapScope};
-use jurat_verify::internal::Gone;
+use jurat_verify::source::Gone;
 
 /// Returns the warning for a source who wrote to a key that has left or is stolen. `departures` has the nodes' lists.
 pub(super) fn of_departure(

@@ -9,7 +9,7 @@ use std::time::Instant;
 use jurat_client::without_passwords;
 use jurat_council::{CouncilHistory, RulesVersion};
 use jurat_crypto::{NetworkId, VerifyingKey};
-use jurat_verify::{Location, internal::Gone};
+use jurat_verify::{Location, source::Gone};
 
 use super::host::{Asked, Offer, TIMEOUT};
 use crate::{

@@ -9,7 +9,7 @@ use jurat_crypto::VerifyingKey;
 use jurat_trust::{
     Act, FederationId, KeyBytes, KeyGroup, OrderedTime, RegistryRules, RevocationTerms, Rotation, TeamId,
 };
-use jurat_verify::internal::Gone;
+use jurat_verify::source::Gone;
 
 use crate::{
     Failure,

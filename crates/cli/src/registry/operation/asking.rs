@@ -9,7 +9,7 @@ use std::{
 };
 
 use clap::Args;
-use jurat_attest::{Signer, internal::check_receipt_place};
+use jurat_attest::{Signer, receipts::check_receipt_place};
 use jurat_client::{
     Refusal,
     registry_json::{Query, Summary},

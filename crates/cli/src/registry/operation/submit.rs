@@ -4,7 +4,7 @@ use std::{path::PathBuf, time::Duration};
 
 use clap::Args;
 use jurat_trust::Act;
-use jurat_verify::internal::evidence::sidecar::receipt_path;
+use jurat_verify::files::sidecar::receipt_path;
 
 use super::{
     asking::{Origin, submit},

@@ -8,7 +8,7 @@ use jurat_client::{
     time::rfc3339,
 };
 use jurat_trust::{FederationView, ProposalView, Proposals, TrustView};
-use jurat_verify::internal::Refusal;
+use jurat_verify::rules::Refusal;
 use serde::Serialize;
 
 use super::show::describe;

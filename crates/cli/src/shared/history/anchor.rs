@@ -6,7 +6,7 @@ use std::path::Path;
 use jurat_council::CouncilHistory;
 use jurat_crypto::Digest;
 use jurat_text::{Command, names};
-use jurat_verify::internal::first_conflict;
+use jurat_verify::rules::first_conflict;
 
 use super::read_history;
 use crate::{

@@ -9,7 +9,7 @@ use std::{
 
 use clap::Args;
 use console::{Key, Term};
-use jurat_attest::internal::holds_key;
+use jurat_attest::keys::holds_key;
 use jurat_client::key_file;
 use jurat_log::decode_text;
 use jurat_text::printable;

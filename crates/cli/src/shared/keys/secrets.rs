@@ -3,8 +3,8 @@
 
 use std::{borrow::Cow, env, sync::LazyLock};
 
-pub(crate) use jurat_attest::internal::PASSPHRASE_VARIABLE;
-use jurat_attest::internal::pieces_of_secrets;
+pub(crate) use jurat_attest::keys::PASSPHRASE_VARIABLE;
+use jurat_attest::keys::pieces_of_secrets;
 use jurat_crypto::SECRET_MARKS;
 pub(crate) use jurat_crypto::is_secret;
 pub(crate) use jurat_text::without_values;

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use jurat_log::{LeafIndex, MAX_TOMBSTONES, TILE_WIDTH, Tombstone, is_erasable};
-pub(crate) use jurat_verify::internal::withheld_warning;
+pub(crate) use jurat_verify::rules::withheld_warning;
 
 use super::{LogArguments, OpenedLog};
 use crate::{Failure, shared::output::Output};

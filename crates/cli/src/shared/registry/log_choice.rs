@@ -7,10 +7,7 @@ use std::{
 
 use clap::Args;
 use jurat_council::CouncilHistory;
-use jurat_verify::{
-    Anchor,
-    internal::{Lookup, Replayed},
-};
+use jurat_verify::{Anchor, rules::Replayed, source::Lookup};
 
 use crate::{
     Failure,

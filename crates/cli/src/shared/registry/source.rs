@@ -8,7 +8,7 @@ use jurat_client::registry_json::{AsOf, AttestorPage, KeyQuery, KeyShown, MAX_PA
 use jurat_council::CouncilHistory;
 use jurat_crypto::VerifyingKey;
 use jurat_trust::{FederationId, Registry, TrustGraph};
-use jurat_verify::internal::Replayed;
+use jurat_verify::rules::Replayed;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 

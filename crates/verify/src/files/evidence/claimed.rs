@@ -13,14 +13,14 @@ use crate::rules::{
 };
 
 /// The files and the entry that a receipt claims to be about.
-pub struct Claimed {
+pub(crate) struct Claimed {
     pub digests: Vec<Digest>,
     pub position: Position,
     attestation: Attestation,
 }
 
 impl Claimed {
-    pub fn by(receipt: &Path) -> Option<Self> {
+    pub(crate) fn by(receipt: &Path) -> Option<Self> {
         // A pipe can be read only once.
         let bytes =
             files::read_content(Some(receipt).filter(|path| path.is_file())?, MAX_RECEIPT_BYTES, "receipt");
@@ -49,7 +49,7 @@ impl Claimed {
     }
 
     /// Returns true if a receipt claims to be about this content.
-    pub fn names_digest(receipt: &Path, digest: &Digest) -> bool {
+    pub(crate) fn names_digest(receipt: &Path, digest: &Digest) -> bool {
         Self::by(receipt).is_some_and(|claimed| claimed.digests.contains(digest))
     }
 }

@@ -18,24 +18,24 @@ use crate::{
 type Index = HashMap<Digest, Vec<usize>>;
 
 /// The sidecars of some directories. They are read only when they are needed, and only once.
-pub struct Pool {
+pub(crate) struct Pool {
     sidecars: Vec<Sidecar>,
     all: OnceCell<Index>,
     strays: OnceCell<Index>,
 }
 
 impl Pool {
-    pub fn new(sidecars: Vec<Sidecar>) -> Self {
+    pub(crate) fn new(sidecars: Vec<Sidecar>) -> Self {
         Self { sidecars, all: OnceCell::new(), strays: OnceCell::new() }
     }
 
     /// Returns all sidecars about a digest.
-    pub fn about(&self, digest: &Digest) -> Vec<&Sidecar> {
+    pub(crate) fn about(&self, digest: &Digest) -> Vec<&Sidecar> {
         self.find(&self.all, digest, |_| true)
     }
 
     /// Returns the sidecars about a digest that were set aside, or whose file has another name by now.
-    pub fn strays_about(&self, digest: &Digest) -> Vec<&Sidecar> {
+    pub(crate) fn strays_about(&self, digest: &Digest) -> Vec<&Sidecar> {
         self.find(&self.strays, digest, |sidecar| {
             is_hidden(&sidecar.path) || !sidecar.owner(&sidecar.path).exists()
         })
@@ -62,7 +62,7 @@ impl Pool {
 }
 
 /// Returns the digests that a receipt, or the manifest of one file, claims to be about.
-pub fn digests_in(path: &Path, kind: Kind) -> Vec<Digest> {
+pub(crate) fn digests_in(path: &Path, kind: Kind) -> Vec<Digest> {
     if kind == Kind::Receipt {
         return Claimed::by(path).map_or_default(|claimed| claimed.digests);
     }

@@ -17,22 +17,28 @@ use crate::{files::evidence::read_manifest, rules::manifest};
 /// The end of a manifest's name: `NAME.jurat.json`.
 pub const MANIFEST_SUFFIX: &str = ".jurat.json";
 
+/// The kind of evidence that a file's name announces.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Kind {
+    /// `NAME.jurat`.
     Receipt,
+    /// `NAME.jurat.json`.
     Manifest,
 }
 
 /// A file that is named like a receipt or a manifest.
 #[derive(Debug, Clone)]
 pub struct Sidecar {
+    /// The path of the receipt or manifest itself.
     pub path: PathBuf,
+    /// Its kind.
     pub kind: Kind,
     /// The path without the suffix.
     stem: PathBuf,
 }
 
 impl Sidecar {
+    /// Returns `None` if the path is named like neither. The disk is not read.
     pub fn of(path: &Path) -> Option<Self> {
         let extension = path.extension()?;
         let kind = if extension == "json" { Kind::Manifest } else { Kind::Receipt };
@@ -164,7 +170,7 @@ pub struct Listing {
 
 impl Listing {
     /// Lists a directory. An empty path means the working directory.
-    pub fn of(dir: &Path) -> Self {
+    pub(crate) fn of(dir: &Path) -> Self {
         let mut listing = Self::default();
         for entry in fs::read_dir(dir.join(".")).into_iter().flatten().flatten() {
             let Some(sidecar) = Sidecar::of(&dir.join(entry.file_name())) else { continue };
@@ -203,7 +209,7 @@ fn leading_dots(path: &Path) -> usize {
 }
 
 /// Returns true if a path is named like a sidecar of this kind.
-pub fn is_named_like(kind: Kind, path: &Path) -> bool {
+pub(crate) fn is_named_like(kind: Kind, path: &Path) -> bool {
     Sidecar::of(path).is_some_and(|sidecar| sidecar.kind == kind)
 }
 
@@ -220,6 +226,7 @@ pub fn further_manifest(base: &Path, digest: &Digest) -> PathBuf {
     affixed("", base, &format!(".{}{MANIFEST_SUFFIX}", id(digest)))
 }
 
+/// Returns true if a file's name begins with a dot.
 pub fn is_hidden(path: &Path) -> bool {
     path.file_name().is_some_and(|name| name.as_encoded_bytes().starts_with(b"."))
 }

@@ -177,7 +177,6 @@ impl Anchor {
     }
 }
 
-#[doc(hidden)]
 impl Anchor {
     /// Keeps a checkpoint that a node has just shown, if it is the largest so far.
     pub fn remember(&self, note: &Note) {

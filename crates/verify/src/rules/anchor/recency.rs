@@ -44,7 +44,6 @@ impl Recency {
     }
 }
 
-#[doc(hidden)]
 impl Anchor {
     /// Returns the log's size at the last change of the council that this anchor knows of.
     pub fn size_at_last_change(&self) -> Option<TreeSize> {

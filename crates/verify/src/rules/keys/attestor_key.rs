@@ -11,6 +11,7 @@ use crate::rules::withdrawal::NODES_WORD;
 #[derive(Debug, Clone, Serialize)]
 #[expect(clippy::struct_excessive_bools, reason = "each is a field of the JSON")]
 pub struct AttestorKey {
+    /// The registry's record of the key.
     #[serde(flatten, serialize_with = "without_nulls")]
     pub shown: KeyShown,
     /// The size of the log from which this is known.
@@ -97,7 +98,7 @@ impl AttestorKey {
     }
 
     /// Describes the standing in notes for a row of a list.
-    pub fn notes(&self) -> impl Iterator<Item = String> {
+    pub(crate) fn notes(&self) -> impl Iterator<Item = String> {
         let label = self.label();
         let revocation =
             self.shown.revocation_in_words().map(|words| format!("{label}: {}", printable(&words)));

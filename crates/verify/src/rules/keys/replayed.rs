@@ -12,6 +12,7 @@ use super::standings::Standings;
 pub struct Replayed {
     /// The registry after the checkpoint's batch.
     pub registry: Registry,
+    /// The checkpoint up to which the log was read.
     pub checkpoint: Checkpoint,
     /// The checkpoint's statement about its batch and registry.
     pub stamp: BatchStamp,

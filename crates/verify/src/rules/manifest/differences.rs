@@ -25,7 +25,11 @@ pub struct Differences {
 
 impl Differences {
     /// Compares the files of a folder in a pack with a manifest. A pack holds no links, so they are not compared.
-    pub fn of_packed(files: &BTreeMap<&str, Digest>, subjects: &[Item], exclusions: &Exclusions) -> Self {
+    pub(crate) fn of_packed(
+        files: &BTreeMap<&str, Digest>,
+        subjects: &[Item],
+        exclusions: &Exclusions,
+    ) -> Self {
         let (excluded, mut unlisted): (BTreeMap<&str, _>, _) =
             files.clone().into_iter().partition(|(name, _)| exclusions.cover(name));
         let mut differences =
@@ -41,12 +45,12 @@ impl Differences {
         Self { added: unlisted.into_keys().map(String::from).collect(), ..differences }
     }
 
-    pub fn count(&self) -> usize {
+    pub(crate) fn count(&self) -> usize {
         self.missing.len() + self.added.len() + self.changed.len()
     }
 
     /// Counts the differences in words, if there are any.
-    pub fn summary(&self) -> Option<String> {
+    pub(crate) fn summary(&self) -> Option<String> {
         let [missing, added, changed] = [&self.missing, &self.added, &self.changed].map(Vec::len);
         (self.count() > 0).then(|| format!("{missing} missing, {added} added, {changed} changed"))
     }

@@ -18,8 +18,8 @@ use crate::rules::{
 
 /// A manifest with its checked receipts. Without any, it is no evidence.
 pub struct Endorsed {
-    pub manifest: Rc<Loaded>,
-    pub receipts: Vec<Assessment>,
+    pub(crate) manifest: Rc<Loaded>,
+    pub(crate) receipts: Vec<Assessment>,
 }
 
 impl Endorsed {
@@ -30,7 +30,7 @@ impl Endorsed {
     }
 
     /// Returns the assessments of a file, given the subject that vouches for it.
-    pub fn of_file(&self, file: &Path, subject: Option<&Item>) -> Vec<Assessment> {
+    pub(crate) fn of_file(&self, file: &Path, subject: Option<&Item>) -> Vec<Assessment> {
         let Some(Item { name, .. }) = subject else {
             return self.refusing(file, "subject", "it doesn't list this file with this content");
         };
@@ -44,7 +44,7 @@ impl Endorsed {
     }
 
     /// Returns the assessments of a folder.
-    pub fn of_folder(&self, folder: &Path, differences: &Differences) -> Vec<Assessment> {
+    pub(crate) fn of_folder(&self, folder: &Path, differences: &Differences) -> Vec<Assessment> {
         self.applied(folder, |assessment| {
             if let Some(holds) = &mut assessment.holds {
                 let files = self.manifest.subjects().iter().filter_map(|item| match item.content {
@@ -65,7 +65,11 @@ impl Endorsed {
     }
 
     /// Returns the first receipt by which a signer of a later manifest had attested this state of the same folder.
-    pub fn receipt_before(&self, later: &Loaded, receipts_of_later: &[Assessment]) -> Option<&Assessment> {
+    pub(crate) fn receipt_before(
+        &self,
+        later: &Loaded,
+        receipts_of_later: &[Assessment],
+    ) -> Option<&Assessment> {
         let (Ok(ours), Ok(theirs)) = (&self.manifest.parsed, &later.parsed) else { return None };
         if ours.exclusions.is_none() || !ours.is_of_same_folder(theirs) {
             return None;
@@ -76,12 +80,12 @@ impl Endorsed {
     }
 
     /// Returns the assessments of a file or folder that the manifest doesn't describe.
-    pub fn refusing(&self, file: &Path, check: &'static str, reason: &str) -> Vec<Assessment> {
+    pub(crate) fn refusing(&self, file: &Path, check: &'static str, reason: &str) -> Vec<Assessment> {
         self.applied(file, |one| fail(one, check, format!("{}: {reason}", names::shown(&self.manifest.path))))
     }
 
     /// Returns the assessments of the receipts for a file, with a change to the genuine ones.
-    pub fn applied(&self, file: &Path, change: impl Fn(&mut Assessment)) -> Vec<Assessment> {
+    pub(crate) fn applied(&self, file: &Path, change: impl Fn(&mut Assessment)) -> Vec<Assessment> {
         let mut all = self.receipts.clone();
         for assessment in &mut all {
             assessment.report.file = file.into();

@@ -5,7 +5,7 @@ use std::path::Path;
 use super::paths;
 
 /// Maximum number of patterns.
-pub const MAX_PATTERNS: usize = 256;
+pub(crate) const MAX_PATTERNS: usize = 256;
 /// Maximum length of a pattern, in bytes.
 const MAX_PATTERN_BYTES: usize = 255;
 
@@ -30,7 +30,7 @@ impl Exclusions {
         texts.into_iter().map(Pattern::new).collect::<Result<_, _>>().map(Self)
     }
 
-    pub fn texts(&self) -> Vec<String> {
+    pub(crate) fn texts(&self) -> Vec<String> {
         self.0.iter().map(|pattern| pattern.text.clone()).collect()
     }
 

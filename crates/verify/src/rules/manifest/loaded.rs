@@ -20,15 +20,18 @@ const MAX_SHOWN_PREDICATE: usize = 65_536;
 
 /// A manifest that was read but not yet verified.
 pub struct Loaded {
+    /// The manifest's own path.
     pub path: PathBuf,
+    /// The digest of its bytes.
     pub digest: Digest,
     /// The digest without the additions of an editor.
     pub trimmed_digest: Digest,
     /// The manifest without its predicate, or the reason for refusing it. A folder's subjects are sorted.
     pub parsed: Result<Manifest<'static>, String>,
+    /// The meaning of its predicate.
     pub nature: Nature,
     /// The digest of the predicate and its type.
-    pub claim: Digest,
+    pub(crate) claim: Digest,
     predicate: Option<Box<RawValue>>,
     by_content: OnceCell<HashMap<Content, usize>>,
     /// The subjects' names in normal form with their places, sorted by their parts from the last to the first.
@@ -36,7 +39,7 @@ pub struct Loaded {
 }
 
 impl Loaded {
-    pub fn new(path: &Path, bytes: &[u8]) -> Self {
+    pub(crate) fn new(path: &Path, bytes: &[u8]) -> Self {
         let trimmed = trimmed(bytes);
         let digest = Digest::of(bytes);
         let parsed = Manifest::parse(trimmed);
@@ -62,10 +65,12 @@ impl Loaded {
         }
     }
 
+    /// Returns true if this is the manifest's digest, with or without the additions of an editor.
     pub fn has_digest(&self, digest: &Digest) -> bool {
         [self.digest, self.trimmed_digest].contains(digest)
     }
 
+    /// The files and links. A malformed manifest has none.
     pub fn subjects(&self) -> &[Item] {
         self.parsed.as_ref().map_or(&[], |manifest| &manifest.subjects)
     }
@@ -75,6 +80,7 @@ impl Loaded {
         self.parsed.as_ref().ok()?.exclusions.as_ref()
     }
 
+    /// Returns true if it has a salt, so that nobody can guess what it lists.
     pub fn is_private(&self) -> bool {
         self.parsed.as_ref().is_ok_and(|manifest| manifest.salt.is_some())
     }
@@ -92,7 +98,7 @@ impl Loaded {
     }
 
     /// Returns the subjects of a folder that a later manifest has with the same content.
-    pub fn unchanged_in<'a>(&'a self, later: &'a Self) -> impl Iterator<Item = &'a Item> {
+    pub(crate) fn unchanged_in<'a>(&'a self, later: &'a Self) -> impl Iterator<Item = &'a Item> {
         self.subjects().iter().filter(|item| later.at(item.name()) == Some(*item))
     }
 
@@ -104,7 +110,7 @@ impl Loaded {
 
     /// Returns the subject that vouches for a file whose place in the folder is not known. The subjects whose paths
     /// end most like the file's are its own. Only a file without any is matched by content.
-    pub fn subject_for(&self, file: &Path, digest: &Digest) -> Option<&Item> {
+    pub(crate) fn subject_for(&self, file: &Path, digest: &Digest) -> Option<&Item> {
         let mut candidates = self
             .by_end
             .get_or_init(|| {

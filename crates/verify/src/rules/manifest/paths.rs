@@ -22,7 +22,7 @@ pub fn spell(path: &Path) -> String {
 }
 
 /// Checks one path.
-pub fn check(path: &str) -> Result<(), String> {
+pub(crate) fn check(path: &str) -> Result<(), String> {
     if path.len() > MAX_BYTES {
         return Err(format!("a name has more than {MAX_BYTES} bytes"));
     }
@@ -41,7 +41,7 @@ pub fn check(path: &str) -> Result<(), String> {
 }
 
 /// Checks all paths of a folder.
-pub fn check_all<'a>(paths: impl Iterator<Item = &'a str>) -> Result<(), String> {
+pub(crate) fn check_all<'a>(paths: impl Iterator<Item = &'a str>) -> Result<(), String> {
     let mut seen = HashMap::new();
     for path in paths {
         check(path)?;

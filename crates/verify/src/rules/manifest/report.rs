@@ -30,11 +30,13 @@ pub struct ManifestReport {
     pub exclude: Vec<String>,
     /// The signed name of a single file.
     pub name: Option<String>,
+    /// The differences between the folder and the manifest.
     #[serde(flatten)]
     pub differences: Differences,
     /// Only for a folder in a pack: the signer's earlier manifests that prove an earlier date for some of its files.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub earlier: Vec<Earlier>,
+    /// True if a single file has another name than the signed one.
     #[serde(skip)]
     pub is_renamed: bool,
 }

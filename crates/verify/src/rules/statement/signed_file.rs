@@ -89,7 +89,7 @@ impl SignedFile {
     }
 
     /// Returns a statement's subjects with this content.
-    pub fn copies_in(attestation: &Attestation, digest: &Digest) -> Vec<Self> {
+    pub(crate) fn copies_in(attestation: &Attestation, digest: &Digest) -> Vec<Self> {
         let mut copies = Self::all_in(attestation);
         copies.retain(|copy| copy.digest == Some(*digest));
         copies

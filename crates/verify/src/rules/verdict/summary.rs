@@ -143,7 +143,6 @@ impl Verdict {
     }
 
     /// The [warnings](Self::warnings) about a trusted file's [doubtful corrections](crate::Author::doubtful_correction).
-    #[doc(hidden)]
     pub fn doubtful_corrections(&self) -> impl Iterator<Item = String> {
         let authors = self.account.authors.iter().filter(|_| self.outcome() == Outcome::Trusted);
         authors.filter_map(|author| author.doubtful_correction.as_ref()).map(|it| {
@@ -164,7 +163,6 @@ impl Verdict {
 
     /// Replaces the reason of each receipt that doesn't fit its file, if `explain` knows what it is for. It gets the file and
     /// the receipt.
-    #[doc(hidden)]
     pub fn explain_mismatches(&mut self, explain: impl Fn(&Path, &Path) -> Option<String>) -> Option<String> {
         let mut explanation = None;
         for line in &mut self.lines {

@@ -26,19 +26,18 @@ const MAX_PASSED: usize = 1 << 22;
 #[derive(Clone)]
 pub struct Node {
     source: SharedSource,
-    keeps_refusals: bool,
     /// True if the list about a subject is read past [`MAX_LISTED`], up to the size of the log.
     pub(super) reads_whole_lists: bool,
 }
 
 /// One result of a search at a node.
-pub enum Hit {
+pub(crate) enum Hit {
     Served(FoundAttestation),
     Redacted(RedactedEntry),
 }
 
 impl Hit {
-    pub const fn index(&self) -> u64 {
+    pub(crate) const fn index(&self) -> u64 {
         let (Self::Served(FoundAttestation { index, .. }) | Self::Redacted(RedactedEntry { index, .. })) =
             self;
         *index
@@ -47,6 +46,7 @@ impl Hit {
 
 /// A node's list of the entries about a subject.
 pub struct EntryList {
+    /// The places of the entries in the log.
     pub indexes: Vec<u64>,
     /// `None` if the subject map proves that these are all.
     pub shortfall: Option<Shortfall>,
@@ -64,29 +64,25 @@ pub enum Shortfall {
 }
 
 /// Returns the query for the attestations of a key under one name.
-pub fn by_attestor(attestor: &Vkey) -> String {
+pub(crate) fn by_attestor(attestor: &Vkey) -> String {
     format!("attestor={}", escape(&attestor.to_string()))
 }
 
 impl Node {
+    /// Wraps a source. Nothing is sent yet.
     pub fn new(source: SharedSource) -> Self {
-        Self { source, keeps_refusals: false, reads_whole_lists: false }
+        Self { source, reads_whole_lists: false }
     }
 
-    /// Returns a client whose failures have their [refusals](Failure::refusal), whatever the application has asked for.
-    #[must_use]
-    pub fn with_refusals(&self) -> Self {
-        Self { keeps_refusals: true, ..self.clone() }
-    }
-
+    /// Requests a path, and parses the JSON. The response is not verified.
     pub fn get<T: DeserializeOwned>(&self, path: &str) -> Result<T, Failure> {
         let path = path.trim_start_matches('/');
-        let body = if self.keeps_refusals { self.source.ask_exactly(path) } else { self.source.ask(path) }?;
+        let body = self.source.ask(path)?;
         serde_json::from_slice(&body).map_err(nonsense)
     }
 
     /// Returns the first `limit` results of a query.
-    pub fn search(&self, query: &str, limit: usize) -> Result<Vec<Hit>, Failure> {
+    pub(crate) fn search(&self, query: &str, limit: usize) -> Result<Vec<Hit>, Failure> {
         self.search_keeping(query, limit, |hit| hit)
     }
 
@@ -161,7 +157,7 @@ impl Node {
 
     /// Returns the entry about a subject if the node proves that there is exactly one. That is true of most files, and takes
     /// no search, whose rate a reverse proxy limits.
-    pub fn only_entry(&self, subject: &Digest, checkpoint: &Checkpoint) -> Option<u64> {
+    pub(crate) fn only_entry(&self, subject: &Digest, checkpoint: &Checkpoint) -> Option<u64> {
         self.short_list(subject, checkpoint)?.indexes.pop()
     }
 

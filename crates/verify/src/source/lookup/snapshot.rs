@@ -75,7 +75,11 @@ impl Lookup {
     }
 
     /// Fetches side by side all answers that `rehearse` needs about each subject, so that later questions needn't wait.
-    pub fn prefetch_with(&self, subjects: &[Digest], rehearse: impl Fn(&Self, &Digest) -> Option<()> + Sync) {
+    pub(crate) fn prefetch_with(
+        &self,
+        subjects: &[Digest],
+        rehearse: impl Fn(&Self, &Digest) -> Option<()> + Sync,
+    ) {
         if subjects.len() < 2 {
             return;
         }

@@ -30,7 +30,6 @@ struct Driver {
 
 /// A request that is under way.
 #[derive(Debug)]
-#[doc(hidden)]
 pub struct Pending<T> {
     response: mpsc::Receiver<T>,
     /// The request's task, if no thread drives it.
@@ -38,6 +37,7 @@ pub struct Pending<T> {
 }
 
 impl<T> Pending<T> {
+    /// Blocks until the request has ended.
     pub fn wait(self) -> Result<T, Failure> {
         if let Some((driver, task)) = self.undriven {
             // Blocking on one runtime inside another panics.

@@ -20,7 +20,9 @@ const LEAF_PREFIX: [u8; 2] = [0, 0];
 /// The layout of a log, as far as the place of its checkpoint shows it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Layout {
+    /// The layout of <https://c2sp.org/tlog-tiles>, which Jurat and Certificate Transparency use.
     C2sp,
+    /// The layout of Go's checksum database.
     Go,
 }
 
@@ -35,7 +37,7 @@ impl Layout {
     }
 
     /// Returns the unverified leaves of a bundle from its data tile. They are too few if the tile is malformed.
-    pub fn leaves(self, bundle: TileCoord, mut data: &[u8]) -> Vec<Vec<u8>> {
+    pub(crate) fn leaves(self, bundle: TileCoord, mut data: &[u8]) -> Vec<Vec<u8>> {
         match self {
             Self::C2sp => iter::from_fn(|| certificate_leaf(&mut data)).take(bundle.width()).collect(),
             Self::Go => {

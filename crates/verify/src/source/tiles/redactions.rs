@@ -31,7 +31,7 @@ impl OpenedLog {
     }
 
     /// Marks each erased entry as merely withheld unless its decision is under the checkpoint.
-    pub fn check_erasures(&self, items: &mut [Vec<u8>]) -> Result<(), Failure> {
+    pub(crate) fn check_erasures(&self, items: &mut [Vec<u8>]) -> Result<(), Failure> {
         for item in items {
             let Some(redaction) = self.redaction(item) else { continue };
             let Some((decision, hash)) = redaction.proving_leaf() else { continue };

@@ -58,7 +58,7 @@ pub fn each_entry(
 }
 
 /// Decodes an entry if it is an attestation by this key, under any name.
-pub fn signed_by(key: &VerifyingKey, entry: &[u8]) -> Option<Attestation> {
+pub(crate) fn signed_by(key: &VerifyingKey, entry: &[u8]) -> Option<Attestation> {
     key_and_payload(entry).filter(|(signer, _)| *signer == key.as_bytes())?;
     match Entry::decode(entry) {
         Ok(Entry::Attestation(attestation)) => Some(attestation),

@@ -3,7 +3,7 @@
 use std::time::UNIX_EPOCH;
 
 use jurat_client::time::rfc3339_seconds;
-use jurat_verify::{DatedBy, Outcome, Resemblance, Searched, Similar, internal::AccountShown};
+use jurat_verify::{DatedBy, Outcome, Resemblance, Searched, Similar, rules::AccountShown};
 use serde::Serialize;
 use serde_json::Value;
 

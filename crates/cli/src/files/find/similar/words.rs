@@ -3,10 +3,10 @@
 use std::path::Path;
 
 use jurat_text::names;
-use jurat_verify::{Outcome, Resemblance, Searched, SignedPhoto, Similar};
+use jurat_verify::{Outcome, Resemblance, Searched, SignedPhoto, Similar, rules::shortened};
 
 use super::pixels::PixelComparison;
-use crate::{files::verify::lines::line, statement::shortened};
+use crate::files::verify::lines::line;
 
 /// Maximum number of lines about earlier and withdrawn words.
 const MAX_HISTORY: usize = 10;

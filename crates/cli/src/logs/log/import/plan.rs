@@ -11,9 +11,12 @@ use jurat_log::{
     withdrawal_subject,
 };
 use jurat_trust::{KeyBytes, KeyRole};
-use jurat_verify::internal::{Replayed, each_entry};
+use jurat_verify::{
+    rules::{Nature, Replayed},
+    source::each_entry,
+};
 
-use crate::{Failure, shared::log_source::OpenedLog, statement::Nature};
+use crate::{Failure, shared::log_source::OpenedLog};
 
 /// The entries that need special treatment. All other attestations move as they are.
 #[derive(Default)]
