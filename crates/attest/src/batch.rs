@@ -30,7 +30,7 @@ use crate::{
     event::Reporter,
     naming::SignedFile,
     place::{Place, Sent},
-    standing::retractions::Revival,
+    standing::retractions::ResignPolicy,
 };
 
 /// Minimum number of free descriptors: those for requests, and those for saving a receipt once its entry is public.
@@ -204,7 +204,7 @@ impl<'a> Batch<'a> {
         let Self { mut rounds, reporter, signer, pause } = self;
         let _provisional = rounds.provisional();
         demand_descriptors(MIN_DESCRIPTORS).map_err(Failure::unreachable)?;
-        let is_routine = rounds.revival() == Revival::Prevented;
+        let is_routine = rounds.revival() == ResignPolicy::Prevented;
         let council = &if is_routine { council.for_routine_call() } else { council.for_one_call() };
 
         // No node is asked until there is something to send, or a photo whose earlier statement matters.

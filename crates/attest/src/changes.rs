@@ -21,10 +21,10 @@ use jurat_os::files;
 use jurat_verify::{files::folder, rules::manifest::Content};
 
 pub(crate) use self::{
-    losses::{Absent, Deviation, Fate, skeleton},
+    losses::{Absence, Absent, Deviation, skeleton},
     neighbours::Neighbour,
     others::Scope,
-    records::{Entry, Finder, Line, Past, State},
+    records::{AttestedState, Entry, Finder, Line, NameHistory},
 };
 use crate::{Digest, Event, Failure, Flaw, Warning, event::Reporter, trust::Inquiry, warning::MAX_NAMED};
 
@@ -71,7 +71,7 @@ pub(crate) struct Changes {
     pub(crate) stays_withdrawn: bool,
 }
 
-impl Past {
+impl NameHistory {
     /// Reads a file that the run doesn't sign, and compares it.
     pub(crate) fn compare_file(&self, file: &Path, inquiry: &Inquiry) -> Status {
         let content = match file.symlink_metadata() {
@@ -80,7 +80,8 @@ impl Past {
             }
             // Only a manifest can vouch for a link itself. Any other evidence is about its target.
             Ok(there) if there.is_symlink() && self.is_of_link() => {
-                folder::Entry { name: String::new(), path: file.into(), kind: folder::Kind::Link }.content()
+                folder::Entry { name: String::new(), path: file.into(), kind: folder::EntryKind::Link }
+                    .content()
             }
             // Opening a pipe would wait for its writer.
             Ok(_) if file.exists() && !file.is_file() => return Status::Changed,

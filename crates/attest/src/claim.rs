@@ -9,7 +9,7 @@ use jurat_text::names;
 use jurat_verify::{
     PLAIN_TYPE,
     files::checksums,
-    rules::{Nature, manifest},
+    rules::{StatementKind, manifest},
 };
 use serde::de::IgnoredAny;
 use serde_json::json;
@@ -197,7 +197,7 @@ impl Claim {
     }
 
     fn check_purpose(&self) -> Result<(), String> {
-        if self.nature() == Nature::Finding && !self.disputes {
+        if self.nature() == StatementKind::Finding && !self.disputes {
             let label = &self.label;
             Err(format!(
                 "{label} has a member \"finding\", which would dispute the file: give --finding to do that, or else rename \
@@ -224,8 +224,8 @@ impl Claim {
         Err(Failure::Usage(conflict.into()))
     }
 
-    pub(crate) fn nature(&self) -> Nature {
-        Nature::of(&self.predicate_type, self.predicate.as_deref())
+    pub(crate) fn nature(&self) -> StatementKind {
+        StatementKind::of(&self.predicate_type, self.predicate.as_deref())
     }
 
     /// Returns true if the claim is plain, and has a caption.
@@ -235,19 +235,19 @@ impl Claim {
 
     /// Returns the caption of a plain claim.
     pub(crate) fn words(&self) -> Option<String> {
-        self.predicate.as_deref().and_then(caption_in).filter(|_| self.nature() == Nature::Plain)
+        self.predicate.as_deref().and_then(caption_in).filter(|_| self.nature() == StatementKind::Plain)
     }
 
     /// Returns true if the claim publishes a file's digest, and can make the file trusted.
     pub(crate) fn vouches_in_public(&self) -> bool {
-        !self.has_manifest() && self.nature() != Nature::Finding
+        !self.has_manifest() && self.nature() != StatementKind::Finding
     }
 
     /// Returns true if the claim takes over the hash and renditions of an earlier photo statement.
     pub(crate) fn keeps_photo(&self) -> bool {
         match &self.photo {
-            Some(photo) => photo.is_bare() && self.nature() != Nature::Finding,
-            None => self.predicate.is_some() && self.nature() == Nature::Plain,
+            Some(photo) => photo.is_bare() && self.nature() != StatementKind::Finding,
+            None => self.predicate.is_some() && self.nature() == StatementKind::Plain,
         }
     }
 

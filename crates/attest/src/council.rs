@@ -22,7 +22,7 @@ pub(crate) use self::checked_log::CheckedLog;
 use crate::{
     Anchor, Failure, Signer, Vkey,
     nodes::{first_node_in, with_spares},
-    standing::{NodeLog, Patience, Reader, Recent},
+    standing::{Deadline, NodeLog, Reader, Recent},
 };
 
 /// The words with which a log refuses a key that has ended.
@@ -38,7 +38,7 @@ pub struct Council {
     pub(crate) location: Location,
     anchor: Arc<Mutex<Option<Anchor>>>,
     pub(crate) recent: Recent,
-    pub(crate) patience: Patience,
+    pub(crate) deadline: Deadline,
 }
 
 impl Council {
@@ -82,7 +82,7 @@ impl Council {
             location,
             anchor: Arc::new(Mutex::new(anchor.map(Anchor::without_witnesses))),
             recent: Recent::default(),
-            patience: Patience::default(),
+            deadline: Deadline::default(),
         }
     }
 
@@ -93,7 +93,7 @@ impl Council {
 
     /// Returns a clone whose steps share one view. Each public call makes its own, and so sees all earlier withdrawals.
     pub(crate) fn for_one_call(&self) -> Self {
-        Self { location: self.location.keeping_view(), patience: Patience::default(), ..self.clone() }
+        Self { location: self.location.keeping_view(), deadline: Deadline::default(), ..self.clone() }
     }
 
     /// Like [`for_one_call`](Self::for_one_call), for a run that must see whatever the node that takes its entries has.

@@ -21,11 +21,11 @@ use jurat_text::names;
 use jurat_verify::{
     files::{
         Evidence, LeftOut, Omissions,
-        folder::{Folder, Kind},
+        folder::{EntryKind, Folder},
         parent, read_manifest,
         sidecar::{MANIFEST_SUFFIX, further_manifest, is_aside, with_own_name},
     },
-    rules::manifest::{self, Content, Item, Loaded, Manifest, exclusions::Exclusions, paths},
+    rules::manifest::{self, Content, Item, LoadedManifest, Manifest, exclusions::Exclusions, paths},
 };
 use serde_json::value::RawValue;
 
@@ -34,7 +34,7 @@ pub(crate) use self::written::Written;
 use crate::{
     Claim, Event, Failure, Warning,
     batch::{Guard, Selected},
-    changes::{Finder, Origin, State},
+    changes::{AttestedState, Finder, Origin},
     claim::on_one_line,
     event::Reporter,
     standing::{admission::unknown_past, contents::Retraction},
@@ -150,7 +150,7 @@ impl Writer<'_> {
         &mut self,
         manifest: &Manifest<'_>,
         digest: &Digest,
-        states: &[State],
+        states: &[AttestedState],
         changed: &[PathBuf],
         (root, base): (&Path, &Path),
     ) -> (Vec<Public>, Vec<(PathBuf, Digest)>) {
@@ -160,7 +160,7 @@ impl Writer<'_> {
         if own.clone().any(|state| state.manifest.trimmed_digest == *digest) {
             return (public, earlier);
         }
-        let contents = |state: Option<&State>| -> HashSet<_> {
+        let contents = |state: Option<&AttestedState>| -> HashSet<_> {
             state.iter().flat_map(|it| it.manifest.subjects()).map(|item| item.content).collect()
         };
         if let Some(latest) = states.first() {
@@ -195,7 +195,7 @@ impl Writer<'_> {
             }
             let entries = past.publications(&digest);
             if !entries.is_empty() {
-                let listed_by = last.filter(|_| listed.contains(&item.content)).map(State::index);
+                let listed_by = last.filter(|_| listed.contains(&item.content)).map(AttestedState::index);
                 let is_unnamed = self.claim.is_private();
                 public.push(Public { path: file, digest, entries, listed_by, is_unnamed });
             }
@@ -205,7 +205,7 @@ impl Writer<'_> {
 
     /// Returns the attested states of the file or folder that a manifest describes, the latest first. They need not have been
     /// made from the same path, since the folder may have moved.
-    fn states(&mut self, manifest: &Manifest<'_>, known: &[Rc<Loaded>]) -> Vec<State> {
+    fn states(&mut self, manifest: &Manifest<'_>, known: &[Rc<LoadedManifest>]) -> Vec<AttestedState> {
         let mut states = known.to_vec();
         states.retain(|other| other.exclusions().is_some() == manifest.exclusions.is_some());
         self.finder.states(states)
@@ -240,7 +240,7 @@ impl Writer<'_> {
         let manifests = folder
             .entries
             .iter()
-            .filter(|entry| entry.kind == Kind::File && entry.name.ends_with(MANIFEST_SUFFIX));
+            .filter(|entry| entry.kind == EntryKind::File && entry.name.ends_with(MANIFEST_SUFFIX));
         let mut private = manifests
             .filter(|entry| Evidence::default().manifest(&entry.path).is_ok_and(|it| it.is_private()));
         if !self.claim.is_private()
@@ -256,7 +256,7 @@ impl Writer<'_> {
     fn identify(
         &mut self,
         manifest: &mut Manifest<'_>,
-        known: &[Rc<Loaded>],
+        known: &[Rc<LoadedManifest>],
         file: &Path,
         settles: bool,
     ) -> Result<(), Failure> {
@@ -285,7 +285,12 @@ impl Writer<'_> {
     }
 
     /// Returns true if a manifest is the latest state, and is withdrawn. A log takes the same bytes only once.
-    fn is_withdrawn(&self, manifest: &Manifest<'_>, states: &[State], file: &Path) -> Result<bool, Failure> {
+    fn is_withdrawn(
+        &self,
+        manifest: &Manifest<'_>,
+        states: &[AttestedState],
+        file: &Path,
+    ) -> Result<bool, Failure> {
         let is_it = |latest: &Digest| manifest.to_bytes().is_ok_and(|bytes| Digest::of(&bytes) == *latest);
         let Some(latest) = states.first().map(|it| it.manifest.trimmed_digest).filter(is_it) else {
             return Ok(false);
@@ -298,9 +303,9 @@ impl Writer<'_> {
     /// Returns true if another manifest of the folder, which may not match it, was attested after `same`.
     fn is_outdated(
         &mut self,
-        same: &Loaded,
+        same: &LoadedManifest,
         manifest: &Manifest<'_>,
-        known: &[Rc<Loaded>],
+        known: &[Rc<LoadedManifest>],
         folder: &Path,
     ) -> bool {
         let differs = |other: &Manifest<'_>| {
@@ -379,7 +384,7 @@ fn new_salt() -> Result<String, Failure> {
 }
 
 /// Returns false if a manifest is that of a file, or of another folder with the same name.
-pub(crate) fn was_made_from(manifest: &Loaded, folder: &Path) -> bool {
+pub(crate) fn was_made_from(manifest: &LoadedManifest, folder: &Path) -> bool {
     let Ok(Manifest { exclusions: Some(exclusions), source: label, .. }) = &manifest.parsed else {
         return false;
     };
@@ -402,7 +407,7 @@ fn source(folder: &Path, dir: &Path, exclusions: &Exclusions) -> Result<Option<S
 }
 
 /// Returns true if a manifest has the label of a folder, which need not exist.
-pub(crate) fn has_source(manifest: &Loaded, folder: &Path) -> bool {
+pub(crate) fn has_source(manifest: &LoadedManifest, folder: &Path) -> bool {
     let dir = directory_of(&manifest.path).canonicalize();
     matches!((&manifest.parsed, dir), (Ok(parsed), Ok(dir)) if parsed.source == label(folder, &dir))
 }

@@ -15,7 +15,7 @@ use jurat_photo::{Error, Format, Hash, MAX_FILE_BYTES, MAX_PIXELS, Picture, held
 use jurat_text::names::shown;
 use jurat_verify::{
     photos::{FORMAT_BYTES, format_of, read_picture},
-    rules::Nature,
+    rules::StatementKind,
 };
 use serde::Serialize;
 
@@ -152,7 +152,7 @@ impl Photo {
         if model.is_plain() {
             warnings.push(Warning::PlainPhoto(original.into()));
         }
-        if claim.nature() == Nature::Finding && inner_picture(model).is_some() {
+        if claim.nature() == StatementKind::Finding && inner_picture(model).is_some() {
             warnings.push(Warning::Screenshot(original.into()));
         }
         let mut subjects: Vec<Subject> = Vec::new();

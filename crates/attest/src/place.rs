@@ -31,7 +31,7 @@ use jurat_os::files::{self, directory_of};
 use jurat_verify::{
     Anchor,
     files::sidecar::{RECEIPT_SUFFIX, entry_id, receipt_path},
-    rules::{Nature, is_receipt, restore_signed},
+    rules::{StatementKind, is_receipt, restore_signed},
 };
 use tempfile::TempPath;
 
@@ -342,7 +342,7 @@ pub(crate) fn checkpoint_at(path: &Path) -> Option<Note> {
 
 pub(crate) fn is_finding(attestation: &Attestation) -> bool {
     validate_attestation(attestation)
-        .is_ok_and(|it| Nature::of(it.predicate_type(), it.predicate()) == Nature::Finding)
+        .is_ok_and(|it| StatementKind::of(it.predicate_type(), it.predicate()) == StatementKind::Finding)
 }
 
 fn id(attestation: &Attestation, origin: Option<&Origin>) -> String {

@@ -12,7 +12,7 @@ use crate::{
     naming::{SignedFile, covers, stands_for},
     standing::{
         Plain,
-        authorship::{Authored, State},
+        authorship::{Authored, AuthoredStatus},
         past::Past,
     },
 };
@@ -71,7 +71,7 @@ impl Reviser<'_> {
 
             // A copy of the correction would outlive the correction's withdrawal, so none is signed without need.
             let fits = |it: &Authored| match correction {
-                Some(_) => it.is_plain && it.state == State::Stands && it.found.caption.is_some(),
+                Some(_) => it.is_plain && it.state == AuthoredStatus::Stands && it.found.caption.is_some(),
                 None => given.is_some() && it.found.caption == given,
             };
             if let Some(earlier) = self.earlier_statement(prepared, own, past, fits) {
@@ -124,7 +124,7 @@ impl Reviser<'_> {
 /// Adds the names in the statements that a caption corrects. Strict readers of those names would keep the old words.
 fn add_earlier_names(subjects: &mut Vec<SignedFile>, caption: &str, claim: &Claim, past: &Past) {
     for (digest, authorship) in &past.files {
-        let standing = authorship.all.iter().filter(|it| it.is_plain && it.state == State::Stands);
+        let standing = authorship.all.iter().filter(|it| it.is_plain && it.state == AuthoredStatus::Stands);
         let corrected = standing.filter(|it| it.found.caption.as_deref() != Some(caption));
         let signed = corrected.flat_map(|it| SignedFile::all_in(&it.found.attestation));
         let names =

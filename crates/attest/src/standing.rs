@@ -4,13 +4,13 @@ mod acceptance;
 pub(crate) mod admission;
 pub(crate) mod authorship;
 pub(crate) mod contents;
+mod deadline;
 mod discretion;
 pub(crate) mod family;
 mod gaps;
 pub(crate) mod held;
 mod look_alikes;
 pub(crate) mod past;
-mod patience;
 mod reader;
 mod recent;
 pub(crate) mod replacements;
@@ -29,13 +29,13 @@ use jurat_crypto::{Digest, Vkey};
 use jurat_log::{Attestation, Origin, Subject, validate_attestation, withdrawal_subject};
 use jurat_verify::{
     Source,
-    rules::{Nature, Need, Status, withheld_warning},
-    source::{Claims, EntryList, Lookup, Shortfall},
+    rules::{Need, StatementKind, WithdrawalStatus, withheld_warning},
+    source::{EntryList, EntrySource, Lookup, Shortfall},
 };
 use serde::Deserialize;
 
 use self::gaps::{Gaps, Hidden};
-pub(crate) use self::{gaps::Answer, patience::Patience, reader::Reader, recent::Recent};
+pub(crate) use self::{deadline::Deadline, gaps::NodeAnswer, reader::Reader, recent::Recent};
 use crate::{Anchor, Council, Failure, Warning};
 
 /// Maximum number of repeated statements that are looked up. Each takes several requests.
@@ -83,16 +83,16 @@ impl Found {
         self.caption.as_ref().is_some_and(|words| !words.trim().is_empty())
     }
 
-    pub(crate) fn nature(&self) -> Nature {
+    pub(crate) fn nature(&self) -> StatementKind {
         let statement = validate_attestation(&self.attestation);
-        statement.map_or(Nature::Other, |it| Nature::of(it.predicate_type(), it.predicate()))
+        statement.map_or(StatementKind::Other, |it| StatementKind::of(it.predicate_type(), it.predicate()))
     }
 }
 
 impl Plain {
     pub(crate) fn of(attestation: &Attestation) -> Option<Self> {
         let statement = validate_attestation(attestation).ok()?;
-        if Nature::of(statement.predicate_type(), statement.predicate()) != Nature::Plain {
+        if StatementKind::of(statement.predicate_type(), statement.predicate()) != StatementKind::Plain {
             return None;
         }
         let mut digests: Vec<_> = statement.subjects().iter().filter_map(Subject::sha256).collect();
@@ -129,7 +129,7 @@ impl NodeLog {
     }
 
     pub(crate) fn is_withdrawn(&self, attestation: &Attestation) -> bool {
-        self.lookup.withdrawal(attestation).status == Status::Withdrawn
+        self.lookup.withdrawal(attestation).status == WithdrawalStatus::Withdrawn
     }
 
     /// Returns the place of a statement's withdrawal in the log.
@@ -154,7 +154,7 @@ impl NodeLog {
 
     fn list(&self, digest: &Digest, preferred: Option<&Vkey>) -> Result<EntryList, Failure> {
         let Lookup { node, log, claims, .. } = &self.lookup;
-        if let Claims::All(seen) = claims {
+        if let EntrySource::All(seen) = claims {
             return Ok(EntryList { indexes: seen.about(digest), shortfall: None });
         }
         match node.short_list(digest, &log.checkpoint) {
@@ -229,9 +229,9 @@ impl NodeLog {
         let file = file.clone();
         let withdrawal = self.lookup.withdrawal(attestation);
         match withdrawal.status {
-            Status::Withdrawn => return Ok(Some(Warning::Withdrawn { file })),
-            Status::Unknown => return Err(Failure::Unreachable(withdrawal.describe())),
-            Status::NotWithdrawn => {}
+            WithdrawalStatus::Withdrawn => return Ok(Some(Warning::Withdrawn { file })),
+            WithdrawalStatus::Unknown => return Err(Failure::Unreachable(withdrawal.describe())),
+            WithdrawalStatus::NotWithdrawn => {}
         }
         if let Some(correction) = self.correction_of(&file, *index, attestation)? {
             return Ok(Some(correction));

@@ -14,7 +14,7 @@ use jurat_verify::VerifyingKey;
 use crate::{
     Council, Digest, Failure, FederationId, Vkey,
     changes::{Entry, Replaced},
-    standing::{Answer, NodeLog, Reader, contents::Retraction, held::Held, replacements::Effect},
+    standing::{NodeAnswer, NodeLog, Reader, contents::Retraction, held::Held, replacements::Effect},
 };
 
 /// Maximum number of refused files that a batch looks up only to word a message.
@@ -90,8 +90,9 @@ impl Inquiry {
     pub(crate) fn may_be_authors(&self, entry: &Entry) -> bool {
         let key = entry.attestation.attestor().key();
         let ask = || {
-            let question =
-                |log: &NodeLog| Ok(Answer { value: log.are_colleagues(&self.signer, key)?, is_final: true });
+            let question = |log: &NodeLog| {
+                Ok(NodeAnswer { value: log.are_colleagues(&self.signer, key)?, is_final: true })
+            };
             self.ask_once(question) != Ok(Some(false))
         };
         let mut known = self.colleagues.lock().unwrap_or_else(PoisonError::into_inner);
@@ -182,7 +183,7 @@ impl Inquiry {
     /// Like [`ask`](Self::ask), but the first failure is the answer to all later questions.
     fn ask_once<T>(
         &self,
-        question: impl FnMut(&NodeLog) -> Result<Answer<T>, Failure>,
+        question: impl FnMut(&NodeLog) -> Result<NodeAnswer<T>, Failure>,
     ) -> Result<Option<T>, Failure> {
         self.unanswered.get().cloned().map_or(Ok(()), Err)?;
         self.ask(question).map_err(|failure| self.unanswered.get_or_init(|| failure).clone())
@@ -191,7 +192,7 @@ impl Inquiry {
     /// Returns `None` if no attempt would get an answer: there is no council, or its log is empty or offers no look-ups.
     fn ask<T>(
         &self,
-        question: impl FnMut(&NodeLog) -> Result<Answer<T>, Failure>,
+        question: impl FnMut(&NodeLog) -> Result<NodeAnswer<T>, Failure>,
     ) -> Result<Option<T>, Failure> {
         self.outage().map_or(Ok(()), |outage| Err(outage.clone()))?;
         let Some(Trust { council, .. }) = &self.trust else { return Ok(None) };

@@ -17,7 +17,7 @@ use serde_json::json;
 pub use self::folder::Yank;
 use self::{
     choice::{Choice, Chooser},
-    held::{Held, Named},
+    held::{HeldReceipt, Named},
 };
 use crate::{
     Attester, Council, Digest, Failure, LoggedReceipt, Vkey, Warning,
@@ -114,7 +114,7 @@ impl Attester {
 
     /// Withdraws the one statement in a receipt.
     pub fn withdraw_receipt(&self, receipt: &str, reason: &str) -> Result<Withdrawn, Failure> {
-        let held = Held::of_bytes(Path::new("the text"), receipt.into())?;
+        let held = HeldReceipt::of_bytes(Path::new("the text"), receipt.into())?;
         self.prepare(reason, Aim::Statement, &[], |chooser| chooser.by_receipt(&held))?.submit_all()
     }
 

@@ -14,7 +14,7 @@ pub(crate) mod targets;
 
 pub use self::evidence::sidecar;
 pub use self::{
-    evidence::{Enclosing, Evidence, Named, parent, privacy::Private, read_manifest},
+    evidence::{EnclosingFolder, Evidence, NamedEvidence, parent, privacy::PrivateFiles, read_manifest},
     left_out::LeftOut,
     omissions::{Omissions, Root, clutter},
 };

@@ -36,7 +36,7 @@ pub struct PhotoSearch {
     /// Findings have candidates of their own, so that they crowd out no photo.
     findings: Search,
     originals: Originals,
-    hits: Vec<Hit>,
+    hits: Vec<NearPhoto>,
     /// The counts so far.
     similar: Similar,
 }
@@ -74,7 +74,7 @@ pub struct Scanned {
 
 /// A proven picture whose hash is near that of the copy.
 #[derive(Debug)]
-struct Hit {
+struct NearPhoto {
     signed: SignedPhoto,
     distance: u32,
 }
@@ -157,7 +157,7 @@ impl PhotoSearch {
         for (kind, candidates) in all {
             for candidate in candidates.kept {
                 match source.check(kind, candidate.row, now)? {
-                    Some(signed) => self.hits.push(Hit { signed, distance: candidate.distance }),
+                    Some(signed) => self.hits.push(NearPhoto { signed, distance: candidate.distance }),
                     None => self.similar.unproven += 1,
                 }
             }
@@ -169,7 +169,7 @@ impl PhotoSearch {
     pub fn finish(mut self) -> Similar {
         let mut similar = self.similar;
         let mut matches = Vec::new();
-        for (seniority, Hit { signed, distance }) in earliest(self.hits).into_iter().enumerate() {
+        for (seniority, NearPhoto { signed, distance }) in earliest(self.hits).into_iter().enumerate() {
             if signed.is_finding() && signed.outcome == Outcome::Withdrawn {
                 continue;
             }
@@ -206,12 +206,12 @@ impl PhotoSearch {
 }
 
 /// Returns each finding and each author's photo once, with its first statement and the newest answer, the earliest first.
-fn earliest(mut hits: Vec<Hit>) -> Vec<Hit> {
-    hits.sort_by_key(|Hit { signed, .. }| {
+fn earliest(mut hits: Vec<NearPhoto>) -> Vec<NearPhoto> {
+    hits.sort_by_key(|NearPhoto { signed, .. }| {
         (signed.origin.clone(), signed.statement.index(), !signed.is_settled(), Reverse(signed.log_size))
     });
     let mut seen = BTreeSet::new();
-    hits.retain(|Hit { signed, .. }| {
+    hits.retain(|NearPhoto { signed, .. }| {
         let federation = signed.author.as_ref().and_then(|author| author.federation.clone());
         let key = federation.is_none().then(|| *signed.statement.attestor().key().as_bytes());
         seen.insert((

@@ -23,23 +23,24 @@ pub(crate) mod verdict;
 pub(crate) mod withdrawal;
 
 pub use self::{
-    account::json::AccountShown,
+    account::json::AccountJson,
     advice::Advice,
     anchor::{
         FailedCheck, Recency, Rule, Signers, checkpoint, first_conflict, memory::shorter_log, parse_history,
     },
     answers::{Need, withheld_warning},
-    assessment::{Assessment, Holds},
+    assessment::{Assessment, VerifiedReceipt},
     dated_by::dated_by,
     keys::{
         attestor_key::{AttestorKey, describe_federation},
-        replayed::{Refusal, Replayed},
+        replayed::{ReplayRefusal, Replayed},
     },
     report::{Conclusion, Decisive, Report, cosigner_name, no_later_than},
     saved::{is_note, is_proof, is_receipt, restore_signed},
     statement::{
-        NameCheck, Nature, Position, SignedFile, SignedName, claim, is_renamed, other_name, shortened,
+        EntryPosition, NameCheck, SignedFile, SignedName, StatementKind, claim, is_renamed, other_name,
+        shortened,
     },
     theft::{Provenance, Undecided, WAYS_OUT},
-    withdrawal::{Status, Withdrawal},
+    withdrawal::{Withdrawal, WithdrawalStatus},
 };

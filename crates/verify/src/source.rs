@@ -12,7 +12,7 @@ pub(crate) mod query;
 pub(crate) mod recipient;
 pub(crate) mod replay;
 pub(crate) mod search;
-pub(crate) mod seen;
+pub(crate) mod subject_index;
 pub(crate) mod tiles;
 pub(crate) mod view;
 pub(crate) mod watch;
@@ -20,10 +20,10 @@ pub(crate) mod watch;
 #[cfg(feature = "online")]
 pub use self::online::{Pending, poll::GRACE};
 pub use self::{
-    lookup::{Claims, EntryList, Lookup, Node, Shortfall, withdrawable::check_withdrawable},
+    lookup::{EntryList, EntrySource, Lookup, Node, Shortfall, withdrawable::check_withdrawable},
     query::proof::{FetchedProof, ProofAt, fetch_proof},
-    recipient::Gone,
-    seen::Seen,
+    recipient::KeyLoss,
+    subject_index::SubjectIndex,
     tiles::{Layout, OpenedLog, Tiles, proof_failure, prove_failure, scan::each_entry},
     view::{Candidate, View},
 };
@@ -54,6 +54,11 @@ pub trait Source: Send + Sync + 'static {
     fn ask(&self, path: &str) -> Result<Vec<u8>, Failure> {
         self.get(path, MAX_ANSWER_BYTES)?
             .ok_or_else(|| Failure::Unreachable(format!("the source does not answer {path}")))
+    }
+
+    /// Like [`ask`](Self::ask), but a refusal keeps its values even if the application hasn't asked for them.
+    fn ask_exactly(&self, path: &str) -> Result<Vec<u8>, Failure> {
+        self.ask(path)
     }
 
     /// Returns a failure in the form that the application has asked for: with its refusal, or without.

@@ -24,7 +24,7 @@ use proptest::{collection::vec, prelude::*, sample::select};
 use self::{Step::*, Who::*};
 use crate::{
     Doubt, Failure, Outcome, PLAIN_TYPE, Source, Statement, Verdict, Verifier, Watch,
-    rules::outcome::Fate,
+    rules::outcome::StatementStatus,
     tests::memory_log::{Files, MemoryLog, seed, time_of},
 };
 
@@ -218,8 +218,8 @@ impl Story {
     /// Returns the outcome of a replay. Under the fifth rules, a node's proofs must give the same.
     fn outcome(&self) -> Outcome {
         let verdict = self.verdict(self.replayed(), true, Duration::ZERO);
-        let is_undated = |(it, fate): &(Statement, Fate)| {
-            *fate == Fate::Undecided && !verdict.facts.unsettled.contains(&it.index())
+        let is_undated = |(it, fate): &(Statement, StatementStatus)| {
+            *fate == StatementStatus::Undecided && !verdict.facts.unsettled.contains(&it.index())
         };
         if !verdict.facts.theirs.iter().any(is_undated) {
             assert_ne!(verdict.doubt(), Some(Doubt::Incomplete), "{verdict}");

@@ -14,7 +14,7 @@ use jurat_verify::rules::manifest::Content;
 use super::{Files, Guard, Selected, photos::Photos, selection::Selection};
 use crate::{
     Digest, Failure, Warning,
-    changes::{Absent, Changes, Deviation, Fate, Finder, Past, Replaced, Scope, Status, skeleton},
+    changes::{Absence, Absent, Changes, Deviation, Finder, NameHistory, Replaced, Scope, Status, skeleton},
     event::Reporter,
     manifests::Written,
     place::Place,
@@ -31,7 +31,7 @@ use crate::{
 #[derive(Default)]
 pub(super) struct Before {
     /// The evidence about the files and renditions that have any.
-    pub(super) pasts: HashMap<PathBuf, Past>,
+    pub(super) pasts: HashMap<PathBuf, NameHistory>,
     /// If the files are manifests: what was found when each was written.
     pub(super) manifests: HashMap<PathBuf, Written>,
     /// The files that have the name of one that is gone, but not its content.
@@ -241,14 +241,14 @@ pub(super) fn compare_unsigned(
     for (one, fate) in absent.iter().zip(Absent::fates(&absent, &present, finder.inquiry)) {
         match fate {
             // The manifest of a folder above or below the named one has other paths for good.
-            Fate::Moved if one.deciding(finder.inquiry).is_some_and(|trace| trace.is_line) => {}
-            Fate::Moved => {
+            Absence::Moved if one.deciding(finder.inquiry).is_some_and(|trace| trace.is_line) => {}
+            Absence::Moved => {
                 moved.push(one.file.clone());
                 vanished.push(one);
             }
-            Fate::Withdrawn => {}
-            Fate::Foreign => noted.missing.push(one.file.clone()),
-            Fate::Lost => {
+            Absence::Withdrawn => {}
+            Absence::Foreign => noted.missing.push(one.file.clone()),
+            Absence::Lost => {
                 changes.missing.push(one.file.clone());
                 vanished.push(one);
             }

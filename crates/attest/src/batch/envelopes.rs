@@ -10,7 +10,7 @@ use jurat_log::{Attestation, EnvelopeError, MAX_ENVELOPE_BYTES, StatementError, 
 use jurat_os::files::{self, directory_of};
 use jurat_text::Command;
 use jurat_verify::{
-    files::folder::{Folder, Kind},
+    files::folder::{EntryKind, Folder},
     rules::manifest::exclusions::Exclusions,
 };
 use serde_json::{Value, json, value::RawValue};
@@ -92,7 +92,8 @@ fn locate(
     let folder = Exclusions::new(skipped).map_err(Failure::Usage).and_then(|it| Folder::list(dir, &it));
 
     let mut located: BTreeMap<_, Vec<_>> = BTreeMap::new();
-    for entry in folder.unwrap_or_default().entries.into_iter().filter(|entry| entry.kind == Kind::File) {
+    for entry in folder.unwrap_or_default().entries.into_iter().filter(|entry| entry.kind == EntryKind::File)
+    {
         if let Some(name) =
             files::name_of(&entry.path).filter(|name| has_hashes || wanted.contains(name.as_str()))
             && let Ok(digest) = files::digest(&entry.path)

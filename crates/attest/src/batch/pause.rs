@@ -8,12 +8,12 @@ pub struct Pause(Arc<Shared>);
 
 #[derive(Debug, Default)]
 struct Shared {
-    state: Mutex<State>,
+    state: Mutex<PauseState>,
     changed: Condvar,
 }
 
 #[derive(Debug, Default)]
-struct State {
+struct PauseState {
     /// Number of steps that have temporary files.
     busy: usize,
     /// Number of threads that want a pause.
@@ -40,12 +40,12 @@ impl Pause {
         Busy(self.clone())
     }
 
-    fn change(&self, change: impl FnOnce(&mut State)) {
+    fn change(&self, change: impl FnOnce(&mut PauseState)) {
         change(&mut self.wait_until(|_| true));
         self.0.changed.notify_all();
     }
 
-    fn wait_until(&self, holds: impl Fn(&State) -> bool) -> MutexGuard<'_, State> {
+    fn wait_until(&self, holds: impl Fn(&PauseState) -> bool) -> MutexGuard<'_, PauseState> {
         let state = self.0.state.lock().unwrap_or_else(PoisonError::into_inner);
         self.0.changed.wait_while(state, |state| !holds(state)).unwrap_or_else(PoisonError::into_inner)
     }

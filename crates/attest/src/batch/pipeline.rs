@@ -28,7 +28,7 @@ use jurat_verify::source::Pending;
 use super::{
     Pause, Prepared, Saved,
     pause::Busy,
-    receipts::{self, Draft, Refused},
+    receipts::{self, Draft, LineProblem},
     rounds::Rounds,
 };
 use crate::{
@@ -37,7 +37,7 @@ use crate::{
     event::Reporter,
     naming::{self, NO_FREE_TEXT},
     place::{Sent, retain_named},
-    standing::{Repetition, Repetitions, retractions::Sieve},
+    standing::{Repetition, Repetitions, retractions::RetractionFilter},
 };
 
 /// Maximum number of attestations sent in one request. The open requests together fill a node's window.
@@ -66,7 +66,7 @@ struct OpenRequest {
 }
 
 /// The files of a request, and the node's answer.
-struct Answer {
+struct Submitted {
     files: Vec<Prepared>,
     lines: Lines,
 }
@@ -103,7 +103,7 @@ pub(super) struct Pipeline<'a> {
     /// `None` for envelopes that were signed elsewhere.
     signer: Option<&'a Signer>,
     /// Time for which a request waits for room at an overloaded node.
-    patience: Duration,
+    deadline: Duration,
     /// The first failure that concerns all files. No further request is sent after it.
     failure: OnceLock<Failure>,
 }
@@ -120,10 +120,10 @@ impl<'a> Pipeline<'a> {
         rounds: Rounds<'_>,
     ) -> Result<(), Failure> {
         let all = first.len() + rounds.left();
-        let patience = if all > 1 { IMPORT_PATIENCE } else { Duration::ZERO };
+        let deadline = if all > 1 { IMPORT_PATIENCE } else { Duration::ZERO };
         reporter.tell(Event::Sending(all));
 
-        let pipeline = Self { council, log, reporter, pause, signer, patience, failure: OnceLock::new() };
+        let pipeline = Self { council, log, reporter, pause, signer, deadline, failure: OnceLock::new() };
         let mut tally = Tally::default();
         let mut work = Some((first, rounds));
         if !lacks_descriptors() {
@@ -197,14 +197,14 @@ impl<'a> Pipeline<'a> {
     }
 
     fn sign(&self, first: Vec<Prepared>, mut rounds: Rounds<'_>, mut next: impl FnMut(Request)) {
-        let mut sieve = Sieve::new(self.council, self.log, rounds.revival(), rounds.reviser());
+        let mut filter = RetractionFilter::new(self.council, self.log, rounds.revival(), rounds.reviser());
         let origin = self.log.origin();
         let mut round = first;
         loop {
             for prepared in &mut round {
                 prepared.keep_names_out_of(self.log);
             }
-            let mut sifted = sieve.sift(round, rounds.left(), self.reporter);
+            let mut sifted = filter.sift(round, rounds.left(), self.reporter);
             retain_named(&mut sifted, origin.as_ref(), |failure| self.reporter.fail(failure));
             into_requests(sifted).into_iter().for_each(&mut next);
             if rounds.left() == 0 || self.failure.get().is_some() {
@@ -220,7 +220,7 @@ impl<'a> Pipeline<'a> {
                 Ok(None) => {}
                 // A log that seemed to be empty was not asked about any file.
                 Ok(Some(later)) => {
-                    sieve = Sieve::new(self.council, &later, rounds.revival(), rounds.reviser());
+                    filter = RetractionFilter::new(self.council, &later, rounds.revival(), rounds.reviser());
                 }
                 Err(failure) => return self.fail(failure),
             }
@@ -232,12 +232,12 @@ impl<'a> Pipeline<'a> {
             return None;
         }
         let client = self.log.node().map_err(|failure| self.fail(failure)).ok()?;
-        let answer = self.council.location.spawn(post(client, files.len(), body, self.patience));
+        let answer = self.council.location.spawn(post(client, files.len(), body, self.deadline));
         Some(OpenRequest { files, answer })
     }
 
     /// Awaits an answer even after a failure, since what is logged needs its receipt.
-    fn await_answer(&self, OpenRequest { mut files, answer }: OpenRequest) -> Option<Answer> {
+    fn await_answer(&self, OpenRequest { mut files, answer }: OpenRequest) -> Option<Submitted> {
         let mut lines =
             answer.wait().flatten().map_err(|failure| self.fail(self.council.report(failure))).ok()?;
         if lines.text.contains(NO_FREE_TEXT)
@@ -246,7 +246,7 @@ impl<'a> Pipeline<'a> {
         {
             self.fail(self.council.report(failure));
         }
-        Some(Answer { files, lines })
+        Some(Submitted { files, lines })
     }
 
     /// Sends the statements again that a log has refused only for the hashes of their names, and replaces their lines.
@@ -255,7 +255,7 @@ impl<'a> Pipeline<'a> {
         let mut answers = lines_of(&lines.text);
         let mut bare = Vec::new();
         for (place, (prepared, line)) in files.iter().zip(&answers).enumerate() {
-            if serde_json::from_str(line).is_ok_and(|it: Refused| it.error.title == NO_FREE_TEXT)
+            if serde_json::from_str(line).is_ok_and(|it: LineProblem| it.error.title == NO_FREE_TEXT)
                 && let Some(statement) = naming::without_hash(signer, &prepared.attestation)
             {
                 bare.push((place, statement?));
@@ -266,7 +266,7 @@ impl<'a> Pipeline<'a> {
         }
 
         let body: String = bare.iter().map(|(_, statement)| statement.to_envelope() + "\n").collect();
-        let posting = post(self.log.node()?, bare.len(), body.into(), self.patience);
+        let posting = post(self.log.node()?, bare.len(), body.into(), self.deadline);
         let again = self.council.location.spawn(posting).wait().flatten()?;
         for ((place, statement), line) in bare.into_iter().zip(lines_of(&again.text)) {
             (files[place].attestation, answers[place]) = (statement, line);
@@ -275,7 +275,7 @@ impl<'a> Pipeline<'a> {
         Ok(())
     }
 
-    fn draft(&self, Answer { files, lines }: Answer) -> Drafts {
+    fn draft(&self, Submitted { files, lines }: Submitted) -> Drafts {
         let busy = self.pause.busy();
         let answers = lines_of(&lines.text);
         let mut drafts = Vec::with_capacity(answers.len());
@@ -351,7 +351,7 @@ fn into_requests(round: Vec<Prepared>) -> Vec<Request> {
 
 /// Submits `count` attestations and returns the node's answer. Sending them again does no harm, since a log takes each
 /// only once.
-async fn post(client: Client, count: usize, body: Vec<u8>, patience: Duration) -> Result<Lines, Failure> {
+async fn post(client: Client, count: usize, body: Vec<u8>, deadline: Duration) -> Result<Lines, Failure> {
     let path = "/api/v1/attestations?wait=receipt";
     let start = Instant::now();
     let reply = loop {
@@ -360,7 +360,7 @@ async fn post(client: Client, count: usize, body: Vec<u8>, patience: Duration) -
             .await?;
         // A problem's title is the code of its kind.
         let is_overloaded = reply.answer.status == 503 && reply.refusal().title() == "overloaded";
-        if !is_overloaded || start.elapsed() >= patience {
+        if !is_overloaded || start.elapsed() >= deadline {
             break reply;
         }
         tokio::time::sleep(OVERLOAD_PAUSE).await;
@@ -382,7 +382,7 @@ fn is_settled(answer: &[u8], count: usize) -> bool {
     }
     // A text search rules out nearly all lines without parsing them.
     let candidates = lines.into_iter().filter(|line| line.contains("\"error\""));
-    let mut refusals = candidates.filter_map(|line| serde_json::from_str::<Refused>(line).ok());
+    let mut refusals = candidates.filter_map(|line| serde_json::from_str::<LineProblem>(line).ok());
     refusals.all(|refusal| refusal.error.status < 500)
 }
 
@@ -401,7 +401,7 @@ mod tests {
     use super::*;
 
     /// Returns true if a submission outlasts nine refusals with this title.
-    async fn outlasts(title: &str, patience: Duration) -> bool {
+    async fn outlasts(title: &str, deadline: Duration) -> bool {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let url = format!("http://{}", listener.local_addr().unwrap());
         let body = format!(r#"{{"title":"{title}","detail":""}}"#);
@@ -416,7 +416,7 @@ mod tests {
             }
         });
 
-        post(Client::new(&url, Duration::from_mins(1)).unwrap(), 1, Vec::new(), patience).await.is_ok()
+        post(Client::new(&url, Duration::from_mins(1)).unwrap(), 1, Vec::new(), deadline).await.is_ok()
     }
 
     #[tokio::test]

@@ -10,7 +10,7 @@ use std::{
 use jurat_crypto::Digest;
 use jurat_os::files;
 use jurat_text::names;
-use jurat_verify::files::{Evidence, LeftOut, Private};
+use jurat_verify::files::{Evidence, LeftOut, PrivateFiles};
 
 use super::{
     Files,
@@ -22,7 +22,7 @@ use crate::{Failure, Warning, event::Reporter};
 /// publishes private files.
 #[derive(Default)]
 pub(crate) struct Guard {
-    private: Private,
+    private: PrivateFiles,
     /// The private files that were met since the last report, with their manifests.
     met: Mutex<BTreeMap<PathBuf, PathBuf>>,
 }
@@ -35,7 +35,7 @@ impl Guard {
         let mut dirs: BTreeSet<_> = linked.chain(selection.walked.clone()).collect();
         dirs.extend(request.checksums.iter().flat_map(|list| homes_of_listed(list, &selection.files)));
         Self {
-            private: Private::around(&mut Evidence::new(request.out.as_deref()), &files, &dirs),
+            private: PrivateFiles::around(&mut Evidence::new(request.out.as_deref()), &files, &dirs),
             met: Mutex::default(),
         }
     }

@@ -43,14 +43,15 @@ pub struct Saved {
 
 /// A line of the node's answer that is not a receipt.
 #[derive(Debug, Deserialize)]
-pub(super) struct Refused {
+pub(super) struct LineProblem {
     pub(super) error: Problem,
 }
 
 /// Returns true if a line of the node's answer refuses the signer's key, and so all its new statements.
 pub(super) fn refuses_key(line: &str) -> bool {
-    serde_json::from_str(line)
-        .is_ok_and(|it: Refused| matches!(&*it.error.title, "not a known writer" | "the key is not in use"))
+    serde_json::from_str(line).is_ok_and(|it: LineProblem| {
+        matches!(&*it.error.title, "not a known writer" | "the key is not in use")
+    })
 }
 
 /// A receipt that was checked and written, but may not be on the disk yet.
@@ -118,10 +119,10 @@ fn draft(
         Ok(line) => Ok(line),
         Err(error) => match serde_json::from_str(line) {
             // The other nodes have had their turn at an entry that may pass later.
-            Ok(Refused { error }) if error.may_pass() => {
+            Ok(LineProblem { error }) if error.may_pass() => {
                 return Err(council.report(Refusal::new(error, retry_after)).about(&file));
             }
-            Ok(Refused { error }) => Err(council.report(Refusal::new(error, None))),
+            Ok(LineProblem { error }) => Err(council.report(Refusal::new(error, None))),
             Err(_) => Err(Failure::Unreachable(format!("the node's answer makes no sense: {error}"))),
         },
     };

@@ -35,7 +35,7 @@ use crate::{
     naming::SignedFile,
     place::{Place, Sent, note_vacancies, retain_writable},
     revision::Reviser,
-    standing::{digests_in, retractions::Revival},
+    standing::{digests_in, retractions::ResignPolicy},
     trust::Inquiry,
 };
 
@@ -56,7 +56,7 @@ pub(super) struct Unsigned<'a> {
     purpose: Purpose,
     guard: Guard,
     photos: Photos,
-    revival: Revival,
+    revival: ResignPolicy,
     before: Before,
     inquiry: Inquiry,
     /// The manifests that are new, and have no salt.
@@ -117,13 +117,13 @@ impl<'a> Rounds<'a> {
 
         let are_named = request.checksums.is_none() && walked.is_empty();
         let revival = if !claim.vouches_in_public() {
-            Revival::Unasked
+            ResignPolicy::Unasked
         } else if !claim.is_routine && request.paths.len() == 1 && are_named {
-            Revival::Refused
+            ResignPolicy::Refused
         } else {
-            Revival::Prevented
+            ResignPolicy::Prevented
         };
-        if revival == Revival::Prevented && claim.vouches_again {
+        if revival == ResignPolicy::Prevented && claim.vouches_again {
             return Err(Failure::Usage("--vouch-again is for one file at a time, or for a manifest".into()));
         }
         let photos = Photos::new(request, !reporter.has_several_files);
@@ -150,13 +150,13 @@ impl<'a> Rounds<'a> {
             let before = Before {
                 refuses_changes: request.is_guarded(),
                 heirs,
-                is_routine: revival == Revival::Prevented,
+                is_routine: revival == ResignPolicy::Prevented,
                 ..Before::of(&placed, (renditions, &photos), &mut finder)
             };
             let claim = match revival {
-                Revival::Prevented if are_named => claim.clone().among_others(),
-                Revival::Prevented => claim.clone().routine(),
-                Revival::Refused | Revival::Unasked => claim.clone(),
+                ResignPolicy::Prevented if are_named => claim.clone().among_others(),
+                ResignPolicy::Prevented => claim.clone().routine(),
+                ResignPolicy::Refused | ResignPolicy::Unasked => claim.clone(),
             };
             (placed, claim, before)
         };
@@ -214,9 +214,9 @@ impl<'a> Rounds<'a> {
         }
     }
 
-    pub(super) fn revival(&self) -> Revival {
+    pub(super) fn revival(&self) -> ResignPolicy {
         match self {
-            Self::Signed(_) => Revival::Unasked,
+            Self::Signed(_) => ResignPolicy::Unasked,
             Self::Files(unsigned) => unsigned.revival,
         }
     }
@@ -303,7 +303,7 @@ impl Unsigned<'_> {
         self.guard.report(reporter);
         self.has_signed |= !prepared.is_empty() || !self.before.manifests.is_empty();
         demand_files(self.has_signed || self.placed.len() > 0, reporter)?;
-        if self.revival != Revival::Unasked {
+        if self.revival != ResignPolicy::Unasked {
             prepared.retain_mut(|it| self.passes_manifests(it, reporter));
         }
         Ok(prepared)
@@ -323,7 +323,7 @@ impl Unsigned<'_> {
                 revivals.push(skipped.overruled());
                 return true;
             }
-            Ok(Some(skipped)) if self.revival == Revival::Prevented => reporter.warn(skipped),
+            Ok(Some(skipped)) if self.revival == ResignPolicy::Prevented => reporter.warn(skipped),
             Ok(Some(skipped)) => reporter.fail(skipped.refusal()),
             Err(failure) => reporter.fail(failure),
         }

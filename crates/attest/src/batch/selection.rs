@@ -14,10 +14,10 @@ use jurat_verify::files::{
     checksums::{self, Line},
     clutter,
     folder::Folder,
-    sidecar::{Kind, Sidecar, is_aside, is_hidden},
+    sidecar::{Sidecar, SidecarKind, is_aside, is_hidden},
 };
 
-use super::lists::{self, Refused};
+use super::lists::{self, RefusedLine};
 use crate::{Claim, Failure, secrets::is_key};
 
 /// Maximum size of a key file, in bytes. Larger files are not opened to look for a key.
@@ -159,7 +159,7 @@ impl Selection {
         }
         self.skips_named |= is_beside;
         match sidecar.kind {
-            Kind::Receipt if request.paths.len() == 1 => self.left_out.add(path, "a receipt"),
+            SidecarKind::Receipt if request.paths.len() == 1 => self.left_out.add(path, "a receipt"),
             _ => self.skip(sidecar),
         }
         Ok(())
@@ -259,8 +259,8 @@ impl Selection {
                 Ok(Line { file, below, digest, .. }) => {
                     self.files.push(Selected { file, below, digest: Some(digest) });
                 }
-                Err(Refused::Stale(failure)) => self.unreadable.push(failure),
-                Err(Refused::Unreadable(file, failure)) => {
+                Err(RefusedLine::Stale(failure)) => self.unreadable.push(failure),
+                Err(RefusedLine::Unreadable(file, failure)) => {
                     self.unread.push(file);
                     self.unreadable.push(failure);
                 }
@@ -271,8 +271,8 @@ impl Selection {
 
     fn skip(&mut self, sidecar: &Sidecar) {
         match sidecar.kind {
-            Kind::Receipt => self.left_out.receipts += 1,
-            Kind::Manifest => self.left_out.add(&sidecar.path, "a manifest"),
+            SidecarKind::Receipt => self.left_out.receipts += 1,
+            SidecarKind::Manifest => self.left_out.add(&sidecar.path, "a manifest"),
         }
     }
 

@@ -12,7 +12,7 @@ use jurat_verify::{
     rules::manifest::{Content, paths},
 };
 
-use super::{Past, Status, records::Trace};
+use super::{NameHistory, Status, records::Trace};
 use crate::{Failure, place, standing::contents::Retraction, trust::Inquiry};
 
 /// A name that has evidence, and no file.
@@ -23,7 +23,7 @@ pub(crate) struct Absent {
 
 /// The explanation of an absent name.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Fate {
+pub(crate) enum Absence {
     /// Another file has its content.
     Moved,
     Withdrawn,
@@ -39,22 +39,22 @@ impl Absent {
     }
 
     /// Explains each name. If the log can't tell whether one is withdrawn, it is lost.
-    pub(crate) fn fates(all: &[Self], present: &HashSet<Content>, inquiry: &Inquiry) -> Vec<Fate> {
+    pub(crate) fn fates(all: &[Self], present: &HashSet<Content>, inquiry: &Inquiry) -> Vec<Absence> {
         let fate = |absent: &Self| match absent.deciding(inquiry) {
-            Some(trace) if present.contains(&trace.content) => Fate::Moved,
-            _ if absent.traces.iter().any(|trace| inquiry.may_be_authors(&trace.entry)) => Fate::Lost,
-            _ => Fate::Foreign,
+            Some(trace) if present.contains(&trace.content) => Absence::Moved,
+            _ if absent.traces.iter().any(|trace| inquiry.may_be_authors(&trace.entry)) => Absence::Lost,
+            _ => Absence::Foreign,
         };
         let mut fates: Vec<_> = all.iter().map(fate).collect();
 
-        let lost = all.iter().zip(&fates).filter(|(_, fate)| **fate == Fate::Lost);
+        let lost = all.iter().zip(&fates).filter(|(_, fate)| **fate == Absence::Lost);
         let subjects = lost.flat_map(|(absent, _)| &absent.traces).map(|trace| trace.subject).collect();
         let retractions = inquiry.retractions(&subjects).unwrap_or_default();
         let is_withdrawn =
             |trace: &Trace| matches!(retractions.get(&trace.subject), Some(Retraction::Withdrawn { .. }));
         for (absent, fate) in all.iter().zip(&mut fates) {
-            if *fate == Fate::Lost && absent.traces.iter().any(is_withdrawn) {
-                *fate = Fate::Withdrawn;
+            if *fate == Absence::Lost && absent.traces.iter().any(is_withdrawn) {
+                *fate = Absence::Withdrawn;
             }
         }
         fates
@@ -81,7 +81,7 @@ pub(crate) struct Deviation {
 
 impl Deviation {
     /// Compares a name with its evidence. Returns `None` if they agree, or if the difference is settled.
-    pub(super) fn of(file: PathBuf, base: PathBuf, past: &Past, inquiry: &Inquiry) -> Option<Self> {
+    pub(super) fn of(file: PathBuf, base: PathBuf, past: &NameHistory, inquiry: &Inquiry) -> Option<Self> {
         let status = past.compare_file(&file, inquiry);
         if matches!(status, Status::New | Status::Unchanged) {
             return None;

@@ -9,12 +9,12 @@ use std::{
 };
 
 use jurat_verify::{
-    files::sidecar::{Kind, is_aside, with_own_name},
+    files::sidecar::{SidecarKind, is_aside, with_own_name},
     rules::manifest::Content,
 };
 
 use super::{
-    Absent, Finder, State,
+    Absent, AttestedState, Finder,
     others::{is_of_other_folder, listed, name_of},
 };
 use crate::{Digest, manifests};
@@ -23,7 +23,7 @@ use crate::{Digest, manifests};
 pub(crate) struct Neighbour {
     pub(crate) name: OsString,
     pub(crate) is_gone: bool,
-    pub(crate) latest: State,
+    pub(crate) latest: AttestedState,
 }
 
 impl Neighbour {
@@ -47,7 +47,7 @@ impl Finder<'_> {
 
         let mut folders: BTreeMap<_, Vec<_>> = BTreeMap::new();
         let listing = self.evidence.listing(dir);
-        for sidecar in listing.all.iter().filter(|sidecar| sidecar.kind == Kind::Manifest) {
+        for sidecar in listing.all.iter().filter(|sidecar| sidecar.kind == SidecarKind::Manifest) {
             let beside = sidecar.owner(&sidecar.path);
             let name = name_of(&beside);
             if name == name_of(&root) || is_aside(&sidecar.path, &beside) {

@@ -13,12 +13,12 @@ use jurat_os::{
 use jurat_verify::{
     files::{
         Omissions, clutter, parent,
-        sidecar::{Kind, Sidecar, is_aside, is_hidden},
+        sidecar::{Sidecar, SidecarKind, is_aside, is_hidden},
     },
-    rules::manifest::{Loaded, paths},
+    rules::manifest::{LoadedManifest, paths},
 };
 
-use super::{Absent, Changes, Deviation, Finder, Line, Neighbour, Past, State};
+use super::{Absent, AttestedState, Changes, Deviation, Finder, Line, NameHistory, Neighbour};
 use crate::{batch::Selected, manifests, place::Place};
 
 /// A file that has evidence, with its line if that is in a folder's manifest.
@@ -121,9 +121,9 @@ impl Finder<'_> {
     }
 
     /// Reads files, and compares each with its evidence.
-    pub(crate) fn compare_files(&self, pasts: Vec<(PathBuf, Past)>) -> Changes {
+    pub(crate) fn compare_files(&self, pasts: Vec<(PathBuf, NameHistory)>) -> Changes {
         let inquiry = self.inquiry;
-        let compare = |(file, past): (PathBuf, Past)| (past.compare_file(&file, inquiry), file);
+        let compare = |(file, past): (PathBuf, NameHistory)| (past.compare_file(&file, inquiry), file);
         let mut changes = Changes::default();
         for (status, file) in
             in_parallel(busy_threads(), pasts, |some| some.into_iter().map(compare).collect())
@@ -190,7 +190,7 @@ impl Finder<'_> {
                 continue;
             }
             let manifest =
-                (sidecar.kind == Kind::Manifest).then(|| self.evidence.manifest(&sidecar.path).ok());
+                (sidecar.kind == SidecarKind::Manifest).then(|| self.evidence.manifest(&sidecar.path).ok());
             match manifest.flatten().filter(|manifest| manifest.exclusions().is_some()) {
                 Some(manifest) if is_of_other_folder(&manifest, &sidecar.owner(&sidecar.path), &owner) => {}
                 Some(manifest) => folders.entry(owner).or_default().push(manifest),
@@ -208,7 +208,7 @@ impl Finder<'_> {
 
 /// Returns true if a manifest was not made from `folder`, but from one that is still in its place: the one `beside` it, one
 /// above `folder`, or a neighbour of those. The evidence of the folders above is found from their files.
-pub(super) fn is_of_other_folder(manifest: &Loaded, beside: &Path, folder: &Path) -> bool {
+pub(super) fn is_of_other_folder(manifest: &LoadedManifest, beside: &Path, folder: &Path) -> bool {
     let fits = |folder: &Path| folder.is_dir() && manifests::was_made_from(manifest, folder);
     if beside == folder || fits(beside) {
         return beside != folder;
@@ -219,7 +219,7 @@ pub(super) fn is_of_other_folder(manifest: &Loaded, beside: &Path, folder: &Path
 }
 
 /// Returns the files in a directory that the latest state lists, except receipts. `prefix` is the start of their names.
-pub(super) fn listed(dir: &Path, states: &[State], prefix: &str) -> Vec<Known> {
+pub(super) fn listed(dir: &Path, states: &[AttestedState], prefix: &str) -> Vec<Known> {
     let Some(latest) = states.first() else { return Vec::new() };
     let items = latest.manifest.below(prefix).iter();
     let known = items.map(|item| (dir.join(&item.name()[prefix.len()..]), Some(latest.line(item.content))));

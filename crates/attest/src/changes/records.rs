@@ -13,11 +13,11 @@ use jurat_log::{Attestation, WITHDRAWAL_TYPE, validate_attestation};
 use jurat_verify::{
     files::{
         Evidence, parent,
-        sidecar::{Kind, is_aside},
+        sidecar::{SidecarKind, is_aside},
     },
     rules::{
-        Nature, Position,
-        manifest::{Content, Loaded, paths},
+        EntryPosition, StatementKind,
+        manifest::{Content, LoadedManifest, paths},
     },
 };
 
@@ -42,8 +42,8 @@ pub(crate) struct Entry {
 
 /// A manifest with one of its receipts.
 #[derive(Clone)]
-pub(crate) struct State {
-    pub(crate) manifest: Rc<Loaded>,
+pub(crate) struct AttestedState {
+    pub(crate) manifest: Rc<LoadedManifest>,
     entry: Arc<Entry>,
 }
 
@@ -57,7 +57,7 @@ pub(crate) struct Line {
 }
 
 /// One form of evidence about a name.
-enum Form {
+enum EvidenceForm {
     /// The receipts in one directory, which are read only if they are needed.
     Receipts {
         place: Place,
@@ -67,9 +67,9 @@ enum Form {
 }
 
 /// The evidence about one name. The form that the run adds to comes first.
-pub(crate) struct Past {
+pub(crate) struct NameHistory {
     file: PathBuf,
-    forms: Vec<Form>,
+    forms: Vec<EvidenceForm>,
 }
 
 /// One signed statement about a name.
@@ -97,7 +97,7 @@ impl Entry {
     }
 }
 
-impl State {
+impl AttestedState {
     pub(crate) fn index(&self) -> u64 {
         self.entry.index
     }
@@ -135,18 +135,18 @@ impl Line {
     }
 }
 
-impl Past {
-    fn new(file: &Path, mut forms: Vec<Form>) -> Self {
+impl NameHistory {
+    fn new(file: &Path, mut forms: Vec<EvidenceForm>) -> Self {
         forms.retain(|form| match form {
-            Form::Receipts { paths, .. } => !paths.is_empty(),
-            Form::Lines(lines) => !lines.is_empty(),
+            EvidenceForm::Receipts { paths, .. } => !paths.is_empty(),
+            EvidenceForm::Lines(lines) => !lines.is_empty(),
         });
         Self { file: file.into(), forms }
     }
 
     /// Adds a line, which a search from a file in a folder that is gone can't find.
     pub(crate) fn with(mut self, line: Option<Line>) -> Self {
-        self.forms.extend(line.map(|line| Form::Lines(vec![line])));
+        self.forms.extend(line.map(|line| EvidenceForm::Lines(vec![line])));
         self
     }
 
@@ -155,7 +155,7 @@ impl Past {
     }
 
     pub(super) fn is_of_link(&self) -> bool {
-        matches!(self.forms.first(), Some(Form::Lines(lines)) if matches!(lines[0].content, Content::Link(_)))
+        matches!(self.forms.first(), Some(EvidenceForm::Lines(lines)) if matches!(lines[0].content, Content::Link(_)))
     }
 
     pub(crate) fn compare(&self, present: Content, inquiry: &Inquiry) -> Status {
@@ -198,7 +198,7 @@ impl Past {
 
     /// Returns the manifests' lines that give the name a content, unless the signer has a receipt for that content itself.
     pub(crate) fn only_manifests_of(&self, digest: &Digest, inquiry: &Inquiry) -> Vec<Trace> {
-        if !self.forms.iter().any(|form| matches!(form, Form::Lines(_))) {
+        if !self.forms.iter().any(|form| matches!(form, EvidenceForm::Lines(_))) {
             return Vec::new();
         }
         let mut traces = self.traces(inquiry);
@@ -246,20 +246,20 @@ impl Past {
 
     fn receipt_paths(&self) -> impl Iterator<Item = &PathBuf> {
         self.forms.iter().flat_map(|form| match form {
-            Form::Receipts { paths, .. } => &paths[..],
-            Form::Lines(_) => &[],
+            EvidenceForm::Receipts { paths, .. } => &paths[..],
+            EvidenceForm::Lines(_) => &[],
         })
     }
 
     fn damaged_receipts(&self) -> Vec<PathBuf> {
         let places = self.forms.iter().filter_map(|form| match form {
-            Form::Receipts { place, .. } => place.damaged_receipt(),
-            Form::Lines(_) => None,
+            EvidenceForm::Receipts { place, .. } => place.damaged_receipt(),
+            EvidenceForm::Lines(_) => None,
         });
         places.map(PathBuf::from).collect()
     }
 
-    fn records(&self, form: &Form, inquiry: &Inquiry) -> Vec<Record> {
+    fn records(&self, form: &EvidenceForm, inquiry: &Inquiry) -> Vec<Record> {
         let of_line = |Line { content, manifest, entry }: Line| Record {
             contents: vec![content],
             manifest: Some(manifest),
@@ -271,8 +271,8 @@ impl Past {
             entry: entry.into(),
         };
         match form {
-            Form::Lines(lines) => lines.iter().cloned().map(of_line).collect(),
-            Form::Receipts { place, paths } => {
+            EvidenceForm::Lines(lines) => lines.iter().cloned().map(of_line).collect(),
+            EvidenceForm::Receipts { place, paths } => {
                 self.current(place, paths, inquiry).into_iter().map(of_entry).collect()
             }
         }
@@ -324,13 +324,13 @@ pub(crate) struct Finder<'a> {
     /// The attested folders around each directory that was asked about, the nearest first.
     around: HashMap<PathBuf, Rc<[AttestedFolder]>>,
     /// The states of each folder above a file.
-    folders: HashMap<PathBuf, Rc<[State]>>,
+    folders: HashMap<PathBuf, Rc<[AttestedState]>>,
 }
 
 pub(super) struct AttestedFolder {
     /// The start of the names in its manifests that lie in the directory.
     pub(super) prefix: String,
-    pub(super) states: Rc<[State]>,
+    pub(super) states: Rc<[AttestedState]>,
 }
 
 impl<'a> Finder<'a> {
@@ -341,63 +341,64 @@ impl<'a> Finder<'a> {
     }
 
     /// Returns the evidence about a file whose new receipt goes to a place.
-    pub(crate) fn for_receipt(&mut self, file: &Path, place: &Place) -> Past {
+    pub(crate) fn for_receipt(&mut self, file: &Path, place: &Place) -> NameHistory {
         let mut forms = vec![self.receipts(file, place)];
         forms.extend(self.manifests(file, parent(place.path())));
         if parent(place.path()) != parent(file) {
             forms.push(self.receipts(file, &Place::beside(file)));
         }
-        Past::new(file, forms)
+        NameHistory::new(file, forms)
     }
 
     /// Returns the evidence about a file that goes into a manifest. `line` is its last one in that of its folder, and `base`
     /// the path after which the run's `-o` would name its evidence.
-    pub(crate) fn for_manifest(&mut self, file: &Path, base: &Path, line: Option<Line>) -> Past {
-        let mut forms = vec![Form::Lines(Vec::from_iter(line))];
+    pub(crate) fn for_manifest(&mut self, file: &Path, base: &Path, line: Option<Line>) -> NameHistory {
+        let mut forms = vec![EvidenceForm::Lines(Vec::from_iter(line))];
         forms.extend(self.manifests(file, parent(base)));
         forms.push(self.receipts(file, &Place::beside(base)));
         if parent(base) != parent(file) {
             forms.push(self.receipts(file, &Place::beside(file)));
         }
-        Past::new(file, forms)
+        NameHistory::new(file, forms)
     }
 
     /// Returns only the receipts at a place.
-    pub(super) fn at_place(&mut self, file: &Path, place: &Place) -> Past {
-        Past::new(file, vec![self.receipts(file, place)])
+    pub(super) fn at_place(&mut self, file: &Path, place: &Place) -> NameHistory {
+        NameHistory::new(file, vec![self.receipts(file, place)])
     }
 
-    fn receipts(&mut self, file: &Path, place: &Place) -> Form {
+    fn receipts(&mut self, file: &Path, place: &Place) -> EvidenceForm {
         let paths = if place.is_named() {
             vec![place.path().into()]
         } else {
             Vec::from_iter(self.evidence.named_in(parent(place.path()), file).receipts)
         };
-        Form::Receipts { place: place.clone(), paths }
+        EvidenceForm::Receipts { place: place.clone(), paths }
     }
 
     /// Returns a file's lines in its own manifests, in `dir` and beside it, and in the manifest of the nearest folder.
-    fn manifests(&mut self, file: &Path, dir: &Path) -> Vec<Form> {
+    fn manifests(&mut self, file: &Path, dir: &Path) -> Vec<EvidenceForm> {
         let mut forms = vec![self.own_manifests(file, dir)];
         if dir != parent(file) {
             forms.push(self.own_manifests(file, parent(file)));
         }
         let name = paths::spell(Path::new(file.file_name().unwrap_or_default()));
-        let line =
-            |folder: &AttestedFolder| State::last_line(&folder.states, &format!("{}{name}", folder.prefix));
-        forms.push(Form::Lines(Vec::from_iter(self.folders_around(file).iter().find_map(line))));
+        let line = |folder: &AttestedFolder| {
+            AttestedState::last_line(&folder.states, &format!("{}{name}", folder.prefix))
+        };
+        forms.push(EvidenceForm::Lines(Vec::from_iter(self.folders_around(file).iter().find_map(line))));
         forms
     }
 
-    fn own_manifests(&mut self, file: &Path, dir: &Path) -> Form {
+    fn own_manifests(&mut self, file: &Path, dir: &Path) -> EvidenceForm {
         let listing = self.evidence.listing(dir);
-        let own = listing.named_after(file).filter(|sidecar| sidecar.kind == Kind::Manifest);
+        let own = listing.named_after(file).filter(|sidecar| sidecar.kind == SidecarKind::Manifest);
         let mut own: Vec<_> = own.filter_map(|sidecar| self.evidence.manifest(&sidecar.path).ok()).collect();
         own.retain(|manifest| manifest.exclusions().is_none());
         let states = self.signed(own);
         let lines =
             states.iter().flat_map(|state| state.manifest.subjects().iter().map(|it| state.line(it.content)));
-        Form::Lines(lines.collect())
+        EvidenceForm::Lines(lines.collect())
     }
 
     pub(super) fn folders_around(&mut self, file: &Path) -> Rc<[AttestedFolder]> {
@@ -419,7 +420,7 @@ impl<'a> Finder<'a> {
     }
 
     /// Returns the states of a folder, the latest first. A later one whose signer can't accept a change comes last.
-    pub(crate) fn states(&mut self, manifests: Vec<Rc<Loaded>>) -> Vec<State> {
+    pub(crate) fn states(&mut self, manifests: Vec<Rc<LoadedManifest>>) -> Vec<AttestedState> {
         let mut states = self.signed(manifests);
         let inquiry = self.inquiry;
         let Some(latest) = states.first().map(|state| state.manifest.trimmed_digest) else { return states };
@@ -427,7 +428,7 @@ impl<'a> Finder<'a> {
         // The log need not be asked if the signer has signed the latest manifest too, or if there is no other.
         let first = of_latest.position(|state| state.is_own(inquiry)).or_else(|| {
             let has_rival = states.iter().any(|state| state.manifest.trimmed_digest != latest);
-            let counts = |state: &State| {
+            let counts = |state: &AttestedState| {
                 state.is_own(inquiry) || inquiry.accepts(&state.entry, &state.manifest.trimmed_digest)
             };
             if has_rival { states.iter().position(counts) } else { None }
@@ -438,12 +439,16 @@ impl<'a> Finder<'a> {
 
     /// Pairs manifests with their receipts, the latest first. One without a receipt may never have been signed, and a
     /// finding vouches for nothing.
-    fn signed(&mut self, manifests: Vec<Rc<Loaded>>) -> Vec<State> {
+    fn signed(&mut self, manifests: Vec<Rc<LoadedManifest>>) -> Vec<AttestedState> {
         let mut states = Vec::new();
-        for manifest in manifests.into_iter().filter(|it| it.parsed.is_ok() && it.nature != Nature::Finding) {
+        for manifest in
+            manifests.into_iter().filter(|it| it.parsed.is_ok() && it.nature != StatementKind::Finding)
+        {
             let entries = self.evidence.receipts_of_manifest(&manifest);
             let entries = entries.iter().filter_map(|path| Entry::read(path));
-            states.extend(entries.map(|entry| State { manifest: manifest.clone(), entry: entry.into() }));
+            states.extend(
+                entries.map(|entry| AttestedState { manifest: manifest.clone(), entry: entry.into() }),
+            );
         }
         states.sort_by_key(|state| Reverse(state.index()));
         states
@@ -451,7 +456,7 @@ impl<'a> Finder<'a> {
 
     /// Returns the manifests of a file or folder in `dir`, or their receipts, that are damaged or lost. An intact one makes up
     /// for them, unless they have a later state of a folder.
-    pub(crate) fn damaged(&mut self, known: &[Rc<Loaded>], dir: &Path, file: &Path) -> Vec<PathBuf> {
+    pub(crate) fn damaged(&mut self, known: &[Rc<LoadedManifest>], dir: &Path, file: &Path) -> Vec<PathBuf> {
         let mut intact = Vec::new();
         let mut damaged = Vec::new();
         for manifest in known {
@@ -468,7 +473,7 @@ impl<'a> Finder<'a> {
         let lost = self.evidence.lost_manifests(dir, file);
         damaged.extend(lost.into_iter().map(|(path, position)| (path, vec![position])));
         let is_latest =
-            |position: &Position| file.is_dir() && intact.iter().all(|other| position.follows(other));
+            |position: &EntryPosition| file.is_dir() && intact.iter().all(|other| position.follows(other));
         damaged.retain(|(_, positions)| intact.is_empty() || positions.iter().any(is_latest));
         damaged.into_iter().map(|(path, _)| path).collect()
     }

@@ -83,7 +83,7 @@ impl Council {
                 later.hold_to(proven.min(later.size()));
                 return Ok(Some(later));
             }
-            if !self.patience.pause() {
+            if !self.deadline.pause() {
                 anchor.remember_receipt(&note);
                 return Err(Failure::Unreachable(format!(
                     "not attested: {}",

@@ -12,13 +12,13 @@ use jurat_verify::{
         parent,
         sidecar::{Sidecar, with_own_name},
     },
-    rules::manifest::{Content, Item, Loaded, Manifest},
+    rules::manifest::{Content, Item, LoadedManifest, Manifest},
 };
 
 use super::{Writer, stored};
 use crate::{
     Failure,
-    changes::{Absent, Changes, Fate, Line, Neighbour, Origin, State},
+    changes::{Absence, Absent, AttestedState, Changes, Line, Neighbour, Origin},
 };
 
 impl Writer<'_> {
@@ -26,7 +26,7 @@ impl Writer<'_> {
     pub(super) fn compare(
         &mut self,
         manifest: &Manifest<'_>,
-        states: &[State],
+        states: &[AttestedState],
         root: &Path,
         base: &Path,
     ) -> Changes {
@@ -42,7 +42,7 @@ impl Writer<'_> {
         let contents: HashSet<_> = manifest.subjects.iter().map(|item| item.content).collect();
         for item in &manifest.subjects {
             let file = root.join(item.name());
-            let line = State::last_line(states, item.name());
+            let line = AttestedState::last_line(states, item.name());
             // Attesting a changed file gives it another receipt, and keeps the old one under a hidden name.
             let is_settled = |line: &Line| {
                 line.confirms(item.content, inquiry)
@@ -83,7 +83,7 @@ impl Writer<'_> {
         let added = manifest.subjects.iter().filter(|item| latest.manifest.at(item.name()).is_none());
         let fates = self.fates(&mut absent, &added.map(|item| item.content).collect());
         for (Absent { file, .. }, fate) in absent.into_iter().zip(fates) {
-            changes.missing.extend(matches!(fate, Fate::Lost | Fate::Foreign).then_some(file));
+            changes.missing.extend(matches!(fate, Absence::Lost | Absence::Foreign).then_some(file));
         }
         changes
     }
@@ -94,7 +94,7 @@ impl Writer<'_> {
     pub(super) fn lost_strays(
         &mut self,
         manifest: &Manifest<'_>,
-        states: &[State],
+        states: &[AttestedState],
         root: &Path,
         base: &Path,
     ) -> (Vec<PathBuf>, Option<Origin>) {
@@ -119,7 +119,8 @@ impl Writer<'_> {
         for Absent { traces, .. } in &mut absent {
             traces.retain(|trace| states.first().is_none_or(|latest| trace.entry.index > latest.index()));
         }
-        let new = manifest.subjects.iter().filter(|item| State::last_line(states, item.name()).is_none());
+        let new =
+            manifest.subjects.iter().filter(|item| AttestedState::last_line(states, item.name()).is_none());
         let new_evidence: Vec<_> = new.filter_map(|item| Sidecar::of(&root.join(item.name()))).collect();
         absent.extend(self.finder.absent_beside(&new_evidence));
 
@@ -127,7 +128,7 @@ impl Writer<'_> {
         let mut is_excluded = |name: &Path| self.omissions.cover(&top, name) || exclusions.cover_path(name);
         absent.retain(|it| !it.traces.is_empty() && !it.file.strip_prefix(root).is_ok_and(&mut is_excluded));
         let fates = self.fates(&mut absent, &contents);
-        let lost = absent.into_iter().zip(fates).filter(|(_, fate)| *fate == Fate::Lost);
+        let lost = absent.into_iter().zip(fates).filter(|(_, fate)| *fate == Absence::Lost);
         (lost.map(|(it, _)| it.file).collect(), origin)
     }
 
@@ -137,7 +138,7 @@ impl Writer<'_> {
         &self,
         neighbours: &'n [Neighbour],
         contents: &HashSet<Content>,
-        states: &[State],
+        states: &[AttestedState],
     ) -> Option<&'n Neighbour> {
         let is_open =
             |it: &Neighbour| states.first().is_none_or(|own| it.is_gone && it.latest.index() > own.index());
@@ -149,7 +150,7 @@ impl Writer<'_> {
     }
 
     /// Explains absent names. For a private manifest, the node learns of none of its files.
-    fn fates(&self, absent: &mut [Absent], present: &HashSet<Content>) -> Vec<Fate> {
+    fn fates(&self, absent: &mut [Absent], present: &HashSet<Content>) -> Vec<Absence> {
         for Absent { traces, .. } in &mut *absent {
             if self.claim.is_private() && traces.iter().any(|trace| trace.is_line) {
                 traces.retain(|trace| trace.is_line);
@@ -163,7 +164,7 @@ impl Writer<'_> {
     pub(super) fn explain(
         &mut self,
         failure: Failure,
-        known: &[Rc<Loaded>],
+        known: &[Rc<LoadedManifest>],
         root: &Path,
         base: &Path,
     ) -> Failure {

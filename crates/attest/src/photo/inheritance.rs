@@ -12,7 +12,7 @@ use crate::{
     standing::{
         NodeLog, Reader,
         admission::unknown_past,
-        authorship::{Authored, State},
+        authorship::{Authored, AuthoredStatus},
     },
 };
 
@@ -105,9 +105,10 @@ impl<'a> Lineage<'a> {
             let is_settled = authorship.gaps.outage.is_none() && authorship.all.iter().any(|it| it.is_own);
             self.is_excused = is_skipped || is_settled;
             // A stranger's withheld or countless withdrawals must not part a photo from its sizes.
-            let own = authorship.all.iter_mut().filter(|it| it.is_own && it.state == State::Unproven);
+            let own =
+                authorship.all.iter_mut().filter(|it| it.is_own && it.state == AuthoredStatus::Unproven);
             for statement in own.filter(|_| is_settled) {
-                statement.state = State::Stands;
+                statement.state = AuthoredStatus::Stands;
             }
         }
         for statement in authorship.all.into_iter().filter(|it| it.is_plain) {
@@ -122,7 +123,7 @@ impl<'a> Lineage<'a> {
     }
 
     fn standing(&self) -> impl Iterator<Item = &(Authored, PhotoStatement)> {
-        self.all.iter().filter(|(statement, _)| statement.state == State::Stands)
+        self.all.iter().filter(|(statement, _)| statement.state == AuthoredStatus::Stands)
     }
 
     /// Returns the subjects for a claim that names no sizes. There are none if no statement stands.

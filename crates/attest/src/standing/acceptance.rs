@@ -8,7 +8,7 @@ use jurat_verify::{
     rules::{AttestorKey, Undecided},
 };
 
-use super::{Answer, NodeLog, authorship::State};
+use super::{NodeAnswer, NodeLog, authorship::AuthoredStatus};
 use crate::{Digest, Failure, Trust, Vkey, changes::Entry};
 
 impl NodeLog {
@@ -20,14 +20,14 @@ impl NodeLog {
         digest: &Digest,
         signer: &Vkey,
         trust: &Trust,
-    ) -> Result<Answer<bool>, Failure> {
+    ) -> Result<NodeAnswer<bool>, Failure> {
         let Some(anchor) = &self.anchor else {
             return Err(Failure::unreachable("the node has failed to show the council's history"));
         };
         let receipt = files::read_content(&entry.receipt, MAX_RECEIPT_BYTES, "receipt").unwrap_or_default();
         let verdict = Verifier::new(anchor.clone()).verify_digest("", digest, &receipt);
         if !verdict.reports().iter().any(|report| report.valid) {
-            return Ok(Answer { value: false, is_final: true });
+            return Ok(NodeAnswer { value: false, is_final: true });
         }
 
         let other = entry.attestation.attestor();
@@ -37,15 +37,15 @@ impl NodeLog {
         let id = withdrawal_subject(&entry.attestation);
         let logged = authorship.all.iter().find(|it| withdrawal_subject(&it.found.attestation) == id);
         let value = match (logged.map(|it| &it.state), &authorship.gaps.outage) {
-            (Some(State::Withdrawn | State::Void), _) => false,
-            (_, Some(outage)) | (Some(State::Undecided(Undecided::Failed(outage))), _) => {
+            (Some(AuthoredStatus::Withdrawn | AuthoredStatus::Void), _) => false,
+            (_, Some(outage)) | (Some(AuthoredStatus::Undecided(Undecided::Failed(outage))), _) => {
                 return Err(outage.clone());
             }
-            (Some(state), None) => matches!(state, State::Stands | State::Unproven),
+            (Some(state), None) => matches!(state, AuthoredStatus::Stands | AuthoredStatus::Unproven),
             // The node may have pruned the entry. Otherwise it is a stranger's, erased, or lost in a restore.
             (None, None) => is_trusted && authorship.list_gap.is_some() && authorship.gaps.hidden.is_empty(),
         };
-        Ok(Answer { value, is_final: authorship.is_final() })
+        Ok(NodeAnswer { value, is_final: authorship.is_final() })
     }
 
     fn is_of_trusted_federation(&self, entry: &Entry, trust: &Trust) -> bool {

@@ -9,7 +9,7 @@ use jurat_log::{Attestation, withdrawal_subject};
 use jurat_trust::KeyRole;
 use jurat_verify::{
     FederationId,
-    rules::{AttestorKey, Nature, Need, Provenance, Status, Undecided},
+    rules::{AttestorKey, Need, Provenance, StatementKind, Undecided, WithdrawalStatus},
 };
 
 use super::{
@@ -31,7 +31,7 @@ pub(crate) struct Authorship {
 /// One statement of an author.
 pub(crate) struct Authored {
     pub(crate) found: Found,
-    pub(crate) state: State,
+    pub(crate) state: AuthoredStatus,
     pub(crate) is_own: bool,
     pub(crate) is_plain: bool,
     /// True if an attestor logged it during their time in the federation, whose readers trust no other statement.
@@ -40,7 +40,7 @@ pub(crate) struct Authored {
 
 /// The present state of an author's statement.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum State {
+pub(crate) enum AuthoredStatus {
     Stands,
     /// It seems to stand, but the log doesn't prove that, or whose it is.
     Unproven,
@@ -56,7 +56,10 @@ pub(crate) enum State {
 impl Authored {
     /// Returns true if it makes its files trusted for the readers of its key, or may do so at another node.
     pub(crate) const fn vouches(&self) -> bool {
-        !matches!(self.state, State::Withdrawn | State::Void | State::Undecided(Undecided::Undated))
+        !matches!(
+            self.state,
+            AuthoredStatus::Withdrawn | AuthoredStatus::Void | AuthoredStatus::Undecided(Undecided::Undated)
+        )
     }
 
     /// Orders statements by their claim to the last word.
@@ -69,11 +72,11 @@ impl Authored {
     }
 
     pub(crate) fn is_withdrawn(&self) -> bool {
-        self.state == State::Withdrawn
+        self.state == AuthoredStatus::Withdrawn
     }
 
     const fn stands(&self) -> bool {
-        matches!(self.state, State::Stands | State::Unproven)
+        matches!(self.state, AuthoredStatus::Stands | AuthoredStatus::Unproven)
     }
 }
 
@@ -104,7 +107,8 @@ impl Authorship {
         let current = self.last_word().map(|it| &it.found);
         let says_it = |found: &Found| found.has_words() && found.caption.as_deref() == Some(caption);
         let is_over = |it: &Authored| {
-            it.state == State::Withdrawn || current.is_some_and(|current| current.index > it.found.index)
+            it.state == AuthoredStatus::Withdrawn
+                || current.is_some_and(|current| current.index > it.found.index)
         };
         !current.is_some_and(says_it) && self.all.iter().any(|it| says_it(&it.found) && is_over(it))
     }
@@ -146,7 +150,7 @@ impl Authorship {
 
     /// Marks the hidden entries that merely share this size with a standing photo.
     pub(super) fn mark_hidden_photos(&mut self) {
-        let standing = self.all.iter().filter(|it| it.is_plain && it.state == State::Stands);
+        let standing = self.all.iter().filter(|it| it.is_plain && it.state == AuthoredStatus::Stands);
         for photo in standing.filter_map(|it| PhotoStatement::parse(it.found.attestation.payload())) {
             for entry in &mut self.gaps.hidden {
                 entry.only_shares_size |= entry.is_other_photo_than(&photo.original.digest);
@@ -155,7 +159,7 @@ impl Authorship {
     }
 
     pub(crate) fn withdrawn(&self) -> impl Iterator<Item = &Found> {
-        self.all.iter().filter(|it| it.state == State::Withdrawn).map(|it| &it.found)
+        self.all.iter().filter(|it| it.state == AuthoredStatus::Withdrawn).map(|it| &it.found)
     }
 
     /// Returns true if the author has taken the file back: in all of its statements, or in all that its federation's readers trust.
@@ -223,9 +227,9 @@ impl NodeLog {
                     gaps.note(failure, self.may_know_keys());
                     false
                 });
-            if nature != Nature::Finding && (is_own || is_colleagues) {
+            if nature != StatementKind::Finding && (is_own || is_colleagues) {
                 let state = self.state_of(&found, is_own, gaps);
-                let is_plain = nature == Nature::Plain;
+                let is_plain = nature == StatementKind::Plain;
                 let is_vouched = self.is_vouched(&found);
                 authorship.all.push(Authored { found, state, is_own, is_plain, is_vouched });
             }
@@ -282,7 +286,7 @@ impl NodeLog {
     pub(crate) fn federation_beside(&self, digest: &Digest, key: &Vkey) -> Option<FederationId> {
         let mut others = self.statements(digest, key).found;
         others.retain(|found| {
-            found.attestation.attestor().key() != key.key() && found.nature() == Nature::Plain
+            found.attestation.attestor().key() != key.key() && found.nature() == StatementKind::Plain
         });
         if others.is_empty() || self.enrolment_of(key) != Ok(None) {
             return None;
@@ -314,16 +318,20 @@ impl NodeLog {
         })
     }
 
-    fn state_of(&self, found: &Found, is_own: bool, gaps: &mut Gaps) -> State {
+    fn state_of(&self, found: &Found, is_own: bool, gaps: &mut Gaps) -> AuthoredStatus {
         let Found { index, attestation, .. } = found;
         let withdrawal = self.lookup.withdrawal(attestation);
-        if withdrawal.status == Status::Unknown {
+        if withdrawal.status == WithdrawalStatus::Unknown {
             self.note_open_withdrawal(attestation, Failure::Unreachable(withdrawal.describe()), gaps);
             // That has repeated any request that failed, and may have found the withdrawal.
-            return if self.is_withdrawn(attestation) { State::Withdrawn } else { State::Unproven };
+            return if self.is_withdrawn(attestation) {
+                AuthoredStatus::Withdrawn
+            } else {
+                AuthoredStatus::Unproven
+            };
         }
-        if withdrawal.status == Status::Withdrawn {
-            return State::Withdrawn;
+        if withdrawal.status == WithdrawalStatus::Withdrawn {
+            return AuthoredStatus::Withdrawn;
         }
         if withdrawal.is_hearsay && self.has_missed_records() {
             gaps.note_missed_record();
@@ -331,15 +339,15 @@ impl NodeLog {
         let is_outside_term = |key: &AttestorKey| !is_own && (key.enrolled_later || key.federation_ended);
         let key = self.lookup.standing(attestation.attestor().key(), *index, None);
         match self.provenance(found) {
-            Provenance::Void => State::Void,
-            _ if key.as_ref().is_some_and(is_outside_term) => State::OutsideTerm,
-            Provenance::Undecided(reason) => State::Undecided(reason),
+            Provenance::Void => AuthoredStatus::Void,
+            _ if key.as_ref().is_some_and(is_outside_term) => AuthoredStatus::OutsideTerm,
+            Provenance::Undecided(reason) => AuthoredStatus::Undecided(reason),
             Provenance::Clean | Provenance::Unknown
                 if is_own || key.as_ref().is_some_and(|key| key.proven) =>
             {
-                State::Stands
+                AuthoredStatus::Stands
             }
-            Provenance::Clean | Provenance::Unknown => State::Unproven,
+            Provenance::Clean | Provenance::Unknown => AuthoredStatus::Unproven,
         }
     }
 }

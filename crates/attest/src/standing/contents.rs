@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use jurat_verify::rules::Need;
 
-use super::{Answer, NodeLog, suspects::Suspects};
+use super::{NodeAnswer, NodeLog, suspects::Suspects};
 use crate::{Digest, Failure, Vkey};
 
 /// The reason why a content may not be vouched for.
@@ -25,7 +25,7 @@ impl NodeLog {
         &self,
         contents: &BTreeSet<Digest>,
         signer: &Vkey,
-    ) -> Result<Answer<BTreeMap<Digest, Retraction>>, Failure> {
+    ) -> Result<NodeAnswer<BTreeMap<Digest, Retraction>>, Failure> {
         let is_dated = !self.ends_with_undated_change();
         if is_dated {
             self.check_age()?;
@@ -36,7 +36,7 @@ impl NodeLog {
             && suspects.catch_up(&self.lookup, contents.len()).unwrap_or(false);
         let doubtful: Vec<_> = contents.iter().filter(|it| !is_read || suspects.include_file(it)).collect();
 
-        let mut answer = Answer { value: BTreeMap::new(), is_final: true };
+        let mut answer = NodeAnswer { value: BTreeMap::new(), is_final: true };
         for some in doubtful.chunks(Need::ENTRIES_AT_ONCE) {
             self.lookup.prefetch(some.iter().map(|content| Need::Proof(**content)));
             for content in some {

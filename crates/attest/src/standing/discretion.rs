@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use jurat_log::TILE_WIDTH;
 
-use super::{Answer, NodeLog, contents::Retraction, suspects::Suspects};
+use super::{NodeAnswer, NodeLog, contents::Retraction, suspects::Suspects};
 use crate::{Digest, Failure, Vkey};
 
 impl NodeLog {
@@ -14,7 +14,7 @@ impl NodeLog {
         contents: &BTreeSet<Digest>,
         start: u64,
         signer: &Vkey,
-    ) -> Result<Answer<BTreeMap<Digest, Retraction>>, Failure> {
+    ) -> Result<NodeAnswer<BTreeMap<Digest, Retraction>>, Failure> {
         self.check_age()?;
         let mut suspects = Suspects::starting_at(start);
         if let Err(failure) = suspects.catch_up(&self.lookup, usize::MAX) {
@@ -22,7 +22,7 @@ impl NodeLog {
                 return Err(failure);
             }
             let value = contents.iter().map(|it| (*it, Retraction::Unknown(failure.clone()))).collect();
-            return Ok(Answer { value, is_final: true });
+            return Ok(NodeAnswer { value, is_final: true });
         }
         self.retractions(&contents.iter().copied().filter(|it| suspects.include_file(it)).collect(), signer)
     }

@@ -68,7 +68,7 @@ impl Hidden {
 }
 
 /// One node's answer to a question about some files.
-pub(crate) struct Answer<T> {
+pub(crate) struct NodeAnswer<T> {
     pub(crate) value: T,
     /// False if the node has left something open that another node may show.
     pub(crate) is_final: bool,

@@ -7,11 +7,11 @@ use std::collections::BTreeSet;
 
 use jurat_log::{Attestation, validate_attestation, withdrawal_subject};
 use jurat_verify::{
-    rules::{Need, Status, manifest},
+    rules::{Need, WithdrawalStatus, manifest},
     source::EntryList,
 };
 
-use super::{Answer, NodeLog, Plain, suspects::Suspects};
+use super::{NodeAnswer, NodeLog, Plain, suspects::Suspects};
 use crate::{Digest, Failure, Vkey, changes::Entry, place};
 
 /// A file or a manifest with its receipts.
@@ -41,7 +41,7 @@ impl NodeLog {
         &self,
         all: &[Held<'_>],
         signer: &Vkey,
-    ) -> Result<Answer<BTreeSet<Digest>>, Failure> {
+    ) -> Result<NodeAnswer<BTreeSet<Digest>>, Failure> {
         self.check_age()?;
         self.lookup.lag().map_or(Ok(()), Err)?;
         let mut starts: Vec<_> = all.iter().filter(|it| it.is_unnamed).map(Held::since).collect();
@@ -71,16 +71,16 @@ impl NodeLog {
                 cleared.extend(is_cleared.then_some(held.digest));
             }
         }
-        Ok(Answer { is_final: all.iter().all(|it| cleared.contains(&it.digest)), value: cleared })
+        Ok(NodeAnswer { is_final: all.iter().all(|it| cleared.contains(&it.digest)), value: cleared })
     }
 
     /// Returns the entry that has withdrawn a statement, or the last that may have.
     fn possible_withdrawal(&self, statement: &Attestation) -> Result<Option<u64>, Failure> {
         let withdrawal = self.lookup.withdrawal(statement);
         match withdrawal.status {
-            Status::Withdrawn => Ok(Some(withdrawal.index.unwrap_or(u64::MAX))),
-            Status::NotWithdrawn if !withdrawal.is_hearsay => Ok(None),
-            Status::NotWithdrawn | Status::Unknown => {
+            WithdrawalStatus::Withdrawn => Ok(Some(withdrawal.index.unwrap_or(u64::MAX))),
+            WithdrawalStatus::NotWithdrawn if !withdrawal.is_hearsay => Ok(None),
+            WithdrawalStatus::NotWithdrawn | WithdrawalStatus::Unknown => {
                 let EntryList { indexes, shortfall } = self.list(&withdrawal_subject(statement), None)?;
                 Ok(if shortfall.is_some() { Some(u64::MAX) } else { indexes.into_iter().max() })
             }

@@ -9,7 +9,7 @@ use jurat_verify::rules::Need;
 
 use super::{
     Found, NodeLog, Plain, Reader,
-    authorship::{Authored, Authorship, State},
+    authorship::{Authored, AuthoredStatus, Authorship},
     digests_in,
     family::Family,
     gaps::Hidden,
@@ -188,7 +188,7 @@ impl Past {
     /// Returns the first file's current caption that is proven to stand, and undoes no correction of the others.
     pub(crate) fn current(&self) -> Option<&Found> {
         let last_words = self.with_originals().filter_map(Authorship::last_word);
-        let mut proven = last_words.filter(|it| it.state == State::Stands).map(|it| &it.found);
+        let mut proven = last_words.filter(|it| it.state == AuthoredStatus::Stands).map(|it| &it.found);
         let undoes_nothing =
             |caption: &str| !self.is_outdated(caption) && self.correction_against(caption).is_none();
         proven.find(|it| it.caption.as_deref().is_some_and(undoes_nothing))

@@ -12,7 +12,7 @@ use jurat_verify::{
     source::{Candidate, View},
 };
 
-use super::{Answer, NodeLog, Patience, Recent, digests_in, gaps};
+use super::{Deadline, NodeAnswer, NodeLog, Recent, digests_in, gaps};
 use crate::{Anchor, Council, Digest, Failure, Vkey};
 
 /// One thread's access to a view.
@@ -26,7 +26,7 @@ pub(crate) struct Reader {
     /// The entries of the writer's receipts, with the indexes that those claim.
     at_hand: Vec<(u64, Attestation)>,
     recent: Recent,
-    patience: Patience,
+    deadline: Deadline,
 }
 
 impl Reader {
@@ -48,7 +48,7 @@ impl Reader {
             expected: Vec::new(),
             at_hand: Vec::new(),
             recent: council.recent.clone(),
-            patience: council.patience.clone(),
+            deadline: council.deadline.clone(),
         }
     }
 
@@ -93,7 +93,7 @@ impl Reader {
     /// Like [`read`](Self::read), for a question whose answer says whether it is final.
     pub(crate) fn settle<T>(
         &self,
-        ask: impl FnMut(&NodeLog) -> Result<Answer<T>, Failure>,
+        ask: impl FnMut(&NodeLog) -> Result<NodeAnswer<T>, Failure>,
     ) -> Result<T, Failure> {
         Ok(self.read(ask, |answer| answer.is_final)?.value)
     }
@@ -121,7 +121,7 @@ impl Reader {
         loop {
             match self.open_as_shown(view, &node.without_cache()) {
                 Ok(log) if !is_old(&log) => return Ok(log),
-                Ok(_) if self.patience.pause() => {}
+                Ok(_) if self.deadline.pause() => {}
                 _ => return Ok(shown),
             }
         }

@@ -8,7 +8,7 @@ use jurat_log::Attestation;
 use jurat_photo::{CLOSE_DISTANCE, Hash};
 use jurat_text::names;
 
-use super::{Answer, NodeLog, Reader, authorship::Authorship};
+use super::{NodeAnswer, NodeLog, Reader, authorship::Authorship};
 use crate::{Failure, Vkey, Warning, changes::Replaced, photo};
 
 /// The effect of a file's earlier contents on a routine run.
@@ -40,7 +40,7 @@ impl NodeLog {
         &self,
         Replaced { file, digest, earlier }: &Replaced,
         signer: &Vkey,
-    ) -> Result<Answer<Effect>, Failure> {
+    ) -> Result<NodeAnswer<Effect>, Failure> {
         let present = OnceCell::new();
         let shows_picture = |statement: &Attestation| {
             let Some(logged) = PhotoStatement::parse(statement.payload()) else { return false };
@@ -85,7 +85,7 @@ impl NodeLog {
             effect = if is_vouched_for { Effect::None } else { Effect::Skipped(skipped) };
             break;
         }
-        Ok(Answer { value: effect, is_final })
+        Ok(NodeAnswer { value: effect, is_final })
     }
 }
 

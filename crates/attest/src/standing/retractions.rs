@@ -26,7 +26,7 @@ const MAX_SAMPLES: usize = 16;
 
 /// The way in which a batch treats retracted files.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Revival {
+pub(crate) enum ResignPolicy {
     /// The statements are findings, were signed elsewhere, or endorse manifests, which have a check of their own.
     Unasked,
     /// One file was named, so the call fails unless it vouches again.
@@ -35,7 +35,7 @@ pub(crate) enum Revival {
     Prevented,
 }
 
-impl Revival {
+impl ResignPolicy {
     /// Returns the warnings that the attestor should get before the first round of a batch is sent. Fails if a file that
     /// was named alone is refused.
     pub(crate) fn forewarnings(
@@ -74,23 +74,23 @@ impl Revival {
     }
 }
 
-/// Keeps retracted files and outdated captions out of the rounds of a batch, if their revival is [prevented](Revival::Prevented).
-pub(crate) struct Sieve<'a> {
+/// Keeps retracted files and outdated captions out of the rounds of a batch, if their revival is [prevented](ResignPolicy::Prevented).
+pub(crate) struct RetractionFilter<'a> {
     council: &'a Council,
-    revival: Revival,
+    revival: ResignPolicy,
     reviser: Option<Reviser<'a>>,
     /// `None` once the log could not be read, as a pruned one can't. Each file then gets its question.
     suspects: Option<Suspects>,
 }
 
-impl<'a> Sieve<'a> {
+impl<'a> RetractionFilter<'a> {
     pub(crate) fn new(
         council: &'a Council,
         log: &CheckedLog,
-        revival: Revival,
+        revival: ResignPolicy,
         reviser: Option<Reviser<'a>>,
     ) -> Self {
-        let revival = if log.had(0) { revival } else { Revival::Unasked };
+        let revival = if log.had(0) { revival } else { ResignPolicy::Unasked };
         Self { council, revival, reviser, suspects: Some(Suspects::default()) }
     }
 
@@ -101,7 +101,7 @@ impl<'a> Sieve<'a> {
         later: usize,
         reporter: &Reporter<'_>,
     ) -> Vec<Prepared> {
-        if self.revival != Revival::Prevented {
+        if self.revival != ResignPolicy::Prevented {
             return round;
         }
         let view = self.council.view();

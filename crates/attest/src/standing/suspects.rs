@@ -4,7 +4,7 @@ use std::collections::{BTreeSet, HashMap};
 
 use jurat_crypto::KeyCache;
 use jurat_log::{Attestation, Entry, Redaction, Tombstone, withdrawal_subject};
-use jurat_verify::source::{Lookup, Seen, each_entry};
+use jurat_verify::source::{Lookup, SubjectIndex, each_entry};
 
 use super::digests_in;
 use crate::{Digest, Failure};
@@ -19,7 +19,7 @@ pub(super) struct Suspects {
     /// The subjects under which a file's statements would be withdrawn. The start of its digest is enough, since a
     /// collision only costs a question.
     statements: HashMap<[u8; 8], Vec<Digest>>,
-    withdrawals: Seen,
+    withdrawals: SubjectIndex,
     /// The keys in the subject map of the erased and withheld entries.
     hidden: BTreeSet<Digest>,
 }

@@ -12,7 +12,7 @@ use jurat_verify::rules::{Undecided, WAYS_OUT};
 
 use super::{
     Plain, Reader,
-    authorship::{Authored, Authorship, State},
+    authorship::{Authored, AuthoredStatus, Authorship},
     digests_in,
     past::Past,
 };
@@ -21,11 +21,11 @@ use crate::{Claim, Failure, Warning};
 impl Authored {
     /// Returns true if it is undecided, and another node may prove it to be clean or void.
     pub(crate) const fn may_be_settled(&self) -> bool {
-        matches!(self.state, State::Undecided(Undecided::Unproven | Undecided::Failed(_)))
+        matches!(self.state, AuthoredStatus::Undecided(Undecided::Unproven | Undecided::Failed(_)))
     }
 
     const fn is_undecided(&self) -> bool {
-        matches!(self.state, State::Undecided(_))
+        matches!(self.state, AuthoredStatus::Undecided(_))
     }
 }
 
@@ -49,7 +49,10 @@ impl Authorship {
     /// Returns the undecided statements that may be a colleague's correction which still holds. The key's own later copy
     /// of their words doesn't end that.
     fn undecided_corrections(&self) -> impl Iterator<Item = &Authored> {
-        let own = self.all.iter().rfind(|it| it.is_own && it.state == State::Stands && it.found.has_words());
+        let own = self
+            .all
+            .iter()
+            .rfind(|it| it.is_own && it.state == AuthoredStatus::Stands && it.found.has_words());
         self.all.iter().skip(1).filter(move |it| {
             let is_overruled =
                 |own: &Authored| own.rank() > it.rank() && own.found.caption != it.found.caption;
@@ -111,7 +114,7 @@ impl Past {
         let mut outage = None;
         for Authored { found, state, .. } in self.undecided_against(new, claim) {
             match state {
-                State::Undecided(Undecided::Failed(failure)) if reader.offers_lookups() => {
+                AuthoredStatus::Undecided(Undecided::Failed(failure)) if reader.offers_lookups() => {
                     outage = Some((found.index, failure));
                 }
                 _ => return Ok(Some(Warning::Undecided { file: file.into(), index: found.index })),

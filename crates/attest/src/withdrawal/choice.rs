@@ -9,11 +9,11 @@ use jurat_api::PhotoStatement;
 use jurat_log::withdrawal_subject;
 use jurat_text::{Command, names};
 use jurat_verify::{
-    rules::{Nature, checkpoint},
+    rules::{StatementKind, checkpoint},
     source::check_withdrawable,
 };
 
-use super::held::{AttestedFile, Held};
+use super::held::{AttestedFile, HeldReceipt};
 use crate::{
     Digest, Failure, Vkey, Warning,
     naming::SignedFile,
@@ -122,7 +122,7 @@ impl Choice {
 }
 
 impl Chooser<'_> {
-    pub(super) fn by_receipt(&self, held: &Held) -> Result<Choice, Failure> {
+    pub(super) fn by_receipt(&self, held: &HeldReceipt) -> Result<Choice, Failure> {
         self.check_authority(held)?;
         let warnings = self.log.is_withdrawn(&held.attestation).then_some(Warning::AlreadyWithdrawn);
         Ok(Choice {
@@ -191,7 +191,7 @@ impl Chooser<'_> {
 
     /// Names the manifests of folders by which the key's author goes on vouching for a file.
     pub(super) fn standing_folders(&self, file: &AttestedFile) -> Vec<Warning> {
-        let stands = |held: &Held| {
+        let stands = |held: &HeldReceipt| {
             let signer = held.attestation.attestor().key();
             self.is_of_this_log(held)
                 && (signer == self.own.key() || self.log.are_colleagues(self.own, signer) != Ok(false))
@@ -204,7 +204,7 @@ impl Chooser<'_> {
     /// Chooses the statements of each signer, if all of a file's receipts vouch for it, and the key may withdraw them all.
     fn as_admin(&self, file: &AttestedFile) -> Result<Option<Choice>, Failure> {
         let Some(digest) = &file.digest else { return Ok(None) };
-        let fits = |held: &&Held| {
+        let fits = |held: &&HeldReceipt| {
             held.plain.as_ref().is_some_and(|plain| plain.digests.contains(digest))
                 && self.check_authority(held).is_ok()
         };
@@ -230,16 +230,16 @@ impl Chooser<'_> {
         &self,
         mut choice: Choice,
         path: &Path,
-        at_hand: impl IntoIterator<Item = &'h Held>,
+        at_hand: impl IntoIterator<Item = &'h HeldReceipt>,
     ) -> Choice {
         let chosen = choice.subjects();
-        let mut all: Vec<Held> = at_hand.into_iter().cloned().collect();
+        let mut all: Vec<HeldReceipt> = at_hand.into_iter().cloned().collect();
         let known = choice
             .statements
             .iter()
             .map(|found| &found.attestation)
             .chain(all.iter().map(|held| &held.attestation));
-        let mut others = Held::of_sizes(path, known);
+        let mut others = HeldReceipt::of_sizes(path, known);
         others.retain(|other| all.iter().all(|held| held.path != other.path));
         all.extend(others);
 
@@ -261,7 +261,7 @@ impl Chooser<'_> {
         let mut asked = choice.shared.clone();
         let mut left = Vec::new();
         let mut stays_trusted = false;
-        for target in choice.statements.iter().filter(|found| found.nature() != Nature::Finding) {
+        for target in choice.statements.iter().filter(|found| found.nature() != StatementKind::Finding) {
             let signer = target.attestation.attestor();
             if self.log.federation_of(signer) == Ok(None) {
                 continue;
@@ -336,8 +336,9 @@ impl Chooser<'_> {
         }
 
         if !choice.statements.is_empty() {
-            let is_chosen =
-                |held: &Held| choice.statements.iter().any(|found| found.attestation == held.attestation);
+            let is_chosen = |held: &HeldReceipt| {
+                choice.statements.iter().any(|found| found.attestation == held.attestation)
+            };
             others.retain(|held| !is_chosen(held) && !self.log.is_withdrawn(&held.attestation));
             choice.warnings.extend(others.iter().map(|held| Warning::OtherStatement(held.path.clone())));
         }
@@ -411,11 +412,11 @@ impl Chooser<'_> {
     }
 
     /// Refuses a withdrawal that readers would ignore.
-    pub(super) fn check_authority(&self, held: &Held) -> Result<(), Failure> {
+    pub(super) fn check_authority(&self, held: &HeldReceipt) -> Result<(), Failure> {
         check_withdrawable(&held.receipt, &held.attestation, self.own, &self.log.lookup)
     }
 
-    pub(super) fn is_of_this_log(&self, held: &Held) -> bool {
+    pub(super) fn is_of_this_log(&self, held: &HeldReceipt) -> bool {
         checkpoint(held.receipt.checkpoint())
             .is_some_and(|checkpoint| checkpoint.origin() == self.log.origin())
     }

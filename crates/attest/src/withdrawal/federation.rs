@@ -4,11 +4,11 @@ use std::collections::BTreeSet;
 
 use jurat_api::PhotoStatement;
 use jurat_text::names;
-use jurat_verify::rules::{Nature, Provenance, Undecided};
+use jurat_verify::rules::{Provenance, StatementKind, Undecided};
 
 use super::{
     choice::{Choice, Chooser, still_vouching},
-    held::{AttestedFile, Held},
+    held::{AttestedFile, HeldReceipt},
 };
 use crate::{
     Digest, Failure, Warning,
@@ -18,7 +18,7 @@ use crate::{
 
 impl Chooser<'_> {
     /// A receipt stands for its file, unless it is that of a finding, a manifest or another predicate.
-    pub(super) fn all_by_receipt(&self, held: &Held) -> Result<Choice, Failure> {
+    pub(super) fn all_by_receipt(&self, held: &HeldReceipt) -> Result<Choice, Failure> {
         match held.plain.as_ref().and_then(|plain| plain.digests.first()) {
             Some(digest) => self.all_by_digest(digest, Choice::default()),
             None => self.by_receipt(held),
@@ -46,7 +46,7 @@ impl Chooser<'_> {
             if self.check_authority(held).is_ok() {
                 choice.statements.push(held.to_found());
             } else if self.log.are_colleagues(self.own, held.attestation.attestor().key())?
-                && held.to_found().nature() != Nature::Plain
+                && held.to_found().nature() != StatementKind::Plain
                 && !self.log.is_withdrawn(&held.attestation)
             {
                 choice.leave(held.to_found());

@@ -12,12 +12,12 @@ use jurat_os::files;
 use jurat_text::names;
 use jurat_verify::{
     files::{
-        Evidence, Private, parent,
+        Evidence, PrivateFiles, parent,
         sidecar::{RECEIPT_SUFFIX, Sidecar},
     },
     rules::{
-        NameCheck, Nature, Need, is_receipt,
-        manifest::{self, Content, Item, Loaded},
+        NameCheck, Need, StatementKind, is_receipt,
+        manifest::{self, Content, Item, LoadedManifest},
         restore_signed,
     },
 };
@@ -31,7 +31,7 @@ use crate::{
 
 /// The meaning of a path.
 pub(super) enum Named {
-    Receipt(Box<Held>),
+    Receipt(Box<HeldReceipt>),
     File(Box<AttestedFile>),
 }
 
@@ -41,15 +41,15 @@ pub(super) struct AttestedFile {
     /// The digest of its present content, if it is a file.
     pub(super) digest: Option<Digest>,
     /// The receipts that are named after it or its manifests, or the reasons why they can't be read.
-    pub(super) receipts: Vec<(PathBuf, Result<Held, Failure>)>,
+    pub(super) receipts: Vec<(PathBuf, Result<HeldReceipt, Failure>)>,
     /// The manifests of the folders above it that list its content, each with its receipts.
-    pub(super) folders: Vec<(PathBuf, Vec<Held>)>,
-    private: Private,
+    pub(super) folders: Vec<(PathBuf, Vec<HeldReceipt>)>,
+    private: PrivateFiles,
 }
 
 /// A receipt. Nothing in it is verified yet.
 #[derive(Clone)]
-pub(super) struct Held {
+pub(super) struct HeldReceipt {
     pub(super) path: PathBuf,
     pub(super) receipt: Receipt,
     pub(super) attestation: Attestation,
@@ -62,7 +62,7 @@ pub(super) struct Held {
 impl Named {
     pub(super) fn at(path: &Path) -> Result<Self, Failure> {
         if path.extension() == Some(RECEIPT_SUFFIX.as_ref()) {
-            return Held::read(path).map(|held| Self::Receipt(held.into()));
+            return HeldReceipt::read(path).map(|held| Self::Receipt(held.into()));
         }
 
         let mut evidence = Evidence::default();
@@ -79,7 +79,7 @@ impl Named {
         }
         if receipts.is_empty() {
             // A receipt can have any name. Otherwise only the log knows of the file, and must not learn a key's digest.
-            match Held::read(path) {
+            match HeldReceipt::read(path) {
                 Ok(held) => return Ok(Self::Receipt(held.into())),
                 Err(failure) if !path.is_file() || files::holds_secret(path) => return Err(failure),
                 Err(_) => {}
@@ -94,10 +94,10 @@ impl AttestedFile {
         let digest = if path.is_file() { Some(files::digest(path)?) } else { None };
 
         let own = evidence.named(path, Path::new("")).manifests;
-        let own: Vec<Rc<Loaded>> =
+        let own: Vec<Rc<LoadedManifest>> =
             own.iter().filter_map(|manifest| evidence.manifest(manifest).ok()).collect();
         let receipts = receipts.into_iter().map(|receipt| {
-            let held = Held::read(&receipt).map(|held| held.beside(&own));
+            let held = HeldReceipt::read(&receipt).map(|held| held.beside(&own));
             (receipt, held)
         });
 
@@ -108,17 +108,20 @@ impl AttestedFile {
                     && loaded.with_content(digest).is_some()
                 {
                     let receipts = evidence.receipts_of_manifest(&loaded);
-                    folders.push((manifest, receipts.iter().filter_map(|it| Held::read(it).ok()).collect()));
+                    folders.push((
+                        manifest,
+                        receipts.iter().filter_map(|it| HeldReceipt::read(it).ok()).collect(),
+                    ));
                 }
             }
         }
 
-        let private = Private::of_named(evidence, &[path]);
+        let private = PrivateFiles::of_named(evidence, &[path]);
         Ok(Self { path: path.into(), digest, receipts: receipts.collect(), folders, private })
     }
 
     /// Returns the receipts that can be read.
-    pub(super) fn held(&self) -> impl Iterator<Item = &Held> {
+    pub(super) fn held(&self) -> impl Iterator<Item = &HeldReceipt> {
         self.receipts.iter().filter_map(|(_, held)| held.as_ref().ok())
     }
 
@@ -131,7 +134,7 @@ impl AttestedFile {
     /// Returns the look-ups that follow from the receipts at hand. They name only what these receipts have published.
     pub(super) fn needs(&self) -> Vec<Need> {
         let Some(digest) = self.digest else { return Vec::new() };
-        let needs_of = |held: &Held| {
+        let needs_of = |held: &HeldReceipt| {
             [
                 Need::Proof(digest),
                 Need::Key(held.attestation.attestor().key().into()),
@@ -143,7 +146,7 @@ impl AttestedFile {
     }
 }
 
-impl Held {
+impl HeldReceipt {
     fn publishes(&self, digest: &Digest) -> bool {
         validate_attestation(&self.attestation).is_ok_and(|statement| statement.subject(digest).is_some())
     }
@@ -186,7 +189,7 @@ impl Held {
     }
 
     /// Takes over what a manifest says, if the receipt is that of one of these.
-    fn beside(self, manifests: &[Rc<Loaded>]) -> Self {
+    fn beside(self, manifests: &[Rc<LoadedManifest>]) -> Self {
         let Ok(statement) = validate_attestation(&self.attestation) else { return self };
         if statement.predicate_type() != manifest::PREDICATE_TYPE {
             return self;
@@ -195,7 +198,7 @@ impl Held {
         let endorsed =
             digest.and_then(|digest| manifests.iter().find(|manifest| manifest.has_digest(&digest)));
         let is_finding =
-            self.is_finding || endorsed.is_some_and(|manifest| manifest.nature == Nature::Finding);
+            self.is_finding || endorsed.is_some_and(|manifest| manifest.nature == StatementKind::Finding);
         Self { plain: endorsed.and_then(|manifest| plain_in(manifest)), is_finding, ..self }
     }
 
@@ -214,10 +217,10 @@ impl Held {
 }
 
 /// Returns what a manifest says, if it only vouches for one file.
-fn plain_in(loaded: &Loaded) -> Option<Plain> {
+fn plain_in(loaded: &LoadedManifest) -> Option<Plain> {
     let [Item { content: Content::File(digest), .. }] = loaded.subjects() else { return None };
     let is_of_folder = loaded.exclusions().is_some();
-    if is_of_folder || loaded.nature != Nature::Plain {
+    if is_of_folder || loaded.nature != StatementKind::Plain {
         return None;
     }
     let caption = loaded.report(&loaded.digest).predicate.and_then(|predicate| caption_in(predicate.get()));

@@ -18,7 +18,7 @@ use jurat_text::names;
 use jurat_trust::FederationId;
 use jurat_verify::{
     Anchor, Extent, Found, Query, Watched,
-    files::{Evidence, Private},
+    files::{Evidence, PrivateFiles},
     rules::manifest::NOT_DISCOVERED,
     source::{FetchedProof, ProofAt, View, fetch_proof},
 };
@@ -179,7 +179,7 @@ impl Arguments {
             return Ok(());
         }
         let mut evidence = Evidence::default();
-        let private = Private::of_named(&mut evidence, &[file]);
+        let private = PrivateFiles::of_named(&mut evidence, &[file]);
         let Some(manifest) = private.manifest_of_secret(&mut evidence, file, digest) else { return Ok(()) };
         let [file, manifest] = [file, manifest].map(names::shown);
         Err(Failure::Usage(format!(

@@ -29,7 +29,7 @@ pub(crate) struct Arguments {
 }
 
 #[derive(Serialize)]
-struct Shown {
+struct VkeyJson {
     /// Name of the key's owner.
     name: String,
     /// The public key under this name.
@@ -46,7 +46,7 @@ pub(crate) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     let kind =
         if arguments.cosigner || is_cosigner { SignatureType::CosignatureV1 } else { SignatureType::Ed25519 };
     let vkey = Vkey::new(name.clone(), kind, key).to_string();
-    let shown = Shown { name: name.to_string(), vkey };
+    let shown = VkeyJson { name: name.to_string(), vkey };
     output.document(&shown, || shown.vkey.clone());
     Ok(())
 }

@@ -172,7 +172,7 @@ pub(crate) struct ServeArguments {
 
 /// A log, as `--json` prints it.
 #[derive(Debug, Serialize)]
-struct Shown {
+struct MirrorJson {
     /// The log's origin.
     origin: String,
     /// The directory of its copy.
@@ -449,7 +449,7 @@ fn show(root: &Path, log: &MirroredLog, output: Output) -> Result<(), Failure> {
     let note = note.and_then(|note| Note::parse(&note).ok());
     let checkpoint = note.and_then(|note| Checkpoint::parse(note.text()).ok());
     let council = council_of(&dir, log.origin())?;
-    let shown = Shown {
+    let shown = MirrorJson {
         origin: log.origin().to_string(),
         dir: root.join(digest.to_string()),
         path: format!("/logs/{digest}"),
@@ -498,7 +498,7 @@ fn describe_pruned(first_entry: Option<u64>) -> String {
         .map_or_else(String::new, |first| format!("\n  PRUNED    the copy lacks the entries before {first}"))
 }
 
-fn describe(shown: &Shown) -> String {
+fn describe(shown: &MirrorJson) -> String {
     let mut text = format!("{}\n  copy      {}", shown.origin, names::shown(&shown.dir));
     for source in &shown.sources {
         text += &format!("\n  source    {source}");

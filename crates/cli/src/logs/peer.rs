@@ -137,7 +137,7 @@ enum Way {
 
 /// A peer, as `--json` prints it.
 #[derive(Debug, Serialize)]
-struct Shown {
+struct PeerJson {
     /// The log's origin.
     log: String,
     /// Its use: `sync`, `push` or `bootstrap`.
@@ -327,7 +327,7 @@ fn list(arguments: &LogArguments, output: Output) -> Result<(), Failure> {
     for (key, peer) in peers.iter() {
         let size = sizes.iter().find(|(address, _)| *address == key.address).map(|(_, size)| *size);
         let lag = largest.zip(size).map(|(largest, size)| largest - size);
-        let shown = Shown::new(log.origin(), key, peer, lag.filter(|_| key.bucket == Bucket::Sync));
+        let shown = PeerJson::new(log.origin(), key, peer, lag.filter(|_| key.bucket == Bucket::Sync));
         output.result(&shown, || shown.describe());
     }
     Ok(())
@@ -391,7 +391,7 @@ fn import(arguments: &ImportArguments, output: Output) -> Result<(), Failure> {
     Ok(())
 }
 
-impl Shown {
+impl PeerJson {
     fn new(log: &Origin, key: &PeerKey, peer: &Peer, lag: Option<u64>) -> Self {
         let time = |time: Option<UnixMillis>| time.map(|time| rfc3339(time.0));
         Self {

@@ -91,7 +91,7 @@ struct Keys {
 
 /// A log, as `--json` prints it.
 #[derive(Debug, Serialize)]
-struct Shown {
+struct WitnessedLogJson {
     /// The log's origin, which is the name of its keys.
     origin: String,
     /// Its keys; any of them may sign its checkpoints.
@@ -244,7 +244,7 @@ fn show(dir: &WitnessDir, origin: &Origin, output: Output) -> Result<(), Failure
     let time = note
         .as_ref()
         .and_then(|note| Some(Cosignature::from_bytes(note.signatures().first()?.bytes())?.time()));
-    let shown = Shown {
+    let shown = WitnessedLogJson {
         origin: origin.to_string(),
         keys: dir.all_keys(origin).map_err(Failure::unreachable)?.iter().map(ToString::to_string).collect(),
         log_size: checkpoint.as_ref().map(|checkpoint| checkpoint.size().value()),
@@ -256,7 +256,7 @@ fn show(dir: &WitnessDir, origin: &Origin, output: Output) -> Result<(), Failure
     Ok(())
 }
 
-fn describe(shown: &Shown) -> String {
+fn describe(shown: &WitnessedLogJson) -> String {
     let mut text = shown.origin.clone();
     for key in &shown.keys {
         text += &format!("\n  key       {key}");

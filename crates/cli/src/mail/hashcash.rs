@@ -152,7 +152,7 @@ struct WidthArguments {
 
 /// A digest, as `--json` prints it.
 #[derive(Debug, Serialize)]
-struct Shown {
+struct DigestJson {
     /// `tapehash1`, `tapehash2`, `tapehash3` or `equihash`.
     algorithm: &'static str,
     /// Size of the function's program in bytes, if it has this parameter.
@@ -206,7 +206,7 @@ fn digest(arguments: &DigestArguments, output: Output) -> Result<(), Failure> {
         return Ok(());
     }
     let met = arguments.check.map(|asked| asked.is_met_by(&digest));
-    let shown = Shown { met, ..shown(function, &digest) };
+    let shown = DigestJson { met, ..shown(function, &digest) };
     output.result(&shown, || match met {
         Some(met) => u8::from(met).to_string(),
         None if arguments.difficulty => shown.difficulty.clone(),
@@ -221,7 +221,7 @@ fn digest(arguments: &DigestArguments, output: Output) -> Result<(), Failure> {
 fn work(arguments: &WorkArguments, output: Output) -> Result<(), Failure> {
     let function = arguments.function.function()?;
     let stamp = search(function, arguments, output)?;
-    let shown = Shown {
+    let shown = DigestJson {
         met: Some(true),
         nonce: Some(stamp.nonce),
         solution: stamp.proof.map(|solution| HEXLOWER.encode(&solution.to_bytes())),
@@ -272,7 +272,7 @@ fn check(arguments: &CheckArguments, output: Output) -> Result<(), Failure> {
         .check(&preimage, &solution)
         .ok_or_else(|| Failure::False("not a solution of equihash for this preimage".into()))?;
     let met = asked.is_met_by(&digest);
-    let shown = Shown {
+    let shown = DigestJson {
         met: Some(met),
         nonce: arguments.nonce,
         solution: arguments.solution.clone(),
@@ -295,8 +295,8 @@ fn read_solution(hex: &str) -> Result<EquihashSolution, Failure> {
     EquihashSolution::from_bytes(&bytes).map_err(|error| Failure::Usage(format!("--solution: {error}")))
 }
 
-fn shown(function: WorkFunction, digest: &Digest) -> Shown {
-    Shown {
+fn shown(function: WorkFunction, digest: &Digest) -> DigestJson {
+    DigestJson {
         algorithm: function.name(),
         code_size: function.code_size().map(CodeSize::bytes),
         tape_size_multiplier: function.tape_size().map(TapeSize::multiplier),
@@ -310,8 +310,8 @@ fn shown(function: WorkFunction, digest: &Digest) -> Shown {
     }
 }
 
-fn too_easy(shown: &Shown, asked: &Difficulty) -> Failure {
-    let Shown { digest, leading_zero_bits, difficulty, .. } = shown;
+fn too_easy(shown: &DigestJson, asked: &Difficulty) -> Failure {
+    let DigestJson { digest, leading_zero_bits, difficulty, .. } = shown;
     Failure::False(format!(
         "{digest} does not meet {asked}: it has {leading_zero_bits} leading zero bits, difficulty {difficulty}"
     ))

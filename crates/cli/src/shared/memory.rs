@@ -35,10 +35,10 @@ const MAX_BYTES: usize = 2 * MAX_NOTE_BYTES;
 
 /// The memories that a command has read, by their files.
 #[derive(Debug, Default)]
-pub(crate) struct Memories(Mutex<BTreeMap<PathBuf, Loaded>>);
+pub(crate) struct Memories(Mutex<BTreeMap<PathBuf, LoadedManifest>>);
 
 #[derive(Debug)]
-struct Loaded {
+struct LoadedManifest {
     memory: Memory,
     /// The memory as it was read.
     before: String,
@@ -52,14 +52,16 @@ impl Memories {
         let loaded = all.entry(folder.join(name_for(&anchor))).or_insert_with_key(|file| {
             let memory = read(file);
             memory.merge(&read(&folder.join(LOSS_FILE)));
-            Loaded { before: memory.to_string(), memory }
+            LoadedManifest { before: memory.to_string(), memory }
         });
         anchor.with_memory(&loaded.memory)
     }
 
     /// Stores what the command has learnt, where that is possible.
     pub(crate) fn save(&self) {
-        for (file, Loaded { memory, before }) in &*self.0.lock().unwrap_or_else(PoisonError::into_inner) {
+        for (file, LoadedManifest { memory, before }) in
+            &*self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        {
             if memory.to_string() == *before {
                 continue;
             }

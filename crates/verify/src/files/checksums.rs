@@ -18,7 +18,7 @@ const MAX_BYTES: usize = 64 << 20;
 const EXPECTED: &str = "expected a SHA-256 digest of 64 hex digits and a name, as sha256sum prints them";
 
 /// A name and its digest.
-type Entry = (PathBuf, Digest);
+type NamedDigest = (PathBuf, Digest);
 
 /// Returns the digest that was typed in place of a file, with or without a name. The path means a file if there is one.
 pub fn typed(path: &Path) -> Option<Digest> {
@@ -85,7 +85,7 @@ pub fn base_of(list: &Path) -> &Path {
 }
 
 /// Parses a list whose files are elsewhere. Every line that `sha256sum -c` would read is either returned or refused.
-pub fn parse(bytes: &[u8]) -> Result<Vec<Entry>, String> {
+pub fn parse(bytes: &[u8]) -> Result<Vec<NamedDigest>, String> {
     let listed = parse_beside(bytes, |_| false)?;
     Ok(listed.into_iter().map(|(_, (name, digest))| (inside(&name).into(), digest)).collect())
 }
@@ -98,7 +98,7 @@ fn inside(name: &Path) -> &Path {
 
 /// Returns the entries with their line numbers. Blanks around a name, or bytes that aren't UTF-8, may be an editor's doing.
 /// They belong to the name if such a file `exists`.
-fn parse_beside(bytes: &[u8], exists: impl Fn(&Path) -> bool) -> Result<Vec<(usize, Entry)>, String> {
+fn parse_beside(bytes: &[u8], exists: impl Fn(&Path) -> bool) -> Result<Vec<(usize, NamedDigest)>, String> {
     let decoded = decode_text(bytes);
     if !matches!(decoded, Ok(Cow::Borrowed(_)) | Err(EncodingError::Utf8(_))) && has_digest(bytes) {
         return Err("it mixes UTF-16 with other lines; save it in one encoding".into());
@@ -136,11 +136,11 @@ fn parse_beside(bytes: &[u8], exists: impl Fn(&Path) -> bool) -> Result<Vec<(usi
     Ok(listed)
 }
 
-fn numbered_entry(number: usize, entry: Result<Entry, String>) -> Result<(usize, Entry), String> {
+fn numbered_entry(number: usize, entry: Result<NamedDigest, String>) -> Result<(usize, NamedDigest), String> {
     Ok((number, entry.map_err(|reason| format!("line {number}: {reason}"))?))
 }
 
-fn entry(line: &[u8], exists: impl Fn(&Path) -> bool) -> Result<Entry, String> {
+fn entry(line: &[u8], exists: impl Fn(&Path) -> bool) -> Result<NamedDigest, String> {
     let without_return = line.strip_suffix(b"\r").unwrap_or(line);
     if let Some(escaped) = without_return.strip_prefix(b"\\") {
         return with_path(exact_entry(&unescaped(escaped).ok_or(EXPECTED)?).ok_or(EXPECTED)?);
@@ -186,7 +186,7 @@ fn unescaped(line: &[u8]) -> Option<Vec<u8>> {
 }
 
 /// Turns a name into a path, unless it can't be that of a file.
-fn with_path((name, digest): (&[u8], Digest)) -> Result<Entry, String> {
+fn with_path((name, digest): (&[u8], Digest)) -> Result<NamedDigest, String> {
     #[cfg(unix)]
     let path = Path::new(<std::ffi::OsStr as std::os::unix::ffi::OsStrExt>::from_bytes(name));
     #[cfg(not(unix))]
@@ -208,7 +208,7 @@ fn has_digest(bytes: &[u8]) -> bool {
 }
 
 /// Parses a line as any common tool, system or editor may have left it.
-fn parse_line(line: &str) -> Result<Entry, String> {
+fn parse_line(line: &str) -> Result<NamedDigest, String> {
     let tagged = || {
         let rest = line.strip_prefix("SHA256").or_else(|| line.strip_prefix("SHA2-256"))?;
         let (name, hex) = rest.trim_start().strip_prefix('(')?.rsplit_once('=')?;

@@ -20,14 +20,14 @@ use jurat_os::files::{self, affixed, located};
 pub(crate) use self::claimed::Claimed;
 use self::{
     pool::Pool,
-    sidecar::{Kind, Listing, Sidecar, further_manifest, is_aside, with_own_name},
+    sidecar::{Sidecar, SidecarKind, Sidecars, further_manifest, is_aside, with_own_name},
 };
 use crate::{
     Failure,
     files::{evidence::sidecar::receipt_path, folder::Folder},
     rules::{
-        manifest::{self, Loaded, exclusions::Exclusions, paths},
-        statement::Position,
+        manifest::{self, LoadedManifest, exclusions::Exclusions, paths},
+        statement::EntryPosition,
     },
 };
 
@@ -39,10 +39,10 @@ pub(crate) const MAX_CANDIDATES: usize = 64;
 #[derive(Default)]
 pub struct Evidence {
     store: Option<PathBuf>,
-    listings: HashMap<PathBuf, Rc<Listing>>,
+    listings: HashMap<PathBuf, Rc<Sidecars>>,
     /// The receipts of single directories, for manifests whose receipts have other names.
     receipts: HashMap<PathBuf, Pool>,
-    manifests: HashMap<PathBuf, Result<Rc<Loaded>, Failure>>,
+    manifests: HashMap<PathBuf, Result<Rc<LoadedManifest>, Failure>>,
     /// The manifests of the folders above files.
     folders: HashMap<PathBuf, BTreeSet<PathBuf>>,
     /// The attested folders that are checked as a whole, so that no walk lists their subfolders.
@@ -53,7 +53,7 @@ pub struct Evidence {
 
 /// The evidence that is named after a file or folder, including what was set aside.
 #[derive(Debug, Clone, Default)]
-pub struct Named {
+pub struct NamedEvidence {
     /// The paths of its receipts.
     pub receipts: BTreeSet<PathBuf>,
     /// The paths of its manifests.
@@ -61,7 +61,7 @@ pub struct Named {
 }
 
 /// An attested folder above a file.
-pub struct Enclosing {
+pub struct EnclosingFolder {
     /// The folder's path.
     pub folder: PathBuf,
     /// The paths of the folder's manifests.
@@ -70,15 +70,15 @@ pub struct Enclosing {
     pub name: String,
 }
 
-impl Named {
+impl NamedEvidence {
     pub(crate) fn is_empty(&self) -> bool {
         self.receipts.is_empty() && self.manifests.is_empty()
     }
 
-    pub(crate) fn one(kind: Kind, path: PathBuf) -> Self {
+    pub(crate) fn one(kind: SidecarKind, path: PathBuf) -> Self {
         match kind {
-            Kind::Receipt => Self { receipts: [path].into(), ..Self::default() },
-            Kind::Manifest => Self { manifests: [path].into(), ..Self::default() },
+            SidecarKind::Receipt => Self { receipts: [path].into(), ..Self::default() },
+            SidecarKind::Manifest => Self { manifests: [path].into(), ..Self::default() },
         }
     }
 
@@ -108,7 +108,7 @@ impl Evidence {
     /// that the user named.
     ///
     /// A store has it under some end of its path, depending on which folder was named when it was attested.
-    pub fn named(&mut self, file: &Path, below: &Path) -> Named {
+    pub fn named(&mut self, file: &Path, below: &Path) -> NamedEvidence {
         let file = &with_own_name(file);
         match self.store.clone() {
             Some(store) => self.named_in_store(&store, file, below),
@@ -117,9 +117,9 @@ impl Evidence {
     }
 
     /// Looks in a store under each end of a file's path, the longest first.
-    fn named_in_store(&mut self, store: &Path, file: &Path, below: &Path) -> Named {
+    fn named_in_store(&mut self, store: &Path, file: &Path, below: &Path) -> NamedEvidence {
         let real = located(file).unwrap_or_else(|| file.into());
-        let mut named = Named::default();
+        let mut named = NamedEvidence::default();
         // The folder that the store mirrors, once that is known.
         let mut mirrored: Option<&Path> = None;
         let mut has_own_receipts = false;
@@ -171,10 +171,10 @@ impl Evidence {
     }
 
     /// Returns the evidence in one directory that is named after a file or folder.
-    pub fn named_in(&mut self, dir: &Path, file: &Path) -> Named {
-        let mut named = Named::default();
+    pub fn named_in(&mut self, dir: &Path, file: &Path) -> NamedEvidence {
+        let mut named = NamedEvidence::default();
         for sidecar in self.listing(dir).named_after(file) {
-            named.extend(Named::one(sidecar.kind, sidecar.path.clone()));
+            named.extend(NamedEvidence::one(sidecar.kind, sidecar.path.clone()));
         }
         // Files in a directory that can't be listed may still be readable.
         if let Some(name) = file.file_name() {
@@ -187,13 +187,17 @@ impl Evidence {
     }
 
     /// Returns the attested folders above a file or folder, the nearest first.
-    pub fn enclosing(&mut self, path: &Path) -> Vec<Enclosing> {
+    pub fn enclosing(&mut self, path: &Path) -> Vec<EnclosingFolder> {
         let real = located(path).unwrap_or_default();
         let mut enclosing = Vec::new();
         for (folder, name) in ends(&real).rev() {
             let manifests = self.manifests_of_folder(folder);
             if !manifests.is_empty() {
-                enclosing.push(Enclosing { folder: folder.into(), manifests, name: paths::spell(name) });
+                enclosing.push(EnclosingFolder {
+                    folder: folder.into(),
+                    manifests,
+                    name: paths::spell(name),
+                });
             }
         }
         enclosing
@@ -220,7 +224,7 @@ impl Evidence {
 
     /// Returns the receipts of a file and of its own manifests, except those that were set aside.
     pub fn receipts_of(&mut self, file: &Path) -> Vec<PathBuf> {
-        let Named { mut receipts, manifests } = self.named(file, Path::new(""));
+        let NamedEvidence { mut receipts, manifests } = self.named(file, Path::new(""));
         for path in manifests.iter().filter(|path| !is_aside(path, file)) {
             receipts.extend(self.named_in(parent(path), path).receipts);
         }
@@ -228,13 +232,13 @@ impl Evidence {
     }
 
     /// Reads a manifest, without checking its receipts.
-    pub fn manifest(&mut self, path: &Path) -> Result<Rc<Loaded>, Failure> {
-        let read = || Ok(Rc::new(Loaded::new(path, &read_manifest(path)?)));
+    pub fn manifest(&mut self, path: &Path) -> Result<Rc<LoadedManifest>, Failure> {
+        let read = || Ok(Rc::new(LoadedManifest::new(path, &read_manifest(path)?)));
         self.manifests.entry(path.into()).or_insert_with(read).clone()
     }
 
     /// Returns the receipts of a manifest. If none has its digest, those under its name show that it was altered.
-    pub fn receipts_of_manifest(&mut self, manifest: &Loaded) -> Vec<PathBuf> {
+    pub fn receipts_of_manifest(&mut self, manifest: &LoadedManifest) -> Vec<PathBuf> {
         let path = &manifest.path;
         let mut matching = Vec::new();
         let mut mismatched = Vec::new();
@@ -266,14 +270,14 @@ impl Evidence {
     fn receipts_by_content(&mut self, dir: &Path, digest: &Digest) -> Vec<PathBuf> {
         let listing = self.listing(dir);
         let pool = self.receipts.entry(dir.into()).or_insert_with(|| {
-            let receipts = listing.all.iter().filter(|sidecar| sidecar.kind == Kind::Receipt);
+            let receipts = listing.all.iter().filter(|sidecar| sidecar.kind == SidecarKind::Receipt);
             Pool::new(receipts.cloned().collect())
         });
         pool.about(digest).into_iter().take(MAX_CANDIDATES).map(|sidecar| sidecar.path.clone()).collect()
     }
 
     /// Returns the entries that the receipts of a manifest claim.
-    pub fn positions_of(&mut self, manifest: &Loaded) -> Vec<Position> {
+    pub fn positions_of(&mut self, manifest: &LoadedManifest) -> Vec<EntryPosition> {
         self.receipts_of_manifest(manifest)
             .iter()
             .filter_map(|path| Some(Claimed::by(path)?.position))
@@ -281,7 +285,7 @@ impl Evidence {
     }
 
     /// Returns a folder's manifests that are gone from a directory, with the entries that their receipts claim.
-    pub fn lost_manifests(&mut self, dir: &Path, folder: &Path) -> Vec<(PathBuf, Position)> {
+    pub fn lost_manifests(&mut self, dir: &Path, folder: &Path) -> Vec<(PathBuf, EntryPosition)> {
         let mut lost = Vec::new();
         for manifest in &self.listing(dir).lost {
             if manifest.owner(folder) == folder
@@ -309,8 +313,8 @@ impl Evidence {
     }
 
     /// Lists the receipts and manifests in a directory.
-    pub fn listing(&mut self, dir: &Path) -> Rc<Listing> {
-        self.listings.entry(dir.into()).or_insert_with(|| Listing::of(dir).into()).clone()
+    pub fn listing(&mut self, dir: &Path) -> Rc<Sidecars> {
+        self.listings.entry(dir.into()).or_insert_with(|| Sidecars::of(dir).into()).clone()
     }
 }
 

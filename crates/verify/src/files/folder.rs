@@ -25,12 +25,12 @@ use crate::{
 pub(crate) const MAX_ENTRIES: usize = 2 * MAX_SUBJECTS;
 
 /// A function that is called after each hashed file, with the number of files to hash.
-pub type Progress<'a> = &'a (dyn Fn(usize) + Sync);
+pub type OnHashed<'a> = &'a (dyn Fn(usize) + Sync);
 
 /// The contents of the files that were read, so that none is read again for another manifest.
 pub struct Hashes<'a> {
     known: HashMap<PathBuf, Content>,
-    progress: Progress<'a>,
+    progress: OnHashed<'a>,
 }
 
 /// The entries of a folder and of its subfolders.
@@ -50,12 +50,12 @@ pub struct Entry {
     /// The path on the disk.
     pub path: PathBuf,
     /// The type of the file.
-    pub kind: Kind,
+    pub kind: EntryKind,
 }
 
 /// The type of a folder's entry.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Kind {
+pub enum EntryKind {
     /// A regular file.
     File,
     /// A symbolic link.
@@ -105,15 +105,15 @@ impl Folder {
             }
 
             let kind = match entry.file_type()? {
-                _ if own_name.to_str().is_none() => Kind::Unfit("has a name that is not UTF-8"),
-                kind if kind.is_file() => Kind::File,
-                kind if kind.is_symlink() => Kind::Link,
+                _ if own_name.to_str().is_none() => EntryKind::Unfit("has a name that is not UTF-8"),
+                kind if kind.is_file() => EntryKind::File,
+                kind if kind.is_symlink() => EntryKind::Link,
                 kind if kind.is_dir() => {
                     below.push((entry.path(), format!("{name}/")));
                     self.subfolders.push(name);
                     continue;
                 }
-                _ => Kind::Unfit("is neither a file nor a link"),
+                _ => EntryKind::Unfit("is neither a file nor a link"),
             };
             self.entries.push(Entry { name, path: entry.path(), kind });
         }
@@ -121,7 +121,7 @@ impl Folder {
     }
 
     /// Hashes the folder for a new manifest. Names are checked first, since hashing may take hours.
-    pub fn into_subjects(self, progress: Progress<'_>) -> Result<Vec<Item>, Failure> {
+    pub fn into_subjects(self, progress: OnHashed<'_>) -> Result<Vec<Item>, Failure> {
         let refused = |reason| Failure::Usage(format!("{reason}: rename it, or exclude it"));
         if self.entries.len() > MAX_SUBJECTS {
             let message =
@@ -129,7 +129,7 @@ impl Folder {
             return Err(Failure::Usage(message));
         }
         for entry in &self.entries {
-            if let Kind::Unfit(reason) = entry.kind {
+            if let EntryKind::Unfit(reason) = entry.kind {
                 return Err(refused(format!("{} {reason}", names::shown(&entry.path))));
             }
         }
@@ -149,7 +149,7 @@ impl Folder {
                 .canonicalize()
                 .is_ok_and(|real| real.strip_prefix(&root).is_ok_and(|inner| !exclusions.cover_path(inner)))
         };
-        let links = self.entries.iter().filter(|entry| entry.kind == Kind::Link && !is_covered(entry));
+        let links = self.entries.iter().filter(|entry| entry.kind == EntryKind::Link && !is_covered(entry));
         links.map(|link| link.name.clone()).collect()
     }
 
@@ -162,7 +162,7 @@ impl Folder {
         for entry in self.entries {
             match unseen.remove(entry.name.as_str()) {
                 None => differences.added.push(entry.name),
-                Some(_) if matches!(entry.kind, Kind::Unfit(_)) => differences.changed.push(entry.name),
+                Some(_) if matches!(entry.kind, EntryKind::Unfit(_)) => differences.changed.push(entry.name),
                 Some(content) => {
                     present.push(entry);
                     expected.push(content);
@@ -184,7 +184,7 @@ impl Folder {
 impl Entry {
     /// Hashes the file, or the text of the link.
     pub fn content(&self) -> Result<Content, Failure> {
-        if self.kind == Kind::File {
+        if self.kind == EntryKind::File {
             return Ok(files::digest(&self.path).map(Content::File)?);
         }
         let target = fs::read_link(&self.path).map_err(|error| files::unreadable(&self.path, &error))?;
@@ -196,7 +196,7 @@ impl Entry {
 }
 
 impl<'a> Hashes<'a> {
-    pub(crate) fn new(progress: Progress<'a>) -> Self {
+    pub(crate) fn new(progress: OnHashed<'a>) -> Self {
         Self { known: HashMap::new(), progress }
     }
 
@@ -225,7 +225,7 @@ impl<'a> Hashes<'a> {
     }
 }
 
-fn hash(entries: Vec<&Entry>, progress: Progress<'_>) -> Result<Vec<Content>, Failure> {
+fn hash(entries: Vec<&Entry>, progress: OnHashed<'_>) -> Result<Vec<Content>, Failure> {
     let all = entries.len();
     let contents = in_parallel(busy_threads(), entries, |some| {
         some.into_iter().map(Entry::content).inspect(|_| progress(all)).collect()

@@ -20,16 +20,16 @@ use crate::{
     files::{
         checksums,
         evidence::{
-            Claimed, Enclosing, Evidence, MAX_CANDIDATES,
+            Claimed, EnclosingFolder, Evidence, MAX_CANDIDATES,
             pool::Pool,
-            sidecar::{Kind, Sidecar, is_aside, is_hidden, receipt_path},
+            sidecar::{Sidecar, SidecarKind, is_aside, is_hidden, receipt_path},
         },
-        folder::{Hashes, Progress},
-        targets::{Listed, Target},
+        folder::{Hashes, OnHashed},
+        targets::{ListedFile, Target},
     },
     rules::{
         assessment::{Assessment, unchecked},
-        manifest::{Content, Endorsed, Item, Loaded},
+        manifest::{Content, Endorsed, Item, LoadedManifest},
         report::Report,
     },
 };
@@ -110,7 +110,7 @@ struct Own {
 
 impl<'a> Matcher<'a> {
     /// Starts after all targets were looked up, since a search by content covers their directories.
-    pub(crate) fn new(verifier: &'a Verifier, evidence: &'a mut Evidence, progress: Progress<'a>) -> Self {
+    pub(crate) fn new(verifier: &'a Verifier, evidence: &'a mut Evidence, progress: OnHashed<'a>) -> Self {
         let pool = evidence.pool();
         Self {
             verifier,
@@ -134,7 +134,7 @@ impl<'a> Matcher<'a> {
     }
 
     /// Returns a manifest, which is not read again if it was assessed.
-    pub(crate) fn manifest(&mut self, path: &Path) -> Result<Rc<Loaded>, Failure> {
+    pub(crate) fn manifest(&mut self, path: &Path) -> Result<Rc<LoadedManifest>, Failure> {
         self.evidence.manifest(path)
     }
 
@@ -144,12 +144,12 @@ impl<'a> Matcher<'a> {
         if let Some(problem) = &target.problem {
             return Err(Failure::Unreachable(problem.clone()));
         }
-        if let Some(Listed::Unreadable(reason)) = target.listed {
+        if let Some(ListedFile::Unreadable(reason)) = target.listed {
             return Err(Failure::Unreachable(format!(
                 "it was not compared with its line in the list: {reason}"
             )));
         }
-        if let (Some(listed), Some(Listed::Compared)) = (target.digest, target.listed) {
+        if let (Some(listed), Some(ListedFile::Compared)) = (target.digest, target.listed) {
             let present = self.hashes.file(file)?;
             if present != listed {
                 let reason = format!(
@@ -200,7 +200,13 @@ impl<'a> Matcher<'a> {
     }
 
     /// Returns the assessments to report: those of the file's own evidence, or else those that match its content.
-    fn choose(&mut self, own: Own, target: &Target, digest: Digest, above: &[Enclosing]) -> Vec<Assessment> {
+    fn choose(
+        &mut self,
+        own: Own,
+        target: &Target,
+        digest: Digest,
+        above: &[EnclosingFolder],
+    ) -> Vec<Assessment> {
         let file = &target.file;
         let Own { mut shown, mut reserve, unsent, .. } = own;
         reserve.sort_by_cached_key(|one| {
@@ -213,7 +219,7 @@ impl<'a> Matcher<'a> {
         } else {
             shown.extend(newest);
         }
-        if shown.iter().any(|one| one.holds.is_some()) {
+        if shown.iter().any(|one| one.genuine.is_some()) {
             self.add_strays(&mut shown, target, &digest);
             return shown;
         }
@@ -237,7 +243,7 @@ impl<'a> Matcher<'a> {
         shown
     }
 
-    fn own(&mut self, target: &Target, digest: &Digest, above: &[Enclosing]) -> Own {
+    fn own(&mut self, target: &Target, digest: &Digest, above: &[EnclosingFolder]) -> Own {
         let file = &target.file;
         let is_spare = |path: &Path| target.is_open && is_aside(path, file);
         let mut own = Own::default();
@@ -276,7 +282,7 @@ impl<'a> Matcher<'a> {
         }
 
         for spare in spares {
-            if spare.holds.is_some() {
+            if spare.genuine.is_some() {
                 add_spare(&mut own.shown, spare);
             } else {
                 own.reserve.push(spare);
@@ -286,7 +292,12 @@ impl<'a> Matcher<'a> {
     }
 
     /// Returns the subject that vouches for a file, in a manifest that was named or that is named after the file.
-    fn subject<'m>(&mut self, manifest: &'m Loaded, file: &Path, digest: &Digest) -> Option<&'m Item> {
+    fn subject<'m>(
+        &mut self,
+        manifest: &'m LoadedManifest,
+        file: &Path,
+        digest: &Digest,
+    ) -> Option<&'m Item> {
         let above = manifest.exclusions().map_or_default(|_| self.evidence.enclosing(file));
         let home = above
             .iter()
@@ -298,7 +309,7 @@ impl<'a> Matcher<'a> {
     }
 
     /// Returns the genuine evidence of a file's content that has other names.
-    fn by_content(&mut self, file: &Path, digest: &Digest, above: &[Enclosing]) -> Vec<Assessment> {
+    fn by_content(&mut self, file: &Path, digest: &Digest, above: &[EnclosingFolder]) -> Vec<Assessment> {
         let sidecars: Vec<_> = self.pool.about(digest).into_iter().take(MAX_CANDIDATES).cloned().collect();
         let mut found = Vec::new();
         for sidecar in &sidecars {
@@ -308,7 +319,7 @@ impl<'a> Matcher<'a> {
         }
         for (endorsed, _) in self.manifests_of(above) {
             let all = endorsed.of_file(file, endorsed.manifest.with_content(digest));
-            all.into_iter().filter(|one| one.holds.is_some()).for_each(|one| add_spare(&mut found, one));
+            all.into_iter().filter(|one| one.genuine.is_some()).for_each(|one| add_spare(&mut found, one));
         }
         found
     }
@@ -341,9 +352,9 @@ impl<'a> Matcher<'a> {
     }
 
     /// Returns the failure of a file that was added to an attested folder.
-    fn unlisted(&mut self, file: &Path, above: &[Enclosing]) -> Vec<Assessment> {
+    fn unlisted(&mut self, file: &Path, above: &[EnclosingFolder]) -> Vec<Assessment> {
         let mut manifests = self.manifests_of(above).into_iter();
-        let speaks_of = |manifest: &Loaded, name| {
+        let speaks_of = |manifest: &LoadedManifest, name| {
             manifest.at(name).is_none()
                 && manifest.exclusions().is_none_or(|exclusions| !exclusions.cover(name))
         };
@@ -353,7 +364,7 @@ impl<'a> Matcher<'a> {
     }
 
     /// Returns the readable manifests of the folders above a file, each with the file's path in it.
-    fn manifests_of<'n>(&mut self, above: &'n [Enclosing]) -> Vec<(Rc<Endorsed>, &'n str)> {
+    fn manifests_of<'n>(&mut self, above: &'n [EnclosingFolder]) -> Vec<(Rc<Endorsed>, &'n str)> {
         let all =
             above.iter().flat_map(|folder| folder.manifests.iter().map(|path| (path, folder.name.as_str())));
         all.filter_map(|(path, name)| Some((self.endorsed(path).ok()?, name))).collect()
@@ -362,12 +373,12 @@ impl<'a> Matcher<'a> {
     /// Returns the assessments of a sidecar that hold.
     fn by_sidecar(&mut self, file: &Path, sidecar: &Sidecar, digest: &Digest) -> Vec<Assessment> {
         let mut all = match sidecar.kind {
-            Kind::Receipt => vec![self.by_receipt(file, &sidecar.path, digest)],
-            Kind::Manifest => self
+            SidecarKind::Receipt => vec![self.by_receipt(file, &sidecar.path, digest)],
+            SidecarKind::Manifest => self
                 .endorsed(&sidecar.path)
                 .map_or_default(|it| it.of_file(file, it.manifest.with_content(digest))),
         };
-        all.retain(|one| one.holds.is_some());
+        all.retain(|one| one.genuine.is_some());
         all
     }
 
@@ -385,8 +396,11 @@ impl<'a> Matcher<'a> {
             None => self.evidence.receipts_of_manifest(&manifest),
         };
         if receipts.is_empty() {
-            let found =
-                self.pool.about(&manifest.trimmed_digest).into_iter().filter(|it| it.kind == Kind::Receipt);
+            let found = self
+                .pool
+                .about(&manifest.trimmed_digest)
+                .into_iter()
+                .filter(|it| it.kind == SidecarKind::Receipt);
             receipts.extend(found.take(MAX_CANDIDATES).map(|sidecar| sidecar.path.clone()));
         }
 

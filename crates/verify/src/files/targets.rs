@@ -14,10 +14,10 @@ use crate::{
     files::{
         checksums,
         evidence::{
-            Claimed, Evidence, Named, ends, parent,
+            Claimed, Evidence, NamedEvidence, ends, parent,
             pool::digests_in,
             read_manifest,
-            sidecar::{Kind, Sidecar, is_hidden, is_named_like, with_own_name},
+            sidecar::{Sidecar, SidecarKind, is_hidden, is_named_like, with_own_name},
         },
         left_out::LeftOut,
         omissions::{Omissions, Root, clutter},
@@ -49,8 +49,8 @@ pub(crate) struct Target {
     /// The digest, if the file need not be read.
     pub digest: Option<Digest>,
     /// Only if that digest is from a list: whether the file is compared with it.
-    pub listed: Option<Listed>,
-    pub named: Named,
+    pub listed: Option<ListedFile>,
+    pub named: NamedEvidence,
     /// True if all its evidence is wanted. Naming a receipt or a manifest selects only that one.
     pub is_open: bool,
     /// The reason why the file's receipts are not known, or why it can't have any.
@@ -59,7 +59,7 @@ pub(crate) struct Target {
 
 /// The treatment of a file in a list of checksums.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Listed {
+pub(crate) enum ListedFile {
     /// It must have the digest in the list.
     Compared,
     /// There is no such file, so only its digest in the list is judged.
@@ -68,7 +68,7 @@ pub(crate) enum Listed {
     Unreadable(&'static str),
 }
 
-impl Listed {
+impl ListedFile {
     /// `dir` is the real path of the list's directory. A stranger's list must not read the reader's other files.
     fn of(file: &Path, dir: Option<&Path>) -> Self {
         match file.canonicalize() {
@@ -117,8 +117,8 @@ impl Target {
         Self { file: file.into(), named, is_open: true, ..Self::default() }
     }
 
-    fn selected(file: &Path, kind: Kind, evidence: &Path) -> Self {
-        Self { file: file.into(), named: Named::one(kind, evidence.into()), ..Self::default() }
+    fn selected(file: &Path, kind: SidecarKind, evidence: &Path) -> Self {
+        Self { file: file.into(), named: NamedEvidence::one(kind, evidence.into()), ..Self::default() }
     }
 }
 
@@ -152,15 +152,15 @@ impl Targets {
     fn name(&mut self, path: &Path, request: &Request<'_>) {
         let digest = checksums::typed(path);
         let is_lone_manifest = |sidecar: Sidecar| {
-            request.paths.len() == 1 && sidecar.kind == Kind::Manifest && !sidecar.owner(path).exists()
+            request.paths.len() == 1 && sidecar.kind == SidecarKind::Manifest && !sidecar.owner(path).exists()
         };
         self.root = Root::default();
         if self.omissions.cover_named(path) {
             self.left_out.add(path, "excluded");
         } else if let Some(manifest) = named_manifest(path, request) {
-            self.add(Target { digest, ..Target::selected(path, Kind::Manifest, &manifest) });
+            self.add(Target { digest, ..Target::selected(path, SidecarKind::Manifest, &manifest) });
         } else if let Some(receipt) = request.receipt {
-            self.add(Target { digest, ..Target::selected(path, Kind::Receipt, receipt) });
+            self.add(Target { digest, ..Target::selected(path, SidecarKind::Receipt, receipt) });
         } else if digest.is_some() || Sidecar::of(path).is_some_and(is_lone_manifest) {
             let name = digest.map_or_else(|| path.into(), |digest| PathBuf::from(digest.to_string()));
             let target = Target::of(&name, Path::new(""), &mut self.evidence);
@@ -181,10 +181,10 @@ impl Targets {
                 self.left_out.add(&line.name, "excluded");
             } else {
                 let mut target = Target::of(&line.file, &line.below, &mut self.evidence);
-                let listed = match (Listed::of(&target.file, real_dir.as_deref()), line.copy) {
-                    (Listed::Missing | Listed::Unreadable(_), Some(copy)) => {
+                let listed = match (ListedFile::of(&target.file, real_dir.as_deref()), line.copy) {
+                    (ListedFile::Missing | ListedFile::Unreadable(_), Some(copy)) => {
                         target.file = copy;
-                        Listed::Compared
+                        ListedFile::Compared
                     }
                     (listed, _) => listed,
                 };
@@ -236,7 +236,7 @@ impl Targets {
         let target = Target::of(path, below, &mut self.evidence);
         match Sidecar::of(path) {
             // A receipt that has a receipt was attested itself.
-            Some(sidecar) if target.named.is_empty() || sidecar.kind == Kind::Manifest => {
+            Some(sidecar) if target.named.is_empty() || sidecar.kind == SidecarKind::Manifest => {
                 self.sidecar(&sidecar, path, below);
             }
             _ => self.add(target),
@@ -252,13 +252,14 @@ impl Targets {
         {
             return;
         }
-        let manifest = Sidecar::of(&sidecar.path.with_file_name(name)).filter(|it| it.kind == Kind::Manifest);
+        let manifest =
+            Sidecar::of(&sidecar.path.with_file_name(name)).filter(|it| it.kind == SidecarKind::Manifest);
         match (sidecar.kind, manifest) {
-            (Kind::Receipt, Some(manifest)) if manifest.path.is_file() => {
+            (SidecarKind::Receipt, Some(manifest)) if manifest.path.is_file() => {
                 self.sidecar(&manifest, near, below);
             }
             // The manifest is hidden or lost. Whether that matters shows when its file is checked.
-            (Kind::Receipt, Some(manifest))
+            (SidecarKind::Receipt, Some(manifest))
                 if manifest.owner(near).exists()
                     && !self.walked.is_empty()
                     && self.is_evidence(&sidecar.path) => {}
@@ -305,9 +306,9 @@ impl Targets {
 
     /// Returns true for a receipt or a manifest. If nothing may be skipped, its name is not enough.
     fn is_evidence(&self, path: &Path) -> bool {
-        let parses = |kind: Kind| match kind {
-            Kind::Receipt => Claimed::by(path).is_some(),
-            Kind::Manifest => {
+        let parses = |kind: SidecarKind| match kind {
+            SidecarKind::Receipt => Claimed::by(path).is_some(),
+            SidecarKind::Manifest => {
                 read_manifest(path).is_ok_and(|it| Manifest::parse(manifest::trimmed(&it)).is_ok())
             }
         };
@@ -377,8 +378,10 @@ impl Targets {
             unclaimed.extend(target.digest);
         }
         self.list.retain(|target| {
-            let receipts = target.named.receipts.iter().flat_map(|path| digests_in(path, Kind::Receipt));
-            let manifests = target.named.manifests.iter().flat_map(|path| digests_in(path, Kind::Manifest));
+            let receipts =
+                target.named.receipts.iter().flat_map(|path| digests_in(path, SidecarKind::Receipt));
+            let manifests =
+                target.named.manifests.iter().flat_map(|path| digests_in(path, SidecarKind::Manifest));
             !(is_gone(target) && receipts.chain(manifests).any(|digest| unclaimed.contains(&digest)))
         });
     }
@@ -394,8 +397,12 @@ fn is_only_match(receipt: &Path, target: &Target) -> bool {
 /// Returns the manifest that the user named, itself or by its receipt.
 fn named_manifest(file: &Path, request: &Request<'_>) -> Option<PathBuf> {
     request.manifest.map(Into::into).or_else(|| {
-        let receipt = Sidecar::of(request.receipt?).filter(|_| !is_named_like(Kind::Manifest, file))?;
-        receipt.owners().into_iter().find(|owner| is_named_like(Kind::Manifest, owner) && owner.is_file())
+        let receipt =
+            Sidecar::of(request.receipt?).filter(|_| !is_named_like(SidecarKind::Manifest, file))?;
+        receipt
+            .owners()
+            .into_iter()
+            .find(|owner| is_named_like(SidecarKind::Manifest, owner) && owner.is_file())
     })
 }
 

@@ -15,7 +15,7 @@ use zip::{CompressionMethod, ZipArchive, ZipWriter, write::SimpleFileOptions};
 
 use crate::{
     files::{
-        folder::{Folder, Kind},
+        folder::{EntryKind, Folder},
         omissions::is_litter,
     },
     rules::manifest::{exclusions::Exclusions, paths},
@@ -287,7 +287,7 @@ fn list_directory(dir: &Path) -> io::Result<(Container, BTreeMap<String, usize>)
     if entries.len() > MAX_ENTRIES {
         return Err(io::Error::other(format!("it has more than {MAX_ENTRIES} entries")));
     }
-    if let Some(entry) = entries.iter().find(|entry| entry.kind != Kind::File) {
+    if let Some(entry) = entries.iter().find(|entry| entry.kind != EntryKind::File) {
         return Err(io::Error::other(format!("{:?} is a link, or not a file", entry.name)));
     }
     paths::check_all(entries.iter().map(|entry| entry.name.as_str())).map_err(io::Error::other)?;

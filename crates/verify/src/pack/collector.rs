@@ -31,8 +31,8 @@ use crate::{
         keys::records::Records,
         manifest,
         saved::{is_receipt, restore_signed},
-        statement::Nature,
-        withdrawal::Status,
+        statement::StatementKind,
+        withdrawal::WithdrawalStatus,
     },
     source::{
         lookup::{Hit, Lookup, Node, Prover},
@@ -53,7 +53,7 @@ const MAX_UNSURE_SIZES: usize = 128;
 const MAX_UNSURE_ENTRIES: u64 = 2000;
 
 /// The paths of the receipts at hand, by the index of their entry.
-type Kept = HashMap<u64, BTreeSet<PathBuf>>;
+type ReceiptPaths = HashMap<u64, BTreeSet<PathBuf>>;
 
 pub(super) struct Collector<'a> {
     pub(super) contents: Contents,
@@ -61,7 +61,7 @@ pub(super) struct Collector<'a> {
     node: Node,
     anchor: &'a Anchor,
     /// The receipts that the attestor kept. A follower's may prove a later time.
-    kept: &'a Kept,
+    kept: &'a ReceiptPaths,
     /// The digests of the files so far.
     seen: HashSet<Digest>,
     /// The files in the photo statements of those who signed the receipts at hand, with these signers.
@@ -73,7 +73,7 @@ pub(super) struct Collector<'a> {
 }
 
 impl<'a> Collector<'a> {
-    pub(super) fn new(lookup: Lookup, anchor: &'a Anchor, kept: &'a Kept) -> Self {
+    pub(super) fn new(lookup: Lookup, anchor: &'a Anchor, kept: &'a ReceiptPaths) -> Self {
         Self {
             contents: Contents::default(),
             node: lookup.node.clone(),
@@ -148,8 +148,9 @@ impl<'a> Collector<'a> {
             return Ok(());
         }
         let is_finding = |attestation: &Attestation| {
-            validate_attestation(attestation)
-                .is_ok_and(|it| Nature::of(it.predicate_type(), it.predicate()) == Nature::Finding)
+            validate_attestation(attestation).is_ok_and(|it| {
+                StatementKind::of(it.predicate_type(), it.predicate()) == StatementKind::Finding
+            })
         };
         let own = self.evidence();
 
@@ -163,8 +164,9 @@ impl<'a> Collector<'a> {
                 let mut findings = self.add_with_withdrawals(size)?;
                 findings
                     .retain(|it| is_finding(it) && signers.contains(&KeyBytes::from(it.attestor().key())));
-                has_finding |=
-                    findings.iter().any(|it| self.lookup.withdrawal(it).status != Status::Withdrawn);
+                has_finding |= findings
+                    .iter()
+                    .any(|it| self.lookup.withdrawal(it).status != WithdrawalStatus::Withdrawn);
             }
         }
 
@@ -375,7 +377,7 @@ impl<'a> Collector<'a> {
     }
 }
 
-fn read_kept(kept: &Kept, index: u64) -> impl Iterator<Item = Vec<u8>> {
+fn read_kept(kept: &ReceiptPaths, index: u64) -> impl Iterator<Item = Vec<u8>> {
     let paths = kept.get(&index).into_iter().flatten();
     let contents = paths.filter_map(|path| files::read_content(path, MAX_RECEIPT_BYTES, "receipt").ok());
     contents.map(|bytes| restore_signed(bytes, is_receipt))
@@ -383,7 +385,7 @@ fn read_kept(kept: &Kept, index: u64) -> impl Iterator<Item = Vec<u8>> {
 
 /// Lets a receipt at hand save the bundle of its entry. The node must still serve the entry in a receipt of its own, so
 /// that a list of redactions that is stale or false can't bring erased text into a pack.
-fn offer_kept(lookup: &Lookup, kept: &Kept, index: u64) {
+fn offer_kept(lookup: &Lookup, kept: &ReceiptPaths, index: u64) {
     let attestation_in =
         |bytes: Vec<u8>| Attestation::from_envelope(Receipt::parse(&bytes).ok()?.extra()).ok();
     let is_served = |attestation: &Attestation| {
@@ -412,7 +414,7 @@ fn indexes_about(
 }
 
 /// Makes the requests of [`Collector::add_subject`], and returns the attestations.
-fn rehearse(lookup: &Lookup, kept: &Kept, subject: &Digest) -> Option<Vec<Attestation>> {
+fn rehearse(lookup: &Lookup, kept: &ReceiptPaths, subject: &Digest) -> Option<Vec<Attestation>> {
     let proven = lookup.node.proof(subject, &lookup.log.checkpoint).ok()?.proven;
     let count = usize::try_from(proven.entries).ok()?.min(MAX_PREFETCHED);
     let indexes = indexes_about(&lookup.node, subject, proven.first_index, count).ok()?;

@@ -27,12 +27,12 @@ use crate::{
     rules::{
         anchor::{Rule, checkpoint, has_only_members},
         answers::Answers,
-        assessment::Holds,
+        assessment::VerifiedReceipt,
         dated_by::Date,
         keys::Keys,
-        statement::Nature,
+        statement::StatementKind,
         theft::Timeline,
-        withdrawal::Status,
+        withdrawal::WithdrawalStatus,
     },
 };
 
@@ -95,7 +95,7 @@ fn crowded(contents: &Contents, recording: &Recording) -> BTreeMap<Digest, Vec<u
     shared.retain(|digest| recording.list(digest).len() > MAX_CANDIDATES);
     // A file can be made to have the digest under which withdrawals are listed, and these are never left out.
     for entry in recording.entries.values() {
-        shared.remove(&withdrawal_subject(&entry.holds.attestation));
+        shared.remove(&withdrawal_subject(&entry.genuine.attestation));
     }
 
     let grave = |digest: &Digest| {
@@ -103,10 +103,10 @@ fn crowded(contents: &Contents, recording: &Recording) -> BTreeMap<Digest, Vec<u
             photo.original.digest == *digest && photo.files().any(|file| file.digest != *digest)
         };
         let captions = decisive_captions(recording, digest);
-        let is_grave = |Recorded { holds, .. }: &Recorded| {
-            holds.claim == Nature::Finding
-                || captions.contains(&holds.verified.index.value())
-                || PhotoStatement::parse(holds.attestation.payload()).is_some_and(adds_sizes)
+        let is_grave = |Recorded { genuine, .. }: &Recorded| {
+            genuine.claim == StatementKind::Finding
+                || captions.contains(&genuine.verified.index.value())
+                || PhotoStatement::parse(genuine.attestation.payload()).is_some_and(adds_sizes)
         };
         let indexes = recording.list(digest).iter().map(|index| index.value());
         indexes.filter(|index| recording.entries.get(index).is_none_or(is_grave)).collect()
@@ -135,14 +135,16 @@ fn decisive_captions(recording: &Recording, digest: &Digest) -> BTreeSet<u64> {
         let is_stolen =
             keys.and_then(|keys| keys.standing(key, index, None)).is_some_and(|key| key.signed_after_theft);
         match answers.withdrawal(&statement.attestation).status {
-            Status::Withdrawn => withdrawn.entry(KeyBytes::from(key)).or_insert([index; 2])[1] = index,
-            Status::NotWithdrawn if first == index && !is_stolen => {
+            WithdrawalStatus::Withdrawn => {
+                withdrawn.entry(KeyBytes::from(key)).or_insert([index; 2])[1] = index;
+            }
+            WithdrawalStatus::NotWithdrawn if first == index && !is_stolen => {
                 let membership = keys.and_then(|keys| keys.membership(&key.into()));
                 let is_in_term = membership.is_some_and(|known| known.term.covers(index));
                 let kind = (KeyBytes::from(key), statement.predicate_type(), is_in_term);
                 ends.entry(kind).or_insert([index; 2])[1] = index;
             }
-            Status::NotWithdrawn | Status::Unknown => decisive.extend([first, index]),
+            WithdrawalStatus::NotWithdrawn | WithdrawalStatus::Unknown => decisive.extend([first, index]),
         }
     }
     decisive.extend(ends.into_values().chain(withdrawn.into_values()).flatten());
@@ -193,8 +195,8 @@ impl Recording {
         }
         self.timeline.add(&verified.endorsement);
         let logged_by = Date::of(&verified.endorsement, &rule);
-        let holds = Holds::new(verified, rule, attestation);
-        self.entries.insert(index, Recorded { holds, logged_by });
+        let genuine = VerifiedReceipt::new(verified, rule, attestation);
+        self.entries.insert(index, Recorded { genuine, logged_by });
         Ok(())
     }
 
@@ -336,15 +338,15 @@ mod tests {
         let root = node_hash(&decision.tombstone.leaf_hash, &leaf_hash(&decision.encode()));
         let checkpoint =
             Checkpoint::new(Origin::new("log.example").unwrap(), TreeSize::new(2).unwrap(), root);
-        let holds = |index, stand_in: &Redaction| {
+        let genuine = |index, stand_in: &Redaction| {
             let mut text = String::new();
             Receipt::write_head(&mut text, &stand_in.encode(), stand_in.decision().unwrap(), &proof, "\n");
             proven_stand_in(index, (text + checkpoint.to_text().as_str()).as_bytes(), &checkpoint).is_some()
         };
 
         let mut erased = decision.logged_at(LeafIndex::new(1).unwrap());
-        assert!(holds(0, &erased) && !holds(1, &erased));
+        assert!(genuine(0, &erased) && !genuine(1, &erased));
         erased.tombstone.signer[0] ^= 1;
-        assert!(!holds(0, &erased));
+        assert!(!genuine(0, &erased));
     }
 }

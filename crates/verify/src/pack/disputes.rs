@@ -11,7 +11,7 @@ use jurat_crypto::Digest;
 use super::{Pack, linked::sizes_in, recording::Recording};
 use crate::{
     Statement,
-    rules::{answers::Answers, statement::Nature, withdrawal::Status},
+    rules::{answers::Answers, statement::StatementKind, withdrawal::WithdrawalStatus},
 };
 
 /// A finding, with the first packed file that it is about.
@@ -69,8 +69,8 @@ fn about<'a>(recording: &Recording, file: &'a str, digest: &Digest) -> Vec<Dispu
     for (size, link) in sizes {
         for (index, attestation) in recording.about(&size) {
             let mut finding = Statement::of_entry(index, attestation.clone());
-            if finding.nature == Nature::Finding
-                && answers.withdrawal(attestation).status != Status::Withdrawn
+            if finding.nature == StatementKind::Finding
+                && answers.withdrawal(attestation).status != WithdrawalStatus::Withdrawn
             {
                 finding.date(recording.entries.get(&index).and_then(|entry| entry.logged_by.clone()));
                 let dispute = disputes.entry(index).or_insert(Dispute { file, finding, link });

@@ -20,7 +20,7 @@ use super::{
     collector::Collector,
     contents::{Contents, PAGE, SUMMARY},
     records,
-    selection::{Chosen, Selection},
+    selection::{Chosen, PackSelection},
     summary,
 };
 use crate::{
@@ -171,7 +171,7 @@ impl Packer {
     ) -> Result<Draft, PackError> {
         let source: SharedSource = Arc::new(node);
         let (_, anchor, _) = self.open(&source)?;
-        let selection = Selection::of(paths, self, &Verifier::new(anchor), report)?;
+        let selection = PackSelection::of(paths, self, &Verifier::new(anchor), report)?;
 
         // Hashing may have taken hours, and the pack must have the withdrawals of that time too.
         let (view, anchor, history) = self.open(&source)?;
@@ -214,7 +214,7 @@ impl Packer {
 fn ask(
     lookup: Lookup,
     anchor: &Anchor,
-    selection: &Selection,
+    selection: &PackSelection,
     report: &dyn Fn(PackEvent<'_>),
 ) -> Result<Contents, Failure> {
     let notice = |text: &str| report(PackEvent::Notice(text));
@@ -249,7 +249,7 @@ fn ask(
 
 /// Refuses a pack in which a reader would find a file not valid. Withdrawals and erased entries pass, since a pack is also
 /// the way to prove those.
-fn refuse_invalid(verdicts: &[Verdict], selection: &Selection) -> Result<(), PackError> {
+fn refuse_invalid(verdicts: &[Verdict], selection: &PackSelection) -> Result<(), PackError> {
     let mut failed = Vec::new();
     for verdict in verdicts {
         let reports = verdict.reports();

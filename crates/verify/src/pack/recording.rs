@@ -9,7 +9,7 @@ use crate::{
     Anchor, Failure, PackScope, Statement,
     rules::{
         answers::{Answers, lacked_by_pack, partial::Partial, withheld_warning},
-        assessment::Holds,
+        assessment::VerifiedReceipt,
         dated_by::Date,
         keys::Keys,
         theft::Timeline,
@@ -40,7 +40,7 @@ pub(super) struct Recording {
 
 /// An entry whose receipt holds.
 pub(super) struct Recorded {
-    pub(super) holds: Holds,
+    pub(super) genuine: VerifiedReceipt,
     pub(super) logged_by: Option<Date>,
 }
 
@@ -51,7 +51,7 @@ impl Recording {
 
     pub(super) fn about(&self, subject: &Digest) -> impl Iterator<Item = (u64, &Attestation)> {
         let indexes = self.list(subject).iter().map(|index| index.value());
-        indexes.filter_map(|index| Some((index, &self.entries.get(&index)?.holds.attestation)))
+        indexes.filter_map(|index| Some((index, &self.entries.get(&index)?.genuine.attestation)))
     }
 
     /// Returns the erased and withheld entries about a subject.
@@ -102,7 +102,7 @@ impl Answers for Recording {
 
     fn attestation(&self, index: u64) -> Result<Attestation, Failure> {
         match (self.entries.get(&index), self.redacted.get(&index)) {
-            (Some(entry), _) => Ok(entry.holds.attestation.clone()),
+            (Some(entry), _) => Ok(entry.genuine.attestation.clone()),
             (None, Some(stand_in)) => Err(Failure::Unreachable(withheld_warning(stand_in))),
             (None, None) => Err(Failure::Unreachable(format!("the pack has no entry {index}"))),
         }

@@ -17,8 +17,8 @@ use crate::{
     files::{
         evidence::{
             Claimed, Evidence, parent,
-            privacy::Private,
-            sidecar::{Kind, Sidecar, is_hidden, is_named_like, receipt_path, with_own_name},
+            privacy::PrivateFiles,
+            sidecar::{Sidecar, SidecarKind, is_hidden, is_named_like, receipt_path, with_own_name},
         },
         folder::{self, Folder},
         left_out::LeftOut,
@@ -28,9 +28,9 @@ use crate::{
     },
     rules::{
         assessment::Assessment,
-        manifest::{Item, Loaded, ManifestReport, paths},
+        manifest::{Item, LoadedManifest, ManifestReport, paths},
         report::Report,
-        statement::Nature,
+        statement::StatementKind,
     },
 };
 
@@ -47,7 +47,7 @@ pub(super) struct Chosen {
     pub(super) is_evidence: bool,
 }
 
-pub(super) struct Selection {
+pub(super) struct PackSelection {
     /// The files by their names in the pack.
     pub(super) sources: BTreeMap<String, Chosen>,
     /// The receipts at hand, by the index of their entry.
@@ -63,7 +63,7 @@ pub(super) struct Selection {
     holds_key: fn(&Path) -> bool,
 }
 
-impl Selection {
+impl PackSelection {
     pub(super) fn of(
         named: &[PathBuf],
         packer: &Packer,
@@ -86,7 +86,7 @@ impl Selection {
         let mut targets = Vec::new();
         for path in &named {
             match Sidecar::of(path) {
-                Some(sidecar) if sidecar.kind == Kind::Receipt => selection.left_out.receipts += 1,
+                Some(sidecar) if sidecar.kind == SidecarKind::Receipt => selection.left_out.receipts += 1,
                 // A shell's `*` also names the manifests of earlier versions.
                 Some(sidecar) if named.contains(&sidecar.owner(path)) => {}
                 Some(_) => {
@@ -109,12 +109,12 @@ impl Selection {
             let (_, assessments) = matcher.assess(target)?;
             for one in &assessments {
                 // A pipe can't be read again.
-                if let Some(holds) = &one.holds
+                if let Some(genuine) = &one.genuine
                     && one.source.is_file()
                 {
                     selection
                         .receipts
-                        .entry(holds.verified.index.value())
+                        .entry(genuine.verified.index.value())
                         .or_default()
                         .insert(one.source.clone());
                 }
@@ -145,7 +145,7 @@ impl Selection {
     fn refuse_private(&self, evidence: &mut Evidence) -> Result<(), PackError> {
         let files: Vec<_> = self.sources.values().filter(|file| !file.is_evidence).collect();
         let paths: Vec<_> = files.iter().map(|file| file.path.as_path()).collect();
-        let private = Private::of_named(evidence, &paths);
+        let private = PrivateFiles::of_named(evidence, &paths);
         for Chosen { path, digest, .. } in files {
             if let Some(manifest) = private.manifest_of_secret(evidence, path, digest) {
                 return Err(PackError::Private { file: path.clone(), manifest: manifest.into() });
@@ -187,7 +187,7 @@ impl Selection {
             match own_name.to_str().filter(|_| kind.is_file() || kind.is_dir()) {
                 None => self.left_out.add(&path, UNFIT),
                 _ if kind.is_file() && Sidecar::of(&path).is_some() => {
-                    self.left_out.receipts += usize::from(is_named_like(Kind::Receipt, &path));
+                    self.left_out.receipts += usize::from(is_named_like(SidecarKind::Receipt, &path));
                 }
                 Some(text) if is_hidden(&path) || is_litter(text) => self.left_out.add(&path, "excluded"),
                 _ if kind.is_dir() && evidence.is_store(&path) => self.left_out.add(&path, "the receipts"),
@@ -233,7 +233,7 @@ impl Selection {
             target.named.manifests.contains(path)
                 || located(path).is_some_and(|path| self.chosen.contains(&path))
         };
-        let mut holding: Vec<_> = assessments.iter().filter(|one| one.holds.is_some()).collect();
+        let mut holding: Vec<_> = assessments.iter().filter(|one| one.genuine.is_some()).collect();
         holding.sort_by_key(|one| one.report.index);
         let unpacked: Vec<Option<&ManifestReport>> = holding
             .iter()
@@ -246,7 +246,8 @@ impl Selection {
             self.add_other_manifest(name, needed, matcher)?;
         }
         for (assessment, manifest) in holding.iter().zip(&unpacked) {
-            let is_finding = assessment.holds.as_ref().is_some_and(|holds| holds.claim == Nature::Finding);
+            let is_finding =
+                assessment.genuine.as_ref().is_some_and(|genuine| genuine.claim == StatementKind::Finding);
             if is_finding && let Some(manifest) = manifest {
                 self.add_other_manifest(name, manifest, matcher)?;
             }
@@ -304,7 +305,7 @@ impl Selection {
         let without_receipt =
             all.iter().filter(|path| all.len() == 1 || assessments.iter().any(|one| one.source == **path));
         let attested = assessments.iter().filter_map(|one| Some(&one.report.manifest.as_ref()?.path));
-        let manifests: Vec<Rc<Loaded>> =
+        let manifests: Vec<Rc<LoadedManifest>> =
             without_receipt.chain(attested).map(|path| matcher.manifest(path)).collect::<Result<_, _>>()?;
         let Some((latest, exclusions)) =
             manifests.last().and_then(|latest| Some((latest, latest.exclusions()?)))
@@ -321,7 +322,7 @@ impl Selection {
             self.left_out.add(&target.file.join(excluded), "excluded");
         }
         for entry in folder.entries {
-            if entry.kind != folder::Kind::File {
+            if entry.kind != folder::EntryKind::File {
                 self.left_out.add(&entry.path, UNFIT);
             } else if (self.holds_key)(&entry.path) {
                 return Err(PackError::SecretKey(entry.path));
@@ -339,7 +340,7 @@ impl Selection {
         &mut self,
         dir: &Path,
         target: &Target,
-        latest: &Loaded,
+        latest: &LoadedManifest,
         assessments: &[Assessment],
         matcher: &mut Matcher<'_>,
     ) -> Result<(), Failure> {
@@ -378,7 +379,7 @@ impl Selection {
         Ok(())
     }
 
-    fn add_manifest(&mut self, dir: &Path, manifest: &Loaded) -> Result<(), Failure> {
+    fn add_manifest(&mut self, dir: &Path, manifest: &LoadedManifest) -> Result<(), Failure> {
         let name = dir.join(manifest.path.file_name().unwrap_or_default());
         self.add(&name, Chosen { path: manifest.path.clone(), digest: manifest.digest, is_evidence: true })
     }

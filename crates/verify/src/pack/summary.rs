@@ -18,8 +18,8 @@ use crate::{
         manifest::ManifestReport,
         pack_scope::{LABEL_WIDTH, line},
         report::Report,
-        statement::{Nature, compact},
-        withdrawal::Status,
+        statement::{StatementKind, compact},
+        withdrawal::WithdrawalStatus,
     },
 };
 
@@ -111,10 +111,10 @@ fn changes(verdict: &Verdict) -> String {
 fn describe(assessment: &Assessment, is_disputed: bool) -> String {
     let report = &assessment.report;
     let statement = Statement::of_receipt(assessment);
-    let is_finding = statement.as_ref().is_some_and(|statement| statement.nature == Nature::Finding);
+    let is_finding = statement.as_ref().is_some_and(|statement| statement.nature == StatementKind::Finding);
     let mut text = format!("{}: {}\n", names::shown(&report.file), headline(report, is_finding, is_disputed));
     match statement {
-        Some(statement) => text += &genuine(report, &statement),
+        Some(statement) => text += &describe_genuine(report, &statement),
         None => text += &line("reason", report.reason.as_deref().unwrap_or_default()),
     }
     // The notes on a folder only shorten its earlier dates, which are listed in full.
@@ -127,7 +127,7 @@ fn describe(assessment: &Assessment, is_disputed: bool) -> String {
 fn headline(report: &Report, is_finding: bool, is_disputed: bool) -> &'static str {
     let is_suspect = report.attestor_key.as_ref().is_some_and(|key| key.signed_after_theft);
     match report.withdrawal.as_ref().map(|withdrawal| withdrawal.status) {
-        Some(Status::Withdrawn) => "WITHDRAWN",
+        Some(WithdrawalStatus::Withdrawn) => "WITHDRAWN",
         _ if !report.valid => "can't check",
         _ if is_finding && is_suspect => "a FINDING against it, whose key may have been STOLEN",
         _ if is_finding => "a FINDING against it",
@@ -138,7 +138,7 @@ fn headline(report: &Report, is_finding: bool, is_disputed: bool) -> &'static st
     }
 }
 
-fn genuine(report: &Report, statement: &Statement) -> String {
+fn describe_genuine(report: &Report, statement: &Statement) -> String {
     let mut text = line("attested by", &statement.attestor().to_string());
     text += &line("fingerprint", report.fingerprint.as_deref().unwrap_or_default());
     for (label, value) in report.attestor_key.iter().flat_map(AttestorKey::lines) {
@@ -162,7 +162,7 @@ fn genuine(report: &Report, statement: &Statement) -> String {
     }
 
     match &report.withdrawal {
-        Some(withdrawal) if withdrawal.status == Status::Withdrawn => {
+        Some(withdrawal) if withdrawal.status == WithdrawalStatus::Withdrawn => {
             text += &line("status", &withdrawal.withdrawer());
             text += &quoted("reason", withdrawal.reason.as_deref().unwrap_or("none was given"));
         }

@@ -19,10 +19,10 @@ use crate::{
     rules::{
         answers::Answers,
         assessment::{Assessment, Judged},
-        manifest::{Content, Differences, Earlier, Endorsed, Item, Loaded, paths, states::States},
+        manifest::{Content, Differences, Earlier, Endorsed, Item, LoadedManifest, paths, states::States},
         report::Report,
         statement::{NameCheck, SignedFile, SignedName, is_renamed, signed_name},
-        withdrawal::Status,
+        withdrawal::WithdrawalStatus,
     },
 };
 
@@ -75,14 +75,14 @@ impl<'a> Sorter<'a> {
         let pack = self.pack;
         let mut folders: BTreeMap<String, (Vec<&str>, Vec<Endorsed>)> = BTreeMap::new();
         for (name, bytes) in &pack.contents.manifests {
-            let manifest = Rc::new(Loaded::new(name.as_ref(), bytes));
+            let manifest = Rc::new(LoadedManifest::new(name.as_ref(), bytes));
             let mut endorsed =
                 Endorsed::new(&pack.verifier.criteria, manifest.clone(), self.receipts(&manifest.digest));
             // Other statements about a manifest are reported with it, as with any file.
             endorsed.receipts = endorsed
                 .receipts
                 .into_iter()
-                .filter(|one| one.holds.is_some())
+                .filter(|one| one.genuine.is_some())
                 .map(|one| self.identified(one))
                 .collect();
             if endorsed.receipts.is_empty() {
@@ -118,7 +118,7 @@ impl<'a> Sorter<'a> {
     }
 
     /// Notes a manifest whose entries are erased or withheld. It may have been the last word about its files.
-    fn note_unread(&mut self, manifest: &Loaded) {
+    fn note_unread(&mut self, manifest: &LoadedManifest) {
         if self.pack.recording.missing(&manifest.digest).next().is_none() {
             return;
         }
@@ -191,12 +191,12 @@ impl<'a> Sorter<'a> {
             for (receipt, judged) in self.receipts(digest) {
                 let assessment =
                     self.identified(self.pack.verifier.criteria.assess(self.root, &receipt, judged, None));
-                if is_applied && assessment.holds.as_ref().is_some_and(|holds| holds.is_endorsement()) {
+                if is_applied && assessment.genuine.as_ref().is_some_and(|genuine| genuine.is_endorsement()) {
                     continue;
                 }
 
                 let subjects =
-                    assessment.holds.iter().flat_map(|it| SignedFile::copies_in(&it.attestation, digest));
+                    assessment.genuine.iter().flat_map(|it| SignedFile::copies_in(&it.attestation, digest));
                 let names: BTreeSet<_> = subjects.filter_map(|it| Some(it.name?.hashed(digest))).collect();
                 let files: Vec<_> =
                     names.iter().filter_map(|name| by_hash.get(name).copied()).flatten().collect();
@@ -213,7 +213,8 @@ impl<'a> Sorter<'a> {
         let mut vacated: HashMap<&Option<String>, Vec<(SignedFile, &Path)>> = HashMap::new();
         for (digest, statements) in &self.by_content {
             for (one, _) in statements.iter().filter(|(_, is_placed)| !is_placed) {
-                let subjects = one.holds.iter().flat_map(|it| SignedFile::copies_in(&it.attestation, digest));
+                let subjects =
+                    one.genuine.iter().flat_map(|it| SignedFile::copies_in(&it.attestation, digest));
                 let of_signer = vacated.entry(&one.report.fingerprint).or_default();
                 of_signer.extend(subjects.map(|subject| (subject, one.source.as_path())));
             }
@@ -311,11 +312,11 @@ impl<'a> Sorter<'a> {
 
     /// Marks a statement as unwanted if the pack's records show that its signer is in none of the reader's federations.
     fn identified(&self, mut assessment: Assessment) -> Assessment {
-        if let Some(holds) = &assessment.holds {
+        if let Some(genuine) = &assessment.genuine {
             let inner_type =
                 assessment.report.manifest.as_ref().map(|manifest| manifest.predicate_type.as_str());
             let objection =
-                self.pack.verifier.criteria.objection(holds, inner_type, self.pack.recording.keys());
+                self.pack.verifier.criteria.objection(genuine, inner_type, self.pack.recording.keys());
             assessment.is_unwanted = objection.is_some();
         }
         assessment
@@ -323,8 +324,9 @@ impl<'a> Sorter<'a> {
 
     fn is_unwithdrawn(&self, assessment: &Assessment) -> bool {
         let answers: &dyn Answers = &self.pack.recording;
-        let status = assessment.holds.as_ref().map(|holds| answers.withdrawal(&holds.attestation).status);
-        status == Some(Status::NotWithdrawn)
+        let status =
+            assessment.genuine.as_ref().map(|genuine| answers.withdrawal(&genuine.attestation).status);
+        status == Some(WithdrawalStatus::NotWithdrawn)
     }
 
     /// Returns the files of a folder: their names in the pack and in the folder, and their digests.
@@ -337,9 +339,9 @@ impl<'a> Sorter<'a> {
     /// Returns the receipts about a content. They were verified when the pack was opened.
     fn receipts(&self, digest: &Digest) -> Vec<(PathBuf, Judged)> {
         let judge = |(index, _)| {
-            let mut holds = self.pack.recording.entries.get(&index)?.holds.clone();
-            holds.verified.subject = holds.verified.statement.subject(digest)?.clone();
-            Some((PathBuf::from(receipt_name(index)), Judged::Holds(Box::new(holds))))
+            let mut genuine = self.pack.recording.entries.get(&index)?.genuine.clone();
+            genuine.verified.subject = genuine.verified.statement.subject(digest)?.clone();
+            Some((PathBuf::from(receipt_name(index)), Judged::Holds(Box::new(genuine))))
         };
         self.pack.recording.about(digest).filter_map(judge).collect()
     }
@@ -353,20 +355,20 @@ fn moved(assessment: &Assessment, file: &Path) -> Assessment {
     if let Some(manifest) = &mut report.manifest {
         manifest.is_renamed = manifest.name.as_ref().is_some_and(|name| is_renamed(name, file));
         report.renamed = manifest.is_renamed;
-    } else if let Some(holds) = &assessment.holds
-        && let Some(digest) = holds.verified.subject.sha256()
+    } else if let Some(genuine) = &assessment.genuine
+        && let Some(digest) = genuine.verified.subject.sha256()
     {
-        let check = NameCheck::of(&holds.attestation, &digest, file);
+        let check = NameCheck::of(&genuine.attestation, &digest, file);
         report.renamed = check == NameCheck::Renamed;
         report.has_signed_name = check == NameCheck::Same;
-        report.subject_name = signed_name(&holds.verified.statement, &digest, file).map(Into::into);
+        report.subject_name = signed_name(&genuine.verified.statement, &digest, file).map(Into::into);
     }
     moved
 }
 
 /// Adds to the verdict on a folder which of its files the signer's earlier manifests had already listed. That proves a
 /// date, whatever became of those statements.
-fn add_earlier_dates(assessment: &mut Assessment, current: &Loaded, all: &[Endorsed]) {
+fn add_earlier_dates(assessment: &mut Assessment, current: &LoadedManifest, all: &[Endorsed]) {
     let mut earlier: Vec<_> = all
         .iter()
         .filter_map(|other| {

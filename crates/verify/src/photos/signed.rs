@@ -6,7 +6,7 @@ use serde::Serialize;
 
 use crate::{
     Account, Author, Digest, FederationId, Outcome, Statement, Verdict,
-    rules::{outcome::Fate, statement::Nature},
+    rules::{outcome::StatementStatus, statement::StatementKind},
     source::lookup::Lookup,
 };
 
@@ -56,7 +56,7 @@ pub struct SignedPhoto {
 impl SignedPhoto {
     /// True if the signer disputes the picture, with the words in [`Statement::finding`].
     pub fn is_finding(&self) -> bool {
-        self.statement.nature == Nature::Finding
+        self.statement.nature == StatementKind::Finding
     }
 
     /// The name under which the original was signed.
@@ -89,13 +89,17 @@ impl SignedPhoto {
         let id = withdrawal_subject(&self.statement.attestation);
         let own = verdict.theirs().iter().find(|(it, _)| withdrawal_subject(&it.attestation) == id);
         let (outcome, detail) = match own.map(|(_, fate)| fate) {
-            Some(Fate::Stands) if verdict.outcome() == Outcome::Disputed => (Outcome::Disputed, None),
-            Some(Fate::Withdrawn) => (Outcome::Withdrawn, None),
-            Some(Fate::Void | Fate::Undecided) => (Outcome::Unchecked, Some("a thief may have signed it")),
-            Some(Fate::DoubtfullyWithdrawn) => {
+            Some(StatementStatus::Stands) if verdict.outcome() == Outcome::Disputed => {
+                (Outcome::Disputed, None)
+            }
+            Some(StatementStatus::Withdrawn) => (Outcome::Withdrawn, None),
+            Some(StatementStatus::Void | StatementStatus::Undecided) => {
+                (Outcome::Unchecked, Some("a thief may have signed it"))
+            }
+            Some(StatementStatus::DoubtfullyWithdrawn) => {
                 (Outcome::Unchecked, Some("it was withdrawn, but perhaps by a thief or a retired key"))
             }
-            Some(Fate::Stands) | None => (Outcome::Unchecked, Some(verdict.reason())),
+            Some(StatementStatus::Stands) | None => (Outcome::Unchecked, Some(verdict.reason())),
         };
         Self { outcome, detail: detail.map(Into::into), ..self }
     }
@@ -109,7 +113,7 @@ impl SignedPhoto {
         // A possible thief's statement borrows no standing from a colleague's.
         let is_suspect = verdict.theirs().iter().any(|(it, fate)| it.index == index && fate.is_suspect());
         let by_key = verdict.theirs().iter().filter(|(it, _)| it.attestor().key() == key);
-        let is_suspect = is_suspect && by_key.clone().all(|(_, fate)| *fate != Fate::Stands);
+        let is_suspect = is_suspect && by_key.clone().all(|(_, fate)| *fate != StatementStatus::Stands);
         let author = by_key.filter(|_| !is_suspect).find_map(|(it, _)| verdict.account()?.author_of(it));
         let is_own = |it: &Statement| author.map_or(it.attestor().key() == key, |author| author.has(it));
 
@@ -119,13 +123,15 @@ impl SignedPhoto {
         own.retain(|(it, _)| {
             photo_in(it).is_some_and(|it| it.pdq == photo.pdq && it.original.digest == self.digest())
         });
-        let has = |wanted: Fate| own.iter().any(|(_, fate)| *fate == wanted);
-        let stands = has(Fate::Stands);
+        let has = |wanted: StatementStatus| own.iter().any(|(_, fate)| *fate == wanted);
+        let stands = has(StatementStatus::Stands);
 
         let (outcome, detail) = match (verdict.outcome(), verdict.statement()) {
             (Outcome::Disputed, Some(finding)) => (Outcome::Disputed, Some(finding.to_string())),
-            _ if !stands && (has(Fate::Void) || has(Fate::Undecided)) => (Outcome::Stolen, None),
-            _ if !stands && has(Fate::Withdrawn) => {
+            _ if !stands && (has(StatementStatus::Void) || has(StatementStatus::Undecided)) => {
+                (Outcome::Stolen, None)
+            }
+            _ if !stands && has(StatementStatus::Withdrawn) => {
                 let last = lookup.last_withdrawal(own.iter().map(|(it, _)| &it.attestation));
                 (Outcome::Withdrawn, last.map(|withdrawal| withdrawal.describe()))
             }
@@ -137,7 +143,7 @@ impl SignedPhoto {
             (outcome, _) => (outcome, Some(verdict.reason().into())),
         };
 
-        own.retain(|(_, fate)| !stands || *fate == Fate::Stands);
+        own.retain(|(_, fate)| !stands || *fate == StatementStatus::Stands);
         let mut current: Vec<&Statement> = own.into_iter().rev().map(|(it, _)| it).collect();
         if current.is_empty() {
             current.push(statement);

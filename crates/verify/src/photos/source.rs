@@ -204,7 +204,7 @@ fn receipt_of(
             verifier.criteria.judge_bytes(file, receipt.as_bytes(), digest),
             None,
         );
-        let checkpoint = &assessment.holds.as_ref()?.verified.endorsement.checkpoint;
+        let checkpoint = &assessment.genuine.as_ref()?.verified.endorsement.checkpoint;
         let statement = Statement::of_receipt(&assessment)?;
         let fits = statement.index == index && lookup.has_in_history(checkpoint) == Ok(true);
         fits.then_some((receipt, statement))

@@ -16,8 +16,8 @@ use crate::rules::{
     anchor::Anchor,
     answers::Answers,
     keys::Keys,
-    outcome::{Facts, Fate},
-    statement::{Nature, Statement},
+    outcome::{Facts, StatementStatus},
+    statement::{Statement, StatementKind},
 };
 
 /// All that became of a file, from [`Verdict::account`](crate::Verdict::account). It explains the outcome, and is no sign
@@ -123,12 +123,12 @@ impl Account {
         let mut findings = Vec::new();
         let mut doubtful_findings: Vec<_> =
             facts.loose_findings.iter().map(|(finding, _)| finding.clone()).collect();
-        let mut by_author: BTreeMap<AuthorId, Vec<(Statement, Fate)>> = BTreeMap::new();
+        let mut by_author: BTreeMap<AuthorId, Vec<(Statement, StatementStatus)>> = BTreeMap::new();
         for (statement, fate) in facts.theirs.iter().cloned() {
             match (statement.nature, fate) {
-                (Nature::Finding, Fate::Stands) => findings.push(statement),
-                (Nature::Finding, Fate::Withdrawn) => {}
-                (Nature::Finding, _) => doubtful_findings.push(statement),
+                (StatementKind::Finding, StatementStatus::Stands) => findings.push(statement),
+                (StatementKind::Finding, StatementStatus::Withdrawn) => {}
+                (StatementKind::Finding, _) => doubtful_findings.push(statement),
                 _ => {
                     let id = AuthorId::of(statement.attestor().key(), answers.and_then(Answers::keys));
                     by_author.entry(id).or_default().push((statement, fate));
@@ -142,7 +142,7 @@ impl Account {
         findings.reverse();
         doubtful_findings.sort_by_key(|finding| Reverse(finding.index));
         let corrections_asked =
-            facts.is_searched && !facts.with(Fate::Stands).any(|it| it.manifest.is_some());
+            facts.is_searched && !facts.with(StatementStatus::Stands).any(|it| it.manifest.is_some());
         Self { corrections_asked, authors, findings, doubtful_findings }
     }
 }
@@ -156,18 +156,18 @@ impl Author {
     /// `said` has the author's statements, oldest first.
     fn of(
         id: AuthorId,
-        said: &[(Statement, Fate)],
+        said: &[(Statement, StatementStatus)],
         facts: &Facts,
         answers: Option<&dyn Answers>,
         anchor: &Anchor,
     ) -> Self {
         let with =
             |wanted| said.iter().filter(move |(_, fate)| *fate == wanted).map(|(statement, _)| statement);
-        let first_logged = with(Fate::Stands)
-            .chain(with(Fate::Withdrawn))
+        let first_logged = with(StatementStatus::Stands)
+            .chain(with(StatementStatus::Withdrawn))
             .min_by_key(|statement| (statement.logged_by.is_none(), statement.logged_by, statement.index));
 
-        let mut captions = captioned(with(Fate::Stands));
+        let mut captions = captioned(with(StatementStatus::Stands));
         let current = captions.pop();
         let words = current.and_then(Statement::caption);
         let is_correction =
@@ -180,7 +180,8 @@ impl Author {
         corrections.retain(|_| {
             current.is_some_and(|current| keys.and_then(|keys| keys.holder_of(current)).is_some())
         });
-        let standing = corrections.iter().filter(|(_, fate)| *fate == Fate::Stands).map(|(it, _)| it);
+        let standing =
+            corrections.iter().filter(|(_, fate)| *fate == StatementStatus::Stands).map(|(it, _)| it);
         let suspects = said.iter().chain(corrections.iter().copied());
         let suspects = suspects.filter(|(it, fate)| fate.is_suspect() && it.caption().is_some());
         Self {
@@ -197,9 +198,12 @@ impl Author {
                 .filter(|(it, _)| is_correction(it))
                 .map(|(it, fate)| {
                     // Its receipt may be the present council's, but only its own epoch says when its batch began.
-                    it.clone().marked_as_former(*fate == Fate::Void && anchor.has_ended_epoch_of(it.index))
+                    it.clone().marked_as_former(
+                        *fate == StatementStatus::Void && anchor.has_ended_epoch_of(it.index),
+                    )
                 }),
-            withdrawals: answers.map_or_default(|answers| retractions(with(Fate::Withdrawn), answers)),
+            withdrawals: answers
+                .map_or_default(|answers| retractions(with(StatementStatus::Withdrawn), answers)),
             sizes: facts.links.sizes_by(&id),
             indexes: said.iter().map(|(statement, _)| statement.index).collect(),
             federation: match id {

@@ -23,7 +23,7 @@ use crate::{
         statement::Statement,
         theft::Timeline,
         verdict::copies::CopyCache,
-        withdrawal::{Claim, Status, Withdrawal},
+        withdrawal::{LoggedWithdrawal, Withdrawal, WithdrawalStatus},
     },
 };
 
@@ -177,21 +177,26 @@ impl dyn Answers + '_ {
         let mut ignored = 0;
         for index in self.reading(&indexes) {
             match self.judge_claim(index, &subject, signer.key()) {
-                Ok(found) if found.status == Status::Withdrawn && accept(index) => return Ok(found),
+                Ok(found) if found.status == WithdrawalStatus::Withdrawn && accept(index) => {
+                    return Ok(found);
+                }
                 Ok(found) => ignored += found.ignored,
                 Err(failure) => doubt = doubt.or(Some(failure)),
             }
         }
-        doubt.map_or(Ok(Withdrawal { status: Status::NotWithdrawn, ignored, ..Withdrawal::default() }), Err)
+        doubt.map_or(
+            Ok(Withdrawal { status: WithdrawalStatus::NotWithdrawn, ignored, ..Withdrawal::default() }),
+            Err,
+        )
     }
 
     /// Returns the withdrawals of a statement that count and can be read, oldest first.
-    pub(crate) fn withdrawals(&self, attestation: &Attestation) -> Vec<Claim> {
+    pub(crate) fn withdrawals(&self, attestation: &Attestation) -> Vec<LoggedWithdrawal> {
         let subject = withdrawal_subject(attestation);
         let signer = attestation.attestor();
         let counts = |index: &u64| {
             self.judge_claim(*index, &subject, signer.key())
-                .is_ok_and(|found| found.status == Status::Withdrawn)
+                .is_ok_and(|found| found.status == WithdrawalStatus::Withdrawn)
         };
 
         let indexes = BTreeSet::from_iter(self.entries_about(&subject, Some(signer)).at_least());
@@ -202,7 +207,7 @@ impl dyn Answers + '_ {
             if let Ok(withdrawal) = self.attestation(index)
                 && seen.insert(withdrawal_subject(&withdrawal))
             {
-                claims.extend(Claim::of(index, &withdrawal));
+                claims.extend(LoggedWithdrawal::of(index, &withdrawal));
             }
         }
         claims
@@ -231,7 +236,8 @@ impl dyn Answers + '_ {
             return Ok(Withdrawal::default());
         }
         let attestation = self.attestation(index)?;
-        let claim = Claim::of(index, &attestation).filter(|claim| claim.subjects.contains(subject));
+        let claim =
+            LoggedWithdrawal::of(index, &attestation).filter(|claim| claim.subjects.contains(subject));
         let Some(claim) = claim else { return Ok(Withdrawal::default()) };
 
         let is_own = claim.by.key() == signer;

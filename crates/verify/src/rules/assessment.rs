@@ -14,19 +14,19 @@ use crate::rules::{
     dated_by::DatedBy,
     manifest::{self, states::States},
     report::Report,
-    statement::Nature,
+    statement::StatementKind,
 };
 
 /// A genuine receipt.
 #[derive(Debug, Clone)]
-pub struct Holds {
+pub struct VerifiedReceipt {
     /// The result of checking it against the anchor.
     pub verified: Verified,
     /// The rule by which its checkpoint was checked.
     pub rule: Arc<Rule>,
     pub(crate) attestation: Attestation,
     /// The meaning of its statement, or of the manifest that it endorses.
-    pub(crate) claim: Nature,
+    pub(crate) claim: StatementKind,
     /// The digests of the files in the folder, if the verdict is about one.
     pub(crate) files: Arc<[Digest]>,
     /// The time by which the entry was logged: the receipt's, unless a node has disproved that.
@@ -34,11 +34,11 @@ pub struct Holds {
     pub(crate) dated_by: DatedBy,
 }
 
-impl Holds {
+impl VerifiedReceipt {
     pub(crate) fn new(verified: Verified, rule: Arc<Rule>, attestation: Attestation) -> Self {
         let Verified { statement, endorsement, .. } = &verified;
         Self {
-            claim: Nature::of(statement.predicate_type(), statement.predicate()),
+            claim: StatementKind::of(statement.predicate_type(), statement.predicate()),
             files: Arc::default(),
             logged_by: CosignedTimes::of(endorsement, &rule.policy).map(|times| times.no_later_than),
             dated_by: DatedBy::of_entries(endorsement, &rule),
@@ -52,14 +52,15 @@ impl Holds {
     pub(crate) fn is_endorsement(&self) -> bool {
         let statement = &self.verified.statement;
         let kind = statement.predicate_type();
-        kind == manifest::PREDICATE_TYPE && Nature::of(kind, statement.predicate()) != Nature::Finding
+        kind == manifest::PREDICATE_TYPE
+            && StatementKind::of(kind, statement.predicate()) != StatementKind::Finding
     }
 }
 
 /// The result of checking one receipt.
 #[derive(Clone)]
 pub(crate) enum Judged {
-    Holds(Box<Holds>),
+    Holds(Box<VerifiedReceipt>),
     /// The receipt is for other readers: it belongs to a log that the policy doesn't list, or lacks one of its witnesses.
     Foreign(Report),
     Fails(Report),
@@ -73,7 +74,7 @@ pub struct Assessment {
     /// The path of the receipt or manifest.
     pub source: PathBuf,
     /// The proven facts, if the receipt is genuine and about the file.
-    pub holds: Option<Box<Holds>>,
+    pub genuine: Option<Box<VerifiedReceipt>>,
     /// True if the receipt is of an attestor, a type or a log that the reader didn't ask for, if it lacks a witness, or
     /// if the source is a manifest that was attested as an ordinary file.
     pub(crate) is_unwanted: bool,
@@ -92,7 +93,7 @@ impl Assessment {
         Self {
             report,
             source: source.into(),
-            holds: None,
+            genuine: None,
             is_unwanted: false,
             is_spare: false,
             is_private: false,
@@ -108,7 +109,7 @@ impl Assessment {
 
     /// Returns true if the receipt is genuine, and of a kind that the reader asked for.
     pub(crate) const fn counts(&self) -> bool {
-        self.holds.is_some() && !self.is_unwanted
+        self.genuine.is_some() && !self.is_unwanted
     }
 
     /// Returns true if this is passed over beside a receipt that holds. A damaged receipt never is.
@@ -123,9 +124,9 @@ impl Assessment {
 
     /// Returns true if both are valid and by one key in one log, and this one proves an earlier time.
     pub(crate) fn precedes(&self, other: &Self) -> bool {
-        let (Some(ours), Some(theirs)) = (&self.holds, &other.holds) else { return false };
-        let [first, second] = [ours, theirs].map(|holds| {
-            let verified = &holds.verified;
+        let (Some(ours), Some(theirs)) = (&self.genuine, &other.genuine) else { return false };
+        let [first, second] = [ours, theirs].map(|genuine| {
+            let verified = &genuine.verified;
             let checkpoint = &verified.endorsement.checkpoint;
             (
                 (verified.attestor.key(), checkpoint.origin()),
@@ -136,7 +137,7 @@ impl Assessment {
     }
 
     pub(crate) fn is_of_same_entry(&self, other: &Self) -> bool {
-        let leaf = |assessment: &Self| assessment.holds.as_ref().map(|holds| holds.verified.leaf_hash);
+        let leaf = |assessment: &Self| assessment.genuine.as_ref().map(|genuine| genuine.verified.leaf_hash);
         leaf(self).is_some() && leaf(self) == leaf(other)
     }
 }

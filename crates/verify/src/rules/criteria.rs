@@ -9,7 +9,7 @@ use jurat_trust::{FederationId, KeyBytes, KeyRole, Term};
 use super::{
     advice::Advice,
     anchor::{Anchor, FailedCheck, checkpoint},
-    assessment::{Assessment, Holds, Judged},
+    assessment::{Assessment, Judged, VerifiedReceipt},
     keys::Keys,
     report::Report,
     saved::is_proof,
@@ -53,10 +53,10 @@ impl Criteria {
 
     /// Returns the criteria for one file, with the signers of its receipts if any signer will do.
     pub(crate) fn for_evidence(&self, assessments: &[Assessment]) -> Self {
-        let genuine =
-            assessments.iter().filter(|_| self.trusts_any_signer).filter_map(|it| it.holds.as_ref());
+        let receipts =
+            assessments.iter().filter(|_| self.trusts_any_signer).filter_map(|it| it.genuine.as_ref());
         let mut criteria = self.clone();
-        genuine.for_each(|holds| criteria.trust(holds.verified.attestor.key()));
+        receipts.for_each(|genuine| criteria.trust(genuine.verified.attestor.key()));
         criteria
     }
 
@@ -96,7 +96,7 @@ impl Criteria {
         self.anchor.remember_receipt_text(note);
 
         match Attestation::from_envelope(parsed.as_ref().map_or_default(Receipt::extra)) {
-            Ok(attestation) => Judged::Holds(Box::new(Holds::new(verified, rule, attestation))),
+            Ok(attestation) => Judged::Holds(Box::new(VerifiedReceipt::new(verified, rule, attestation))),
             Err(error) => unchecked(&error.to_string()),
         }
     }
@@ -112,10 +112,10 @@ impl Criteria {
         match judged {
             Judged::Fails(report) => Assessment::failed(report, source),
             Judged::Foreign(report) => Assessment { is_unwanted: true, ..Assessment::failed(report, source) },
-            Judged::Holds(holds) => {
-                let is_unwanted = self.objection(&holds, inner_type, None).is_some();
-                let report = Report::good(file, &holds);
-                Assessment { holds: Some(holds), is_unwanted, ..Assessment::failed(report, source) }
+            Judged::Holds(genuine) => {
+                let is_unwanted = self.objection(&genuine, inner_type, None).is_some();
+                let report = Report::good(file, &genuine);
+                Assessment { genuine: Some(genuine), is_unwanted, ..Assessment::failed(report, source) }
             }
         }
     }
@@ -123,11 +123,11 @@ impl Criteria {
     /// Returns the demand of the reader that a genuine receipt is known not to meet, with the reason.
     pub(crate) fn objection(
         &self,
-        holds: &Holds,
+        genuine: &VerifiedReceipt,
         inner_type: Option<&str>,
         keys: Option<&Keys>,
     ) -> Option<(&'static str, String)> {
-        let by = &holds.verified.attestor;
+        let by = &genuine.verified.attestor;
         if self.has_pins() && !self.trusts_any_signer && self.names(&by.key().into(), keys) == Some(false) {
             let reason = format!(
                 "the file was attested by a key that calls itself {by}, not by an attestor that you asked for"
@@ -135,7 +135,7 @@ impl Criteria {
             return Some(("attestor", reason));
         }
 
-        let kind = inner_type.unwrap_or(holds.verified.statement.predicate_type());
+        let kind = inner_type.unwrap_or(genuine.verified.statement.predicate_type());
         let wanted = self.predicate_type.as_ref().filter(|wanted| *wanted != kind)?;
         Some(("type", format!("the attestation is of the type {kind}, not {wanted}")))
     }

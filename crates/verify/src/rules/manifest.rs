@@ -21,7 +21,7 @@ use self::exclusions::{Exclusions, MAX_PATTERNS};
 pub use self::{
     differences::Differences,
     endorsement::Endorsed,
-    loaded::Loaded,
+    loaded::LoadedManifest,
     report::{Earlier, ManifestReport},
 };
 

@@ -13,7 +13,7 @@ use crate::rules::{
         links::{Links, Tie},
         replaces,
     },
-    statement::{Nature, Statement},
+    statement::{Statement, StatementKind},
     theft::{WAYS_OUT, WAYS_OUT_OF_LINK},
 };
 
@@ -86,7 +86,7 @@ impl fmt::Display for Outcome {
 
 /// The present state of a statement.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Fate {
+pub(crate) enum StatementStatus {
     Stands,
     Withdrawn,
     /// It was withdrawn, but only by keys that were retired or possibly stolen by then.
@@ -97,7 +97,7 @@ pub(crate) enum Fate {
     Undecided,
 }
 
-impl Fate {
+impl StatementStatus {
     /// Returns true if a thief may have signed the statement.
     pub(crate) const fn is_suspect(self) -> bool {
         matches!(self, Self::Void | Self::Undecided)
@@ -118,9 +118,9 @@ pub(crate) struct Facts {
     /// The number of authors who must vouch. It matters only above 1.
     pub(crate) min_authors: usize,
     /// Their statements, oldest first.
-    pub(crate) theirs: Vec<(Statement, Fate)>,
+    pub(crate) theirs: Vec<(Statement, StatementStatus)>,
     /// The captions and findings of their colleagues whom the reader doesn't trust, oldest first. The findings are theirs too.
-    pub(crate) colleagues: Vec<(Statement, Fate)>,
+    pub(crate) colleagues: Vec<(Statement, StatementStatus)>,
     pub(crate) links: Links,
     /// Their findings about sizes that are not firmly tied to the file, oldest first.
     pub(crate) loose_findings: Vec<(Statement, Tie)>,
@@ -148,19 +148,21 @@ pub(crate) struct Decision {
 }
 
 impl Facts {
-    pub(crate) fn with(&self, wanted: Fate) -> impl Iterator<Item = &Statement> {
+    pub(crate) fn with(&self, wanted: StatementStatus) -> impl Iterator<Item = &Statement> {
         self.theirs.iter().filter(move |(_, fate)| *fate == wanted).map(|(statement, _)| statement)
     }
 
     /// Returns the statements on which the outcome depends. A download's provenance neither spoils its plain statement, nor
     /// hides what became of that.
-    fn deciding(&self) -> impl Iterator<Item = &(Statement, Fate)> {
+    fn deciding(&self) -> impl Iterator<Item = &(Statement, StatementStatus)> {
         let skips_others = !self.wants_type && self.theirs.iter().any(|(statement, _)| statement.is_plain());
-        self.theirs.iter().filter(move |(statement, _)| !skips_others || statement.nature != Nature::Other)
+        self.theirs
+            .iter()
+            .filter(move |(statement, _)| !skips_others || statement.nature != StatementKind::Other)
     }
 
     /// Returns the deciding statements that have a fate.
-    fn deciding_with(&self, wanted: Fate) -> impl Iterator<Item = &Statement> {
+    fn deciding_with(&self, wanted: StatementStatus) -> impl Iterator<Item = &Statement> {
         self.deciding().filter(move |(_, fate)| *fate == wanted).map(|(statement, _)| statement)
     }
 
@@ -171,11 +173,11 @@ impl Facts {
 
     /// Returns the first standing statement that has to be read, since it decides and is not plain.
     fn first_remark(&self) -> Option<&Statement> {
-        self.deciding_with(Fate::Stands).find(|statement| !statement.is_plain())
+        self.deciding_with(StatementStatus::Stands).find(|statement| !statement.is_plain())
     }
 
-    pub(crate) fn finding(&self, fate: Fate) -> Option<&Statement> {
-        self.with(fate).find(|statement| statement.nature == Nature::Finding)
+    pub(crate) fn finding(&self, fate: StatementStatus) -> Option<&Statement> {
+        self.with(fate).find(|statement| statement.nature == StatementKind::Finding)
     }
 
     /// Returns the standing statement that vouches best for the file under its present name. Among equally good ones of
@@ -187,20 +189,20 @@ impl Facts {
 
     /// Returns the standing statement whose author vouches for the file: the oldest of the best rank.
     fn leader(&self) -> Option<&Statement> {
-        self.deciding_with(Fate::Stands).min_by_key(|statement| rank(statement))
+        self.deciding_with(StatementStatus::Stands).min_by_key(|statement| rank(statement))
     }
 
     /// Returns the best standing statement of each author who vouches as the reader asks.
     pub(crate) fn vouchers<'a>(&'a self, account: &'a Account) -> impl Iterator<Item = &'a Statement> {
         account.authors.iter().filter_map(move |author| {
-            let own = self.deciding_with(Fate::Stands).filter(|it| author.has(it));
+            let own = self.deciding_with(StatementStatus::Stands).filter(|it| author.has(it));
             own.filter(|it| self.wants_type || it.is_plain()).min_by_key(|it| rank(it))
         })
     }
 
     /// Returns an author's current caption among the standing statements of one rank.
-    fn last_word(&self, author: &Author, wanted: Rank) -> Option<&Statement> {
-        captioned(self.with(Fate::Stands).filter(|it| rank(it) == wanted && author.has(it))).pop()
+    fn last_word(&self, author: &Author, wanted: VoucherRank) -> Option<&Statement> {
+        captioned(self.with(StatementStatus::Stands).filter(|it| rank(it) == wanted && author.has(it))).pop()
     }
 
     pub(crate) fn decide(&self, account: &Account) -> Decision {
@@ -215,7 +217,7 @@ impl Facts {
         if let Some(fault) = &self.fault {
             return decision(Outcome::Invalid, fault, None);
         }
-        if let Some(finding) = self.finding(Fate::Stands).filter(|_| self.has_pins) {
+        if let Some(finding) = self.finding(StatementStatus::Stands).filter(|_| self.has_pins) {
             let reason = if self.colleagues.iter().any(|(it, _)| it.index == finding.index) {
                 "a colleague of a key that you trust logged a finding about it"
             } else {
@@ -249,8 +251,8 @@ impl Facts {
 
     /// Returns the gravest doubt. Neither a thief nor an erasure may clear a file.
     fn doubt(&self, account: &Account) -> Option<(Doubt, String)> {
-        let suspect = self.suspects().find(|statement| statement.nature == Nature::Finding);
-        let voided = suspect.or(self.finding(Fate::DoubtfullyWithdrawn)).map(|finding| {
+        let suspect = self.suspects().find(|statement| statement.nature == StatementKind::Finding);
+        let voided = suspect.or(self.finding(StatementStatus::DoubtfullyWithdrawn)).map(|finding| {
             (Doubt::VoidedFinding, format!("a thief may have voided the finding in {finding}"))
         });
         let loose = self.loose_findings.first().map(|(finding, tie)| {
@@ -268,8 +270,9 @@ impl Facts {
             );
             (Doubt::Incomplete, reason)
         });
-        let erased =
-            self.erased.filter(|erased| self.deciding_with(Fate::Stands).all(|it| it.index < *erased));
+        let erased = self
+            .erased
+            .filter(|erased| self.deciding_with(StatementStatus::Stands).all(|it| it.index < *erased));
         let erased = erased.map(|index| {
             (Doubt::Erased, format!("entry {index}, the last word of a key that you trust, was erased"))
         });
@@ -280,8 +283,10 @@ impl Facts {
 
     /// Returns the last undecided statement that would change what a reader is told, if it counted.
     fn weighty_undecided(&self, account: &Account) -> Option<&Statement> {
-        let undecided: Vec<_> =
-            self.deciding_with(Fate::Undecided).filter(|it| it.nature != Nature::Finding).collect();
+        let undecided: Vec<_> = self
+            .deciding_with(StatementStatus::Undecided)
+            .filter(|it| it.nature != StatementKind::Finding)
+            .collect();
         if undecided.is_empty() {
             return None;
         }
@@ -312,7 +317,7 @@ impl Facts {
 
         let mut swaps = Vec::new();
         for author in account.authors.iter().filter(|author| !author.has(leader)) {
-            let mut by_rank: BTreeMap<Rank, Vec<&Statement>> = BTreeMap::new();
+            let mut by_rank: BTreeMap<VoucherRank, Vec<&Statement>> = BTreeMap::new();
             for statement in undecided.iter().filter(|it| it.is_plain() && author.has(it)) {
                 by_rank.entry(rank(statement)).or_default().push(statement);
             }
@@ -333,9 +338,9 @@ impl Facts {
 }
 
 /// Whether a statement gives the file another name, and whether it says more than a caption.
-type Rank = (bool, bool);
+type VoucherRank = (bool, bool);
 
 /// Orders statements by how well they vouch for a file, the best first.
-fn rank(statement: &Statement) -> Rank {
+fn rank(statement: &Statement) -> VoucherRank {
     (statement.is_renamed, !statement.is_plain())
 }

@@ -12,16 +12,16 @@ use serde::Serialize;
 use serde_json::value::RawValue;
 
 use crate::rules::{
-    account::json::AccountShown,
+    account::json::AccountJson,
     anchor::Rule,
-    assessment::Holds,
+    assessment::VerifiedReceipt,
     dated_by::DatedBy,
     keys::attestor_key::AttestorKey,
     manifest::ManifestReport,
     outcome::{Doubt, Outcome, Question},
     pack_scope::PackScope,
     statement::{NameCheck, Statement, predicate_json, signed_name},
-    withdrawal::{Status, Withdrawal},
+    withdrawal::{Withdrawal, WithdrawalStatus},
 };
 
 /// The checks of one receipt against one file, as `--json` prints them.
@@ -165,7 +165,7 @@ pub struct Conclusion {
     /// The statement on which the outcome rests, or null. It may be one that only the log has.
     pub decisive: Option<Decisive>,
     /// The file's [account](verifying.md#corrections). Null if it is invalid, and after its first 64 lines.
-    pub account: Option<AccountShown>,
+    pub account: Option<AccountJson>,
 }
 
 /// The statement on which an outcome rests.
@@ -201,7 +201,10 @@ fn optional_path<S: serde::Serializer>(path: &Option<PathBuf>, serializer: S) ->
 }
 
 impl Report {
-    pub(crate) fn good(file: &Path, Holds { verified, rule, attestation, dated_by, .. }: &Holds) -> Self {
+    pub(crate) fn good(
+        file: &Path,
+        VerifiedReceipt { verified, rule, attestation, dated_by, .. }: &VerifiedReceipt,
+    ) -> Self {
         let Rule { policy, council, .. } = &**rule;
         let checkpoint = &verified.endorsement.checkpoint;
         let digest = verified.subject.sha256();
@@ -238,9 +241,9 @@ impl Report {
     /// Adds what the log shows about a withdrawal. Only a statement that is known to stand stays valid.
     #[must_use]
     pub(crate) fn with_withdrawal(mut self, withdrawal: Withdrawal) -> Self {
-        if withdrawal.status != Status::NotWithdrawn {
+        if withdrawal.status != WithdrawalStatus::NotWithdrawn {
             self.valid = false;
-            self.checked = withdrawal.status == Status::Withdrawn;
+            self.checked = withdrawal.status == WithdrawalStatus::Withdrawn;
             self.failed = Some(if self.checked { "withdrawn" } else { "withdrawal" });
             self.reason = Some(withdrawal.describe());
         }

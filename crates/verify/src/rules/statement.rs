@@ -28,7 +28,7 @@ const SHOWN_CHARACTERS: usize = 400;
 
 /// The meaning of a statement, as far as a verifier can know it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Nature {
+pub enum StatementKind {
     /// It vouches for the file, with at most a caption.
     Plain,
     /// It says something against the file.
@@ -37,7 +37,7 @@ pub enum Nature {
     Other,
 }
 
-impl Nature {
+impl StatementKind {
     /// Classifies a predicate.
     pub fn of(predicate_type: &str, predicate: Option<&str>) -> Self {
         let members = serde_json::from_str::<BTreeMap<String, &RawValue>>(predicate.unwrap_or("{}"));
@@ -145,12 +145,12 @@ pub(crate) fn comparable_name(name: &str) -> String {
 
 /// The place of an entry.
 #[derive(Debug, Clone)]
-pub struct Position {
+pub struct EntryPosition {
     pub(crate) origin: String,
     pub(crate) index: u64,
 }
 
-impl Position {
+impl EntryPosition {
     /// Returns true if this is a later entry of the same log.
     pub fn follows(&self, other: &Self) -> bool {
         self.origin == other.origin && self.index > other.index

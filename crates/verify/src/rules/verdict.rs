@@ -23,12 +23,12 @@ use crate::{
         account::Account,
         advice::Advice,
         answers::Answers,
-        assessment::{Assessment, Holds},
+        assessment::{Assessment, VerifiedReceipt},
         criteria::Criteria,
         dated_by::DatedBy,
         growth::Early,
         keys::Keys,
-        outcome::{Decision, Doubt, Facts, Fate, Outcome, Question},
+        outcome::{Decision, Doubt, Facts, Outcome, Question, StatementStatus},
         report::{Conclusion, Report},
         statement::{Statement, shortened, system_time},
     },
@@ -334,8 +334,12 @@ impl Verdict {
     }
 
     /// The genuine receipts at hand that are of a kind that the reader asked for.
-    pub(crate) fn wanted_receipts(&self) -> impl Iterator<Item = &Holds> {
-        self.case.assessments.iter().filter(|given| given.counts()).filter_map(|given| given.holds.as_deref())
+    pub(crate) fn wanted_receipts(&self) -> impl Iterator<Item = &VerifiedReceipt> {
+        self.case
+            .assessments
+            .iter()
+            .filter(|given| given.counts())
+            .filter_map(|given| given.genuine.as_deref())
     }
 
     /// Returns true if an earlier verdict has bad news that this one's source has not disproved.
@@ -404,7 +408,7 @@ impl Verdict {
 
     /// Returns a standing finding by a trusted key or, if the reader trusts nobody, by a receipt's signer.
     pub fn finding(&self) -> Option<&Statement> {
-        self.facts.finding(Fate::Stands)
+        self.facts.finding(StatementStatus::Stands)
     }
 
     /// Returns true if the log was searched for findings about the files of a folder.

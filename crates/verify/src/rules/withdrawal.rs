@@ -16,14 +16,14 @@ pub(crate) const NODES_WORD: &str = " (the node's word)";
 
 /// A logged withdrawal. Anyone can log one, so it counts only once its signer is checked.
 #[derive(Debug)]
-pub(crate) struct Claim {
+pub(crate) struct LoggedWithdrawal {
     pub index: u64,
     pub by: Vkey,
     pub subjects: Vec<Digest>,
     pub reason: Option<String>,
 }
 
-impl Claim {
+impl LoggedWithdrawal {
     /// Reads an attestation as a withdrawal, if it is one.
     pub(crate) fn of(index: u64, attestation: &Attestation) -> Option<Self> {
         let statement = validate_attestation(attestation).ok()?;
@@ -38,7 +38,7 @@ impl Claim {
     /// Returns the result for a statement against which this claim counts.
     pub(crate) fn upheld(self, federation: Option<FederationId>) -> Withdrawal {
         Withdrawal {
-            status: Status::Withdrawn,
+            status: WithdrawalStatus::Withdrawn,
             index: Some(self.index),
             by: Some(self.by.to_string()),
             federation,
@@ -68,7 +68,7 @@ fn reason_in(predicate: &str) -> Option<String> {
 /// Whether a statement was withdrawn.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Status {
+pub enum WithdrawalStatus {
     /// The log has no withdrawal that counts.
     NotWithdrawn,
     /// The signer or an admin of their federation has withdrawn it.
@@ -82,7 +82,7 @@ pub enum Status {
 #[derive(Debug, Clone, Default, Serialize)]
 pub struct Withdrawal {
     /// The result of the search.
-    pub status: Status,
+    pub status: WithdrawalStatus,
     /// The time up to which this is known.
     pub as_of: Option<String>,
     /// The size of the log at that time.
@@ -119,15 +119,15 @@ impl Withdrawal {
     pub fn describe(&self) -> String {
         let reason = shortened(self.reason.as_deref().unwrap_or("no reason given"));
         match self.status {
-            Status::Unknown => format!("can't check whether it was withdrawn: {reason}"),
-            Status::Withdrawn => format!("{}: {reason}", self.withdrawer()),
-            Status::NotWithdrawn if self.is_hearsay => format!(
+            WithdrawalStatus::Unknown => format!("can't check whether it was withdrawn: {reason}"),
+            WithdrawalStatus::Withdrawn => format!("{}: {reason}", self.withdrawer()),
+            WithdrawalStatus::NotWithdrawn if self.is_hearsay => format!(
                 "NOT PROVEN: withdrawals by other keys: {}; only the node says that none is by an admin of the \
                  signer's federation; {}",
                 self.ignored,
                 Advice::Replay
             ),
-            Status::NotWithdrawn => {
+            WithdrawalStatus::NotWithdrawn => {
                 let as_of = self.as_of.as_ref().map_or_default(|time| format!(" as of {time},"));
                 let text = format!(
                     "not withdrawn{as_of} when the log had {}",

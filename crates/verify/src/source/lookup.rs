@@ -56,7 +56,7 @@ use crate::{
     source::{
         SharedSource,
         search::Search,
-        seen::Seen,
+        subject_index::SubjectIndex,
         tiles::{OpenedLog, Tiles},
     },
 };
@@ -77,7 +77,7 @@ pub struct Lookup {
     /// The log's checkpoint and tiles.
     pub log: OpenedLog,
     /// The source of the entries about a subject.
-    pub claims: Claims,
+    pub claims: EntrySource,
     /// The node that answers searches.
     pub node: Node,
     keys: Keys,
@@ -110,13 +110,13 @@ pub struct Lookup {
 }
 
 /// The source of the entries about a subject.
-pub enum Claims {
+pub enum EntrySource {
     /// A node lists them, and proves with the subject map that none is missing.
     Node,
     /// They were noted while reading all of the log.
-    All(Seen),
+    All(SubjectIndex),
     /// They were noted while reading parts of the log.
-    Partial(Seen),
+    Partial(SubjectIndex),
 }
 
 impl Lookup {
@@ -142,7 +142,7 @@ impl Lookup {
         Self {
             keys: Keys::new(log.checkpoint.clone(), as_of).asking(ask),
             log,
-            claims: Claims::Partial(Seen::default()),
+            claims: EntrySource::Partial(SubjectIndex::default()),
             node,
             as_of,
             superseded: None,
@@ -193,7 +193,7 @@ impl Lookup {
         if anchor.is_some() {
             lookup.prove_keys();
         }
-        Ok(Self { claims: Claims::Node, redactions: Some(redactions), ..lookup })
+        Ok(Self { claims: EntrySource::Node, redactions: Some(redactions), ..lookup })
     }
 
     fn prove_keys(&mut self) {
@@ -245,12 +245,12 @@ impl Lookup {
     /// Reads a whole log and rebuilds its registry, so that nothing rests on a node's word.
     pub fn replay(source: SharedSource, anchor: &Anchor, history: &CouncilHistory) -> Result<Self, Failure> {
         let mut lookup = Self::of_log(source, Some(anchor))?;
-        let mut seen = Seen::default();
+        let mut seen = SubjectIndex::default();
         let replayed =
             Replayed::of(&lookup.log, anchor, history, &mut |index, entry| seen.note_any(index, entry))?;
         replayed.confirm()?;
         lookup.keys.replayed = Some(Box::new(replayed));
-        Ok(Self { claims: Claims::All(seen), ..lookup })
+        Ok(Self { claims: EntrySource::All(seen), ..lookup })
     }
 
     /// The registry, if the log was [replayed](Self::replay).
@@ -453,9 +453,9 @@ impl Answers for Lookup {
     fn entries_about(&self, subject: &Digest, preferred: Option<&Vkey>) -> Partial<Vec<u64>> {
         let gap = |reason: &str| Failure::Unreachable(format!("{reason}; {}", Advice::Replay));
         let (indexes, gap) = match &self.claims {
-            Claims::All(seen) => (seen.about(subject), None),
-            Claims::Partial(seen) => (seen.about(subject), Some(gap("only parts of the log were read"))),
-            Claims::Node => match self.node.entries_about(subject, preferred, &self.log.checkpoint) {
+            EntrySource::All(seen) => (seen.about(subject), None),
+            EntrySource::Partial(seen) => (seen.about(subject), Some(gap("only parts of the log were read"))),
+            EntrySource::Node => match self.node.entries_about(subject, preferred, &self.log.checkpoint) {
                 Ok(list) => {
                     (list.indexes, list.shortfall.map(|_| gap("the node's list of entries is incomplete")))
                 }
@@ -467,7 +467,7 @@ impl Answers for Lookup {
     }
 
     fn only_entry(&self, subject: &Digest) -> Option<u64> {
-        if !matches!(self.claims, Claims::Node) || self.lag().is_some() {
+        if !matches!(self.claims, EntrySource::Node) || self.lag().is_some() {
             return None;
         }
         self.node.only_entry(subject, &self.log.checkpoint)

@@ -256,10 +256,13 @@ impl Source for Location {
     }
 
     fn ask(&self, path: &str) -> Result<Vec<u8>, Failure> {
+        self.ask_exactly(path).map_err(|failure| self.report(failure))
+    }
+
+    fn ask_exactly(&self, path: &str) -> Result<Vec<u8>, Failure> {
         let client = self.client()?.clone();
         let path = format!("/{path}");
         self.request(async move { Ok(client.get_reply(&path).await?.success()?.into()) })
-            .map_err(|failure| self.report(failure))
     }
 
     fn report(&self, failure: Failure) -> Failure {

@@ -15,8 +15,8 @@ use crate::{
     Anchor, Failure, KeyChange, Source,
     source::{
         history::history_at,
-        lookup::{Claims, Lookup},
-        search::What,
+        lookup::{EntrySource, Lookup},
+        search::SearchTarget,
         view::View,
     },
 };
@@ -28,7 +28,7 @@ const DEFAULT_LIMIT: usize = 100;
 ///
 /// It lists statements, whoever made them. To judge a file, use a [`Verifier`](crate::Verifier).
 pub struct Query {
-    what: What,
+    what: SearchTarget,
     anchor: Option<Anchor>,
     limit: usize,
     since: Option<SystemTime>,
@@ -140,15 +140,15 @@ impl Age {
 impl Query {
     /// Searches for the statements that name a file's SHA-256 digest. Files inside manifests are not found.
     pub const fn file(digest: Digest) -> Self {
-        Self::new(What::File(digest))
+        Self::new(SearchTarget::File(digest))
     }
 
     /// Searches for the statements that a key signed, under any name. This reads the whole log.
     pub const fn key(attestor: Vkey) -> Self {
-        Self::new(What::Attestor(attestor))
+        Self::new(SearchTarget::Attestor(attestor))
     }
 
-    const fn new(what: What) -> Self {
+    const fn new(what: SearchTarget) -> Self {
         Self { what, anchor: None, limit: DEFAULT_LIMIT, since: None, until: None }
     }
 
@@ -192,7 +192,7 @@ impl Query {
         }
         let has_gap = matches.redacted.iter().any(|redaction| redaction.decision().is_none());
         // Look-up files are not signed, so only a search that has read every bundle is proven to be whole.
-        let is_whole = matches!(lookup.claims, Claims::All(_));
+        let is_whole = matches!(lookup.claims, EntrySource::All(_));
         let mut extent = age.extent(matches.entries.len(), matches.is_cut, has_gap, is_whole);
         for redaction in &matches.redacted {
             if !self.what.matches_redacted(redaction) {

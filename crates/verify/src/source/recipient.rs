@@ -23,7 +23,7 @@ use crate::{
 
 /// The reason why a key must get no mail, the gravest first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Gone {
+pub enum KeyLoss {
     /// The key is reported stolen, or has revoked itself.
     Stolen,
     /// Another node has taken the key's seat.
@@ -34,7 +34,7 @@ pub enum Gone {
     Dismissed,
 }
 
-impl Gone {
+impl KeyLoss {
     /// Returns the way in which a key has lost its seat, if it has.
     #[must_use]
     pub fn by_history(history: &CouncilHistory, key: &VerifyingKey) -> Option<Self> {

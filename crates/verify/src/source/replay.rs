@@ -20,7 +20,7 @@ use crate::{
     rules::{
         advice::Advice,
         keys::{
-            replayed::{Refusal, Replayed},
+            replayed::{ReplayRefusal, Replayed},
             standings::Standings,
         },
     },
@@ -121,7 +121,7 @@ struct Fold<'h> {
     /// Index of that batch's first entry.
     batch_start: u64,
     operations: u64,
-    refusals: Vec<Refusal>,
+    refusals: Vec<ReplayRefusal>,
     refused: u64,
     withheld: Option<Redaction>,
     standings: Standings,
@@ -191,7 +191,7 @@ impl<'h> Fold<'h> {
     fn note_refusal(&mut self, index: u64, reason: String) {
         self.refused += 1;
         if self.refusals.len() < MAX_REFUSALS {
-            self.refusals.push(Refusal { index, reason });
+            self.refusals.push(ReplayRefusal { index, reason });
         }
     }
 

@@ -12,8 +12,8 @@ use jurat_log::{
 use crate::{
     Failure,
     source::{
-        lookup::{Claims, Lookup, by_attestor},
-        seen::Seen,
+        lookup::{EntrySource, Lookup, by_attestor},
+        subject_index::SubjectIndex,
         tiles::{OpenedLog, scan},
     },
 };
@@ -34,12 +34,12 @@ pub(crate) struct Matches {
 }
 
 /// The term to look for.
-pub(crate) enum What {
+pub(crate) enum SearchTarget {
     File(Digest),
     Attestor(Vkey),
 }
 
-impl What {
+impl SearchTarget {
     /// Returns true if a stand-in describes a matching attestation.
     pub(crate) fn matches_redacted(&self, Redaction { tombstone, .. }: &Redaction) -> bool {
         match self {
@@ -78,8 +78,8 @@ impl What {
 
 fn by_key(lookup: &mut Lookup, attestor: &Vkey, limit: usize) -> Result<Matches, Failure> {
     let mut matches = Matches::default();
-    let mut seen = Seen::default();
-    let what = What::Attestor(attestor.clone());
+    let mut seen = SubjectIndex::default();
+    let what = SearchTarget::Attestor(attestor.clone());
     let mut newest = VecDeque::new();
     scan::each_entry(&mut lookup.log, 0, |index, entry| {
         seen.note(index, entry);
@@ -92,7 +92,7 @@ fn by_key(lookup: &mut Lookup, attestor: &Vkey, limit: usize) -> Result<Matches,
         Ok(())
     })?;
     matches.entries = newest.into();
-    lookup.claims = Claims::All(seen);
+    lookup.claims = EntrySource::All(seen);
     Ok(matches)
 }
 
@@ -107,13 +107,16 @@ fn by_subject(lookup: &mut Lookup, digest: &Digest, limit: usize) -> Result<Matc
     }
 
     // Look-up files are not signed, so they can show a withdrawal, but not that there is none.
-    lookup.claims =
-        if search.has_read_all(log) { Claims::All(search.seen) } else { Claims::Partial(search.seen) };
+    lookup.claims = if search.has_read_all(log) {
+        EntrySource::All(search.seen)
+    } else {
+        EntrySource::Partial(search.seen)
+    };
     Ok(matches)
 }
 
 impl Matches {
-    fn note_redacted(&mut self, item: &[u8], what: &What) {
+    fn note_redacted(&mut self, item: &[u8], what: &SearchTarget) {
         let matters =
             |redaction: &Redaction| redaction.decision().is_none() || what.matches_redacted(redaction);
         if let Some(redaction) = Redaction::decode(item).filter(matters) {
@@ -138,7 +141,7 @@ impl Matches {
 #[derive(Default)]
 pub(crate) struct Search {
     read: BTreeSet<u64>,
-    seen: Seen,
+    seen: SubjectIndex,
     erased: Option<BTreeSet<u64>>,
 }
 
@@ -178,7 +181,7 @@ impl Search {
                         continue;
                     }
                     self.seen.note(index, &entry);
-                    matches.note_redacted(&entry, &What::File(*digest));
+                    matches.note_redacted(&entry, &SearchTarget::File(*digest));
                     // Look-up files may also lead to entries that don't match.
                     if SearchTerm::of_entry(&entry).contains(&term)
                         && let Ok(Entry::Attestation(attestation)) = Entry::decode(&entry)

@@ -22,8 +22,8 @@ use crate::{
     source::{
         SharedSource,
         history::history_at,
-        lookup::{Cache, Claims, Lookup, Snapshot},
-        seen::Seen,
+        lookup::{Cache, EntrySource, Lookup, Snapshot},
+        subject_index::SubjectIndex,
         tiles::scan::each_entry,
     },
 };
@@ -35,9 +35,9 @@ const MAX_SCANNED_BUNDLES: u64 = 256;
 
 /// A log as its nodes showed it at one moment. Clones share everything that they learn.
 #[derive(Clone)]
-pub struct View(Arc<State>);
+pub struct View(Arc<ViewState>);
 
-struct State {
+struct ViewState {
     ranking: Ranking,
     /// The anchor, with the later epochs that the nodes have proven.
     anchor: Option<Anchor>,
@@ -81,7 +81,7 @@ pub struct Candidate {
     cache: Arc<Cache>,
     opened: OnceLock<Result<Snapshot, Failure>>,
     /// The subjects of all entries under a checkpoint, if the node offers no look-ups and its log could be read.
-    scanned: OnceLock<Option<(Checkpoint, Seen)>>,
+    scanned: OnceLock<Option<(Checkpoint, SubjectIndex)>>,
     is_discredited: Arc<AtomicBool>,
 }
 
@@ -129,7 +129,7 @@ impl Candidate {
             if lookup.log.bundles() > MAX_SCANNED_BUNDLES || !is_needed() {
                 return None;
             }
-            let mut seen = Seen::default();
+            let mut seen = SubjectIndex::default();
             let note = |index, entry: &[u8]| {
                 seen.note_any(index, entry);
                 Ok(())
@@ -138,9 +138,9 @@ impl Candidate {
             (!seen.has_withheld()).then(|| (lookup.log.checkpoint.clone(), seen))
         };
         let Some((checkpoint, seen)) = self.scanned.get_or_init(scan) else { return false };
-        let is_new = *checkpoint == lookup.log.checkpoint && matches!(lookup.claims, Claims::Node);
+        let is_new = *checkpoint == lookup.log.checkpoint && matches!(lookup.claims, EntrySource::Node);
         if is_new {
-            lookup.claims = Claims::All(seen.clone());
+            lookup.claims = EntrySource::All(seen.clone());
         }
         is_new
     }
@@ -183,7 +183,7 @@ impl View {
         }
         let remembered = anchor.as_ref().map_or(0, Anchor::remembered_size);
         let [target, polled_size] = [ranking.size.max(remembered); 2].map(AtomicU64::new);
-        Self(Arc::new(State {
+        Self(Arc::new(ViewState {
             ranking,
             anchor,
             conflict,

@@ -25,7 +25,7 @@ pub use self::{
 };
 use self::{
     keys::{Concern, KeySet},
-    position::Position,
+    position::Cursor,
 };
 use crate::{
     Anchor, Failure, Found, Listing, Missing, Source, Statement, Warning,
@@ -41,7 +41,7 @@ const SAVE_EVERY: u64 = 1 << 17;
 pub struct Watch {
     anchor: Anchor,
     source: SharedSource,
-    position: Position,
+    position: Cursor,
     /// The file that keeps the position. It may be a directory until the log has named its origin.
     file: Option<PathBuf>,
     is_restored: bool,
@@ -73,7 +73,7 @@ impl Watch {
         Self {
             anchor,
             source: Arc::new(source),
-            position: Position::new(KeySet::new(watched.into())),
+            position: Cursor::new(KeySet::new(watched.into())),
             file: None,
             is_restored: false,
             reported: None,
@@ -139,7 +139,7 @@ impl Watch {
 
         let (file, position) = (&self.file, &mut self.position);
         let key = position.keys.watched.key().copied();
-        let mut save = |position: &mut Position| match file {
+        let mut save = |position: &mut Cursor| match file {
             Some(file) if !position.is_saved => flush(file).and_then(|()| position.save(file)),
             _ => Ok(()),
         };

@@ -25,7 +25,7 @@ use crate::{
         theft::{Provenance, Undecided},
     },
     source::{
-        lookup::{Cache, Claims, EntryList, Lookup, Node, Prover, Shortfall},
+        lookup::{Cache, EntryList, EntrySource, Lookup, Node, Prover, Shortfall},
         tiles::{OpenedLog, Tiles},
         view::View,
     },
@@ -103,7 +103,7 @@ fn no_list_is_whole_below_the_size_that_another_node_has_shown() {
     assert_eq!(answers, [(Some(vec![0]), Some(0)), (None, None)]);
 
     let partly_read = at_copy(&telling).unwrap();
-    assert!(matches!(partly_read.claims, Claims::Partial(_)));
+    assert!(matches!(partly_read.claims, EntrySource::Partial(_)));
     assert!(
         partly_read.entries_about(&file, None).whole().is_err() && partly_read.only_entry(&file).is_none()
     );

@@ -9,14 +9,14 @@ use crate::{
         account::links::Tie,
         outcome::{
             Facts,
-            Fate::{DoubtfullyWithdrawn, Stands, Undecided, Void, Withdrawn},
+            StatementStatus::{DoubtfullyWithdrawn, Stands, Undecided, Void, Withdrawn},
         },
     },
 };
 
 /// A statement of a trusted key, with its predicate.
 #[derive(Clone, Copy, Debug)]
-struct Said(Who, Fate, &'static str);
+struct Said(Who, StatementStatus, &'static str);
 
 const HARBOUR: &str = r#"{"caption":"a harbour"}"#;
 const CLIFF: &str = r#"{"caption":"a cliff"}"#;

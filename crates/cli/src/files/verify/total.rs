@@ -7,7 +7,7 @@ use std::{
 
 use jurat_verify::{
     Author, Doubt, Outcome, Statement, Verdict,
-    rules::{Status, shortened},
+    rules::{WithdrawalStatus, shortened},
 };
 
 use super::{
@@ -120,7 +120,7 @@ impl Summary {
             && !statements.is_empty()
             && statements.iter().all(Statement::is_plain)
             && captions.len() <= 1
-            && withdrawals.all(|it| it.status != Status::Withdrawn);
+            && withdrawals.all(|it| it.status != WithdrawalStatus::Withdrawn);
         if !is_ordinary {
             return None;
         }

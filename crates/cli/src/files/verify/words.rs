@@ -6,7 +6,7 @@ use jurat_log::{Verified, fingerprint};
 use jurat_text::names;
 use jurat_verify::{
     Verdict,
-    rules::{Assessment, Holds, Report, Status, claim},
+    rules::{Assessment, Report, VerifiedReceipt, WithdrawalStatus, claim},
 };
 
 use super::{
@@ -42,10 +42,10 @@ pub(super) fn describe(verdict: &Verdict, lines: &[Assessment], context: &Contex
     ending += &line("outcome", &format!("{} ({})", verdict.outcome(), verdict.basis()));
 
     let mut text = answer::headline(verdict, context);
-    for Assessment { report, holds, source, .. } in lines.iter().filter(|line| !line.report.is_absent) {
+    for Assessment { report, genuine, source, .. } in lines.iter().filter(|line| !line.report.is_absent) {
         text += &line("evidence", &format!("{}: {}", names::shown(source), result(report)));
-        match holds.as_ref().filter(|_| report.index.is_some()) {
-            Some(holds) => text += &(genuine(report, holds) + "\n"),
+        match genuine.as_ref().filter(|_| report.index.is_some()) {
+            Some(genuine) => text += &(describe_genuine(report, genuine) + "\n"),
             None => text.extend(report.manifest.as_deref().map(manifest_report::describe)),
         }
         text.extend(report.notes.iter().map(|(label, value)| line(label, value)));
@@ -57,7 +57,7 @@ pub(super) fn describe(verdict: &Verdict, lines: &[Assessment], context: &Contex
 fn result(report: &Report) -> String {
     let (check, reason) = (report.failed.unwrap_or_default(), report.reason.as_deref().unwrap_or_default());
     match report.withdrawal.as_ref().map(|withdrawal| withdrawal.status) {
-        Some(Status::Withdrawn) => "WITHDRAWN".into(),
+        Some(WithdrawalStatus::Withdrawn) => "WITHDRAWN".into(),
         _ if report.valid => {
             reservation(report).map_or_else(|| "genuine".into(), |but| format!("genuine, but {but}"))
         }
@@ -73,7 +73,7 @@ pub(super) fn refusal(report: &Report) -> String {
 }
 
 /// Describes a genuine receipt.
-fn genuine(report: &Report, Holds { verified, rule, .. }: &Holds) -> String {
+fn describe_genuine(report: &Report, VerifiedReceipt { verified, rule, .. }: &VerifiedReceipt) -> String {
     let mut text = signer(report, verified);
     text += &statement(report, verified);
 

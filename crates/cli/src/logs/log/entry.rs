@@ -5,7 +5,7 @@ use jurat_log::Entry;
 use serde::Serialize;
 use serde_json::value::RawValue;
 
-use super::tail::{self, Shown};
+use super::tail::{self, EntryJson};
 use crate::{
     Failure,
     shared::{context::Context, log_source::CheckedLogArguments, output::Output},
@@ -27,7 +27,7 @@ pub(crate) struct Arguments {
 #[derive(Debug, Serialize)]
 struct ShownEntry {
     #[serde(flatten)]
-    shown: Shown,
+    shown: EntryJson,
     /// The log size in the checkpoint against which the entry was checked.
     log_size: u64,
     /// The attestation as a DSSE envelope; null for other entries, and for one that was refused.

@@ -49,7 +49,7 @@ const TIMEOUT: Duration = Duration::from_secs(10);
 
 /// An entry, as `--json` prints it.
 #[derive(Debug, Serialize)]
-pub(crate) struct Shown {
+pub(crate) struct EntryJson {
     /// The entry's place in the log.
     pub(super) index: u64,
     /// Its leaf hash, computed here from the bytes.
@@ -95,7 +95,7 @@ pub(crate) struct Shown {
     topic: Option<String>,
 }
 
-impl Shown {
+impl EntryJson {
     const fn new(index: u64, leaf_hash: String, kind: &'static str) -> Self {
         Self {
             index,
@@ -302,8 +302,8 @@ fn show_entries(source: &Tiles, note: &Note, from: u64, output: Output) -> Resul
 }
 
 /// Returns the description of an entry in the log of this checkpoint, which may be another program's.
-pub(super) fn shown_in(checkpoint: &Checkpoint, index: u64, bytes: &[u8]) -> Result<Shown, Unreadable> {
-    let derived = Shown::of_redaction(index, bytes).or_else(|| Shown::of_standing(index, bytes));
+pub(super) fn shown_in(checkpoint: &Checkpoint, index: u64, bytes: &[u8]) -> Result<EntryJson, Unreadable> {
+    let derived = EntryJson::of_redaction(index, bytes).or_else(|| EntryJson::of_standing(index, bytes));
     if let Some(shown) = derived.filter(|_| may_have_redactions(checkpoint)) {
         return Ok(shown);
     }
@@ -313,16 +313,16 @@ pub(super) fn shown_in(checkpoint: &Checkpoint, index: u64, bytes: &[u8]) -> Res
             shown(index, bytes, &Entry::Attestation(attestation))
         }
         (_, Ok(None)) => {
-            let opaque = Shown::new(index, jurat_log::leaf_hash(bytes).to_string(), "opaque");
-            Ok(Shown { data: Some(Opaque(bytes.into())), ..opaque })
+            let opaque = EntryJson::new(index, jurat_log::leaf_hash(bytes).to_string(), "opaque");
+            Ok(EntryJson { data: Some(Opaque(bytes.into())), ..opaque })
         }
         (entry, _) => shown(index, bytes, &entry?),
     }
 }
 
 /// Returns the description of an entry, or an error if its content can't be read.
-pub(crate) fn shown(index: u64, bytes: &[u8], entry: &Entry) -> Result<Shown, Unreadable> {
-    let shown = |kind| Shown::new(index, jurat_log::leaf_hash(bytes).to_string(), kind);
+pub(crate) fn shown(index: u64, bytes: &[u8], entry: &Entry) -> Result<EntryJson, Unreadable> {
+    let shown = |kind| EntryJson::new(index, jurat_log::leaf_hash(bytes).to_string(), kind);
     Ok(match entry {
         Entry::Attestation(attestation) => {
             let statement = validate_attestation(attestation).ok();
@@ -331,7 +331,7 @@ pub(crate) fn shown(index: u64, bytes: &[u8], entry: &Entry) -> Result<Shown, Un
                 name: subject.name().map(str::to_owned),
                 sha256: subject.sha256().map(|digest| digest.to_string()),
             };
-            Shown {
+            EntryJson {
                 attestor: Some(attestation.attestor().to_string()),
                 predicate_type: statement.as_ref().map(|statement| statement.predicate_type().to_owned()),
                 subjects: subjects.map(subject).collect(),
@@ -347,11 +347,11 @@ pub(crate) fn shown(index: u64, bytes: &[u8], entry: &Entry) -> Result<Shown, Un
                 sequence: *sequence,
                 signatures: signed.signatures().len(),
             };
-            Shown { operation: Some(operation), ..shown("registry-operation") }
+            EntryJson { operation: Some(operation), ..shown("registry-operation") }
         }
         Entry::PrivateCommitment(PrivateCommitment { commitment, tag }) => {
             let private = ShownPrivate { commitment: commitment.to_string(), tag: tag.to_string() };
-            Shown { private: Some(private), ..shown("private-commitment") }
+            EntryJson { private: Some(private), ..shown("private-commitment") }
         }
         Entry::CouncilChange(change) => {
             let change = CouncilChange::decode(change.as_bytes())?;
@@ -363,14 +363,14 @@ pub(crate) fn shown(index: u64, bytes: &[u8], entry: &Entry) -> Result<Shown, Un
                 change.rejoin().map(|rejoin| if rejoin.is_disaster { "disaster" } else { "ordinary" });
             let proposal = change.proposal();
             let change = ShownChange { epoch: change.epoch().0, joins, invited, leaves, rejoin, proposal };
-            Shown { change: Some(change), ..shown("council-change") }
+            EntryJson { change: Some(change), ..shown("council-change") }
         }
         Entry::OrderedTime(OrderedTime { sequence, time }) => {
             let time = jurat_client::time::rfc3339(time.0);
-            Shown { ordered: Some(ShownTime { sequence: *sequence, time }), ..shown("ordered-time") }
+            EntryJson { ordered: Some(ShownTime { sequence: *sequence, time }), ..shown("ordered-time") }
         }
         Entry::Refused(refused) => {
-            Shown { refused: true, ..self::shown(index, bytes, &refused.clone().submitted())? }
+            EntryJson { refused: true, ..self::shown(index, bytes, &refused.clone().submitted())? }
         }
     })
 }
@@ -386,7 +386,7 @@ pub(crate) enum Unreadable {
     Operation(#[from] jurat_trust::DecodeError),
 }
 
-pub(crate) fn describe(shown: &Shown) -> String {
+pub(crate) fn describe(shown: &EntryJson) -> String {
     let subjects: Vec<String> = shown
         .subjects
         .iter()

@@ -54,7 +54,7 @@ pub(crate) struct Arguments {
 
 /// The result, as `--json` prints it.
 #[derive(Debug, Serialize)]
-struct Shown<'a> {
+struct WithholdingJson<'a> {
     /// The entry's place in the log.
     index: u64,
     /// True, or false with `--undo`.
@@ -109,7 +109,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
         output.complain("the node is stopped, so its published copy changes at its next start");
     }
     output.result(
-        &Shown { index: index.value(), withheld: !undo, reason: reason.as_deref() },
+        &WithholdingJson { index: index.value(), withheld: !undo, reason: reason.as_deref() },
         || match reason {
             Some(reason) => format!("entry {index} is withheld: {reason}"),
             None => format!("entry {index} is not withheld any more"),

@@ -59,7 +59,7 @@ struct Pulled {
 /// The peer's log when it was last seen.
 #[derive(Debug, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-struct State {
+struct PeerLog {
     log_size: u64,
     /// The roots of its perfect subtrees, in hex.
     roots: Vec<String>,
@@ -241,14 +241,14 @@ fn read_state(path: &std::path::Path) -> Result<Frontier, Failure> {
         Failure::False(format!("{} is not the state of a simple peer: {error}", path.display()))
     };
     let bytes = files::read_text(path, MAX_STATE_BYTES, "state of a simple peer")?;
-    let State { log_size, roots } = serde_json::from_slice(&bytes).map_err(|error| damaged(&error))?;
+    let PeerLog { log_size, roots } = serde_json::from_slice(&bytes).map_err(|error| damaged(&error))?;
     let size = TreeSize::new(log_size).map_err(|error| damaged(&error))?;
     let roots = roots.iter().map(|root| root.parse()).collect::<Result<_, jurat_crypto::ParseDigestError>>();
     Frontier::from_roots(size, roots.map_err(|error| damaged(&error))?).map_err(|error| damaged(&error))
 }
 
 fn write_state(path: &std::path::Path, seen: &Frontier) -> Result<(), Failure> {
-    let state = State {
+    let state = PeerLog {
         log_size: seen.size().value(),
         roots: seen.roots().iter().map(ToString::to_string).collect(),
     };

@@ -61,7 +61,7 @@ pub(crate) struct Arguments {
 
 /// An answer, as `--json` prints it.
 #[derive(Debug, Serialize)]
-struct Shown {
+struct AnswerJson {
     /// Id of the answer, the same wherever it is fetched.
     id: String,
     /// The address of the node that answered.
@@ -280,7 +280,7 @@ fn show(
     part.map_or(Ok(()), std::fs::remove_file).map_err(Failure::unreachable)?;
 
     let from = HEXLOWER.encode(answer.author.as_bytes());
-    let shown = Shown {
+    let shown = AnswerJson {
         id,
         from,
         time: rfc3339_seconds(answer.time.into()),

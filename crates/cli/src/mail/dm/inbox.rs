@@ -59,7 +59,7 @@ pub(crate) struct Arguments {
 
 /// A message, as `--json` prints it.
 #[derive(Serialize)]
-struct Shown<'a> {
+struct InboxJson<'a> {
     #[serde(flatten)]
     letter: &'a LetterJson,
     /// Only with `from_anybody`: seven words that stand for the source's key.
@@ -161,7 +161,7 @@ impl Reader<'_> {
             self.failures += usize::from(!is_handled);
             return Ok(is_handled);
         } else {
-            let shown = Shown { letter, source_name: source_name(letter), stolen_key_of };
+            let shown = InboxJson { letter, source_name: source_name(letter), stolen_key_of };
             output.result(&shown, || describe(&marked, &content, saved.as_deref()));
         }
         Ok(saved.is_some() || !content.is_left_out(name, output))

@@ -5,7 +5,7 @@ use jurat_client::time::rfc3339_seconds;
 use jurat_council::CouncilHistory;
 use jurat_crypto::VerifyingKey;
 use jurat_exchange::{GapNotice, GapScope};
-use jurat_verify::source::Gone;
+use jurat_verify::source::KeyLoss;
 
 /// Returns the warning for a source who wrote to a key that has left or is stolen. `departures` has the nodes' lists.
 pub(super) fn of_departure(
@@ -18,7 +18,7 @@ pub(super) fn of_departure(
         departures.lines().filter_map(|line| line.strip_prefix(&address)).map(str::trim).collect();
     let fact = if listed.contains(&"stolen") {
         "a node says that the key of this address is reported stolen"
-    } else if histories.iter().any(|history| Gone::by_history(history, to).is_some()) {
+    } else if histories.iter().any(|history| KeyLoss::by_history(history, to).is_some()) {
         "the node with this address has left the council, or got a new key"
     } else if listed.is_empty() {
         return None;

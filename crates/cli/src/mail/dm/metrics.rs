@@ -24,7 +24,7 @@ pub(crate) struct Arguments {
 }
 
 #[derive(Debug, Serialize)]
-struct Shown {
+struct MetricsJson {
     /// The metrics as text, in the format of Prometheus.
     metrics: String,
 }
@@ -33,7 +33,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
     let OwnerAnswer::Metrics(metrics) = ask(&arguments.dir, &OwnerRequest::Metrics)? else {
         return Err(other_answer());
     };
-    let shown = Shown { metrics };
+    let shown = MetricsJson { metrics };
     output.result(&shown, || shown.metrics.trim_end().to_owned());
     Ok(())
 }

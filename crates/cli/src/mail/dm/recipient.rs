@@ -9,7 +9,7 @@ use std::time::Instant;
 use jurat_client::without_passwords;
 use jurat_council::{CouncilHistory, RulesVersion};
 use jurat_crypto::{NetworkId, VerifyingKey};
-use jurat_verify::{Location, source::Gone};
+use jurat_verify::{Location, source::KeyLoss};
 
 use super::host::{Asked, Offer, TIMEOUT};
 use crate::{
@@ -31,9 +31,9 @@ struct Evidence {
     counts: bool,
     has_seat: bool,
     /// The end of the key, if the council's history proves it.
-    by_history: Option<Gone>,
+    by_history: Option<KeyLoss>,
     /// The end of the key, if the log proves it, or the reason why the node has proven nothing.
-    by_log: Result<Option<Gone>, Failure>,
+    by_log: Result<Option<KeyLoss>, Failure>,
 }
 
 impl Evidence {
@@ -55,14 +55,15 @@ impl Evidence {
         Ok(Self {
             counts,
             has_seat,
-            by_history: Gone::by_history(&history, to).filter(|gone| *gone != Gone::Left || !is_carried),
-            by_log: repeat(|| Gone::by_log(Location::of_client(&client)?, &history, to, counts)),
+            by_history: KeyLoss::by_history(&history, to)
+                .filter(|gone| *gone != KeyLoss::Left || !is_carried),
+            by_log: repeat(|| KeyLoss::by_log(Location::of_client(&client)?, &history, to, counts)),
             history,
         })
     }
 
     /// Returns what the node proves about the key, if necessary from the whole log.
-    fn proof(&self, url: &str, to: &VerifyingKey) -> Result<Option<Gone>, Failure> {
+    fn proof(&self, url: &str, to: &VerifyingKey) -> Result<Option<KeyLoss>, Failure> {
         if !self.counts {
             return Err(Failure::unreachable(
                 "it is of another network than the recipient, whose node may be in other hands",
@@ -72,19 +73,19 @@ impl Evidence {
             return self.by_log.clone();
         }
         let client = client::for_recipient(url, TIMEOUT)?;
-        repeat(|| Gone::by_whole_log(Location::of_client(&client)?, &self.history, to))
+        repeat(|| KeyLoss::by_whole_log(Location::of_client(&client)?, &self.history, to))
     }
 
     /// Returns the gravest proven reason.
-    fn gone(&self, is_member: bool) -> Option<Gone> {
+    fn gone(&self, is_member: bool) -> Option<KeyLoss> {
         let by_log = self.by_log.clone().ok().flatten().filter(|gone| ends_mail(*gone, is_member));
         by_log.into_iter().chain(self.by_history).min()
     }
 }
 
 /// A member whose key is merely retired or rotated in the registry keeps its mail.
-fn ends_mail(gone: Gone, is_member: bool) -> bool {
-    gone != Gone::Dismissed || !is_member
+fn ends_mail(gone: KeyLoss, is_member: bool) -> bool {
+    gone != KeyLoss::Dismissed || !is_member
 }
 
 /// Repeats a step that fails quickly. A node that lets it time out has had its chance.
@@ -162,16 +163,16 @@ fn require_all_clear(
     )))
 }
 
-fn refusal(url: &str, gone: Gone) -> Failure {
+fn refusal(url: &str, gone: KeyLoss) -> Failure {
     Failure::False(format!("nothing was sent: {} proves that {}", without_passwords(url), in_words(gone)))
 }
 
-fn in_words(gone: Gone) -> String {
+fn in_words(gone: KeyLoss) -> String {
     let fact = match gone {
-        Gone::Stolen => "the key of this address is reported stolen",
-        Gone::Replaced => "the node with this address was replaced",
-        Gone::Left => "the node with this address has left the council",
-        Gone::Dismissed => "the key of this address is retired, or its federation dissolved",
+        KeyLoss::Stolen => "the key of this address is reported stolen",
+        KeyLoss::Replaced => "the node with this address was replaced",
+        KeyLoss::Left => "the node with this address has left the council",
+        KeyLoss::Dismissed => "the key of this address is retired, or its federation dissolved",
     };
     // A node's word must not direct the source to a new address.
     format!(

@@ -84,7 +84,7 @@ pub(crate) struct Arguments {
 
 /// The message that was written, as `--json` prints it.
 #[derive(Debug, Serialize)]
-struct Shown {
+struct DraftJson {
     #[serde(flatten)]
     written: WrittenJson,
     /// Only for a [sealed file](messages.md#files): the number of members to which it was uploaded.
@@ -101,7 +101,7 @@ struct Shown {
     words: Option<String>,
 }
 
-impl Shown {
+impl DraftJson {
     fn describe(&self, file: Option<String>) -> String {
         let WrittenJson { received, copies, delivered, members, until } = &self.written;
         let mut text = format!("written, {}\n", received.id);
@@ -185,7 +185,7 @@ impl<'a> Source<'a> {
         given: &ContentArguments,
         mut content: impl std::io::Read,
         words: Option<String>,
-    ) -> Result<Shown, Failure> {
+    ) -> Result<DraftJson, Failure> {
         let terms = self
             .hosts
             .iter()
@@ -199,7 +199,7 @@ impl<'a> Source<'a> {
             let upload =
                 Upload::new(given, start.as_slice().chain(content), limit, &self.key, self.arguments.to)?;
             let id = self.upload(&upload, words.as_deref())?;
-            return Ok(Shown { file_copies: Some(self.hosts.len()), ..self.shown(id, words) });
+            return Ok(DraftJson { file_copies: Some(self.hosts.len()), ..self.shown(id, words) });
         }
 
         let name = given.file_name();
@@ -215,7 +215,7 @@ impl<'a> Source<'a> {
     }
 
     /// Sums up what the nodes have said about the last message.
-    fn shown(&self, id: Digest, words: Option<String>) -> Shown {
+    fn shown(&self, id: Digest, words: Option<String>) -> DraftJson {
         let said = self.hosts.iter().filter_map(|host| host.written.as_ref());
         let written = WrittenJson {
             received: ReceivedJson { id: id.to_string() },
@@ -224,7 +224,7 @@ impl<'a> Source<'a> {
             members: said.clone().filter_map(|said| said.members).max(),
             until: said.filter_map(|said| said.until.clone()).min(),
         };
-        Shown {
+        DraftJson {
             written,
             file_copies: None,
             from: HEXLOWER.encode(self.key.verifying_key().as_bytes()),

@@ -66,7 +66,7 @@ pub(crate) struct Arguments {
 
 /// The reader's place in one gate.
 #[derive(Default)]
-struct Progress {
+struct GateCursor {
     /// The last number that was shown.
     after: u64,
     /// The last number that this run has marked as read.
@@ -79,7 +79,7 @@ struct Progress {
 
 /// A post or a change, as `--json` prints it.
 #[derive(Serialize)]
-struct Shown<'a> {
+struct PostJson<'a> {
     #[serde(flatten)]
     placed: PlacedNoteJson<'a>,
     /// Only after a gap: how many of the author's earlier posts are known not to have arrived.
@@ -118,7 +118,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
 fn show_new(
     arguments: &Arguments,
     named: Option<&str>,
-    places: &mut BTreeMap<String, Progress>,
+    places: &mut BTreeMap<String, GateCursor>,
     output: Output,
 ) -> Result<usize, Failure> {
     let listed = gates(&arguments.dir, named)?;
@@ -142,13 +142,14 @@ fn show_new(
 fn show_gate(
     arguments: &Arguments,
     gate: &GateJson,
-    places: &mut BTreeMap<String, Progress>,
+    places: &mut BTreeMap<String, GateCursor>,
     output: Output,
 ) -> Result<usize, Failure> {
     let aside = aside(&arguments.dir, &gate.id)?;
     let is_first = !places.contains_key(&gate.id);
     let after = if arguments.all || arguments.own { 0 } else { gate.read };
-    let progress = places.entry(gate.id.clone()).or_insert_with(|| Progress { after, ..Progress::default() });
+    let progress =
+        places.entry(gate.id.clone()).or_insert_with(|| GateCursor { after, ..GateCursor::default() });
     let mut reader = Reader { arguments, gate, aside, progress, output, failures: 0 };
     reader.show_earlier(is_first)?;
     reader.show_later()?;
@@ -161,7 +162,7 @@ struct Reader<'a> {
     gate: &'a GateJson,
     /// The posts that were listed and stay unread.
     aside: Vec<u64>,
-    progress: &'a mut Progress,
+    progress: &'a mut GateCursor,
     output: Output,
     failures: usize,
 }
@@ -284,7 +285,7 @@ impl Reader<'_> {
     fn print(&self, note: &NoteJson, missing: u32, stolen_key_of: Option<&str>, said: &str) {
         let placed = PlacedNoteJson { gate: &self.gate.id, name: &self.gate.name, note };
         self.output.result(
-            &Shown { placed, missing_before: (missing > 0).then_some(missing), stolen_key_of },
+            &PostJson { placed, missing_before: (missing > 0).then_some(missing), stolen_key_of },
             || self.line(note, said),
         );
     }

@@ -61,7 +61,7 @@ pub(crate) struct Arguments {
 
 /// The posted bulletin, as `--json` prints it.
 #[derive(Debug, Serialize)]
-struct Shown {
+struct PostReceiptJson {
     #[serde(flatten)]
     posted: PostedJson,
     /// The promised work, in the network's unit.
@@ -103,7 +103,7 @@ pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
     let posted = serde_json::from_slice(&answer).map_err(Failure::unreachable)?;
     let solution = posting.solution.map(|solution| HEXLOWER.encode(&solution.to_bytes()));
     let (effort, nonce) = (posting.effort.amount(), posting.bulletin.nonce());
-    let shown = Shown { posted, effort, nonce, solution, attempts };
+    let shown = PostReceiptJson { posted, effort, nonce, solution, attempts };
     output.result(&shown, || format!("posted {} until {}", shown.posted.content_id, shown.posted.expires));
     Ok(())
 }

@@ -28,7 +28,7 @@ use super::{
     },
     setup::{self, NewMember, SetupArguments},
     sign,
-    succession::{PredecessorArguments, Progress, Successor},
+    succession::{PredecessorArguments, SuccessionEnd, Successor},
     typed_places::Places,
 };
 use crate::{
@@ -436,14 +436,14 @@ fn take_over(
     former: &Seat,
     history: &CouncilHistory,
     output: Output,
-) -> Result<Progress, Failure> {
+) -> Result<SuccessionEnd, Failure> {
     let node = council_node(arguments)?;
     let NewcomerArguments { dir, passphrase, .. } = arguments;
     Successor { dir, seed, former, history, node, given, passphrase, output }.take_over()
 }
 
 /// Prints the remaining work. Fails only if the user gave the means to move the federation, and it has not moved.
-fn conclude(progress: Progress, given: &PredecessorArguments, output: Output) -> Result<(), Failure> {
+fn conclude(progress: SuccessionEnd, given: &PredecessorArguments, output: Output) -> Result<(), Failure> {
     progress.print(output);
     let Some(failure) = progress.failure else { return Ok(()) };
     let failure = failure.map(|reason| format!("the federation's keys were not changed: {reason}"));

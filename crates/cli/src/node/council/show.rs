@@ -39,7 +39,7 @@ pub(crate) struct Arguments {
 
 /// A council, as `--json` prints it.
 #[derive(Debug, Serialize)]
-struct Shown {
+struct CouncilJson {
     /// The log's origin.
     origin: String,
     /// The network's id, which stands for its genesis.
@@ -116,7 +116,7 @@ pub(super) fn print(history: &CouncilHistory, output: Output) {
     output.result(&shown, || describe(&shown));
 }
 
-fn shown(history: &CouncilHistory) -> Shown {
+fn shown(history: &CouncilHistory) -> CouncilJson {
     let members = history.members_of(history.epoch()).map(|seat| ShownMember {
         id: seat.id.0,
         name: seat.member.name.to_string(),
@@ -155,7 +155,7 @@ fn shown(history: &CouncilHistory) -> Shown {
         let joined = joined.filter(|_| invited.is_empty());
         ShownEpoch { epoch: epoch.0, from_size, joined, invited, left, proposal, ..members_of(epoch) }
     });
-    Shown {
+    CouncilJson {
         origin: history.genesis().origin().to_string(),
         network: history.genesis().network().to_string(),
         words: spoken(history.genesis().network()),
@@ -166,7 +166,7 @@ fn shown(history: &CouncilHistory) -> Shown {
     }
 }
 
-fn describe(shown: &Shown) -> String {
+fn describe(shown: &CouncilJson) -> String {
     let mut text = format!(
         "council of {}\n  network  {}, in words:{}\n  epoch    {}: {}, {}\n",
         shown.origin,

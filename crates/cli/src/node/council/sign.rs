@@ -47,7 +47,7 @@ pub(crate) struct Arguments {
 
 /// The progress of the change, as `--json` prints it.
 #[derive(Debug, Serialize)]
-struct Progress {
+struct SignaturesJson {
     /// The signed file; of an invitation, the first.
     #[serde(serialize_with = "jurat_text::names::serialize")]
     change: PathBuf,
@@ -111,7 +111,7 @@ pub(super) fn run(arguments: &Arguments, output: Output) -> Result<(), Failure> 
 
     let (signed_by, missing) = change_file::support(&change, &history);
     let quorum = history.council().quorum();
-    let signed = Progress { change: arguments.change.clone(), signed_by, missing, quorum };
+    let signed = SignaturesJson { change: arguments.change.clone(), signed_by, missing, quorum };
     output.result(&signed, || {
         let (have, of) = (signed.signed_by.len(), history.council().size());
         let next = if have >= quorum {

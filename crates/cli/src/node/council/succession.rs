@@ -75,7 +75,7 @@ pub(super) struct Successor<'a> {
 
 /// The end of a successor's attempt.
 #[derive(Default)]
-pub(super) struct Progress {
+pub(super) struct SuccessionEnd {
     /// The work that is left to the operator.
     pub(super) remaining: Vec<Trouble>,
     /// The reason why the federation's keys were not changed.
@@ -84,12 +84,12 @@ pub(super) struct Progress {
 
 impl Successor<'_> {
     /// Takes over as much as the given keys and directory allow, if both nodes belong to one organisation.
-    pub(super) fn take_over(&self) -> Result<Progress, Failure> {
+    pub(super) fn take_over(&self) -> Result<SuccessionEnd, Failure> {
         let config = NodeDir::as_last_run(self.dir)?.config;
         let marks = Succession::of(&config);
         if !marks.has_begun() {
             if config.name != self.former.member.name && !self.given.is_given() {
-                return Ok(Progress::default());
+                return Ok(SuccessionEnd::default());
             }
             files::write_whole(&marks.pending, PENDING.as_bytes())?;
             self.write_mark(&marks, "")?;
@@ -110,7 +110,7 @@ impl Successor<'_> {
             mail::warn_before_change(self.history, self.output);
         }
         let mut progress =
-            Progress { remaining: marks.not_carried_over().into_iter().collect(), failure: None };
+            SuccessionEnd { remaining: marks.not_carried_over().into_iter().collect(), failure: None };
         progress.failure = self.move_federation(&mut progress.remaining).err();
         Ok(progress)
     }
@@ -128,7 +128,7 @@ fn inherited_from(config: &Config) -> Option<PathBuf> {
     mark.lines().find_map(|line| line.strip_prefix(INHERITED_FROM)).map(PathBuf::from)
 }
 
-impl Progress {
+impl SuccessionEnd {
     /// Returns a line for each piece of the remaining work.
     pub(super) fn lines(&self) -> Vec<String> {
         self.remaining.iter().map(|Trouble { found, advice, .. }| format!("{found}; {advice}")).collect()
@@ -183,7 +183,7 @@ pub(super) fn continue_after<'a>(
             .take_over()
     });
     let progress =
-        attempt.unwrap_or_else(|failure| Progress { remaining: Vec::new(), failure: Some(failure) });
+        attempt.unwrap_or_else(|failure| SuccessionEnd { remaining: Vec::new(), failure: Some(failure) });
     progress.print(output);
     // The council has changed, so the command has succeeded.
     if let Some(failure) = progress.failure {

@@ -9,7 +9,7 @@ use jurat_crypto::VerifyingKey;
 use jurat_trust::{
     Act, FederationId, KeyBytes, KeyGroup, OrderedTime, RegistryRules, RevocationTerms, Rotation, TeamId,
 };
-use jurat_verify::source::Gone;
+use jurat_verify::source::KeyLoss;
 
 use crate::{
     Failure,
@@ -207,7 +207,7 @@ impl EndArguments {
     /// Returns the time of the key's end as the log proves it. A node's word for it could save a thief's key.
     fn proven_end(&self, context: &Context, key: &VerifyingKey) -> Result<Option<OrderedTime>, Failure> {
         let Some(client) = self.ask.client(context)? else { return Ok(None) };
-        Gone::since(context.location_of(&client)?, &self.ask.history(context)?, key).map_err(|failure| {
+        KeyLoss::since(context.location_of(&client)?, &self.ask.history(context)?, key).map_err(|failure| {
             Failure::Unreachable(format!(
                 "nothing was sent, since the node doesn't prove that the key was replaced before the theft: {failure}; \
                  ask another node, or give --with-successors or --keep-successors"

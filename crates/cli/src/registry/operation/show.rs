@@ -33,7 +33,7 @@ pub(crate) struct Arguments {
 
 /// An operation, as `--json` prints it.
 #[derive(Debug, Serialize)]
-struct Shown {
+struct OperationJson {
     /// The operation's id: the digest of the signed message.
     operation: String,
     /// Id of the network that it is for.
@@ -73,7 +73,7 @@ pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
         }
         _ => None,
     };
-    let shown = Shown {
+    let shown = OperationJson {
         operation: file.id().to_string(),
         network: file.network.to_string(),
         federation: operation.federation.clone(),

@@ -8,7 +8,7 @@ use jurat_client::{
     time::rfc3339,
 };
 use jurat_trust::{FederationView, ProposalView, Proposals, TrustView};
-use jurat_verify::rules::Refusal;
+use jurat_verify::rules::ReplayRefusal;
 use serde::Serialize;
 
 use super::show::describe;
@@ -49,7 +49,7 @@ struct Rebuilt {
     /// The number of entries that were refused when they were executed.
     refused: u64,
     /// The first 100 of these.
-    refusals: Vec<Refusal>,
+    refusals: Vec<ReplayRefusal>,
     /// The digest of the registry in the checkpoint, in hex.
     certified_digest: String,
     /// True if the rebuilt registry has the certified digest.
@@ -57,12 +57,12 @@ struct Rebuilt {
     #[serde(flatten)]
     summary: AsOf<Summary>,
     /// The whole registry.
-    state: State,
+    state: RegistryDump,
 }
 
 /// The whole content of the registry.
 #[derive(Debug, Serialize)]
-struct State {
+struct RegistryDump {
     /// All federations.
     federations: Vec<FederationShown>,
     /// All trust relations.
@@ -94,7 +94,7 @@ pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
         certified_digest: stamp.registry.to_string(),
         matches,
         summary: AsOf::new(checkpoint.size().value(), checkpoint.root(), registry, summary),
-        state: State {
+        state: RegistryDump {
             federations: federations.into_iter().map(FederationShown::from).collect(),
             trust: trust.into_iter().map(TrustShown::from).collect(),
             proposals: proposals.into_iter().map(ProposalShown::from).collect(),
@@ -111,7 +111,7 @@ pub(super) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
             rebuilt.epoch,
             rfc3339(stamp.time.0)
         );
-        for Refusal { index, reason } in &rebuilt.refusals {
+        for ReplayRefusal { index, reason } in &rebuilt.refusals {
             text += &format!("\n  entry {index} was refused: {reason}");
         }
         text

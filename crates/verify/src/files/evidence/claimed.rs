@@ -9,13 +9,13 @@ use jurat_os::files;
 use super::sidecar::entry_id;
 use crate::rules::{
     saved::{is_receipt, restore_signed},
-    statement::{Position, SignedFile},
+    statement::{EntryPosition, SignedFile},
 };
 
 /// The files and the entry that a receipt claims to be about.
 pub(crate) struct Claimed {
     pub digests: Vec<Digest>,
-    pub position: Position,
+    pub position: EntryPosition,
     attestation: Attestation,
 }
 
@@ -29,7 +29,7 @@ impl Claimed {
         let statement = validate_attestation(&attestation).ok()?;
         Some(Self {
             digests: statement.subjects().iter().filter_map(Subject::sha256).collect(),
-            position: Position {
+            position: EntryPosition {
                 origin: receipt.checkpoint().lines().next()?.into(),
                 index: receipt.index().value(),
             },

@@ -7,7 +7,7 @@ use jurat_crypto::Digest;
 
 use super::{
     Claimed,
-    sidecar::{Kind, Sidecar, is_hidden},
+    sidecar::{Sidecar, SidecarKind, is_hidden},
 };
 use crate::{
     files::evidence::read_manifest,
@@ -62,8 +62,8 @@ impl Pool {
 }
 
 /// Returns the digests that a receipt, or the manifest of one file, claims to be about.
-pub(crate) fn digests_in(path: &Path, kind: Kind) -> Vec<Digest> {
-    if kind == Kind::Receipt {
+pub(crate) fn digests_in(path: &Path, kind: SidecarKind) -> Vec<Digest> {
+    if kind == SidecarKind::Receipt {
         return Claimed::by(path).map_or_default(|claimed| claimed.digests);
     }
     let bytes = read_manifest(path).unwrap_or_default();

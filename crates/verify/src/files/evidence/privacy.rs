@@ -15,7 +15,7 @@ use jurat_os::files::{self, located};
 
 use super::{
     Claimed, Evidence, parent,
-    sidecar::{Kind, Sidecar, with_own_name},
+    sidecar::{Sidecar, SidecarKind, with_own_name},
 };
 use crate::{files::folder::MAX_ENTRIES, rules::manifest::Content};
 
@@ -24,12 +24,12 @@ const HEAD_BYTES: usize = 256 << 10;
 
 /// The private paths and contents among some files, each with its manifest.
 #[derive(Debug, Default)]
-pub struct Private {
+pub struct PrivateFiles {
     paths: HashMap<PathBuf, PathBuf>,
     digests: HashMap<Digest, Arc<Path>>,
 }
 
-impl Private {
+impl PrivateFiles {
     /// Reads the private manifests in the store, in `dirs`, beside the files, and in every folder above these.
     pub fn around(evidence: &mut Evidence, files: &[&Path], dirs: &BTreeSet<PathBuf>) -> Self {
         let near: BTreeSet<_> =
@@ -133,9 +133,11 @@ fn private_manifests(evidence: &mut Evidence, near: &BTreeSet<&Path>) -> Vec<Pat
     let store = evidence.store().map(Path::to_owned);
     let mut sidecars = evidence.stored().unwrap_or_default();
     for dir in reached.into_iter().chain(store.as_deref()) {
-        sidecars.extend(evidence.listing(dir).all.iter().filter(|it| it.kind == Kind::Manifest).cloned());
+        sidecars
+            .extend(evidence.listing(dir).all.iter().filter(|it| it.kind == SidecarKind::Manifest).cloned());
     }
-    sidecars.retain(|sidecar| sidecar.kind == Kind::Manifest && may_be_private(evidence, &sidecar.path));
+    sidecars
+        .retain(|sidecar| sidecar.kind == SidecarKind::Manifest && may_be_private(evidence, &sidecar.path));
     sidecars.into_iter().map(|sidecar| sidecar.path).collect()
 }
 

@@ -19,7 +19,7 @@ pub const MANIFEST_SUFFIX: &str = ".jurat.json";
 
 /// The kind of evidence that a file's name announces.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Kind {
+pub enum SidecarKind {
     /// `NAME.jurat`.
     Receipt,
     /// `NAME.jurat.json`.
@@ -32,7 +32,7 @@ pub struct Sidecar {
     /// The path of the receipt or manifest itself.
     pub path: PathBuf,
     /// Its kind.
-    pub kind: Kind,
+    pub kind: SidecarKind,
     /// The path without the suffix.
     stem: PathBuf,
 }
@@ -41,11 +41,14 @@ impl Sidecar {
     /// Returns `None` if the path is named like neither. The disk is not read.
     pub fn of(path: &Path) -> Option<Self> {
         let extension = path.extension()?;
-        let kind = if extension == "json" { Kind::Manifest } else { Kind::Receipt };
+        let kind = if extension == "json" { SidecarKind::Manifest } else { SidecarKind::Receipt };
         // A receipt that was replaced is kept as `.NAME.jurat.ID`.
         let is_replaced = is_id(extension) && is_hidden(path);
-        let up_to_suffix =
-            if kind == Kind::Manifest || is_replaced { without_extension(path)? } else { path.to_owned() };
+        let up_to_suffix = if kind == SidecarKind::Manifest || is_replaced {
+            without_extension(path)?
+        } else {
+            path.to_owned()
+        };
 
         if up_to_suffix.extension()? != RECEIPT_SUFFIX {
             return None;
@@ -73,14 +76,14 @@ impl Sidecar {
         }
 
         match self.kind {
-            Kind::Receipt => self.owner_of_receipt(owners),
-            Kind::Manifest if self.has_own_id() => {
+            SidecarKind::Receipt => self.owner_of_receipt(owners),
+            SidecarKind::Manifest if self.has_own_id() => {
                 // A manifest's name has one id at most, and perhaps a dot before it.
                 owners.truncate(3);
                 first_existing(owners)
             }
             // The digits are part of the file's name.
-            Kind::Manifest => owners.swap_remove(0),
+            SidecarKind::Manifest => owners.swap_remove(0),
         }
     }
 
@@ -131,7 +134,7 @@ impl Sidecar {
         let hidden = match without_id(&self.path) {
             Some(path) => path,
             None => {
-                let suffix = if self.kind == Kind::Receipt { ".jurat" } else { MANIFEST_SUFFIX };
+                let suffix = if self.kind == SidecarKind::Receipt { ".jurat" } else { MANIFEST_SUFFIX };
                 affixed("", &without_id(&self.stem)?, suffix)
             }
         };
@@ -142,7 +145,7 @@ impl Sidecar {
     /// Returns the manifest of which this is the receipt, if that is gone, and was not just hidden.
     fn lost_manifest(&self) -> Option<Self> {
         let manifest = Self::of(&self.stem)?;
-        let is_lost = manifest.kind == Kind::Manifest
+        let is_lost = manifest.kind == SidecarKind::Manifest
             && !manifest.path.exists()
             && !affixed(".", &manifest.path, "").exists();
         is_lost.then_some(manifest)
@@ -159,7 +162,7 @@ fn first_existing(mut owners: Vec<PathBuf>) -> PathBuf {
 
 /// The sidecars of one directory.
 #[derive(Default)]
-pub struct Listing {
+pub struct Sidecars {
     /// All of them, sorted by name.
     pub all: Vec<Sidecar>,
     /// The places in `all` of those that could belong to each file's name.
@@ -168,7 +171,7 @@ pub struct Listing {
     pub lost: Vec<Sidecar>,
 }
 
-impl Listing {
+impl Sidecars {
     /// Lists a directory. An empty path means the working directory.
     pub(crate) fn of(dir: &Path) -> Self {
         let mut listing = Self::default();
@@ -209,7 +212,7 @@ fn leading_dots(path: &Path) -> usize {
 }
 
 /// Returns true if a path is named like a sidecar of this kind.
-pub(crate) fn is_named_like(kind: Kind, path: &Path) -> bool {
+pub(crate) fn is_named_like(kind: SidecarKind, path: &Path) -> bool {
     Sidecar::of(path).is_some_and(|sidecar| sidecar.kind == kind)
 }
 

@@ -9,7 +9,7 @@ use crate::{
     Failure,
     files::{
         evidence::{
-            Enclosing, parent,
+            EnclosingFolder, parent,
             sidecar::{is_aside, with_own_name},
         },
         folder::Folder,
@@ -19,7 +19,7 @@ use crate::{
     rules::{
         assessment::Assessment,
         keys::Keys,
-        manifest::{Differences, Loaded, states::States},
+        manifest::{Differences, LoadedManifest, states::States},
     },
 };
 
@@ -39,14 +39,14 @@ impl Matcher<'_> {
                 }
             };
 
-            failures.extend(endorsed.applied(dir, |_| {}).into_iter().filter(|one| one.holds.is_none()));
+            failures.extend(endorsed.applied(dir, |_| {}).into_iter().filter(|one| one.genuine.is_none()));
             if endorsed.receipts.is_empty() {
                 // Alone, it would fail either way, so the folder need not be hashed.
                 let has_others = target.named.manifests.len() > 1;
                 let matches = has_others
                     && self.compare(dir, "", &endorsed.manifest)?.is_some_and(|found| found.count() == 0);
                 if matches { failures } else { &mut states.reserve }.push(unfinished(dir, path));
-            } else if endorsed.receipts.iter().any(|one| one.holds.is_some()) {
+            } else if endorsed.receipts.iter().any(|one| one.genuine.is_some()) {
                 match self.compare(dir, "", &endorsed.manifest)? {
                     Some(differences) => {
                         // Only a manifest that matches the folder leads to questions about its files.
@@ -79,7 +79,7 @@ impl Matcher<'_> {
         keys: Option<&Keys>,
     ) -> Result<Option<Vec<Assessment>>, Failure> {
         let root = omissions.enter(dir);
-        for Enclosing { folder, manifests, name } in
+        for EnclosingFolder { folder, manifests, name } in
             self.evidence.enclosing(&dir.canonicalize().unwrap_or_default())
         {
             let prefix = format!("{name}/");
@@ -118,7 +118,7 @@ impl Matcher<'_> {
         &mut self,
         dir: &Path,
         prefix: &str,
-        manifest: &Loaded,
+        manifest: &LoadedManifest,
     ) -> Result<Option<Differences>, Failure> {
         let Some(exclusions) = manifest.exclusions() else { return Ok(None) };
         let folder = Folder::list_part(dir, prefix, exclusions)?;

@@ -12,7 +12,7 @@ use std::{
 use jurat_crypto::Digest;
 use jurat_os::{descriptors::concurrency, files};
 
-use crate::files::targets::{Listed, Target};
+use crate::files::targets::{ListedFile, Target};
 
 /// Runs `judge` with a function that returns the digest of the target at a position, if that is a readable regular file.
 pub(super) fn with_digests<T>(
@@ -46,7 +46,7 @@ pub(super) fn with_digests<T>(
 
 /// Leaves pipes, links and errors to the matcher, which knows whether to read them and how to report them.
 fn hash(target: &Target) -> Option<Digest> {
-    let is_known = target.digest.is_some() && target.listed != Some(Listed::Compared);
+    let is_known = target.digest.is_some() && target.listed != Some(ListedFile::Compared);
     if is_known || target.problem.is_some() || !target.file.symlink_metadata().ok()?.is_file() {
         return None;
     }

@@ -56,7 +56,7 @@ pub struct Survey {
 }
 
 /// A matcher that serves several logs, so that each file is hashed once.
-struct Panel<'a> {
+struct SharedMatcher<'a> {
     matcher: Matcher<'a>,
     logs: &'a [PinnedLog<'a>],
     /// The checked receipts of manifests, for each log.
@@ -64,7 +64,7 @@ struct Panel<'a> {
 }
 
 /// A file's evidence, as one log sees it.
-struct View {
+struct FileEvidence {
     /// The log's place in the panel.
     log: usize,
     digest: Option<Digest>,
@@ -134,7 +134,7 @@ impl Survey {
             receipt: self.receipt.as_deref(),
             ..Matcher::new(first.verifier(), evidence, progress)
         };
-        let mut panel = Panel { matcher, logs, endorsed: vec![HashMap::new(); logs.len()] };
+        let mut panel = SharedMatcher { matcher, logs, endorsed: vec![HashMap::new(); logs.len()] };
         with_digests(list, |digest_at| panel.judge_files(list, digest_at, &mut report))?;
         for dir in &*walked {
             let compare = |log| {
@@ -146,7 +146,7 @@ impl Survey {
                 None => *may_lack_files = true,
                 Some((_, faults)) if faults.is_empty() => {}
                 Some((log, assessments)) => {
-                    let view = View { log, digest: None, assessments };
+                    let view = FileEvidence { log, digest: None, assessments };
                     panel.conclude(vec![(dir, vec![view])])?.for_each(&mut report);
                 }
             }
@@ -172,7 +172,7 @@ impl fmt::Debug for Survey {
     }
 }
 
-impl<'a> Panel<'a> {
+impl<'a> SharedMatcher<'a> {
     /// Reports the verdicts on the targets, in their order.
     fn judge_files(
         &mut self,
@@ -214,36 +214,36 @@ impl<'a> Panel<'a> {
     }
 
     /// Like [`views`](Self::views), with the later epochs that their logs know.
-    fn opened_views(&mut self, target: &Target) -> Result<Vec<View>, Failure> {
+    fn opened_views(&mut self, target: &Target) -> Result<Vec<FileEvidence>, Failure> {
         let views = self.views(target);
         Ok(if self.open(&views)? { self.views(target) } else { views })
     }
 
     /// Returns the views of the logs from which the target has receipts. If none of them holds, that is only the log that
     /// explains the failure.
-    fn views(&mut self, target: &Target) -> Vec<View> {
+    fn views(&mut self, target: &Target) -> Vec<FileEvidence> {
         let logs = 0..self.logs.len();
         let view = |log| {
             let assessed = self.with(log, |matcher| matcher.assess(target));
             let read = target
                 .listed
-                .map(|listed| listed == crate::files::targets::Listed::Compared && assessed.is_ok());
+                .map(|listed| listed == crate::files::targets::ListedFile::Compared && assessed.is_ok());
             let (digest, mut assessments) =
                 assessed.unwrap_or_else(|failure| (None, unread(&target.file, &failure)));
             for assessment in &mut assessments {
                 assessment.report.read = read;
             }
-            View { log, digest, assessments }
+            FileEvidence { log, digest, assessments }
         };
-        let mut views: Vec<View> = logs.map(view).collect();
+        let mut views: Vec<FileEvidence> = logs.map(view).collect();
         if views.len() == 1 {
             return views;
         }
 
         let all = views.iter().flat_map(|view| &view.assessments);
-        let genuine: HashSet<_> =
-            all.filter(|one| one.holds.is_some()).map(|one| one.source.clone()).collect();
-        if genuine.is_empty() {
+        let holding: HashSet<_> =
+            all.filter(|one| one.genuine.is_some()).map(|one| one.source.clone()).collect();
+        if holding.is_empty() {
             let closest = views.into_iter().min_by_key(|view| {
                 let strange =
                     view.assessments.iter().filter(|one| fails_on_checkpoint(one) && one.report.checked);
@@ -253,12 +253,12 @@ impl<'a> Panel<'a> {
         }
         // One log's good receipt must not count as a forgery in another, even if both have one origin.
         for view in &mut views {
-            view.assessments.retain(|one| !(fails_on_checkpoint(one) && genuine.contains(&one.source)));
+            view.assessments.retain(|one| !(fails_on_checkpoint(one) && holding.contains(&one.source)));
         }
         // A receipt that fails in its own log, perhaps for lack of a later epoch, may be the one that was withdrawn.
         views.retain(|view| {
             let mut all = view.assessments.iter();
-            all.clone().any(|one| one.holds.is_some())
+            all.clone().any(|one| one.genuine.is_some())
                 || (all.any(|one| !one.report.is_absent && !one.is_beside_the_point())
                     && self.is_named_by(view))
         });
@@ -266,7 +266,7 @@ impl<'a> Panel<'a> {
     }
 
     /// Returns true if a receipt claims to be from the view's log.
-    fn is_named_by(&self, view: &View) -> bool {
+    fn is_named_by(&self, view: &FileEvidence) -> bool {
         let anchor = self.logs[view.log].verifier().anchor();
         let receipts = view.assessments.iter().filter(|one| !one.report.is_absent);
         receipts
@@ -275,7 +275,7 @@ impl<'a> Panel<'a> {
     }
 
     /// Opens the logs of these views. Returns true if a history has grown, so that more receipts may hold.
-    fn open(&mut self, views: &[View]) -> Result<bool, Failure> {
+    fn open(&mut self, views: &[FileEvidence]) -> Result<bool, Failure> {
         let mut has_grown = false;
         for view in views {
             let log = &self.logs[view.log];
@@ -289,7 +289,10 @@ impl<'a> Panel<'a> {
     }
 
     /// Returns the gravest verdict on each file, in their order. Each log is asked about all of its files together.
-    fn conclude(&self, mut files: Vec<(&Path, Vec<View>)>) -> Result<impl Iterator<Item = Verdict>, Failure> {
+    fn conclude(
+        &self,
+        mut files: Vec<(&Path, Vec<FileEvidence>)>,
+    ) -> Result<impl Iterator<Item = Verdict>, Failure> {
         let mut ranked = vec![Vec::new(); files.len()];
         for (number, log) in self.logs.iter().enumerate() {
             let mut places = Vec::new();

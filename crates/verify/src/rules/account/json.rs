@@ -8,20 +8,20 @@ use crate::rules::{dated_by::DatedBy, statement::Statement};
 
 /// All that became of a file.
 #[derive(Debug, Clone, Serialize)]
-pub struct AccountShown {
+pub struct AccountJson {
     /// False if there may be later words: the log was not searched, or a manifest vouches for the file.
     corrections_asked: bool,
     /// Those who vouched for the file, in the order of their first statements.
-    authors: Vec<AuthorShown>,
+    authors: Vec<AuthorJson>,
     /// The standing findings about any size, newest first.
-    findings: Vec<WordsShown>,
+    findings: Vec<WordsJson>,
     /// The findings that a thief may have voided, or that only a withdrawn statement links to the file.
-    doubtful_findings: Vec<WordsShown>,
+    doubtful_findings: Vec<WordsJson>,
 }
 
 /// The statements of one federation, or of one key.
 #[derive(Debug, Clone, Serialize)]
-struct AuthorShown {
+struct AuthorJson {
     /// The federation that the log proves to hold the keys, or null.
     federation: Option<FederationId>,
     /// False if you trust nobody. The account then covers the signers of the receipts.
@@ -29,18 +29,18 @@ struct AuthorShown {
     /// The author's earliest date for the file, which doesn't hold for later words; null if a thief may have signed all.
     first_logged: Option<FirstLogged>,
     /// The last standing statement of a trusted key with a caption, or null.
-    current: Option<WordsShown>,
+    current: Option<WordsJson>,
     /// The correction of `current` by a colleague in the federation whom you don't trust, or null.
-    replaced_by: Option<WordsShown>,
+    replaced_by: Option<WordsJson>,
     /// The earlier standing statements with another caption, newest first.
-    replaced: Vec<WordsShown>,
+    replaced: Vec<WordsJson>,
     /// A newer, different caption that a thief may have signed, or null. It has `dated_by.former_members` if it counts as a
     /// thief's on their word.
-    doubtful_correction: Option<WordsShown>,
+    doubtful_correction: Option<WordsJson>,
     /// Each reason for which a statement was withdrawn, newest first.
-    withdrawals: Vec<RetractionShown>,
+    withdrawals: Vec<RetractionJson>,
     /// The files in the author's photo statements with the same original.
-    sizes: Vec<SizeShown>,
+    sizes: Vec<SizeJson>,
 }
 
 /// The earliest proof of a file.
@@ -56,7 +56,7 @@ struct FirstLogged {
 
 /// A statement's words, with their own date and signer.
 #[derive(Debug, Clone, Serialize)]
-struct WordsShown {
+struct WordsJson {
     /// The statement's place in the log.
     index: u64,
     /// Its signer's vkey.
@@ -73,7 +73,7 @@ struct WordsShown {
 
 /// The withdrawals that give one reason.
 #[derive(Debug, Clone, Serialize)]
-struct RetractionShown {
+struct RetractionJson {
     /// The reason, or null.
     reason: Option<String>,
     /// The place of the newest such withdrawal in the log.
@@ -81,12 +81,12 @@ struct RetractionShown {
     /// The vkeys that withdrew, newest first.
     by: Vec<String>,
     /// The statements that they took back, newest first.
-    statements: Vec<WordsShown>,
+    statements: Vec<WordsJson>,
 }
 
 /// One file of a photo.
 #[derive(Debug, Clone, Serialize)]
-struct SizeShown {
+struct SizeJson {
     /// Its digest, as 64 hex digits.
     sha256: String,
     /// Its signed name, or null.
@@ -101,7 +101,7 @@ fn all<'a, T, Shown: From<&'a T>>(items: &'a [T]) -> Vec<Shown> {
     items.iter().map(Shown::from).collect()
 }
 
-impl From<&Account> for AccountShown {
+impl From<&Account> for AccountJson {
     fn from(account: &Account) -> Self {
         Self {
             corrections_asked: account.corrections_asked,
@@ -112,7 +112,7 @@ impl From<&Account> for AccountShown {
     }
 }
 
-impl From<&Author> for AuthorShown {
+impl From<&Author> for AuthorJson {
     fn from(author: &Author) -> Self {
         let date = |first: &Statement| FirstLogged {
             index: first.index,
@@ -133,7 +133,7 @@ impl From<&Author> for AuthorShown {
     }
 }
 
-impl From<&Statement> for WordsShown {
+impl From<&Statement> for WordsJson {
     fn from(statement: &Statement) -> Self {
         Self {
             index: statement.index,
@@ -146,7 +146,7 @@ impl From<&Statement> for WordsShown {
     }
 }
 
-impl From<&Retraction> for RetractionShown {
+impl From<&Retraction> for RetractionJson {
     fn from(retraction: &Retraction) -> Self {
         Self {
             reason: retraction.reason.clone(),
@@ -157,7 +157,7 @@ impl From<&Retraction> for RetractionShown {
     }
 }
 
-impl From<&Size> for SizeShown {
+impl From<&Size> for SizeJson {
     fn from(size: &Size) -> Self {
         Self {
             sha256: size.digest.to_string(),

@@ -25,10 +25,10 @@ use crate::{
 /// Nothing is stored for you: keep the result of `to_string`, and `parse` it in the next run. An anchor that requires
 /// witnesses needs a memory of its own, since their checkpoint lags behind the council's.
 #[derive(Debug, Clone, Default)]
-pub struct Memory(Arc<Mutex<State>>);
+pub struct Memory(Arc<Mutex<Remembered>>);
 
 #[derive(Debug, Clone, Default)]
-struct State {
+struct Remembered {
     largest: Option<Signed>,
     /// The time up to which receipts may be of lost entries, in Unix milliseconds.
     loss_accepted: Option<u64>,
@@ -66,7 +66,7 @@ impl Signed {
     }
 }
 
-impl State {
+impl Remembered {
     /// An accepted loss outranks all that was seen before it, and a later epoch outranks any size.
     fn rank(&self) -> impl Ord + use<> {
         let place = self.largest.as_ref().map(|it| (it.stamp().map(|stamp| stamp.epoch), it.size()));
@@ -75,7 +75,7 @@ impl State {
 }
 
 impl Memory {
-    fn state(&self) -> MutexGuard<'_, State> {
+    fn state(&self) -> MutexGuard<'_, Remembered> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -101,7 +101,7 @@ impl Memory {
 
 impl fmt::Display for Memory {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let State { largest, loss_accepted } = self.state().clone();
+        let Remembered { largest, loss_accepted } = self.state().clone();
         let stored = Stored { checkpoint: largest.map(|it| it.note.to_string()), loss_accepted };
         f.write_str(&serde_json::to_string(&stored).map_err(|_| fmt::Error)?)
     }
@@ -115,7 +115,7 @@ impl FromStr for Memory {
         let Stored { checkpoint, loss_accepted } = serde_json::from_str(json).map_err(|_| malformed())?;
         let parse = |text: String| Signed::of(&Note::parse(text.as_bytes()).ok()?);
         let largest = checkpoint.map(|text| parse(text).ok_or_else(malformed)).transpose()?;
-        Ok(Self(Arc::new(Mutex::new(State { largest, loss_accepted }))))
+        Ok(Self(Arc::new(Mutex::new(Remembered { largest, loss_accepted }))))
     }
 }
 

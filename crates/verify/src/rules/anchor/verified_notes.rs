@@ -13,10 +13,10 @@ const MAX_BYTES: usize = 2 << 20;
 
 /// A cache whose key is the whole note: its text and every signature.
 #[derive(Default)]
-pub(super) struct VerifiedNotes(Mutex<Kept>);
+pub(super) struct VerifiedNotes(Mutex<CheckedNotes>);
 
 #[derive(Default)]
-struct Kept {
+struct CheckedNotes {
     endorsements: HashMap<Note, Endorsement>,
     bytes: usize,
 }
@@ -36,7 +36,7 @@ impl VerifiedNotes {
         let endorsement = check()?;
         let mut kept = lock();
         if kept.bytes > MAX_BYTES {
-            *kept = Kept::default();
+            *kept = CheckedNotes::default();
         }
         kept.bytes += note.to_string().len();
         kept.endorsements.insert(note.clone(), endorsement.clone());

@@ -19,7 +19,7 @@ pub struct Replayed {
     /// Number of operations that took effect.
     pub operations: u64,
     /// The first 100 entries that were refused when it was their turn.
-    pub refusals: Vec<Refusal>,
+    pub refusals: Vec<ReplayRefusal>,
     /// Number of all refused entries.
     pub refused: u64,
     /// The first entry that the source withholds.
@@ -29,7 +29,7 @@ pub struct Replayed {
 
 /// An entry that was refused when it was its turn.
 #[derive(Debug, Serialize)]
-pub struct Refusal {
+pub struct ReplayRefusal {
     /// The index of the entry in the log.
     pub index: u64,
     /// The reason for refusing it.

@@ -7,7 +7,7 @@ use std::{
 
 use jurat_text::names;
 
-use super::{Content, Item, Loaded};
+use super::{Content, Item, LoadedManifest};
 use crate::rules::{
     assessment::{Assessment, Judged},
     criteria::Criteria,
@@ -18,12 +18,16 @@ use crate::rules::{
 
 /// A manifest with its checked receipts. Without any, it is no evidence.
 pub struct Endorsed {
-    pub(crate) manifest: Rc<Loaded>,
+    pub(crate) manifest: Rc<LoadedManifest>,
     pub(crate) receipts: Vec<Assessment>,
 }
 
 impl Endorsed {
-    pub(crate) fn new(criteria: &Criteria, manifest: Rc<Loaded>, receipts: Vec<(PathBuf, Judged)>) -> Self {
+    pub(crate) fn new(
+        criteria: &Criteria,
+        manifest: Rc<LoadedManifest>,
+        receipts: Vec<(PathBuf, Judged)>,
+    ) -> Self {
         let receipts =
             receipts.into_iter().map(|(path, judged)| assess(criteria, &manifest, &path, judged)).collect();
         Self { manifest, receipts }
@@ -46,12 +50,12 @@ impl Endorsed {
     /// Returns the assessments of a folder.
     pub(crate) fn of_folder(&self, folder: &Path, differences: &Differences) -> Vec<Assessment> {
         self.applied(folder, |assessment| {
-            if let Some(holds) = &mut assessment.holds {
+            if let Some(genuine) = &mut assessment.genuine {
                 let files = self.manifest.subjects().iter().filter_map(|item| match item.content {
                     Content::File(digest) => Some(digest),
                     Content::Link(_) => None,
                 });
-                holds.files = files.collect();
+                genuine.files = files.collect();
             }
             let mut manifest = assessment.report.manifest.take();
             if let Some(manifest) = &mut manifest {
@@ -67,7 +71,7 @@ impl Endorsed {
     /// Returns the first receipt by which a signer of a later manifest had attested this state of the same folder.
     pub(crate) fn receipt_before(
         &self,
-        later: &Loaded,
+        later: &LoadedManifest,
         receipts_of_later: &[Assessment],
     ) -> Option<&Assessment> {
         let (Ok(ours), Ok(theirs)) = (&self.manifest.parsed, &later.parsed) else { return None };
@@ -89,7 +93,7 @@ impl Endorsed {
         let mut all = self.receipts.clone();
         for assessment in &mut all {
             assessment.report.file = file.into();
-            if assessment.holds.is_some() {
+            if assessment.genuine.is_some() {
                 change(assessment);
             }
         }
@@ -97,37 +101,37 @@ impl Endorsed {
     }
 }
 
-fn assess(criteria: &Criteria, manifest: &Loaded, receipt: &Path, judged: Judged) -> Assessment {
+fn assess(criteria: &Criteria, manifest: &LoadedManifest, receipt: &Path, judged: Judged) -> Assessment {
     let path = names::shown(&manifest.path);
     // A malformed manifest has no type, and is refused for its form.
     let inner_type = manifest.parsed.as_ref().ok().map(|manifest| manifest.predicate_type.as_str());
     let mut assessment =
         criteria.assess(&manifest.path, receipt, judged, inner_type.or(criteria.predicate_type.as_deref()));
 
-    match (&mut assessment.holds, &manifest.parsed) {
+    match (&mut assessment.genuine, &manifest.parsed) {
         (None, _) if assessment.report.failed == Some("subject") => {
             let reason = format!("the receipt is not about the manifest {path}, which may have been altered");
             fail(&mut assessment, "subject", reason);
         }
         (None, _) => {}
-        (Some(holds), _) if !holds.is_endorsement() => {
+        (Some(genuine), _) if !genuine.is_endorsement() => {
             let reason =
                 format!("{path} was attested as an ordinary file, which doesn't endorse its contents");
             fail(&mut assessment, "manifest", reason);
             assessment.is_unwanted = true;
         }
         (Some(_), Err(reason)) => fail(&mut assessment, "manifest", format!("{path}: {}", shortened(reason))),
-        (Some(holds), Ok(_)) => {
-            holds.claim = manifest.nature;
+        (Some(genuine), Ok(_)) => {
+            genuine.claim = manifest.nature;
             assessment.report.renamed = false;
             assessment.report.manifest =
-                holds.verified.subject.sha256().map(|signed| manifest.report(&signed).into());
+                genuine.verified.subject.sha256().map(|signed| manifest.report(&signed).into());
         }
     }
     assessment
 }
 
 fn fail(assessment: &mut Assessment, check: &'static str, reason: String) {
-    assessment.holds = None;
+    assessment.genuine = None;
     assessment.report = Report::bad(&assessment.report.file, check, reason);
 }

@@ -12,14 +12,14 @@ use serde_json::value::RawValue;
 use super::{Content, Item, Manifest, ManifestReport, exclusions::Exclusions, paths, trimmed};
 use crate::rules::{
     manifest::Differences,
-    statement::{Nature, predicate_json},
+    statement::{StatementKind, predicate_json},
 };
 
 /// Maximum size of a predicate that a verdict repeats, in bytes.
 const MAX_SHOWN_PREDICATE: usize = 65_536;
 
 /// A manifest that was read but not yet verified.
-pub struct Loaded {
+pub struct LoadedManifest {
     /// The manifest's own path.
     pub path: PathBuf,
     /// The digest of its bytes.
@@ -29,7 +29,7 @@ pub struct Loaded {
     /// The manifest without its predicate, or the reason for refusing it. A folder's subjects are sorted.
     pub parsed: Result<Manifest<'static>, String>,
     /// The meaning of its predicate.
-    pub nature: Nature,
+    pub nature: StatementKind,
     /// The digest of the predicate and its type.
     pub(crate) claim: Digest,
     predicate: Option<Box<RawValue>>,
@@ -38,7 +38,7 @@ pub struct Loaded {
     by_end: OnceCell<Vec<(String, usize)>>,
 }
 
-impl Loaded {
+impl LoadedManifest {
     pub(crate) fn new(path: &Path, bytes: &[u8]) -> Self {
         let trimmed = trimmed(bytes);
         let digest = Digest::of(bytes);
@@ -49,7 +49,7 @@ impl Loaded {
             path: path.into(),
             digest,
             trimmed_digest: if trimmed.len() == bytes.len() { digest } else { Digest::of(trimmed) },
-            nature: Nature::of(kind, predicate),
+            nature: StatementKind::of(kind, predicate),
             claim: Digest::of_parts(&[kind.as_bytes(), b"\n", predicate.unwrap_or_default().as_bytes()]),
             predicate: predicate.filter(|text| text.len() <= MAX_SHOWN_PREDICATE).and_then(predicate_json),
             parsed: parsed.map(

@@ -14,11 +14,11 @@ use jurat_text::names;
 use jurat_trust::KeyBytes;
 
 use crate::rules::{
-    assessment::{Assessment, Holds, unchecked},
+    assessment::{Assessment, VerifiedReceipt, unchecked},
     criteria::Criteria,
     keys::Keys,
     manifest::{Differences, Endorsed, Manifest},
-    statement::Position,
+    statement::EntryPosition,
 };
 
 /// The digests that no receipt has published, each with the keys that have attested it privately.
@@ -33,13 +33,13 @@ pub(crate) struct States {
     /// Failures that matter only if there is nothing else to report.
     pub(crate) reserve: Vec<Assessment>,
     /// The manifests that are gone, with the entries that their receipts claim.
-    pub(crate) lost: Vec<(PathBuf, Position)>,
+    pub(crate) lost: Vec<(PathBuf, EntryPosition)>,
     pub(crate) private: PrivateParts,
 }
 
 /// A manifest of a folder, compared with what the folder has today.
 #[derive(Debug)]
-struct State {
+struct FolderState {
     path: PathBuf,
     /// The digest of the predicate and its type.
     claim: Digest,
@@ -54,15 +54,15 @@ struct State {
 /// One genuine receipt of a state.
 #[derive(Debug)]
 struct Attested {
-    state: Arc<State>,
-    holds: Box<Holds>,
+    state: Arc<FolderState>,
+    genuine: Box<VerifiedReceipt>,
     /// The verdict on the folder if this receipt decides.
     assessment: Assessment,
 }
 
 impl Attested {
     fn index(&self) -> u64 {
-        self.holds.verified.index.value()
+        self.genuine.verified.index.value()
     }
 
     fn age(&self) -> (bool, u64) {
@@ -70,24 +70,24 @@ impl Attested {
     }
 
     fn has_signer_of(&self, other: &Self) -> bool {
-        self.holds.verified.attestor.key() == other.holds.verified.attestor.key()
+        self.genuine.verified.attestor.key() == other.genuine.verified.attestor.key()
     }
 
     /// Returns true if this is a later statement about the same folder in the same log.
     fn follows(&self, other: &Self) -> bool {
-        let [ours, theirs] = [self, other].map(|one| one.holds.verified.endorsement.checkpoint.origin());
+        let [ours, theirs] = [self, other].map(|one| one.genuine.verified.endorsement.checkpoint.origin());
         self.age() > other.age()
             && ours == theirs
             && self.state.outline.is_of_same_folder(&other.state.outline)
     }
 
     fn is_unwanted(&self, criteria: &Criteria, keys: Option<&Keys>) -> bool {
-        criteria.objection(&self.holds, Some(&self.state.outline.predicate_type), keys).is_some()
+        criteria.objection(&self.genuine, Some(&self.state.outline.predicate_type), keys).is_some()
     }
 
     /// Returns true unless the statement is known not to be one that the reader relies on.
     fn may_be_theirs(&self, criteria: &Criteria, keys: Option<&Keys>) -> bool {
-        let signer = self.holds.verified.attestor.key().into();
+        let signer = self.genuine.verified.attestor.key().into();
         let is_outside_term =
             criteria.names(&signer, keys) == Some(true) && !criteria.trusts(&signer, self.index(), keys);
         !self.is_unwanted(criteria, keys) && !is_outside_term
@@ -113,7 +113,7 @@ impl States {
             predicate_type: manifest.predicate_type.clone(),
             ..Manifest::default()
         };
-        let state = Arc::new(State {
+        let state = Arc::new(FolderState {
             path: loaded.path.clone(),
             claim: loaded.claim,
             outline,
@@ -123,9 +123,9 @@ impl States {
 
         for (receipt, mut assessment) in endorsed.receipts.iter().zip(endorsed.of_folder(folder, differences))
         {
-            let Some(holds) = receipt.holds.clone() else { continue };
+            let Some(genuine) = receipt.genuine.clone() else { continue };
             amend(&mut assessment);
-            self.attested.push(Attested { state: state.clone(), holds, assessment });
+            self.attested.push(Attested { state: state.clone(), genuine, assessment });
         }
     }
 
@@ -160,14 +160,14 @@ impl States {
     /// can show a fault, but not hide one.
     pub(crate) fn faults_of_part(mut self, criteria: &Criteria, keys: Option<&Keys>) -> Vec<Assessment> {
         let faults = |states: &Self| -> Vec<Assessment> {
-            states.settle(criteria, keys).into_iter().filter(|one| one.holds.is_none()).collect()
+            states.settle(criteria, keys).into_iter().filter(|one| one.genuine.is_none()).collect()
         };
         let found = faults(&self);
         if !found.is_empty() {
             return found;
         }
         self.attested
-            .retain(|one| criteria.trusts(&one.holds.verified.attestor.key().into(), one.index(), keys));
+            .retain(|one| criteria.trusts(&one.genuine.verified.attestor.key().into(), one.index(), keys));
         faults(&self)
     }
 
@@ -195,7 +195,7 @@ impl States {
             // Early releases left a hidden copy of a manifest that became current again.
             let has_copy = all[place + 1..]
                 .iter()
-                .any(|other| other.holds.verified.leaf_hash == one.holds.verified.leaf_hash);
+                .any(|other| other.genuine.verified.leaf_hash == one.genuine.verified.leaf_hash);
             if one.state.is_hidden && has_copy {
                 continue;
             }

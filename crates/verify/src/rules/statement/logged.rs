@@ -12,9 +12,9 @@ use jurat_crypto::{Digest, Vkey};
 use jurat_log::{Attestation, Subject, UnixMillis, validate_attestation};
 use serde_json::value::RawValue;
 
-use super::{NameCheck, Nature, PLAIN_TYPE, claim, compact, shortened, signed_name};
+use super::{NameCheck, PLAIN_TYPE, StatementKind, claim, compact, shortened, signed_name};
 use crate::rules::{
-    assessment::{Assessment, Holds},
+    assessment::{Assessment, VerifiedReceipt},
     dated_by::{Date, DatedBy},
 };
 
@@ -24,10 +24,10 @@ use crate::rules::{
 pub struct Statement {
     pub(crate) index: u64,
     pub(crate) attestation: Attestation,
-    pub(crate) nature: Nature,
+    pub(crate) nature: StatementKind,
     pub(crate) is_renamed: bool,
     /// The manifest that it endorses, if it does.
-    pub(crate) manifest: Option<Endorsed>,
+    pub(crate) manifest: Option<EndorsedKind>,
     pub(crate) logged_by: Option<UnixMillis>,
     dated_by: DatedBy,
     name: Option<String>,
@@ -37,7 +37,7 @@ pub struct Statement {
 
 /// The kind of manifest that a statement endorses.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Endorsed {
+pub(crate) struct EndorsedKind {
     is_private: bool,
     is_of_folder: bool,
 }
@@ -70,7 +70,7 @@ impl Statement {
 
     /// True if it only vouches for the file: it has the type [`PLAIN_TYPE`], and at most a caption.
     pub fn is_plain(&self) -> bool {
-        self.nature == Nature::Plain
+        self.nature == StatementKind::Plain
     }
 
     /// Its caption as it was signed, if it is plain and has one that is not blank.
@@ -123,7 +123,7 @@ impl Statement {
         Self {
             index,
             attestation,
-            nature: Nature::of(predicate_type, predicate),
+            nature: StatementKind::of(predicate_type, predicate),
             is_renamed: false,
             manifest: None,
             logged_by: None,
@@ -152,8 +152,8 @@ impl Statement {
 
     /// Returns the statement in a genuine receipt.
     pub(crate) fn of_receipt(assessment: &Assessment) -> Option<Self> {
-        let (holds, report) = (assessment.holds.as_ref()?, &assessment.report);
-        let content = &holds.verified.statement;
+        let (genuine, report) = (assessment.genuine.as_ref()?, &assessment.report);
+        let content = &genuine.verified.statement;
         let (name, predicate_type, predicate) = match &report.manifest {
             Some(manifest) => (
                 &manifest.name,
@@ -163,16 +163,16 @@ impl Statement {
             None => (&report.subject_name, content.predicate_type(), content.predicate()),
         };
         Some(Self {
-            index: holds.verified.index.value(),
-            attestation: holds.attestation.clone(),
-            nature: holds.claim,
+            index: genuine.verified.index.value(),
+            attestation: genuine.attestation.clone(),
+            nature: genuine.claim,
             is_renamed: report.renamed,
             manifest: report
                 .manifest
                 .as_ref()
-                .map(|it| Endorsed { is_private: it.private, is_of_folder: it.folder }),
-            logged_by: holds.logged_by,
-            dated_by: holds.dated_by.clone(),
+                .map(|it| EndorsedKind { is_private: it.private, is_of_folder: it.folder }),
+            logged_by: genuine.logged_by,
+            dated_by: genuine.dated_by.clone(),
             name: name.clone(),
             predicate_type: predicate_type.into(),
             predicate: predicate.map(Into::into),
@@ -205,9 +205,9 @@ impl Statement {
     }
 
     /// Takes the date of its receipt as the log has left it.
-    pub(crate) fn take_date_of(&mut self, holds: &Holds) {
-        self.logged_by = holds.logged_by;
-        self.dated_by = holds.dated_by.clone();
+    pub(crate) fn take_date_of(&mut self, genuine: &VerifiedReceipt) {
+        self.logged_by = genuine.logged_by;
+        self.dated_by = genuine.dated_by.clone();
     }
 
     /// Marks its time as the word of former members, if it is.

@@ -19,7 +19,7 @@ use jurat_trust::KeyBytes;
 use crate::rules::{
     anchor::Anchor,
     answers::{Answers, Need},
-    statement::{Nature, SignedFile, SignedName, Statement},
+    statement::{SignedFile, SignedName, Statement, StatementKind},
 };
 
 /// Number of entries about a content from which grouping them pays.
@@ -69,11 +69,11 @@ pub(super) struct Group {
     content: Digest,
     /// The indexes by the hash of their name.
     by_name: HashMap<SignedName, Vec<u64>>,
-    fates: OnceLock<Fates>,
+    fates: OnceLock<GroupStatus>,
 }
 
 /// The log's answers about the statements of a group.
-struct Fates {
+struct GroupStatus {
     /// The statements that are proven to stand, the earliest dated first.
     by_date: Vec<u64>,
     /// The first and the last of those, and all that may not stand.
@@ -163,7 +163,9 @@ impl Copies {
 
 /// Returns the hash of the one name that a statement gives a content, unless it is a finding, or concerns more than one file or photo.
 fn ordinary_name(statement: &Statement, content: &Digest, is_photo: bool) -> Option<SignedName> {
-    if statement.nature == Nature::Finding || statement.attestation.payload().len() > MAX_STATEMENT_BYTES {
+    if statement.nature == StatementKind::Finding
+        || statement.attestation.payload().len() > MAX_STATEMENT_BYTES
+    {
         return None;
     }
     let all = SignedFile::all_in(&statement.attestation);
@@ -213,7 +215,7 @@ impl Group {
         fates.always_read.iter().chain(earliest).chain(named).copied().collect()
     }
 
-    fn look_up(&self, answers: &dyn Answers, anchor: &Anchor) -> Fates {
+    fn look_up(&self, answers: &dyn Answers, anchor: &Anchor) -> GroupStatus {
         let mut standing = BTreeMap::new();
         for some in self.indexes.chunks(Need::ENTRIES_AT_ONCE) {
             let read = |index| Some(Statement::of_entry(index, answers.attestation(index).ok()?));
@@ -234,7 +236,7 @@ impl Group {
         let doubtful = self.indexes.iter().filter(|index| !standing.contains_key(index));
         let always_read = doubtful.chain(by_date.first()).chain(by_date.last()).copied().collect();
         by_date.sort_by_key(|index| (standing[index].is_none(), standing[index]));
-        Fates { by_date, always_read }
+        GroupStatus { by_date, always_read }
     }
 }
 

@@ -26,10 +26,10 @@ use crate::rules::{
     assessment::Assessment,
     keys::{InTerm, Keys},
     manifest,
-    outcome::{Doubt, Facts, Fate, Question},
-    statement::{Nature, Statement},
+    outcome::{Doubt, Facts, Question, StatementStatus},
+    statement::{Statement, StatementKind},
     theft::Provenance,
-    withdrawal::{Status, Withdrawal},
+    withdrawal::{Withdrawal, WithdrawalStatus},
 };
 
 struct Inquiry<'a> {
@@ -149,11 +149,11 @@ impl Inquiry<'_> {
     /// Notes the evidence that is false, or can't be checked.
     fn note_failures(&mut self) {
         let all = &self.case.assessments;
-        let one_holds = all.iter().any(|given| given.holds.is_some());
+        let one_holds = all.iter().any(|given| given.genuine.is_some());
         let matters = |given: &&Assessment| !(one_holds && (given.is_beside_the_point() || given.is_spare));
 
         for Assessment { report, .. } in
-            all.iter().filter(|given| given.holds.is_none() && !given.report.is_absent).filter(matters)
+            all.iter().filter(|given| given.genuine.is_none() && !given.report.is_absent).filter(matters)
         {
             let reason = report.reason.clone().unwrap_or_default();
             if report.checked {
@@ -165,15 +165,16 @@ impl Inquiry<'_> {
     }
 
     fn add_receipt(&mut self, given: &Assessment, answered: &Assessment) {
-        let Some((holds, mut statement)) = answered.holds.as_ref().zip(Statement::of_receipt(given)) else {
+        let Some((genuine, mut statement)) = answered.genuine.as_ref().zip(Statement::of_receipt(given))
+        else {
             return;
         };
-        statement.take_date_of(holds);
-        match self.answers.map(|answers| answers.has_in_history(&holds.verified.endorsement.checkpoint)) {
+        statement.take_date_of(genuine);
+        match self.answers.map(|answers| answers.has_in_history(&genuine.verified.endorsement.checkpoint)) {
             None | Some(Ok(true)) => {
                 self.read.insert(statement.index);
                 if let Some(answers) = self.answers {
-                    answers.timeline().add(&holds.verified.endorsement);
+                    answers.timeline().add(&genuine.verified.endorsement);
                 }
             }
             Some(Ok(false)) => self.facts.fault = Some(FORKED.into()),
@@ -276,9 +277,9 @@ impl Inquiry<'_> {
                     *withdrawal = self.answers.map(|answers| answers.withdrawal(&statement.attestation));
                 }
                 match withdrawal.as_ref().map(|withdrawal| withdrawal.status) {
-                    Some(Status::Withdrawn) => Tie::Loose,
+                    Some(WithdrawalStatus::Withdrawn) => Tie::Loose,
                     // Only a proven withdrawal loosens a link, so that hiding it sheds no finding.
-                    Some(Status::NotWithdrawn | Status::Unknown) | None => Tie::Firm,
+                    Some(WithdrawalStatus::NotWithdrawn | WithdrawalStatus::Unknown) | None => Tie::Firm,
                 }
             }
         };
@@ -288,7 +289,7 @@ impl Inquiry<'_> {
     fn add_logged(&mut self, statement: Statement, subject: &Digest, about: About<'_>) {
         self.read.insert(statement.index);
         let statement = match about {
-            _ if statement.nature == Nature::Finding => statement,
+            _ if statement.nature == StatementKind::Finding => statement,
             About::File => statement,
             About::Manifest(claim) if statement.predicate_type() == manifest::PREDICATE_TYPE => {
                 claim.repeated_by(statement)
@@ -315,7 +316,7 @@ impl Inquiry<'_> {
             let is_trusted = criteria.trusts(&statement.attestor().key().into(), index, self.keys);
             let is_other_type = !self.has_wanted_type(&statement);
             let is_objection = !is_trusted && self.is_objection(&statement);
-            let is_theirs = is_trusted || (is_objection && statement.nature == Nature::Finding);
+            let is_theirs = is_trusted || (is_objection && statement.nature == StatementKind::Finding);
             let is_dropped = is_other_type && !statement.is_plain();
             self.facts.strangers += usize::from(!is_theirs || is_dropped);
 
@@ -335,7 +336,7 @@ impl Inquiry<'_> {
                 self.facts.colleagues.extend(is_objection.then(|| (statement.clone(), fate)));
                 match self.loose.get(&id) {
                     None => self.facts.theirs.push((statement, fate)),
-                    Some(_) if fate == Fate::Withdrawn => {}
+                    Some(_) if fate == StatementStatus::Withdrawn => {}
                     Some(tie) => self.facts.loose_findings.push((statement, *tie)),
                 }
             }
@@ -347,7 +348,7 @@ impl Inquiry<'_> {
         self.facts.colleagues.sort_by_key(|(statement, _)| statement.index);
 
         // Anyone can leave a private manifest beside a file, and only its own signer vouches without a search.
-        let private_stands = self.facts.with(Fate::Stands).any(Statement::is_private);
+        let private_stands = self.facts.with(StatementStatus::Stands).any(Statement::is_private);
         if self.is_silenced && self.facts.has_pins && !private_stands {
             self.doubt(Doubt::Incomplete, format!("a private file is not looked up; {}", Advice::Replay));
         }
@@ -394,23 +395,25 @@ impl Inquiry<'_> {
         format!("entry {index} was logged {when}")
     }
 
-    fn fate(&mut self, statement: &mut Statement, withdrawal: Option<Withdrawal>) -> Fate {
+    fn fate(&mut self, statement: &mut Statement, withdrawal: Option<Withdrawal>) -> StatementStatus {
         self.date(statement);
         let withdrawal = withdrawal.or_else(|| Some(self.answers?.withdrawal(&statement.attestation)));
         match withdrawal.as_ref().map(|withdrawal| (withdrawal.status, withdrawal)) {
-            Some((Status::Withdrawn, _))
-                if statement.nature == Nature::Finding && !self.is_cleared(statement) =>
+            Some((WithdrawalStatus::Withdrawn, _))
+                if statement.nature == StatementKind::Finding && !self.is_cleared(statement) =>
             {
-                return Fate::DoubtfullyWithdrawn;
+                return StatementStatus::DoubtfullyWithdrawn;
             }
-            Some((Status::Withdrawn, _)) => return Fate::Withdrawn,
-            Some((Status::Unknown, withdrawal)) => self.doubt(Doubt::Incomplete, withdrawal.describe()),
-            Some((Status::NotWithdrawn, _)) | None => {}
+            Some((WithdrawalStatus::Withdrawn, _)) => return StatementStatus::Withdrawn,
+            Some((WithdrawalStatus::Unknown, withdrawal)) => {
+                self.doubt(Doubt::Incomplete, withdrawal.describe());
+            }
+            Some((WithdrawalStatus::NotWithdrawn, _)) | None => {}
         }
         match self.provenance(statement) {
-            Provenance::Clean | Provenance::Unknown => Fate::Stands,
-            Provenance::Void => Fate::Void,
-            Provenance::Undecided(_) => Fate::Undecided,
+            Provenance::Clean | Provenance::Unknown => StatementStatus::Stands,
+            Provenance::Void => StatementStatus::Void,
+            Provenance::Undecided(_) => StatementStatus::Undecided,
         }
     }
 
@@ -467,6 +470,6 @@ impl Inquiry<'_> {
         };
         answers
             .find_withdrawal(&finding.attestation, &is_clean)
-            .is_ok_and(|found| found.status == Status::Withdrawn)
+            .is_ok_and(|found| found.status == WithdrawalStatus::Withdrawn)
     }
 }

@@ -9,7 +9,7 @@ use crate::{
         advice::Advice,
         anchor::Anchor,
         answers::Answers,
-        assessment::{Assessment, Holds},
+        assessment::{Assessment, VerifiedReceipt},
         criteria::Criteria,
         dated_by::{Date, DatedBy},
         report::Report,
@@ -23,24 +23,24 @@ pub(super) const FORKED: &str = "the receipt belongs to another history than thi
 /// Adds the reader's demands and the log's answer to the report on a genuine receipt.
 pub(super) fn answer(given: &Assessment, criteria: &Criteria, asked: Option<Asked<'_>>) -> Assessment {
     let mut line = given.clone();
-    let Some(holds) = &given.holds else { return line };
-    let checkpoint = &holds.verified.endorsement.checkpoint;
+    let Some(genuine) = &given.genuine else { return line };
+    let checkpoint = &genuine.verified.endorsement.checkpoint;
     let answers = asked.and_then(|asked| asked.answers.ok());
     let keys = answers.filter(|answers| answers.reaches(checkpoint)).and_then(|answers| answers.keys());
 
     let inner_type = given.report.manifest.as_ref().map(|manifest| manifest.predicate_type.as_str());
-    let objection = criteria.objection(holds, inner_type, keys);
+    let objection = criteria.objection(genuine, inner_type, keys);
     line.is_unwanted = objection.is_some();
-    let is_named = criteria.names(&holds.verified.attestor.key().into(), keys);
+    let is_named = criteria.names(&genuine.verified.attestor.key().into(), keys);
     line.report.pinned = is_named == Some(true);
     match (objection, asked) {
         (Some((check, reason)), _) => line.report.fail(check, reason, true),
         (None, Some(asked)) => {
-            line.report = looked_up(line.report, holds, asked);
+            line.report = looked_up(line.report, genuine, asked);
             // Without records of keys, a pack leaves the question as open as a receipt does.
             let asks_about_keys = asked.way != Way::Pack || keys.is_some();
             if asks_about_keys && is_named.is_none() && line.report.valid {
-                let (by, replay) = (&holds.verified.attestor, Advice::Replay);
+                let (by, replay) = (&genuine.verified.attestor, Advice::Replay);
                 line.report.fail(
                     "registry",
                     format!("this source can't prove the federation of {by}; {replay}"),
@@ -68,28 +68,34 @@ pub(super) fn answer(given: &Assessment, criteria: &Criteria, asked: Option<Aske
 
 /// Replaces a date that only former members give, if the log proves that the entry was ordered later.
 fn correct_date(line: &mut Assessment, answers: &dyn Answers, anchor: &Anchor) {
-    let Some(holds) = line.holds.as_mut().filter(|holds| holds.dated_by.former_members) else { return };
-    let later = holds.logged_by.and_then(|time| answers.date_if_later(&holds.verified, time, anchor));
+    let Some(genuine) = line.genuine.as_mut().filter(|genuine| genuine.dated_by.former_members) else {
+        return;
+    };
+    let later = genuine.logged_by.and_then(|time| answers.date_if_later(&genuine.verified, time, anchor));
     let Some(Date { time, by }) = later else { return };
-    holds.logged_by = Some(time);
-    holds.dated_by = DatedBy { witnesses: std::mem::take(&mut holds.dated_by.witnesses), ..by };
+    genuine.logged_by = Some(time);
+    genuine.dated_by = DatedBy { witnesses: std::mem::take(&mut genuine.dated_by.witnesses), ..by };
     line.report.no_later_than = Some(rfc3339_seconds(time.0 / 1000));
-    line.report.dated_by = holds.dated_by.clone();
+    line.report.dated_by = genuine.dated_by.clone();
 }
 
-fn looked_up(mut report: Report, holds: &Holds, asked: Asked<'_>) -> Report {
+fn looked_up(mut report: Report, genuine: &VerifiedReceipt, asked: Asked<'_>) -> Report {
     let manifest = report.manifest.take();
     let extended = asked.answers.map_err(Failure::clone).and_then(|answers| {
-        let extends = answers.has_in_history(&holds.verified.endorsement.checkpoint);
+        let extends = answers.has_in_history(&genuine.verified.endorsement.checkpoint);
         Ok(extends.map_err(Failure::Unreachable)?.then_some(answers))
     });
     match extended {
         Ok(Some(answers)) => {
             report.attestor_key = answers.keys().and_then(|keys| {
-                keys.standing(holds.verified.attestor.key(), holds.verified.index.value(), holds.logged_by)
+                keys.standing(
+                    genuine.verified.attestor.key(),
+                    genuine.verified.index.value(),
+                    genuine.logged_by,
+                )
             });
-            report.erased_by = answers.erased_by(&holds.verified);
-            report = report.with_withdrawal(answers.withdrawal(&holds.attestation));
+            report.erased_by = answers.erased_by(&genuine.verified);
+            report = report.with_withdrawal(answers.withdrawal(&genuine.attestation));
         }
         Ok(None) => report.fail("history", FORKED.into(), true),
         Err(failure) if asked.way == Way::Replay => {

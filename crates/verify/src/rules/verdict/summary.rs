@@ -9,10 +9,10 @@ use serde_json::Value;
 use super::Verdict;
 use crate::rules::{
     growth::vouchers,
-    outcome::{Fate, Outcome},
+    outcome::{Outcome, StatementStatus},
     report::Report,
     statement::{Statement, claim_in_words, shortened},
-    withdrawal::Status,
+    withdrawal::WithdrawalStatus,
 };
 
 impl Verdict {
@@ -23,8 +23,8 @@ impl Verdict {
 
     /// The origin of the log that certified the receipts, if one of them is genuine.
     pub fn origin(&self) -> Option<&str> {
-        let holds = self.lines.iter().find_map(|line| line.holds.as_ref())?;
-        Some(holds.verified.endorsement.checkpoint.origin().as_str())
+        let genuine = self.lines.iter().find_map(|line| line.genuine.as_ref())?;
+        Some(genuine.verified.endorsement.checkpoint.origin().as_str())
     }
 
     /// The operator who alone signed the receipt, if it is from before a solo log grew into a council. That operator
@@ -79,7 +79,8 @@ impl Verdict {
     pub fn withdrawal(&self) -> Option<String> {
         let index = self.statement().filter(|_| self.outcome() == Outcome::Withdrawn)?.index();
         let line = self.lines.iter().find(|line| line.report.index == Some(index))?;
-        let withdrawal = line.report.withdrawal.as_ref().filter(|found| found.status == Status::Withdrawn)?;
+        let withdrawal =
+            line.report.withdrawal.as_ref().filter(|found| found.status == WithdrawalStatus::Withdrawn)?;
         Some(withdrawal.describe())
     }
 
@@ -88,7 +89,7 @@ impl Verdict {
     pub fn further_statements(&self) -> impl Iterator<Item = &Statement> {
         let rests_on_plain =
             self.outcome() == Outcome::Trusted && self.statement().is_some_and(Statement::is_plain);
-        self.facts.with(Fate::Stands).filter(move |it| rests_on_plain && !it.is_plain())
+        self.facts.with(StatementStatus::Stands).filter(move |it| rests_on_plain && !it.is_plain())
     }
 
     /// The facts that a reader should know beside the outcome, for people.
@@ -108,8 +109,11 @@ impl Verdict {
         }
         // The deciding statement doesn't have the last word if that is another author's, or vouches less well.
         if let Some(decisive) = self.statement().filter(|_| self.outcome() == Outcome::Trusted)
-            && let Some(last) =
-                self.facts.with(Fate::Stands).filter(|it| it.is_plain() == decisive.is_plain()).last()
+            && let Some(last) = self
+                .facts
+                .with(StatementStatus::Stands)
+                .filter(|it| it.is_plain() == decisive.is_plain())
+                .last()
             && last.index > decisive.index
             && let Some(words) = last.words().filter(|words| decisive.words().as_ref() != Some(words))
         {
@@ -157,7 +161,7 @@ impl Verdict {
 
     /// Returns the statements of trusted keys, oldest first, each with its fate.
     #[cfg(feature = "photos")]
-    pub(crate) fn theirs(&self) -> &[(Statement, Fate)] {
+    pub(crate) fn theirs(&self) -> &[(Statement, StatementStatus)] {
         &self.facts.theirs
     }
 

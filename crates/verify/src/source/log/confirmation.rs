@@ -84,13 +84,13 @@ impl Verifier {
 /// Returns the requests that follow from the receipts at hand. They name only what these receipts have published.
 fn first_needs(verdict: &Verdict, lookup: &Lookup) -> Vec<Need> {
     let mut needs = Vec::new();
-    for holds in verdict.wanted_receipts() {
-        let receipt = &holds.verified;
+    for genuine in verdict.wanted_receipts() {
+        let receipt = &genuine.verified;
         if lookup.reaches(&receipt.endorsement.checkpoint) {
             needs.extend(receipt.subject.sha256().map(Need::Proof));
             needs.extend([
                 Need::Key(receipt.attestor.key().into()),
-                Need::List(withdrawal_subject(&holds.attestation)),
+                Need::List(withdrawal_subject(&genuine.attestation)),
                 Need::Tree(receipt.endorsement.checkpoint.size().value()),
             ]);
             if lookup.may_be_redacted(receipt.index.value()) {

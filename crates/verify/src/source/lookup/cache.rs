@@ -10,17 +10,17 @@ use crate::{Failure, Source, source::SharedSource};
 /// Maximum size of the kept answers and their paths, in bytes.
 const MAX_BYTES: usize = 32 << 20;
 
-type Answer = Result<Option<Vec<u8>>, Failure>;
+type CachedResponse = Result<Option<Vec<u8>>, Failure>;
 
 /// A source that is asked for each path once, even by several threads at the same time.
 pub(crate) struct Cache {
     source: SharedSource,
-    kept: Mutex<Kept>,
+    kept: Mutex<CacheEntries>,
 }
 
 #[derive(Default)]
-struct Kept {
-    answers: HashMap<String, Arc<OnceLock<Answer>>>,
+struct CacheEntries {
+    answers: HashMap<String, Arc<OnceLock<CachedResponse>>>,
     /// The path and size of each finished answer, the oldest first.
     sizes: VecDeque<(String, usize)>,
     bytes: usize,
@@ -31,11 +31,11 @@ impl Cache {
         Self { source, kept: Mutex::default() }
     }
 
-    fn kept(&self) -> MutexGuard<'_, Kept> {
+    fn kept(&self) -> MutexGuard<'_, CacheEntries> {
         self.kept.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn answer(&self, path: &str, fetch: impl FnOnce() -> Answer) -> Answer {
+    fn answer(&self, path: &str, fetch: impl FnOnce() -> CachedResponse) -> CachedResponse {
         let slot = self.kept().answers.entry(path.into()).or_default().clone();
         let answer = slot.get_or_init(|| {
             let answer = fetch();
@@ -46,8 +46,8 @@ impl Cache {
     }
 }
 
-impl Kept {
-    fn note(&mut self, path: &str, answer: &Answer) {
+impl CacheEntries {
+    fn note(&mut self, path: &str, answer: &CachedResponse) {
         // A failure may pass, so only the threads that have waited for it share it.
         let Ok(Some(content)) = answer else {
             self.answers.remove(path);
@@ -66,12 +66,16 @@ impl Kept {
 }
 
 impl Source for Cache {
-    fn get(&self, path: &str, limit: usize) -> Answer {
+    fn get(&self, path: &str, limit: usize) -> CachedResponse {
         self.answer(path, || self.source.get(path, limit))
     }
 
     fn ask(&self, path: &str) -> Result<Vec<u8>, Failure> {
-        self.answer(path, || self.source.ask(path).map(Some)).map(Option::unwrap_or_default)
+        self.ask_exactly(path).map_err(|failure| self.report(failure))
+    }
+
+    fn ask_exactly(&self, path: &str) -> Result<Vec<u8>, Failure> {
+        self.answer(path, || self.source.ask_exactly(path).map(Some)).map(Option::unwrap_or_default)
     }
 
     fn report(&self, failure: Failure) -> Failure {

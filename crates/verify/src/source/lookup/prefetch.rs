@@ -9,7 +9,7 @@ use jurat_log::{Checkpoint, Fetch as _, MAX_ENTRY_BYTES, Note, TILE_WIDTH, TileC
 use jurat_os::threads::in_parallel;
 use jurat_trust::{KeyBytes, Topic};
 
-use super::{Claims, Lookup, Node, Prover};
+use super::{EntrySource, Lookup, Node, Prover};
 use crate::{
     Failure,
     rules::{
@@ -27,28 +27,28 @@ const BUNDLE_BYTES: usize = TILE_WIDTH * (2 + MAX_ENTRY_BYTES);
 
 impl Need {
     /// Returns the work for this need in a log whose partial tiles of hashes are known.
-    fn requests(self, size: TreeSize) -> Vec<Request> {
+    fn requests(self, size: TreeSize) -> Vec<Prefetch> {
         match self {
             Self::Entry(index) => {
                 let bundle = TileCoord::in_tree(TileKind::Entries, index / WIDTH, size);
                 let mut requests = Self::Tree(index).requests(size);
-                requests.extend(bundle.map(|tile| Request::Tile { path: tile.path(), limit: BUNDLE_BYTES }));
+                requests.extend(bundle.map(|tile| Prefetch::Tile { path: tile.path(), limit: BUNDLE_BYTES }));
                 requests
             }
             Self::Tree(leaf) => {
-                tiles_above(leaf, size).filter(|tile| tile.is_full()).map(Request::of_hashes).collect()
+                tiles_above(leaf, size).filter(|tile| tile.is_full()).map(Prefetch::of_hashes).collect()
             }
-            Self::Proof(subject) => vec![Request::Proof(subject)],
-            Self::List(subject) => vec![Request::List(subject)],
-            Self::Key(key) => vec![Request::Key(key)],
-            Self::Receipt(leaf) => vec![Request::Receipt(leaf)],
+            Self::Proof(subject) => vec![Prefetch::Proof(subject)],
+            Self::List(subject) => vec![Prefetch::List(subject)],
+            Self::Key(key) => vec![Prefetch::Key(key)],
+            Self::Receipt(leaf) => vec![Prefetch::Receipt(leaf)],
         }
     }
 }
 
 /// The work for a [`Need`]. Neighbouring entries share their tiles.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
-enum Request {
+enum Prefetch {
     Tile { path: String, limit: usize },
     Proof(Digest),
     List(Digest),
@@ -56,7 +56,7 @@ enum Request {
     Receipt(Digest),
 }
 
-impl Request {
+impl Prefetch {
     fn of_hashes(tile: TileCoord) -> Self {
         Self::Tile { path: tile.path(), limit: TILE_BYTES }
     }
@@ -65,7 +65,7 @@ impl Request {
 impl Lookup {
     /// Fetches independent things from a node in parallel.
     pub fn prefetch(&self, needs: impl IntoIterator<Item = Need>) {
-        if !matches!(self.claims, Claims::Node) || self.has_prefetch_failed.get() {
+        if !matches!(self.claims, EntrySource::Node) || self.has_prefetch_failed.get() {
             return;
         }
         let requests: BTreeSet<_> = needs.into_iter().flat_map(|need| self.requests_for(need)).collect();
@@ -80,21 +80,21 @@ impl Lookup {
         let successes = in_parallel(OPEN_REQUESTS, Vec::from_iter(requests), |requests| {
             let prover = prover.clone();
             let records = Records::new(checkpoint.clone(), move |subject| prover.ask(subject));
-            let succeeds = |request: &Request| match request {
-                Request::Tile { path, limit } => tiles.clone().fetch(path, *limit).is_ok(),
-                Request::Proof(subject) => node.proof(subject, checkpoint).is_ok_and(|proof| {
+            let succeeds = |request: &Prefetch| match request {
+                Prefetch::Tile { path, limit } => tiles.clone().fetch(path, *limit).is_ok(),
+                Prefetch::Proof(subject) => node.proof(subject, checkpoint).is_ok_and(|proof| {
                     proof.proven.entries < 2 || node.entries_about(subject, None, checkpoint).is_ok()
                 }),
-                Request::List(subject) => node.entries_about(subject, None, checkpoint).is_ok(),
-                Request::Key(key) => records.membership(key).is_some() || !records.has_failed(),
-                Request::Receipt(leaf) => tiles.receipt(leaf).is_ok(),
+                Prefetch::List(subject) => node.entries_about(subject, None, checkpoint).is_ok(),
+                Prefetch::Key(key) => records.membership(key).is_some() || !records.has_failed(),
+                Prefetch::Receipt(leaf) => tiles.receipt(leaf).is_ok(),
             };
             vec![requests.iter().all(succeeds)]
         });
         self.has_prefetch_failed.set(successes.contains(&false));
     }
 
-    fn requests_for(&self, need: Need) -> Vec<Request> {
+    fn requests_for(&self, need: Need) -> Vec<Prefetch> {
         match need {
             Need::Entry(index) if matches!(*self.bundle.borrow(), Some((last, _)) if last == index / WIDTH) => {
                 Vec::new()
@@ -117,22 +117,22 @@ pub(super) fn for_opening(tiles: &Tiles, node: &Node, note: &Note, needs: &[Need
     let Ok(checkpoint) = Checkpoint::parse(note.text()) else { return Ok(true) };
     let size = checkpoint.size();
     let start = standing_subject(&Topic::Start);
-    let edge: BTreeSet<_> = tiles_above(size.value(), size).map(Request::of_hashes).collect();
-    let fetch = |request: &Request| match request {
-        Request::Tile { path, limit } => match tiles.clone().fetch(path, *limit) {
+    let edge: BTreeSet<_> = tiles_above(size.value(), size).map(Prefetch::of_hashes).collect();
+    let fetch = |request: &Prefetch| match request {
+        Prefetch::Tile { path, limit } => match tiles.clone().fetch(path, *limit) {
             Err(failure) if edge.contains(request) => Err(Failure::unreachable(failure.about(path))),
             fetched => Ok(fetched.is_ok()),
         },
         // A published log has no proofs, and can still be opened.
-        Request::Proof(subject) | Request::List(subject) => {
+        Prefetch::Proof(subject) | Prefetch::List(subject) => {
             Ok(node.proof(subject, &checkpoint).is_ok() || *subject == start)
         }
-        Request::Key(key) => Ok(node.proof(&standing_subject(&Topic::Key(*key)), &checkpoint).is_ok()),
-        Request::Receipt(leaf) => Ok(tiles.receipt(leaf).is_ok()),
+        Prefetch::Key(key) => Ok(node.proof(&standing_subject(&Topic::Key(*key)), &checkpoint).is_ok()),
+        Prefetch::Receipt(leaf) => Ok(tiles.receipt(leaf).is_ok()),
     };
 
-    let mut requests: BTreeSet<_> = tiles_above(size.value(), size).map(Request::of_hashes).collect();
-    requests.insert(Request::Proof(start));
+    let mut requests: BTreeSet<_> = tiles_above(size.value(), size).map(Prefetch::of_hashes).collect();
+    requests.insert(Prefetch::Proof(start));
     for request in needs.iter().flat_map(|need| need.requests(size)) {
         if requests.len() < OPEN_REQUESTS {
             requests.insert(request);

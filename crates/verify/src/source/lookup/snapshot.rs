@@ -6,7 +6,7 @@ use jurat_crypto::Digest;
 use jurat_log::{Note, UnixMillis};
 use jurat_os::threads::in_parallel;
 
-use super::{Bundles, Claims, Lookup, Node, Redactions};
+use super::{Bundles, EntrySource, Lookup, Node, Redactions};
 use crate::{
     Failure,
     rules::{answers::limits::OPEN_REQUESTS, verdict::copies::CopyCache},
@@ -42,7 +42,7 @@ impl Snapshot {
             lookup.prove_keys();
         }
         Ok(Lookup {
-            claims: Claims::Node,
+            claims: EntrySource::Node,
             superseded: self.superseded,
             remembered: self.remembered,
             bundles: self.bundles.clone(),

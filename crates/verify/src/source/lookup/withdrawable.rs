@@ -6,7 +6,7 @@ use jurat_log::{Attestation, Receipt};
 use super::Lookup;
 use crate::{
     Failure,
-    rules::{anchor::checkpoint, withdrawal::Claim},
+    rules::{anchor::checkpoint, withdrawal::LoggedWithdrawal},
 };
 
 /// Refuses a withdrawal that readers would ignore. The log itself accepts any.
@@ -16,7 +16,7 @@ pub fn check_withdrawable(
     by: &Vkey,
     lookup: &Lookup,
 ) -> Result<(), Failure> {
-    if Claim::of(receipt.index().value(), statement).is_some() {
+    if LoggedWithdrawal::of(receipt.index().value(), statement).is_some() {
         return Err(Failure::False(
             "a withdrawal is final: attest the file again, with another predicate".into(),
         ));

@@ -58,7 +58,7 @@ struct Head {
 
 /// The state of a node, in the order in which nodes are asked.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Rank {
+enum NodeRank {
     Current,
     Behind(Reverse<Head>),
     Unasked,
@@ -260,7 +260,7 @@ impl Poll<'_> {
             return;
         };
         let deadline = Instant::now() + MOMENT;
-        while matches!(self.rank(node, target), Rank::Behind(_)) {
+        while matches!(self.rank(node, target), NodeRank::Behind(_)) {
             self.request(node, PAUSE);
             if self.receive(Some(deadline)).await.is_none() {
                 return;
@@ -301,14 +301,14 @@ impl Poll<'_> {
         self.heads = offers.filter_map(|(node, offer)| Some((node, offer.head(anchor.as_ref())?))).collect();
     }
 
-    fn rank(&self, node: usize, target: Option<Head>) -> Rank {
+    fn rank(&self, node: usize, target: Option<Head>) -> NodeRank {
         match (self.heads.get(&node), self.offers.get(&node)) {
-            (Some(head), _) if Some(*head) >= target => Rank::Current,
-            (Some(head), _) => Rank::Behind(Reverse(*head)),
-            (None, None) => Rank::Unasked,
-            (None, Some(None)) => Rank::Silent,
-            (None, Some(Some(Ok(_)))) => Rank::Refused,
-            (None, Some(Some(Err(_)))) => Rank::Down,
+            (Some(head), _) if Some(*head) >= target => NodeRank::Current,
+            (Some(head), _) => NodeRank::Behind(Reverse(*head)),
+            (None, None) => NodeRank::Unasked,
+            (None, Some(None)) => NodeRank::Silent,
+            (None, Some(Some(Ok(_)))) => NodeRank::Refused,
+            (None, Some(Some(Err(_)))) => NodeRank::Down,
         }
     }
 
@@ -317,7 +317,7 @@ impl Poll<'_> {
         let rank = |node: usize| self.rank(node, target);
         let mut order: Vec<usize> = (0..servers.count()).collect();
         let Some(Head { size, .. }) = target else {
-            if order.iter().all(|node| rank(*node) == Rank::Down)
+            if order.iter().all(|node| rank(*node) == NodeRank::Down)
                 && let Some(Some(Err(error))) = self.offers.get(&0)
             {
                 return Err(Failure::Unreachable(format!(
@@ -336,28 +336,28 @@ impl Poll<'_> {
 
         for node in &order {
             match rank(*node) {
-                Rank::Current => servers.set_lapse(*node, None),
-                Rank::Behind(_) => servers.set_lapse(*node, Some(Lapse::Behind)),
-                Rank::Refused | Rank::Down => servers.set_lapse(*node, Some(Lapse::Failed)),
-                Rank::Unasked | Rank::Silent => {}
+                NodeRank::Current => servers.set_lapse(*node, None),
+                NodeRank::Behind(_) => servers.set_lapse(*node, Some(Lapse::Behind)),
+                NodeRank::Refused | NodeRank::Down => servers.set_lapse(*node, Some(Lapse::Failed)),
+                NodeRank::Unasked | NodeRank::Silent => {}
             }
         }
 
         // A node that has shown no checkpoint may know of a withdrawal that the others lack.
-        let is_compared = |node: usize| rank(node) < Rank::Unasked;
+        let is_compared = |node: usize| rank(node) < NodeRank::Unasked;
         order.retain(|node| {
-            if self.location.compares_all { is_compared(*node) } else { rank(*node) != Rank::Refused }
+            if self.location.compares_all { is_compared(*node) } else { rank(*node) != NodeRank::Refused }
         });
         order.sort_by_key(|node| rank(*node));
         // Each client still turns to the later nodes if its own freezes or goes down.
         let node_at = |place: usize| {
-            let equals = order[place..].iter().filter(|node| rank(**node) == Rank::Current).count();
+            let equals = order[place..].iter().filter(|node| rank(**node) == NodeRank::Current).count();
             let later = servers.select(order[place], &order[place + 1..]);
             let client = self.client.among(later.with_equals(equals, PATIENCE + ROUND_TRIPS * self.latency));
             self.candidate(order[place], place, &client, target)
         };
         let stand_ins = servers.with_role(Role::StandIn);
-        let is_worth_asking = |node: usize| rank(node) < Rank::Silent && !stand_ins.contains(&node);
+        let is_worth_asking = |node: usize| rank(node) < NodeRank::Silent && !stand_ins.contains(&node);
         let others = (1..order.len()).filter(|place| is_worth_asking(order[*place])).map(node_at).collect();
         Ok(Ranking {
             first: node_at(0),

@@ -12,9 +12,9 @@ use crate::{
     Failure,
     rules::{advice::Advice, anchor::checkpoint, statement::unix_millis},
     source::{
-        lookup::{Claims, Hit, Lookup, Node, by_attestor},
-        search::What,
-        seen::Seen,
+        lookup::{EntrySource, Hit, Lookup, Node, by_attestor},
+        search::SearchTarget,
+        subject_index::SubjectIndex,
         tiles::scan::{each_entry, signed_by},
         view::{Candidate, View},
     },
@@ -36,7 +36,7 @@ struct Uses {
 
 /// The worth of one node's results.
 #[derive(Clone, Copy)]
-struct Answer {
+struct NodeResults {
     extent: Extent,
     /// Number of results that the log confirms.
     confirmed: usize,
@@ -49,8 +49,8 @@ pub(super) fn search(query: &Query, view: &View, report: &mut dyn FnMut(Found)) 
     if view.count() == 1 {
         return Ok(search_at(query, view, view.first(), report)?.extent);
     }
-    let mut fullest: Option<(Vec<Found>, Answer)> = None;
-    let worth = |answer: &Answer| (answer.is_final, answer.confirmed, answer.extent.is_proven);
+    let mut fullest: Option<(Vec<Found>, NodeResults)> = None;
+    let worth = |answer: &NodeResults| (answer.is_final, answer.confirmed, answer.extent.is_proven);
     let collect = |node: &Candidate| {
         let mut results = Vec::new();
         let answer = search_at(query, view, node, &mut |found| results.push(found))?;
@@ -71,7 +71,7 @@ fn search_at(
     view: &View,
     candidate: &Candidate,
     report: &mut dyn FnMut(Found),
-) -> Result<Answer, Failure> {
+) -> Result<NodeResults, Failure> {
     let (what, node) = (&query.what, Node::new(candidate.source.clone()));
     // The search goes on if the log can't be opened, so a node that is down or asks for a long wait must fail here.
     node.search(&what.query(), 1)?;
@@ -89,9 +89,9 @@ fn search_at(
 
     let mut uses = Uses { queries: [what.query()].into(), ..Uses::default() };
     let gap = match (what, &mut lookup) {
-        (What::File(_), _) => None,
-        (What::Attestor(_), Err(reason)) => Some(reason.clone()),
-        (What::Attestor(attestor), Ok(lookup)) => match uses.scan(lookup, attestor, query.limit) {
+        (SearchTarget::File(_), _) => None,
+        (SearchTarget::Attestor(_), Err(reason)) => Some(reason.clone()),
+        (SearchTarget::Attestor(attestor), Ok(lookup)) => match uses.scan(lookup, attestor, query.limit) {
             Err(failure) if failure.may_pass() => Some(failure.to_string()),
             scanned => scanned.map(|()| None)?,
         },
@@ -113,12 +113,14 @@ fn search_at(
     let is_whole = match (what, &lookup) {
         (_, Err(_)) => age == Age::Undatable && found.is_empty(),
         // The scan has found the key's entries, but only the node knows their times.
-        (What::Attestor(_), Ok(_)) => gap.is_none() && uses.left_out(&found, query.limit).is_none(),
+        (SearchTarget::Attestor(_), Ok(_)) => gap.is_none() && uses.left_out(&found, query.limit).is_none(),
         // An empty list claims nothing, so its proof only decides whether another node is asked.
-        (What::File(_), Ok(_)) if is_cut || query.has_range() || (found.is_empty() && view.count() == 1) => {
+        (SearchTarget::File(_), Ok(_))
+            if is_cut || query.has_range() || (found.is_empty() && view.count() == 1) =>
+        {
             false
         }
-        (What::File(digest), Ok(lookup)) => {
+        (SearchTarget::File(digest), Ok(lookup)) => {
             let is_whole = is_proven_whole(&found, digest, &node, lookup);
             if !is_whole {
                 report(incomplete(&format!("{NOT_PROVEN}; {}", Advice::OtherSource)));
@@ -129,7 +131,7 @@ fn search_at(
     let extent = age.extent(found.len().min(query.limit), is_cut, uses.has_withheld, is_whole);
 
     let mut hits: Vec<_> = found.into_values().collect();
-    if matches!(what, What::Attestor(_)) {
+    if matches!(what, SearchTarget::Attestor(_)) {
         hits.reverse();
     }
     let hits = hits.into_iter().take(query.limit);
@@ -138,13 +140,13 @@ fn search_at(
         .noting_gap(&mut doubt)?;
     let is_final =
         (extent.is_proven || extent.lacks_only_date) && confirmed == extent.count && doubt.is_none();
-    Ok(Answer { extent, confirmed, is_final })
+    Ok(NodeResults { extent, confirmed, is_final })
 }
 
 /// Reports a node's results as the log shows them, and returns the number that it confirms.
 fn report_all(
     hits: impl Iterator<Item = Hit>,
-    what: &What,
+    what: &SearchTarget,
     lookup: &Result<Lookup, String>,
     report: &mut dyn FnMut(Found),
 ) -> Result<usize, Failure> {
@@ -181,7 +183,7 @@ fn is_proven_whole(found: &BTreeMap<u64, Hit>, digest: &Digest, node: &Node, loo
     })
 }
 
-fn confirm(found: FoundAttestation, what: &What, lookup: &Lookup) -> Result<Listing, Failure> {
+fn confirm(found: FoundAttestation, what: &SearchTarget, lookup: &Lookup) -> Result<Listing, Failure> {
     let attestation = match lookup.attestation(found.index) {
         Err(failure) if failure.may_pass() => return Listing::unconfirmed(found, failure.message()),
         attestation => attestation?,
@@ -193,7 +195,7 @@ fn confirm(found: FoundAttestation, what: &What, lookup: &Lookup) -> Result<List
 }
 
 /// Returns a result that the node does not serve, as the log shows it. Another server may have supplied the entry.
-fn unserved(listed: &RedactedEntry, what: &What, lookup: Option<&Lookup>) -> Result<Found, Failure> {
+fn unserved(listed: &RedactedEntry, what: &SearchTarget, lookup: Option<&Lookup>) -> Result<Found, Failure> {
     let index = listed.index;
     let Some(lookup) = lookup.filter(|lookup| index < lookup.size()) else {
         return Ok(incomplete(&format!(
@@ -215,7 +217,7 @@ fn unserved(listed: &RedactedEntry, what: &What, lookup: Option<&Lookup>) -> Res
 
 impl Uses {
     fn scan(&mut self, lookup: &mut Lookup, attestor: &Vkey, limit: usize) -> Result<(), Failure> {
-        let mut seen = Seen::default();
+        let mut seen = SubjectIndex::default();
         each_entry(&mut lookup.log, 0, |index, entry| {
             seen.note(index, entry);
             if let Some(redaction) = Redaction::decode(entry)
@@ -237,7 +239,7 @@ impl Uses {
             }
             Ok(())
         })?;
-        lookup.claims = Claims::All(seen);
+        lookup.claims = EntrySource::All(seen);
         Ok(())
     }
 
@@ -258,8 +260,8 @@ impl Uses {
         for term in &self.queries {
             let term = format!("{term}{times}");
             let hits = match query.what {
-                What::File(_) => node.search(&term, limit)?,
-                What::Attestor(_) => node.search_last(&term, after, limit)?,
+                SearchTarget::File(_) => node.search(&term, limit)?,
+                SearchTarget::Attestor(_) => node.search_last(&term, after, limit)?,
             };
             found.extend(hits.into_iter().map(|one| (one.index(), one)));
             while found.len() > limit {

@@ -18,7 +18,7 @@ use crate::{
     rules::{
         keys::attestor_key::AttestorKey,
         statement::{claim, claim_in_words, predicate_json},
-        withdrawal::{Status, Withdrawal},
+        withdrawal::{Withdrawal, WithdrawalStatus},
     },
     source::lookup::Lookup,
 };
@@ -80,15 +80,17 @@ impl Listing {
     /// Whether the statement was withdrawn, if that is known. A [`Watch`](crate::Watch) doesn't look.
     pub fn is_withdrawn(&self) -> Option<bool> {
         match self.withdrawal.as_ref()?.status {
-            Status::Withdrawn => Some(true),
-            Status::NotWithdrawn => Some(false),
-            Status::Unknown => None,
+            WithdrawalStatus::Withdrawn => Some(true),
+            WithdrawalStatus::NotWithdrawn => Some(false),
+            WithdrawalStatus::Unknown => None,
         }
     }
 
     /// Returns true if the log itself shows whether the statement was withdrawn.
     pub(crate) fn has_proven_status(&self) -> bool {
-        self.withdrawal.as_ref().is_some_and(|found| found.status != Status::Unknown && !found.is_hearsay)
+        self.withdrawal
+            .as_ref()
+            .is_some_and(|found| found.status != WithdrawalStatus::Unknown && !found.is_hearsay)
     }
 
     pub(super) const fn is_confirmed(&self) -> bool {
@@ -167,10 +169,9 @@ impl From<Listing> for Found {
 /// signer chose, which therefore can't imitate them. With `{:#}`, a finding or caption is in words instead of JSON.
 impl fmt::Display for Listing {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let withdrawal = self
-            .withdrawal
-            .iter()
-            .filter(|withdrawal| withdrawal.status != Status::NotWithdrawn || withdrawal.is_hearsay);
+        let withdrawal = self.withdrawal.iter().filter(|withdrawal| {
+            withdrawal.status != WithdrawalStatus::NotWithdrawn || withdrawal.is_hearsay
+        });
         let notes =
             self.attestor_key.iter().flat_map(AttestorKey::notes).chain(withdrawal.map(Withdrawal::describe));
         // Without a name, only the digest tells a monitor which file was signed.

@@ -12,9 +12,9 @@ use super::{
 use crate::{
     Anchor, Extent, Failure, Found, Listing, Missing, Source,
     source::{
-        lookup::{Claims, Lookup},
+        lookup::{EntrySource, Lookup},
         query::Age,
-        seen::Seen,
+        subject_index::SubjectIndex,
         tiles::scan,
         view::View,
     },
@@ -96,7 +96,7 @@ impl Audit {
     /// Returns the statements that may be listed and the withheld entries, the oldest first.
     fn scan(&self, lookup: &mut Lookup) -> Result<(Statements, Vec<Missing>), Failure> {
         let (mut statements, mut withheld) = (VecDeque::new(), Vec::new());
-        let (mut keys, mut seen) = (KeySet::new(self.watched.clone()), Seen::default());
+        let (mut keys, mut seen) = (KeySet::new(self.watched.clone()), SubjectIndex::default());
         let mut expected = self.expected.clone();
         scan::each_entry(&mut lookup.log, 0, |index, entry| {
             seen.note(index, entry);
@@ -116,7 +116,7 @@ impl Audit {
             }
             Ok(())
         })?;
-        lookup.claims = Claims::All(seen);
+        lookup.claims = EntrySource::All(seen);
         keys.lack().map_or(Ok((statements, withheld)), |lack| Err(Failure::Usage(lack)))
     }
 }

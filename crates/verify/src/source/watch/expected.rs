@@ -8,7 +8,7 @@ use std::{
 use jurat_crypto::Digest;
 use jurat_log::{Attestation, WITHDRAWAL_TYPE, validate_attestation};
 
-use crate::rules::statement::{Nature, SignedFile};
+use crate::rules::statement::{SignedFile, StatementKind};
 
 /// The name of a line for content that has none, as `sha256sum` prints it for standard input.
 const NO_NAME: &str = "-";
@@ -16,11 +16,11 @@ const NO_NAME: &str = "-";
 /// The lines of a list, and what a pass over the log has seen of them.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Expected {
-    files: BTreeMap<Digest, Listed>,
+    files: BTreeMap<Digest, ExpectedFile>,
 }
 
 #[derive(Debug, Clone, Default)]
-struct Listed {
+struct ExpectedFile {
     names: Vec<PathBuf>,
     /// True once a statement has bound one of the names. Until then, they may be mere labels.
     are_signed: bool,
@@ -40,7 +40,7 @@ impl Expected {
         let Ok(statement) = validate_attestation(attestation) else { return false };
         // A withdrawal vouches for nothing. But a finding counts for readers, whatever its type.
         if statement.predicate_type() == WITHDRAWAL_TYPE
-            && Nature::of(WITHDRAWAL_TYPE, statement.predicate()) != Nature::Finding
+            && StatementKind::of(WITHDRAWAL_TYPE, statement.predicate()) != StatementKind::Finding
         {
             return true;
         }
@@ -55,7 +55,7 @@ impl Expected {
     }
 }
 
-impl Listed {
+impl ExpectedFile {
     /// Returns false if the file gets a further name. A thief could so pass off an old release as a new one.
     fn read(&mut self, digest: &Digest, subjects: &[SignedFile]) -> bool {
         let (listed, others): (Vec<_>, Vec<_>) = subjects

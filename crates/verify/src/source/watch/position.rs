@@ -18,7 +18,7 @@ use crate::{Failure, rules::anchor::checkpoint, source::lookup::Lookup};
 const MAX_BYTES: usize = 2 * MAX_NOTE_BYTES + (64 << 20);
 
 /// The progress of a watch.
-pub(super) struct Position {
+pub(super) struct Cursor {
     /// The keys that are watched from the next entry on.
     pub(super) keys: KeySet,
     /// The network whose members signed, if a council's history was used.
@@ -46,7 +46,7 @@ struct Saved {
     keys: Option<Vec<String>>,
 }
 
-impl Position {
+impl Cursor {
     pub(super) const fn new(keys: KeySet) -> Self {
         Self { keys, network: None, checkpoint: None, next: 0, revocation: None, is_saved: false }
     }

@@ -3,7 +3,7 @@
 use std::time::UNIX_EPOCH;
 
 use jurat_client::time::rfc3339_seconds;
-use jurat_verify::{DatedBy, Outcome, Resemblance, Searched, Similar, rules::AccountShown};
+use jurat_verify::{DatedBy, Outcome, Resemblance, Searched, Similar, rules::AccountJson};
 use serde::Serialize;
 use serde_json::Value;
 
@@ -87,7 +87,7 @@ struct SimilarPicture {
     /// The reason why the pixels were not compared.
     not_compared: Option<String>,
     /// The [account](verifying.md#corrections) of the original, with all searched signers as trusted.
-    account: Option<AccountShown>,
+    account: Option<AccountJson>,
     /// Its place among all photos and findings. The best match has 1.
     rank: usize,
 }

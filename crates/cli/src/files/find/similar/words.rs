@@ -64,7 +64,7 @@ fn which_is_closer(photo: &Resemblance, finding: &Resemblance) -> &'static str {
 }
 
 /// The words for the state of a picture.
-struct State {
+struct StateWords {
     /// The label of its line in a list.
     label: &'static str,
     /// The end of its headline.
@@ -72,7 +72,7 @@ struct State {
     status: &'static str,
 }
 
-impl State {
+impl StateWords {
     fn of(signed: &SignedPhoto) -> Self {
         let (label, news, status) = match signed.outcome {
             Outcome::Disputed if signed.is_finding() => {
@@ -91,7 +91,7 @@ impl State {
 }
 
 fn in_full(Resemblance { signed, distance, compared, .. }: &Resemblance, is_earliest: bool) -> String {
-    let State { news, status, .. } = State::of(signed);
+    let StateWords { news, status, .. } = StateWords::of(signed);
     let latest = &signed.latest;
     let who = shortened(latest.attestor().name().as_str());
     let mut text = if signed.is_finding() {
@@ -150,7 +150,7 @@ fn in_brief(Resemblance { signed, distance, compared, .. }: &Resemblance, is_ear
     });
     parts.extend(words(signed));
     parts.extend(signed.detail.clone());
-    line(State::of(signed).label, &parts.join("; "))
+    line(StateWords::of(signed).label, &parts.join("; "))
 }
 
 fn words(signed: &SignedPhoto) -> Option<String> {

@@ -12,7 +12,7 @@ use jurat_log::{
 };
 use jurat_trust::{KeyBytes, KeyRole};
 use jurat_verify::{
-    rules::{Nature, Replayed},
+    rules::{Replayed, StatementKind},
     source::each_entry,
 };
 
@@ -242,7 +242,8 @@ impl Claim {
         let kind = match &statement {
             Some(statement) if statement.predicate_type() == WITHDRAWAL_TYPE => Kind::Withdrawal,
             Some(statement)
-                if Nature::of(statement.predicate_type(), statement.predicate()) == Nature::Finding =>
+                if StatementKind::of(statement.predicate_type(), statement.predicate())
+                    == StatementKind::Finding =>
             {
                 Kind::Finding
             }

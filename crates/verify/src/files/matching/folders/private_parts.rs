@@ -9,13 +9,13 @@ use crate::{
     files::matching::Matcher,
     rules::{
         assessment::Assessment,
-        manifest::{Content, Endorsed, Item, Loaded, states::PrivateParts},
+        manifest::{Content, Endorsed, Item, LoadedManifest, states::PrivateParts},
     },
 };
 
 impl Matcher<'_> {
     /// Finds the private files among those that a folder's manifest lists.
-    pub(super) fn private_parts(&mut self, dir: &Path, manifest: &Loaded) -> PrivateParts {
+    pub(super) fn private_parts(&mut self, dir: &Path, manifest: &LoadedManifest) -> PrivateParts {
         // The folder may have come with a manifest that the user named.
         self.evidence.note_whole_folder(dir);
         let files =
@@ -43,7 +43,8 @@ impl Matcher<'_> {
         digest: &Digest,
         assessments: &mut [Assessment],
     ) {
-        let is_published = assessments.iter().any(|one| one.holds.is_some() && one.report.manifest.is_none());
+        let is_published =
+            assessments.iter().any(|one| one.genuine.is_some() && one.report.manifest.is_none());
         if is_published {
             return;
         }
@@ -64,13 +65,13 @@ impl Matcher<'_> {
     /// manifest's digest.
     fn has_public_receipt(&mut self, file: &Path, digest: &Digest) -> bool {
         let receipts = self.evidence.named(file, Path::new("")).receipts;
-        receipts.iter().any(|receipt| self.by_receipt(file, receipt, digest).holds.is_some())
+        receipts.iter().any(|receipt| self.by_receipt(file, receipt, digest).genuine.is_some())
     }
 }
 
 fn signers(manifest: &Endorsed) -> impl Iterator<Item = KeyBytes> {
-    let holds = manifest.receipts.iter().filter_map(|receipt| receipt.holds.as_ref());
-    holds.map(|holds| holds.verified.attestor.key().into())
+    let genuine = manifest.receipts.iter().filter_map(|receipt| receipt.genuine.as_ref());
+    genuine.map(|genuine| genuine.verified.attestor.key().into())
 }
 
 const fn file_digest(item: &Item) -> Option<Digest> {

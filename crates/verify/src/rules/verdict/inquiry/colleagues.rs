@@ -11,8 +11,8 @@ use super::Inquiry;
 use crate::rules::{
     criteria::Criteria,
     keys::Keys,
-    outcome::{Facts, Fate},
-    statement::{Nature, Statement},
+    outcome::{Facts, StatementStatus},
+    statement::{Statement, StatementKind},
 };
 
 /// Returns the federations whose attestors are colleagues, unless the reader trusts them anyway.
@@ -23,8 +23,10 @@ pub(super) fn federations_in(
 ) -> BTreeSet<FederationId> {
     let Some(keys) = keys.filter(|_| facts.has_pins && facts.strangers > 0) else { return BTreeSet::new() };
     // A thief or a node can get a statement withdrawn or undecided, which must not shed a finding.
-    let vouching =
-        facts.theirs.iter().filter(|(it, fate)| it.nature != Nature::Finding && *fate != Fate::Void);
+    let vouching = facts
+        .theirs
+        .iter()
+        .filter(|(it, fate)| it.nature != StatementKind::Finding && *fate != StatementStatus::Void);
     let federations = vouching.filter_map(|(statement, _)| keys.holder_of(statement)).map(|(id, _)| id);
     federations.filter(|id| !criteria.federations.contains(id)).collect()
 }
@@ -43,7 +45,8 @@ impl Inquiry<'_> {
 
     /// Returns true if it matters whether a colleague signed a statement.
     pub(super) fn needs_colleagues(&self, statement: &Statement) -> bool {
-        !self.federations.is_empty() && (statement.nature == Nature::Finding || statement.caption().is_some())
+        !self.federations.is_empty()
+            && (statement.nature == StatementKind::Finding || statement.caption().is_some())
     }
 
     fn is_colleague(&self, (federation, role): &(FederationId, KeyRole)) -> bool {

@@ -12,7 +12,7 @@ use crate::{
     rules::{
         answers::{Answers, Need},
         outcome::Doubt,
-        statement::{Nature, Statement},
+        statement::{Statement, StatementKind},
         verdict::{
             Case,
             copies::{Copies, Group, needs_of_fate},
@@ -165,8 +165,9 @@ impl Inquiry<'_> {
 
     /// Fetches the keys that tell whose statements these are, and then all that decides the fate of the reader's own.
     fn prefetch_for(&self, statements: &[Statement], about: About<'_>, answers: &dyn Answers) {
-        let counting =
-            statements.iter().filter(|it| matches!(about, About::File) || it.nature == Nature::Finding);
+        let counting = statements
+            .iter()
+            .filter(|it| matches!(about, About::File) || it.nature == StatementKind::Finding);
         let key_of = |statement: &Statement| KeyBytes::from(statement.attestor().key());
         let is_open = |it: &&Statement| {
             self.case.criteria.names(&key_of(it), None).is_none() || self.needs_colleagues(it)

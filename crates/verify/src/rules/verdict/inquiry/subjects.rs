@@ -31,7 +31,7 @@ impl Inquiry<'_> {
 
         let manifests = self.case.assessments.iter().filter(|given| given.report.manifest.is_some());
         let manifests = manifests.filter_map(|given| {
-            let receipt = &given.holds.as_ref()?.verified;
+            let receipt = &given.genuine.as_ref()?.verified;
             // A trusted signer's endorsement in the log must not vouch for a file whose findings are not looked up.
             let is_asked = asked.way != Way::Node || self.may_ask_about(&receipt.attestor.key().into());
             Some((receipt.subject.sha256().filter(|_| is_asked)?, Statement::of_receipt(given)))
@@ -113,10 +113,10 @@ impl Inquiry<'_> {
         if !self.facts.has_pins && way != Way::Pack {
             return BTreeSet::new();
         }
-        let holds = self.case.assessments.iter().filter_map(|given| given.holds.as_ref());
-        let holds =
-            holds.filter(|it| way != Way::Node || self.may_ask_about(&it.verified.attestor.key().into()));
-        let mut parts: BTreeSet<_> = holds.flat_map(|holds| holds.files.iter().copied()).collect();
+        let genuine = self.case.assessments.iter().filter_map(|given| given.genuine.as_ref());
+        let genuine =
+            genuine.filter(|it| way != Way::Node || self.may_ask_about(&it.verified.attestor.key().into()));
+        let mut parts: BTreeSet<_> = genuine.flat_map(|genuine| genuine.files.iter().copied()).collect();
         if parts.is_empty() || way != Way::Node {
             return parts;
         }
@@ -163,7 +163,7 @@ impl Inquiry<'_> {
         let digest = self.case.digest?;
         // The receipt of a manifest, even of a public one, has only the manifest's digest.
         let is_published =
-            assessments.iter().any(|given| given.holds.is_some() && given.report.manifest.is_none());
+            assessments.iter().any(|given| given.genuine.is_some() && given.report.manifest.is_none());
         if way != Way::Node || is_published {
             return Some(digest);
         }

@@ -8,15 +8,15 @@ use std::collections::BTreeSet;
 use super::Inquiry;
 use crate::rules::{
     account::AuthorId,
-    outcome::Fate,
-    statement::{Nature, Statement},
+    outcome::StatementStatus,
+    statement::{Statement, StatementKind},
 };
 
 impl Inquiry<'_> {
     /// Returns false if the reader asks for another type. A finding of any type counts.
     pub(super) fn has_wanted_type(&self, statement: &Statement) -> bool {
         let wanted = self.case.criteria.predicate_type.as_deref();
-        statement.nature == Nature::Finding
+        statement.nature == StatementKind::Finding
             || wanted.is_none_or(|wanted| wanted == statement.predicate_type())
     }
 
@@ -27,19 +27,21 @@ impl Inquiry<'_> {
         }
         let mut theirs = std::mem::take(&mut self.facts.theirs);
         let author_of = |statement: &Statement| AuthorId::of(statement.attestor().key(), self.keys);
-        let authors_with = |wanted: Fate| -> BTreeSet<AuthorId> {
+        let authors_with = |wanted: StatementStatus| -> BTreeSet<AuthorId> {
             let plain = theirs.iter().filter(|(it, fate)| it.is_plain() && *fate == wanted);
             plain.map(|(it, _)| author_of(it)).collect()
         };
-        let yankers = &authors_with(Fate::Withdrawn) - &authors_with(Fate::Stands);
+        let yankers = &authors_with(StatementStatus::Withdrawn) - &authors_with(StatementStatus::Stands);
 
         let before = theirs.len();
         theirs.retain(|(statement, fate)| {
             let has_yanked = !yankers.is_empty() && yankers.contains(&author_of(statement));
             match statement.nature {
-                Nature::Finding => true,
-                Nature::Plain => self.has_wanted_type(statement) || (has_yanked && *fate == Fate::Withdrawn),
-                Nature::Other => !has_yanked,
+                StatementKind::Finding => true,
+                StatementKind::Plain => {
+                    self.has_wanted_type(statement) || (has_yanked && *fate == StatementStatus::Withdrawn)
+                }
+                StatementKind::Other => !has_yanked,
             }
         });
         self.facts.strangers += before - theirs.len();

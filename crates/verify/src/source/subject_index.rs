@@ -5,11 +5,11 @@ use std::collections::BTreeSet;
 use jurat_crypto::Digest;
 use jurat_log::{Redaction, SearchTerm, Tombstone};
 
-use crate::rules::withdrawal::Claim;
+use crate::rules::withdrawal::LoggedWithdrawal;
 
 /// The positions of the entries that were noted while reading a log, by subject.
 #[derive(Debug, Clone, Default)]
-pub struct Seen {
+pub struct SubjectIndex {
     /// The first bytes of a subject, with an entry about it. Readers compare the whole subject with the entry.
     entries: BTreeSet<([u8; 8], u64)>,
     erased: Vec<Tombstone>,
@@ -17,13 +17,13 @@ pub struct Seen {
     withheld: Option<u64>,
 }
 
-impl Seen {
+impl SubjectIndex {
     /// Remembers an entry if it is a withdrawal, or may be one.
     pub fn note(&mut self, index: u64, entry: &[u8]) {
         if Redaction::decode(entry).is_some_and(|redaction| redaction.decision().is_none()) {
             self.withheld.get_or_insert(index);
         }
-        let subjects = Claim::of_entry(index, entry).into_iter().flat_map(|claim| claim.subjects);
+        let subjects = LoggedWithdrawal::of_entry(index, entry).into_iter().flat_map(|claim| claim.subjects);
         self.entries.extend(subjects.map(|subject| (start_of(&subject), index)));
     }
 

@@ -13,9 +13,9 @@ const PAUSE: Duration = Duration::from_millis(250);
 
 /// The end of a call's wait. Clones share it, so that a node that stays stale costs the time only once.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Patience(Arc<OnceLock<Instant>>);
+pub(crate) struct Deadline(Arc<OnceLock<Instant>>);
 
-impl Patience {
+impl Deadline {
     /// Pauses before another attempt. Returns false if the time is used up.
     pub(crate) fn pause(&self) -> bool {
         let has_time = Instant::now() < *self.0.get_or_init(|| Instant::now() + MAX_WAIT);
