@@ -118,7 +118,7 @@ struct AnnotationsJson {
 
 impl<'a> Manifest<'a> {
     /// Parses a manifest. The error is the reason for refusing it.
-    pub(crate) fn parse(bytes: &'a [u8]) -> Result<Self, String> {
+    pub fn parse(bytes: &'a [u8]) -> Result<Self, String> {
         let text = str::from_utf8(bytes).map_err(|_| "it is not UTF-8")?;
         check_depth(text)?;
         let statement: StatementJson<'_, AtMost<&RawValue, MAX_SUBJECTS>> = object(text, "the statement")?;

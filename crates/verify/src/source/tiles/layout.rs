@@ -37,7 +37,7 @@ impl Layout {
     }
 
     /// Returns the unverified leaves of a bundle from its data tile. They are too few if the tile is malformed.
-    pub(crate) fn leaves(self, bundle: TileCoord, mut data: &[u8]) -> Vec<Vec<u8>> {
+    pub fn leaves(self, bundle: TileCoord, mut data: &[u8]) -> Vec<Vec<u8>> {
         match self {
             Self::C2sp => iter::from_fn(|| certificate_leaf(&mut data)).take(bundle.width()).collect(),
             Self::Go => {
