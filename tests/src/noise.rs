@@ -18,8 +18,8 @@ use x25519_dalek::{PublicKey, StaticSecret};
 const PROTOCOL: &[u8; 32] = b"Noise_XX_25519_ChaChaPoly_SHA256";
 const STATIC_KEY: Domain = Domain::new("jurat/v1/link/static-key");
 
-/// The hello of a node that only speaks version 1 of the protocol.
-const HELLO: &[u8] = b"jurat\n\0\x01\0\x01\x04test";
+/// The hello of a node that speaks version 6 of the protocol.
+const HELLO: &[u8] = b"jurat\n\0\x06\0\x06\x04test";
 
 /// The identity and claims of an initiator.
 #[derive(Debug)]

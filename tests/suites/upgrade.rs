@@ -1,8 +1,7 @@
-//! Two builds in one council: the last release or the first with the oldest protocol, and the one under test.
+//! Two builds in one council: the last release, and the one under test.
 //!
-//! `cargo xtask upgrade` builds the former from the project's history, and names it in `JURAT_FIRST_BUILD`.
-//! Without that, the suite says that it is skipped. It shows that this build works with *that* one, and reads
-//! its data; of builds between the two it shows only what they have in common with either.
+//! `cargo xtask upgrade` builds the former from the project's history, and names it in `JURAT_LAST_BUILD`.
+//! Without that, the suite says that it is skipped.
 
 use std::{
     env,
@@ -20,8 +19,8 @@ const BASE: u16 = 8100;
 /// if three new members order as fast as they can.
 const PAUSE: Duration = Duration::from_millis(250);
 
-fn first_build() -> Option<PathBuf> {
-    let build = env::var_os("JURAT_FIRST_BUILD").map(PathBuf::from);
+fn last_release() -> Option<PathBuf> {
+    let build = env::var_os("JURAT_LAST_BUILD").map(PathBuf::from);
     if build.is_none() {
         jurat_tests::skip("only `cargo xtask upgrade` builds the other program that this test needs");
     }
@@ -50,13 +49,13 @@ fn newest(council: &Council, member: usize) -> u64 {
 }
 
 /// Founds and starts a council with the old program.
-fn old_council(first: &Path) -> Arc<Council> {
+fn old_council(release: &Path) -> Arc<Council> {
     let council = Council::saved(BASE, |dir| {
         let base = BASE.to_string();
-        other_jurat(first, ["council", "new", path(dir), "--members", "4", "--base-port", &base]).success();
+        other_jurat(release, ["council", "new", path(dir), "--members", "4", "--base-port", &base]).success();
     });
     for member in 0..4 {
-        council.run_build(first, member, |_| {});
+        council.run_build(release, member, |_| {});
     }
     council.until_connected();
     Arc::new(council)
@@ -64,8 +63,8 @@ fn old_council(first: &Path) -> Arc<Council> {
 
 #[test]
 fn members_of_the_old_program_are_upgraded_one_at_a_time_under_load() {
-    let Some(first) = first_build() else { return };
-    let council = old_council(&first);
+    let Some(release) = last_release() else { return };
+    let council = old_council(&release);
     let old = newest(&council, 0);
     // Four clients wait for receipts, each at a different member.
     let load = Load::start_paced(&council, 8, PAUSE);
@@ -106,27 +105,6 @@ fn members_of_the_old_program_are_upgraded_one_at_a_time_under_load() {
     }
 }
 
-/// The old program leaves its view as soon as it times out, and its journal binds the new one to that.
-#[test]
-fn a_member_that_the_old_program_took_out_of_its_view_is_upgraded_too() {
-    let Some(first) = first_build() else { return };
-    let council = old_council(&first);
-    let is = |field: &str| council.status(3).is_some_and(|status| status[field] == true);
-    council.time_out_alone(3, || is("changing_view"));
-    assert!(council.stop(3).success());
-    council.run(3);
-    let (started, load) = (Instant::now(), Load::start_paced(&council, 8, PAUSE));
-    until_true("receipts from all members", || load.serving_since(started).len() == 4);
-    until_caught_up(&council, 3);
-    // The council needs its vote once another member is gone.
-    assert!(council.stop(0).success());
-    let stopped = Instant::now();
-    until_true("receipts from the other three", || load.serving_since(stopped).len() == 3);
-    council.run(0);
-    council.until_connected();
-    load.stop().hold(&council);
-}
-
 /// Two builds of one version are told apart by what they speak and write, and release builds by their commit.
 #[test]
 fn a_program_says_what_it_speaks() {
@@ -137,7 +115,7 @@ fn a_program_says_what_it_speaks() {
     let version = format!("jurat {}\n", status["version"].as_str().unwrap());
     assert_eq!(jurat(["--version"]).success().stdout, version);
     let lines = [
-        format!("versions {} to {}\n", status["protocol"]["oldest"], status["protocol"]["newest"]),
+        format!("version {}\n", status["protocol"]["newest"]),
         format!("up to version {}\n", status["registry_rules"]),
     ];
     for line in lines {

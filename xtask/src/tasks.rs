@@ -91,7 +91,7 @@ pub(crate) const TASKS: &[Task] = &[
     Task {
         name: "upgrade",
         arguments: "",
-        about: "councils of the last release and of the oldest protocol, upgraded member by member under load",
+        about: "a council of the last release, upgraded member by member under load",
         run: Run::Steps(upgrade),
     },
     Task {
@@ -244,22 +244,19 @@ pub(crate) fn peers() -> Vec<Step> {
 pub(crate) fn upgrade(arguments: &[String]) -> Result<Vec<Step>, String> {
     none(arguments)?;
     let mut steps = vec![build_tests()];
-    // Only the oldest program leaves its view when it times out alone.
-    for (commit, filter) in
-        [(LAST_RELEASE.to_owned(), "upgrade::members"), (releases::first_commit()?, "upgrade::")]
-    {
-        let (build, program) = releases::build_for_tests(&commit);
-        let suite = tests_of(&format!("upgrade {filter}"));
-        steps.extend(build);
-        if commit == LAST_RELEASE {
-            let copies = tests_of("upgrade lifecycle::").env("JURAT_LAST_BUILD", program.clone());
-            steps.push(Step::new("copies for the last release", copies));
-            let (build, store) = releases::build_key_value_store();
-            let mixed = tests_of("upgrade compat::").env("JURAT_LAST_KV", store);
-            steps.extend([build, Step::new("a replicated store with the last release", mixed)]);
-        }
-        steps.push(Step::new(format!("upgrade from {commit:.7}"), suite.env("JURAT_FIRST_BUILD", program)));
-    }
+    let (build, program) = releases::build_for_tests();
+    let (build_store, store) = releases::build_key_value_store();
+    let with_release = |filter| tests_of(filter).env("JURAT_LAST_BUILD", program.clone());
+    steps.extend(build);
+    steps.extend([
+        Step::new("copies for the last release", with_release("upgrade lifecycle::")),
+        build_store,
+        Step::new(
+            "a replicated store with the last release",
+            tests_of("upgrade compat::").env("JURAT_LAST_KV", store),
+        ),
+        Step::new(format!("upgrade from {LAST_RELEASE}"), with_release("upgrade upgrade::members")),
+    ]);
     Ok(steps)
 }
 

@@ -4,8 +4,7 @@
 //! pair. A link authenticates both ends by the link keys of the council's members and of those that left
 //! recently. A connection without such a key is closed before any of its other data is processed.
 //!
-//! The first frames agree on a version of the protocol, which determines the frames that may be sent.
-//! `jurat_member` describes the versions, and how to add a frame.
+//! The first frames agree on a version of the protocol.
 
 mod addresses;
 mod admission;

@@ -24,8 +24,7 @@ pub enum ExtensionKind {
     Echo = 8,
     /// A newcomer's progress in copying a solo log.
     Copied = 9,
-    /// Reserved, because release 3 sends it. Members ignore it.
-    Appeal = 16,
+    // Number 16 is reserved: release 3 used it.
     /// Placeholders of erased entries, with their proofs.
     ProvenErasures = 64,
     /// A request for certified checkpoints, or its response.

@@ -7,7 +7,7 @@ use jurat_log::TreeSize;
 use jurat_pbft::{Evidence, Recipient, ReplicaId, Sequence};
 use jurat_trust::{CheckedOperation, OrderedTime};
 
-use super::{CheckedEntry, Frame, Halt, MemberSignatures, ProtocolVersion, Record};
+use super::{CheckedEntry, Frame, Halt, MemberSignatures, Record};
 use jurat_codec::EntryBytes;
 use jurat_council::{CouncilHistory, OrderRefusal};
 
@@ -27,9 +27,6 @@ pub enum Event {
     },
     /// A frame from a member.
     Frame(ReplicaId, Frame),
-    /// The next link to a member uses this protocol version. This event precedes [`Event::Up`]; without it,
-    /// the member is assumed to run this program.
-    Speaks(ReplicaId, ProtocolVersion),
     /// The link to a member was established.
     Up(ReplicaId),
     /// The link to a member was lost.

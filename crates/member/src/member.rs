@@ -41,7 +41,7 @@ use jurat_pbft::{Decision, EpochLink, Input, Message, Now, Recipient, Replica, R
 use jurat_trust::{Registry, Standing as StandingRecord};
 
 use super::{
-    Effects, Event, Frame, Halt, Ledger, Limits, ProtocolVersion,
+    Effects, Event, Frame, Halt, Ledger, Limits,
     admission::Usage,
     allowance::Allowance,
     checks::Checks,
@@ -195,8 +195,6 @@ pub struct Core<L> {
     clocks: Clocks,
     /// Time at which each member was last heard.
     heard: BTreeMap<ReplicaId, u64>,
-    /// Protocol versions of links, as far as the runtime has reported them.
-    versions: BTreeMap<ReplicaId, ProtocolVersion>,
     next_housekeeping: u64,
     /// Earliest time of the next search for entries to repeat.
     next_repeat: u64,
@@ -268,7 +266,6 @@ impl<L: Ledger> Core<L> {
             rehearsed: None,
             clocks: Clocks::default(),
             heard: BTreeMap::new(),
-            versions: BTreeMap::new(),
             next_housekeeping: 0,
             next_repeat: 0,
             repeated_at: None,
@@ -325,9 +322,6 @@ impl<L: Ledger> Core<L> {
             Event::Submitted(entries) => held.append(self.on_submitted(entries)),
             Event::Checked { from, entries, refused } => held.append(self.on_checked(from, entries, refused)),
             Event::Frame(from, frame) => self.on_frame(from, frame),
-            Event::Speaks(member, version) => {
-                self.versions.insert(member, version);
-            }
             Event::Up(member) => self.on_up(member),
             Event::Down(member) => self.on_down(member),
             Event::Signed(signatures) => self.on_signed(signatures),
@@ -459,11 +453,7 @@ impl<L: Ledger> Core<L> {
         self.pauses.forget(member);
         self.repeat_pause(Recipient::One(member));
         self.resume_entries(member);
-        self.consensus(if self.version_of(member) >= ProtocolVersion::COMPLAINTS {
-            Input::ConnectedWithComplaints(member)
-        } else {
-            Input::Connected(member)
-        });
+        self.consensus(Input::ConnectedWithComplaints(member));
     }
 
     fn allowance(&mut self, member: ReplicaId) -> &mut Allowance {
@@ -499,13 +489,6 @@ impl<L: Ledger> Core<L> {
     #[must_use]
     pub fn silence(&self, member: ReplicaId) -> Option<u64> {
         Some(self.now.elapsed.saturating_sub(*self.heard.get(&member)?))
-    }
-
-    /// Protocol version of the current or last link to a member. Frames that this version lacks are not sent;
-    /// see [`Frame::since`].
-    #[must_use]
-    pub fn version_of(&self, member: ReplicaId) -> ProtocolVersion {
-        self.versions.get(&member).copied().unwrap_or(ProtocolVersion::NEWEST)
     }
 
     /// The consensus replica.

@@ -1,29 +1,10 @@
-//! Versions of the protocol between members: the frames of each version, and the agreement of two nodes on
-//! one.
+//! Versions of the protocol between members, and the agreement of two nodes on one.
 //!
 //! Each end of a link begins with a [`Hello`] that names its versions. Both use the newest common one, so
 //! members can be upgraded one at a time while the council continues.
 //!
-//! | version | adds |
-//! |---|---|
-//! | 1 | the first version that is agreed on: everything up to `Frame::Bulletins` |
-//! | 2 | `Frame::Addresses`; `Frame::FetchBatches` and `Frame::Batches` |
-//! | 3 | `Message::Complaint` |
-//! | 4 | extensions |
-//! | 5 | extensions for stand-ins, renewed changes and copied checkpoints |
-//! | 6 | an extension that pauses new entries, and one for a solo log's newcomers |
-//!
-//! # Adding a frame
-//!
-//! 1. [`Frame`] and the enums inside it are public and exhaustive, so they never change. Give the frame a type of
-//!    its own, which implements `internal::Extension` with a new `ExtensionKind`, and list it in `docs/formats.md`.
-//! 2. If a release has [`ProtocolVersion::NEWEST`] already, raise that by one, and name the kind in
-//!    [`Frame::since`].
-//! 3. Nothing else is needed for a frame that merely helps: it is never sent to members that don't know it. If an
-//!    older member needs something in its place, ask [`Core::version_of`](super::Core::version_of).
-//!
-//! The suite `upgrade` runs the first build that speaks [`ProtocolVersion::OLDEST`] and the current one in a
-//! single council.
+//! A node closes a link at a frame that it can't decode. A new kind of frame therefore needs a new version, and must not
+//! be sent on links that have agreed on an older one.
 //!
 //! This agreement does not cover the rules by which members judge ordered entries, nor the text of the
 //! checkpoints that they sign together. All members must change these at the same entry, whatever version
@@ -33,12 +14,7 @@
 use std::fmt;
 
 use jurat_crypto::NetworkId;
-use jurat_exchange::Extension as _;
-use jurat_pbft::Message;
 use jurat_trust::RulesVersion;
-
-use super::{Checkpoints, Copied, Frame, Muster, Pause, Renewal};
-use jurat_exchange::BulletinMessage;
 
 /// A version of the protocol between members.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
@@ -46,21 +22,9 @@ pub struct ProtocolVersion(u16);
 
 impl ProtocolVersion {
     /// The oldest version that this program speaks.
-    pub const OLDEST: Self = Self(1);
+    pub const OLDEST: Self = Self(6);
     /// The newest version that this program speaks.
     pub const NEWEST: Self = Self(6);
-    /// The first version in which decided batches are sent with their entries.
-    pub(super) const COPIES: Self = Self(2);
-    /// The first version in which members complain about a primary before they call for a new view.
-    pub(super) const COMPLAINTS: Self = Self(3);
-    /// The first version that has extensions.
-    #[doc(hidden)]
-    pub const EXTENSIONS: Self = Self(4);
-    /// The first version in which survivors journal the stand-ins, and members copy checkpoints.
-    #[doc(hidden)]
-    pub const FIFTH: Self = Self(5);
-    /// The first version in which a node that copies the log can ask for no new entries.
-    pub(super) const PAUSES: Self = Self(6);
 
     /// Number of the version.
     #[must_use]
@@ -72,64 +36,6 @@ impl ProtocolVersion {
 impl fmt::Display for ProtocolVersion {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.0.fmt(f)
-    }
-}
-
-impl Frame {
-    /// First version that has this kind of frame.
-    #[must_use]
-    pub const fn since(&self) -> ProtocolVersion {
-        const FIRST: ProtocolVersion = ProtocolVersion(1);
-        const SECOND: ProtocolVersion = ProtocolVersion(2);
-        match self {
-            Self::FetchBatches(..) | Self::Batches(_) => ProtocolVersion::COPIES,
-            Self::Clock(_)
-            | Self::Entries(_)
-            | Self::FetchEntries(_)
-            | Self::Signatures(_)
-            | Self::FetchCheckpoint(_)
-            | Self::Checkpoint(_) => FIRST,
-            Self::Addresses(_) => SECOND,
-            Self::Consensus(message) => match message {
-                Message::PrePrepare(..)
-                | Message::Vote(_)
-                | Message::Checkpoint(_)
-                | Message::Stable(_)
-                | Message::ViewChange(_)
-                | Message::NewView(_)
-                | Message::Status(_)
-                | Message::FetchDecided(..)
-                | Message::Decided(..)
-                | Message::FetchBatch(..)
-                | Message::Batch(..)
-                | Message::Epoch(_) => FIRST,
-                Message::Complaint(..) => ProtocolVersion::COMPLAINTS,
-            },
-            Self::Bulletins(message)
-                if matches!(
-                    message.extension_kind(),
-                    Some(Muster::KIND | Renewal::KIND | Checkpoints::KIND)
-                ) =>
-            {
-                ProtocolVersion::FIFTH
-            }
-            Self::Bulletins(message)
-                if matches!(message.extension_kind(), Some(Pause::KIND | Copied::KIND)) =>
-            {
-                ProtocolVersion::PAUSES
-            }
-            Self::Bulletins(message) if message.extension_kind().is_some() => ProtocolVersion::EXTENSIONS,
-            Self::Bulletins(message) => match message {
-                BulletinMessage::Spread(_)
-                | BulletinMessage::Ask(_)
-                | BulletinMessage::Answer(_)
-                | BulletinMessage::Postings { .. }
-                | BulletinMessage::Prekeys(_)
-                | BulletinMessage::Mail(_)
-                | BulletinMessage::Filed(_)
-                | BulletinMessage::Packages(_) => FIRST,
-            },
-        }
     }
 }
 
@@ -276,6 +182,7 @@ impl Hello {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::{Checkpoints, Copied, Frame, Muster, Pause, Renewal};
 
     fn versions(oldest: u16, newest: u16) -> Versions {
         Versions::new(oldest, newest).unwrap()
@@ -317,28 +224,6 @@ mod tests {
         // The name ends up in logs, terminals and metrics.
         let hostile = Hello::decode(b"jurat\n\0\x01\0\x01\x08\x1b[2J\n\"x ").unwrap();
         assert_eq!(hostile.program(), "[2J\"x");
-    }
-
-    #[test]
-    fn an_extension_needs_version_4_and_is_read_only_as_its_kind() {
-        use jurat_exchange::{Extension, Route};
-
-        #[derive(PartialEq, Debug, serde::Serialize, serde::Deserialize)]
-        struct Number<const KIND: u8>(u64);
-        impl<const KIND: u8> Extension for Number<KIND> {
-            const KIND: u8 = KIND;
-        }
-
-        let messages = [Number::<63>(7).wrap(), Number::<64>(7).wrap(), Number::<128>(7).wrap()];
-        assert_eq!(
-            messages.each_ref().map(BulletinMessage::route),
-            [Route::Votes, Route::Entries, Route::Exchange]
-        );
-        assert_eq!(messages.each_ref().map(Number::<64>::unwrap_from), [None, Some(Number(7)), None]);
-        assert_eq!(messages.map(|message| Frame::Bulletins(message).since().number()), [4; 3]);
-        let later = [Number::<1>(7).wrap(), Number::<2>(7).wrap(), Number::<65>(7).wrap()];
-        assert_eq!(later.map(|message| Frame::Bulletins(message).since().number()), [5; 3]);
-        assert_eq!(Frame::Bulletins(Pause::Begin.wrap()).since().number(), 6);
     }
 
     #[test]

@@ -1,9 +1,8 @@
 //! Faults of links, processes, disks and clocks, and their repair.
 
-use jurat_member::{Event, Versions};
+use jurat_member::Event;
 
 use super::{
-    Scenario,
     links::{LinkId, SILENCE},
     plan::{Crash, Plan, Planned, Trouble, Wanted},
     schedule::Happening,
@@ -222,15 +221,6 @@ impl World {
         if self.is_epoch(id, epoch) && self.processes[end].running.is_some() {
             self.links.set_knows(id, end, true);
             let other = self.processes[id.other(end)].member;
-            // In every fifth history, member 1 speaks protocol 2, which has no complaints.
-            let is_old = self.setting.plan.seed % 5 == 4
-                && self.setting.plan.scenario != Scenario::Rejoins
-                && [self.processes[end].member.0, other.0].contains(&1);
-            if let Some(Ok(version)) =
-                Versions::new(1, 2).filter(|_| is_old).map(|old| Versions::OWN.agree(old))
-            {
-                self.step(end, Event::Speaks(other, version), Vec::new());
-            }
             self.step(end, Event::Up(other), Vec::new());
         }
     }

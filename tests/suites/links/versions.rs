@@ -28,8 +28,8 @@ fn programs_that_cannot_talk_are_told_apart() {
     let council = council_of_three();
     counted(&council, "incompatible", 1, || dial(&council, hello(200, 201)));
     until_told(&council, "upgrade this node");
-    counted(&council, "incompatible", 1, || dial(&council, hello(0, 0)));
-    until_told(&council, "it speaks version 0 of the protocol");
+    counted(&council, "incompatible", 1, || dial(&council, hello(1, 5)));
+    until_told(&council, "it speaks versions 1 to 5 of the protocol");
     // A frame where the hello belongs: a program from before there were versions.
     let clock = jurat_codec::encode(&jurat_member::Frame::Clock(0));
     counted(&council, "incompatible", 1, || dial(&council, clock));

@@ -325,28 +325,24 @@ impl Links {
         let Some(version) = self.agree(&mut sender, &mut receiver, role, member, &peer).await else { return };
         let link = self.next_link.fetch_add(1, Ordering::Relaxed);
         *peer.round_trips() = RoundTrips::default();
-        outbox.open(link, version);
+        outbox.open(link);
         let key = *peer.link_key.as_bytes();
         let open = OpenLink { links: self, member, key, outbox, link };
         self.counters.established.add();
         if self.may_tell() {
             info!(member = %name, protocol = %version, "link up");
         }
-        for event in [Event::Speaks(member, version), Event::Up(member)] {
-            if self.events.send((event, key, None)).await.is_err() {
-                return;
-            }
+        if self.events.send((Event::Up(member), key, None)).await.is_err() {
+            return;
         }
         self.bulletins.linked(member, true);
         if let Some(frame) = self.addresses.frame() {
             outbox.push(Parcel::new(&frame));
         }
         let receiver = receiver.with_patience(self.patience.silence);
-        let echo = || {
-            peer.round_trips().echo(self.clock.elapsed()).filter(|_| version >= ProtocolVersion::EXTENSIONS)
-        };
+        let echo = || peer.round_trips().echo(self.clock.elapsed());
         let ended = tokio::select! {
-            ended = self.receive(receiver, member, version, &peer) => ended,
+            ended = self.receive(receiver, member, &peer) => ended,
             ended = send(sender.with_patience(self.patience.stall), outbox, link, echo) => ended,
             // A replaced link ends at once, so that a member can't hold the buffers of many links with unfinished frames.
             () = outbox.replaced(link) => "a newer link took over",
@@ -392,13 +388,7 @@ impl Links {
         reason
     }
 
-    async fn receive(
-        &self,
-        mut receiver: Receiver,
-        member: ReplicaId,
-        version: ProtocolVersion,
-        peer: &Peer,
-    ) -> &'static str {
+    async fn receive(&self, mut receiver: Receiver, member: ReplicaId, peer: &Peer) -> &'static str {
         let Peer { inflow, outbox, .. } = peer;
         loop {
             let (bytes, messages) = match receiver.receive_counted().await {
@@ -409,7 +399,7 @@ impl Links {
             if inflow.pay_for(Inflow::price(size, messages)).await {
                 self.counters.throttled.add();
             }
-            let Some(frame) = inflow.decode(bytes).await.filter(|frame| frame.since() <= version) else {
+            let Some(frame) = inflow.decode(bytes).await else {
                 self.counters.undecodable.add();
                 return "a frame that can't be decoded";
             };

@@ -8,7 +8,7 @@ use std::{
 
 use jurat_codec as codec;
 use jurat_exchange::Route;
-use jurat_member::{Frame, ProtocolVersion};
+use jurat_member::Frame;
 use jurat_pbft::Message;
 use tokio::{
     sync::{Notify, watch},
@@ -32,8 +32,6 @@ pub(crate) enum Lane {
 #[derive(Clone, Debug)]
 pub(crate) struct Parcel {
     lane: Lane,
-    /// The first version of the protocol that has this kind of frame.
-    since: ProtocolVersion,
     /// True if the frame has entries or decisions for one member alone, as an answer does.
     may_be_answer: bool,
     bytes: Arc<[u8]>,
@@ -51,7 +49,7 @@ impl Parcel {
             Frame::Addresses(_) => Lane::Bulletins,
             _ => Lane::Urgent,
         };
-        Self { lane, since: frame.since(), may_be_answer: false, bytes: codec::encode(frame).into() }
+        Self { lane, may_be_answer: false, bytes: codec::encode(frame).into() }
     }
 
     /// Marks a frame that goes to a single member.
@@ -82,8 +80,8 @@ pub(crate) struct Outbox {
 
 #[derive(Debug, Default)]
 struct State {
-    /// The link that drains the queue, and its version of the protocol. A new link replaces the previous one.
-    link: Option<(u64, ProtocolVersion)>,
+    /// The link that drains the queue. A new link replaces the previous one.
+    link: Option<u64>,
     urgent: Queue,
     bulk: Queue,
     bulletins: Queue,
@@ -98,7 +96,7 @@ struct State {
 
 impl State {
     fn is_of(&self, link: u64) -> bool {
-        self.link.is_some_and(|(current, _)| current == link)
+        self.link == Some(link)
     }
 
     /// Returns true if all frames for the council are written, provided that the link's task is not writing.
@@ -138,11 +136,10 @@ impl Outbox {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Queues a frame if there is room. Does nothing unless the link's version of the protocol
-    /// has this kind of frame.
-    pub(crate) fn push(&self, Parcel { lane, since, may_be_answer, bytes }: Parcel) {
+    /// Queues a frame if there is a link, and room.
+    pub(crate) fn push(&self, Parcel { lane, may_be_answer, bytes }: Parcel) {
         let mut state = self.state();
-        if state.link.is_none_or(|(_, version)| version < since) {
+        if state.link.is_none() {
             return;
         }
         let fits = match lane {
@@ -193,10 +190,10 @@ impl Outbox {
     }
 
     /// Empties the queue and opens it for a link. An older link ends when it notices that it was replaced.
-    pub(super) fn open(&self, link: u64, version: ProtocolVersion) {
+    pub(super) fn open(&self, link: u64) {
         let mut state = self.state();
         let dropped = state.dropped;
-        *state = State { link: Some((link, version)), dropped, ..State::default() };
+        *state = State { link: Some(link), dropped, ..State::default() };
         self.newest.send_replace(link);
         drop(state);
         self.changed.notify_waiters();
@@ -256,12 +253,10 @@ impl Outbox {
 mod tests {
     use super::*;
 
-    const OLD: ProtocolVersion = ProtocolVersion::OLDEST;
-
     fn parcel(lane: Lane, size: usize, first: u8) -> Parcel {
         let mut bytes = vec![0; size];
         bytes[0] = first;
-        Parcel { lane, since: OLD, may_be_answer: false, bytes: bytes.into() }
+        Parcel { lane, may_be_answer: false, bytes: bytes.into() }
     }
 
     fn firsts(frames: &[Arc<[u8]>]) -> Vec<u8> {
@@ -271,7 +266,7 @@ mod tests {
     #[tokio::test]
     async fn votes_overtake_entries_and_those_overtake_bulletins() {
         let outbox = Outbox::default();
-        outbox.open(1, OLD);
+        outbox.open(1);
         outbox.push(parcel(Lane::Bulletins, 10, 4));
         outbox.push(parcel(Lane::Bulk, 10, 1));
         outbox.push(parcel(Lane::Urgent, 10, 2));
@@ -285,7 +280,7 @@ mod tests {
         let outbox = Outbox::default();
         outbox.push(parcel(Lane::Urgent, 10, 1));
         assert_eq!(outbox.dropped(), 0, "without a link nothing is kept, and nothing is lost");
-        outbox.open(1, OLD);
+        outbox.open(1);
         outbox.push(parcel(Lane::Urgent, URGENT_BYTES, 2));
         outbox.push(parcel(Lane::Urgent, 1, 3));
         outbox.push(parcel(Lane::Bulk, 1, 4));
@@ -298,7 +293,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn requests_are_refused_until_late_answers_are_written() {
         let outbox = Outbox::default();
-        outbox.open(1, OLD);
+        outbox.open(1);
         assert!(outbox.admit_request());
         outbox.push(parcel(Lane::Bulk, 1, 1));
         outbox.push(parcel(Lane::Urgent, 1, 2).for_one());
@@ -318,7 +313,7 @@ mod tests {
     #[tokio::test]
     async fn a_new_link_takes_over() {
         let outbox = Arc::new(Outbox::default());
-        outbox.open(1, OLD);
+        outbox.open(1);
         let old = tokio::spawn({
             let outbox = outbox.clone();
             async move { outbox.take(1, 100).await }
@@ -327,7 +322,7 @@ mod tests {
         let is_replaced =
             async |link| tokio::time::timeout(Duration::ZERO, outbox.replaced(link)).await.is_ok();
         assert!(!is_replaced(1).await);
-        outbox.open(2, OLD);
+        outbox.open(2);
         assert!(is_replaced(1).await && !is_replaced(2).await);
         assert!(old.await.unwrap().is_empty());
         assert!(!outbox.close(1), "the old link's end is not the new one's");

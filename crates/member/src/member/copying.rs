@@ -13,7 +13,7 @@ use jurat_log::StandingEntry;
 use jurat_pbft::{Input, Message, ProvenBatch, Recipient, ReplicaId, RequestDigest, Sequence, Serve};
 
 use super::{Core, entries::FETCH_ANSWER_BYTES};
-use crate::{DecidedBatch, Frame, Ledger, ProtocolVersion, Sealed, pool::Account};
+use crate::{DecidedBatch, Frame, Ledger, Sealed, pool::Account};
 use jurat_codec::EntryBytes;
 use jurat_exchange::LedgerError;
 
@@ -111,9 +111,6 @@ impl<L: Ledger> Core<L> {
         else {
             return (to, frame);
         };
-        if self.version_of(member) < ProtocolVersion::COPIES {
-            return (to, frame);
-        }
         let Some(last) = self.last_to_copy(member, first, last) else { return (to, frame) };
         let batches = self.pace.ask(member, self.now.elapsed);
         (to, Frame::FetchBatches(first, last.min(first.plus(batches - 1))))

@@ -15,7 +15,7 @@ use jurat_pbft::{Epoch, Recipient, ReplicaId};
 use serde::{Deserialize, Serialize};
 
 use super::{Core, refresh::is_old};
-use crate::{Frame, Ledger, ProtocolVersion};
+use crate::{Frame, Ledger};
 use jurat_codec::EntryBytes;
 use jurat_exchange::{Extension, ExtensionKind};
 
@@ -155,9 +155,7 @@ impl<L: Ledger> Core<L> {
     }
 
     fn date_sources(&self) -> impl Iterator<Item = ReplicaId> {
-        let neighbours = self.heard.keys().copied();
-        neighbours
-            .filter(|id| self.replica.is_connected(*id) && self.version_of(*id) >= ProtocolVersion::FIFTH)
+        self.heard.keys().copied().filter(|id| self.replica.is_connected(*id))
     }
 
     /// Searches some more of the stored checkpoints for gaps.

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Core, Standing, rejoin::Absence};
 use crate::{
-    Frame, Ledger, ProtocolVersion, Sealed,
+    Frame, Ledger, Sealed,
     incarnation::{Incarnation, OldKey},
     record::Labelled,
 };
@@ -204,14 +204,6 @@ impl<L: Ledger> Core<L> {
     }
 
     fn seek_consent(&mut self, roster: Roster) -> Result<(), Absence> {
-        // An older survivor can't journal a roster, and an older lost member would stand in without one.
-        let is_old =
-            |id: &ReplicaId| self.replica.is_connected(*id) && self.version_of(*id) < ProtocolVersion::FIFTH;
-        let old = self.names_of(self.history.council().members().filter(is_old));
-        if !old.is_empty() {
-            return Err(Absence::OldPrograms(old));
-        }
-
         match roster.consent(|id| self.rosters.accepted.get(&id)) {
             Consent::Given => Ok(()),
             Consent::Refused(other) => Err(Absence::OtherRoster {

@@ -21,7 +21,7 @@ const TAKEOVER: &[u8] = b"jurat/v1/takeover\n";
 /// Maximum number of claimed erasures in one record.
 const ERASURES_PER_RECORD: usize = 1 << 14;
 
-/// A newcomer's report to a solo log. Programs that can't execute an invitation never send one.
+/// A newcomer's report to a solo log.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub struct Copied {
     /// The last sequence that it has verified and executed.

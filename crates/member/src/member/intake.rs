@@ -190,12 +190,11 @@ impl<L: Ledger> Core<L> {
     }
 
     /// Returns true if a proposal's entry may be charged to its sender. A member that only supplies it must not pay:
-    /// backups send it as relayed, but primaries and older programs don't.
+    /// backups send it as relayed, but primaries don't.
     fn may_take_over(&self, account: Account) -> bool {
         let Account::Share(member) = account else { return false };
         member != self.replica.primary()
             && self.replica.council().contains(member)
-            && self.has_lanes(member)
             && self.has_room_in(account)
     }
 

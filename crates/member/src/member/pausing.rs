@@ -13,7 +13,7 @@ use jurat_pbft::{Recipient, ReplicaId, Sequence};
 use serde::{Deserialize, Serialize};
 
 use super::{Core, Standing, copying::FAR};
-use crate::{Frame, Ledger, ProtocolVersion};
+use crate::{Frame, Ledger};
 use jurat_codec::EntryBytes;
 use jurat_exchange::{Extension, ExtensionKind};
 
@@ -102,10 +102,9 @@ impl<L: Ledger> Core<L> {
         self.tell_pause(Recipient::One(to), Pause::SentAfter(self.replica.executed()));
     }
 
-    /// Returns the last batch whose entries more than f members have not sent to this node. Returns `None` during a pause,
-    /// and if members don't report it.
+    /// Returns the last batch whose entries more than f members have not sent to this node. Returns `None` during a pause.
     pub(super) fn end_of_gap(&self) -> Option<Sequence> {
-        if self.pauses.is_asking || !self.all_can_pause() {
+        if self.pauses.is_asking {
             return None;
         }
         // The gap is open until the reports have arrived.
@@ -136,9 +135,7 @@ impl<L: Ledger> Core<L> {
             Standing::Member if !self.pauses.is_asking && !has_dropped => false,
             Standing::Member => {
                 let lag = if self.pauses.is_asking { FAR } else { VERY_FAR };
-                self.replica.is_behind()
-                    && self.replica.reached() > self.replica.executed().plus(lag)
-                    && self.all_can_pause()
+                self.replica.is_behind() && self.replica.reached() > self.replica.executed().plus(lag)
             }
         };
         if is_wanted == self.pauses.is_asking {
@@ -153,12 +150,6 @@ impl<L: Ledger> Core<L> {
             let heard_at = self.replica.reached().plus(self.limits.consensus.max_in_flight);
             self.pauses.skipped_from.get_or_insert(heard_at);
         }
-    }
-
-    /// Returns false if a member would send its entries anyway. They are then better kept than copied with the others'.
-    fn all_can_pause(&self) -> bool {
-        let mut connected = self.history.council().members().filter(|id| self.replica.is_connected(*id));
-        connected.all(|id| self.version_of(id) >= ProtocolVersion::PAUSES)
     }
 
     /// Asks for a pause again, if this node has one.

@@ -1,7 +1,6 @@
 //! Fresh cosignatures on an idle log, by which readers tell it from a stale copy.
 //!
-//! They travel in the same frame as the first ones; programs that don't know them ignore them. They are never stored,
-//! so receipts keep their earliest dates.
+//! They travel in the same frame as the first ones. They are never stored, so receipts keep their earliest dates.
 
 use std::collections::BTreeMap;
 

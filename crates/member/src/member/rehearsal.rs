@@ -17,7 +17,7 @@ use jurat_pbft::{Checkpoint, EpochLink, Recipient, ReplicaId, Sequence};
 pub(crate) use self::proven::{JournaledBatch, ProvenBatches};
 use self::trial::{Failure, Trial};
 use super::{Core, entries::FETCH_LIMIT};
-use crate::{DecidedBatch, Frame, Ledger, ProtocolVersion, ledger::MAX_DERIVED_ENTRIES};
+use crate::{DecidedBatch, Frame, Ledger, ledger::MAX_DERIVED_ENTRIES};
 use jurat_codec::EntryBytes;
 
 /// Maximum number of batches that are requested at once, and of proven ones that wait for their execution.
@@ -171,7 +171,6 @@ impl<L: Ledger> Core<L> {
         }
         let sources = self.heard.keys().copied().filter(|id| {
             self.replica.is_connected(*id)
-                && self.version_of(*id) >= ProtocolVersion::COPIES
                 && self.replica.status_of(*id).is_some_and(|status| status.executed >= last)
                 && self.is_last_resort(*id, last)
         });

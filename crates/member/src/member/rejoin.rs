@@ -82,9 +82,6 @@ pub enum Absence {
         /// Its stand-ins.
         stand_ins: String,
     },
-    /// These members don't know rosters.
-    #[error("recovery from a disaster needs programs that journal the stand-ins: upgrade {0}")]
-    OldPrograms(String),
     /// The log does not contain the checkpoint of this size.
     #[error(
         "the entries of the checkpoint of size {0} can't be recovered, so continuing would fork the log: find a copy \

@@ -13,7 +13,7 @@ use jurat_pbft::{Recipient, ReplicaId};
 use serde::{Deserialize, Serialize};
 
 use super::{Core, entries::in_frames};
-use crate::{Frame, Ledger, ProtocolVersion};
+use crate::{Frame, Ledger};
 use jurat_codec::EntryBytes;
 use jurat_exchange::{Extension, ExtensionKind};
 
@@ -111,12 +111,11 @@ impl<L: Ledger> Core<L> {
 
     /// Sends entries of the pool to a member, those of this node's clients first.
     pub(super) fn pass_on(&mut self, to: ReplicaId, entries: Vec<(Digest, EntryBytes)>) {
-        let knows_relays = self.has_lanes(to);
         let own = Some(self.own_account());
         let mut plain = Vec::new();
         let mut relayed = Vec::new();
         for (leaf, entry) in entries {
-            let is_relayed = knows_relays && self.pool.account_of(&leaf) != own;
+            let is_relayed = self.pool.account_of(&leaf) != own;
             if is_relayed { &mut relayed } else { &mut plain }.push(entry);
         }
 
@@ -137,10 +136,6 @@ impl<L: Ledger> Core<L> {
             self.pass_on(to, waiting);
         }
         self.spread(Recipient::One(to), entries.into_iter().map(|(_, entry)| entry).collect());
-    }
-
-    pub(super) fn has_lanes(&self, member: ReplicaId) -> bool {
-        self.version_of(member) >= ProtocolVersion::EXTENSIONS
     }
 }
 

@@ -11,7 +11,7 @@ use jurat_pbft::{Epoch, Message, Phase, Recipient, ReplicaId, Sequence, Signed, 
 use serde::{Deserialize, Serialize};
 
 use super::Core;
-use crate::{Frame, Ledger, ProtocolVersion};
+use crate::{Frame, Ledger};
 use jurat_exchange::{Extension, ExtensionKind};
 
 /// Number of stored decisions that are searched for a Commit of the asking member.
@@ -113,11 +113,6 @@ impl<L: Ledger> Core<L> {
     fn ask_for_votes(&mut self, member: ReplicaId) {
         if self.roll.entropy.is_none() {
             return;
-        }
-        if self.version_of(member) < ProtocolVersion::EXTENSIONS {
-            // An older program can neither answer nor rejoin.
-            self.roll.answers.insert(member, true);
-            return self.release_if_answered();
         }
         let question = RollCall::Question(self.replica.executed());
         self.effects.frames.push((Recipient::One(member), Frame::Bulletins(question.wrap())));

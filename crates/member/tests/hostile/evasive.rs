@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 use jurat_codec::EntryBytes;
 use jurat_council::CouncilChange;
 use jurat_crypto::Digest;
-use jurat_member::{Event, Frame, Limits, ProtocolVersion};
+use jurat_member::{Event, Frame, Limits};
 use jurat_pbft::{Message, ReplicaId};
 use jurat_trust::RulesVersion;
 
@@ -58,7 +58,7 @@ fn wait_beside_lagging_backups(swap: u64) -> u64 {
 }
 
 /// Returns the wait of an entry that is left out. The primary orders its own rejoin as its time runs out.
-fn wait_across_a_rejoin(feigns_age: bool) -> u64 {
+fn wait_across_a_rejoin(reconnects: bool) -> u64 {
     let rejoin_at = 30;
     let mut net = council();
     let history = net.cores[&1].history();
@@ -71,10 +71,9 @@ fn wait_across_a_rejoin(feigns_age: bool) -> u64 {
         if net.is_logged(&commitment(2)) {
             return (sequence - 1) * 100;
         }
-        if sequence == rejoin_at + 1 && feigns_age {
+        if sequence == rejoin_at + 1 && reconnects {
             for member in 1..4 {
                 net.step(member, Event::Down(ReplicaId(0)));
-                net.step(member, Event::Speaks(ReplicaId(0), ProtocolVersion::OLDEST));
                 net.step(member, Event::Up(ReplicaId(0)));
             }
         }
@@ -95,7 +94,7 @@ fn keeping_the_backups_behind_in_turn_gains_no_time() {
 }
 
 #[test]
-fn feigning_age_after_a_rejoin_gives_no_second_turn() {
+fn reconnecting_after_a_rejoin_gives_no_second_turn() {
     let waits = [false, true].map(wait_across_a_rejoin);
     assert!(waits.iter().all(|wait| *wait <= 4_000), "{waits:?} ms");
 }

@@ -5,8 +5,7 @@ use jurat_crypto::Digest;
 use jurat_exchange::Extension;
 use jurat_log::TreeSize;
 use jurat_member::{
-    Absence, Checkpoints, Event, Frame, Incarnation, Limits, Muster, Pause, ProtocolVersion, Record,
-    RollCall, Sizes,
+    Absence, Checkpoints, Event, Frame, Incarnation, Limits, Muster, Pause, Record, RollCall, Sizes,
 };
 use jurat_pbft::{Message, Now, ReplicaId, Roster, Sequence, Status};
 use jurat_trust::RulesVersion;
@@ -98,14 +97,10 @@ fn a_liar_can_neither_forge_nor_delay_a_date() {
     assert!(orders(&mut other, 1, 7, 60));
 
     for (lie, is_taken) in [(uncertified, false), (notes(&other, 0, 1).remove(0), false), (late, true)] {
-        // At first only the liar can be asked.
-        let speak = |net: &mut Net, version| {
-            for honest in [0, 2] {
-                net.step(1, Event::Speaks(ReplicaId(honest), version));
-            }
-        };
         net.start(1, new_journal(&net, &[]));
-        speak(&mut net, ProtocolVersion::EXTENSIONS);
+        // At first only the liar answers.
+        net.is_lost =
+            |frame| matches!(frame, Frame::Bulletins(message) if Checkpoints::unwrap_from(message).is_some());
         tell(&mut net, 3, 1, &Muster::Notice { stands_in: false });
         net.run(3_000);
 
@@ -115,7 +110,7 @@ fn a_liar_can_neither_forge_nor_delay_a_date() {
         assert_eq!(net.cores[&1].ledger().notes.contains_key(&TreeSize::new(1).unwrap()), is_taken);
         assert_ne!(notes(&net, 1, 2), original);
 
-        speak(&mut net, ProtocolVersion::FIFTH);
+        net.is_lost = |_| false;
         net.run(2_000);
         assert_eq!(notes(&net, 1, 2), original);
     }
@@ -131,11 +126,6 @@ fn a_member_whose_key_is_gone_does_not_block_a_disaster() {
     assert!(!net.cores[&2].view().has_quorum && net.cores[&2].accepted_roster().is_none());
 
     net.start(1, new_journal(&net, &[1, 0]));
-    net.step(1, Event::Speaks(ReplicaId(3), ProtocolVersion::EXTENSIONS));
-    assert!(!orders(&mut net, 2, 2, 3_000));
-    assert_eq!(net.cores[&1].absence(), Some(Absence::OldPrograms("node-4".into())));
-
-    net.step(1, Event::Speaks(ReplicaId(3), ProtocolVersion::FIFTH));
     assert!(orders(&mut net, 2, 2, 15_000), "{}", net.describe());
     assert!(net.cores[&1].absence().is_none() && net.cores[&2].view().has_quorum);
 }

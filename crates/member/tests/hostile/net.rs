@@ -35,6 +35,8 @@ pub(crate) struct Net {
     calls: BTreeMap<(View, u16), Signed<ViewChange>>,
     /// A member whose incoming entries are lost.
     pub(crate) gets_no_entries: Option<u16>,
+    /// Selects the frames between honest members that are lost.
+    pub(crate) is_lost: fn(&Frame) -> bool,
     /// All records that member 1 has written.
     pub(crate) journal: Vec<Record>,
     pub(crate) latency: u64,
@@ -94,6 +96,7 @@ impl Net {
             played_view: 0,
             calls: BTreeMap::new(),
             gets_no_entries: None,
+            is_lost: |_| false,
             journal: Vec::new(),
             played,
             size,
@@ -167,6 +170,9 @@ impl Net {
     }
 
     fn send(&mut self, from: u16, to: Recipient, frame: &Frame) {
+        if (self.is_lost)(frame) {
+            return;
+        }
         if matches!(frame, Frame::Clock(_)) {
             self.clock_sent[usize::from(from)] = self.now;
         }

@@ -1,8 +1,7 @@
 //! Entries cross each link once, and the few that went missing are still ordered.
 
-use jurat_exchange::Extension;
-use jurat_member::{Event, Frame};
-use jurat_pbft::{Epoch, ReplicaId, Sequence, View};
+use jurat_member::Event;
+use jurat_pbft::{ReplicaId, Sequence};
 
 use crate::hostile::{
     net::{Net, attestation, commitment},
@@ -70,21 +69,4 @@ fn the_waits_for_entries_that_only_the_primary_was_given_do_not_add_up() {
         clients.beat(&mut net, 1, 1);
     }
     assert!(clients.longest_wait <= 2_000 && net.view() == 0, "{} ms", clients.longest_wait);
-}
-
-#[test]
-fn the_appeals_of_earlier_releases_are_ignored() {
-    #[derive(serde::Serialize, serde::Deserialize)]
-    struct Appeal(Epoch, View, ReplicaId);
-    impl Extension for Appeal {
-        const KIND: u8 = 16;
-    }
-
-    let mut net = Net::new(3, 1);
-    for from in [0, 2, 3].map(ReplicaId) {
-        net.step(1, Event::Frame(from, Frame::Bulletins(Appeal(Epoch(0), View(0), ReplicaId(3)).wrap())));
-    }
-    assert!(net.submit(1, &commitment(0)));
-    net.run(100);
-    assert!(net.is_logged(&commitment(0)) && net.cores[&1].replica().complaints() == 0);
 }

@@ -4,7 +4,6 @@ use std::time::{Duration, Instant};
 
 use jurat_api::status_json::Status;
 use jurat_council::{CouncilChange, Newcomer};
-use jurat_member::ProtocolVersion;
 
 use crate::{Failure, shared::output::Output};
 
@@ -88,11 +87,6 @@ impl<'a> Wait<'a> {
         let is_invitation = self.change.invited_at().is_some();
 
         match (newcomer, status.learner.as_ref().filter(|learner| learner.connected)) {
-            (Some(_), Some(learner))
-                if is_invitation && learner.protocol < Some(ProtocolVersion::NEWEST.number()) =>
-            {
-                format!("{}, whose program is older than this one: upgrade it", learner.name)
-            }
             (Some(_), Some(learner)) if is_invitation && learner.lag == Some(0) => {
                 format!("{} to copy the dates of the entries", learner.name)
             }
