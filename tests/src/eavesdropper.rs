@@ -40,8 +40,7 @@ impl Eavesdropper {
             }
         });
         let own = Self { link, heard };
-        let (link, clock) =
-            (own.link.clone(), || jurat_codec::encode(&Frame::Clock(u64::from(unix_seconds()) * 1000)));
+        let (link, clock) = (own.link.clone(), || Frame::Clock(u64::from(unix_seconds()) * 1000).encode());
         thread::spawn(move || {
             while link.lock().unwrap_or_else(PoisonError::into_inner).send_frame(&clock()).is_ok() {
                 thread::sleep(STILL_THERE);
@@ -53,7 +52,7 @@ impl Eavesdropper {
 
     /// Sends a message about bulletins.
     pub fn say(&self, message: &BulletinMessage) {
-        self.send(&jurat_codec::encode(&Frame::Bulletins(message.clone())));
+        self.send(&Frame::Mail(message.to_payload()).encode());
     }
 
     /// Sends a frame as it is.
@@ -68,9 +67,10 @@ impl Eavesdropper {
 
     /// Returns all received messages about bulletins.
     pub fn bulletins(&self) -> Vec<BulletinMessage> {
-        let frames = self.heard().into_iter().map(|frame| jurat_codec::decode(&frame).expect("a frame"));
+        let frames = self.heard().into_iter().map(|frame| Frame::decode(&frame).expect("a frame"));
         frames
-            .filter_map(|frame| if let Frame::Bulletins(message) = frame { Some(message) } else { None })
+            .filter_map(|frame| if let Frame::Mail(payload) = frame { Some(payload) } else { None })
+            .map(|payload| jurat_codec::decode(&payload.0).expect("a message"))
             .collect()
     }
 }

@@ -439,7 +439,7 @@ fn a_node_whose_clock_is_off_stops_with_one_line() {
     let tell = |member: usize| {
         let stream = std::net::TcpStream::connect(council.members()[0].peer).unwrap();
         let mut link = Initiator::new(council.seed(member), network).dial(stream).unwrap();
-        link.send_frame(&jurat_codec::encode(&Frame::Clock(later))).unwrap();
+        link.send_frame(&Frame::Clock(later).encode()).unwrap();
         link
     };
     // A single member may be wrong about the time.

@@ -63,7 +63,7 @@ impl<'c> Liar<'c> {
         let liar = Initiator::new(self.council.seed(LIAR), self.voters.network());
         let mut link = liar.dial(stream).unwrap();
         for message in messages {
-            link.send_frame(&jurat_codec::encode(&Frame::Consensus(message))).unwrap();
+            link.send_frame(&Frame::Consensus(message).encode()).unwrap();
         }
         until_true("evidence to be found", || self.metric("evidence_total") == 1);
     }

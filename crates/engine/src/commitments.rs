@@ -1,8 +1,8 @@
 //! Private commitments of this node: submitting them, and finding them in the log.
 
-use jurat_exchange::{LedgerError, Stretch};
 use jurat_log::{Entry, LeafIndex, PrivateCommitment, UnixMillis};
 use jurat_member::CheckedEntry;
+use jurat_member::LedgerError;
 use jurat_store::{LogReader, MAX_ENTRIES_READ};
 use tokio::sync::mpsc;
 
@@ -56,14 +56,15 @@ impl Commitments {
         self.reader.public_size().value()
     }
 
-    /// Returns the private commitments in a range of the log that begins at `from`.
-    pub fn stretch(&self, from: u64) -> Result<Stretch, LedgerError> {
+    /// Returns the private commitments in a range of the log that begins at `from`, with their indexes, and the end of
+    /// that range.
+    pub fn read(&self, from: u64) -> Result<(Vec<(u64, PrivateCommitment)>, u64), LedgerError> {
         let range = from..from.saturating_add(MAX_ENTRIES_READ as u64).min(self.log_size().max(from));
         let entries = self.reader.entries(range).map_err(|error| LedgerError(error.to_string()))?;
         let end = from + entries.len() as u64;
         let private = (from..).zip(&entries);
         let private = private.filter_map(|(index, entry)| Some((index, PrivateCommitment::of_entry(entry)?)));
-        Ok(Stretch { commitments: private.collect(), end })
+        Ok((private.collect(), end))
     }
 }
 

@@ -10,8 +10,8 @@ use std::{
 
 use jurat_codec::EntryBytes;
 use jurat_crypto::Digest;
-use jurat_exchange::LedgerError;
 use jurat_log::{InclusionProof, LeafIndex, SearchTerm, SubjectRoot, TreeSize, UnixMillis};
+use jurat_member::LedgerError;
 use jurat_member::{Appended, CheckedEntry, Core, Ledger, MAX_DERIVED_ENTRIES, StateToStore};
 use jurat_store::{Batch, FlushPlan, LogEntry, LogError, LogReader, LogStore};
 use jurat_trust::{KeyBytes, Notice, Revision};

@@ -5,7 +5,6 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use jurat_exchange::Route;
 use jurat_member::{Event, Frame};
 use jurat_pbft::{Message, ReplicaId};
 
@@ -27,14 +26,14 @@ impl TimeShares {
             Event::Frame(
                 member,
                 Frame::Entries(_)
+                | Frame::Relayed(_)
+                | Frame::ProvenErasures(_)
+                | Frame::Checkpoints(_)
                 | Frame::FetchEntries(_)
                 | Frame::FetchBatches(..)
                 | Frame::Batches(_)
                 | Frame::Consensus(Message::FetchDecided(..)),
             ) => Some(*member),
-            Event::Frame(member, Frame::Bulletins(message)) if matches!(message.route(), Route::Entries) => {
-                Some(*member)
-            }
             _ => None,
         }
     }

@@ -34,8 +34,8 @@ use jurat_log::PrivateCommitment;
 use jurat_pbft::{Now, ReplicaId};
 use rand::{Rng, rngs::StdRng};
 
-use super::{EntryBytes, GateChange, GateExchange, MailChange, MailExchange, extension::Extension as _};
-use guests::{GuestFrame, Guests};
+use super::{EntryBytes, GateChange, GateExchange, MailChange, MailExchange};
+use guests::Guests;
 use item::{GATE_ITEM, Item, NotTaken, POSTING};
 pub use message::BulletinMessage;
 use offers::Offers;
@@ -269,9 +269,8 @@ impl BulletinExchange {
             return;
         };
         // Requested postings come at our own pace, so they don't count.
-        let asked_for = matches!(message, BulletinMessage::Postings { .. })
-            && message.extension_kind().is_none()
-            && self.catching_up.is_awaiting(from);
+        let asked_for =
+            matches!(message, BulletinMessage::Postings { .. }) && self.catching_up.is_awaiting(from);
         let was_cut_off = neighbour.quota.is_cut_off(now.elapsed);
         if !asked_for && neighbour.quota.take(bytes, now.elapsed).is_err() {
             self.counts.over_quota += 1;
@@ -279,13 +278,10 @@ impl BulletinExchange {
             return;
         }
         match message {
-            _ if message.extension_kind() == Some(GuestFrame::KIND) => {
-                self.hear_of_guests(from, &message, now);
-            }
+            BulletinMessage::Guests(EntryBytes(bytes)) => self.hear_of_guests(from, &bytes, now),
             BulletinMessage::Spread(message) => self.hear_spread(from, message, now),
             BulletinMessage::Ask(EntryBytes(bytes)) => self.asked(from, &bytes, now),
             BulletinMessage::Answer(EntryBytes(bytes)) => self.answered(from, &bytes, now),
-            _ if message.extension_kind().is_some() => {}
             BulletinMessage::Postings { covered, postings } => self.fetched(from, covered, &postings, now),
             BulletinMessage::Prekeys(prekeys) => self.hear_prekeys(from, &prekeys, now),
             BulletinMessage::Packages(packages) => self.hear_packages(from, &packages, now),

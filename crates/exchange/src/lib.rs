@@ -4,11 +4,8 @@
 
 mod bulletins;
 mod commitments;
-mod extension;
 mod files;
 mod gates;
-
-mod ledger_error;
 mod mail;
 mod sealed_rows;
 mod secrets;
@@ -17,7 +14,6 @@ pub use bulletins::guests::{
     Custody, Errand, GuestStanding, NotHosted, Reply, Session, Ticket, TicketError, Visit,
 };
 pub use bulletins::{BulletinEffects, BulletinExchange, BulletinMessage, ExchangeCounts, PersistedPosting};
-pub use extension::{Extension, ExtensionKind, Route};
 pub use files::{
     Account, Addressee, Attachment, CHUNK_BYTES, Courier, FileId, FileMessage, FileRecord, FileSealer,
     FileState, MAX_FILE_BYTES, Need, NotPaid, Offer, Payment, SEALED_CHUNK_BYTES, Shelf, Sweep, Tally,
@@ -31,7 +27,6 @@ pub use gates::{
     GapNotice, GapScope, OpenGap, ReaderTrouble, TipReport, answer_number, expired_answers, open_gap_notices,
     open_reports,
 };
-pub use ledger_error::LedgerError;
 pub use mail::{
     Arrival, INBOX_LIFE, Incoming, LetterHead, MAX_FILE_NAME_BYTES, MAX_INBOX_BYTES_OF_ONE, MAX_INBOX_OF_ONE,
     MAX_MESSAGE_BYTES, MAX_READ_BYTES, MAX_SENT, MAX_SHARED_BYTES, MAX_UNREAD_MESSAGES, MailChange,

@@ -13,6 +13,7 @@ use jurat_council::{CouncilHistory, OrderRefusal};
 
 /// An input of a member.
 #[derive(Clone, Debug)]
+#[expect(clippy::large_enum_variant, reason = "most events are frames")]
 pub enum Event {
     /// Entries from a client, which passed all checks.
     Submitted(Vec<CheckedEntry>),

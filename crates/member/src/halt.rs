@@ -4,8 +4,8 @@ use jurat_crypto::Digest;
 use jurat_pbft::Sequence;
 
 use super::{clocks::direction, cosigning::Conflict};
+use crate::LedgerError;
 use jurat_council::StepError;
-use jurat_exchange::LedgerError;
 
 /// Reasons for which a member must stop.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]

@@ -5,11 +5,10 @@ use jurat_crypto::{Digest, Seed, SigningKey, VerifyingKey};
 use jurat_pbft::{EpochLink, ReplicaId};
 use serde::{Deserialize, Serialize};
 
-use crate::{Record, record::Labelled};
 use jurat_council::MemberName;
 
 /// A member's life since it lost its journal. The last such record in a journal counts.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Incarnation {
     /// The random value from which the voting key is derived.
     pub(crate) nonce: Digest,
@@ -22,24 +21,14 @@ pub struct Incarnation {
 }
 
 /// An earlier voting key, by its seat and its nonce. A member's first key has no nonce.
-#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) struct OldKey(pub(crate) ReplicaId, pub(crate) Option<Digest>);
-
-impl Labelled for Incarnation {
-    const LABEL: &[u8] = b"\xffincarnation";
-}
 
 impl Incarnation {
     /// Begins a life with a nonce that was never used before.
     #[must_use]
     pub const fn new(nonce: Digest) -> Self {
         Self { nonce, lost: Vec::new(), minimum: Vec::new(), stands_in: None }
-    }
-
-    /// Returns the record to append to the journal.
-    #[must_use]
-    pub fn to_record(&self) -> Record {
-        self.labelled()
     }
 
     /// Derives the new voting key.

@@ -9,7 +9,11 @@ use jurat_trust::{KeyBytes, Notice};
 
 use super::CheckedEntry;
 use jurat_codec::EntryBytes;
-use jurat_exchange::LedgerError;
+
+/// An error reading or appending to the log. Nothing can go on without it.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error("{0}")]
+pub struct LedgerError(pub String);
 
 /// Maximum number of entries that [`Ledger::entries_of`] returns although the batch doesn't name them. Execution has derived
 /// these, and a ledger returns them if that saves it single reads. A node that rehearses refuses a batch with more.

@@ -9,6 +9,7 @@ mod checks;
 mod clocks;
 mod cosigning;
 mod electorate;
+mod encoding;
 mod event;
 mod frame;
 mod halt;
@@ -35,14 +36,13 @@ pub use admission::{Denial, Door, Screened, Search};
 pub use bulletin_sender::{BULLETIN_SENDER, BulletinSender, SenderRefusal, sender_body, trust_of_node};
 pub use clocks::ClockTrouble;
 pub use cosigning::MemberSignatures;
+pub use encoding::FrameError;
 pub use event::{Effects, Event, RegistryStep, Sealed};
 pub use frame::{DecidedBatch, Frame};
 pub use halt::Halt;
 pub use incarnation::Incarnation;
-pub use ledger::MAX_DERIVED_ENTRIES;
-pub use ledger::{Appended, Ledger};
+pub use ledger::{Appended, Ledger, LedgerError, MAX_DERIVED_ENTRIES};
 pub use limits::Limits;
-pub use member::entries_in;
 pub use member::{Core, Counters, Keys, Learner, Standing, View};
 pub use member::{
     dates::{Checkpoints, Sizes},
@@ -50,10 +50,11 @@ pub use member::{
     growth::Copied,
     known_steps::OtherHistory,
     pausing::Pause,
-    rehearsal::RehearsalProgress,
+    rehearsal::{JournaledBatch, RehearsalProgress},
     rejoin::Absence,
     renewal::Renewal,
     roll_call::RollCall,
+    tombstones::ProvenErasures,
 };
 pub use member_address::{AddressBook, AddressRefusal, MemberAddress};
 pub use neighbours::{MAX_FORMER_MEMBERS, Neighbour, former_members};

@@ -35,7 +35,6 @@ use std::{
 };
 
 use jurat_crypto::{Digest, KeyCache, KeyUse, Seed};
-use jurat_exchange::Extension as _;
 use jurat_log::{BatchStamp, TreeSize};
 use jurat_pbft::{Decision, EpochLink, Input, Message, Now, Recipient, Replica, ReplicaId, Sequence};
 use jurat_trust::{Registry, Standing as StandingRecord};
@@ -57,9 +56,6 @@ pub(super) use changing::Ending;
 pub use changing::Standing;
 use intake::Held;
 use jurat_council::{CouncilHistory, Genesis};
-use jurat_exchange::BulletinMessage;
-use relay::Relayed;
-pub use relay::entries_in;
 pub use waiting_changes::Learner;
 pub(crate) use waiting_changes::WaitingChange;
 
@@ -393,36 +389,18 @@ impl<L: Ledger> Core<L> {
             Frame::Signatures(signatures) => self.on_signatures(from, signatures),
             Frame::FetchCheckpoint(size) => self.on_fetch_checkpoint(from, size),
             Frame::Checkpoint(note) => self.on_checkpoint(from, &note),
-            Frame::Bulletins(message) => self.on_extension(from, &message),
-            Frame::Addresses(_) => {}
             Frame::FetchBatches(first, last) => self.on_fetch_batches(from, first, last),
             Frame::Batches(batches) => self.on_batches(from, batches),
-        }
-    }
-
-    /// Passes an extension to its handler. Unknown and malformed ones are ignored.
-    fn on_extension(&mut self, from: ReplicaId, message: &BulletinMessage) {
-        if let Some(Relayed(entries)) = Relayed::unwrap_from(message) {
-            self.on_entries(Account::Relay(from), entries);
-        }
-        self.on_erased(from, message);
-        if let Some(call) = roll_call::RollCall::unwrap_from(message) {
-            self.on_roll_call(from, call);
-        }
-        if let Some(muster) = disaster::Muster::unwrap_from(message) {
-            self.on_muster(from, muster);
-        }
-        if let Some(pause) = pausing::Pause::unwrap_from(message) {
-            self.on_pause(from, pause);
-        }
-        if let Some(report) = growth::Copied::unwrap_from(message) {
-            self.on_copied(from, report);
-        }
-        if let Some(renewal) = renewal::Renewal::unwrap_from(message) {
-            self.on_renewal(from, &renewal);
-        }
-        if let Some(checkpoints) = dates::Checkpoints::unwrap_from(message) {
-            self.on_checkpoints(from, checkpoints);
+            Frame::RollCall(call) => self.on_roll_call(from, call),
+            Frame::Recovery(message) => self.on_muster(from, message),
+            Frame::Renewal(renewal) => self.on_renewal(from, &renewal),
+            Frame::Pause(pause) => self.on_pause(from, pause),
+            Frame::Copied(report) => self.on_copied(from, report),
+            Frame::ProvenErasures(erasures) => self.on_erased(from, erasures),
+            Frame::Checkpoints(checkpoints) => self.on_checkpoints(from, checkpoints),
+            Frame::Relayed(entries) => self.on_entries(Account::Relay(from), entries),
+            // The runtime handles these.
+            Frame::Mail(_) | Frame::Addresses(_) | Frame::Echo(_) => {}
         }
     }
 

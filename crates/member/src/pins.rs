@@ -1,46 +1,57 @@
 //! The bytes of frames and journal records, with those of `jurat-pbft` inside them.
 
 use jurat_council::MemberName;
-use jurat_exchange::{BulletinMessage, Extension};
 use jurat_pbft::{
     Batch, BatchDigest, BatchTime, Change, Checkpoint, CheckpointCertificate, CommitProof, Epoch, EpochLink,
     Message, NewView, Phase, PreparedCertificate, ReplicaId, RequestDigest, Roster, Sequence, Signed,
     StateDigest, Status, View, ViewChange, Vote,
 };
-use jurat_pins::{bytes, check_enum, check_with, digest, key, signature};
+use jurat_pins::{bytes, check, check_enum, check_with, digest, key, pinned, signature};
 use jurat_trust::Payer;
 
 use crate::{
-    DecidedBatch, Frame, MemberSignatures, Record,
-    incarnation::{Incarnation, OldKey},
-    member::{
-        dates::{Checkpoints, Sizes},
-        disaster::Muster,
-        growth::{ClaimedErasures, Companions, Copied},
-        known_steps::EarlyLink,
-        pausing::Pause,
-        renewal::Renewal,
-        roll_call::RollCall,
-    },
-    record::Labelled,
+    Checkpoints, Copied, DecidedBatch, Echo, Frame, Incarnation, MemberSignatures, Muster, Pause,
+    ProvenErasures, Record, Renewal, RollCall, Sizes, incarnation::OldKey,
 };
 
-/// Checks an extension, inside the frame that carries it.
 #[track_caller]
-pub(crate) fn check_extension<T: Extension + std::fmt::Debug>(name: &str, values: &[T]) {
-    let encode = |value: &T| jurat_codec::encode(&Frame::Bulletins(value.wrap()));
-    check_with(name, values, encode, |bytes| match jurat_codec::decode(bytes).ok()? {
-        Frame::Bulletins(message) => T::unwrap_from(&message),
-        _ => None,
-    });
+fn check_frames(name: &str, frames: &[Frame]) {
+    check_with(name, frames, Frame::encode, |bytes| Frame::decode(bytes).ok());
 }
 
-/// Checks a labelled record, inside the record that carries it.
-#[track_caller]
-pub(crate) fn check_labelled<T: Labelled + std::fmt::Debug>(name: &str, values: &[T]) {
-    let encode = |value: &T| jurat_codec::encode(&value.labelled());
-    check_with(name, values, encode, |bytes| T::of_record(&jurat_codec::decode(bytes).ok()?));
-}
+/// A new variant fails to compile here, as a reminder to pin it.
+const _: fn(Frame, Record) = |frame, record| {
+    let (Frame::Clock(_)
+    | Frame::Consensus(_)
+    | Frame::Entries(_)
+    | Frame::FetchEntries(_)
+    | Frame::Signatures(_)
+    | Frame::FetchCheckpoint(_)
+    | Frame::Checkpoint(_)
+    | Frame::Mail(_)
+    | Frame::Addresses(_)
+    | Frame::FetchBatches(..)
+    | Frame::Batches(_)
+    | Frame::RollCall(_)
+    | Frame::Recovery(_)
+    | Frame::Renewal(_)
+    | Frame::Pause(_)
+    | Frame::Echo(_)
+    | Frame::Copied(_)
+    | Frame::ProvenErasures(_)
+    | Frame::Checkpoints(_)
+    | Frame::Relayed(_)) = frame;
+    let (Record::Entries(_)
+    | Record::Consensus(_)
+    | Record::Cosigned { .. }
+    | Record::Incarnation(_)
+    | Record::Roster(_)
+    | Record::Overtaken(_)
+    | Record::JoinerKeys(_)
+    | Record::ClaimedErasures(_)
+    | Record::EarlyLink(_)
+    | Record::Rehearsed(_)) = record;
+};
 
 fn signed<S>(statement: S) -> Signed<S> {
     Signed { signer: ReplicaId(1), statement, signature: signature(2) }
@@ -158,8 +169,10 @@ fn consensus_records() {
 
 #[test]
 fn frames() {
+    let mail =
+        |position: usize| Frame::Mail(jurat_codec::EntryBytes(pinned("mail message")[position][..].into()));
     let signatures = MemberSignatures { size: 1, log: signature(2), time: 3, cosignature: signature(4) };
-    check_enum(
+    check_frames(
         "member frame",
         &[
             Frame::Clock(1),
@@ -169,8 +182,8 @@ fn frames() {
             Frame::Signatures(signatures),
             Frame::FetchCheckpoint(1),
             Frame::Checkpoint("note".into()),
-            Frame::Bulletins(BulletinMessage::Mail(bytes("letter"))),
-            Frame::Bulletins(BulletinMessage::Postings { covered: 1, postings: vec![bytes("posting")] }),
+            mail(5),
+            mail(3),
             Frame::Addresses(vec![bytes("address")]),
             Frame::FetchBatches(Sequence(1), Sequence(2)),
             Frame::Batches(vec![DecidedBatch {
@@ -183,28 +196,37 @@ fn frames() {
 }
 
 #[test]
-fn recovery_frames() {
+fn extensions() {
     let votes = [Some((Epoch(31), digest(32), vote())), None];
     let roll_call = [RollCall::Question(Sequence(1)), RollCall::Answer { has_journal: true, votes }];
     check_enum("roll call", &roll_call);
-    check_extension("roll call frame", &roll_call);
+    check_frames("roll call frame", &roll_call.map(Frame::RollCall));
 
     let recovery =
         [Muster::Notice { stands_in: true }, Muster::Request(roster()), Muster::Accepted(roster())];
     check_enum("recovery message", &recovery);
-    check_extension("recovery frame", &recovery);
+    check_frames("recovery frame", &recovery.map(Frame::Recovery));
 
     let pause = [Pause::End, Pause::Begin, Pause::SentAfter(Sequence(1))];
     check_enum("pause", &pause);
-    check_extension("pause frame", &pause);
+    check_frames("pause frame", &pause.map(Frame::Pause));
 
     let sizes = Sizes { after: 1, through: 2 };
     let checkpoints = [Checkpoints::Request(sizes), Checkpoints::Answer(sizes, vec![bytes("note")])];
     check_enum("checkpoints", &checkpoints);
-    check_extension("checkpoints frame", &checkpoints);
+    check_frames("checkpoints frame", &checkpoints.map(Frame::Checkpoints));
 
-    check_extension("renewal frame", &[Renewal(bytes("change"))]);
-    check_extension("copied frame", &[Copied { sequence: Sequence(1), dated: 2 }]);
+    check_frames("renewal frame", &[Frame::Renewal(Renewal(bytes("change")))]);
+    check_frames("copied frame", &[Frame::Copied(Copied { sequence: Sequence(1), dated: 2 })]);
+    check_frames("relayed frame", &[Frame::Relayed(vec![bytes("one"), bytes("two")])]);
+    check_frames(
+        "echo frame",
+        &[Echo { sent: 1, returned: None }, Echo { sent: 2, returned: Some(3) }].map(Frame::Echo),
+    );
+
+    let erased = vec![(bytes("placeholder"), vec![digest(1)])];
+    let proven = ProvenErasures { history: bytes("history"), checkpoint: bytes("note"), erased };
+    check_frames("proven erasures frame", &[Frame::ProvenErasures(proven)]);
 }
 
 #[test]
@@ -225,12 +247,12 @@ fn records() {
         minimum: vec![(3, digest(4))],
         stands_in: Some(OldKey(ReplicaId(5), Some(digest(6)))),
     };
-    check_labelled("incarnation record", &[incarnation]);
-    check_labelled("roster record", &[roster()]);
-    check_labelled("companions record", &[Companions(vec![key(1), key(2)])]);
-    check_labelled("claimed erasures record", &[ClaimedErasures(vec![digest(1)])]);
-    check_labelled("early link record", &[EarlyLink(link())]);
-    check_labelled("overtaken record", &[Renewal(bytes("change"))]);
+    check("incarnation record", &[Record::Incarnation(incarnation)]);
+    check("roster record", &[Record::Roster(roster())]);
+    check("companions record", &[Record::JoinerKeys(vec![key(1), key(2)])]);
+    check("claimed erasures record", &[Record::ClaimedErasures(vec![digest(1)])]);
+    check("early link record", &[Record::EarlyLink(link())]);
+    check("overtaken record", &[Record::Overtaken(Renewal(bytes("change")))]);
 }
 
 #[test]

@@ -182,7 +182,7 @@ impl Hello {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{Checkpoints, Copied, Frame, Muster, Pause, Renewal};
+    use crate::Frame;
 
     fn versions(oldest: u16, newest: u16) -> Versions {
         Versions::new(oldest, newest).unwrap()
@@ -227,31 +227,9 @@ mod tests {
     }
 
     #[test]
-    fn each_extension_has_the_number_that_releases_send() {
-        use crate::{
-            Echo, RollCall,
-            member::{relay::Relayed, tombstones::ProvenErasures},
-        };
-        use jurat_exchange::Extension;
-
-        let kinds = [
-            RollCall::KIND,
-            Muster::KIND,
-            Renewal::KIND,
-            Pause::KIND,
-            Echo::KIND,
-            Copied::KIND,
-            ProvenErasures::KIND,
-            Checkpoints::KIND,
-            Relayed::KIND,
-        ];
-        assert_eq!(kinds, [0, 1, 2, 3, 8, 9, 64, 65, 72]);
-    }
-
-    #[test]
     fn a_hello_is_no_frame() {
         let hello = Hello::new(Versions::OWN, "0.1.0").encode();
-        assert!(jurat_codec::decode::<Frame>(&hello).is_err());
-        assert_eq!(Hello::decode(&jurat_codec::encode(&Frame::Clock(0))), None);
+        assert!(Frame::decode(&hello).is_err());
+        assert_eq!(Hello::decode(&Frame::Clock(0).encode()), None);
     }
 }

@@ -1,14 +1,13 @@
 //! Records in a member's journal.
 
-use jurat_codec as codec;
-use jurat_crypto::Digest;
-use serde::{Deserialize, Serialize, de::DeserializeOwned};
-
 use jurat_codec::EntryBytes;
+use jurat_crypto::{Digest, VerifyingKey};
+use jurat_pbft::{EpochLink, Roster};
+
+use crate::{Incarnation, JournaledBatch, Renewal};
 
 /// A record of the journal. After a crash, all records are replayed in order.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[expect(clippy::large_enum_variant, reason = "most records are of the largest kind")]
+#[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Record {
     /// Checked entries that are stored here. Written before any vote for a batch that names them. An empty list
     /// marks the entries of the previous record as received from other members.
@@ -25,20 +24,18 @@ pub enum Record {
         /// Time of the cosignature, in seconds since the Unix epoch.
         time: u64,
     },
-}
-
-/// A kind of record for which the exhaustive [`Record`] has no variant. It is stored like an entry, of a kind that none
-/// has. A program that doesn't know it refuses the journal, instead of breaking a promise.
-pub(crate) trait Labelled: Serialize + DeserializeOwned {
-    /// Start of the record.
-    const LABEL: &[u8];
-
-    fn labelled(&self) -> Record {
-        Record::Entries(vec![EntryBytes([Self::LABEL, &codec::encode(self)].concat().into())])
-    }
-
-    fn of_record(record: &Record) -> Option<Self> {
-        let Record::Entries(entries) = record else { return None };
-        codec::decode(entries.first()?.0.strip_prefix(Self::LABEL)?).ok()
-    }
+    /// The member has lost an earlier journal, and derives its voting key from this record.
+    Incarnation(Incarnation),
+    /// The roster that the member has accepted as a survivor of a disaster.
+    Roster(Roster),
+    /// A change of the council that a rejoin has overtaken, and that waits for its renewal.
+    Overtaken(Renewal),
+    /// The voting keys of the second and third node that join a solo log. The stored records of the replica have only the first.
+    JoinerKeys(Vec<VerifyingKey>),
+    /// The decisions that a sole operator has claimed for erased entries, by their leaf hashes.
+    ClaimedErasures(Vec<Digest>),
+    /// A link that arrived before the last batch of its epoch.
+    EarlyLink(EpochLink),
+    /// A batch that a trial execution has proven.
+    Rehearsed(JournaledBatch),
 }

@@ -21,9 +21,8 @@ use super::{
     electorate::Electorate,
     incarnation::Incarnation,
     layout::{Reader, push_block},
-    member::{Ending, rehearsal::JournaledBatch, renewal::Overtaken},
+    member::{Ending, renewal::Overtaken},
     pool::Account,
-    record::Labelled,
     validation::find_forgery,
 };
 use jurat_codec::{self as codec, EntryBytes};
@@ -393,7 +392,7 @@ impl<L: Ledger> Core<L> {
         // A decision may have been executed for the first time, so the promises that follow from it are kept.
         core.effects.records.retain(|record| match record {
             Record::Consensus(record) => decided_sequence(record).is_none_or(|at| !journaled.contains(&at)),
-            Record::Entries(_) | Record::Cosigned { .. } => true,
+            _ => true,
         });
         // There is nobody to receive frames yet.
         core.effects.frames.clear();
@@ -493,8 +492,8 @@ impl<L: Ledger> Core<L> {
         let promises: Vec<_> = promises.collect();
         records.extend(links.into_iter().chain(promises).map(Record::Consensus));
         records.extend(self.cosigning.live_records());
-        records.extend(self.rejoin.incarnation().map(Incarnation::to_record));
-        records.extend(self.rosters.journaled.iter().map(Labelled::labelled));
+        records.extend(self.rejoin.incarnation().cloned().map(Record::Incarnation));
+        records.extend(self.rosters.journaled.clone().map(Record::Roster));
         records.extend(self.overtaken.values().map(Overtaken::to_record));
         records.extend(self.companions_record());
         records.extend(self.solo_erasure_records());
@@ -540,15 +539,18 @@ pub(super) fn unverified_records(entries: &[EntryBytes]) -> Vec<Record> {
 /// that it has begun.
 #[must_use]
 pub fn records_for_rejoin(records: Vec<Record>, network: NetworkId, keeps_log: bool) -> Vec<Record> {
-    let keep = |record: Record| {
-        let is_stray = !keeps_log && JournaledBatch::of_record(&record).is_some();
-        let (Record::Entries(mut entries), false) = (record, is_stray) else { return None };
-        let named: Vec<_> = jurat_log::leaf_hashes(&entries).into_iter().zip(entries.clone()).collect();
-        let is_marked = entries.first().is_some_and(|first| first.0[..] == *UNVERIFIED);
-        if !is_marked && find_forgery(&named, network).is_some() {
-            entries.insert(0, EntryBytes(UNVERIFIED.to_vec().into()));
+    let keep = |record: Record| match record {
+        Record::Consensus(_) | Record::Cosigned { .. } => None,
+        Record::Rehearsed(_) if !keeps_log => None,
+        Record::Entries(mut entries) => {
+            let named: Vec<_> = jurat_log::leaf_hashes(&entries).into_iter().zip(entries.clone()).collect();
+            let is_marked = entries.first().is_some_and(|first| first.0[..] == *UNVERIFIED);
+            if !is_marked && find_forgery(&named, network).is_some() {
+                entries.insert(0, EntryBytes(UNVERIFIED.to_vec().into()));
+            }
+            Some(Record::Entries(entries))
         }
-        Some(Record::Entries(entries))
+        other => Some(other),
     };
     records.into_iter().filter_map(keep).collect()
 }

@@ -5,7 +5,6 @@
 
 use std::collections::VecDeque;
 
-use jurat_exchange::{Extension, ExtensionKind};
 use serde::{Deserialize, Serialize};
 
 /// Minimum time between two echoes, in milliseconds.
@@ -16,16 +15,12 @@ const WINDOW: usize = 8;
 const STEP: u64 = 10;
 
 /// The frame that measures a link.
-#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Echo {
     /// The sender's time.
-    sent: u64,
+    pub(crate) sent: u64,
     /// The time in the receiver's last echo, plus the time since that arrived.
-    returned: Option<u64>,
-}
-
-impl Extension for Echo {
-    const KIND: u8 = ExtensionKind::Echo as u8;
+    pub(crate) returned: Option<u64>,
 }
 
 /// The measurements at one end of a link. The other end can falsify them, so they only inform the operator.
@@ -87,19 +82,5 @@ mod tests {
         assert!((1..WINDOW).all(|_| exchange(200) == Some(50)));
         assert_eq!(exchange(200), Some(400));
         assert_eq!(exchange(1), Some(0));
-    }
-}
-
-#[cfg(test)]
-mod pins {
-    use super::*;
-    use crate::pins::check_extension;
-
-    #[test]
-    fn echo() {
-        check_extension(
-            "echo frame",
-            &[Echo { sent: 1, returned: None }, Echo { sent: 2, returned: Some(3) }],
-        );
     }
 }

@@ -15,13 +15,13 @@ use jurat_bulletin::{Bulletin, Topic};
 use jurat_codec::EntryBytes;
 use jurat_council::CouncilHistory;
 use jurat_crypto::{Digest, Domain, KeyName, KeyUse, SecretKey, SignatureType, SigningKey, Vkey};
-use jurat_exchange::LedgerError;
 use jurat_log::{
     Attestation, BatchStamp, Checkpoint, Cosignature, Entry, InclusionProof, LeafIndex, Note, Receipt,
     STATEMENT_PAYLOAD_TYPE, Statement as InToto, Subject, SubjectMap, SubjectNode, SubjectNodes,
     SubjectNodesMut, SubjectRoot, Tree, TreeSize, UnixMillis, UnixSeconds, push_entry, verify_receipt,
     verify_subject,
 };
+use jurat_member::LedgerError;
 use jurat_member::{Appended, CheckedEntry, Core, Event, Keys, Ledger, Limits, Record, check_entries};
 use jurat_pbft::{Batch, BatchDigest, BatchTime, Now, Phase, ReplicaId, RequestDigest, Sequence, View, Vote};
 use jurat_trust::OrderedTime;

@@ -40,9 +40,10 @@ use std::{
 use hyper::body::Bytes;
 use jurat_bulletin::{BulletinKey, Refusal, Rules, TopicId, UnixSeconds, WorkRules};
 use jurat_client::{key_file, message_json::MessageTermsJson};
+use jurat_codec::DecodeError;
 use jurat_crypto::Digest;
 use jurat_engine::{BulletinSink, Clock};
-use jurat_exchange::{BulletinExchange, BulletinMessage, NotReceived};
+use jurat_exchange::{BulletinExchange, NotReceived};
 use jurat_pbft::{Now, ReplicaId};
 use jurat_store::Patience;
 use rand::{SeedableRng, rngs::StdRng};
@@ -291,8 +292,9 @@ impl BulletinSink for Bulletins {
         self.queue.push(Job::Linked(member, up));
     }
 
-    fn heard(&self, member: ReplicaId, message: BulletinMessage, bytes: usize) {
-        self.queue.push(Job::Heard(member, message, bytes));
+    fn heard(&self, member: ReplicaId, payload: &[u8]) -> Result<(), DecodeError> {
+        self.queue.push(Job::Heard(member, jurat_codec::decode(payload)?, payload.len()));
+        Ok(())
     }
 }
 

@@ -164,7 +164,7 @@ impl Salvage {
         let mut incarnation = Incarnation::new(Digest::from_bytes(rand::random()));
         incarnation.lost = lost;
         incarnation.minimum = minimum.iter().map(tree).collect();
-        records.push(incarnation.to_record());
+        records.push(Record::Incarnation(incarnation));
         self.write_journal(&records)?;
         bulletins::replace_lost(&self.dir)
     }

@@ -2,7 +2,6 @@
 
 use std::{cell::OnceCell, ops::Deref, rc::Rc};
 
-use jurat_codec as codec;
 use jurat_member::Frame;
 
 /// An encoded frame. All its recipients share the bytes and the result of decoding them.
@@ -12,7 +11,7 @@ pub(super) struct Bytes(Rc<(Vec<u8>, OnceCell<Option<Frame>>)>);
 impl Bytes {
     /// Returns the frame, or `None` if the bytes are malformed.
     pub(super) fn decode(&self) -> Option<Frame> {
-        self.0.1.get_or_init(|| codec::decode(self).ok()).clone()
+        self.0.1.get_or_init(|| Frame::decode(self).ok()).clone()
     }
 }
 

@@ -3,8 +3,8 @@
 
 use jurat_codec::EntryBytes;
 use jurat_crypto::{Digest, KeyUse};
-use jurat_exchange::Extension;
 use jurat_log::{Entry, LeafIndex, OpaqueOperation, Redaction, Tombstone};
+use jurat_member::ProvenErasures;
 use jurat_member::{Core, Frame, Ledger as _};
 use jurat_pbft::RequestDigest;
 use jurat_store::Survivors;
@@ -12,7 +12,6 @@ use jurat_trust::{
     Act, ActionType, Description, Draft, ERASE, FederationId, KeySet, Name, NewTeam, Operation, OrderedTime,
     ProposalId, Settings, SignedOperation, TeamId,
 };
-use serde::{Deserialize, Serialize};
 
 use crate::{
     Attestor, Plan, Scenario, Violation,
@@ -37,14 +36,6 @@ const PROPOSAL: u64 = 9;
 const ENTRIES: u64 = 15 + PATIENCE.div_ceil(STEP);
 const TRAITOR: usize = 3;
 const NEWCOMER: usize = 4;
-
-/// The extension as `docs/formats.md` describes it: history, checkpoint, and stand-ins with their proofs.
-#[derive(Serialize, Deserialize)]
-struct Proven(EntryBytes, EntryBytes, Vec<(EntryBytes, Vec<Digest>)>);
-
-impl Extension for Proven {
-    const KIND: u8 = 64;
-}
 
 impl Plan {
     pub(super) fn draw_erasures(&mut self, dice: &mut Dice) {
@@ -159,8 +150,9 @@ fn lies(core: &Core<Tampered>, dice: &mut Dice) -> Option<[Frame; 2]> {
 
     let [history, note, item] =
         [core.history().encode(), note.into_bytes(), lie.encode()].map(|bytes| EntryBytes(bytes.into()));
-    let proven = Proven(history, note, vec![(item.clone(), proof.hashes().to_vec())]);
-    Some([Frame::Bulletins(proven.wrap()), Frame::Entries(vec![item])])
+    let proven =
+        ProvenErasures { history, checkpoint: note, erased: vec![(item.clone(), proof.hashes().to_vec())] };
+    Some([Frame::ProvenErasures(proven), Frame::Entries(vec![item])])
 }
 
 impl World {

@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use jurat_codec::{self as codec, EntryBytes};
+use jurat_codec::EntryBytes;
 use jurat_council::CouncilHistory;
 use jurat_crypto::Digest;
 use jurat_log::{Entry, PrivateCommitment, TreeSize};
@@ -307,7 +307,7 @@ impl Script for World<'_> {
 
     fn transmit(&mut self, _: usize, to: usize, frame: &Frame) -> Option<Frame> {
         if to == self.laggard() && self.script.has_returned && self.script.last_entry.is_none() {
-            *self.script.received_bytes += codec::encode(frame).len() as u64;
+            *self.script.received_bytes += frame.encode().len() as u64;
         }
         Some(frame.clone())
     }

@@ -9,7 +9,6 @@
 mod people;
 mod rules;
 
-use jurat_exchange::Extension as _;
 use jurat_member::{Copied, Effects, Frame, Neighbour, Record};
 use jurat_pbft::{ReplicaId, Sequence};
 
@@ -73,7 +72,7 @@ pub(super) fn play(plan: Plan, trace: bool) -> Outcome {
 
 /// Returns the report of a newcomer that has everything.
 fn whole_copy() -> Frame {
-    Frame::Bulletins(Copied { sequence: Sequence(u64::MAX), dated: u64::MAX }.wrap())
+    Frame::Copied(Copied { sequence: Sequence(u64::MAX), dated: u64::MAX })
 }
 
 impl Script for World {

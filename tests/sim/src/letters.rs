@@ -359,7 +359,7 @@ impl World {
     /// Reads a member's new letters, one after the other.
     fn look(&mut self, reader: usize) -> Result<(), Violation> {
         let Some(exchange) = self.nodes[reader].exchange() else { return Ok(()) };
-        let mut unread = exchange.mail().letters(|_| Ok(None)).expect("nothing is ordered");
+        let mut unread = exchange.mail().letters(|_| Ok::<_, ()>(None)).expect("nothing is ordered");
         unread.retain(|letter| letter.read.is_none());
         let member = |key: &VerifyingKey| self.nodes.iter().position(|node| node.key.verifying_key() == *key);
         let shown = unread.iter().map(|letter| {

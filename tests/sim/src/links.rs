@@ -4,7 +4,6 @@
 use std::{collections::BTreeMap, ops::RangeInclusive};
 
 use jurat_member::Frame;
-use jurat_pbft::Message;
 
 use super::{bytes::Bytes, dice::Dice};
 
@@ -60,13 +59,7 @@ pub(super) enum Lane {
 
 impl Lane {
     pub(super) const fn of(frame: &Frame) -> Self {
-        match frame {
-            Frame::Entries(_) | Frame::Batches(_) | Frame::Consensus(Message::Decided(..)) => Self::Bulk,
-            Frame::Bulletins(message) if matches!(message.route(), jurat_exchange::Route::Entries) => {
-                Self::Bulk
-            }
-            _ => Self::Urgent,
-        }
+        if frame.is_bulk() { Self::Bulk } else { Self::Urgent }
     }
 }
 

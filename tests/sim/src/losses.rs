@@ -5,7 +5,7 @@ use std::{path::Path, sync::Arc};
 use jurat_codec as codec;
 use jurat_crypto::Digest;
 use jurat_log::TreeSize;
-use jurat_member::{Core, Incarnation, Ledger as _, Standing};
+use jurat_member::{Core, Incarnation, Ledger as _, Record, Standing};
 use jurat_pbft::ReplicaId;
 use jurat_server::OnDisk;
 use jurat_store::{DataDir, MemFs};
@@ -28,7 +28,9 @@ impl Setting {
         let disk = MemFs::new();
         let dir = DataDir::open(Arc::new(disk.clone()), Path::new("/jurat"), self.genesis.network());
         let mut journal = OnDisk::read(&dir.expect("an empty disk")).expect("an empty directory").journal;
-        journal.rotate([codec::encode(&incarnation.to_record()).as_slice()]).expect("a sound disk");
+        journal
+            .rotate([codec::encode(&Record::Incarnation(incarnation.clone())).as_slice()])
+            .expect("a sound disk");
         disk.after_kill()
     }
 }

@@ -3,7 +3,6 @@
 
 use std::{hash::Hash as _, ops::RangeInclusive};
 
-use jurat_codec as codec;
 use jurat_member::{Core, Event, Frame, Ledger as _, Neighbour, former_members};
 use jurat_pbft::{Epoch, Recipient, ReplicaId};
 
@@ -58,7 +57,7 @@ impl World {
                 traitor.council = core.replica().council().clone();
             }
             let mut twisted = Vec::new();
-            let truth: Bytes = codec::encode(frame).into();
+            let truth: Bytes = frame.encode().into();
             for to in to {
                 let frames = traitor.twist(&self.setting, self.now, to, frame);
                 if traitor.council.epoch() > Epoch(0) && *frames != [truth.clone()] {
@@ -74,7 +73,7 @@ impl World {
             }
             return;
         }
-        let bytes: Bytes = codec::encode(frame).into();
+        let bytes: Bytes = frame.encode().into();
         for to in to {
             self.transmit(p, to, lane, &bytes);
         }
@@ -134,13 +133,7 @@ impl World {
     pub(super) fn say(&mut self, from: usize, to: ReplicaId, frame: &Frame) {
         if self.processes[from].running.is_some() {
             let fastest = *self.setting.plan.latency.start();
-            self.transmit_within(
-                from,
-                to,
-                Lane::of(frame),
-                &codec::encode(frame).into(),
-                &(fastest..=fastest),
-            );
+            self.transmit_within(from, to, Lane::of(frame), &frame.encode().into(), &(fastest..=fastest));
         }
     }
 

@@ -5,8 +5,8 @@
 use jurat_codec::EntryBytes;
 use jurat_crypto::{Digest, NetworkId};
 use jurat_engine::StoredLedger;
-use jurat_exchange::LedgerError;
 use jurat_log::{LeafIndex, SubjectRoot, TreeSize, UnixMillis};
+use jurat_member::LedgerError;
 use jurat_member::{Appended, CheckedEntry, Frame, Ledger, Record, Sealed, check_entries};
 use jurat_pbft::{BatchDigest, Evidence, Message, Phase, ReplicaId, Sequence, View, Vote, max_faulty};
 use jurat_server::OnDisk;
@@ -200,10 +200,9 @@ impl Plant {
                     Record::Consensus(Promise::Accepted(..) | Promise::Prepared(_) | Promise::ViewChange(_))
                 )
             }),
-            Some(Self::ForgottenLinks) => on_disk.records.retain(|record| {
-                let is_link = |entry: &EntryBytes| entry.0.starts_with(b"\xffearly link");
-                !matches!(record, Record::Entries(entries) if entries.iter().any(is_link))
-            }),
+            Some(Self::ForgottenLinks) => {
+                on_disk.records.retain(|record| !matches!(record, Record::EarlyLink(_)))
+            }
             Some(Self::ForgottenRegistry) => {
                 if let (Some(state), Ok(registry)) = (&mut on_disk.state, setting.genesis.registry()) {
                     state.registry = registry;

@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use jurat_codec::{self as codec, EntryBytes};
+use jurat_codec::EntryBytes;
 use jurat_crypto::{Digest, KeyUse, Signature};
 use jurat_log::{BatchStamp, Checkpoint, Cosignature, SubjectRoot, TreeSize, UnixSeconds};
 use jurat_member::{DecidedBatch, Frame, MemberSignatures};
@@ -80,7 +80,7 @@ fn other_batch(batch: &Batch) -> Batch {
 }
 
 fn bytes(frame: &Frame) -> Bytes {
-    codec::encode(frame).into()
+    frame.encode().into()
 }
 
 impl Traitor {
@@ -127,7 +127,7 @@ impl Traitor {
                 }
             }
             Treason::Garbage if self.dice.happens(200) => {
-                let mut damaged = codec::encode(frame);
+                let mut damaged = frame.encode();
                 if damaged.len() < 100_000 {
                     let at = self.dice.below(damaged.len());
                     damaged[at] ^= 1 << self.dice.below(8);

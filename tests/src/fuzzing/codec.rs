@@ -2,10 +2,10 @@
 
 use jurat_codec::{EntryBytes, decode, encode};
 use jurat_crypto::{Digest, Signature};
-use jurat_exchange::Extension as _;
+use jurat_exchange::BulletinMessage;
 use jurat_member::{
-    Checkpoints, Core, Echo, Frame, Hello, Keys, Limits, MemberAddress, MemberSignatures, Muster, Pause,
-    Record, Renewal, RollCall, RoundTrips, Sizes, State, StateToStore, Versions,
+    Checkpoints, Core, Frame, Hello, Keys, Limits, MemberAddress, MemberSignatures, Muster, Record, Renewal,
+    RollCall, RoundTrips, Sizes, State, StateToStore, Versions,
 };
 use jurat_pbft::{EpochLink, Sequence};
 use serde::{Serialize, de::DeserializeOwned};
@@ -34,24 +34,16 @@ pub(super) fn frame(input: &[u8]) -> Option<()> {
         assert_eq!(address.encode(), input);
         return Some(());
     }
-    let frame = round_trip::<Frame>(input)?;
-    assert_eq!(encode(&frame), input);
-    if let Frame::Bulletins(message) = &frame
-        && let Some(echo) = Echo::unwrap_from(message)
-    {
-        let mut link = RoundTrips::default();
-        link.hear(echo, 1_000);
-        assert!(link.millis() <= Some(1_000) && link.echo(2_000).is_some());
-    }
-    if let Frame::Bulletins(message) = frame {
-        let rewritten = [
-            RollCall::unwrap_from(&message).map(|call| call.wrap()),
-            Muster::unwrap_from(&message).map(|muster| muster.wrap()),
-            Pause::unwrap_from(&message).map(|pause| pause.wrap()),
-            Renewal::unwrap_from(&message).map(|renewal| renewal.wrap()),
-            Checkpoints::unwrap_from(&message).map(|checkpoints| checkpoints.wrap()),
-        ];
-        assert!(rewritten.iter().flatten().all(|rewritten| *rewritten == message));
+    let frame = Frame::decode(input).ok()?;
+    assert_eq!(frame.encode(), input);
+    match frame {
+        Frame::Echo(echo) => {
+            let mut link = RoundTrips::default();
+            link.hear(echo, 1_000);
+            assert!(link.millis() <= Some(1_000) && link.echo(2_000).is_some());
+        }
+        Frame::Mail(payload) => assert_eq!(round_trip::<BulletinMessage>(&payload.0)?.to_payload(), payload),
+        _ => {}
     }
     Some(())
 }
@@ -86,17 +78,17 @@ pub(super) fn frame_seeds() -> Vec<Seed> {
         ("entries", Frame::Entries(vec![entry])),
         ("fetch_entries", Frame::FetchEntries(vec![Digest::of(b"a"), Digest::of(b"b")])),
         ("signatures", Frame::Signatures(signatures)),
-        ("roll_call", Frame::Bulletins(RollCall::Question(Sequence(7)).wrap())),
-        ("muster", Frame::Bulletins(Muster::Notice { stands_in: true }.wrap())),
-        ("renewal", Frame::Bulletins(Renewal(EntryBytes([0; 12].into())).wrap())),
-        ("checkpoints", Frame::Bulletins(Checkpoints::Request(Sizes { after: 1, through: 9 }).wrap())),
+        ("roll_call", Frame::RollCall(RollCall::Question(Sequence(7)))),
+        ("muster", Frame::Recovery(Muster::Notice { stands_in: true })),
+        ("renewal", Frame::Renewal(Renewal(EntryBytes([0; 12].into())))),
+        ("checkpoints", Frame::Checkpoints(Checkpoints::Request(Sizes { after: 1, through: 9 }))),
         ("fetch_checkpoint", Frame::FetchCheckpoint(7)),
         ("fetch_batches", Frame::FetchBatches(Sequence(1), Sequence(9))),
         ("checkpoint", Frame::Checkpoint(fixtures::receipt().checkpoint().into())),
     ];
     let hello = Hello::new(Versions::new(1, 2).expect("in order"), "0.1.0").encode();
     let consensus = Forge::samples().into_iter().map(|(name, message)| (name, Frame::Consensus(message)));
-    let frames = frames.into_iter().chain(consensus).map(|(name, frame)| seed(name, encode(&frame)));
+    let frames = frames.into_iter().chain(consensus).map(|(name, frame)| seed(name, frame.encode()));
     frames.chain([seed("hello", hello)]).collect()
 }
 

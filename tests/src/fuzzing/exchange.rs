@@ -206,7 +206,9 @@ impl World {
         assert_eq!(board.len(), self.postings.len());
         assert!(board.len() <= LIMITS.bulletins && mail.unread() <= 2 * MAX_INBOX_OF_ONE);
         assert!(mail.spooled() <= 4 * MAX_INBOX_OF_ONE, "{} letters of four authors", mail.spooled());
-        for letter in mail.letters(|_| Ok(LeafIndex::new(0).ok())).expect("a log that has everything") {
+        for letter in
+            mail.letters(|_| Ok::<_, Infallible>(LeafIndex::new(0).ok())).expect("a log that has everything")
+        {
             // Only the honest member writes letters that open.
             assert!(letter.from == key(HONEST).verifying_key() && mail.content(&letter.id).is_some());
         }
@@ -379,7 +381,9 @@ impl World {
             10 => {
                 let length = usize::from(script.byte());
                 let bytes: Vec<u8> = (0..length).map(|_| script.byte()).collect();
-                if let Ok(Frame::Bulletins(message)) = decode(&bytes) {
+                if let Ok(Frame::Mail(payload)) = Frame::decode(&bytes)
+                    && let Ok(message) = decode(&payload.0)
+                {
                     self.hear(from, message);
                 }
             }

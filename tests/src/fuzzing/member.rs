@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 
 use jurat_codec::EntryBytes;
 use jurat_crypto::{Digest, KeyUse, Signature};
-use jurat_exchange::LedgerError;
 use jurat_log::{
     Checkpoint, Cosignature, LeafIndex, Note, SubjectRoot, Tree, TreeSize, UnixMillis, UnixSeconds,
 };
+use jurat_member::LedgerError;
 use jurat_member::{
     Appended, CheckedEntry, Core, Effects, Event, Frame, Halt, Keys, Ledger, Limits, MemberSignatures,
     Record, Sealed, State, check_entries,

@@ -41,7 +41,7 @@ fn store(disk: &mut Disk, changes: Vec<MailChange>) {
 
 fn contents(mail: &MailExchange) -> Vec<Vec<u8>> {
     let content = |WaitingLetter { opened, .. }| opened.unwrap().letter.content.to_vec();
-    mail.inbox(|_| Ok(None)).unwrap().into_iter().map(content).collect()
+    mail.inbox(|_| Ok::<_, ()>(None)).unwrap().into_iter().map(content).collect()
 }
 
 /// Starts the mail of one of two members. Member 1 has a prekey.

@@ -127,7 +127,7 @@ fn waits_under_a_censor(rate: usize) -> Vec<(Duration, Duration)> {
         for frame in frames {
             for link in &mut links {
                 // A node may have closed the link.
-                let _ = link.send_frame(&jurat_codec::encode(&frame));
+                let _ = link.send_frame(&frame.encode());
             }
         }
     }

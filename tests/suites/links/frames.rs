@@ -29,10 +29,10 @@ fn frames_that_no_member_sends_end_the_link() {
         });
     }
     // Garbage of every length, a bomb of promised lengths, the largest frame full of zeros.
-    let entries = jurat_codec::encode(&Frame::Entries(vec![]));
+    let entries = Frame::Entries(vec![]).encode();
     let bomb = [&entries[..4], &u64::MAX.to_le_bytes()].concat();
     let promises = [&entries[..4], &(1_u64 << 40).to_le_bytes(), &[0; 1000]].concat();
-    let trailing = [jurat_codec::encode(&Frame::Clock(0)), vec![0]].concat();
+    let trailing = [Frame::Clock(0).encode(), vec![0]].concat();
     let frames = [vec![], vec![7; 1], vec![0xff; 1000], bomb, promises, trailing, vec![0; 16 << 20]];
     for frame in frames {
         counted(&council, "undecodable", 1, || {
@@ -67,7 +67,7 @@ type Attack = fn(&mut Link, &[u8]) -> Vec<u8>;
 #[test]
 fn messages_that_are_not_the_next_one_end_the_link() {
     let council = council_of_three();
-    let frame = jurat_codec::encode(&Frame::FetchEntries(vec![]));
+    let frame = Frame::FetchEntries(vec![]).encode();
     let framed = [u32::try_from(frame.len()).unwrap().to_be_bytes().as_slice(), &frame].concat();
     // Changed, repeated, left out, empty.
     let attacks: [Attack; 4] = [
@@ -115,14 +115,14 @@ fn false_entries_and_requests_of_a_member_change_nothing() {
     let size = council.until_same_log(1);
     let mut link = link(&council);
     let entries = (0..100_u8).map(|at| EntryBytes(vec![at; 300].into())).collect();
-    link.send_frame(&jurat_codec::encode(&Frame::Entries(entries))).unwrap();
+    link.send_frame(&Frame::Entries(entries).encode()).unwrap();
     let leaves = (0..1000_u32).map(|at| Digest::of(&at.to_be_bytes())).collect();
-    link.send_frame(&jurat_codec::encode(&Frame::FetchEntries(leaves))).unwrap();
-    link.send_frame(&jurat_codec::encode(&Frame::FetchCheckpoint(u64::MAX))).unwrap();
-    link.send_frame(&jurat_codec::encode(&Frame::Checkpoint("\u{2014} what\n".repeat(1000)))).unwrap();
+    link.send_frame(&Frame::FetchEntries(leaves).encode()).unwrap();
+    link.send_frame(&Frame::FetchCheckpoint(u64::MAX).encode()).unwrap();
+    link.send_frame(&Frame::Checkpoint("\u{2014} what\n".repeat(1000)).encode()).unwrap();
     // One clock that is off is no reason to stop.
-    link.send_frame(&jurat_codec::encode(&Frame::Clock(0))).unwrap();
-    link.send_frame(&jurat_codec::encode(&Frame::Clock(u64::MAX))).unwrap();
+    link.send_frame(&Frame::Clock(0).encode()).unwrap();
+    link.send_frame(&Frame::Clock(u64::MAX).encode()).unwrap();
     jurat_tests::until_true("bad entries to be counted", || {
         council.metric(super::NODE, "jurat_bad_entries_total") >= 100
     });

@@ -31,7 +31,7 @@ fn programs_that_cannot_talk_are_told_apart() {
     counted(&council, "incompatible", 1, || dial(&council, hello(1, 5)));
     until_told(&council, "it speaks versions 1 to 5 of the protocol");
     // A frame where the hello belongs: a program from before there were versions.
-    let clock = jurat_codec::encode(&jurat_member::Frame::Clock(0));
+    let clock = jurat_member::Frame::Clock(0).encode();
     counted(&council, "incompatible", 1, || dial(&council, clock));
     until_told(&council, "too old to agree on a protocol version");
     // The member's real program is back, and the error is cleared.

@@ -8,9 +8,8 @@ use std::{
     time::Duration,
 };
 
-use jurat_codec::{self as codec, EntryBytes, MAX_ENCODED};
+use jurat_codec::{DecodeError, EntryBytes, MAX_ENCODED};
 use jurat_crypto::{KeyUse, NetworkId, Seed, SigningKey, VerifyingKey};
-use jurat_exchange::{BulletinMessage, Extension as _, Route};
 use jurat_gossip::{Budget, Verdict};
 use jurat_link::{
     ChannelError, Dialer, HandshakeError, Identity, Role, Session, exchange_networks, shake_hands,
@@ -84,15 +83,17 @@ pub trait BulletinSink: Send + Sync {
     /// Reports that the link to a member was established or lost.
     fn linked(&self, member: ReplicaId, up: bool);
 
-    /// Passes on a member's message of `bytes` bytes.
-    fn heard(&self, member: ReplicaId, message: BulletinMessage, bytes: usize);
+    /// Decodes and queues the payload of a member's [`Frame::Mail`]. An error closes the link.
+    fn heard(&self, member: ReplicaId, payload: &[u8]) -> Result<(), DecodeError>;
 }
 
 /// Ignores bulletins, for members that only keep the log.
 impl BulletinSink for () {
     fn linked(&self, _: ReplicaId, _: bool) {}
 
-    fn heard(&self, _: ReplicaId, _: BulletinMessage, _: usize) {}
+    fn heard(&self, _: ReplicaId, _: &[u8]) -> Result<(), DecodeError> {
+        Ok(())
+    }
 }
 
 /// The links of a node.
@@ -388,6 +389,11 @@ impl Links {
         reason
     }
 
+    fn count_undecodable(&self) -> &'static str {
+        self.counters.undecodable.add();
+        "a frame that can't be decoded"
+    }
+
     async fn receive(&self, mut receiver: Receiver, member: ReplicaId, peer: &Peer) -> &'static str {
         let Peer { inflow, outbox, .. } = peer;
         loop {
@@ -399,23 +405,29 @@ impl Links {
             if inflow.pay_for(Inflow::price(size, messages)).await {
                 self.counters.throttled.add();
             }
-            let Some(frame) = inflow.decode(bytes).await else {
-                self.counters.undecodable.add();
-                return "a frame that can't be decoded";
+            let Some(frame) = inflow.decode(bytes, |bytes| Frame::decode(bytes).ok()).await else {
+                return self.count_undecodable();
             };
             // Anyone may read this counter. With messages, it would show when one arrived, and its size.
-            if !matches!(&frame, Frame::Bulletins(message) if message.route() == Route::Exchange)
+            if !matches!(&frame, Frame::Mail(_))
                 && !matches!(&frame, Frame::Entries(entries) if !entries.iter().any(crate::checker::is_public))
             {
                 self.counters.received_bytes.add_all(size);
                 inflow.received_bytes.add_all(size);
             }
             let frame = match frame {
-                Frame::Bulletins(message) if message.route() == Route::Exchange => {
-                    self.bulletins.heard(member, message, size);
+                Frame::Mail(EntryBytes(payload)) => {
+                    let sink = self.bulletins.clone();
+                    if inflow
+                        .decode(&payload, move |payload| sink.heard(member, payload).ok())
+                        .await
+                        .is_none()
+                    {
+                        return self.count_undecodable();
+                    }
                     continue;
                 }
-                Frame::Bulletins(message) if let Some(echo) = Echo::unwrap_from(&message) => {
+                Frame::Echo(echo) => {
                     peer.round_trips().hear(echo, self.clock.elapsed());
                     continue;
                 }
@@ -489,7 +501,7 @@ async fn send(
             sender.push(&frame);
         }
         if let Some(echo) = echo() {
-            sender.push(&codec::encode(&Frame::Bulletins(echo.wrap())));
+            sender.push(&Frame::Echo(echo).encode());
         }
         match sender.flush().await {
             Ok(()) => {}

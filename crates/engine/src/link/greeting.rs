@@ -159,7 +159,7 @@ mod tests {
             let mut ends = link().await;
             ends.rotate_left(usize::from(role == Role::Responder));
             let [(mut sender, mut receiver), (mut old, _old_receiver)] = ends;
-            old.push(&jurat_codec::encode(&jurat_member::Frame::Clock(0)));
+            old.push(&jurat_member::Frame::Clock(0).encode());
             old.flush().await.unwrap();
             let greeting = greet(&mut sender, &mut receiver, role, &own_hello()).await.unwrap();
             assert_eq!(greeting.agreed, Err(Incompatible::NoVersions(Versions::OWN)));

@@ -5,9 +5,8 @@ use std::{
     time::{Duration, Instant},
 };
 
-use jurat_codec::{self as codec, MAX_ENCODED};
+use jurat_codec::MAX_ENCODED;
 use jurat_gossip::{Budget, Verdict};
-use jurat_member::Frame;
 use tokio::{
     sync::{OwnedSemaphorePermit, Semaphore},
     time::sleep,
@@ -48,9 +47,6 @@ pub(crate) struct Inflow {
 /// The room of a frame that waits for the driver.
 pub(crate) type Room = OwnedSemaphorePermit;
 
-// The public `Peer` has this trait, which Tokio's mutex would take away. A panic can't leave an instant half written.
-impl std::panic::RefUnwindSafe for Inflow {}
-
 impl Default for Inflow {
     fn default() -> Self {
         Self {
@@ -86,15 +82,19 @@ impl Inflow {
         }
     }
 
-    /// Decodes a frame. The time is charged even if the frame is malformed, or if its link ends meanwhile.
-    pub(super) async fn decode(&self, bytes: &[u8]) -> Option<Frame> {
+    /// Runs a decoder. Its time is charged even if the bytes are malformed, or if their link ends meanwhile.
+    pub(super) async fn decode<T: Send + 'static>(
+        &self,
+        bytes: &[u8],
+        decoder: impl FnOnce(&[u8]) -> Option<T> + Send + 'static,
+    ) -> Option<T> {
         let mut used_until = self.used_until.clone().lock_owned().await;
-        let mut decode = move |bytes: &[u8]| {
+        let decode = move |bytes: &[u8]| {
             let began = Instant::now();
-            let frame = codec::decode(bytes).ok();
+            let decoded = decoder(bytes);
             let took = began.elapsed().min(Duration::from_nanos(MAX_NANOS_PER_BYTE * bytes.len() as u64));
             *used_until = began.max(*used_until) + took * SHARES;
-            frame
+            decoded
         };
         if bytes.len() <= QUICK_BYTES {
             return decode(bytes);
@@ -112,6 +112,8 @@ impl Inflow {
 
 #[cfg(test)]
 mod tests {
+    use jurat_member::Frame;
+
     use super::*;
 
     #[test]
@@ -126,11 +128,11 @@ mod tests {
         let inflow = Inflow::default();
         *inflow.used_until.lock().await += Duration::from_hours(1);
         for count in [QUICK_BYTES / 16, QUICK_BYTES / 4] {
-            let frame = Frame::Entries(vec![codec::EntryBytes([].into()); count]);
-            let bytes = codec::encode(&frame);
+            let frame = Frame::Entries(vec![jurat_codec::EntryBytes([].into()); count]);
+            let bytes = frame.encode();
             for (bytes, expected) in [(&bytes[..], Some(frame)), (&bytes[..bytes.len() - 1], None)] {
                 let before = *inflow.used_until.lock().await;
-                assert_eq!(inflow.decode(bytes).await, expected);
+                assert_eq!(inflow.decode(bytes, |bytes| Frame::decode(bytes).ok()).await, expected);
                 assert!(*inflow.used_until.lock().await > before);
             }
         }

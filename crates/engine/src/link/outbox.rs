@@ -6,10 +6,7 @@ use std::{
     time::Duration,
 };
 
-use jurat_codec as codec;
-use jurat_exchange::Route;
 use jurat_member::Frame;
-use jurat_pbft::Message;
 use tokio::{
     sync::{Notify, watch},
     time::Instant,
@@ -40,16 +37,11 @@ pub(crate) struct Parcel {
 impl Parcel {
     pub(crate) fn new(frame: &Frame) -> Self {
         let lane = match frame {
-            Frame::Entries(_) | Frame::Batches(_) | Frame::Consensus(Message::Decided(..)) => Lane::Bulk,
-            Frame::Bulletins(message) => match message.route() {
-                Route::Votes => Lane::Urgent,
-                Route::Entries => Lane::Bulk,
-                Route::Exchange => Lane::Bulletins,
-            },
-            Frame::Addresses(_) => Lane::Bulletins,
+            Frame::Mail(_) | Frame::Addresses(_) => Lane::Bulletins,
+            _ if frame.is_bulk() => Lane::Bulk,
             _ => Lane::Urgent,
         };
-        Self { lane, may_be_answer: false, bytes: codec::encode(frame).into() }
+        Self { lane, may_be_answer: false, bytes: frame.encode().into() }
     }
 
     /// Marks a frame that goes to a single member.

@@ -35,7 +35,6 @@ use notice::{Card, Content, Kind, Notice, Slot};
 use notices::Notices;
 pub use sources::Custody;
 pub use ticket::{Errand, Ticket, TicketError};
-pub(super) use visit::GuestFrame;
 pub use visit::{NotHosted, Reply, Session, Visit};
 
 /// A link key, as it is stored and sent.

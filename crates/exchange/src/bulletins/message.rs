@@ -9,6 +9,7 @@ use crate::EntryBytes;
 
 /// A message between members.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(from = "SentMessage", into = "SentMessage")]
 pub enum BulletinMessage {
     /// Spreading new bulletins.
     Spread(SpreadMessage<ReplicaId>),
@@ -32,6 +33,66 @@ pub enum BulletinMessage {
     Filed(Digest),
     /// All of the sender's own key packages for gates.
     Packages(Vec<EntryBytes>),
+    /// An encoded visit or reply, with which members synchronise the mail of guests.
+    Guests(EntryBytes),
+}
+
+/// The count of postings that marks a message about guests. No real message has that many.
+const GUESTS: u32 = 0xffff_ff90;
+
+/// The form of a [`BulletinMessage`] on a link. Protocol 6 has no variant for guests.
+#[derive(Serialize, Deserialize)]
+enum SentMessage {
+    Spread(SpreadMessage<ReplicaId>),
+    Ask(EntryBytes),
+    Answer(EntryBytes),
+    Postings { covered: u32, postings: Vec<EntryBytes> },
+    Prekeys(Vec<EntryBytes>),
+    Mail(EntryBytes),
+    Filed(Digest),
+    Packages(Vec<EntryBytes>),
+}
+
+impl From<BulletinMessage> for SentMessage {
+    fn from(message: BulletinMessage) -> Self {
+        match message {
+            BulletinMessage::Spread(message) => Self::Spread(message),
+            BulletinMessage::Ask(bytes) => Self::Ask(bytes),
+            BulletinMessage::Answer(bytes) => Self::Answer(bytes),
+            BulletinMessage::Postings { covered, postings } => Self::Postings { covered, postings },
+            BulletinMessage::Prekeys(prekeys) => Self::Prekeys(prekeys),
+            BulletinMessage::Mail(letter) => Self::Mail(letter),
+            BulletinMessage::Filed(id) => Self::Filed(id),
+            BulletinMessage::Packages(packages) => Self::Packages(packages),
+            BulletinMessage::Guests(body) => Self::Postings { covered: GUESTS, postings: vec![body] },
+        }
+    }
+}
+
+impl From<SentMessage> for BulletinMessage {
+    fn from(message: SentMessage) -> Self {
+        match message {
+            SentMessage::Spread(message) => Self::Spread(message),
+            SentMessage::Ask(bytes) => Self::Ask(bytes),
+            SentMessage::Answer(bytes) => Self::Answer(bytes),
+            SentMessage::Postings { covered: GUESTS, mut postings } if postings.len() == 1 => {
+                Self::Guests(postings.remove(0))
+            }
+            SentMessage::Postings { covered, postings } => Self::Postings { covered, postings },
+            SentMessage::Prekeys(prekeys) => Self::Prekeys(prekeys),
+            SentMessage::Mail(letter) => Self::Mail(letter),
+            SentMessage::Filed(id) => Self::Filed(id),
+            SentMessage::Packages(packages) => Self::Packages(packages),
+        }
+    }
+}
+
+impl BulletinMessage {
+    /// Encodes the message as the payload of a member's frame.
+    #[must_use]
+    pub fn to_payload(&self) -> EntryBytes {
+        EntryBytes(jurat_codec::encode(self).into())
+    }
 }
 
 #[cfg(test)]

@@ -17,7 +17,7 @@ use super::{
     INBOX_LIFE, Loss, LossReason, MailExchange, MailRefusal, MailRow, PREKEY_LIFE, entry_of,
     parts::{Cargo, Head, Place},
 };
-use crate::{LedgerError, files::Attachment, sealed_rows::PlainRow};
+use crate::{files::Attachment, sealed_rows::PlainRow};
 
 /// Default time for which a read message is kept, in seconds.
 pub const READ_LIFE: u32 = 7 * 24 * 3600;
@@ -275,20 +275,20 @@ impl MailExchange {
 
     /// Returns the messages to this node, read or not, in the order in which they were sent. Messages that ask
     /// to be ordered are included only if `place_of` finds their commitments in the log.
-    pub fn letters(
+    pub fn letters<E>(
         &self,
-        place_of: impl Fn(&PrivateCommitment) -> Result<Option<LeafIndex>, LedgerError>,
-    ) -> Result<Vec<LetterHead>, LedgerError> {
+        place_of: impl Fn(&PrivateCommitment) -> Result<Option<LeafIndex>, E>,
+    ) -> Result<Vec<LetterHead>, E> {
         let letters = self.in_order().into_iter().map(|(id, _)| self.waiting_letter(id, &place_of));
         letters.filter_map(Result::transpose).collect()
     }
 
     /// Returns one of the [`letters`](Self::letters), without looking at the others.
-    pub fn waiting_letter(
+    pub fn waiting_letter<E>(
         &self,
         id: &Digest,
-        place_of: impl Fn(&PrivateCommitment) -> Result<Option<LeafIndex>, LedgerError>,
-    ) -> Result<Option<LetterHead>, LedgerError> {
+        place_of: impl Fn(&PrivateCommitment) -> Result<Option<LeafIndex>, E>,
+    ) -> Result<Option<LetterHead>, E> {
         let Some((filed, (head, parts))) = self.inbox.get(id).zip(self.letters_of(id)) else {
             return Ok(None);
         };

@@ -6,7 +6,6 @@ use jurat_log::{LeafIndex, PrivateCommitment};
 use rand::rngs::StdRng;
 
 use super::{Arrival, INBOX_LIFE, LetterHead, MailExchange, NotSent, Outgoing, SentLetter, Writer};
-use crate::LedgerError;
 
 /// An unread message with its content.
 #[derive(Debug, Clone)]
@@ -66,10 +65,10 @@ impl MailExchange {
     }
 
     /// Returns the unread ones of the [`letters`](Self::letters), with their contents.
-    pub fn inbox(
+    pub fn inbox<E>(
         &self,
-        place_of: impl Fn(&PrivateCommitment) -> Result<Option<LeafIndex>, LedgerError>,
-    ) -> Result<Vec<WaitingLetter>, LedgerError> {
+        place_of: impl Fn(&PrivateCommitment) -> Result<Option<LeafIndex>, E>,
+    ) -> Result<Vec<WaitingLetter>, E> {
         let open = |LetterHead { id, from, writer, time, ordered, .. }| {
             let (short, expires) =
                 (LetterId(id.as_bytes().as_chunks().0[0]), time.saturating_add(INBOX_LIFE));

@@ -13,12 +13,12 @@ use jurat_log::LeafIndex;
 use rand::{SeedableRng, rngs::StdRng};
 
 use super::*;
-use crate::{LedgerError, StorageKey};
+use crate::StorageKey;
 
 /// Returns a function that finds the place of a commitment in a log of these.
 fn in_log(
     log: &[PrivateCommitment],
-) -> impl Fn(&PrivateCommitment) -> Result<Option<LeafIndex>, LedgerError> {
+) -> impl Fn(&PrivateCommitment) -> Result<Option<LeafIndex>, std::convert::Infallible> {
     |private| {
         let index = log.iter().position(|logged| logged == private);
         Ok(index.map(|index| LeafIndex::new(index as u64).unwrap()))

@@ -13,9 +13,9 @@ use jurat_log::StandingEntry;
 use jurat_pbft::{Input, Message, ProvenBatch, Recipient, ReplicaId, RequestDigest, Sequence, Serve};
 
 use super::{Core, entries::FETCH_ANSWER_BYTES};
+use crate::LedgerError;
 use crate::{DecidedBatch, Frame, Ledger, Sealed, pool::Account};
 use jurat_codec::EntryBytes;
-use jurat_exchange::LedgerError;
 
 /// Number of sequences behind a member above which a node requests the entries too.
 pub(super) const FAR: u64 = 32;

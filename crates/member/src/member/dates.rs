@@ -17,7 +17,6 @@ use serde::{Deserialize, Serialize};
 use super::{Core, refresh::is_old};
 use crate::{Frame, Ledger};
 use jurat_codec::EntryBytes;
-use jurat_exchange::{Extension, ExtensionKind};
 
 /// Maximum number of checkpoints in an answer.
 const ANSWER_NOTES: usize = 32;
@@ -52,16 +51,12 @@ impl Sizes {
 }
 
 /// A frame about certified checkpoints.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Checkpoints {
     /// A request for the checkpoints of these sizes.
     Request(Sizes),
     /// The first of the requested checkpoints that the sender has, as signed notes.
     Answer(Sizes, Vec<EntryBytes>),
-}
-
-impl Extension for Checkpoints {
-    const KIND: u8 = ExtensionKind::Checkpoints as u8;
 }
 
 /// The progress of copying.
@@ -219,9 +214,7 @@ impl<L: Ledger> Core<L> {
         self.dates.requests.insert(source, (gap, now));
         self.dates.last_asked = Some(source);
         self.dates.next_request = Some(now.saturating_add(self.limits.overdue));
-        self.effects
-            .frames
-            .push((Recipient::One(source), Frame::Bulletins(Checkpoints::Request(gap).wrap())));
+        self.effects.frames.push((Recipient::One(source), Frame::Checkpoints(Checkpoints::Request(gap))));
     }
 
     pub(super) fn on_checkpoints(&mut self, from: ReplicaId, frame: Checkpoints) {
@@ -257,9 +250,7 @@ impl<L: Ledger> Core<L> {
             notes.push(EntryBytes(note.into()));
         }
         self.allowance(to).answered(bytes as u64, now);
-        self.effects
-            .frames
-            .push((Recipient::One(to), Frame::Bulletins(Checkpoints::Answer(sizes, notes).wrap())));
+        self.effects.frames.push((Recipient::One(to), Frame::Checkpoints(Checkpoints::Answer(sizes, notes))));
     }
 
     /// Stores the checkpoints of an answer, and replaces the gap by the parts that remain.

@@ -10,19 +10,18 @@ use jurat_pbft::{Consent, Recipient, ReplicaId, Roster, Status, View};
 use serde::{Deserialize, Serialize};
 
 use super::{Core, Standing, rejoin::Absence};
+use crate::Record;
 use crate::{
     Frame, Ledger, Sealed,
     incarnation::{Incarnation, OldKey},
-    record::Labelled,
 };
 use jurat_council::MemberName;
-use jurat_exchange::{Extension, ExtensionKind};
 
 /// Number of timeouts for which a survivor must have seen no quorum. After a start, its links come up one by one.
 const OUTAGE: u64 = 5;
 
 /// A frame about a lost journal.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Muster {
     /// The sender is rejoining.
     Notice {
@@ -33,14 +32,6 @@ pub enum Muster {
     Request(Roster),
     /// The sender has journaled this roster.
     Accepted(Roster),
-}
-
-impl Extension for Muster {
-    const KIND: u8 = ExtensionKind::Muster as u8;
-}
-
-impl Labelled for Roster {
-    const LABEL: &[u8] = b"\xffroster";
 }
 
 /// The state of the agreement on a roster.
@@ -99,12 +90,12 @@ impl<L: Ledger> Core<L> {
         // A stand-in of an earlier epoch votes already, and doesn't ask again.
         let is_ready = |id| self.rosters.requested.get(&id) == Some(&roster) || self.is_known_voter(id);
         if self.sees_disaster(&roster) && roster.may_be_accepted(self.rosters.journaled.as_ref(), is_ready) {
-            self.effects.records.push(roster.labelled());
+            self.effects.records.push(Record::Roster(roster.clone()));
             self.rosters.journaled = Some(roster);
         }
 
         if let Some(journaled) = self.accepted_roster() {
-            let answer = Frame::Bulletins(Muster::Accepted(journaled.clone()).wrap());
+            let answer = Frame::Recovery(Muster::Accepted(journaled.clone()));
             self.effects.sealed.push(Sealed::Send(Recipient::One(from), answer));
         }
     }
@@ -178,7 +169,7 @@ impl<L: Ledger> Core<L> {
 
         // This record follows the call for the view. Without the call, a restart would vote in view 0.
         let life = Incarnation { stands_in: Some(OldKey(own, old)), ..life.clone() };
-        self.effects.records.push(life.to_record());
+        self.effects.records.push(Record::Incarnation(life.clone()));
         self.rejoin.begin(life);
         Ok(())
     }
@@ -216,7 +207,7 @@ impl<L: Ledger> Core<L> {
                     survivor: self.names_of([survivor]),
                     stand_ins: self.names_of(roster.stand_ins.iter().copied()),
                 };
-                let request = Frame::Bulletins(Muster::Request(roster).wrap());
+                let request = Frame::Recovery(Muster::Request(roster));
                 self.effects.frames.push((Recipient::One(survivor), request));
                 Err(absence)
             }

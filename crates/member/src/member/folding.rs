@@ -13,9 +13,9 @@ use jurat_pbft::{Batch, RequestDigest, Sequence};
 use jurat_trust::{CheckedOperation, KeyBytes, Notice, OrderedTime, Registry, RulesVersion, Topic};
 
 use super::Core;
+use crate::LedgerError;
 use crate::{CheckedEntry, Halt, Ledger, validation::Content};
 use jurat_council::{CouncilHistory, OrderRefusal, judge_evidence};
-use jurat_exchange::LedgerError;
 
 /// Result of executing a batch's entries.
 #[derive(Default)]

@@ -5,16 +5,16 @@
 
 use std::collections::BTreeMap;
 
-use jurat_crypto::{Digest, VerifyingKey};
+use jurat_crypto::Digest;
 use jurat_log::{PrivateCommitment, Redaction, UnixMillis};
 use jurat_pbft::{EpochLink, Message, Recipient, ReplicaId, Sequence};
 use serde::{Deserialize, Serialize};
 
 use super::{Core, Standing};
-use crate::{CheckedEntry, Event, Frame, Ledger, Record, Sealed, record::Labelled, validation::find_forgery};
+use crate::LedgerError;
+use crate::{CheckedEntry, Event, Frame, Ledger, Record, Sealed, validation::find_forgery};
 use jurat_codec::EntryBytes;
 use jurat_council::{CouncilChange, CouncilHistory};
-use jurat_exchange::{Extension, ExtensionKind, LedgerError};
 
 /// Label whose digest is the tag of a new council's commitment to the state that it took over.
 const TAKEOVER: &[u8] = b"jurat/v1/takeover\n";
@@ -22,32 +22,12 @@ const TAKEOVER: &[u8] = b"jurat/v1/takeover\n";
 const ERASURES_PER_RECORD: usize = 1 << 14;
 
 /// A newcomer's report to a solo log.
-#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Copied {
     /// The last sequence that it has verified and executed.
     pub sequence: Sequence,
     /// The size of the log up to which it has the original checkpoints.
     pub dated: u64,
-}
-
-impl Extension for Copied {
-    const KIND: u8 = ExtensionKind::Copied as u8;
-}
-
-/// The journal's record of the voting keys that the replica's own records of a growth lack.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) struct Companions(pub(crate) Vec<VerifyingKey>);
-
-impl Labelled for Companions {
-    const LABEL: &[u8] = b"\xffcompanions";
-}
-
-/// The journal's record of the decisions that a sole operator has claimed for erased entries, by their leaf hashes.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) struct ClaimedErasures(pub(crate) Vec<Digest>);
-
-impl Labelled for ClaimedErasures {
-    const LABEL: &[u8] = b"\xffclaimed erasures";
 }
 
 /// A node's part in the growth of a solo log.
@@ -136,9 +116,9 @@ impl<L: Ledger> Core<L> {
     pub(super) fn note_solo_erasures(&mut self, erased: &[(Digest, EntryBytes)]) {
         if self.copies_solo_log() && !self.is_told_of_growth() {
             let decisions = erased.iter().filter_map(|(_, item)| Redaction::decode(&item.0)?.proving_leaf());
-            let claimed = ClaimedErasures(decisions.map(|(_, leaf)| leaf).collect());
-            self.effects.records.push(claimed.labelled());
-            self.growth.erasures.extend(claimed.0);
+            let claimed: Vec<_> = decisions.map(|(_, leaf)| leaf).collect();
+            self.growth.erasures.extend(&claimed);
+            self.effects.records.push(Record::ClaimedErasures(claimed));
         }
     }
 
@@ -149,7 +129,7 @@ impl<L: Ledger> Core<L> {
     /// Returns the records of the claimed erasures, as long as this node may have to check them.
     pub(crate) fn solo_erasure_records(&self) -> Vec<Record> {
         let open = if self.copies_solo_log() { self.growth.erasures.as_slice() } else { &[] };
-        open.chunks(ERASURES_PER_RECORD).map(|part| ClaimedErasures(part.to_vec()).labelled()).collect()
+        open.chunks(ERASURES_PER_RECORD).map(|part| Record::ClaimedErasures(part.to_vec())).collect()
     }
 
     /// Returns true for a time that no honest voter would have accepted yet. It would bind all later batches.
@@ -187,7 +167,7 @@ impl<L: Ledger> Core<L> {
 
     pub(crate) fn companions_record(&self) -> Option<Record> {
         let keys = self.replica.companions();
-        (!keys.is_empty()).then(|| Companions(keys.to_vec()).labelled())
+        (!keys.is_empty()).then(|| Record::JoinerKeys(keys.to_vec()))
     }
 
     /// Reports a newcomer's progress.
@@ -195,7 +175,7 @@ impl<L: Ledger> Core<L> {
         if self.copies_solo_log() && !self.stamp.is_some_and(|last| self.is_in_future(last.time)) {
             let report = Copied { sequence: self.replica.executed(), dated: self.dated_size() };
             let founder = Recipient::One(self.replica.primary());
-            self.effects.frames.push((founder, Frame::Bulletins(report.wrap())));
+            self.effects.frames.push((founder, Frame::Copied(report)));
         }
     }
 

@@ -6,6 +6,7 @@ use jurat_crypto::Digest;
 use jurat_pbft::{Input, ReplicaId, RequestDigest, Source};
 
 use super::{Core, Standing};
+use crate::LedgerError;
 use crate::{
     CheckedEntry, EntryRefusal, Ledger,
     pool::{Account, Extra},
@@ -13,7 +14,6 @@ use crate::{
     window::Load,
 };
 use jurat_codec::EntryBytes;
-use jurat_exchange::LedgerError;
 
 /// The origin of checked entries.
 #[derive(Clone, Copy, PartialEq, Eq)]

@@ -4,19 +4,10 @@
 //! `docs/internals/membership.md`, "Ended epochs", has the argument.
 
 use jurat_pbft::{Council, Epoch, EpochLink, ReplicaId, Sequence, StateDigest};
-use serde::{Deserialize, Serialize};
 
 use super::{Core, Standing};
-use crate::{Event, Halt, Ledger, Record, record::Labelled};
+use crate::{Event, Halt, Ledger, Record};
 use jurat_council::{CouncilHistory, EpochStep, Seat, StepError};
-
-/// The journal's record of a link that arrived before the last batch of its epoch.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) struct EarlyLink(pub(crate) EpochLink);
-
-impl Labelled for EarlyLink {
-    const LABEL: &[u8] = b"\xffearly link";
-}
 
 /// A history contradicts the one that a node knows.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
@@ -121,7 +112,7 @@ impl<L: Ledger> Core<L> {
         early.retain(|link| link.sequence() > base);
         for link in self.replica.links_ahead().filter(|link| link.sequence() > given) {
             if !early.iter().any(|journaled| is_same_link(journaled, link)) {
-                self.effects.records.push(EarlyLink(link.clone()).labelled());
+                self.effects.records.push(Record::EarlyLink(link.clone()));
                 early.push(link.clone());
             }
         }
@@ -131,7 +122,7 @@ impl<L: Ledger> Core<L> {
     pub(crate) fn early_link_records(&self) -> impl Iterator<Item = Record> {
         let base = self.replica.council().base();
         let ahead = self.known_steps.early.iter().filter(move |link| link.sequence() > base);
-        ahead.map(|link| EarlyLink(link.clone()).labelled())
+        ahead.map(|link| Record::EarlyLink(link.clone()))
     }
 
     /// Returns true if this node knows that its epoch has ended, and still lacks batches of that epoch.

@@ -9,12 +9,12 @@ use jurat_pbft::{
 use jurat_trust::OrderedTime;
 
 use super::{Core, folding::Folded};
+use crate::LedgerError;
 use crate::{
     Appended, Frame, Halt, Ledger, Record, RegistryStep, Sealed,
     recovery::{Executed, NewEntries},
 };
 use jurat_council::state_digest;
-use jurat_exchange::LedgerError;
 
 impl<L: Ledger> Core<L> {
     /// Passes an input to the replica and processes its output.

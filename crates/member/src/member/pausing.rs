@@ -15,7 +15,6 @@ use serde::{Deserialize, Serialize};
 use super::{Core, Standing, copying::FAR};
 use crate::{Frame, Ledger};
 use jurat_codec::EntryBytes;
-use jurat_exchange::{Extension, ExtensionKind};
 
 /// Number of sequences by which a voting member is behind at least when it asks for a pause. The pause ends at [`FAR`], and
 /// the lag then grows for a while, because new entries take most of the line.
@@ -24,7 +23,7 @@ const VERY_FAR: u64 = 4 * FAR;
 const LEASE: u64 = 6;
 
 /// A frame about the entries that members send without a request.
-#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Pause {
     /// The sender wants new entries again.
     End,
@@ -32,10 +31,6 @@ pub enum Pause {
     Begin,
     /// The sender has sent, or will send, all entries of its clients that are ordered after this sequence.
     SentAfter(Sequence),
-}
-
-impl Extension for Pause {
-    const KIND: u8 = ExtensionKind::Pause as u8;
 }
 
 /// The pauses that this node and the others have asked for.
@@ -160,7 +155,7 @@ impl<L: Ledger> Core<L> {
     }
 
     fn tell_pause(&mut self, to: Recipient, pause: Pause) {
-        self.effects.frames.push((to, Frame::Bulletins(pause.wrap())));
+        self.effects.frames.push((to, Frame::Pause(pause)));
     }
 
     /// Ends the pauses that were not asked for again.

@@ -14,7 +14,8 @@ use jurat_crypto::Digest;
 use jurat_log::Redaction;
 use jurat_pbft::{Checkpoint, EpochLink, Recipient, ReplicaId, Sequence};
 
-pub(crate) use self::proven::{JournaledBatch, ProvenBatches};
+pub use self::proven::JournaledBatch;
+pub(crate) use self::proven::ProvenBatches;
 use self::trial::{Failure, Trial};
 use super::{Core, entries::FETCH_LIMIT};
 use crate::{DecidedBatch, Frame, Ledger, ledger::MAX_DERIVED_ENTRIES};

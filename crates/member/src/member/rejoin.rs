@@ -10,12 +10,12 @@ use jurat_text::Command;
 use jurat_trust::RulesVersion;
 
 use super::{Core, disaster::Muster, renewal::entry_of};
+use crate::Record;
 use crate::{
     Frame, Ledger, Sealed,
     incarnation::{Incarnation, renews},
 };
 use jurat_council::{CouncilChange, Seat, state_digest};
-use jurat_exchange::Extension as _;
 
 /// Interval at which the request is repeated within an epoch, in milliseconds.
 const REPEAT: u64 = 2_000;
@@ -190,7 +190,7 @@ impl<L: Ledger> Core<L> {
         let nonce = Digest::of_parts(&[entropy.as_bytes(), &self.now.wall.0.to_be_bytes()]);
         let incarnation = Incarnation::new(nonce);
 
-        self.effects.records.push(incarnation.to_record());
+        self.effects.records.push(Record::Incarnation(incarnation.clone()));
         self.cosigning.take_postponed();
         self.has_caught_up = false;
         self.replica.stand_down(incarnation.key(&self.rejoin.seed));
@@ -204,7 +204,7 @@ impl<L: Ledger> Core<L> {
         self.rejoin.absence = self.try_to_ask(&life).err().unwrap_or(Absence::Asking);
         self.hand_over_link();
         let notice = Muster::Notice { stands_in: self.is_rejoining_with_old_key() };
-        self.effects.frames.push((Recipient::All, Frame::Bulletins(notice.wrap())));
+        self.effects.frames.push((Recipient::All, Frame::Recovery(notice)));
     }
 
     fn try_to_ask(&mut self, life: &Incarnation) -> Result<(), Absence> {

@@ -10,12 +10,10 @@
 use jurat_crypto::Digest;
 use jurat_log::Redaction;
 use jurat_pbft::{Recipient, ReplicaId};
-use serde::{Deserialize, Serialize};
 
 use super::{Core, entries::in_frames};
 use crate::{Frame, Ledger};
 use jurat_codec::EntryBytes;
-use jurat_exchange::{Extension, ExtensionKind};
 
 /// Approximate size of the entries in one regular repeat, in bytes.
 const REPEATED_BYTES: usize = 64 << 10;
@@ -24,24 +22,6 @@ const REPEATED_BYTES: usize = 64 << 10;
 const BULKY: usize = 4 << 10;
 /// Minimum time between two searches of the pool, in milliseconds.
 const SEARCH_INTERVAL: u64 = 100;
-
-/// Entries that the sender has received from other members.
-#[derive(Debug, Serialize, Deserialize)]
-pub(crate) struct Relayed(pub(super) Vec<EntryBytes>);
-
-impl Extension for Relayed {
-    const KIND: u8 = ExtensionKind::Relayed as u8;
-}
-
-/// Returns the waiting entries that a frame carries, whether they are relayed or not.
-#[must_use]
-pub fn entries_in(frame: &Frame) -> Option<Vec<EntryBytes>> {
-    match frame {
-        Frame::Entries(entries) => Some(entries.clone()),
-        Frame::Bulletins(message) => Some(Relayed::unwrap_from(message)?.0),
-        _ => None,
-    }
-}
 
 impl<L: Ledger> Core<L> {
     /// Returns the time of the next search for entries to repeat, while any are waiting. In a quiet council, the next
@@ -121,9 +101,7 @@ impl<L: Ledger> Core<L> {
 
         let to = Recipient::One(to);
         self.spread(to, plain);
-        self.effects
-            .frames
-            .extend(in_frames(relayed).map(|part| (to, Frame::Bulletins(Relayed(part).wrap()))));
+        self.effects.frames.extend(in_frames(relayed).map(|part| (to, Frame::Relayed(part))));
     }
 
     /// Answers a request for entries. A backup relays the waiting ones, so that they don't count as its clients'.
@@ -136,18 +114,5 @@ impl<L: Ledger> Core<L> {
             self.pass_on(to, waiting);
         }
         self.spread(Recipient::One(to), entries.into_iter().map(|(_, entry)| entry).collect());
-    }
-}
-
-#[cfg(test)]
-mod pins {
-    use jurat_pins::bytes;
-
-    use super::*;
-    use crate::pins::check_extension;
-
-    #[test]
-    fn relayed_entries() {
-        check_extension("relayed frame", &[Relayed(vec![bytes("one"), bytes("two")])]);
     }
 }

@@ -9,10 +9,9 @@ use jurat_pbft::{Epoch, Recipient, ReplicaId};
 use serde::{Deserialize, Serialize};
 
 use super::{Core, Learner, Standing};
-use crate::{CheckedEntry, Event, Frame, Ledger, Record, Sealed, record::Labelled};
+use crate::{CheckedEntry, Event, Frame, Ledger, Record, Sealed};
 use jurat_codec::EntryBytes;
 use jurat_council::CouncilChange;
-use jurat_exchange::{Extension, ExtensionKind};
 
 /// Maximum number of overtaken changes: as many as can wait at once.
 const MAX_OVERTAKEN: usize = 32;
@@ -20,16 +19,8 @@ const MAX_OVERTAKEN: usize = 32;
 const REPEAT: u64 = 1_000;
 
 /// An encoded change: an overtaken one in the journal and on its way to the learner, a renewed one on its way back.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Renewal(pub EntryBytes);
-
-impl Extension for Renewal {
-    const KIND: u8 = ExtensionKind::Renewal as u8;
-}
-
-impl Labelled for Renewal {
-    const LABEL: &[u8] = b"\xffovertaken";
-}
 
 impl Renewal {
     fn of(change: &CouncilChange) -> Self {
@@ -54,7 +45,7 @@ pub(crate) struct Overtaken {
 
 impl Overtaken {
     pub(crate) fn to_record(&self) -> Record {
-        Renewal::of(&self.change).labelled()
+        Record::Overtaken(Renewal::of(&self.change))
     }
 }
 
@@ -126,7 +117,7 @@ impl<L: Ledger> Core<L> {
     }
 
     fn send_renewal(&mut self, to: ReplicaId, change: &CouncilChange) {
-        self.effects.frames.push((Recipient::One(to), Frame::Bulletins(Renewal::of(change).wrap())));
+        self.effects.frames.push((Recipient::One(to), Frame::Renewal(Renewal::of(change))));
     }
 
     pub(super) fn on_renewal(&mut self, from: ReplicaId, renewal: &Renewal) {

@@ -12,13 +12,12 @@ use serde::{Deserialize, Serialize};
 
 use super::Core;
 use crate::{Frame, Ledger};
-use jurat_exchange::{Extension, ExtensionKind};
 
 /// Number of stored decisions that are searched for a Commit of the asking member.
 const SEARCHED: u64 = 32;
 
 /// A frame of the roll call.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[expect(clippy::large_enum_variant, reason = "a frame lives only until it is encoded or handled")]
 pub enum RollCall {
     /// The question of a member that has executed this sequence.
@@ -31,10 +30,6 @@ pub enum RollCall {
         /// and the digest of its council, which the receiver may have forgotten too.
         votes: [Option<(Epoch, Digest, Signed<Vote>)>; 2],
     },
-}
-
-impl Extension for RollCall {
-    const KIND: u8 = ExtensionKind::RollCall as u8;
 }
 
 /// The state of the roll call.
@@ -115,7 +110,7 @@ impl<L: Ledger> Core<L> {
             return;
         }
         let question = RollCall::Question(self.replica.executed());
-        self.effects.frames.push((Recipient::One(member), Frame::Bulletins(question.wrap())));
+        self.effects.frames.push((Recipient::One(member), Frame::RollCall(question)));
     }
 
     pub(super) fn on_roll_call(&mut self, from: ReplicaId, call: RollCall) {
@@ -150,7 +145,7 @@ impl<L: Ledger> Core<L> {
             Some((council.epoch(), *council.digest(), vote?))
         });
         let answer = RollCall::Answer { has_journal: !self.is_rejoining(), votes };
-        self.effects.frames.push((Recipient::One(member), Frame::Bulletins(answer.wrap())));
+        self.effects.frames.push((Recipient::One(member), Frame::RollCall(answer)));
     }
 
     /// Returns a member's last Commit in the decisions that follow a sequence. These outlast a restart of this node.

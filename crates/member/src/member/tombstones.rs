@@ -7,7 +7,6 @@
 use std::sync::Arc;
 
 use jurat_crypto::Digest;
-use jurat_exchange::{BulletinMessage, Extension, ExtensionKind};
 use jurat_log::{Checkpoint, InclusionProof, Note, Redaction};
 use jurat_pbft::{Recipient, ReplicaId, RequestDigest};
 use serde::{Deserialize, Serialize};
@@ -18,18 +17,14 @@ use jurat_codec::EntryBytes;
 use jurat_council::CouncilHistory;
 
 /// Stand-ins of erased entries, with the proof of their decisions.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) struct ProvenErasures {
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct ProvenErasures {
     /// The encoded steps of the council's history.
-    history: EntryBytes,
+    pub history: EntryBytes,
     /// A certified checkpoint, as a signed note.
-    checkpoint: EntryBytes,
+    pub checkpoint: EntryBytes,
     /// Each stand-in, with the inclusion proof of its decision.
-    erased: Vec<(EntryBytes, Vec<Digest>)>,
-}
-
-impl Extension for ProvenErasures {
-    const KIND: u8 = ExtensionKind::ProvenErasures as u8;
+    pub erased: Vec<(EntryBytes, Vec<Digest>)>,
 }
 
 impl ProvenErasures {
@@ -78,18 +73,11 @@ impl<L: Ledger> Core<L> {
         let checkpoint = EntryBytes(note.into_bytes().into());
         let answer = ProvenErasures { history: EntryBytes(history.into()), checkpoint, erased };
         // The history may have a step that is not in the journal yet.
-        self.effects.sealed.push(Sealed::Send(Recipient::One(to), Frame::Bulletins(answer.wrap())));
+        self.effects.sealed.push(Sealed::Send(Recipient::One(to), Frame::ProvenErasures(answer)));
     }
 
-    /// Stores the proven stand-ins of entries that decided batches or a rehearsal lack. Ignores other extensions.
-    pub(super) fn on_erased(&mut self, from: ReplicaId, message: &BulletinMessage) {
-        if message.extension_kind() != Some(ProvenErasures::KIND) {
-            return;
-        }
-        let Some(mut answer) = ProvenErasures::unwrap_from(message) else {
-            self.counters.bad_entries += 1;
-            return;
-        };
+    /// Stores the proven stand-ins of entries that decided batches or a rehearsal lack.
+    pub(super) fn on_erased(&mut self, from: ReplicaId, mut answer: ProvenErasures) {
         answer.erased.truncate(super::entries::FETCH_LIMIT);
         answer.erased.retain(|(item, _)| {
             let Some(name) = Redaction::decode(&item.0).map(|erased| erased.tombstone.name) else {
@@ -129,20 +117,5 @@ impl<L: Ledger> Core<L> {
         self.later_history
             .clone()
             .filter(|later| self.has_known_steps(later) && !self.has_doubtful_growth(later))
-    }
-}
-
-#[cfg(test)]
-mod pins {
-    use jurat_pins::{bytes, digest};
-
-    use super::*;
-    use crate::pins::check_extension;
-
-    #[test]
-    fn proven_erasures() {
-        let erased = vec![(bytes("placeholder"), vec![digest(1)])];
-        let proven = ProvenErasures { history: bytes("history"), checkpoint: bytes("note"), erased };
-        check_extension("proven erasures frame", &[proven]);
     }
 }

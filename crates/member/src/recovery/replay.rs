@@ -6,16 +6,7 @@ use jurat_crypto::{Digest, SigningKey, VerifyingKey};
 use jurat_log::Redaction;
 use jurat_pbft::{EpochLink, Record as Promise, Roster, Sequence};
 
-use crate::{
-    Keys, Record, RecoverError, Renewal,
-    incarnation::Incarnation,
-    member::{
-        growth::{ClaimedErasures, Companions},
-        known_steps::EarlyLink,
-        rehearsal::JournaledBatch,
-    },
-    record::Labelled as _,
-};
+use crate::{Incarnation, JournaledBatch, Keys, Record, RecoverError};
 use jurat_codec::EntryBytes;
 use jurat_council::{CouncilChange, CouncilHistory};
 
@@ -60,21 +51,13 @@ impl FromIterator<Record> for Replay {
         let mut records = records.into_iter().peekable();
         while let Some(record) = records.next() {
             match record {
-                _ if let Some(incarnation) = Incarnation::of_record(&record) => {
-                    replay.incarnation = Some(incarnation);
-                }
-                _ if let Some(roster) = Roster::of_record(&record) => replay.roster = Some(roster),
-                _ if let Some(Companions(keys)) = Companions::of_record(&record) => replay.companions = keys,
-                _ if let Some(ClaimedErasures(leaves)) = ClaimedErasures::of_record(&record) => {
-                    replay.erasures.extend(leaves);
-                }
-                _ if let Some(EarlyLink(link)) = EarlyLink::of_record(&record) => {
-                    replay.early_links.push(link);
-                }
-                _ if let Some(renewal) = Renewal::of_record(&record) => {
-                    replay.overtaken.extend(renewal.change());
-                }
-                _ if let Some(batch) = JournaledBatch::of_record(&record) => replay.rehearsed.push(batch),
+                Record::Incarnation(incarnation) => replay.incarnation = Some(incarnation),
+                Record::Roster(roster) => replay.roster = Some(roster),
+                Record::JoinerKeys(keys) => replay.companions = keys,
+                Record::ClaimedErasures(leaves) => replay.erasures.extend(leaves),
+                Record::EarlyLink(link) => replay.early_links.push(link),
+                Record::Overtaken(renewal) => replay.overtaken.extend(renewal.change()),
+                Record::Rehearsed(batch) => replay.rehearsed.push(batch),
                 Record::Entries(mut new) => {
                     let voucher = if new.first().is_some_and(|first| first.0[..] == *super::UNVERIFIED) {
                         new.remove(0);

@@ -3,7 +3,7 @@
 use jurat_codec::EntryBytes;
 use jurat_council::CouncilChange;
 use jurat_crypto::Digest;
-use jurat_member::{Core, Event, Frame, Keys, Limits, entries_in};
+use jurat_member::{Core, Event, Frame, Keys, Limits};
 use jurat_pbft::{BatchTime, Now, ReplicaId};
 use jurat_trust::RulesVersion;
 
@@ -85,7 +85,7 @@ fn supplied_entries_do_not_count_as_those_of_the_supplier() {
     core.step(now, Event::Frame(ReplicaId(1), fetch));
     let frames = core.take_effects().frames;
     let relayed = frames.iter().filter(|(_, frame)| !matches!(frame, Frame::Entries(_)));
-    assert_eq!(relayed.filter_map(|(_, frame)| entries_in(frame)).flatten().count(), 8);
+    assert_eq!(relayed.filter_map(|(_, frame)| frame.entries()).flatten().count(), 8);
 }
 
 #[test]

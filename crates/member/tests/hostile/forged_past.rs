@@ -622,7 +622,7 @@ fn a_member_that_is_rolled_back_past_its_own_rejoin_keeps_the_given_steps() {
     let now = scene.world.clock();
     let core = &mut scene.world.processes.get_mut(&LAGGARD).unwrap().core;
     core.step(now, Event::Up(ReplicaId(TRAITOR)));
-    let is_roll_call = |(_, frame): &(_, Frame)| matches!(frame, Frame::Bulletins(_));
+    let is_roll_call = |(_, frame): &(_, Frame)| matches!(frame, Frame::RollCall(_));
     for (_, question) in core.take_effects().frames.into_iter().filter(is_roll_call) {
         for (_, answer) in scene.ask_traitor(question).frames.into_iter().filter(is_roll_call) {
             scene.send(TRAITOR, answer);

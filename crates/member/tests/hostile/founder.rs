@@ -3,8 +3,8 @@
 use jurat_codec::EntryBytes;
 use jurat_council::{CouncilChange, CouncilHistory};
 use jurat_crypto::Digest;
-use jurat_exchange::Extension as _;
 use jurat_log::{Erasure, LeafIndex, Tombstone, UnixMillis, leaf_hash, node_hash};
+use jurat_member::ProvenErasures;
 use jurat_member::{Core, Event, Frame, Keys, Ledger as _, Limits, Record};
 use jurat_pbft::{
     Batch, BatchTime, CommitProof, Message, Now, Phase, ReplicaId, RequestDigest, Sequence, View, Vote,
@@ -15,7 +15,7 @@ use crate::hostile::{
     ledger::MemoryLedger,
     net::{START, attestation},
     support,
-    tombstones::{Proven, checkpoint},
+    tombstones::checkpoint,
 };
 
 const FOUNDER: ReplicaId = ReplicaId(0);
@@ -74,10 +74,14 @@ impl Newcomer {
         let decision = Erasure { proposal: Digest::of(b"proposal"), tombstone };
         let note = checkpoint(node_hash(entry.leaf(), &leaf_hash(&decision.encode())), cosigners);
         let stand_in = EntryBytes(decision.logged_at(LeafIndex::new(1).unwrap()).encode().into());
-        let proven = Proven(EntryBytes(history.encode().into()), note, vec![(stand_in, vec![*entry.leaf()])]);
+        let proven = ProvenErasures {
+            history: EntryBytes(history.encode().into()),
+            checkpoint: note,
+            erased: vec![(stand_in, vec![*entry.leaf()])],
+        };
 
         self.learn_decision(1, START, *entry.leaf());
-        self.step(Event::Frame(FOUNDER, Frame::Bulletins(proven.wrap())));
+        self.step(Event::Frame(FOUNDER, Frame::ProvenErasures(proven)));
     }
 
     /// Hands over the batch with the invitation, and returns the reason for which the newcomer halts.

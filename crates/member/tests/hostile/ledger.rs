@@ -4,8 +4,8 @@ use std::{cell::RefCell, collections::BTreeMap};
 
 use jurat_codec::EntryBytes;
 use jurat_crypto::Digest;
-use jurat_exchange::LedgerError;
 use jurat_log::{Entry, InclusionProof, LeafIndex, SearchTerm, SubjectRoot, Tree, TreeSize, UnixMillis};
+use jurat_member::LedgerError;
 use jurat_member::{Appended, CheckedEntry, Ledger};
 use jurat_trust::{KeyBytes, Notice, OrderedTime, SignedOperation};
 

@@ -2,7 +2,6 @@
 
 use jurat_codec::EntryBytes;
 use jurat_crypto::Digest;
-use jurat_exchange::Extension;
 use jurat_log::TreeSize;
 use jurat_member::{
     Absence, Checkpoints, Event, Frame, Incarnation, Limits, Muster, Pause, Record, RollCall, Sizes,
@@ -40,15 +39,15 @@ fn orders(net: &mut Net, member: u16, number: u64, within: u64) -> bool {
 fn new_journal(net: &Net, lost: &[u8]) -> Vec<Record> {
     let mut life = Incarnation::new(Digest::of(&net.now.to_be_bytes()));
     life.lost = lost.iter().map(|id| support::name(id + 1)).collect();
-    vec![life.to_record()]
+    vec![Record::Incarnation(life)]
 }
 
 fn notes(net: &Net, member: u16, count: usize) -> Vec<String> {
     net.cores[&member].ledger().notes.values().take(count).cloned().collect()
 }
 
-fn tell(net: &mut Net, from: u16, to: u16, frame: &impl Extension) {
-    net.step(to, Event::Frame(ReplicaId(from), Frame::Bulletins(frame.wrap())));
+fn tell(net: &mut Net, from: u16, to: u16, frame: Frame) {
+    net.step(to, Event::Frame(ReplicaId(from), frame));
 }
 
 #[test]
@@ -98,19 +97,18 @@ fn a_liar_can_neither_forge_nor_delay_a_date() {
 
     for (lie, is_taken) in [(uncertified, false), (notes(&other, 0, 1).remove(0), false), (late, true)] {
         net.start(1, new_journal(&net, &[]));
-        // At first only the liar answers.
-        net.is_lost =
-            |frame| matches!(frame, Frame::Bulletins(message) if Checkpoints::unwrap_from(message).is_some());
-        tell(&mut net, 3, 1, &Muster::Notice { stands_in: false });
-        net.run(3_000);
+        // At first only the liar answers. It is asked last.
+        net.is_delayed = |frame| matches!(frame, Frame::Checkpoints(_));
+        tell(&mut net, 3, 1, Frame::Recovery(Muster::Notice { stands_in: false }));
+        net.run(6_000);
 
         let answer =
             Checkpoints::Answer(Sizes { after: 0, through: 1 }, vec![EntryBytes(lie.as_bytes().into())]);
-        tell(&mut net, 3, 1, &answer);
+        tell(&mut net, 3, 1, Frame::Checkpoints(answer));
         assert_eq!(net.cores[&1].ledger().notes.contains_key(&TreeSize::new(1).unwrap()), is_taken);
         assert_ne!(notes(&net, 1, 2), original);
 
-        net.is_lost = |_| false;
+        net.release();
         net.run(2_000);
         assert_eq!(notes(&net, 1, 2), original);
     }
@@ -149,8 +147,8 @@ fn a_survivor_journals_one_roster_and_only_without_a_quorum() {
     let roster = |lost: [u16; 2]| Roster::new(&support::genesis(4).council().unwrap(), &lost.map(ReplicaId));
     let ask = |net: &mut Net, roster: Roster| {
         let from = roster.stand_ins[0].0;
-        tell(net, from, 1, &Muster::Notice { stands_in: false });
-        tell(net, from, 1, &Muster::Request(roster));
+        tell(net, from, 1, Frame::Recovery(Muster::Notice { stands_in: false }));
+        tell(net, from, 1, Frame::Recovery(Muster::Request(roster)));
         net.cores[&1].accepted_roster().cloned()
     };
     net.run(6_000);
@@ -234,7 +232,7 @@ fn one_low_report_does_not_make_a_member_current() {
     }
     net.step(3, Event::Up(ReplicaId(2)));
     net.step(3, Event::Frame(ReplicaId(2), Frame::Consensus(Message::Status(low))));
-    tell(&mut net, 2, 3, &RollCall::Answer { has_journal: true, votes: [None, None] });
+    tell(&mut net, 2, 3, Frame::RollCall(RollCall::Answer { has_journal: true, votes: [None, None] }));
     for _ in 0..3_000 {
         net.run(1);
         assert!(!net.cores[&3].is_current() || net.cores[&3].replica().executed() == Sequence(2));
@@ -262,7 +260,7 @@ fn a_member_gets_no_entries_while_it_asks_for_a_pause_and_the_waiting_ones_after
         let mut net = council(NOBODY, 0);
         net.stop(0);
         net.stop(2);
-        tell(&mut net, 3, 1, &Pause::Begin);
+        tell(&mut net, 3, 1, Frame::Pause(Pause::Begin));
         net.submit(1, &commitment(0));
         net.run(1_000);
         assert_eq!(net.cores[&3].view().waiting_entries, 0);
@@ -270,7 +268,7 @@ fn a_member_gets_no_entries_while_it_asks_for_a_pause_and_the_waiting_ones_after
         if is_end_lost {
             net.run(2_600);
         } else {
-            tell(&mut net, 3, 1, &Pause::End);
+            tell(&mut net, 3, 1, Frame::Pause(Pause::End));
         }
         net.run(5);
         assert_eq!(net.cores[&3].view().waiting_entries, 1);

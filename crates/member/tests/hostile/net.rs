@@ -9,7 +9,6 @@ use jurat_crypto::{Digest, KeyName, NetworkId, SignatureType, SigningKey, Vkey};
 use jurat_log::{Attestation, Entry, PrivateCommitment, STATEMENT_PAYLOAD_TYPE, Statement, Subject};
 use jurat_member::{
     CheckedEntry, Core, Event, Frame, Halt, Keys, Ledger as _, Limits, Record, Sealed, Start, check_entries,
-    entries_in,
 };
 use jurat_pbft::{
     Batch, BatchTime, CommitProof, Council, Message, NewView, Now, Phase, Recipient, ReplicaId,
@@ -35,8 +34,9 @@ pub(crate) struct Net {
     calls: BTreeMap<(View, u16), Signed<ViewChange>>,
     /// A member whose incoming entries are lost.
     pub(crate) gets_no_entries: Option<u16>,
-    /// Selects the frames between honest members that are lost.
-    pub(crate) is_lost: fn(&Frame) -> bool,
+    /// Selects the frames between honest members that wait for [`release`](Self::release).
+    pub(crate) is_delayed: fn(&Frame) -> bool,
+    delayed: Vec<(u16, Recipient, Frame)>,
     /// All records that member 1 has written.
     pub(crate) journal: Vec<Record>,
     pub(crate) latency: u64,
@@ -96,7 +96,8 @@ impl Net {
             played_view: 0,
             calls: BTreeMap::new(),
             gets_no_entries: None,
-            is_lost: |_| false,
+            is_delayed: |_| false,
+            delayed: Vec::new(),
             journal: Vec::new(),
             played,
             size,
@@ -169,9 +170,17 @@ impl Net {
         self.events.insert((self.now + after, self.number), (to, event));
     }
 
+    /// Sends the delayed frames, and delays no more.
+    pub(crate) fn release(&mut self) {
+        self.is_delayed = |_| false;
+        for (from, to, frame) in std::mem::take(&mut self.delayed) {
+            self.send(from, to, &frame);
+        }
+    }
+
     fn send(&mut self, from: u16, to: Recipient, frame: &Frame) {
-        if (self.is_lost)(frame) {
-            return;
+        if (self.is_delayed)(frame) {
+            return self.delayed.push((from, to, frame.clone()));
         }
         if matches!(frame, Frame::Clock(_)) {
             self.clock_sent[usize::from(from)] = self.now;
@@ -182,7 +191,7 @@ impl Net {
         for id in (0..self.size)
             .filter(|id| *id != from && [Recipient::All, Recipient::One(ReplicaId(*id))].contains(&to))
         {
-            if self.gets_no_entries != Some(id) || entries_in(frame).is_none() {
+            if self.gets_no_entries != Some(id) || frame.entries().is_none() {
                 self.push(self.latency, id, Event::Frame(ReplicaId(from), frame.clone()));
             }
         }

@@ -3,11 +3,11 @@
 use jurat_codec::EntryBytes;
 use jurat_council::CouncilHistory;
 use jurat_crypto::{Digest, KeyUse};
-use jurat_exchange::Extension as _;
 use jurat_log::{
     BatchStamp, Checkpoint, Cosignature, Erasure, LeafIndex, Note, SubjectRoot, Tombstone, TreeSize,
     UnixMillis, UnixSeconds, leaf_hash, node_hash,
 };
+use jurat_member::ProvenErasures;
 use jurat_member::{
     Core, DecidedBatch, Event, Frame, Keys, Ledger as _, Limits, OtherHistory, Record, RehearsalProgress,
     records_for_rejoin,
@@ -22,7 +22,6 @@ use crate::hostile::{
     net::{START, attestation},
     old_keys::replacement,
     support,
-    tombstones::Proven,
     twins::World,
 };
 
@@ -186,7 +185,9 @@ fn a_restart_ignores_a_rehearsal_that_is_journaled_in_part() {
     scene.send(TRAITOR, Frame::Batches(scene.postponed()));
     let journal = &mut scene.world.processes.get_mut(&LAGGARD).unwrap().journal;
     journal.truncate(before + 2);
-    assert!(journal[before..].iter().all(|record| matches!(record, Record::Entries(_))));
+    assert!(
+        journal[before..].iter().all(|record| matches!(record, Record::Entries(_) | Record::Rehearsed(_)))
+    );
 
     scene.restart(false);
     scene.give(&scene.history.clone());
@@ -245,8 +246,12 @@ fn proven_later(history: &CouncilHistory, erasure: Erasure) -> (EntryBytes, Fram
 
     let stand_in = EntryBytes(erasure.logged_at(LeafIndex::new(64).unwrap()).encode().into());
     let note = EntryBytes(note.to_string().into_bytes().into());
-    let proven = Proven(EntryBytes(history.encode().into()), note, vec![(stand_in.clone(), vec![earlier])]);
-    (stand_in, Frame::Bulletins(proven.wrap()))
+    let proven = ProvenErasures {
+        history: EntryBytes(history.encode().into()),
+        checkpoint: note,
+        erased: vec![(stand_in.clone(), vec![earlier])],
+    };
+    (stand_in, Frame::ProvenErasures(proven))
 }
 
 #[test]

@@ -2,29 +2,16 @@
 
 use jurat_codec::EntryBytes;
 use jurat_crypto::{Digest, KeyUse};
-use jurat_exchange::Extension;
 use jurat_log::{
     Checkpoint, Cosignature, Erasure, LeafIndex, Note, Tombstone, TreeSize, UnixSeconds, leaf_hash, node_hash,
 };
+use jurat_member::ProvenErasures;
 use jurat_member::{Frame, Ledger as _};
-use serde::{Deserialize, Serialize};
 
 use crate::hostile::{
     net::{Net, attestation},
     support,
 };
-
-/// The extension as `docs/formats.md` describes it: history, checkpoint, and stand-ins with their proofs.
-#[derive(Serialize, Deserialize)]
-pub(super) struct Proven(
-    pub(super) EntryBytes,
-    pub(super) EntryBytes,
-    pub(super) Vec<(EntryBytes, Vec<Digest>)>,
-);
-
-impl Extension for Proven {
-    const KIND: u8 = 64;
-}
 
 /// Returns the checkpoint of a log of two entries, cosigned by so many members.
 pub(super) fn checkpoint(root: Digest, cosigners: u8) -> EntryBytes {
@@ -54,7 +41,11 @@ fn a_stand_in_counts_only_with_its_certified_decision() {
 
     let proven = |stand_in: Vec<u8>, cosigners| {
         let erased = vec![(EntryBytes(stand_in.into()), vec![*entry.leaf()])];
-        Frame::Bulletins(Proven(EntryBytes([].into()), checkpoint(root, cosigners), erased).wrap())
+        Frame::ProvenErasures(ProvenErasures {
+            history: EntryBytes([].into()),
+            checkpoint: checkpoint(root, cosigners),
+            erased,
+        })
     };
     let mut net = Net::new(3, 1);
     net.decide_without_body(*entry.leaf());

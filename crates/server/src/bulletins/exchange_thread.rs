@@ -11,6 +11,7 @@ use std::{
 
 use jurat_crypto::VerifyingKey;
 use jurat_engine::{Clock, Commitments};
+use jurat_exchange::Stretch;
 use jurat_exchange::{BulletinEffects, BulletinExchange, FileMessage, GateRow, MailRow, RecordChange};
 use jurat_log::PrivateCommitment;
 use jurat_member::Frame;
@@ -241,7 +242,7 @@ impl ExchangeThread {
 
     /// Reads further in the log for entries that concern gates. Returns true if there is more to read.
     fn follow_log(&self, exchange: &mut BulletinExchange, now: Now) -> bool {
-        let read = |from| self.commitments.stretch(from);
+        let read = |from| self.commitments.read(from).map(|(commitments, end)| Stretch { commitments, end });
         exchange.follow_log(read, now).unwrap_or_else(|error| {
             // The driver stops the node if its log can't be read.
             warn!(%error, "the log can't be read for gates");
@@ -278,7 +279,7 @@ impl ExchangeThread {
         self.bulletins.streams.store(self.streams.len() as u64, Relaxed);
         let Some(own) = self.standing.member() else { return };
         for (member, message) in send {
-            own.peers.send(Recipient::One(member), &Frame::Bulletins(message));
+            own.peers.send(Recipient::One(member), &Frame::Mail(message.to_payload()));
         }
     }
 }

@@ -3,6 +3,7 @@
 use data_encoding::{BASE64, HEXLOWER};
 use jurat_client::time::rfc3339_seconds;
 use jurat_crypto::{Digest, VerifyingKey};
+use jurat_exchange::Stretch;
 use jurat_exchange::{
     BulletinExchange, GateNote, GateState, GateView, Incoming, MAX_SHARED_BYTES, NotDone, Outcome, Outgoing,
     Said,
@@ -347,7 +348,7 @@ impl ExchangeThread {
         exchange: &mut BulletinExchange,
         now: Now,
     ) -> Result<Digest, String> {
-        let read = |from| self.commitments.stretch(from);
+        let read = |from| self.commitments.read(from).map(|(commitments, end)| Stretch { commitments, end });
         exchange.catch_up_gate(gate, self.commitments.log_size(), read, now).map_err(|refusal| {
             let stranded = exchange.gates().stranded().find(|view| view.id == *gate);
             stranded

@@ -2,7 +2,7 @@
 
 use std::{cell::RefCell, rc::Rc};
 
-use jurat_member::{Event, Frame, entries_in};
+use jurat_member::{Event, Frame};
 use jurat_pbft::{Message, Phase};
 
 use crate::net::{Net, commitment, id};
@@ -96,7 +96,7 @@ fn a_primary_that_withholds_a_prepared_batch_does_not_cost_its_successor_the_vie
                 asked.borrow_mut().push(to);
                 true
             }
-            _ => to != 1 || entries_in(frame).is_none() || asked.borrow().contains(&from),
+            _ => to != 1 || frame.entries().is_none() || asked.borrow().contains(&from),
         });
         net.submit(0, vec![commitment(1)]);
         net.run_until(5_000, |net| net.size(1) == 1);

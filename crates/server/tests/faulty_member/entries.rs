@@ -2,10 +2,10 @@
 
 use std::{cell::Cell, rc::Rc};
 
-use jurat_codec::{self as codec, EntryBytes};
+use jurat_codec::EntryBytes;
 use jurat_crypto::{Digest, KeyName, SigningKey};
 use jurat_log::{Attestation, Entry, LeafIndex, RefusedEntry, STATEMENT_PAYLOAD_TYPE};
-use jurat_member::{Event, Frame, Ledger as _, Limits, entries_in};
+use jurat_member::{Event, Frame, Ledger as _, Limits};
 use jurat_pbft::{Message, Recipient, Sequence};
 use jurat_trust::RulesVersion;
 
@@ -23,7 +23,7 @@ fn answers(net: &mut Net, question: &Frame, per_millisecond: usize) -> usize {
     net.filter = Box::new(move |from, to, frame| {
         if (from, to) == (1, 3) {
             if last.0.as_ref() != Some(frame) {
-                last = (Some(frame.clone()), codec::encode(frame).len());
+                last = (Some(frame.clone()), frame.encode().len());
             }
             counted.set(counted.get() + last.1);
         }
@@ -129,7 +129,7 @@ fn members_that_come_and_go_are_not_sent_everything_each_time() {
     let frames: Rc<Cell<usize>> = Rc::default();
     let counted = frames.clone();
     net.filter = Box::new(move |_, to, frame| {
-        counted.set(counted.get() + usize::from(to == 3 && entries_in(frame).is_some()));
+        counted.set(counted.get() + usize::from(to == 3 && frame.entries().is_some()));
         // Nothing is ordered, so all entries wait.
         !matches!(frame, Frame::Consensus(_))
     });
@@ -228,10 +228,10 @@ fn an_attestation_that_nobody_would_find_counts_under_the_first_rules_only() {
 #[test]
 fn a_member_that_calls_for_a_view_alone_gets_its_entries_ordered() {
     let mut net = Net::new(4);
-    net.filter = Box::new(|_, _, frame| entries_in(frame).is_none());
+    net.filter = Box::new(|_, _, frame| frame.entries().is_none());
     net.submit(1, vec![commitment(1)]);
     net.run(1);
-    net.filter = Box::new(|_, to, frame| to != 0 || entries_in(frame).is_none());
+    net.filter = Box::new(|_, to, frame| to != 0 || frame.entries().is_none());
     net.run(6_000);
     assert_eq!(net.size(1), 1);
 }
@@ -246,7 +246,7 @@ fn the_oldest_entries_are_passed_on_first() {
     let forwarded: Rc<Cell<usize>> = Rc::default();
     let (counted, oldest) = (forwarded.clone(), entries(0..50));
     net.filter = Box::new(move |from, _, frame| {
-        let (1, Some(sent)) = (from, entries_in(frame)) else { return true };
+        let (1, Some(sent)) = (from, frame.entries()) else { return true };
         counted.set(counted.get() + sent.iter().filter(|entry| oldest.contains(entry)).count());
         false
     });
@@ -295,7 +295,7 @@ fn a_slow_link_carries_no_overdue_entry() {
         let counted = copies.clone();
         // Nobody else gets it, so the member first asks the primary to order it, and then all to change the view.
         net.filter = Box::new(move |from, to, frame| {
-            let is_entries = entries_in(frame).is_some();
+            let is_entries = frame.entries().is_some();
             counted.set(counted.get() + usize::from(is_entries && (from, to) == (1, 0)));
             !is_entries || to == 1
         });

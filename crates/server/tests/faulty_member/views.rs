@@ -39,7 +39,7 @@ fn the_new_view_of_a_full_window_fits_in_a_frame() {
         let council = Council::new(NetworkId(Digest::of(b"")), Epoch(0), keys[..members].to_vec()).unwrap();
         let window = usize::try_from(Config::default().window_of(&council)).unwrap();
         // The size is linear in both numbers, and encoding the whole would take a second for each council.
-        let size = |window, signers| jurat_codec::encode(&new_view(&council, window, signers)).len();
+        let size = |window, signers| new_view(&council, window, signers).encode().len();
         let (empty, signature) = (size(0, 1), size(1, 2) - size(1, 1));
         let sequence = size(1, 1) - empty + (council.quorum() - 1) * signature;
         assert!(empty + window * sequence <= jurat_codec::MAX_ENCODED, "{members} members");

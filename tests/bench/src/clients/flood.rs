@@ -42,7 +42,7 @@ pub async fn start(council: &Council) -> Result<JoinSet<()>, Box<dyn Error>> {
             let signature = statement.domain().sign(key, genesis.network(), &body);
             let vote = Signed { signer: ReplicaId(FLOODER), statement, signature };
             assert_eq!(vote.verify(&voters).is_ok(), *phase == Phase::Prepare);
-            frames.push(jurat_codec::encode(&Frame::Consensus(Message::Vote(vote))));
+            frames.push(Frame::Consensus(Message::Vote(vote)).encode());
         }
     }
     let identity = Identity::with_static_secret(

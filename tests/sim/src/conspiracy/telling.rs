@@ -1,6 +1,6 @@
 //! The recipients and times of messages from a conspirator's node.
 
-use jurat_member::{Frame, entries_in};
+use jurat_member::Frame;
 use jurat_pbft::{Council, Epoch, Message, Phase, ReplicaId, Sequence, View};
 
 use super::{Scene, plot::fingerprint};
@@ -24,8 +24,7 @@ pub(crate) enum Topic {
 impl Topic {
     fn of(frame: &Frame) -> Option<Self> {
         match frame {
-            Frame::Entries(_) => Some(Self::Answers),
-            Frame::Bulletins(_) => entries_in(frame).map(|_| Self::Answers),
+            Frame::Entries(_) | Frame::Relayed(_) => Some(Self::Answers),
             Frame::Signatures(_) | Frame::Checkpoint(_) => Some(Self::Cosignatures),
             Frame::Consensus(message) => match message {
                 Message::PrePrepare(..) => Some(Self::Proposals),

@@ -9,7 +9,7 @@ use std::{
 use jurat_council::{Genesis, Member, MemberName};
 use jurat_crypto::{Digest, Seed};
 use jurat_log::{Origin, TreeSize};
-use jurat_member::{Core, Event, Frame, Incarnation, Keys, Limits, Sealed, Standing, Start, entries_in};
+use jurat_member::{Core, Event, Frame, Incarnation, Keys, Limits, Record, Sealed, Standing, Start};
 use jurat_pbft::{BatchTime, Epoch, Message, Now, Recipient, ReplicaId};
 use jurat_trust::RulesVersion;
 
@@ -200,7 +200,7 @@ impl<'a> Council<'a> {
                 *to != last && !matches!(happening, Happening::Arrives(from, _) if *from == last)
             });
         }
-        let journal = [Incarnation::new(Digest::of(b"nonce")).to_record()];
+        let journal = [Record::Incarnation(Incarnation::new(Digest::of(b"nonce")))];
         let now = Now { elapsed: self.now, wall: BatchTime(EPOCH + self.now) };
         let start = Start { now, entropy: Some(Digest::of(b"entropy")) };
         let genesis = lost.genesis().clone();
@@ -233,7 +233,7 @@ impl<'a> Council<'a> {
     fn count_entries(&mut self, frame: &Frame) {
         let entries = match frame {
             Frame::Batches(batches) => batches.iter().flat_map(|batch| batch.entries.clone()).collect(),
-            _ => entries_in(frame).unwrap_or_default(),
+            _ => frame.entries().unwrap_or_default().to_vec(),
         };
         for (leaf, entry) in jurat_log::leaf_hashes(&entries).into_iter().zip(&entries) {
             let is_new = self.received.insert(leaf);

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, HashMap};
 
 use jurat_codec::EntryBytes;
 use jurat_crypto::Digest;
-use jurat_exchange::LedgerError;
 use jurat_log::{LeafIndex, SubjectRoot, TreeSize, UnixMillis};
+use jurat_member::LedgerError;
 use jurat_member::{Appended, CheckedEntry, Ledger};
 
 pub(super) struct ChainLedger {

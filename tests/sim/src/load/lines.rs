@@ -48,7 +48,7 @@ impl Parcel {
             Frame::Consensus(Message::ViewChange(_) | Message::NewView(_)) => "views",
             _ => "votes",
         };
-        let bytes = jurat_codec::encode(&frame);
+        let bytes = frame.encode();
         let mut hasher = DefaultHasher::new();
         hasher.write(&bytes);
         Rc::new(Self {

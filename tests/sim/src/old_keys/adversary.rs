@@ -3,7 +3,6 @@
 use jurat_codec::EntryBytes;
 use jurat_council::Seat;
 use jurat_crypto::KeyUse;
-use jurat_exchange::Extension as _;
 use jurat_log::{Checkpoint, Cosignature, Note, NoteSignature, TreeSize, UnixSeconds};
 use jurat_member::{Checkpoints, Frame, Ledger as _, Sizes};
 use jurat_pbft::{Message, Recipient, ReplicaId};
@@ -109,13 +108,11 @@ impl World {
         match frame {
             Frame::Consensus(Message::Epoch(_) | Message::Decided(..) | Message::Stable(_))
             | Frame::Batches(_) => None,
-            Frame::Bulletins(message)
-                if let Some(Checkpoints::Request(sizes)) = Checkpoints::unwrap_from(message) =>
-            {
+            &Frame::Checkpoints(Checkpoints::Request(sizes)) => {
                 let notes = self.backdated_notes(sizes);
                 self.seen.note_many("backdated checkpoints offered", notes.len());
                 let to = Recipient::One(crate::ticked::Script::id_at(self, twin, victim));
-                self.send(twin, to, &Frame::Bulletins(Checkpoints::Answer(sizes, notes).wrap()));
+                self.send(twin, to, &Frame::Checkpoints(Checkpoints::Answer(sizes, notes)));
                 None
             }
             _ => Some(frame.clone()),

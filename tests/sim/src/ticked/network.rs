@@ -5,7 +5,6 @@ use std::{
     hash::Hash as _,
 };
 
-use jurat_codec as codec;
 use jurat_member::{Event, Frame};
 use jurat_pbft::Recipient;
 
@@ -66,7 +65,7 @@ where
             while let Some(queue) = self.network.0.get_mut(&(from, to))
                 && let Some((_, frame)) = queue.pop_front_if(|(at, _)| *at <= self.now)
             {
-                (self.now, to, codec::encode(&frame)).hash(&mut self.arrivals);
+                (self.now, to, frame.encode()).hash(&mut self.arrivals);
                 self.step(to, Event::Frame(self.id_at(to, from), frame), Vec::new());
             }
         }

@@ -192,7 +192,7 @@ impl Network {
     fn inbox(&self, node: usize) -> Vec<String> {
         let mail = self.nodes[node].mail();
         let text = |id| String::from_utf8(mail.content(&id).unwrap().to_vec()).unwrap();
-        mail.letters(|_| Ok(None)).unwrap().into_iter().map(|letter| text(letter.id)).collect()
+        mail.letters(|_| Ok::<_, ()>(None)).unwrap().into_iter().map(|letter| text(letter.id)).collect()
     }
 
     fn delivered(&self, node: usize) -> usize {
@@ -434,7 +434,7 @@ fn cheap_messages_through_many_members_do_not_fill_the_inbox_of_a_guest() {
     network.run();
     assert_eq!(network.inbox(ANA), ["cheap", "cheap", "cheap", "dear"]);
 
-    for letter in network.nodes[ANA].mail().letters(|_| Ok(None)).unwrap() {
+    for letter in network.nodes[ANA].mail().letters(|_| Ok::<_, ()>(None)).unwrap() {
         network.nodes[ANA].mail.forget(&letter.id);
     }
     network.connect(&[(ANA, 0)]);

@@ -14,7 +14,8 @@ use super::{
     backlog::Backlog,
     feed::{Feed, MAX_NAMES, Parcel, Peer},
 };
-use crate::{BulletinMessage, Extension, ExtensionKind, MAX_GATES};
+use crate::EntryBytes;
+use crate::{BulletinMessage, MAX_GATES};
 
 /// Maximum number of parcels in a visit or a reply.
 const MAX_PARCELS: usize = 64;
@@ -58,13 +59,15 @@ pub struct Reply {
 
 /// A visit or a reply on the link between two members.
 #[derive(Debug, Serialize, Deserialize)]
-pub(in crate::bulletins) enum GuestFrame {
+enum GuestFrame {
     Visit(Visit),
     Reply(Reply),
 }
 
-impl Extension for GuestFrame {
-    const KIND: u8 = ExtensionKind::GuestFrame as u8;
+impl GuestFrame {
+    fn to_message(&self) -> BulletinMessage {
+        BulletinMessage::Guests(EntryBytes(codec::encode(self).into()))
+    }
 }
 
 /// The reason for turning a guest away.
@@ -320,23 +323,18 @@ impl BulletinExchange {
                 && let Some(visit) = self.begin_visit(session, false, now)
                 && pace.spend(1, now.elapsed) == Verdict::Take
             {
-                self.effects.send.push((*id, GuestFrame::Visit(visit).wrap()));
+                self.effects.send.push((*id, GuestFrame::Visit(visit).to_message()));
             }
         }
         self.guests.sessions = sessions;
     }
 
-    pub(in crate::bulletins) fn hear_of_guests(
-        &mut self,
-        from: ReplicaId,
-        message: &BulletinMessage,
-        now: Now,
-    ) {
+    pub(in crate::bulletins) fn hear_of_guests(&mut self, from: ReplicaId, bytes: &[u8], now: Now) {
         let Some(key) = self.neighbours.get(&from).map(|member| member.key) else { return };
-        match GuestFrame::unwrap_from(message) {
+        match codec::decode(bytes).ok() {
             Some(GuestFrame::Visit(visit)) => {
                 let reply = self.reply(&key, None, visit, now);
-                self.effects.send.push((from, GuestFrame::Reply(reply).wrap()));
+                self.effects.send.push((from, GuestFrame::Reply(reply).to_message()));
             }
             Some(GuestFrame::Reply(reply)) => {
                 let Some((mut session, pace)) = self.guests.sessions.remove(&from) else { return };
@@ -385,9 +383,10 @@ mod pins {
         };
         let frames = [GuestFrame::Visit(visit), GuestFrame::Reply(reply)];
         check_enum("guest message", &frames);
-        let encode = |frame: &GuestFrame| codec::encode(&frame.wrap());
+        let encode = |frame: &GuestFrame| codec::encode(&frame.to_message());
         check_with("guest frame", &frames, encode, |bytes| {
-            GuestFrame::unwrap_from(&codec::decode(bytes).ok()?)
+            let BulletinMessage::Guests(body) = codec::decode(bytes).ok()? else { return None };
+            codec::decode(&body.0).ok()
         });
     }
 }

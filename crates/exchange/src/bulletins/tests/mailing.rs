@@ -25,7 +25,7 @@ fn write(council: &mut Council, from: usize, to: u16, ordered: bool) -> crate::S
 }
 
 fn inbox(council: &Council, member: usize) -> Vec<LetterHead> {
-    council.members[member].mail().letters(|_| Ok(None)).unwrap()
+    council.members[member].mail().letters(|_| Ok::<_, ()>(None)).unwrap()
 }
 
 fn spooled(council: &Council) -> Vec<usize> {

@@ -9,9 +9,9 @@ use jurat_log::{
 };
 use jurat_trust::{KeyBytes, Notice};
 
+use crate::LedgerError;
 use crate::{Appended, CheckedEntry, Ledger, ledger::digest_of_tombstone};
 use jurat_codec::EntryBytes;
-use jurat_exchange::LedgerError;
 
 /// The parts of further entries that execution reads.
 #[derive(Debug)]

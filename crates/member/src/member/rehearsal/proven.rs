@@ -11,7 +11,7 @@ use jurat_pbft::{Checkpoint, ReplicaId};
 use serde::{Deserialize, Serialize};
 
 use super::{RANGE, trial::Rehearsed};
-use crate::{Core, Ledger, Record, record::Labelled};
+use crate::{Core, Ledger, Record};
 
 /// The remaining batches of an epoch, without a gap.
 #[derive(Debug)]
@@ -28,15 +28,11 @@ pub(crate) struct ProvenBatches {
 }
 
 /// The journal's record of a proven batch. It has only the stand-ins, since any member supplies the other entries.
-#[derive(Debug, Serialize, Deserialize)]
-pub(crate) struct JournaledBatch {
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct JournaledBatch {
     end: Checkpoint,
     relies_on: Option<Digest>,
     rehearsed: Rehearsed,
-}
-
-impl Labelled for JournaledBatch {
-    const LABEL: &[u8] = b"\xffrehearsed batch";
 }
 
 impl<L: Ledger> Core<L> {
@@ -88,7 +84,7 @@ impl<L: Ledger> Core<L> {
         let record = |rehearsed: &Rehearsed| {
             let mut rehearsed = rehearsed.clone();
             rehearsed.entries.retain(|(_, entry)| Redaction::decode(&entry.0).is_some());
-            JournaledBatch { end: *end, relies_on: *relies_on, rehearsed }.labelled()
+            Record::Rehearsed(JournaledBatch { end: *end, relies_on: *relies_on, rehearsed })
         };
         batches.iter().filter(|next| next.proof.sequence > self.replica.executed()).map(record).collect()
     }
@@ -153,16 +149,16 @@ impl<L: Ledger> Core<L> {
 
 #[cfg(test)]
 mod pins {
-    use jurat_pins::{bytes, digest};
+    use jurat_pins::{bytes, check, digest};
 
     use super::*;
-    use crate::pins::{batch, check_labelled, checkpoint, proof};
+    use crate::pins::{batch, checkpoint, proof};
 
     #[test]
     fn journaled_batch() {
         let rehearsed =
             Rehearsed { batch: batch(), proof: proof(), entries: vec![(digest(1), bytes("entry"))] };
         let batch = JournaledBatch { end: checkpoint(), relies_on: Some(digest(2)), rehearsed };
-        check_labelled("rehearsed batch record", &[batch]);
+        check("rehearsed batch record", &[Record::Rehearsed(batch)]);
     }
 }

@@ -31,7 +31,7 @@ pub(super) enum Failure {
 }
 
 /// A batch that a trial has executed.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(super) struct Rehearsed {
     pub(super) batch: Batch,
     pub(super) proof: CommitProof,
