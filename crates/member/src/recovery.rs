@@ -355,7 +355,6 @@ impl<L: Ledger> Core<L> {
         let journaled: BTreeSet<Sequence> = promises.iter().filter_map(decided_sequence).collect();
         let mut replica =
             Replica::follow_with(limits.consensus, council, vote, executed, promises, companions);
-        replica.limit_proposals();
         replica.require_confirmations();
         let (size, root) = ledger.head();
         replica.allow_extra_checkpoints((!is_ending).then(|| state_digest(size, &root, &registry.digest())));

@@ -4,9 +4,8 @@ use jurat_crypto::Digest;
 
 use crate::{Council, view_change::longest_window};
 
-/// Configuration of a replica. Members may have different timeouts and batching limits, but
-/// `checkpoint_interval`, `window`, `max_batch_requests` and `max_clock_skew` must be equal in all of a
-/// council.
+/// Configuration of a replica. Members may have different timeouts and delays, but `checkpoint_interval`, `window`,
+/// `max_batch_requests`, `max_batch_bytes` and `max_clock_skew` must be equal in all of a council.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub struct Config {
     /// Number of sequences between two checkpoints (K in the paper), at least 1.
@@ -15,12 +14,12 @@ pub struct Config {
     /// smaller value counts as the interval. No sequence above the window is ordered before the next
     /// checkpoint moves it. Large councils use [a part of it](Self::window_of).
     pub window: u64,
-    /// Maximum number of batches that a primary has in flight, at least 1.
+    /// Maximum number of batches that a primary has in flight, at least 1. A backup votes on at most twice as many.
     pub max_in_flight: u64,
     /// Maximum number of requests in a batch, at least 1.
     pub max_batch_requests: usize,
     /// Maximum total size of a batch's request bodies, in bytes, as stated with each request. A larger
-    /// request gets a batch of its own.
+    /// request gets a batch of its own. A backup refuses a proposal that exceeds this limit.
     pub max_batch_bytes: usize,
     /// Time for which a primary with batches in flight waits for more requests, in milliseconds.
     pub batch_delay: u64,

@@ -81,17 +81,12 @@ pub enum Input {
     /// to the certificate. The replica forgets all waiting requests, so those that still wait must be passed
     /// in again.
     Installed(Executed, CheckpointCertificate),
-    /// Use [`ConnectedWithComplaints`](Self::ConnectedWithComplaints), unless the member's program may not know
-    /// [`Message::Complaint`].
-    Connected(ReplicaId),
+    /// The link to a member was established.
+    ConnectedWithComplaints(ReplicaId),
     /// The link to a member was lost.
     Disconnected(ReplicaId),
     /// Time has passed without any other event.
     Tick,
-    /// The link was established to a member whose program knows [`Message::Complaint`]. While this is true of all
-    /// but f connected members, a replica whose timeout passes complains, and leaves the view only with f others.
-    /// The remaining members are sent no complaints.
-    ConnectedWithComplaints(ReplicaId),
 }
 
 /// A decided batch that the application must execute now. Decisions come in order and without gaps. Each is
@@ -279,8 +274,6 @@ pub struct Replica {
     last_proposal: u64,
     /// Time until which only full batches are proposed.
     deferred_until: u64,
-    /// True if the primary's proposals must keep to this replica's limits.
-    limits_proposals: bool,
     progress: Progress,
     term: Term,
 
@@ -358,7 +351,6 @@ impl Replica {
             next_proposal: council.base().next(),
             last_proposal: 0,
             deferred_until: 0,
-            limits_proposals: false,
             progress: Progress::default(),
             term: Term::default(),
             delivered: council.base(),
@@ -395,8 +387,7 @@ impl Replica {
             Input::Executed(sequence, state) => self.on_executed(sequence, state, None),
             Input::EpochEnded(sequence, state, change) => self.on_executed(sequence, state, Some(change)),
             Input::Installed(executed, certificate) => self.on_installed(executed, &certificate),
-            Input::Connected(peer) => self.on_connected(peer, false),
-            Input::ConnectedWithComplaints(peer) => self.on_connected(peer, true),
+            Input::ConnectedWithComplaints(peer) => self.on_connected(peer),
             Input::Disconnected(peer) => self.on_disconnected(peer),
             Input::Tick => {}
         }

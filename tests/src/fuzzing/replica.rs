@@ -169,10 +169,7 @@ impl World {
             }
             1 => self.step(Input::Requests(vec![(forge::request(script.byte()), 100)])),
             2 => self.step(Input::Held(forge::request(script.byte()))),
-            3 if action >= 128 => {
-                self.step(Input::ConnectedWithComplaints(ReplicaId(script.pick(&[0, 1, 2, 3, 4]))));
-            }
-            3 => self.step(Input::Connected(ReplicaId(script.pick(&[0, 1, 2, 3, 4])))),
+            3 => self.step(Input::ConnectedWithComplaints(ReplicaId(script.pick(&[0, 1, 2, 3, 4])))),
             4 => self.step(Input::Disconnected(ReplicaId(script.pick(&[0, 1, 2, 3, 4])))),
             5 => {
                 let sequence = self.app.executed.sequence.next();

@@ -259,6 +259,5 @@ fn recover_replica(
     let key = settings.key.verifying_key();
     let council = chain.councils().rfind(|council| council.id_of(&key).is_some()).unwrap_or(chain.last());
     let mut replica = Replica::follow(config, council.clone(), settings.key.clone(), executed, records);
-    replica.limit_proposals();
     replica
 }

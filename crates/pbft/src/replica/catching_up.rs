@@ -50,7 +50,7 @@ impl Replica {
         }
     }
 
-    pub(super) fn on_connected(&mut self, peer: ReplicaId, knows_complaints: bool) {
+    pub(super) fn on_connected(&mut self, peer: ReplicaId) {
         // The member that joins with the next epoch may connect before the epoch begins.
         if peer == self.voter.id {
             return;
@@ -59,18 +59,12 @@ impl Replica {
         // A new link may replace one whose end was not noticed, to a member that has restarted.
         self.peers.complainers.remove(&peer);
         self.peers.next_repeat.remove(&peer);
-        if knows_complaints {
-            self.peers.without_complaints.remove(&peer);
-        } else {
-            self.peers.without_complaints.insert(peer);
-        }
         let status = Message::Status(self.status());
         self.send(Recipient::One(peer), status);
     }
 
     pub(super) fn on_disconnected(&mut self, peer: ReplicaId) {
         self.peers.connected.remove(&peer);
-        self.peers.without_complaints.remove(&peer);
         self.peers.complainers.remove(&peer);
         self.ask_others_instead_of(peer);
     }

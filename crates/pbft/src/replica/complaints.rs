@@ -1,6 +1,6 @@
 //! Complaints: a replica whose timeout has passed asks the others before it leaves the view.
 //!
-//! A call for a new view can't be taken back. A member that calls alone, for example because its own line
+//! A call for a new view can't be taken back. A member that calls alone, for example because its own link
 //! stalled for a second, has no vote until the others change the view too, which may never happen. A complaint
 //! promises nothing, so its sender continues to vote. Once f + 1 members want a new view, everyone calls for it.
 //! So a primary is replaced by the same timeouts as in the paper, one message later.
@@ -9,21 +9,11 @@ use super::{Refusal, Replica, ViewChangeReason};
 use crate::{Epoch, Message, Recipient, ReplicaId, View};
 
 impl Replica {
-    /// Complains about the primary, or calls for the next view if too many would not hear a complaint.
+    /// Complains about the primary.
     pub(super) fn give_up_on_primary(&mut self, reason: ViewChangeReason) {
-        if !self.can_complain() {
-            return self.call_for(self.view.next(), reason);
-        }
         self.progress.complaint = Some((self.council.epoch(), self.view, reason));
         self.progress.complaints += 1;
         self.repeat_complaint();
-    }
-
-    /// Returns true if at most f connected members don't know [`Message::Complaint`], so that f liars can't turn
-    /// complaints off. Then f + 1 honest members count both complaints and calls, and their calls bring the rest along.
-    pub(super) fn can_complain(&self) -> bool {
-        let older = self.peers.without_complaints.iter().filter(|member| self.council.contains(**member));
-        older.count() <= self.council.max_faulty()
     }
 
     /// Returns the reason for this replica's complaint about the current view. A complaint holds until the view
@@ -37,19 +27,8 @@ impl Replica {
     /// Sends this replica's complaint, if it has one. Receivers don't journal complaints, and forget them when
     /// the link closes.
     pub(super) fn repeat_complaint(&mut self) {
-        if self.own_complaint().is_none() || !self.can_complain() {
-            return;
-        }
-        let complaint = Message::Complaint(self.council.epoch(), self.view);
-        if self.peers.without_complaints.is_empty() {
-            return self.send(Recipient::All, complaint);
-        }
-
-        // An older program can't decode a complaint, and may close the link.
-        for member in &self.peers.connected - &self.peers.without_complaints {
-            if self.council.contains(member) {
-                self.send(Recipient::One(member), complaint.clone());
-            }
+        if self.own_complaint().is_some() {
+            self.send(Recipient::All, Message::Complaint(self.council.epoch(), self.view));
         }
     }
 

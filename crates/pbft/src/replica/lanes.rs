@@ -11,13 +11,6 @@ use super::{Refusal, Replica};
 use crate::{Now, RequestDigest, Sequence, requests::Source};
 
 impl Replica {
-    /// Makes this replica hold the primary to its own `max_batch_bytes`, and to twice its `max_in_flight`. No honest
-    /// member may have larger batches.
-    #[doc(hidden)]
-    pub const fn limit_proposals(&mut self) {
-        self.limits_proposals = true;
-    }
-
     /// Like a step with [`Input::Requests`](super::Input::Requests), with the lane of each request. The
     /// application has sent this replica's own requests to all members.
     #[doc(hidden)]
@@ -98,15 +91,14 @@ impl Replica {
 
     /// Returns the last sequence whose new proposal may bring in bodies now. A backup may be behind the primary, so it
     /// allows twice the batches in flight.
-    pub(super) fn last_open(&self) -> Option<Sequence> {
-        self.limits_proposals.then(|| self.delivered.plus(self.config.max_in_flight.saturating_mul(2)))
+    pub(super) fn last_open(&self) -> Sequence {
+        self.delivered.plus(self.config.max_in_flight.saturating_mul(2))
     }
 
     /// Refuses a new proposal if the bodies that have arrived exceed a batch. Returns true if it did.
     pub(super) fn refuse_oversized(&mut self, sequence: Sequence) -> bool {
         let limit = self.config.max_batch_bytes;
-        let is_refused = self.limits_proposals
-            && self.slots.get_mut(&sequence).is_some_and(|slot| slot.refuse_above(limit));
+        let is_refused = self.slots.get_mut(&sequence).is_some_and(|slot| slot.refuse_above(limit));
         if is_refused {
             self.refuse(Refusal::BadBatch);
         }

@@ -185,7 +185,7 @@ impl Replica {
         let (decided, decided_otherwise) = (slot.decided.is_some(), slot.decided_otherwise(digest));
         let mut is_timely = true;
         if !inherited && !decided {
-            if self.last_open().is_some_and(|last| sequence > last) {
+            if sequence > self.last_open() {
                 return false;
             }
             let Some(earlier) = self.time_before(sequence) else { return false };
@@ -337,9 +337,7 @@ impl Replica {
     pub(super) fn deliver(&mut self) {
         while self.deliver_next() {
             self.try_accept_from(self.delivered.next());
-            if let Some(last) = self.last_open() {
-                self.try_accept_from(last);
-            }
+            self.try_accept_from(self.last_open());
             // A new view does not need the batches that are now executed.
             self.begin_as_primary();
         }
@@ -483,7 +481,7 @@ impl Replica {
         let Some(waiting) = proposal.filter(|proposal| proposal.state == ProposalState::Waiting) else {
             return;
         };
-        if self.may_vote() && self.last_open().is_some_and(|last| sequence <= last) {
+        if self.may_vote() && sequence <= self.last_open() {
             self.lacks_bodies(sequence, waiting.vote.statement.batch);
             self.refuse_oversized(sequence);
         }

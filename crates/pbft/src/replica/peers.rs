@@ -22,8 +22,6 @@ const CALLS_AT_ONCE: u64 = 8;
 pub(super) struct Peers {
     /// Members whose link is up.
     pub(super) connected: BTreeSet<ReplicaId>,
-    /// Connected members whose programs don't know complaints.
-    pub(super) without_complaints: BTreeSet<ReplicaId>,
     /// Other members that have complained about the current view.
     pub(super) complainers: BTreeSet<ReplicaId>,
     pub(super) statuses: BTreeMap<ReplicaId, Status>,
@@ -51,7 +49,6 @@ impl Peers {
     pub(super) fn new(config: &Config) -> Self {
         Self {
             connected: BTreeSet::new(),
-            without_complaints: BTreeSet::new(),
             complainers: BTreeSet::new(),
             statuses: BTreeMap::new(),
             helped: BTreeMap::new(),

@@ -151,7 +151,7 @@ impl Replica {
             return None;
         }
         // A complaint holds until the view ends.
-        if self.own_complaint().is_some() && self.can_complain() {
+        if self.own_complaint().is_some() {
             return None;
         }
 
@@ -184,7 +184,7 @@ impl Replica {
     fn max_idle(&self) -> u64 {
         let timeout = self.timeout();
         // Backups wait for half a timeout before they ask for a body that a proposed batch lacks.
-        let may_wait_for_bodies = self.limits_proposals && self.proposal_at(self.delivered.next()).is_some();
+        let may_wait_for_bodies = self.proposal_at(self.delivered.next()).is_some();
         if may_wait_for_bodies { timeout.saturating_add(timeout / 2) } else { timeout }
     }
 

@@ -46,9 +46,7 @@ impl Replica {
 
     /// Takes such a period off the clock of terms, before a step at `now` that was `due` at some time.
     pub(super) fn stop_term_clock(&mut self, due: u64, now: u64) {
-        // A replica that catches up may complain in error, but a call in error would cost it its vote.
-        let may_judge = self.can_complain() || !self.is_copying();
-        let was_ready = may_judge && self.has_quorum() && !self.is_held && self.delivered == self.executed;
+        let was_ready = self.has_quorum() && !self.is_held && self.delivered == self.executed;
         let ran_until = if was_ready { due.max(self.now.elapsed) } else { self.now.elapsed };
         self.term.stopped_for += now.saturating_sub(ran_until);
     }
@@ -82,8 +80,7 @@ impl Replica {
         let place_of = |view| {
             let primary = self.council.primary(view);
             let place = next.members().position(|member| member == primary && Some(member) != rejoined);
-            // Applications without lanes are promised that an epoch stays in view 0.
-            place.filter(|_| self.limits_proposals).map(|place| View(place as u64))
+            place.map(|place| View(place as u64))
         };
         let (same, successor) = (place_of(view), place_of(view.next()));
 
@@ -99,7 +96,7 @@ impl Replica {
         let is_awaited = matches!(self.mode, Mode::Changing { deadline: Some(_) });
         let is_away = || self.primary() != self.voter.id && !self.is_connected(self.primary());
         let is_on_the_way = self.way_back().is_some_and(|view| self.view < view);
-        (is_on_the_way || (is_awaited && is_away() && self.has_quorum())) && self.can_complain()
+        is_on_the_way || (is_awaited && is_away() && self.has_quorum())
     }
 
     /// Complains at once about a primary that is passed over.

@@ -25,7 +25,7 @@ const ME: usize = 2;
 fn connected(config: Config) -> Replica {
     let mut replica = Replica::new(config, council(4), key(ME)).unwrap();
     for other in [0, 1, 3] {
-        replica.step(at(0), Input::Connected(id(other)));
+        replica.step(at(0), Input::ConnectedWithComplaints(id(other)));
     }
     replica.step(at(0), Input::Requests((1..=3).map(|number| (request(number), 8)).collect()));
     let _ = replica.take_ready();

@@ -1,13 +1,12 @@
 //! Complaints: a member leaves its view only together with f others.
 
 use jurat_pbft::{
-    Config, Epoch, Input, Message, NewView, Phase, Recipient, Replica, Status, View, ViewChange,
-    ViewChangeReason,
+    Config, Epoch, Input, Message, NewView, Phase, Replica, Status, View, ViewChange, ViewChangeReason,
 };
 
 use crate::forge::{at, batch, council, id, key, request, sign, vote};
 
-/// Member 2 of a council, with links to all others, which know complaints.
+/// Member 2 of a council, with links to all others.
 struct Backup {
     replica: Replica,
     size: usize,
@@ -144,58 +143,13 @@ fn a_member_that_waits_alone_for_a_new_view_still_enters_it() {
 }
 
 #[test]
-fn f_members_that_claim_older_programs_leave_complaints_on_and_their_calls_count() {
-    let mut backup = Backup::of(7);
-    for older in [3, 4] {
-        backup.step(Input::Connected(id(older)));
-    }
-    assert!(backup.time_out().contains(&complaint(0)));
-    for older in [3, 4] {
-        assert_eq!(backup.position(), (0, false));
-        backup.hear_call(older, 1);
-    }
-    assert_eq!(backup.position(), (1, true));
-}
-
-#[test]
-fn an_older_program_is_sent_no_complaint() {
-    let mut backup = Backup::of(4);
-    backup.step(Input::Connected(id(3)));
-    backup.time_out();
-
-    backup.replica.step(at(backup.replica.next_deadline()), Input::Tick);
-    let sent = backup.replica.take_ready().messages.into_iter();
-    let told: Vec<_> = sent.filter(|sent| sent.message == complaint(0)).map(|sent| sent.to).collect();
-    assert_eq!(told, [0, 1].map(|member| Recipient::One(id(member))));
-}
-
-#[test]
-fn a_member_calls_at_once_beside_more_than_f_programs_without_complaints() {
-    let mut backup = Backup::of(4);
-    backup.step(Input::Connected(id(1)));
-    backup.step(Input::Connected(id(3)));
-    assert!(!backup.time_out().contains(&complaint(0)));
-    assert_eq!(backup.position(), (1, true));
-
-    // Such a program counts only while it is connected and a member.
-    let mut backup = Backup::of(4);
-    backup.step(Input::Connected(id(1)));
-    backup.step(Input::Connected(id(9)));
-    backup.step(Input::Connected(id(3)));
-    backup.step(Input::Disconnected(id(3)));
-    backup.time_out();
-    assert_eq!(backup.position(), (0, false));
-    backup.step(Input::Connected(id(3)));
-    assert_eq!(backup.position(), (1, true));
-}
-
-#[test]
 fn a_member_that_called_alone_knows_that_it_is_left_out() {
     let mut backup = Backup::of(4);
-    backup.step(Input::Connected(id(1)));
-    let sent = backup.step(Input::Connected(id(3)));
+    let sent = backup.step(Input::ConnectedWithComplaints(id(3)));
     let [Message::Status(status)] = sent[..] else { panic!("{sent:?}") };
     backup.time_out();
+    // A faulty member complains only to this one.
+    backup.hear(1, complaint(0));
     for other in [0, 1, 3] {
         assert!(!backup.replica.is_left_out());
         backup.hear(other, Message::Status(status));

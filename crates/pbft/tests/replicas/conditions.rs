@@ -15,7 +15,7 @@ use crate::forge::{
 fn backup(config: Config) -> Replica {
     let mut replica = Replica::new(config, council(4), key(2)).unwrap();
     for other in [0, 1, 3] {
-        replica.step(at(0), Input::Connected(id(other)));
+        replica.step(at(0), Input::ConnectedWithComplaints(id(other)));
     }
     let _ = replica.take_ready();
     replica
@@ -117,7 +117,6 @@ fn waiting_requests_do_not_slow_down_fetching() {
     }
 }
 
-/// A member that calls for a new view alone has no vote until the others do too, which may be never.
 #[test]
 fn a_member_that_catches_up_does_not_blame_the_primary() {
     // The claim of a single member may be a lie to protect the primary, and so may that of a learner.
@@ -125,11 +124,13 @@ fn a_member_that_catches_up_does_not_blame_the_primary() {
         let mut replica = backup(Config::default());
         let _ = step(&mut replica, held(0));
         for member in ahead {
-            let _ = step(&mut replica, Input::Connected(id(*member)));
+            let _ = step(&mut replica, Input::ConnectedWithComplaints(id(*member)));
             let _ = step(&mut replica, claim(*member, 100));
         }
+        let mut has_complained = false;
         // This takes longer than the oldest request may wait, and more requests overtake it than may.
         for sequence in 1..=100 {
+            has_complained = replica.complaints() > 0;
             let requests: Vec<_> = (100 * sequence..).take(100).map(request).collect();
             let bodies = Input::Requests(requests.iter().map(|request| (*request, 8)).collect());
             let executed = Input::Executed(Sequence(sequence), StateDigest(Digest::of(b"state")));
@@ -137,9 +138,9 @@ fn a_member_that_catches_up_does_not_blame_the_primary() {
                 replica.step(at(100 * sequence), input);
             }
         }
-        assert_eq!((replica.executed(), replica.is_changing_view()), (Sequence(100), !is_excused));
+        assert_eq!((replica.executed(), has_complained), (Sequence(100), !is_excused));
         (101..=111).for_each(|tick| replica.step(at(100 * tick), Input::Tick));
-        assert!(replica.is_changing_view(), "the request is still waiting after the member has caught up");
+        assert!(replica.is_complaining(), "the request is still waiting after the member has caught up");
     }
 }
 
@@ -270,7 +271,7 @@ fn the_rest_of_a_range_is_requested_from_another_member() {
 #[test]
 fn decisions_are_requested_only_from_members() {
     let mut replica = backup(Config::default());
-    let _ = step(&mut replica, Input::Connected(id(4)));
+    let _ = step(&mut replica, Input::ConnectedWithComplaints(id(4)));
     assert_eq!(questions(&step(&mut replica, claim(4, 100))), []);
     assert!(replica.status_of(id(4)).is_some() && !replica.is_behind());
 }
@@ -365,7 +366,7 @@ fn what_was_promised_is_known_after_a_restart_and_in_the_next_view() {
     let back = |journal: Vec<Record>| {
         let mut again = Replica::recover(config, home.clone(), key(2), executed, journal).unwrap();
         for other in [0, 1, 3] {
-            let _ = step(&mut again, Input::Connected(id(other)));
+            let _ = step(&mut again, Input::ConnectedWithComplaints(id(other)));
         }
         (1..=4).for_each(|number| drop(step(&mut again, held(number))));
         again
@@ -612,7 +613,7 @@ fn what_was_decided_beyond_the_end_of_an_epoch_is_void_after_a_restart() {
     let join = Change::Add(key(4).verifying_key());
     let start = |executed, journal| {
         let mut replica = Replica::follow(Config::default(), council(4), key(4), executed, journal);
-        let _ = step(&mut replica, Input::Connected(id(0)));
+        let _ = step(&mut replica, Input::ConnectedWithComplaints(id(0)));
         replica
     };
     let mut replica = start(Executed::default(), Vec::new());
@@ -697,7 +698,7 @@ fn a_member_alone_decides_at_once() {
 fn members_compare_their_rules() {
     let status_with = |config| {
         let mut other = Replica::new(config, council(4), key(0)).unwrap();
-        let ready = step(&mut other, Input::Connected(id(2)));
+        let ready = step(&mut other, Input::ConnectedWithComplaints(id(2)));
         ready.messages.into_iter().find(|out| matches!(out.message, Message::Status(_))).unwrap().message
     };
     let usual = Config::default();

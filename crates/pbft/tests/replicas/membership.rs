@@ -155,7 +155,7 @@ fn a_dead_member_is_replaced_in_one_change() {
 }
 
 #[test]
-fn an_epoch_begins_in_view_0_whatever_the_one_before_ended_in() {
+fn the_primary_keeps_its_turn_in_the_next_epoch() {
     let mut story = Story::new(4, 1, Weather::calm());
     story.cluster.kill(0);
     story.submit(5);
@@ -169,7 +169,7 @@ fn an_epoch_begins_in_view_0_whatever_the_one_before_ended_in() {
     story.change(Change::Add(crate::forge::key(4).verifying_key()));
     story.run(200);
     assert_eq!(story.cluster.chain().last().epoch().0, 1);
-    assert_eq!(views(&story), [0; 4]);
+    assert_eq!(views(&story), [1; 4]);
     story.end();
 }
 

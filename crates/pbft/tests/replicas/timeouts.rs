@@ -1,8 +1,8 @@
 //! Timeouts: cases in which a replica must give up on its primary, and cases in which it must not.
 
 use jurat_pbft::{
-    Config, Executed, Input, Message, NewView, Phase, Refusal, Replica, Sequence, StateDigest, View,
-    ViewChange,
+    Config, Epoch, Executed, Input, Message, NewView, Phase, Ready, Refusal, Replica, Sequence, StateDigest,
+    View, ViewChange,
 };
 
 use crate::forge::{at, batch, council, id, key, request, sign, vote};
@@ -11,7 +11,7 @@ use crate::forge::{at, batch, council, id, key, request, sign, vote};
 fn waiting_backup() -> Replica {
     let mut replica = Replica::new(Config::default(), council(4), key(2)).unwrap();
     for other in [0, 1, 3] {
-        replica.step(at(0), Input::Connected(id(other)));
+        replica.step(at(0), Input::ConnectedWithComplaints(id(other)));
     }
     // The replica is idle when the request arrives, and its next status is far in the future.
     replica.step(at(1), Input::Tick);
@@ -20,13 +20,23 @@ fn waiting_backup() -> Replica {
     replica
 }
 
-/// Steps the replica at its deadlines until it calls for a view. Returns the time of the call.
+/// Steps the replica at its deadlines until it complains, and lets f others agree. Returns the time of its call for a view.
 fn gives_up(replica: &mut Replica) -> u64 {
+    let (now, ready) = complains_with_others(replica);
+    assert!(ready.sealed.iter().any(|sent| matches!(sent.message, Message::ViewChange(_))));
+    now
+}
+
+fn complains_with_others(replica: &mut Replica) -> (u64, Ready) {
+    let complaint = Message::Complaint(Epoch(0), replica.view());
     loop {
         let now = replica.next_deadline();
         replica.step(at(now), Input::Tick);
-        if replica.take_ready().sealed.iter().any(|sent| matches!(sent.message, Message::ViewChange(_))) {
-            return now;
+        if replica.take_ready().messages.iter().any(|sent| sent.message == complaint) {
+            for other in 0..replica.council().max_faulty() {
+                replica.step(at(now), Input::Message(id(other), complaint.clone()));
+            }
+            return (now, replica.take_ready());
         }
     }
 }
@@ -107,7 +117,7 @@ fn a_replica_does_not_blame_the_primary_for_its_own_absence() {
         replica.step(at(100), Input::Tick);
         let back = 100 + absence;
         replica.step(at(back), Input::Tick);
-        assert!(!replica.is_changing_view());
+        assert_eq!(replica.complaints(), 0);
         let patience = gives_up(&mut replica) - back;
         assert!((500..=Config::default().view_change_timeout).contains(&patience), "{patience}");
     }
@@ -116,12 +126,8 @@ fn a_replica_does_not_blame_the_primary_for_its_own_absence() {
 /// The journal contains the call and the view that the replica left, in which it no longer votes.
 #[test]
 fn a_replica_that_comes_back_calls_for_the_view_it_called_for() {
-    let (mut replica, mut records, mut now) = (waiting_backup(), Vec::new(), 0);
-    while !replica.is_changing_view() {
-        now = replica.next_deadline();
-        replica.step(at(now), Input::Tick);
-        records.extend(replica.take_ready().records);
-    }
+    let mut replica = waiting_backup();
+    let (now, Ready { records, .. }) = complains_with_others(&mut replica);
     for journal in [records, replica.live_records()] {
         let executed = Executed::default();
         let mut again = Replica::recover(Config::default(), council(4), key(2), executed, journal).unwrap();
@@ -133,7 +139,7 @@ fn a_replica_that_comes_back_calls_for_the_view_it_called_for() {
         assert_eq!(again.refused().get(&Refusal::StaleView), Some(&1));
         // A member that asks receives the same call again, not a new one.
         let mut status = None;
-        again.step(at(now), Input::Connected(id(1)));
+        again.step(at(now), Input::ConnectedWithComplaints(id(1)));
         for out in again.take_ready().messages {
             if let Message::Status(own) = out.message {
                 status = Some(jurat_pbft::Status { view: View(0), changing: false, ..own });
@@ -175,7 +181,7 @@ fn the_time_that_executing_takes_is_not_the_primarys() {
     replica.step(at(9_000), Input::Tick);
     let state = StateDigest(jurat_crypto::Digest::of(b"state"));
     replica.step(at(9_500), Input::Executed(Sequence(1), state));
-    assert!(!replica.is_changing_view());
+    assert_eq!(replica.complaints(), 0);
     assert_eq!(gives_up(&mut replica), 9_500 + patience);
 }
 
@@ -189,6 +195,7 @@ fn a_view_has_its_time_from_a_quorum_of_calls_on() {
         let call = ViewChange { view: View(1), stable: None, prepared: Vec::new() };
         let call = Message::ViewChange(sign(&council(4), caller, call));
         replica.step(at(now), Input::Message(id(caller), call));
+        replica.step(at(now), Input::Message(id(1), Message::Complaint(Epoch(0), View(1))));
         let end = now + 2 * Config::default().view_change_timeout;
         while now < end {
             now = replica.next_deadline().clamp(now + 1, end);
@@ -203,7 +210,7 @@ fn a_view_has_its_time_from_a_quorum_of_calls_on() {
 fn faulty_primaries_in_a_row_get_the_same_time_each() {
     let council = council(10);
     let mut replica = Replica::new(Config::default(), council.clone(), key(9)).unwrap();
-    (0..9).for_each(|other| replica.step(at(0), Input::Connected(id(other))));
+    (0..9).for_each(|other| replica.step(at(0), Input::ConnectedWithComplaints(id(other))));
     replica.step(at(0), Input::Requests(vec![(request(1), 1)]));
     let mut now = gives_up(&mut replica);
     for (view, seconds) in (1..).zip([1, 1, 2, 2, 2, 4]) {

@@ -38,7 +38,7 @@ pub fn run(trial: &Trial) -> Result<Outcome> {
             let replica = Replica::new(config, council.clone(), key(node.index))?;
             let (inbox, inputs) = mpsc::unbounded_channel();
             for other in council.members().filter(|member| *member != replica.id()) {
-                inbox.send(Input::Connected(other))?;
+                inbox.send(Input::ConnectedWithComplaints(other))?;
             }
             node.set_inbox(inbox);
             let driver =

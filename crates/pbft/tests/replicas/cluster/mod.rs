@@ -108,8 +108,6 @@ pub(crate) struct Cluster {
     pub(crate) installed: u64,
     pub(crate) config: Config,
     pub(crate) weather: Weather,
-    /// True if member 1 does not know complaints, as with every third seed.
-    has_old_program: bool,
     /// Pairs of members that can't reach each other.
     cut: BTreeSet<(usize, usize)>,
     events: BinaryHeap<Reverse<(u64, u64, Event)>>,
@@ -165,7 +163,6 @@ impl Cluster {
             installed: 0,
             config,
             weather,
-            has_old_program: seed % 3 == 1,
             cut: BTreeSet::new(),
             events: BinaryHeap::new(),
             next_event: 0,
@@ -339,11 +336,7 @@ impl Cluster {
             return;
         }
         for (x, y) in [(a, b), (b, a)] {
-            let input = match (up, self.has_old_program && (a == 1 || b == 1)) {
-                (false, _) => Input::Disconnected,
-                (true, true) => Input::Connected,
-                (true, false) => Input::ConnectedWithComplaints,
-            };
+            let input = if up { Input::ConnectedWithComplaints } else { Input::Disconnected };
             self.step(x, input(id(y)));
             if up {
                 let waiting: Vec<_> =
@@ -447,9 +440,7 @@ impl Cluster {
     fn happen(&mut self, event: Event) {
         match event {
             Event::Message { from, to, message } => {
-                let is_unknown =
-                    self.has_old_program && to == 1 && matches!(message.0, Message::Complaint(..));
-                if !self.is_cut(from, to) && !is_unknown {
+                if !self.is_cut(from, to) {
                     let message = message.0;
                     if matches!(self.nodes[to].lie, Some(Lie::Noise | Lie::Puppet)) {
                         self.nodes[to].heard.push(message.clone());

@@ -56,12 +56,15 @@ impl Case {
     }
 }
 
+/// A time that no timeout reaches, but the status interval does.
+const NEVER: u64 = 1 << 39;
+
 fn config() -> Config {
     Config {
         max_in_flight: 2,
         max_batch_requests: 1,
         // Nothing is sent again: lost messages stay lost.
-        status_interval: 1 << 40,
+        status_interval: 2 * NEVER,
         ..Config::default()
     }
 }
@@ -206,6 +209,8 @@ pub(crate) struct World {
     votes: BTreeMap<Choice, BatchDigest>,
     /// Time of all deliveries, in milliseconds. A disaster takes one, so that later proposals differ from earlier ones.
     now: u64,
+    /// True if a member needs no real complaints of others to leave its view.
+    calls_alone: bool,
     /// Set if an honest member halted or contradicted itself.
     pub(super) broken: Option<&'static str>,
 }
@@ -248,13 +253,15 @@ impl fmt::Display for Step {
 }
 
 impl World {
+    /// Creates a world in which a member that loses patience leaves its view at once, as if f others had complained only
+    /// to it. That includes all real histories, in fewer steps.
     pub(crate) fn new(case: Case) -> Self {
-        Self::linked(case, Input::Connected)
+        Self::linked(case, true)
     }
 
-    /// Like `new`, with members that complain before they leave a view. Traitors may complain about any view.
+    /// Creates a world in which complaints travel like other messages. Traitors may complain about any view.
     pub(crate) fn with_complaints(case: Case) -> Self {
-        let mut world = Self::linked(case, Input::ConnectedWithComplaints);
+        let mut world = Self::linked(case, false);
         for traitor in world.case.traitors.clone() {
             for view in (0..world.case.view_changes).map(View) {
                 world.post(traitor, Epoch(0), Recipient::All, &Message::Complaint(Epoch(0), view));
@@ -272,13 +279,12 @@ impl World {
         self
     }
 
-    fn linked(case: Case, connected: fn(ReplicaId) -> Input) -> Self {
+    fn linked(case: Case, calls_alone: bool) -> Self {
         let honest = (0..case.processes().len()).filter(|i| !case.traitors.contains(i));
         let members = honest.map(|i| {
             let mut replica = Replica::follow(config(), council(case.size), key(i), Executed::default(), []);
-            replica.limit_proposals();
             for other in (0..case.size).filter(|other| *other != i) {
-                replica.step(at(0), connected(id(other)));
+                replica.step(at(0), Input::ConnectedWithComplaints(id(other)));
             }
             (i, Member { fingerprint: fingerprint(&replica), replica: Arc::new(replica) })
         });
@@ -293,6 +299,7 @@ impl World {
             used: BTreeSet::new(),
             votes: BTreeMap::new(),
             now: 0,
+            calls_alone,
             broken: None,
         };
         let requests = Input::Requests((1..=3).map(|number| (request(number), 8)).collect());
@@ -319,7 +326,8 @@ impl World {
             let mut replica =
                 Replica::follow(config(), council(self.case.size), new_key, Executed::default(), []);
             replica.stand_in(at(0), key(member), View(1));
-            (0..self.case.size).for_each(|other| replica.step(at(0), Input::Connected(id(other))));
+            (0..self.case.size)
+                .for_each(|other| replica.step(at(0), Input::ConnectedWithComplaints(id(other))));
             self.members
                 .insert(member, Member { fingerprint: fingerprint(&replica), replica: Arc::new(replica) });
             self.step(member, 0, Input::Requests((1..=3).map(|number| (request(number), 8)).collect()));
@@ -339,7 +347,8 @@ impl World {
                 self.watch(&envelope);
                 self.heard.insert(fingerprint(&(from, epoch, message)), envelope.clone());
             }
-            if self.members.contains_key(&member) {
+            let is_implied = self.calls_alone && matches!(message, Message::Complaint(..));
+            if self.members.contains_key(&member) && !is_implied {
                 self.mail.insert(fingerprint(&envelope), envelope);
             }
         }
@@ -424,8 +433,25 @@ impl World {
 
     fn give_up(&mut self, member: usize) {
         let deadline = self.members[&member].replica.next_deadline();
-        self.step(member, deadline, Input::Tick);
+        if deadline < NEVER {
+            self.step(member, deadline, Input::Tick);
+        }
+        if let Some(complaint) = self.lone_complaint(member) {
+            let replica = self.members[&member].replica.clone();
+            let others = replica.council().members().filter(|other| *other != replica.id());
+            for other in others.take(replica.council().max_faulty()) {
+                self.step(member, self.now, Input::Message(other, complaint.clone()));
+            }
+        }
         self.arm();
+    }
+
+    /// Returns a member's complaint about its present view, if that is enough to leave it.
+    fn lone_complaint(&self, member: usize) -> Option<Message> {
+        let replica = &self.members[&member].replica;
+        let complaint = Message::Complaint(replica.council().epoch(), replica.view());
+        let is_sent = || self.heard.values().any(|sent| sent.from == member && sent.message == complaint);
+        (self.calls_alone && is_sent()).then_some(complaint)
     }
 
     /// Returns all possible steps, including those without effect.
@@ -442,10 +468,11 @@ impl World {
             is_for_everybody || (has_begun && replica.council().epoch() == envelope.epoch)
         };
         let deliveries = self.mail.values().filter(is_ripe).cloned().map(Step::Deliver);
-        let is_patient = |replica: &Replica| {
-            replica.view() < View(self.case.view_changes) && replica.next_deadline() < 1 << 39
+        let is_patient = |member: usize, replica: &Replica| {
+            replica.view() < View(self.case.view_changes)
+                && (replica.next_deadline() < NEVER || self.lone_complaint(member).is_some())
         };
-        let patient = self.members.iter().filter(move |(_, member)| is_patient(&member.replica));
+        let patient = self.members.iter().filter(move |(i, member)| is_patient(**i, &member.replica));
         deliveries.chain(patient.map(|(member, _)| Step::LosePatience(*member)))
     }
 
