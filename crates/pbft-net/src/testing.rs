@@ -55,39 +55,71 @@ use self::{
     recorder::Version,
     world::World,
 };
-use crate::{Error, StateMachine, output_tree::Encoder, request::Request};
+use crate::{Error, StateMachine, request::Request};
 
-/// A simulated cluster. States are compared by their snapshots, and outputs by their `Debug` text and,
-/// [on request](Self::compare_encoded_outputs), by their encodings.
-pub struct Simulation<S> {
+/// A simulated cluster. States are compared by their snapshots, and outputs as `C` says.
+pub struct Simulation<S, C = ByEncoding> {
     seed: u64,
     /// The first failure ends the simulation.
     world: Result<World, Failure>,
-    machine: PhantomData<fn() -> S>,
+    types: PhantomData<fn() -> (S, C)>,
 }
 
-impl<S: StateMachine<Update: Debug, Output: Debug>> Simulation<S> {
+/// Outputs are compared by their `Debug` text, and by the bytes that a [`Receipt`](crate::Receipt) would have. An upgrade that
+/// reorders the variants of `Output` keeps their text, but changes what old receipts mean.
+#[derive(Debug)]
+pub enum ByEncoding {}
+
+/// Outputs are compared only by their `Debug` text: see [`Simulation::without_receipts`].
+#[derive(Debug)]
+pub enum ByDebugText {}
+
+impl<S: StateMachine<Update: Debug, Output: Debug + Serialize + DeserializeOwned>> Simulation<S, ByEncoding> {
     /// Founds a cluster of 1, or of 4 to 100 members. `initial` creates the state of each founder.
     pub fn new(seed: u64, members: usize, initial: impl Fn() -> S + 'static) -> Self {
-        let world =
-            World::new(seed, members, Version::of::<S>(), Box::new(move || Box::new(Some(initial()))));
-        Self { seed, world: world.map_err(|finding| finding.at(seed, 0)), machine: PhantomData }
+        Self::found(seed, members, Version::encoded::<S>(), initial)
     }
 
-    /// Also compares outputs by the bytes that a [`Receipt`](crate::Receipt) would have. Call this if you use receipts: an
-    /// upgrade that reorders the variants of `Output` keeps their `Debug` text, but changes what old receipts mean.
-    ///
-    /// `T` is the version that you will [`upgrade`](Self::upgrade) to, or `S` if there is none. Call this once for each
-    /// version with another type of output. An upgrade to a version whose type was not named fails.
+    /// Compares version `T` with `S` on all past and future updates, whether or not any member runs it.
+    /// [`upgrade`](Self::upgrade) does that too.
     #[must_use]
     pub fn compare_encoded_outputs<T>(mut self) -> Self
     where
-        S::Output: Serialize + DeserializeOwned,
-        T: StateMachine<Output: Serialize + DeserializeOwned>,
+        T: StateMachine<Update: Debug, Output: Debug + Serialize + DeserializeOwned>,
     {
-        let encoders = [Encoder::of::<S::Output>(), Encoder::of::<T::Output>()];
-        self.with_world(|world| world.ledger.add_encoders(encoders));
+        self.with_world(|world| world.ledger.add_version(Version::encoded::<T>()));
         self
+    }
+
+    /// Restarts up to this many members that run another version with version `T`, which may also be an earlier one.
+    ///
+    /// `T` must give the same outputs and snapshots as `S`, for all past and future updates that the cluster orders.
+    /// Otherwise the next [`run`](Self::run) fails.
+    pub fn upgrade<T>(&mut self, members: usize)
+    where
+        T: StateMachine<Update: Debug, Output: Debug + Serialize + DeserializeOwned>,
+    {
+        self.with_world(|world| world.upgrade(Version::encoded::<T>(), members));
+    }
+}
+
+impl<S: StateMachine<Update: Debug, Output: Debug>> Simulation<S, ByDebugText> {
+    /// Founds a cluster whose outputs need not be `Serialize`. It can't detect an upgrade that changes the meaning of receipts,
+    /// so use it only for an application without [`Builder::receipts`](crate::Builder::receipts).
+    pub fn without_receipts(seed: u64, members: usize, initial: impl Fn() -> S + 'static) -> Self {
+        Self::found(seed, members, Version::of::<S>(), initial)
+    }
+
+    /// Restarts up to this many members that run another version with version `T`, whose outputs must have the same text.
+    pub fn upgrade<T: StateMachine<Update: Debug, Output: Debug>>(&mut self, members: usize) {
+        self.with_world(|world| world.upgrade(Version::of::<T>(), members));
+    }
+}
+
+impl<S: StateMachine<Update: Debug, Output: Debug>, C> Simulation<S, C> {
+    fn found(seed: u64, members: usize, version: Version, initial: impl Fn() -> S + 'static) -> Self {
+        let world = World::new(seed, members, version, Box::new(move || Box::new(Some(initial()))));
+        Self { seed, world: world.map_err(|finding| finding.at(seed, 0)), types: PhantomData }
     }
 
     /// Submits this many generated updates at random members, while faults occur. Then the faults end, and each member
@@ -112,14 +144,6 @@ impl<S: StateMachine<Update: Debug, Output: Debug>> Simulation<S> {
         self.world.as_ref().map(drop).map_err(Failure::clone)
     }
 
-    /// Restarts up to this many members that run another version with version `T`, which may also be an earlier one.
-    ///
-    /// `T` must give the same outputs and snapshots as `S`, for all past and future updates that the cluster orders.
-    /// Otherwise the next [`run`](Self::run) fails.
-    pub fn upgrade<T: StateMachine<Update: Debug, Output: Debug>>(&mut self, members: usize) {
-        self.with_world(|world| world.upgrade(Version::of::<T>(), members));
-    }
-
     fn with_world(&mut self, act: impl FnOnce(&mut World) -> Result<(), Finding>) {
         if let Ok(world) = &mut self.world
             && let Err(finding) = act(world)
@@ -129,7 +153,7 @@ impl<S: StateMachine<Update: Debug, Output: Debug>> Simulation<S> {
     }
 }
 
-impl<S> Debug for Simulation<S> {
+impl<S, C> Debug for Simulation<S, C> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Simulation").field("seed", &self.seed).finish_non_exhaustive()
     }

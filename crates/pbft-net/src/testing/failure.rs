@@ -42,8 +42,8 @@ pub enum FailureKind {
     /// Two versions of the state machine give different outputs or snapshots.
     #[error("the new version disagrees with the old")]
     Upgrade,
-    /// An update is too large, or can't be decoded from its own encoding. With
-    /// [`compare_encoded_outputs`](super::Simulation::compare_encoded_outputs), the same goes for an output.
+    /// An update is too large, or can't be decoded from its own encoding. Unless the simulation is
+    /// [without receipts](super::Simulation::without_receipts), the same goes for an output.
     #[error("an update or an output can't be encoded")]
     Encoding,
     /// The cluster can't be founded, or has broken a guarantee although no mistake of the state machine is known.

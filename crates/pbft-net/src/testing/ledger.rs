@@ -13,7 +13,7 @@ use super::{
     recorder::{Application, Fingerprint, Observation, Place, Version},
     trace::Tracer,
 };
-use crate::{Context, VerifyingKey, output_tree::Encoder};
+use crate::{Context, VerifyingKey};
 
 /// A member's position in the ledger.
 #[derive(Clone, Copy)]
@@ -28,8 +28,6 @@ pub(super) struct Ledger {
     pub(super) initial: Initial,
     /// The first version, and then all others that are meant to agree with it.
     pub(super) versions: Vec<Version>,
-    /// The encoders of all versions' outputs, if the test compares encodings.
-    encoders: Vec<Encoder>,
     audit: Audit,
     pub(super) applied: Vec<Application>,
     /// The fingerprints of the snapshots that members took, by the number of applied updates.
@@ -51,7 +49,6 @@ impl Ledger {
             audit: Audit::new(&initial, version, &[]).map_err(|finding| tracer.rule_out_chance(finding))?,
             initial,
             versions: vec![version],
-            encoders: Vec::new(),
             applied: Vec::new(),
             states: BTreeMap::new(),
             credit: BTreeMap::new(),
@@ -67,29 +64,7 @@ impl Ledger {
             return Ok(());
         }
         self.versions.push(version);
-        self.assign_encoders()?;
         self.replay()
-    }
-
-    /// Compares the encodings of outputs too, also for all updates so far.
-    pub(super) fn add_encoders(&mut self, encoders: [Encoder; 2]) -> Result<(), Finding> {
-        self.encoders.extend(encoders);
-        self.assign_encoders()?;
-        self.replay()
-    }
-
-    fn assign_encoders(&mut self) -> Result<(), Finding> {
-        for version in &mut self.versions {
-            version.encoder = self.encoders.iter().find(|it| it.output == version.output_type).copied();
-            // Skipping this version would pass the very upgrade that the test is meant to check.
-            if version.encoder.is_none() && !self.encoders.is_empty() {
-                let name = version.name;
-                return Err(FailureKind::Encoding.because(format!(
-                    "{name} has another type of output: call `compare_encoded_outputs::<{name}>()` before the upgrade"
-                )));
-            }
-        }
-        Ok(())
     }
 
     /// Applies all updates so far to new copies. A machine that reads a clock gives other outputs later.

@@ -190,14 +190,11 @@ fn generate(random: &mut Random) -> Update {
 }
 
 fn run<const MISTAKE: u8, O: Output>(seed: u64) -> Result<(), Failure> {
-    Simulation::new(seed, 4, Auction::<MISTAKE, O>::new)
-        .compare_encoded_outputs::<Auction<MISTAKE, O>>()
-        .run(80, generate)
+    Simulation::new(seed, 4, Auction::<MISTAKE, O>::new).run(80, generate)
 }
 
 fn upgrade<const MISTAKE: u8, O: Output>(seed: u64) -> Result<(), Failure> {
-    let mut simulation =
-        Simulation::new(seed, 4, Auction::<CORRECT>::new).compare_encoded_outputs::<Auction<MISTAKE, O>>();
+    let mut simulation = Simulation::new(seed, 4, Auction::<CORRECT>::new);
     simulation.upgrade::<Auction<MISTAKE, O>>(2);
     simulation.run(80, generate)
 }
@@ -267,18 +264,21 @@ fn a_hash_map_is_never_blamed_on_the_snapshot() {
 }
 
 #[test]
-fn encodings_are_compared_only_on_request_and_then_for_past_updates_too() {
+fn an_upgrade_that_reorders_outputs_fails_unless_there_are_no_receipts() {
     let mut simulation = Simulation::new(0, 1, Auction::<CORRECT>::new);
+    simulation.run(40, generate).unwrap();
+    simulation.upgrade::<Auction<CORRECT, Reordered>>(1);
+    assert_eq!(simulation.run(0, generate).unwrap_err().kind, Upgrade);
+
+    let mut simulation = Simulation::without_receipts(0, 1, Auction::<CORRECT>::new);
     simulation.upgrade::<Auction<CORRECT, Reordered>>(1);
     simulation.run(40, generate).unwrap();
-    let failure = simulation.compare_encoded_outputs::<Auction<CORRECT, Reordered>>().run(0, generate);
-    assert_eq!(failure.unwrap_err().kind, Upgrade);
 }
 
 #[test]
-fn an_upgrade_to_an_output_whose_encoding_is_unknown_fails() {
-    let mut simulation =
-        Simulation::new(0, 1, Auction::<CORRECT>::new).compare_encoded_outputs::<Auction<CORRECT>>();
-    simulation.upgrade::<Auction<CORRECT, Reordered>>(1);
-    assert!(simulation.run(1, generate).unwrap_err().details.contains("call `compare_encoded_outputs::<"));
+fn a_version_that_no_member_runs_is_compared_for_past_updates_too() {
+    let mut simulation = Simulation::new(0, 1, Auction::<CORRECT>::new);
+    simulation.run(40, generate).unwrap();
+    let failure = simulation.compare_encoded_outputs::<Auction<CORRECT, Reordered>>().run(0, generate);
+    assert_eq!(failure.unwrap_err().kind, Upgrade);
 }

@@ -1,11 +1,13 @@
 //! Wraps a member's state machine, and records all that the driver does with it.
 
 use std::{
-    any::{Any, TypeId, type_name},
+    any::{Any, type_name},
     fmt::{self, Debug},
     hash::{DefaultHasher, Hasher},
     sync::mpsc::Sender,
 };
+
+use serde::{Serialize, de::DeserializeOwned};
 
 use super::failure::{FailureKind, Finding, guard};
 use crate::{
@@ -59,7 +61,6 @@ pub(super) struct Version {
     pub(super) blank: fn() -> Box<dyn Machine>,
     update_text: fn(&[u8]) -> String,
     output_text: fn(&AnyOutput) -> String,
-    pub(super) output_type: TypeId,
     /// Present if the outputs are also compared by their encodings.
     pub(super) encoder: Option<Encoder>,
     /// True if the version is wrong on purpose, so that its outputs and states prove nothing.
@@ -67,6 +68,14 @@ pub(super) struct Version {
 }
 
 impl Version {
+    /// Describes a version whose outputs are also compared by their encodings.
+    pub(super) fn encoded<S>() -> Self
+    where
+        S: StateMachine<Update: Debug, Output: Debug + Serialize + DeserializeOwned>,
+    {
+        Self { encoder: Some(Encoder::of::<S::Output>()), ..Self::of::<S>() }
+    }
+
     pub(super) fn of<S: StateMachine<Update: Debug, Output: Debug>>() -> Self {
         Self {
             name: type_name::<S>(),
@@ -76,7 +85,6 @@ impl Version {
                 Err(error) => error.to_string(),
             },
             output_text: |output| output.downcast_ref::<S::Output>().map_or_default(|it| format!("{it:?}")),
-            output_type: TypeId::of::<S::Output>(),
             encoder: None,
             is_bad: false,
         }
