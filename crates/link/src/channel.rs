@@ -4,14 +4,7 @@
 //! split into Noise messages of at most 65 535 bytes, each preceded by its length in two bytes, big-endian.
 //! Small frames share a message, large ones span several.
 
-use std::{
-    io,
-    ops::Range,
-    pin::Pin,
-    sync::Arc,
-    task::{Context, Poll, Waker},
-    time::Duration,
-};
+use std::{io, ops::Range, sync::Arc, time::Duration};
 
 use snow::StatelessTransportState;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
@@ -24,6 +17,7 @@ const SPARE_MESSAGES: usize = 1024;
 
 /// Reasons for which a channel ends.
 #[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
 pub enum ChannelError {
     /// The connection broke, was closed, or made no progress within its time limit.
     #[error("the connection ended: {0}")]
@@ -112,16 +106,12 @@ impl<R: AsyncRead + Unpin> Receiver<R> {
     /// Returns the next frame. The link can't be used any more after an error, or if the future is dropped
     /// before it is ready.
     pub async fn receive(&mut self) -> Result<Vec<u8>, ChannelError> {
-        self.receive_in_place().await.map(<[u8]>::to_vec)
+        Ok(self.receive_in_place().await?.0.to_vec())
     }
 
-    /// Like [`receive`](Self::receive), without copying the frame.
-    pub async fn receive_in_place(&mut self) -> Result<&[u8], ChannelError> {
-        Ok(self.receive_counted().await?.0)
-    }
-
-    /// Like [`receive_in_place`](Self::receive_in_place), and also returns the number of messages that it decrypted.
-    pub async fn receive_counted(&mut self) -> Result<(&[u8], usize), ChannelError> {
+    /// Returns the next frame without copying it, and the number of messages that were decrypted for it. A rate limit can charge
+    /// for those. Errors end the link, as with [`receive`](Self::receive).
+    pub async fn receive_in_place(&mut self) -> Result<(&[u8], usize), ChannelError> {
         for messages in 0..self.most / MAX_PLAINTEXT + SPARE_MESSAGES {
             let rest = &self.plain[self.taken..];
             if let Some((length, body)) = rest.split_first_chunk() {
@@ -201,20 +191,6 @@ impl<W: AsyncWrite + Unpin> Sender<W> {
         let length = u32::try_from(frame.len()).unwrap_or(u32::MAX);
         self.plain.extend_from_slice(&length.to_be_bytes());
         self.plain.extend_from_slice(frame);
-    }
-
-    /// Encrypts the added frames, and sends as much as the stream takes without waiting. Returns false if anything is left
-    /// for [`flush`](Self::flush), which also reports errors. This needs no runtime.
-    pub fn try_flush(&mut self) -> bool {
-        let mut context = Context::from_waker(Waker::noop());
-        if self.encrypt().is_ok()
-            && let Poll::Ready(Ok(written)) = Pin::new(&mut self.stream).poll_write(&mut context, &self.wire)
-        {
-            self.wire.drain(..written);
-            return self.wire.is_empty()
-                && matches!(Pin::new(&mut self.stream).poll_flush(&mut context), Poll::Ready(Ok(())));
-        }
-        false
     }
 
     fn encrypt(&mut self) -> Result<(), ChannelError> {

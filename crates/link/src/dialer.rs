@@ -49,7 +49,7 @@ impl Dialer {
     }
 
     /// Connects to a host name or an IP address.
-    pub async fn connect_to(self, host: &str, port: u16) -> io::Result<TcpStream> {
+    async fn connect_to(self, host: &str, port: u16) -> io::Result<TcpStream> {
         check_reachable(host, self.is_proxied())?;
         let stream = match self.proxy {
             Some(proxy) => through(proxy, host, port).await?,

@@ -28,6 +28,7 @@ const ELSEWHERE: [u8; 2] = [0; 2];
 
 /// An error in the handshake.
 #[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
 pub enum HandshakeError {
     /// The connection broke.
     #[error("the connection broke during the handshake: {0}")]

@@ -149,7 +149,7 @@ impl Endpoint {
         let mut sender = session.sender(write_half);
         sender.push(&self.directory.0);
         sender.flush().await?;
-        let directory = DirectoryId(receiver.receive_in_place().await?.try_into()?);
+        let directory = DirectoryId(receiver.receive_in_place().await?.0.try_into()?);
 
         let permit = inbox.clone().acquire_many_owned(MIN_CHARGE).await?;
         let id = LinkId(self.next_link.fetch_add(1, Ordering::Relaxed));
@@ -173,7 +173,7 @@ impl Endpoint {
         inbox: &Arc<Semaphore>,
     ) -> Result<(), BoxError> {
         loop {
-            let bytes = receiver.receive_in_place().await?;
+            let bytes = receiver.receive_in_place().await?.0;
             let permit =
                 inbox.clone().acquire_many_owned(u32::try_from(bytes.len())?.max(MIN_CHARGE)).await?;
             if !bytes.is_empty() {

@@ -381,9 +381,9 @@ impl Links {
     fn count(&self, error: &ChannelError) -> &'static str {
         let (counter, reason) = match error {
             error if error.is_timeout() => (&self.counters.silent, "nothing came for too long"),
-            ChannelError::Io(_) => (&self.counters.broken, "the connection ended"),
             ChannelError::Forged => (&self.counters.forged, "a message did not decrypt"),
             ChannelError::Oversized { .. } => (&self.counters.oversized, "a frame beyond the limit"),
+            _ => (&self.counters.broken, "the connection ended"),
         };
         counter.add();
         reason
@@ -397,7 +397,7 @@ impl Links {
     async fn receive(&self, mut receiver: Receiver, member: ReplicaId, peer: &Peer) -> &'static str {
         let Peer { inflow, outbox, .. } = peer;
         loop {
-            let (bytes, messages) = match receiver.receive_counted().await {
+            let (bytes, messages) = match receiver.receive_in_place().await {
                 Ok(received) => received,
                 Err(error) => return self.count(&error),
             };
