@@ -136,7 +136,7 @@ pub enum Error {
     /// This node signs no receipts, or too few of the connected members do. The update was not submitted.
     #[error(
         "too few connected members sign receipts, and nothing was submitted: start this one and a quorum with \
-         `Builder::receipts`, which release 9474618 lacks"
+         `Builder::receipts`"
     )]
     NoReceipts,
     /// The update was applied, but no quorum has signed its output.

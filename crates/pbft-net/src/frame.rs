@@ -40,7 +40,7 @@ pub enum Frame {
     Chunk(Sequence, u64, EntryBytes),
     /// The sender knows the receiver's key with another directory, and ignores it.
     KeyReused,
-    /// The sender knows the following frames, and whether it signs outputs. Release 9474618 closes the link at any of them.
+    /// True if the sender signs outputs. It is sent once on each link.
     SignsOutputs(bool),
     /// A request for a signature on the outputs of the sender's bundle with this counter. It precedes that bundle.
     FetchSignature(u128),

@@ -33,24 +33,20 @@ mod status;
 mod subscription;
 #[cfg(any(test, feature = "testing"))]
 pub mod testing;
+pub mod wire;
 mod writer;
 
 pub use builder::{Builder, Recovery};
 pub use bundle::MAX_UPDATE_BYTES;
-pub use bundle::{Bundle, BundleId, Operation};
 pub use cluster::{Cluster, Member};
 pub use error::{
     BoxError, ClusterError, Error, ProofError, ReceiptError, ReplaceError, Shortfall, StartError, StopReason,
 };
-pub use frame::Frame;
-pub use link::PROTOCOL;
 pub use machine::{Context, StateMachine};
 pub use node::{Certified, Committed, Node};
 pub use proof::{Position, Proof, ProofDetails};
 pub use receipt::{Receipt, Verified};
 pub use roster::Replacement;
-pub use roster::Roster;
-pub use snapshot::{Head, Offer};
 pub use status::{Counter, Missing, Problem, Role, Status};
 pub use subscription::{AppliedUpdate, Subscription};
 

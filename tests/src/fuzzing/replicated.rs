@@ -6,7 +6,8 @@ use jurat_pbft::{
     Sequence, StateDigest, Statement, View, Vote,
 };
 use jurat_pbft_net::{
-    Bundle, Cluster, Frame, Head, Member, Offer, Operation, Position, Proof, Receipt, Roster,
+    Cluster, Member, Position, Proof, Receipt,
+    wire::{Bundle, Frame, Head, Offer, Operation, Roster},
 };
 
 use super::{Seed, seed};

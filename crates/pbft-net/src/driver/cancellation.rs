@@ -43,7 +43,7 @@ pub(super) struct Probes {
     /// The time at which each member has responded to the ping.
     reached_at: BTreeMap<ReplicaId, u64>,
     /// The members that have asked for the bundle. A member does that if it has dropped a bundle unchecked, but not if it
-    /// has refused it. Only release 9474618 asks in both cases.
+    /// has refused it.
     requesters: BTreeSet<ReplicaId>,
     pub(super) sent_at: u64,
     next_at: u64,

@@ -159,7 +159,6 @@ impl Driver {
     pub(super) fn on_disconnected(&mut self, link: LinkId) -> Result<(), StopReason> {
         self.peers.ignored.remove(&link);
         self.transfer.forget(link);
-        self.note_end_of(link);
         match self.peers.linked.remove(&link).and_then(|peer| peer.id) {
             Some(id) => self.step(Input::Disconnected(id)),
             None => Ok(()),

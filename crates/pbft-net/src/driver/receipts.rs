@@ -51,10 +51,6 @@ pub(super) struct Receipts {
 }
 
 impl Receipts {
-    pub(super) fn is_needed(&self) -> bool {
-        !self.held.is_empty() || !self.open.is_empty()
-    }
-
     /// Returns the earliest time since which a call waits for signers or signatures.
     pub(super) fn waiting_since(&self) -> Option<u64> {
         let held = self.held.first().map(|(call, _)| call.caller.received_at);
@@ -86,9 +82,8 @@ impl Driver {
         let mut refusers = 0;
         for member in council.members() {
             let signs = self.peers.member(member).and_then(|peer| peer.exchange.peer_signs);
-            let seems_old = council.key(member).is_some_and(|key| self.seems_old(key));
             signers += usize::from(signs == Some(true));
-            refusers += usize::from(signs == Some(false) || seems_old);
+            refusers += usize::from(signs == Some(false));
         }
         let can_submit = signers >= council.quorum() && self.receipts.open.len() < MAX_OPEN;
         if self.settings.receipts.is_none() || refusers > council.size() - council.quorum() {

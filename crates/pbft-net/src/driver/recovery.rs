@@ -258,6 +258,5 @@ fn recover_replica(
     // A replaced member resumes in its last council, and then finds its removal among the records.
     let key = settings.key.verifying_key();
     let council = chain.councils().rfind(|council| council.id_of(&key).is_some()).unwrap_or(chain.last());
-    let mut replica = Replica::follow(config, council.clone(), settings.key.clone(), executed, records);
-    replica
+    Replica::follow(config, council.clone(), settings.key.clone(), executed, records)
 }

@@ -3,8 +3,7 @@
 //! **Only requested bundles cost anything.** An origin sends its request ahead of the bundle, and links keep their order. So
 //! a bundle that its origin has sent without one is not hashed. Any other is, as in a replay, because a request may follow.
 //!
-//! **Release 9474618 closes a link at an unknown frame.** So a node announces once on each link that it signs, and sends
-//! requests only after that. If several links in a row end without the peer's announcement, it is silent on the next ones.
+//! A node announces once on each link whether it signs, and sends requests only after that.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,7 +11,7 @@ use jurat_pbft::{Decision, ReplicaId};
 
 use super::{Driver, peers::Peers};
 use crate::{
-    Counter, VerifyingKey,
+    Counter,
     bundle::{Bundle, BundleId},
     frame::Frame,
     link::LinkId,
@@ -22,16 +21,10 @@ use crate::{
 
 /// Maximum number of one member's outcomes that are kept, and likewise of its requests that wait.
 const KEPT: usize = 1024;
-/// Number of consecutive links that must end at the announcement for their peer to count as an old release.
-const ATTEMPTS: u8 = 3;
-/// Time for which a peer that has closed that many links counts as an old release, in milliseconds.
-const SILENCE: u64 = 10_000;
 
 /// The exchange about receipts on one link.
 #[derive(Default)]
 pub(super) struct Exchange {
-    /// True once a frame has arrived. A link that ends earlier shows nothing about its peer's release.
-    is_alive: bool,
     pub(super) has_announced: bool,
     /// True if the peer signs receipts. It is `None` until the peer's announcement arrives.
     pub(super) peer_signs: Option<bool>,
@@ -47,8 +40,6 @@ pub(super) struct Exchange {
 pub(super) struct Signing {
     /// The latest outcomes of each member's bundles, by counter.
     outcomes: BTreeMap<ReplicaId, BTreeMap<u128, Outcome>>,
-    /// The number of each peer's latest links that have ended without a response to the announcement, and the last time.
-    unanswered: BTreeMap<VerifyingKey, (u8, u64)>,
 }
 
 impl Peers {
@@ -77,11 +68,9 @@ impl Driver {
     pub(super) fn note_frame(&mut self, link: LinkId, frame: &Frame) {
         let Some(peer) = self.peers.linked.get_mut(&link) else { return };
         let exchange = &mut peer.exchange;
-        exchange.is_alive = true;
         match frame {
             Frame::SignsOutputs(signs) => {
                 exchange.peer_signs = Some(*signs);
-                self.signing.unanswered.remove(&peer.link.key);
                 self.announce(link);
             }
             Frame::FetchSignature(counter) if *counter > exchange.last_request => {
@@ -99,34 +88,10 @@ impl Driver {
         }
     }
 
-    pub(super) fn note_end_of(&mut self, link: LinkId) {
-        if let Some(peer) = self.peers.linked.get(&link)
-            && peer.exchange.has_announced
-            && peer.exchange.peer_signs.is_none()
-        {
-            let (links, at) = self.signing.unanswered.entry(peer.link.key).or_default();
-            *links = ATTEMPTS.min(*links + 1);
-            *at = self.clock.elapsed();
-        }
-    }
-
-    pub(super) fn seems_old(&self, peer: &VerifyingKey) -> bool {
-        self.signing
-            .unanswered
-            .get(peer)
-            .is_some_and(|(links, at)| *links == ATTEMPTS && self.elapsed() < at + SILENCE)
-    }
-
-    /// Announces on the new links. An upgraded peer does so itself, so one that seemed old is tried again only on demand.
+    /// Announces on the new links.
     pub(super) fn announce_where_due(&mut self) {
-        let is_due = |key| {
-            self.signing.unanswered.get(key).is_none_or(|(links, _)| *links < ATTEMPTS)
-                || (self.receipts.is_needed() && !self.seems_old(key))
-        };
-        let new =
-            self.peers.linked.values().filter(|peer| peer.exchange.is_alive && !peer.exchange.has_announced);
-        let due: Vec<_> = new.filter(|peer| is_due(&peer.link.key)).map(|peer| peer.link.id).collect();
-        for link in due {
+        let new = self.peers.linked.values().filter(|peer| !peer.exchange.has_announced);
+        for link in new.map(|peer| peer.link.id).collect::<Vec<_>>() {
             self.announce(link);
         }
     }

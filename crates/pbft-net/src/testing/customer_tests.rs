@@ -332,24 +332,21 @@ fn no_byte_of_a_receipt_can_change() -> Result<(), Finding> {
 
 #[test]
 fn a_mixed_cluster_keeps_committing_and_says_why_it_has_no_receipts() -> Result<(), Finding> {
-    for release in [Release::Old, Release::Declines] {
-        let mut world = found_with(0, 4, &[(0, release), (1, release)])?;
-        // The second round comes after the old members are tried again.
-        for _ in 0..2 {
-            for host in [1, 2] {
-                assert_eq!(world.certify(host, 2)?, [Error::NoReceipts, Error::NoReceipts]);
-            }
-            world.load(20)?;
-            world.pass(11_000)?;
-            assert!(world.clients.open.is_empty() && world.clients.timed_out == 0);
+    let mut world = found_with(0, 4, &[(0, Release::Declines), (1, Release::Declines)])?;
+    for _ in 0..2 {
+        for host in [1, 2] {
+            assert_eq!(world.certify(host, 2)?, [Error::NoReceipts, Error::NoReceipts]);
         }
-        assert!(world.customers.frames < 40);
-
-        world.customers.releases.remove(&1);
-        world.crash(1, Some(world.now));
-        world.pass(1_000)?;
-        assert_eq!(world.certify(2, 2)?, []);
+        world.load(20)?;
+        world.pass(11_000)?;
+        assert!(world.clients.open.is_empty() && world.clients.timed_out == 0);
     }
+    assert!(world.customers.frames < 40);
+
+    world.customers.releases.remove(&1);
+    world.crash(1, Some(world.now));
+    world.pass(1_000)?;
+    assert_eq!(world.certify(2, 2)?, []);
     Ok(())
 }
 

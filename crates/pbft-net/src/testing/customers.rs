@@ -41,10 +41,8 @@ const TIMEOUT: u64 = 30_000;
 pub(super) enum Release {
     #[default]
     Signs,
-    /// The member runs this version without `Builder::receipts`.
+    /// The member runs without `Builder::receipts`.
     Declines,
-    /// The member closes a link at any frame about receipts, as release 9474618 does.
-    Old,
 }
 
 struct Order {

@@ -6,7 +6,6 @@ use jurat_crypto::Signature;
 use jurat_pbft::{Council, ReplicaId, Sequence};
 
 use super::{
-    customers::Release,
     failure::{Finding, ensure},
     recorder::{Observation, Recorded},
     world::World,
@@ -40,7 +39,7 @@ impl World {
         self.customers.frames += 1;
         let is_lost = matches!(frame, Frame::SignsOutputs(_)) && self.customers.lost_announcements > 0;
         self.customers.lost_announcements -= usize::from(is_lost);
-        if is_lost || self.customers.release(to) == Release::Old {
+        if is_lost {
             self.network.cut(from, to, self.now);
             return None;
         }

@@ -33,7 +33,7 @@ pub(super) enum Hidden {
     Refusals,
     /// The liars never show that they hold another member's bundle, so they seem to refuse any.
     Holdings,
-    /// The liars ask for each bundle that they have refused, as release 9474618 does.
+    /// The liars ask for each bundle that they have refused.
     Verdicts,
     /// The network loses all checkpoints, also those of honest members.
     Checkpoints,

@@ -3,7 +3,7 @@
 use std::{path::Path, time::Duration};
 
 use jurat_pbft::Message;
-use jurat_pbft_net::{Counter, Error, Frame, MAX_UPDATE_BYTES, StopReason};
+use jurat_pbft_net::{Counter, Error, MAX_UPDATE_BYTES, StopReason, wire::Frame};
 use jurat_store::{Fault, Operation, Survivors, Vfs};
 use tokio::{
     task::JoinSet,

@@ -11,7 +11,10 @@ use std::{
 
 use jurat_codec::EntryBytes;
 use jurat_pbft::{Batch, Council, Message, ReplicaId, Sequence, Signed, Statement, Vote};
-use jurat_pbft_net::{Bundle, Counter, Frame, Operation};
+use jurat_pbft_net::{
+    Counter,
+    wire::{Bundle, Frame, Operation},
+};
 use jurat_store::{Survivors, Vfs};
 use tokio::time::timeout;
 

@@ -4,7 +4,10 @@ use std::sync::{Arc, Mutex};
 
 use jurat_crypto::NetworkId;
 use jurat_link::{Identity, Receiver, Role, Sender, shake_hands};
-use jurat_pbft_net::{BoxError, Frame, PROTOCOL};
+use jurat_pbft_net::{
+    BoxError,
+    wire::{Frame, PROTOCOL},
+};
 use tokio::net::{
     TcpListener, TcpStream,
     tcp::{OwnedReadHalf, OwnedWriteHalf},

@@ -6,7 +6,10 @@ use jurat_pbft::{
     Change, Checkpoint, CheckpointCertificate, Council, EpochChain, EpochLink, ReplicaId, Sequence,
     StateDigest, Statement,
 };
-use jurat_pbft_net::{Counter, Frame, Head, Offer, Role};
+use jurat_pbft_net::{
+    Counter, Role,
+    wire::{Frame, Head, Offer},
+};
 use jurat_store::Survivors;
 
 use crate::harness::{Harness, List, Update, eventually, key};

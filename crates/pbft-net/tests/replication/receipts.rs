@@ -3,8 +3,8 @@
 use std::{collections::BTreeMap, fs, time::Duration};
 
 use jurat_pbft_net::{
-    BoxError, Builder, Cluster, Context, Error, Frame, Missing, Position, Receipt, ReceiptError, Shortfall,
-    StartError, StateMachine, StopReason,
+    BoxError, Builder, Cluster, Context, Error, Missing, Position, Receipt, ReceiptError, Shortfall,
+    StartError, StateMachine, StopReason, wire::Frame,
 };
 use jurat_store::Survivors;
 use serde::{Deserialize, Serialize};

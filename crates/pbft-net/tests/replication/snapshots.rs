@@ -8,7 +8,7 @@ use std::{
 
 use jurat_crypto::Digest;
 use jurat_pbft::{Message, Phase, Sequence};
-use jurat_pbft_net::{Frame, Head};
+use jurat_pbft_net::wire::{Frame, Head};
 use jurat_store::{Operation, Survivors};
 
 use crate::harness::{Harness, List, eventually};
