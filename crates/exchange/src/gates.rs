@@ -40,7 +40,6 @@ use super::{
     mail::Cargo,
     sealed_rows::{SealedRows, StorageKey},
 };
-use answered::Answered;
 pub use answered::{answer_number, expired_answers};
 pub use answers::{AnswerLetter, MAX_ANSWER_BYTES, NotAnswered, open_answers};
 pub use following::Stretch;
@@ -59,6 +58,10 @@ use rows::PlainRow;
 pub use rows::{GateChange, GateRow};
 use spool::Spool;
 pub use spool::{ITEM_LIFE, MAX_ITEM_BYTES_OF_ONE, MAX_ITEMS_OF_ONE};
+pub(crate) use {
+    answered::{ANSWERED_LABEL, Answered, NOTICE_WEEKS},
+    numbering::Numbering,
+};
 
 /// Maximum number of gates of one node.
 pub const MAX_GATES: usize = 64;
@@ -280,31 +283,15 @@ impl GateExchange {
         self.propose(id, Purpose::Change, now, |gate, key| gate.rotate(key, entropy))
     }
 
-    /// Posts to all members.
-    pub fn post(
-        &mut self,
-        id: &GateId,
-        content: &[u8],
-        now: UnixSeconds,
-        entropy: &mut StdRng,
-    ) -> Result<(), NotDone> {
-        self.say(id, content, Cargo::Words, now, entropy).map(drop)
-    }
-
-    /// Posts a text or a file. Returns the id by which all members know the post. Members that run an earlier
-    /// version see the content of a file, without its name and without the post that it answers.
+    /// Posts a text or a file. Returns the id by which all members know the post.
     pub fn post_message(
         &mut self,
         id: &GateId,
         message: &Outgoing<'_>,
-        mail: &MailExchange,
         now: UnixSeconds,
         entropy: &mut StdRng,
     ) -> Result<Digest, NotDone> {
-        let shared = message.shared()?;
-        let gate = self.gates.get(id).and_then(|held| held.gate.as_ref());
-        let understood = gate.is_none_or(|gate| mail.all_understand(&gate.members()));
-        self.publish(id, if understood { &shared } else { message.content }, mail, now, entropy)
+        self.publish(id, &message.shared()?, now, entropy)
     }
 
     /// Finds the post whose id begins with these digits. A whole id is taken as it is, for posts that were erased.

@@ -7,6 +7,7 @@ mod commitments;
 mod files;
 mod gates;
 mod mail;
+mod old_formats;
 mod sealed_rows;
 mod secrets;
 
@@ -31,7 +32,7 @@ pub use mail::{
     Arrival, INBOX_LIFE, Incoming, LetterHead, MAX_FILE_NAME_BYTES, MAX_INBOX_BYTES_OF_ONE, MAX_INBOX_OF_ONE,
     MAX_MESSAGE_BYTES, MAX_READ_BYTES, MAX_SENT, MAX_SHARED_BYTES, MAX_UNREAD_MESSAGES, MailChange,
     MailCounts, MailExchange, MailRefusal, MailRow, NoWriter, NotReceived, NotSent, NotShared, Outgoing,
-    PREKEY_LIFE, READ_LIFE, SENT_LIFE, SentLetter, SentState, SentView, WaitingLetter, Writer,
+    PREKEY_LIFE, READ_LIFE, SENT_LIFE, SentLetter, SentState, SentView, Writer,
 };
 pub use mail::{Gap, GapCause, Loss, LossReason, NotNamed, RecordChange, RecordName, end_of_use};
 pub use sealed_rows::{STORAGE_KEY_LIFE, StorageKey};

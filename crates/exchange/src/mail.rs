@@ -9,6 +9,7 @@
 //! If the node can't know what it has missed, it names the period ([`gaps`]).
 
 mod attachments;
+mod capabilities;
 mod contact;
 mod filings;
 mod gap_notices;
@@ -27,10 +28,8 @@ mod rows;
 mod sending;
 mod sent;
 mod shares;
-mod single_letters;
 mod spool;
 mod thefts;
-mod understanding;
 mod unsealed;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -38,12 +37,16 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use jurat_bulletin::{
     Authors, Freshness, Inbox, PrivateEvent, PrivatePayload, PrivateRefusal, PrivateRules, Rules, UnixSeconds,
 };
-use jurat_crypto::{Digest, MAX_LETTER_BYTES, SealError, SignedPrekey, SigningKey, VerifyingKey};
+use jurat_crypto::{Digest, SealError, SignedPrekey, SigningKey, VerifyingKey};
 use jurat_log::PrivateCommitment;
 
+pub(crate) use self::{
+    capabilities::capabilities, filings::Filing, gaps::GapStart, guests::TipOutcome, names::Claims,
+    parts::Cargo, sent::read_mark,
+};
 use self::{
     contact::Contact,
-    filings::{Filing, Filings},
+    filings::Filings,
     inbox::Filed,
     messages::MAX_REMEMBERED_MESSAGES,
     names::Names,
@@ -53,14 +56,6 @@ use self::{
     shares::{RESERVE, Shares},
     spool::Spool,
     unsealed::Unsealed,
-};
-pub(crate) use self::{
-    gaps::GapStart,
-    guests::TipOutcome,
-    names::Claims,
-    parts::Cargo,
-    sent::read_mark,
-    understanding::{understands_files, understands_parts},
 };
 pub use self::{
     gaps::{Gap, GapCause},
@@ -76,7 +71,6 @@ pub use self::{
     sending::SentLetter,
     sent::{MAX_SENT, SENT_LIFE, SentState, SentView},
     shares::{MAX_INBOX_BYTES_OF_ONE, MAX_INBOX_OF_ONE},
-    single_letters::WaitingLetter,
 };
 #[cfg(test)]
 pub(crate) use self::{names::MAX_KNOWN_GUESTS, thefts::MAX_THEFTS};
@@ -90,9 +84,9 @@ use super::{
 pub const PREKEY_LIFE: u32 = 24 * 3600;
 /// Maximum time for the delivery of a letter, in seconds.
 pub const INBOX_LIFE: u32 = 30 * 24 * 3600;
-const WEEK: u32 = 7 * 24 * 3600;
+pub(crate) const WEEK: u32 = 7 * 24 * 3600;
 /// Maximum time by which the beginning of a prekey may be in the future, in seconds: clocks differ.
-const EARLY: u32 = 120;
+pub(crate) const EARLY: u32 = 120;
 /// Time by which the clocks of a sender and a recipient that was away may differ, in seconds. A letter expires
 /// this much earlier than the secret that opens it.
 const CLOCKS: u32 = 2 * 3600;
@@ -120,11 +114,6 @@ pub enum NotSent {
         MAX_INBOX_BYTES_OF_ONE >> 20
     )]
     Full,
-    /// The recipient's node can't join the parts of a message.
-    #[error(
-        "the recipient's node runs an older version, which accepts at most {MAX_LETTER_BYTES} bytes; nothing was sent"
-    )]
-    FormerVersion,
     /// The letter can't be sealed.
     #[error(transparent)]
     Seal(#[from] SealError),
@@ -172,10 +161,6 @@ pub struct MailExchange {
     spooled: Spool,
     /// The latest letters that their recipients have and that did not come here, newest first.
     filed_elsewhere: BTreeMap<[u8; 32], VecDeque<Digest>>,
-    /// Members whose nodes can join messages that come in parts.
-    understanding: BTreeSet<[u8; 32]>,
-    /// Members whose nodes also take sealed files and numbered posts.
-    taking_files: BTreeSet<[u8; 32]>,
     /// Letters to this node whose files are not known to be whole.
     unconfirmed: BTreeMap<Digest, FileId>,
     /// Letters to this node, by the digest of the event.
@@ -237,8 +222,6 @@ impl MailExchange {
             letter_rules: PrivateRules::new(rules.network, rules.ahead),
             spooled: Spool::default(),
             filed_elsewhere: BTreeMap::new(),
-            understanding: BTreeSet::new(),
-            taking_files: BTreeSet::new(),
             unconfirmed: BTreeMap::new(),
             inbox: BTreeMap::new(),
             parts: BTreeMap::new(),
@@ -273,19 +256,12 @@ impl MailExchange {
         let members = &self.members;
         self.prekeys.retain(|owner, _| members.contains(owner));
         self.filed_elsewhere.retain(|recipient, _| members.contains(recipient));
-        self.understanding.retain(|member| members.contains(member));
-        self.taking_files.retain(|member| members.contains(member));
     }
 
     /// Handles a letter that came over the link of a member. A letter to another member is accepted from its
     /// author only. Nobody else has to spread it, and someone who could would fill the author's share with
     /// letters that were delivered long ago.
     pub fn arrive_from(&mut self, from: &VerifyingKey, bytes: &[u8], now: UnixSeconds) -> Arrival {
-        self.arrive_by(Some(from), bytes, now)
-    }
-
-    /// Handles a letter. If its sender is unknown, one to another member must be newer than its author's others.
-    fn arrive_by(&mut self, from: Option<&VerifyingKey>, bytes: &[u8], now: UnixSeconds) -> Arrival {
         let id = Digest::of(bytes);
         if self.loss_mark(&id).is_some() {
             return Arrival::Refused;
@@ -307,7 +283,7 @@ impl MailExchange {
 
     fn take(
         &mut self,
-        from: Option<&VerifyingKey>,
+        from: &VerifyingKey,
         id: Digest,
         bytes: &[u8],
         now: UnixSeconds,
@@ -320,13 +296,8 @@ impl MailExchange {
             return Err(MailRefusal::Future);
         }
         if !own {
-            if self.has_departed(event.author.as_bytes()) {
+            if event.author != *from || self.has_departed(event.author.as_bytes()) {
                 return Err(MailRefusal::PassedOn);
-            }
-            match from {
-                Some(from) if event.author != *from => return Err(MailRefusal::PassedOn),
-                None if !self.spooled.is_newest(&event) => return Err(MailRefusal::Replayed),
-                _ => {}
             }
             if self.was_filed(&event) {
                 return Err(MailRefusal::Delivered);

@@ -94,10 +94,6 @@ impl SealedRows {
         self.is_spent = self.keys.len() > 1;
     }
 
-    pub(crate) fn has(&self, key: &StorageKey) -> bool {
-        self.keys.contains_key(&key.number)
-    }
-
     pub(crate) fn has_key(&self) -> bool {
         !self.keys.is_empty()
     }

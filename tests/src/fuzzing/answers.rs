@@ -20,7 +20,7 @@ fn answers_to(readers: &[u8]) -> Vec<u8> {
     for number in readers {
         gates.answer(&reader(*number).verifying_key(), TEXT, now, &mut entropy).expect("an answer");
     }
-    gates.answers()
+    gates.answers_made_by(u32::MAX)
 }
 
 /// Only one text was ever sealed to this key, so nothing else may open.

@@ -10,7 +10,7 @@ use jurat_codec::{EntryBytes, decode, encode};
 use jurat_crypto::{Digest, KeyUse, SealingKey, SigningKey};
 use jurat_exchange::{
     BulletinExchange, BulletinMessage, GateRow, GateState, MAX_INBOX_OF_ONE, MAX_ITEMS_OF_ONE, MAX_UNREAD,
-    MailRow, Said, StorageKey, Stretch,
+    MailRow, Outgoing, Said, StorageKey, Stretch,
 };
 use jurat_gates::GateId;
 use jurat_gossip::{SpreadId, SpreadMessage};
@@ -272,7 +272,7 @@ impl World {
         let post = |exchange: &mut BulletinExchange, content: &[u8]| {
             let read = |from| Ok::<_, Infallible>(stretch(log, from));
             exchange.catch_up_gate(&gate, log.len() as u64, read, now)?;
-            exchange.post_to_gate(&gate, content, now)
+            exchange.post_message(&gate, &Outgoing::text(content), now)
         };
         match script.byte() % 8 {
             0 | 1 => {
@@ -356,10 +356,14 @@ impl World {
             4 => {
                 let (content, ordered) = (vec![b'x'; usize::from(script.byte())], script.byte() % 2 == 1);
                 let to = key(script.pick(&[ME, HOSTILE])).verifying_key();
-                let _ = self.honest.send_letter(&to, &content, ordered, self.now);
+                let _ = self.honest.send_message(
+                    &to,
+                    &Outgoing { ordered, ..Outgoing::text(&content) },
+                    self.now,
+                );
             }
             5 => {
-                let _ = self.me.send_letter(&key(HONEST).verifying_key(), b"x", false, self.now);
+                let _ = self.me.send_message(&key(HONEST).verifying_key(), &Outgoing::text(b"x"), self.now);
             }
             6 => self.restart(),
             7 => {

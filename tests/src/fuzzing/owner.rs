@@ -3,7 +3,7 @@
 use jurat_bulletin::{BoardLimits, Rules};
 use jurat_crypto::{Digest, KeyUse, SealingKey};
 use jurat_exchange::{
-    BulletinExchange, MAX_ANSWER_BYTES, MAX_MESSAGE_BYTES, MAX_SHARED_BYTES, NotDone, NotSent,
+    BulletinExchange, MAX_ANSWER_BYTES, MAX_MESSAGE_BYTES, MAX_SHARED_BYTES, NotDone, NotSent, Outgoing,
 };
 use jurat_gates::GateName;
 use jurat_pbft::{BatchTime, Now, ReplicaId};
@@ -75,7 +75,7 @@ fn about_gates(request: GateRequest) {
             let id = exchange.create_gate("snow", 0).expect("a gate");
             let named = exchange.gates().find(&gate);
             assert!(named == Ok(id) || named == Err(NotDone::NoSuchGate));
-            let posted = exchange.post_to_gate(&id, &content, now);
+            let posted = exchange.post_message(&id, &Outgoing::text(&content), now);
             assert_eq!(posted.is_err(), content.len() > MAX_SHARED_BYTES);
         }
         GateRequest::Outcome { change, .. } => drop(change.parse::<Digest>()),
@@ -88,7 +88,8 @@ fn send(content: &[u8], ordered: bool) {
     let now = Now { elapsed: 0, wall: BatchTime(fixtures::TIME) };
     let key = fixtures::key_seeds()[0].signing_key(KeyUse::Link);
     let mut exchange = started(now);
-    let sent = exchange.send_letter(&key.verifying_key(), content, ordered, now);
+    let sent =
+        exchange.send_message(&key.verifying_key(), &Outgoing { ordered, ..Outgoing::text(content) }, now);
     if content.len() > MAX_MESSAGE_BYTES {
         assert!(matches!(sent, Err(NotSent::TooLong(length)) if length == content.len()));
         return;

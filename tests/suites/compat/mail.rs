@@ -1,12 +1,12 @@
-//! Programs that handle mail with nothing but the interface of 8fca680.
+//! Mail that was stored without a storage key, as 8fca680 did.
 
 use std::collections::BTreeMap;
 
 use jurat_bulletin::{BoardLimits, Rules, UnixSeconds};
-use jurat_crypto::{Digest, MAX_LETTER_BYTES, NetworkId, SealingKey, SigningKey};
+use jurat_crypto::{Digest, NetworkId, SealingKey, SigningKey};
 use jurat_exchange::{
-    Arrival, BulletinExchange, INBOX_LIFE, MailChange, MailExchange, MailRow, NotSent, SentLetter,
-    StorageKey, WaitingLetter,
+    Arrival, BulletinExchange, INBOX_LIFE, MailChange, MailExchange, MailRow, Outgoing, SentLetter,
+    StorageKey,
 };
 use jurat_pbft::{BatchTime, Now, ReplicaId};
 use jurat_server::{GateRequest, OwnerRequest};
@@ -40,8 +40,8 @@ fn store(disk: &mut Disk, changes: Vec<MailChange>) {
 }
 
 fn contents(mail: &MailExchange) -> Vec<Vec<u8>> {
-    let content = |WaitingLetter { opened, .. }| opened.unwrap().letter.content.to_vec();
-    mail.inbox(|_| Ok::<_, ()>(None)).unwrap().into_iter().map(content).collect()
+    let letters = mail.letters(|_| Ok::<_, ()>(None)).unwrap();
+    letters.iter().map(|letter| mail.content(&letter.id).unwrap().to_vec()).collect()
 }
 
 /// Starts the mail of one of two members. Member 1 has a prekey.
@@ -51,7 +51,7 @@ fn start(member: u8, disk: &Disk) -> MailExchange {
     if member == 1 && !disk.is_empty() {
         mail.keep_secret(secret(), SECONDS.0 + 3600);
     }
-    let () = mail.restore(SECONDS, disk.clone().into_iter().collect());
+    mail.restore_rows(SECONDS, disk.clone().into_iter().collect());
     mail
 }
 
@@ -61,13 +61,18 @@ fn letters_arrive_and_survive_restarts_without_a_storage_key() {
     let (mut ana, mut ben, to) = (start(0, &disk), start(1, &disk), key(1).verifying_key());
     ben.publish(secret(), SECONDS);
     store(&mut disk, ben.take_changes());
-    let () = ana.restore(SECONDS, disk.clone().into_iter().collect());
+    ana.restore_rows(SECONDS, disk.clone().into_iter().collect());
 
-    let SentLetter { id, event, .. } = ana.send(&to, b"a secret", false, MILLIS, entropy).unwrap();
-    assert_eq!(ben.arrive(&event, SECONDS), Arrival::Filed(id));
+    let SentLetter { id, event, .. } =
+        ana.send_message(&to, &Outgoing::text(b"a secret"), MILLIS, entropy).unwrap();
+    assert_eq!(ben.arrive_from(&key(0).verifying_key(), &event, SECONDS), Arrival::Filed(id));
     assert!(ana.waits(&id));
-    ana.filed_by(&to, &id);
-    assert_eq!(ana.arrive(&event, SECONDS), Arrival::Refused, "a delivered letter is passed on again");
+    ana.take_notice(&to, &id, SECONDS);
+    assert_eq!(
+        ana.arrive_from(&to, &event, SECONDS),
+        Arrival::Refused,
+        "a delivered letter is passed on again"
+    );
     assert!(!ana.waits(&id));
     for _ in 0..2 {
         store(&mut disk, ben.take_changes());
@@ -89,53 +94,43 @@ fn letters_arrive_and_survive_restarts_without_a_storage_key() {
     {
         let (mut ben, now) = (start(1, &Disk::new()), UnixSeconds(SECONDS.0 + 7200));
         ben.keep_secret(secret(), SECONDS.0 + 3600);
-        ben.restore(now, vec![row]);
+        ben.restore_rows(now, vec![row]);
         ben.forget(&id);
-        ben.arrive(&event, now);
+        ben.arrive_from(&key(0).verifying_key(), &event, now);
         assert_eq!(ben.unread(), 0, "an erased letter comes back");
     }
-
-    let mut send = |length| ana.send(&to, &vec![0; length], false, MILLIS, entropy);
-    assert!(matches!(send(MAX_LETTER_BYTES + 1), Err(NotSent::Seal(_))));
-    assert!(matches!((0..5000).find_map(|_| send(MAX_LETTER_BYTES).err()), Some(NotSent::Mail(_))));
 }
 
 #[test]
-fn storage_keys_may_come_with_the_gates() {
+fn the_first_storage_key_takes_over_the_letters() {
     let storage_key = |number| StorageKey { number, key: [7; 32].into() };
     let start = |disk: &Disk, keys: Vec<StorageKey>| {
         let mut node =
             BulletinExchange::new(rules(), BoardLimits::default(), key(0), StdRng::seed_from_u64(1));
         node.set_council(Some(ReplicaId(0)), &BTreeMap::new(), NOW);
         node.restore_secret(secret(), SECONDS.0 + 3600);
-        let () = node.restore_mail(NOW, disk.clone().into_iter().collect());
+        node.restore_storage_keys(&keys);
+        node.restore_mail_rows(NOW, disk.clone().into_iter().collect());
         node.restore_gates(NOW, keys, Vec::new());
         node
     };
     let (mut disk, own) = (Disk::new(), key(0).verifying_key());
     let mut node = start(&disk, Vec::new());
     node.publish_prekey(secret(), NOW);
-    let first = node.send_letter(&own, b"one", false, NOW).unwrap().id;
+    let first = node.send_message(&own, &Outgoing::text(b"one"), NOW).unwrap().id;
     for number in 1..4 {
         store(&mut disk, node.take_effects().mail);
         node = start(&disk, vec![storage_key(number)]);
         node.use_storage_key(storage_key(number + 1));
         if number == 1 {
-            node.send_letter(&own, b"two", false, Now { wall: BatchTime(MILLIS + 1), ..NOW }).unwrap();
+            node.send_message(&own, &Outgoing::text(b"two"), Now { wall: BatchTime(MILLIS + 1), ..NOW })
+                .unwrap();
         }
         assert_eq!(contents(node.mail()), [b"one", b"two"]);
     }
     assert!(node.forget_letter(&first));
     store(&mut disk, node.take_effects().mail);
     assert_eq!(contents(start(&disk, vec![storage_key(4)]).mail()), [b"two"]);
-
-    for (used, restored) in [(4, 3), (5, 4)] {
-        let mut node = start(&disk, Vec::new());
-        assert_ne!(node.restore_gates(NOW, Vec::new(), Vec::new()), 0, "locked rows are not counted");
-        node.use_storage_key(storage_key(used));
-        assert_eq!(node.restore_gates(NOW, vec![storage_key(restored)], Vec::new()), 0);
-        assert_eq!(contents(node.mail()), [b"two"]);
-    }
 }
 
 #[test]

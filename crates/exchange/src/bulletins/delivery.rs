@@ -11,7 +11,6 @@ use crate::{
     mail::{GapCause, RecordChange, RecordName},
 };
 
-#[doc(hidden)]
 impl BulletinExchange {
     /// Restores a stored record, and ignores rows of other kinds. Call this before restoring mail.
     pub fn restore_record(&mut self, name: RecordName, row: &[u8]) {

@@ -12,7 +12,6 @@ use crate::{
     files::{Addressee, Attachment, FileId, Need},
 };
 
-#[doc(hidden)]
 impl BulletinExchange {
     /// Sends a letter that stands for a sealed file.
     pub fn send_attachment(
@@ -30,8 +29,7 @@ impl BulletinExchange {
 
     /// Makes a post that stands for a sealed file.
     pub fn post_attachment(&mut self, gate: &GateId, file: &Attachment, now: Now) -> Result<Digest, NotDone> {
-        let id =
-            self.gates.publish(gate, &file.encode(), &self.mail, unix_seconds(now), &mut self.entropy)?;
+        let id = self.gates.publish(gate, &file.encode(), unix_seconds(now), &mut self.entropy)?;
         self.note_outgoing(file.id.mark(), now);
         Ok(id)
     }
@@ -75,11 +73,10 @@ impl BulletinExchange {
         Addressee::Guest(can_end.then(|| Digest::from_bytes(*to.as_bytes())))
     }
 
-    /// Returns the linked members whose nodes take sealed files.
+    /// Returns the linked members.
     #[must_use]
     pub fn file_links(&self) -> BTreeMap<ReplicaId, VerifyingKey> {
-        let linked =
-            self.neighbours.iter().filter(|(_, other)| other.is_up && self.mail.takes_files(&other.key));
+        let linked = self.neighbours.iter().filter(|(_, other)| other.is_up);
         linked.map(|(member, other)| (*member, other.key)).collect()
     }
 

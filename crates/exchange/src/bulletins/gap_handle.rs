@@ -8,7 +8,6 @@ use crate::gates::{GapScope, GateNews};
 /// Maximum time between two checks of the gates after which this node counts as having stayed online, in seconds.
 const SETTLED_WITHIN: u32 = 60;
 
-#[doc(hidden)]
 impl BulletinExchange {
     /// Sets whether this guest's copy of the log has stopped at a withheld entry.
     pub const fn set_log_stalled(&mut self, is_stalled: bool) {

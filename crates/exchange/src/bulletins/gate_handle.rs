@@ -21,11 +21,10 @@ const WAITING_MILLIS: u64 = 100;
 const UNFED_MILLIS: u64 = 10_000;
 
 impl BulletinExchange {
-    /// Restores the stored rows of gates, once the council is set. Returns the number of unreadable rows, including
-    /// those that [`restore_mail`](Self::restore_mail) has set aside.
+    /// Restores the stored gates, after the mail. Returns the number of unreadable rows.
     pub fn restore_gates(&mut self, now: Now, keys: Vec<StorageKey>, rows: Vec<(GateRow, Vec<u8>)>) -> usize {
-        let unreadable =
-            self.mail.unlock(unix_seconds(now), &keys) + self.gates.restore(keys, rows, unix_seconds(now));
+        self.mail.seal_restored();
+        let unreadable = self.gates.restore(keys, rows, unix_seconds(now));
         self.items.extend(self.gates.items().map(|id| (id, Item::Gate(id))));
         unreadable
     }
@@ -63,11 +62,6 @@ impl BulletinExchange {
         self.gates.rotate(gate, unix_seconds(now), &mut self.entropy)
     }
 
-    /// Posts to all members of a gate.
-    pub fn post_to_gate(&mut self, gate: &GateId, content: &[u8], now: Now) -> Result<(), NotDone> {
-        self.post_message(gate, &Outgoing { content, ..Outgoing::default() }, now).map(drop)
-    }
-
     /// Posts a text or a file. Returns the id by which all members know the post.
     pub fn post_message(
         &mut self,
@@ -75,7 +69,7 @@ impl BulletinExchange {
         message: &Outgoing<'_>,
         now: Now,
     ) -> Result<Digest, NotDone> {
-        self.gates.post_message(gate, message, &self.mail, unix_seconds(now), &mut self.entropy)
+        self.gates.post_message(gate, message, unix_seconds(now), &mut self.entropy)
     }
 
     /// Records that the reader has read the posts of a gate up to a number.

@@ -177,7 +177,6 @@ impl Guests {
     }
 }
 
-#[doc(hidden)]
 impl BulletinExchange {
     /// Like [`set_council`](Self::set_council), for a guest with this name.
     pub fn set_hosts(
@@ -228,7 +227,7 @@ impl BulletinExchange {
         }
 
         self.renew_card(now);
-        self.adopt_cards(now);
+        self.adopt_cards();
         if self.guests.is_visitor() {
             let price = self.mail.message_price(crate::mail::Cargo::Words);
             self.guests.renew(Content::Price(price.amount()), u64::MAX, now);
@@ -262,7 +261,7 @@ impl BulletinExchange {
     }
 
     /// Gives mail and gates the keys of those nodes to which this one has no link.
-    fn adopt_cards(&mut self, now: Now) {
+    fn adopt_cards(&mut self) {
         let hosts =
             self.neighbours.values().map(|member| &member.key).filter(|_| self.guests.part != Part::Member);
         for owner in self.guests.admitted.iter().chain(hosts) {
@@ -272,7 +271,7 @@ impl BulletinExchange {
             if self.guests.adopted.insert(notice.author, notice.time) != Some(notice.time)
                 && let Some(card) = notice.card()
             {
-                self.mail.adopt(owner, &card.prekey.0, unix_seconds(now));
+                self.mail.adopt(owner, &card.prekey.0);
                 // The gates count bad packages, which only keep their owner from being invited.
                 let _ = self.gates.accept_packages(owner, &card.packages);
             }

@@ -7,7 +7,7 @@ use jurat_pbft::{Now, ReplicaId};
 use super::{BulletinExchange, BulletinMessage, unix_seconds};
 use crate::{
     EntryBytes, MailRefusal, MailRow, NotReceived, NotSent, Outgoing, SentLetter, StorageKey,
-    mail::{Arrival, read_mark, understands_files, understands_parts},
+    mail::{Arrival, capabilities, read_mark},
 };
 
 /// Time after which letters that ask to be ordered are submitted again if they are not in the log, in
@@ -32,12 +32,6 @@ impl BulletinExchange {
         self.mail.restore_rows(unix_seconds(now), rows)
     }
 
-    /// Like [`restore_mail_rows`](Self::restore_mail_rows), but the storage keys may also come later, with
-    /// [`restore_gates`](Self::restore_gates).
-    pub fn restore_mail(&mut self, now: Now, rows: Vec<(MailRow, Vec<u8>)>) {
-        self.mail.restore(unix_seconds(now), rows);
-    }
-
     /// Restores the secret of a prekey that is used until `until`.
     pub fn restore_secret(&mut self, secret: SealingKey, until: u32) {
         self.mail.keep_secret(secret, until);
@@ -55,20 +49,8 @@ impl BulletinExchange {
         self.send_prekeys(None);
     }
 
-    /// Seals a letter to a member, and sends it to all members. For an `ordered` letter, a commitment goes into
-    /// the log, and its reader sees the letter once it is there.
-    pub fn send_letter(
-        &mut self,
-        to: &VerifyingKey,
-        content: &[u8],
-        ordered: bool,
-        now: Now,
-    ) -> Result<SentLetter, NotSent> {
-        let sent = self.mail.send(to, content, ordered, now.wall.0, &mut self.entropy)?;
-        Ok(self.spread_letters(sent, now))
-    }
-
-    /// Seals a message to a member, in as many letters as needed, and sends them to all members.
+    /// Seals a message to a member, in as many letters as needed, and sends them to all members. For an `ordered`
+    /// message, a commitment goes into the log, and its reader sees the message once it is there.
     pub fn send_message(
         &mut self,
         to: &VerifyingKey,
@@ -136,10 +118,9 @@ impl BulletinExchange {
 
     /// Sends a member whose link has come up everything that it needs to know.
     pub(super) fn greet(&mut self, member: ReplicaId, key: &VerifyingKey, now: Now) {
-        // These come first, so that whoever has this node's keys also knows what it understands.
-        for understood in [understands_parts(), understands_files()] {
-            self.effects.send.push((member, BulletinMessage::Filed(understood)));
-        }
+        self.effects
+            .send
+            .extend(capabilities().map(|capability| (member, BulletinMessage::Filed(capability))));
         self.send_prekeys(Some(member));
         let packages = self.gates.published(unix_seconds(now));
         self.effects.send.push((member, BulletinMessage::Packages(packages)));

@@ -16,11 +16,12 @@ use super::{
     AnswerLetter, GateExchange, GateRow, ITEM_LIFE, PlainRow, answers::open_all, room::Purpose, spool,
 };
 use crate::mail::Cargo;
+use crate::old_formats;
 
 /// The topic under which notices are sealed.
 pub(super) const EXPIRED: &[u8] = b"jurat/v1/answers-expired";
 /// Number of weeks for which a notice stands in for expired answers.
-pub(super) const NOTICE_WEEKS: u8 = 4;
+pub(crate) const NOTICE_WEEKS: u8 = 4;
 /// Maximum number of reports that are repeated.
 const MAX_REPORTS: usize = 1_024;
 /// Time after which a notice that found no room is tried again, in seconds.
@@ -29,31 +30,26 @@ const RETRY: u32 = 3_600;
 const NUMBERED: [u8; 4] = *b"\0no.";
 /// The beginning of a stored count, which has the row of a note.
 const MARK: &[u8] = b"\0answered-2\0";
-/// The beginning of a count that release 8 or an earlier one has stored, and the label in the name of every count's row.
-const FORMER_MARK: &[u8] = b"\0answered\0";
+/// The label in the name of a count's row.
+pub(crate) const ANSWERED_LABEL: &[u8] = b"\0answered\0";
 
 /// The answers to one source, or a report.
 #[derive(Debug, Serialize, Deserialize)]
-pub(super) struct Answered {
+pub(crate) struct Answered {
     /// Number of answers; 0 for a report.
-    count: u32,
+    pub(crate) count: u32,
     /// The second in which the last answer or notice expires.
-    until: u32,
-    notices_left: u8,
+    pub(crate) until: u32,
+    pub(crate) notices_left: u8,
     /// The sealed copies that were not spread yet.
-    copies: Vec<Vec<u8>>,
+    pub(crate) copies: Vec<Vec<u8>>,
 }
 
 impl Answered {
-    pub(super) fn decode(bytes: &[u8]) -> Option<Self> {
-        if let Some(stored) = bytes.strip_prefix(MARK) {
-            return codec::decode(stored).ok();
-        }
-        let (count, until, notices_left, notice): (u32, u32, u8, Vec<u8>) =
-            codec::decode(bytes.strip_prefix(FORMER_MARK)?).ok()?;
-        // There is only one copy, and no key to seal another. It is spread only if it never was.
-        let is_unspread = notices_left == NOTICE_WEEKS + u8::from(count == 0);
-        Some(Self { count, until, notices_left, copies: if is_unspread { vec![notice] } else { Vec::new() } })
+    pub(crate) fn decode(bytes: &[u8]) -> Option<Self> {
+        bytes
+            .strip_prefix(MARK)
+            .map_or_else(|| old_formats::answered_with_one_copy(bytes), |stored| codec::decode(stored).ok())
     }
 
     pub(super) fn row(&self, source: Digest) -> PlainRow {
@@ -79,7 +75,7 @@ fn number_in(id: LetterId) -> Option<u32> {
 }
 
 fn name_of(source: &VerifyingKey) -> Digest {
-    Digest::of_parts(&[FORMER_MARK, source.as_bytes()])
+    Digest::of_parts(&[ANSWERED_LABEL, source.as_bytes()])
 }
 
 impl GateExchange {
@@ -148,20 +144,6 @@ impl GateExchange {
             }
             self.changes.push(answered.row(source));
             self.answered.insert(source, answered);
-        }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_only_copy_of_an_earlier_release_is_not_spread_twice() {
-        for (count, notices_left, copies) in [(0_u32, 5_u8, 1), (0, 4, 0), (3, 4, 1), (3, 3, 0)] {
-            let row = [FORMER_MARK, &codec::encode(&(count, 7_u32, notices_left, vec![1_u8; 40]))].concat();
-            let answered = Answered::decode(&row).unwrap();
-            assert_eq!((answered.count, answered.until, answered.copies.len()), (count, 7, copies));
         }
     }
 }

@@ -184,22 +184,14 @@ impl GateExchange {
         sealed.map(|sealed| self.keep_own(spool::INVITATION, &sealed, now)).is_some()
     }
 
-    /// Returns the network's id (32), and all kept items that are sealed to a single key, each after its length
-    /// (u32): answers, and invitations that look the same. Their order reveals nothing about their times.
-    #[must_use]
-    pub fn answers(&self) -> Vec<u8> {
-        self.answers_made_by(u32::MAX)
-    }
-
     /// Returns the number of items in [`answers_made_by`](Self::answers_made_by).
-    #[doc(hidden)]
     #[must_use]
     pub fn count_answers(&self, second: u32) -> usize {
         self.spool.sealed_to_one(second).count()
     }
 
-    /// Like [`answers`](Self::answers), without those that were made after a second.
-    #[doc(hidden)]
+    /// Returns the network's id (32), and the kept items up to a second that are sealed to a single key, each after its
+    /// length (u32): answers, and invitations that look the same. Their order reveals nothing about their times.
     #[must_use]
     pub fn answers_made_by(&self, second: u32) -> Vec<u8> {
         let mut answers = self.network.0.as_bytes().to_vec();

@@ -70,7 +70,6 @@ impl GateExchange {
     }
 
     /// Returns the gates that lack an ordered change, although they have taken all items that are here.
-    #[doc(hidden)]
     pub fn stranded(&self) -> impl Iterator<Item = GateView> {
         let is_stranded = |held: &HeldGate| held.awaits_commit() && !held.is_full() && !self.has_unfed();
         self.gates.iter().filter(move |(_, held)| is_stranded(held)).map(|(id, held)| held.view(*id))

@@ -18,6 +18,7 @@ use super::{
     reading::{MAX_FILES, MAX_FILES_BYTES, OWN},
     removing::{Expulsion, Removal},
 };
+use crate::old_formats;
 use jurat_codec as codec;
 
 /// Maximum number of unread notes in a gate. Further messages wait as they came, sealed, until there is room.
@@ -289,8 +290,9 @@ impl HeldGate {
         // A row with fewer fields doesn't say who was invited again, so only later restores count.
         self.readers.joined = now;
         self.is_dirty = true;
-        codec::decode(value).map(|stored| (self.read, self.aside, self.numbering) = stored).is_ok()
-            || codec::decode(value).map(|read| self.read = read).is_ok()
+        old_formats::read_marks(value)
+            .map(|stored| (self.read, self.aside, self.numbering) = stored)
+            .is_some()
     }
 
     /// Records that a commit by this node took effect. While a removal waits, the node proposes nothing else.

@@ -69,15 +69,6 @@ impl GateExchange {
         self.packages.offered(now.0).map(|package| EntryBytes(package.encode().into())).collect()
     }
 
-    /// Like [`accept_packages`](Self::accept_packages), with a refusal's [name](PackageRefusal::reason) as the error.
-    pub fn learn_packages(
-        &mut self,
-        owner: &VerifyingKey,
-        packages: &[EntryBytes],
-    ) -> Result<(), &'static str> {
-        self.accept_packages(owner, packages).map_err(|refusal| refusal.reason())
-    }
-
     /// Accepts the packages of a member, or returns the reason for refusing them.
     pub fn accept_packages(
         &mut self,

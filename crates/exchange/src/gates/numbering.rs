@@ -29,7 +29,7 @@ struct Gap {
 
 /// The numbers of the posts in one gate.
 #[derive(Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Numbering {
+pub(crate) struct Numbering {
     /// The epoch in which this node joined. It does not miss the posts of earlier ones.
     pub(super) joined: u64,
     /// Number and epoch of this node's last post.

@@ -110,7 +110,6 @@ pub struct OpenGap {
 
 impl GateExchange {
     /// Returns the gates whose posts this node can't read at present.
-    #[doc(hidden)]
     pub fn open_gaps(&self) -> impl Iterator<Item = OpenGap> {
         self.gates.iter().filter_map(|(id, held)| {
             let waiting = || self.first_unreadable(id, held).filter(|_| self.is_log_stalled);

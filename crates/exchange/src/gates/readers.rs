@@ -143,7 +143,6 @@ impl Readers {
 impl GateExchange {
     /// Returns the members of a gate that can't read it, or may not be able to. Each comes with the reason, and the
     /// time at which the trouble began or was reported.
-    #[doc(hidden)]
     #[must_use]
     pub fn troubled_readers(
         &self,

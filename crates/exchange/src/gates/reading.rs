@@ -9,7 +9,6 @@ use super::{
     GateExchange, GateNote, GateRow, MAX_UNREAD, MAX_UNREAD_BYTES, NotDone, PlainRow, Said, held::HeldGate,
 };
 use crate::{
-    MailExchange,
     files::{Account, Attachment, FileId, Need},
     mail::Cargo,
 };
@@ -29,7 +28,6 @@ impl GateNote {
     }
 
     /// Returns the sealed file that a post stands for, if it does.
-    #[doc(hidden)]
     #[must_use]
     pub fn attachment(&self, is_read: bool) -> Option<(Attachment, Need)> {
         let Said::Post(content) = &self.said else { return None };
@@ -46,7 +44,6 @@ impl HeldGate {
     }
 }
 
-#[doc(hidden)]
 impl GateExchange {
     /// Returns this node's own posts, each with the number of the last note before it.
     pub fn own_posts(&self, id: &GateId) -> impl Iterator<Item = (u64, &GateNote)> {
@@ -72,13 +69,6 @@ impl GateExchange {
         self.gates.get(id).map_or(0, |held| held.numbering.missing_before(post))
     }
 
-    /// Returns true if the nodes of all members of a gate take sealed files and numbered posts.
-    #[must_use]
-    pub fn takes_files(&self, id: &GateId, mail: &MailExchange) -> bool {
-        let gate = self.gates.get(id).and_then(|held| held.gate.as_ref());
-        gate.is_none_or(|gate| gate.members().iter().all(|member| mail.takes_files(member)))
-    }
-
     pub(crate) fn set_aside(&mut self, id: &GateId, number: u64, is_aside: bool) -> Result<bool, NotDone> {
         let held = self.gates.get_mut(id).ok_or(NotDone::NoSuchGate)?;
         if !is_aside {
@@ -102,29 +92,20 @@ impl GateExchange {
         files.map(|(file, need)| (file.id, need))
     }
 
-    /// Posts content, with a number if all members understand that, and keeps a copy as if it was read.
+    /// Posts content, with its number, and keeps a copy as if it was read.
     pub(crate) fn publish(
         &mut self,
         id: &GateId,
         content: &[u8],
-        mail: &MailExchange,
         now: UnixSeconds,
         entropy: &mut StdRng,
     ) -> Result<Digest, NotDone> {
-        let held = self.gates.get(id).filter(|_| self.takes_files(id, mail));
-        if held.is_none() && !self.has_room_at_any_version() {
-            return Err(NotDone::Full);
-        }
-
-        let numbered = held.map(|held| held.numbering.numbered(content));
-        let post =
-            self.say(id, numbered.as_ref().map_or(content, |bytes| bytes), Cargo::of(content), now, entropy)?;
+        let numbered = self.gates.get(id).ok_or(NotDone::NoSuchGate)?.numbering.numbered(content);
+        let post = self.say(id, &numbered, Cargo::of(content), now, entropy)?;
 
         let held = self.gates.get_mut(id).ok_or(NotDone::NoSuchGate)?;
         let epoch = held.gate.as_ref().map_or(0, jurat_gates::Gate::epoch);
-        if numbered.is_some() {
-            held.numbering.count_own(epoch);
-        }
+        held.numbering.count_own(epoch);
         if self.read_life > 0 {
             let after_last = held.own.last_key_value().map_or(0, |(number, _)| number + 1);
             let number = after_last.max(OWN | held.last_note << ORDER_BITS);

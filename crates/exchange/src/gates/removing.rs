@@ -63,7 +63,6 @@ impl HeldGate {
 
 impl GateExchange {
     /// Returns the members of a gate that have left the network, and whose removal is not ordered yet.
-    #[doc(hidden)]
     #[must_use]
     pub fn departed(&self, id: &GateId) -> Vec<VerifyingKey> {
         self.gates.get(id).map_or_default(HeldGate::departed)

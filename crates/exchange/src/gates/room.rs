@@ -51,13 +51,7 @@ impl GateExchange {
             && purpose.fits(messages.1, sealed.1, MAX_SEALED_BYTES, MAX_ITEM_BYTES_OF_ONE)
     }
 
-    /// Returns true if a reader's node of release 4c134ca, which keeps less, would take one more post.
-    pub(super) fn has_room_at_any_version(&self) -> bool {
-        self.spool.is_below(self.key.verifying_key().as_bytes(), 16)
-    }
-
     /// Returns true if a short file can travel in its post or answer. Otherwise it has to be a sealed file.
-    #[doc(hidden)]
     #[must_use]
     pub fn has_room_for_files(&self) -> bool {
         self.has_room(Purpose::Post(Cargo::File))

@@ -74,14 +74,14 @@ pub(super) struct Spool {
 impl Spool {
     /// Checks that a member has room for one more item of any size.
     pub(super) fn has_room(&self, introducer: &[u8; 32]) -> Result<(), ItemRefusal> {
-        if self.is_below(introducer, SHARE) { Ok(()) } else { Err(ItemRefusal::Full) }
+        if self.is_below_share(introducer) { Ok(()) } else { Err(ItemRefusal::Full) }
     }
 
     /// Returns true if one more item of any size keeps a member within so many sixteenths of the limits.
-    pub(super) fn is_below(&self, introducer: &[u8; 32], sixteenths: usize) -> bool {
+    fn is_below_share(&self, introducer: &[u8; 32]) -> bool {
         let (items, bytes) = self.shares.get(introducer).copied().unwrap_or_default();
-        items < MAX_ITEMS_OF_ONE / 16 * sixteenths
-            && bytes + HEADER + MAX_SEALED_BYTES <= MAX_ITEM_BYTES_OF_ONE / 16 * sixteenths
+        items < MAX_ITEMS_OF_ONE / 16 * SHARE
+            && bytes + HEADER + MAX_SEALED_BYTES <= MAX_ITEM_BYTES_OF_ONE / 16 * SHARE
     }
 
     /// Returns the number and the bytes of the items of some kinds that a member was the first to pass on.

@@ -75,7 +75,7 @@ impl Council {
         let prekeys: Vec<_> = self.nodes.iter().flat_map(|node| node.mail.prekeys()).collect();
         for node in &mut self.nodes {
             for prekey in &prekeys {
-                let _ = node.mail.learn_prekey(prekey, self.now);
+                let _ = node.mail.accept_prekey(prekey, self.now);
             }
         }
     }
@@ -114,7 +114,7 @@ impl Council {
                     let _ = other.gates.arrive(item, &public(i), self.now);
                 }
                 if publish {
-                    other.gates.learn_packages(&public(i), &packages).unwrap();
+                    other.gates.accept_packages(&public(i), &packages).unwrap();
                 }
             }
         }
@@ -154,7 +154,7 @@ impl Council {
         for j in (0..self.nodes.len()).filter(|j| *j != i) {
             for (a, b) in [(i, j), (j, i)] {
                 let packages = self.nodes[a].gates.published(self.now);
-                self.nodes[b].gates.learn_packages(&public(a), &packages).unwrap();
+                self.nodes[b].gates.accept_packages(&public(a), &packages).unwrap();
             }
         }
     }
@@ -182,7 +182,7 @@ impl Council {
     }
 
     fn post(&mut self, i: usize, id: &GateId, content: &str) -> Result<(), NotDone> {
-        self.nodes[i].gates.post(id, content.as_bytes(), self.now, &mut self.entropy)
+        self.nodes[i].gates.say(id, content.as_bytes(), Cargo::Words, self.now, &mut self.entropy).map(drop)
     }
 
     /// Creates a gate with these members; the first one makes it.

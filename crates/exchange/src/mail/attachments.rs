@@ -10,14 +10,12 @@ use crate::files::{Account, Attachment, FileId, Need};
 
 impl MailExchange {
     /// Returns the file that a letter to this node stands for, if it does.
-    #[doc(hidden)]
     #[must_use]
     pub fn attachment(&self, id: &Digest) -> Option<(Attachment, Need)> {
         attachment_of(self.inbox.get(id)?)
     }
 
     /// Returns true if a letter waits here for another node, or is for this one and still lacks its file.
-    #[doc(hidden)]
     #[must_use]
     pub fn is_under_way(&self, id: &Digest) -> bool {
         self.waits(id) || self.unconfirmed.contains_key(id)

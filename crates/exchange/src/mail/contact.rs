@@ -42,7 +42,6 @@ pub(crate) struct Contact {
 
 impl MailExchange {
     /// Returns the last second in which this node was linked to a member, or had looked at all that one held for it.
-    #[doc(hidden)]
     #[must_use]
     pub fn last_reached(&self) -> Option<u32> {
         self.contact.reached.or_else(|| self.records.reached.get(&ONLY).copied())
@@ -66,7 +65,6 @@ impl MailExchange {
     }
 
     /// Returns true if no other member has this letter, item or file yet.
-    #[doc(hidden)]
     #[must_use]
     pub fn is_unsent(&self, name: &Digest) -> bool {
         self.records.unsent.contains_key(name)

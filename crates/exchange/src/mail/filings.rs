@@ -2,10 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use jurat_bulletin::{MAIL_LIFE, UnixSeconds};
+use jurat_bulletin::UnixSeconds;
 use jurat_crypto::Digest;
-
-use super::{EARLY, INBOX_LIFE, WEEK};
 
 /// Maximum number of remembered letters of one author. Beyond that the oldest are forgotten, and no letter as
 /// old as those is accepted any more.
@@ -13,12 +11,12 @@ pub(super) const MAX_REMEMBERED_OF_ONE: usize = 16_384;
 
 /// A letter that was opened and stored.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Filing {
-    pub(super) author: [u8; 32],
+pub(crate) struct Filing {
+    pub(crate) author: [u8; 32],
     /// Its number among the author's letters.
-    pub(super) sequence: u64,
+    pub(crate) sequence: u64,
     /// The last second in which it could come again.
-    pub(super) until: UnixSeconds,
+    pub(crate) until: UnixSeconds,
 }
 
 impl Filing {
@@ -26,23 +24,13 @@ impl Filing {
         [&self.until.0.to_be_bytes()[..], &self.sequence.to_be_bytes(), &self.author].concat()
     }
 
-    /// Prolongs a row that was written for a week's delivery. The sequence follows the author's clock, and so tells.
-    pub(super) fn for_a_month(self) -> Self {
-        let is_short = u64::from(self.until.0) <= self.sequence / 1_000 + u64::from(WEEK + EARLY);
-        let longer = if is_short { INBOX_LIFE - WEEK } else { 0 };
-        Self { until: UnixSeconds(self.until.0.saturating_add(longer)), ..self }
-    }
-
-    /// Decodes a stored letter. A row without a sequence has the time of an hour's delivery, and is prolonged to a month's.
     pub(super) fn decode(bytes: &[u8]) -> Option<Self> {
         let (until, rest) = bytes.split_first_chunk()?;
-        let (sequence, author) = rest.split_last_chunk()?;
-        let (sequence, longer) =
-            sequence.try_into().map_or((0, INBOX_LIFE - MAIL_LIFE), |bytes| (u64::from_be_bytes(bytes), 0));
+        let (sequence, author) = rest.split_first_chunk()?;
         Some(Self {
-            author: *author,
-            sequence,
-            until: UnixSeconds(u32::from_be_bytes(*until).saturating_add(longer)),
+            author: author.try_into().ok()?,
+            sequence: u64::from_be_bytes(*sequence),
+            until: UnixSeconds(u32::from_be_bytes(*until)),
         })
     }
 }
@@ -120,6 +108,7 @@ impl Filings {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::mail::{EARLY, INBOX_LIFE, WEEK};
 
     #[test]
     fn a_full_memory_forgets_the_oldest_and_takes_none_as_old() {
@@ -144,10 +133,16 @@ mod tests {
         assert_eq!(Filing::decode(&filing.encode()), Some(filing));
         let former = [&5_u32.to_be_bytes()[..], &[7; 32]].concat();
         let until = UnixSeconds(5 + 30 * 24 * 3600 - 3600);
-        assert_eq!(Filing::decode(&former), Some(Filing { sequence: 0, until, ..filing }));
-        assert_eq!(Filing::decode(&former[1..]), None);
+        assert_eq!(
+            crate::old_formats::filing_without_sequence(&former),
+            Some(Filing { sequence: 0, until, ..filing })
+        );
+        assert_eq!(crate::old_formats::filing_without_sequence(&former[1..]), None);
 
         let kept_for = |life| Filing { sequence: 5_999, until: UnixSeconds(5 + life + EARLY), ..filing };
-        assert_eq!([WEEK, INBOX_LIFE].map(|life| kept_for(life).for_a_month()), [kept_for(INBOX_LIFE); 2]);
+        assert_eq!(
+            [WEEK, INBOX_LIFE].map(|life| crate::old_formats::prolong_filing(kept_for(life))),
+            [kept_for(INBOX_LIFE); 2]
+        );
     }
 }

@@ -94,7 +94,6 @@ impl Gap {
 
 impl MailExchange {
     /// Returns the gaps, in the order of their ends.
-    #[doc(hidden)]
     #[must_use]
     pub fn gaps(&self) -> Vec<(Digest, Gap)> {
         let mut gaps: Vec<_> = self.records.gaps.iter().map(|(id, gap)| (*id, *gap)).collect();

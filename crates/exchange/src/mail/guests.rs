@@ -6,7 +6,7 @@ use jurat_log::PrivateCommitment;
 
 use super::{
     Cargo, EARLY, INBOX_LIFE, Loss, LossReason, MailExchange, MailRefusal, MailRow, Writer, entry_of,
-    inbox::Filed, understands_files, understands_parts,
+    inbox::Filed,
 };
 use crate::files::{Attachment, FileId};
 
@@ -41,7 +41,7 @@ impl MailExchange {
     }
 
     /// Takes the prekey from a node's card. It may have ended, since the node may be off.
-    pub(crate) fn adopt(&mut self, owner: &VerifyingKey, prekey: &[u8], now: UnixSeconds) {
+    pub(crate) fn adopt(&mut self, owner: &VerifyingKey, prekey: &[u8]) {
         let Some(prekey) =
             SignedPrekey::decode(prekey, self.rules.network).ok().filter(|prekey| prekey.owner() == owner)
         else {
@@ -49,10 +49,6 @@ impl MailExchange {
             return;
         };
         self.keep_prekey(prekey);
-        // Every version that signs cards understands both.
-        for understood in [understands_parts(), understands_files()] {
-            self.take_notice(owner, &understood, now);
-        }
     }
 
     /// Returns the author, the recipient and the commitment of a letter that passes the checks.

@@ -199,7 +199,6 @@ impl MailExchange {
     }
 
     /// Returns true if a letter arrived after its author had left. The author's key may be in other hands by then.
-    #[doc(hidden)]
     #[must_use]
     pub fn is_orphan(&self, id: &Digest) -> bool {
         self.records.orphans.contains_key(id)

@@ -79,7 +79,6 @@ impl Loss {
 
 impl MailExchange {
     /// Returns the losses, the oldest first.
-    #[doc(hidden)]
     #[must_use]
     pub fn losses(&self) -> Vec<(Digest, Loss)> {
         let mut losses: Vec<_> = self.records.losses.iter().map(|(id, loss)| (*id, *loss)).collect();
@@ -88,7 +87,6 @@ impl MailExchange {
     }
 
     /// Returns the number of messages that wait at the members because the inbox is full.
-    #[doc(hidden)]
     #[must_use]
     pub fn deferred(&self) -> usize {
         self.records.deferred.len()

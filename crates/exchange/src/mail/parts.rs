@@ -59,7 +59,13 @@ pub struct Outgoing<'a> {
     pub ordered: bool,
 }
 
-impl Outgoing<'_> {
+impl<'a> Outgoing<'a> {
+    /// Creates a message that is only this text.
+    #[must_use]
+    pub const fn text(content: &'a [u8]) -> Self {
+        Self { content, file: None, reply_to: None, ordered: false }
+    }
+
     /// Returns true if the content fits into one letter as it is.
     pub(super) fn is_plain(&self) -> bool {
         let fits = self.content.len() <= MAX_LETTER_BYTES && !self.content.starts_with(&MARK[..7]);

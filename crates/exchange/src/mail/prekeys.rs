@@ -87,11 +87,6 @@ impl MailExchange {
         self.prekeys.get(owner.as_bytes()).map(SignedPrekey::begins)
     }
 
-    /// Like [`accept_prekey`](Self::accept_prekey), with a refusal's [name](MailRefusal::reason) as the error.
-    pub fn learn_prekey(&mut self, bytes: &[u8], now: UnixSeconds) -> Result<(), &'static str> {
-        self.accept_prekey(bytes, now).map_err(|refusal| refusal.reason())
-    }
-
     /// Accepts a member's prekey that another member passed on, or returns the reason for refusing it.
     pub fn accept_prekey(&mut self, bytes: &[u8], now: UnixSeconds) -> Result<(), MailRefusal> {
         // The prekey is already known to the byte, as nearly all are, so no signature is checked.

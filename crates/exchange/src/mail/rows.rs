@@ -7,6 +7,7 @@ use jurat_crypto::Digest;
 use rand::rngs::StdRng;
 
 use super::{Filing, INBOX_LIFE, Loss, LossReason, MailExchange};
+use crate::old_formats;
 use crate::sealed_rows::{PlainRow, RowName, StorageKey};
 
 /// The name of a row that a member's node stores for mail.
@@ -29,7 +30,7 @@ pub enum MailRow {
     Read(Digest),
     /// The state of a message that this node sent. It is sealed by the storage key.
     Sent(Digest),
-    /// The mark that a member's node can join messages that come in parts, by its link key.
+    /// What a member had announced about its node. Only releases up to 0.1.6 wrote this row, and it is deleted when found.
     Understands([u8; 32]),
 }
 
@@ -79,7 +80,8 @@ impl MailExchange {
             let kept = match &row {
                 MailRow::Filed(id) => {
                     let filing = Filing::decode(&value)
-                        .map(Filing::for_a_month)
+                        .or_else(|| old_formats::filing_without_sequence(&value))
+                        .map(old_formats::prolong_filing)
                         .filter(|filing| filing.until >= agreed);
                     filing.map(|filing| self.filed.add(*id, filing)).is_some()
                 }
@@ -96,10 +98,7 @@ impl MailExchange {
                     unreadable += usize::from(!self.restore_sent(*id, &value));
                     continue;
                 }
-                MailRow::Understands(member) => {
-                    self.taking_files.extend((!value.is_empty()).then_some(*member));
-                    self.members.contains(member) && self.understanding.insert(*member)
-                }
+                MailRow::Understands(_) => false,
             };
             if !kept {
                 self.remove(row);
@@ -135,7 +134,6 @@ impl MailExchange {
     /// keys once the next changes are durable.
     pub fn use_storage_key(&mut self, key: StorageKey) {
         self.rows.add(key);
-        self.restore_locked(self.woken);
         self.rows.keep_last();
         self.seal_all();
     }

@@ -63,7 +63,6 @@ impl MailExchange {
         if message.file.is_some_and(|name| name.len() > MAX_FILE_NAME_BYTES) {
             return Err(NotSent::FileName);
         }
-        let message = if is_attachment { *message } else { self.understood_by(to, message)? };
         let (prekey, until) = self.usable_prekey(to.as_bytes(), now).ok_or(NotSent::NoPrekey)?;
         let prekey = prekey.key_at(prekey.begins()).ok_or(NotSent::NoPrekey)?.clone();
         let own = *to == self.key.verifying_key();

@@ -132,7 +132,6 @@ impl MailExchange {
     }
 
     /// Returns the reason for which the recipient has reported a message of this node as lost.
-    #[doc(hidden)]
     #[must_use]
     pub fn why_lost(&self, id: &Digest) -> Option<LossReason> {
         self.records.returned.get(id).map(|(reason, _)| *reason)

@@ -42,11 +42,6 @@ impl Spool {
         self.shares.has_room(author.as_bytes(), letters, bytes)
     }
 
-    /// Returns true if a letter was written after all of its author's that have waited here.
-    pub(super) fn is_newest(&self, event: &PrivateEvent) -> bool {
-        self.newest.get(event.author.as_bytes()).is_none_or(|newest| event.sequence > *newest)
-    }
-
     fn insert(&mut self, id: Digest, letter: Spooled) {
         let newest = self.newest.entry(letter.author).or_default();
         *newest = letter.sequence.max(*newest);
@@ -118,10 +113,9 @@ impl MailExchange {
         }
     }
 
-    /// Handles a member's notice, sent over its own link, that it has a letter, has read or lost it, or understands
-    /// messages in parts.
+    /// Handles a member's notice, sent over its own link, that it has a letter, or has read or lost it.
     pub fn take_notice(&mut self, recipient: &VerifyingKey, id: &Digest, now: UnixSeconds) {
-        if self.has_said(recipient, id) || self.was_read_by(recipient, id, now) {
+        if super::capabilities().contains(id) || self.was_read_by(recipient, id, now) {
             return;
         }
         let lost = self.spooled.loss_marks.get(id).copied();

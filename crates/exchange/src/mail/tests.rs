@@ -80,7 +80,7 @@ fn members<const N: usize>() -> [Member; N] {
         members.iter().flat_map(|member| member.mail.prekeys().collect::<Vec<_>>()).collect();
     for member in &mut members {
         for prekey in &prekeys {
-            member.mail.learn_prekey(prekey, UnixSeconds(NOW)).unwrap();
+            member.mail.accept_prekey(prekey, UnixSeconds(NOW)).unwrap();
         }
     }
     members
@@ -242,13 +242,13 @@ fn prekeys_are_replaced_by_later_ones_of_members_only() {
     ben.mail.publish(SealingKey::from_bytes(&[200; 32]), later);
     let new: Vec<u8> = ben.mail.prekeys().find(|prekey| prekey[..32] == *ben.key.as_bytes()).unwrap();
     assert_ne!(old, new);
-    ann.mail.learn_prekey(&new, later).unwrap();
-    assert_eq!(ann.mail.learn_prekey(&old, later), Err("old_prekey"));
+    ann.mail.accept_prekey(&new, later).unwrap();
+    assert_eq!(ann.mail.accept_prekey(&old, later), Err(MailRefusal::OldPrekey));
     let mut forged = new.clone();
     forged[40] ^= 1;
-    assert_eq!(ann.mail.learn_prekey(&forged, later), Err("bad_prekey"));
+    assert_eq!(ann.mail.accept_prekey(&forged, later), Err(MailRefusal::BadPrekey));
     forged[..32].fill(9);
-    assert_eq!(ann.mail.learn_prekey(&forged, later), Err("prekey_of_nobody"));
+    assert_eq!(ann.mail.accept_prekey(&forged, later), Err(MailRefusal::PrekeyOfNobody));
     let event = send(&mut ann, &ben.key, "to the new key", later.0).unwrap();
     ben.arrive(&event, later);
     assert_eq!(read(&ben), ["to the new key"]);

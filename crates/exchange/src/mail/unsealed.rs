@@ -9,45 +9,21 @@ use jurat_bulletin::UnixSeconds;
 use jurat_crypto::Digest;
 
 use super::{INBOX_LIFE, MailChange, MailExchange, MailRow};
-use crate::sealed_rows::{PlainRow, StorageKey};
+use crate::sealed_rows::PlainRow;
 
 /// The rows that wait for a storage key.
 #[derive(Debug, Default)]
 pub(super) struct Unsealed {
     /// The row of each letter to this node that is stored as it came.
     letters: BTreeMap<Digest, MailRow>,
-    /// Sealed rows that were restored before their keys.
-    locked: Vec<(MailRow, Vec<u8>)>,
 }
 
 impl MailExchange {
-    /// Like [`restore_rows`](Self::restore_rows), but a sealed row that doesn't open is tried again with each storage
-    /// key that comes later.
-    pub fn restore(&mut self, now: UnixSeconds, mut rows: Vec<(MailRow, Vec<u8>)>) {
-        let locked = rows.extract_if(.., |(row, value)| self.rows.open(row, value).is_none());
-        self.unsealed.locked.extend(locked);
-        self.restore_rows(now, rows);
-    }
-
-    /// Restores the storage keys that are missing, and the rows that they open. Returns the number of rows that stay
-    /// locked.
-    pub(crate) fn unlock(&mut self, now: UnixSeconds, keys: &[StorageKey]) -> usize {
-        for key in keys {
-            if !self.rows.has(key) {
-                self.rows.restore(key.clone());
-            }
-        }
-        self.restore_locked(now);
+    /// Seals the letters that are stored as they came, if there is a storage key.
+    pub(crate) fn seal_restored(&mut self) {
         if self.rows.has_key() && !self.unsealed.letters.is_empty() {
             self.seal_all();
         }
-        self.unsealed.locked.len()
-    }
-
-    /// Restores the locked rows that open with the present keys.
-    pub(super) fn restore_locked(&mut self, now: UnixSeconds) {
-        let locked = mem::take(&mut self.unsealed.locked);
-        self.restore(now, locked);
     }
 
     /// Erases the letters that are stored as they came, once they could not be restored any more.

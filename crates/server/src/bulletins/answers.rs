@@ -14,7 +14,7 @@ use jurat_pbft::Now;
 
 use super::{
     ExchangeThread, SentJson,
-    drafts::{Draft, Packed, Route},
+    drafts::{Draft, Packed},
     gate_requests::text,
     seconds,
 };
@@ -73,8 +73,7 @@ impl ExchangeThread {
         if let Some(owner) = self.stolen_key_of(&writer) {
             return Err(super::thefts::refusal(&owner));
         }
-        let route = Route { takes_files: true, has_room: exchange.gates().has_room_for_files() };
-        let id = match self.pack(draft, None, route)? {
+        let id = match self.pack(draft, None, exchange.gates().has_room_for_files())? {
             Packed::Inline(content, file) => {
                 let answer = Outgoing { content: &content, file: file.as_deref(), ..Outgoing::default() };
                 exchange.answer(&writer, &answer.shared().map_err(text)?, now)

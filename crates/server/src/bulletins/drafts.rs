@@ -2,7 +2,7 @@
 
 use data_encoding::BASE64;
 use jurat_crypto::Digest;
-use jurat_exchange::{MAX_FILE_NAME_BYTES, MAX_MESSAGE_BYTES, MAX_SHARED_BYTES, NotSent};
+use jurat_exchange::{MAX_FILE_NAME_BYTES, MAX_SHARED_BYTES, NotSent};
 use zeroize::Zeroizing;
 
 use super::{
@@ -19,15 +19,6 @@ pub(super) struct Draft {
     pub(super) file: Option<String>,
 }
 
-/// What the way to the readers allows.
-#[derive(Clone, Copy)]
-pub(super) struct Route {
-    /// True if all readers take sealed files.
-    pub(super) takes_files: bool,
-    /// True if there is room for a short file beside the words.
-    pub(super) has_room: bool,
-}
-
 /// Content that is ready to be sent.
 pub(super) enum Packed {
     /// The bytes, and the name if they are a file.
@@ -40,7 +31,7 @@ impl ExchangeThread {
         &self,
         draft: Draft,
         reply_to: Option<Digest>,
-        route: Route,
+        has_room_for_file: bool,
     ) -> Result<Packed, String> {
         self.standing.check_sending(&self.own)?;
         if draft.file.as_ref().is_some_and(|name| name.len() > MAX_FILE_NAME_BYTES) {
@@ -48,12 +39,11 @@ impl ExchangeThread {
         }
         let content = BASE64.decode(draft.content.as_bytes()).map(Zeroizing::new);
         let content = content.map_err(|_| "the content is not base64")?;
-        let fits = content.len() <= MAX_SHARED_BYTES && (route.has_room || draft.file.is_none());
+        let fits = content.len() <= MAX_SHARED_BYTES && (has_room_for_file || draft.file.is_none());
 
         let mut staged = match draft.staged {
-            Some(staged) if route.takes_files => staged,
-            Some(_) => return Err(older_reader()),
-            None if fits || !route.takes_files => return Ok(Packed::Inline(content, draft.file)),
+            Some(staged) => staged,
+            None if fits => return Ok(Packed::Inline(content, draft.file)),
             None => {
                 let sealed = Intake::new(self.bulletins.files.clone())
                     .and_then(|intake| intake.push(&content)?.finish());
@@ -64,12 +54,4 @@ impl ExchangeThread {
         staged.attachment.reply_to = reply_to;
         Ok(Packed::Sealed(staged))
     }
-}
-
-/// Returns the reason for refusing content that only a sealed file could carry.
-pub(super) fn older_reader() -> String {
-    format!(
-        "a reader's node runs an older version or was never linked to this one, so a message has at most \
-         {MAX_MESSAGE_BYTES} bytes and a post {MAX_SHARED_BYTES}; nothing was sent"
-    )
 }

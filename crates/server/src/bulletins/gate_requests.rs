@@ -5,8 +5,7 @@ use jurat_client::time::rfc3339_seconds;
 use jurat_crypto::{Digest, VerifyingKey};
 use jurat_exchange::Stretch;
 use jurat_exchange::{
-    BulletinExchange, GateNote, GateState, GateView, Incoming, MAX_SHARED_BYTES, NotDone, Outcome, Outgoing,
-    Said,
+    BulletinExchange, GateNote, GateState, GateView, Incoming, NotDone, Outcome, Outgoing, Said,
 };
 use jurat_gates::{GateError, GateId};
 use jurat_pbft::Now;
@@ -14,7 +13,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::{
     ExchangeThread,
-    drafts::{Draft, Packed, Route, older_reader},
+    drafts::{Draft, Packed},
     files::Staged,
     seconds,
 };
@@ -366,12 +365,7 @@ impl ExchangeThread {
         }
 
         let reply_to = reply_to.map(|post| gates.find_post(gate, &post)).transpose().map_err(text)?;
-        let route = Route {
-            takes_files: gates.takes_files(gate, exchange.mail()),
-            has_room: gates.has_room_for_files(),
-        };
-        match self.pack(draft, reply_to, route)? {
-            Packed::Inline(content, _) if content.len() > MAX_SHARED_BYTES => return Err(older_reader()),
+        match self.pack(draft, reply_to, gates.has_room_for_files())? {
             Packed::Inline(content, file) => {
                 let message = Outgoing { content: &content, file: file.as_deref(), reply_to, ordered: false };
                 exchange.post_message(gate, &message, now)

@@ -16,7 +16,7 @@ use zeroize::Zeroizing;
 
 use super::{
     ExchangeThread,
-    drafts::{Draft, Packed, Route},
+    drafts::{Draft, Packed},
     seconds,
     thefts::Marked,
 };
@@ -143,8 +143,7 @@ impl ExchangeThread {
         let to =
             if to.is_empty() { other.ok_or("name the recipient, or the message to answer")? } else { to };
         let key = self.recipient(&to, exchange, now)?;
-        let route = Route { takes_files: exchange.mail().takes_files(&key), has_room: true };
-        let sent = match self.pack(draft, reply_to, route)? {
+        let sent = match self.pack(draft, reply_to, true)? {
             Packed::Inline(content, file) => {
                 let message = Outgoing { content: &content, file: file.as_deref(), reply_to, ordered };
                 exchange.send_message(&key, &message, now)

@@ -51,7 +51,6 @@ impl Guests {
     }
 }
 
-#[doc(hidden)]
 impl BulletinExchange {
     /// Sets the members that have left. The mail that they wrote or accepted still arrives.
     pub fn set_former_members(&mut self, keys: impl Iterator<Item = VerifyingKey>) {

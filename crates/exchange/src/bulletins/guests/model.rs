@@ -291,7 +291,7 @@ impl History {
         } else {
             let sent = world.turn(node, |exchange, now| match attachment {
                 Some(attachment) => exchange.send_attachment(&address(to), &attachment, false, now),
-                None => exchange.send_letter(&address(to), b"letter", false, now),
+                None => exchange.send_message(&address(to), &crate::Outgoing::text(b"letter"), now),
             });
             sent?.ok()?.id
         };
@@ -320,7 +320,7 @@ impl History {
         world.run();
 
         let served = world.members.iter().filter_map(|member| world.well(*member));
-        let served: BTreeSet<_> = served.map(|member| member.gates().answers()).collect();
+        let served: BTreeSet<_> = served.map(|member| member.gates().answers_made_by(u32::MAX)).collect();
         let reports: Vec<_> =
             served.iter().flat_map(|answers| open_reports(answers, &key(9)).unwrap()).collect();
         for message in &mut self.messages {

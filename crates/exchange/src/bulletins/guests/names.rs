@@ -17,7 +17,6 @@ impl Guests {
     }
 }
 
-#[doc(hidden)]
 impl BulletinExchange {
     /// Returns the guests, including this node if it is one, as `NAME@FEDERATION`. A guest that could be taken for
     /// another gets its address for a name.

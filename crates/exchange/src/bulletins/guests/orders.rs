@@ -23,7 +23,6 @@ impl BulletinExchange {
 
     /// Asks a guest's hosts for the commitments of letters that the log lacks. A host forgets a letter once it is
     /// delivered, and the inbox hides it until it is ordered.
-    #[doc(hidden)]
     pub fn repeat_orders(&mut self, is_missing: impl Fn(&PrivateCommitment) -> bool, now: Now) {
         let has_log = matches!(self.guests.part, Part::Guest { has_log: true, .. });
         if !has_log || now.elapsed < self.guests.repeat_orders_at {

@@ -86,7 +86,6 @@ impl Guests {
     }
 }
 
-#[doc(hidden)]
 impl BulletinExchange {
     /// Returns the terms for writing to a guest: its prekey, the price, and the price without congestion.
     #[must_use]

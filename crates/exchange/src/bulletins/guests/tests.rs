@@ -186,7 +186,10 @@ impl Network {
     }
 
     fn send(&mut self, from: usize, to: usize, text: &str) -> Digest {
-        self.nodes[from].send_letter(&address(to), text.as_bytes(), false, self.now).unwrap().id
+        self.nodes[from]
+            .send_message(&address(to), &crate::Outgoing::text(text.as_bytes()), self.now)
+            .unwrap()
+            .id
     }
 
     fn inbox(&self, node: usize) -> Vec<String> {
@@ -270,7 +273,7 @@ fn a_guest_that_was_off_for_six_days_misses_nothing() {
         network.run();
         network.send(author, ANA, "letter");
         network.write(1, "tip").unwrap();
-        network.nodes[author].post_to_gate(&gate, b"post", network.now).unwrap();
+        network.nodes[author].post_message(&gate, &crate::Outgoing::text(b"post"), network.now).unwrap();
         network.run();
     }
     assert_eq!(network.nodes[ANA].silent_members(network.now).len(), MEMBERS);
@@ -318,7 +321,10 @@ fn a_guest_gets_no_letters_of_others_and_none_once_it_is_dismissed() {
     network.run();
     for node in &mut network.nodes[..=ANA] {
         assert_eq!(node.dismissed_guests(), [*address(BEN).as_bytes()].into());
-        assert_eq!(node.send_letter(&address(BEN), b"", false, network.now).err(), Some(NotSent::Nobody));
+        assert_eq!(
+            node.send_message(&address(BEN), &crate::Outgoing::text(b""), network.now).err(),
+            Some(NotSent::Nobody)
+        );
     }
 }
 
@@ -519,7 +525,7 @@ fn a_guest_that_has_missed_a_change_knows_it_and_can_be_invited_again() {
     network.nodes[0].invite(&gate, &[address(ANA)], network.now).unwrap();
     network.run();
     assert_eq!(network.nodes[ANA].gates().stranded().count(), 0);
-    network.nodes[ANA].post_to_gate(&gate, b"back", network.now).unwrap();
+    network.nodes[ANA].post_message(&gate, &crate::Outgoing::text(b"back"), network.now).unwrap();
 }
 
 #[test]
@@ -533,7 +539,8 @@ fn both_ends_learn_of_a_tip_that_stays_incomplete() {
     network.now.wall.0 += 2 * 86_400_000;
     network.run();
 
-    let reports = crate::gates::open_reports(&network.nodes[1].gates().answers(), &key(9)).unwrap();
+    let reports =
+        crate::gates::open_reports(&network.nodes[1].gates().answers_made_by(u32::MAX), &key(9)).unwrap();
     assert!(matches!(reports[..], [report] if report.id == id && report.lost.is_some()));
     assert_eq!(network.nodes[ANA].mail().losses()[0].0, id);
 }

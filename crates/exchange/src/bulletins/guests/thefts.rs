@@ -13,7 +13,6 @@ use crate::{EntryBytes, GateState};
 /// Maximum number of stolen keys in a member's list.
 const MAX_LISTED_THEFTS: usize = 256;
 
-#[doc(hidden)]
 impl BulletinExchange {
     /// Asks about each key in use that is not known to be stolen. A theft is never taken back.
     pub fn judge_thefts(&mut self, mut is_stolen: impl FnMut(&VerifyingKey) -> bool) {

@@ -138,7 +138,6 @@ impl Session {
     }
 }
 
-#[doc(hidden)]
 impl BulletinExchange {
     /// Returns the next visit, if there is something to hand over or collect, or if `polls` is set.
     pub fn begin_visit(&self, session: &mut Session, polls: bool, now: Now) -> Option<Visit> {

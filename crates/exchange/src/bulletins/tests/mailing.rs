@@ -21,7 +21,9 @@ fn with_prekeys(count: u16) -> Council {
 
 fn write(council: &mut Council, from: usize, to: u16, ordered: bool) -> crate::SentLetter {
     let to = key(to).verifying_key();
-    council.members[from].send_letter(&to, b"hello", ordered, council.now).unwrap()
+    council.members[from]
+        .send_message(&to, &crate::Outgoing { ordered, ..crate::Outgoing::text(b"hello") }, council.now)
+        .unwrap()
 }
 
 fn inbox(council: &Council, member: usize) -> Vec<LetterHead> {

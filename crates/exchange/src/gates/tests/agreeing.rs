@@ -291,10 +291,10 @@ fn packages_are_used_once_and_taken_from_their_owners_only() {
     council.run();
     assert!(council.open(2, &id).is_some() && council.open(2, &other).is_some());
     let own = council.nodes[2].gates.published(council.now);
-    let taken = council.nodes[0].gates.learn_packages(&public(3), &own);
-    assert_eq!(taken, Err("bad_package"));
+    let taken = council.nodes[0].gates.accept_packages(&public(3), &own);
+    assert_eq!(taken, Err(PackageRefusal::Bad));
     let stranger = SigningKey::from_seed(&[99; 32]).verifying_key();
-    assert_eq!(council.nodes[0].gates.learn_packages(&stranger, &own), Err("package_of_nobody"));
+    assert_eq!(council.nodes[0].gates.accept_packages(&stranger, &own), Err(PackageRefusal::Nobody));
     // A package is used, and sent again before its owner has joined: it is not used twice.
     council.nodes[2].is_up = false;
     let before = council.nodes[2].gates.published(council.now);
@@ -309,7 +309,7 @@ fn packages_are_used_once_and_taken_from_their_owners_only() {
     for gate in &gates {
         council.invite(0, gate, &[2]).unwrap();
         council.run();
-        council.nodes[0].gates.learn_packages(&public(2), &before).unwrap();
+        council.nodes[0].gates.accept_packages(&public(2), &before).unwrap();
     }
     council.nodes[2].is_up = true;
     council.run();

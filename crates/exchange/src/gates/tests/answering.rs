@@ -14,7 +14,7 @@ fn answer(council: &mut Council, i: usize, to: &SigningKey, text: &[u8]) -> Resu
 
 /// Returns the answers that a reader finds at a member's node.
 fn found(council: &Council, i: usize, reader: &SigningKey) -> Vec<Vec<u8>> {
-    let answers = open_answers(&council.nodes[i].gates.answers(), reader).unwrap();
+    let answers = open_answers(&council.nodes[i].gates.answers_made_by(u32::MAX), reader).unwrap();
     answers.into_iter().map(|answer| answer.text.to_vec()).collect()
 }
 
@@ -35,7 +35,7 @@ fn an_answer_is_found_at_any_member_by_its_reader_alone_and_for_a_week() {
         assert_eq!(found(&council, i, &ana), [&b"call after six"[..], b"not today"], "at {i}");
         assert!(found(&council, i, &ben).is_empty());
     }
-    let by = open_answers(&council.nodes[3].gates.answers(), &ana).unwrap();
+    let by = open_answers(&council.nodes[3].gates.answers_made_by(u32::MAX), &ana).unwrap();
     assert!(by.iter().all(|answer| answer.author == public(0) && answer.time >= START));
     // The answer survives a restart, and is gone at the end of the week.
     council.restart(3);
@@ -93,7 +93,7 @@ fn answers_that_are_cut_short_are_noticed() {
     let mut council = Council::new(2);
     let ana = source(50);
     answer(&mut council, 0, &ana, b"one").unwrap();
-    let whole = council.nodes[0].gates.answers();
+    let whole = council.nodes[0].gates.answers_made_by(u32::MAX);
     assert!(open_answers(&whole, &ana).is_some_and(|answers| answers.len() == 1));
     for length in [0, 31, 33, 36, whole.len() - 1] {
         assert_eq!(open_answers(&whole[..length], &ana), None, "{length}");

@@ -1,17 +1,17 @@
 //! Posts that are files, and posts that answer others.
 
 use super::*;
-use crate::{Incoming, mail::understands_parts};
+use crate::Incoming;
 
 #[test]
-fn a_file_keeps_its_name_for_members_that_know_files_and_its_content_for_all() {
+fn a_file_keeps_its_name_and_is_found_by_its_id() {
     let mut council = Council::new(3);
     let id = council.gate_of(&[0, 1]);
     let reply_to = Some(Digest::of(b"a question"));
     let file = Outgoing { content: b"map", file: Some("map.png"), reply_to, ordered: false };
     let post = |council: &mut Council| {
         let (node, now) = (&mut council.nodes[0], council.now);
-        let posted = node.gates.post_message(&id, &file, &node.mail, now, &mut council.entropy).unwrap();
+        let posted = node.gates.post_message(&id, &file, now, &mut council.entropy).unwrap();
         council.run();
         posted
     };
@@ -23,19 +23,14 @@ fn a_file_keeps_its_name_for_members_that_know_files_and_its_content_for_all() {
             )
             .collect()
     };
-    // A member with an earlier version sees only the content.
-    let first = post(&mut council);
-    assert_eq!(posts(&council), [(first, b"map".to_vec())]);
-    let now = council.now;
-    council.nodes[0].mail.take_notice(&public(1), &understands_parts(), now);
-    let second = post(&mut council);
+    let posted = post(&mut council);
     for _ in 0..2 {
         let posts = posts(&council);
-        assert_eq!((posts.len(), posts[1].0), (2, second));
+        assert_eq!((posts.len(), posts[0].0), (1, posted));
         let said = Incoming { content: b"map", file: Some("map.png".into()), reply_to };
-        assert_eq!(Incoming::of(&posts[1].1), said);
+        assert_eq!(Incoming::of(&posts[0].1), said);
         let find = |named: &str| council.nodes[1].gates.find_post(&id, named);
-        assert_eq!(find(&second.to_string()[..8]), Ok(second));
+        assert_eq!(find(&posted.to_string()[..8]), Ok(posted));
         assert_eq!(find(&Digest::of(b"erased").to_string()), Ok(Digest::of(b"erased")));
         assert_eq!(find("abc"), Err(NotDone::NoSuchPost));
         council.restart(1);

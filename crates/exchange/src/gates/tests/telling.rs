@@ -1,15 +1,11 @@
 //! What readers are told and can rely on: gaps, expired answers, unsaved files, and members that have left.
 
 use super::*;
-use crate::mail::{understands_files, understands_parts};
 
 fn publish(council: &mut Council, id: &GateId, file: Option<&str>) -> Result<Digest, NotDone> {
     let node = &mut council.nodes[0];
-    for understood in [understands_parts(), understands_files()] {
-        node.mail.take_notice(&public(1), &understood, council.now);
-    }
     let message = Outgoing { content: b"snow", file, ..Outgoing::default() };
-    node.gates.post_message(id, &message, &node.mail, council.now, &mut council.entropy)
+    node.gates.post_message(id, &message, council.now, &mut council.entropy)
 }
 
 #[test]
@@ -81,14 +77,14 @@ fn answers_of_one_second_keep_their_order_and_leave_a_notice_for_four_weeks() {
         council.nodes[0].gates.answer(&public(9), &[text], council.now, &mut council.entropy).unwrap();
     }
     council.run();
-    let answers = open_answers(&council.nodes[1].gates.answers(), &key(9)).unwrap();
+    let answers = open_answers(&council.nodes[1].gates.answers_made_by(u32::MAX), &key(9)).unwrap();
     assert!(answers.iter().map(|answer| answer.text[0]).eq(0..6));
 
     for week in 1..=5 {
         council.restart(0);
         council.now.0 += ITEM_LIFE + 1;
         council.run();
-        let sealed = council.nodes[1].gates.answers();
+        let sealed = council.nodes[1].gates.answers_made_by(u32::MAX);
         assert_eq!(open_answers(&sealed, &key(9)), Some(vec![]));
         let notice = expired_answers(&sealed, &key(9)).unwrap().pop();
         assert_eq!(notice.as_ref().and_then(answer_number), (week < 5).then_some(6));
@@ -113,7 +109,7 @@ fn no_report_or_notice_returns_to_the_public_list_with_the_same_bytes() {
             // Not even a part of the ciphertext returns.
             assert!(item.as_chunks::<32>().0.iter().all(|part| seen.insert(part.to_vec())), "in week {week}");
         }
-        reports.extend(open_reports(&gates.answers(), &key(9)).unwrap());
+        reports.extend(open_reports(&gates.answers_made_by(u32::MAX), &key(9)).unwrap());
         council.restart(0);
         council.now.0 += ITEM_LIFE + 1;
     }

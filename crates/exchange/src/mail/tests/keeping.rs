@@ -157,12 +157,12 @@ fn prekeys_are_used_and_kept_in_their_time_only() {
     let begins = NOW - EARLY;
     let same = Prekey { key: SealingKey::from_bytes(&[9; 32]).public(), from: begins, until: late };
     let same = same.sign(&ben.mail.key, ben.mail.rules.network).unwrap().encode();
-    assert_eq!(ann.mail.learn_prekey(&same, UnixSeconds(NOW)), Err("old_prekey"));
+    assert_eq!(ann.mail.accept_prekey(&same, UnixSeconds(NOW)), Err(MailRefusal::OldPrekey));
     // A prekey is refused by a member that hears of it only after its time.
     let mut dan = Member { mail: MailExchange::new(ann.mail.rules, ann.mail.key.clone()), key: ann.key };
     dan.mail.set_members(true, [&ben.key].into_iter());
-    assert_eq!(dan.mail.learn_prekey(&own, UnixSeconds(late)), Err("old_prekey"));
-    dan.mail.learn_prekey(&own, UnixSeconds(NOW)).unwrap();
+    assert_eq!(dan.mail.accept_prekey(&own, UnixSeconds(late)), Err(MailRefusal::OldPrekey));
+    dan.mail.accept_prekey(&own, UnixSeconds(NOW)).unwrap();
     let stored = dan.take_changes();
     assert_eq!(stored, [(MailRow::Prekey(*ben.key.as_bytes()), Some(own.clone()))]);
     // A prekey is restored only under its owner's name, and only while the owner is a member.

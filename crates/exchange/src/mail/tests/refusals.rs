@@ -181,7 +181,7 @@ fn prekeys_that_anybody_could_open_are_not_taken_from_their_owner_either() {
         body[36..].copy_from_slice(&(NOW + PREKEY_LIFE).to_be_bytes());
         let signature = Domain::new("jurat/v1/prekey").sign(&key(1), network(), &body);
         let prekey = [ben.key.as_bytes(), body.as_slice(), &signature.to_bytes()].concat();
-        assert_eq!(ann.mail.learn_prekey(&prekey, UnixSeconds(NOW)), Err("bad_prekey"));
+        assert_eq!(ann.mail.accept_prekey(&prekey, UnixSeconds(NOW)), Err(MailRefusal::BadPrekey));
     }
     assert_eq!(count(&ann, "bad_prekey"), 2);
     assert_eq!((ann.mail.prekeys().collect::<Vec<_>>(), ann.take_changes()), (known, vec![]));

@@ -18,16 +18,6 @@ fn send_message(from: &mut Member, to: &VerifyingKey, message: &Outgoing<'_>) ->
     from.mail.send_message(to, message, u64::from(NOW) * 1000, &mut StdRng::seed_from_u64(1))
 }
 
-/// Tells all members that the others can join messages that come in parts.
-fn understand(members: &mut [&mut Member]) {
-    let keys: Vec<VerifyingKey> = members.iter().map(|member| member.key).collect();
-    for member in members {
-        for key in &keys {
-            member.filed_by(key, &understands_parts());
-        }
-    }
-}
-
 #[test]
 fn a_member_that_was_away_for_six_days_gets_every_letter_in_order() {
     let [mut ann, mut ben, mut eve] = members();
@@ -127,9 +117,8 @@ fn a_letter_that_never_finds_room_is_a_loss_that_no_flood_displaces() {
 
 #[test]
 fn nobodys_letters_keep_those_of_others_waiting() {
-    let [mut ann, mut ben, mut cem, mut eve, mut dan] = members();
+    let [mut ann, ben, mut cem, mut eve, mut dan] = members();
     let share = vec![b'x'; MAX_MESSAGE_BYTES];
-    understand(&mut [&mut ann, &mut ben]);
     let large = Outgoing { content: &share, ..Outgoing::default() };
     let sent = std::iter::from_fn(|| send_message(&mut ann, &ben.key, &large).ok()).count();
     assert_eq!(sent, 2, "of {MAX_INBOX_BYTES_OF_ONE} bytes");
@@ -166,7 +155,6 @@ fn a_full_inbox_takes_no_letter_until_one_is_read() {
 #[test]
 fn an_inbox_that_is_full_for_files_takes_words() {
     let [mut ann, mut ben] = members();
-    understand(&mut [&mut ann, &mut ben]);
     for _ in 0..MAX_INBOX_OF_ONE / 8 * 7 {
         ben.mail.unread_shares.add(*ann.key.as_bytes(), 1);
     }
@@ -185,8 +173,6 @@ fn a_file_comes_in_parts_in_any_order_and_is_shown_once_it_is_whole() {
     let content: Vec<u8> = (0..200_000_u32).flat_map(u32::to_be_bytes).take(300_000).collect();
     let reply_to = Some(Digest::of(b"a question"));
     let file = Outgoing { content: &content, file: Some("map.png"), reply_to, ordered: false };
-    assert!(matches!(send_message(&mut ann, &ben.key, &file), Err(NotSent::FormerVersion)));
-    understand(&mut [&mut ann, &mut ben]);
     let sent = send_message(&mut ann, &ben.key, &file).unwrap();
     assert_eq!(sent.events.len(), 6);
     let mut disk = Disk::default();
@@ -238,8 +224,7 @@ fn a_clock_that_was_set_back_changes_no_order() {
 
 #[test]
 fn what_is_too_long_is_refused_before_anything_is_sent() {
-    let [mut ann, mut ben] = members();
-    understand(&mut [&mut ann, &mut ben]);
+    let [mut ann, ben] = members();
     ann.take_changes();
     let content = vec![0; MAX_MESSAGE_BYTES + 1];
     let too_long = Outgoing { content: &content, ..Outgoing::default() };
@@ -253,7 +238,6 @@ fn what_is_too_long_is_refused_before_anything_is_sent() {
 #[test]
 fn parts_without_the_rest_go_when_nothing_can_come_any_more() {
     let [mut ann, mut ben] = members();
-    understand(&mut [&mut ann, &mut ben]);
     let content = vec![b'x'; 100_000];
     let sent =
         send_message(&mut ann, &ben.key, &Outgoing { content: &content, ..Outgoing::default() }).unwrap();
@@ -267,39 +251,6 @@ fn parts_without_the_rest_go_when_nothing_can_come_any_more() {
     assert_eq!(ben.mail.loss_mark(&sent.id), Some(LossReason::Incomplete.mark(&sent.id)));
 }
 
-/// A member of an earlier version: it keeps one letter of a pair for an hour, requires a higher sequence for
-/// each letter than for the last, and knows no parts.
-mod former {
-    use jurat_bulletin::{Delivery, Freshness, Mailboxes};
-
-    use super::*;
-
-    #[test]
-    fn members_of_a_former_version_take_what_they_always_took() {
-        let [mut ann, ben] = members();
-        let network = ann.mail.rules.network;
-        let (mut rules, mut mailboxes) = (PrivateRules::new(network, 120), Mailboxes::new(network, 100));
-        let members: BTreeSet<[u8; 32]> = [ann.key, ben.key].map(|key| *key.as_bytes()).into();
-        let image = vec![7; 50_000];
-        let map = Outgoing { content: &image, file: Some("map.png"), reply_to: None, ordered: true };
-        let sent = [&Outgoing { content: b"hello", ..Outgoing::default() }, &map]
-            .map(|message| send_message(&mut ann, &ben.key, message).unwrap());
-        for (sent, kept) in sent.iter().zip([true, false]) {
-            assert_eq!(sent.events.len(), 1);
-            let letter = ann.mail.letter(&sent.id).unwrap();
-            let event = rules.check(letter, Freshness::At(UnixSeconds(NOW)), &Members(&members)).unwrap();
-            rules.note(&event);
-            // It keeps one letter for the recipient. Its refusal of the next one does no harm.
-            let delivery = mailboxes.deliver(&event, UnixSeconds(NOW));
-            assert_eq!(delivery == Ok(Delivery::Spooled), kept);
-            let PrivatePayload::Mail { ciphertext, .. } = event.payload else { panic!("mail") };
-            let context = Message::context(&ben.mail.rules, ben.key.as_bytes());
-            let opened = ben.mail.open_sealed(&ciphertext, &context).unwrap();
-            assert!([&b"hello"[..], map.content].contains(&&**opened.letter.content), "as it was written");
-        }
-    }
-}
-
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(24))]
     /// However letters are lost, doubled or swapped, and whenever nodes restart, each message that was sent is
@@ -310,7 +261,6 @@ proptest! {
         order in prop::collection::vec((any::<prop::sample::Index>(), any::<bool>()), 0..30),
     ) {
         let [mut ann, mut ben] = members();
-        understand(&mut [&mut ann, &mut ben]);
         let contents: Vec<Vec<u8>> = lengths.iter().map(|length| vec![b'x'; *length]).collect();
         let mut letters = Vec::new();
         for content in &contents {

@@ -331,14 +331,15 @@ fn a_notice_is_the_same_in_a_gate_and_outside_and_gets_no_reply() {
         (0..2).for_each(|_| story.pass(0));
         let gates = story.world.well(EDITOR).unwrap().gates();
         assert_eq!(gates.kept(), before + 1);
-        let notices = open_gap_notices(&gates.answers()).unwrap();
+        let notices = open_gap_notices(&gates.answers_made_by(u32::MAX)).unwrap();
         let notice = notices.iter().find(|notice| notice.author == *address(node).as_bytes()).unwrap();
         assert_eq!((notice.scope, notice.from), (GapScope::Own, 0));
     }
 
     for (days, expected) in [(85, 2), (15, 0)] {
         story.pass(days);
-        let notices = open_gap_notices(&story.world.well(EDITOR).unwrap().gates().answers()).unwrap();
+        let notices =
+            open_gap_notices(&story.world.well(EDITOR).unwrap().gates().answers_made_by(u32::MAX)).unwrap();
         assert_eq!(notices.len(), expected, "the absences of all nodes must not be public");
     }
 }

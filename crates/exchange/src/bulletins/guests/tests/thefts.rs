@@ -29,7 +29,7 @@ fn a_guest_believes_a_theft_from_enough_members_or_from_the_key_itself() {
     network.report([0], 2);
     assert!(network.takes_for_stolen(ANA, 2));
     assert_eq!(
-        network.nodes[ANA].send_letter(&address(2), b"", false, network.now).err(),
+        network.nodes[ANA].send_message(&address(2), &crate::Outgoing::text(b""), network.now).err(),
         Some(NotSent::NoPrekey)
     );
     assert!(network.nodes[ANA].mail().key_for_invitations(&address(2), unix_seconds(network.now)).is_none());
