@@ -456,7 +456,6 @@ impl<L: Ledger> Core<L> {
     }
 
     /// Returns the number and the bytes of the waiting entries without private commitments, which their author has first.
-    #[doc(hidden)]
     #[must_use]
     pub fn waiting_in_public(&self) -> (usize, usize) {
         self.pool.public()
@@ -467,6 +466,12 @@ impl<L: Ledger> Core<L> {
     #[must_use]
     pub fn silence(&self, member: ReplicaId) -> Option<u64> {
         Some(self.now.elapsed.saturating_sub(*self.heard.get(&member)?))
+    }
+
+    /// Returns the time for which entries have been waiting in this view while none was executed, in milliseconds.
+    #[must_use]
+    pub fn stalled_for(&self) -> u64 {
+        self.replica.stalled_for(self.now.elapsed)
     }
 
     /// The consensus replica.

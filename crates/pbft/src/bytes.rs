@@ -8,6 +8,7 @@ use crate::{Checkpoint, CheckpointCertificate, MAX_MEMBERS, ReplicaId, Sequence,
 
 /// An error decoding a signed structure.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum DecodeError {
     /// The bytes don't begin with the label of the expected format.
     #[error("the bytes do not begin with the label of this format")]

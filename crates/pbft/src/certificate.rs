@@ -15,6 +15,7 @@ pub type Signatures = Vec<(ReplicaId, Signature)>;
 
 /// An error verifying a certificate.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, thiserror::Error)]
+#[non_exhaustive]
 pub enum CertificateError {
     /// Too few members have signed.
     #[error("{have} signatures, the council's quorum is {need}")]

@@ -26,6 +26,7 @@ pub const fn quorum(n: usize) -> usize {
 
 /// An error creating a council.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, thiserror::Error)]
+#[non_exhaustive]
 pub enum CouncilError {
     /// A council of two or three members tolerates no fault, but stops if one member fails, which is worse
     /// than a single member.

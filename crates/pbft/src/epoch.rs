@@ -35,14 +35,12 @@ pub(crate) const RENEWAL: u16 = 1 << 15;
 
 impl Change {
     /// Creates the change by which a member keeps its id and gets a new voting key. Nobody leaves or joins.
-    #[doc(hidden)]
     #[must_use]
     pub const fn renewal(member: ReplicaId, key: VerifyingKey) -> Self {
         Self::Replace { leave: ReplicaId(member.0 | RENEWAL), join: key }
     }
 
     /// Returns the member that gets a new voting key, with that key.
-    #[doc(hidden)]
     #[must_use]
     pub const fn renews(&self) -> Option<(ReplicaId, &VerifyingKey)> {
         match self {
@@ -76,6 +74,7 @@ impl Change {
 
 /// An error applying a change to a council.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, thiserror::Error)]
+#[non_exhaustive]
 pub enum ChangeError {
     /// The result would not be a valid council.
     #[error(transparent)]
@@ -108,6 +107,7 @@ pub struct EpochLink {
 
 /// An error verifying a link between two councils.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, thiserror::Error)]
+#[non_exhaustive]
 pub enum LinkError {
     /// The change can't be applied.
     #[error(transparent)]

@@ -37,6 +37,7 @@ pub enum Contradiction {
 
 /// An error creating or verifying evidence.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum EvidenceError {
     /// The two statements have different signers, slots or phases, or are equal.
     #[error("the two statements do not contradict each other")]

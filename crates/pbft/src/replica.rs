@@ -52,6 +52,7 @@ use view_changing::Call;
 
 /// Input of a replica.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[non_exhaustive]
 pub enum Input {
     /// A message arrived over the link to a member. The link authenticates the member; everything that counts
     /// towards a decision is also signed.
@@ -133,6 +134,7 @@ pub struct Wanted {
 
 /// Reasons for which a replica must stop.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, thiserror::Error)]
+#[non_exhaustive]
 pub enum Halt {
     /// A quorum certified a state that differs from the one computed here, so this node's data or program is
     /// wrong.
@@ -164,6 +166,7 @@ pub enum Halt {
 
 /// Reasons for which a replica ignores a message.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[non_exhaustive]
 pub enum Refusal {
     /// The signer is not a member of the council, or the signature is invalid.
     BadSignature,
@@ -237,6 +240,7 @@ const NOBODY: ReplicaId = ReplicaId(u16::MAX);
 
 /// Reason for this replica's last call for a new view.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+#[non_exhaustive]
 pub enum ViewChangeReason {
     /// Requests were waiting, but none was executed within the timeout.
     NoProgress,

@@ -10,6 +10,7 @@ use crate::{ReplicaId, RequestDigest};
 
 /// The name of a lane.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[non_exhaustive]
 pub enum Source {
     /// The application does not know who submitted the request.
     Unknown,

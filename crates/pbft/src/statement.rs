@@ -34,6 +34,7 @@ pub struct Signed<S> {
 
 /// An error verifying a signed statement.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, thiserror::Error)]
+#[non_exhaustive]
 pub enum StatementError {
     /// The signer is not in the council.
     #[error("replica {0} is not a member of this council")]

@@ -135,6 +135,7 @@ impl Statement for ViewChange {
 
 /// An error verifying a ViewChange or NewView.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum ViewChangeError {
     /// The signature of the message, or of a proposal in it, is invalid.
     #[error(transparent)]

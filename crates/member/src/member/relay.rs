@@ -51,7 +51,7 @@ impl<L: Ledger> Core<L> {
         }
         // Otherwise an entry that only this member holds would end views for lack of progress, and double the timeout.
         // A stall that began after the last repeat can't wait for the next: that would be executed just too late.
-        let stall = self.replica.stall_at(now);
+        let stall = self.stalled_for();
         if overdue.is_empty() && stall >= in_transit && (is_regular || stall < since_repeat) {
             overdue = self.pool.overdue(in_transit, now, 0, self.own_account(), BULKY);
         }

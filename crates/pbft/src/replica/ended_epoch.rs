@@ -24,7 +24,6 @@ pub(super) struct Hindsight {
 impl Council {
     /// Returns true if more than f of this council's keys may be in faulty hands by the time of a later council. Those are
     /// the keys of all members that have left since, and of as many others as the later council tolerates.
-    #[doc(hidden)]
     #[must_use]
     pub fn is_exposed_under(&self, later: &Self) -> bool {
         let retired = self.members().filter(|id| !later.contains(*id)).count();
@@ -32,16 +31,17 @@ impl Council {
     }
 }
 
+/// # Guarding against retired keys
+///
+/// See [the guards](crate#guards) for when and how to call these.
 impl Replica {
     /// Returns the link that ends this replica's epoch, if the replica has it before it has executed the last batch.
-    #[doc(hidden)]
     #[must_use]
     pub fn closing_link(&self) -> Option<&EpochLink> {
         self.links_ahead().next()
     }
 
     /// Returns the verified links that this replica has not reached yet, in order.
-    #[doc(hidden)]
     pub fn links_ahead(&self) -> impl Iterator<Item = &EpochLink> {
         self.lag.links.iter().map(|(link, _)| link)
     }
@@ -56,7 +56,6 @@ impl Replica {
     }
 
     /// Returns the newest council that this replica knows, or its own if it was removed.
-    #[doc(hidden)]
     #[must_use]
     pub fn newest_council(&self) -> &Council {
         let furthest = self.furthest_council();
@@ -73,7 +72,6 @@ impl Replica {
 
     /// Takes the links of a chain that the application trusts, so that no others can take their place. The chain must
     /// agree with all epochs that have begun here. Call this after each start.
-    #[doc(hidden)]
     pub fn trust_chain(&mut self, chain: &EpochChain) {
         self.hindsight.trusted = Some(chain.last().clone());
         if self.is_retired() || chain.last().epoch() <= self.council.epoch() {
@@ -93,7 +91,6 @@ impl Replica {
 
     /// Returns true if this replica needs further links of the [trusted](Self::trust_chain) chain. It takes them only up to
     /// the end of its key's membership, and may have got another key since.
-    #[doc(hidden)]
     #[must_use]
     pub fn lacks_trusted_links(&self) -> bool {
         let furthest = self.furthest_council();
@@ -103,7 +100,6 @@ impl Replica {
     }
 
     /// Takes a link that the application has stored, if it is valid and the next one.
-    #[doc(hidden)]
     pub fn recall_link(&mut self, link: EpochLink) {
         if !self.is_retired() {
             self.on_epoch(link);
@@ -120,13 +116,11 @@ impl Replica {
 
     /// Makes this replica accept the decisions of an [exposed](Council::is_exposed_under) epoch only after the application
     /// has [confirmed](Self::confirm) them.
-    #[doc(hidden)]
     pub const fn require_confirmations(&mut self) {
         self.hindsight.confirms = true;
     }
 
     /// Returns true if the decisions of the current epoch need a confirmation.
-    #[doc(hidden)]
     #[must_use]
     pub fn needs_confirmations(&self) -> bool {
         self.hindsight.confirms
@@ -135,7 +129,6 @@ impl Replica {
     }
 
     /// Returns the last sequence up to which all batches are delivered or confirmed.
-    #[doc(hidden)]
     #[must_use]
     pub fn confirmed(&self) -> Sequence {
         let last = self.hindsight.confirmed.last_key_value().map(|(sequence, _)| *sequence);
@@ -144,7 +137,6 @@ impl Replica {
 
     /// Names the batch that was decided after the [confirmed](Self::confirmed) ones. The replica fetches it from its next
     /// step on.
-    #[doc(hidden)]
     pub fn confirm(&mut self, batch: BatchDigest) {
         let sequence = self.confirmed().next();
         self.hindsight.confirmed = self.hindsight.confirmed.split_off(&self.delivered.next());

@@ -22,7 +22,6 @@ pub(super) struct ExtraCheckpoints {
 impl Replica {
     /// Makes this replica sign and accept checkpoints at any sequence. The application must keep all decisions, since
     /// it has no snapshots of these states. `state` is its present one, or `None` if the last batch ended an epoch.
-    #[doc(hidden)]
     pub fn allow_extra_checkpoints(&mut self, state: Option<StateDigest>) {
         let latest = state.map(|state| Checkpoint { sequence: self.executed, state, next: None });
         self.extra = ExtraCheckpoints { are_allowed: true, latest };

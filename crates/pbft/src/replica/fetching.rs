@@ -176,7 +176,6 @@ impl Replica {
     }
 
     /// Tells the replica how long an honest member's answer may take, in milliseconds. It takes nobody for slow before that.
-    #[doc(hidden)]
     pub const fn expect_answers_within(&mut self, time: u64) {
         self.lag.min_patience = time.saturating_mul(4);
     }

@@ -13,13 +13,11 @@ use crate::{Change, Council, EpochLink, LinkError};
 impl Replica {
     /// Names the keys that join a council of one together with that of its [`Change::Add`]. Journal them, and call this
     /// before [`Input::EpochEnded`](crate::Input::EpochEnded).
-    #[doc(hidden)]
     pub fn set_companions(&mut self, companions: Vec<VerifyingKey>) {
         self.epoch.companions = companions;
     }
 
     /// The keys that were [named](Self::set_companions) last.
-    #[doc(hidden)]
     #[must_use]
     pub fn companions(&self) -> &[VerifyingKey] {
         &self.epoch.companions

@@ -2,18 +2,19 @@
 //!
 //! Each member has a lane, and the primary fills batches from all lanes alike, so that one member's flood does not
 //! delay the others. None of this affects safety: it at most withholds a Prepare.
-//!
-//! The public methods are for `jurat-member`, and are not a stable interface.
 
 use alloc::vec::Vec;
 
 use super::{Refusal, Replica};
 use crate::{Now, RequestDigest, Sequence, requests::Source};
 
+/// # Fair ordering
+///
+/// An application that knows which member submitted each request can give each member a lane. The primary fills batches from all
+/// lanes alike, so that one member's flood does not delay the others.
 impl Replica {
     /// Like a step with [`Input::Requests`](super::Input::Requests), with the lane of each request. The
     /// application has sent this replica's own requests to all members.
-    #[doc(hidden)]
     pub fn submit(&mut self, now: Now, requests: &[(Source, RequestDigest, usize)]) {
         self.begin_step(now);
         for (source, digest, size) in requests {
@@ -26,13 +27,11 @@ impl Replica {
     /// Adds a waiting request to the lane of a member that has sent it too, unless that lane holds `max_len` requests.
     /// It keeps its other places. So a faulty member can neither bury a request by sending it first, nor
     /// take it out of a lane by sending it later.
-    #[doc(hidden)]
     pub fn claim(&mut self, source: Source, digest: RequestDigest, max_len: usize) {
         self.requests.claim(source, digest, max_len, self.term_clock());
     }
 
     /// Takes a step with bodies that batches lack, each with its size. Their requests don't wait to be ordered.
-    #[doc(hidden)]
     pub fn supply_bodies(&mut self, now: Now, bodies: &[(RequestDigest, usize)]) {
         self.begin_step(now);
         self.on_held(bodies);
@@ -40,7 +39,6 @@ impl Replica {
     }
 
     /// Like [`Input::Withdrawn`](super::Input::Withdrawn) for each request, without steps that could propose some.
-    #[doc(hidden)]
     pub fn withdraw_all(&mut self, requests: &[RequestDigest]) {
         for request in requests {
             self.requests.withdraw(request);
@@ -48,7 +46,6 @@ impl Replica {
     }
 
     /// Like [`withdraw_all`](Self::withdraw_all), for bodies that undelivered batches may name. Those lack them again.
-    #[doc(hidden)]
     pub fn lose_bodies(&mut self, lost: &alloc::collections::BTreeSet<RequestDigest>) {
         for request in lost {
             self.requests.withdraw(request);
@@ -60,7 +57,6 @@ impl Replica {
 
     /// Like [`is_wanted`](Self::is_wanted), but only for batches that a quorum has prepared or committed. The
     /// application must accept such a body, whatever it thinks of it.
-    #[doc(hidden)]
     #[must_use]
     pub fn is_wanted_by_quorum(&self, digest: &RequestDigest) -> bool {
         let inherited = self.slots.values().filter_map(|slot| slot.proposal.as_ref()).filter(|p| p.inherited);
@@ -74,13 +70,11 @@ impl Replica {
 
     /// Returns the requests whose bodies must be kept for undelivered batches. A proposal that is too large, or whose
     /// size is still unchecked, keeps none: a primary could fill the whole window with such proposals.
-    #[doc(hidden)]
     pub fn named_requests(&self) -> impl Iterator<Item = &RequestDigest> {
         self.slots.range(self.delivered.next()..).flat_map(|(_, slot)| slot.needed_requests())
     }
 
     /// Returns the highest sequence that this replica has executed, or that f + 1 members report. Liars can't raise it.
-    #[doc(hidden)]
     #[must_use]
     pub fn reached(&self) -> Sequence {
         let mut reported: Vec<_> =

@@ -5,6 +5,7 @@ use alloc::collections::BTreeMap;
 use super::{Mode, Refusal, Replica, ViewChangeReason};
 use crate::{Council, ReplicaId, RequestDigest, Sequence, Status, View, requests::Source};
 
+/// # Observing a replica
 impl Replica {
     /// Returns true if a proposal or decision waits for the body of a request.
     #[must_use]

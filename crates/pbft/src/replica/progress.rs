@@ -203,17 +203,10 @@ impl Replica {
         self.slots.get(&sequence)?.proposal.as_ref()
     }
 
-    /// Returns the time for which requests have been waiting in this view while none was executed, in milliseconds.
-    #[doc(hidden)]
+    /// Returns the time for which requests have been waiting in this view while none was executed, in milliseconds. `now` is on
+    /// the clock of [`Now::elapsed`](crate::Now::elapsed).
     #[must_use]
-    pub fn stalled_for(&self) -> u64 {
-        self.stall_at(self.now.elapsed)
-    }
-
-    /// Like [`stalled_for`](Self::stalled_for), at a time after the replica's last step.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn stall_at(&self, now: u64) -> u64 {
+    pub fn stalled_for(&self, now: u64) -> u64 {
         self.progress.idle_since.map_or(0, |since| now.saturating_sub(since))
     }
 }

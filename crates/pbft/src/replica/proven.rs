@@ -47,7 +47,6 @@ impl Replica {
 
     /// Like [`prove`](Self::prove), for a batch that the application has kept and [confirmed](Self::confirm). No sender's
     /// later mistakes can keep it out.
-    #[doc(hidden)]
     #[must_use]
     pub fn prove_confirmed(&mut self, batch: Batch, proof: CommitProof) -> Option<ProvenBatch> {
         self.prove_decision(batch, proof)

@@ -21,6 +21,7 @@ pub struct Executed {
     pub time: BatchTime,
 }
 
+/// # Restarting and joining
 impl Replica {
     /// Restores a member from the progress of its application and from all records of its journal, in order.
     /// Records of batches that were already executed are harmless.
@@ -62,7 +63,6 @@ impl Replica {
     }
 
     /// Like [`follow`](Self::follow), with the [companions](Self::set_companions) that the application has stored.
-    #[doc(hidden)]
     pub fn follow_with(
         config: Config,
         council: Council,

@@ -13,22 +13,22 @@ use crate::{
     statement::{Voter, body_in},
 };
 
+/// # Guarding against a lost journal
+///
+/// See [the guards](crate#guards) for when and how to call these.
 impl Replica {
     /// Casts no new votes until [`release_votes`](Self::release_votes). Proven decisions are still executed.
-    #[doc(hidden)]
     pub fn hold_votes(&mut self) {
         self.is_held = !self.is_following() && !self.is_retired() && self.council.size() > 1;
     }
 
     /// Returns true while votes are [held](Self::hold_votes).
-    #[doc(hidden)]
     #[must_use]
     pub const fn holds_votes(&self) -> bool {
         self.is_held
     }
 
     /// Votes again, beginning with the proposals that have arrived meanwhile.
-    #[doc(hidden)]
     pub fn release_votes(&mut self, now: Now) {
         self.begin_step(now);
         self.is_held = false;
@@ -44,7 +44,6 @@ impl Replica {
 
     /// Returns true if this replica's key signed a vote, in the council with this epoch and digest, that the journal
     /// should have and lacks. That never holds for a complete journal, since a vote is journaled before it is sent.
-    #[doc(hidden)]
     #[must_use]
     pub fn has_forgotten(&self, epoch: Epoch, council: &Digest, vote: &Signed<Vote>) -> bool {
         let here = (self.council.epoch(), self.view);
@@ -75,7 +74,6 @@ impl Replica {
     }
 
     /// Gives up the voting key with all its promises, and [follows](Self::follow) until a council has `key`.
-    #[doc(hidden)]
     pub fn stand_down(&mut self, key: SigningKey) {
         self.voter = Voter::new(NOBODY, key);
         self.next_voter = None;
@@ -102,7 +100,6 @@ impl Replica {
     ///
     /// This is safe only if `view` is above those of all members that have their journals, and if no quorum can form
     /// without all of them.
-    #[doc(hidden)]
     pub fn stand_in(&mut self, now: Now, key: SigningKey, view: View) {
         let Some(id) = self.council.id_of(&key.verifying_key()).filter(|_| self.is_following()) else {
             return;
@@ -116,7 +113,6 @@ impl Replica {
     }
 
     /// Restores the own key of a replica that [stands in](Self::stand_in), after a restart.
-    #[doc(hidden)]
     pub fn expect_key(&mut self, key: SigningKey) {
         self.next_voter = Some(Voter::new(self.voter.id, key));
     }
@@ -135,7 +131,6 @@ impl Replica {
     }
 
     /// Makes the executed state stable in a council of one, whose application was restored beyond its journal.
-    #[doc(hidden)]
     pub fn stabilise_alone(&mut self, state: StateDigest) {
         if self.council.size() == 1 && self.is_active() && self.executed > self.low() {
             let checkpoint = Checkpoint { sequence: self.executed, state, next: None };

@@ -33,7 +33,6 @@ struct WayBack {
 
 impl Replica {
     /// Returns the time for which a request may wait under one primary, in milliseconds.
-    #[doc(hidden)]
     #[must_use]
     pub fn term_length(&self) -> u64 {
         self.config.view_change_timeout.saturating_mul(TERM_TIMEOUTS).max(self.timeout().saturating_mul(2))

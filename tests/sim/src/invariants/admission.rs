@@ -24,7 +24,7 @@ impl Invariant for Admission {
         let plan = &facts.setting.plan;
         let Some(writers) = plan.writers() else { return Ok(()) };
         let replica = stepped.core.replica();
-        let is_stalled = replica.stalled_for() >= plan.consensus.view_change_timeout * 3 / 2;
+        let is_stalled = stepped.core.stalled_for() >= plan.consensus.view_change_timeout * 3 / 2;
         if plan.scenario == Scenario::Disagreements && (replica.complaints() > facts.now / TERM || is_stalled)
         {
             return Err(format!("member {} complains about an honest primary", stepped.member));
