@@ -14,7 +14,7 @@ use jurat_crypto::{NetworkId, Seed};
 use jurat_engine::StoredLedger;
 use jurat_log::{Cosignature, Entry, Note, NoteSignature, Origin};
 use jurat_member::{
-    CheckedEntry, ClockTrouble, Core, Event, Frame, Halt, Keys, Limits, Sealed, check_entries,
+    CheckedEntry, ClockTrouble, Core, Event, Frame, Halt, Keys, Limits, Sealed, Start, check_entries,
 };
 use jurat_pbft::{BatchTime, Now, Recipient, ReplicaId};
 use jurat_store::{DataDir, LogStore, MemFs};
@@ -58,8 +58,16 @@ impl Cores {
             let dir = DataDir::open(Arc::new(MemFs::new()), Path::new("/data"), genesis.network()).unwrap();
             let ledger = StoredLedger::new(LogStore::open(&dir).unwrap().0).unwrap();
             let keys = Keys { seed: seed.clone() };
-            Core::recover(genesis.clone(), Limits::default(), &keys, ledger, None, [], Now::default())
-                .unwrap()
+            Core::recover(
+                genesis.clone(),
+                Limits::default(),
+                &keys,
+                ledger,
+                None,
+                [],
+                Start::without_roll_call(Now::default()),
+            )
+            .unwrap()
         };
         let members = seeds.iter().map(core).collect();
         let mut cores = Self {
@@ -147,7 +155,10 @@ impl Cores {
 fn check(entries: Vec<EntryBytes>, network: NetworkId) -> (Vec<CheckedEntry>, usize) {
     let count = entries.len();
     let passed: Vec<CheckedEntry> =
-        check_entries(entries, network, rand::rng()).into_iter().flatten().collect();
+        check_entries(entries, network, rand::rng(), &mut jurat_crypto::KeyCache::new())
+            .into_iter()
+            .flatten()
+            .collect();
     let refused = count - passed.len();
     (passed, refused)
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use jurat_codec::EntryBytes;
 use jurat_council::{CouncilHistory, OrderRefusal};
 use jurat_crypto::NetworkId;
-use jurat_member::{CheckedEntry, EntryRefusal, check_entries_with};
+use jurat_member::{CheckedEntry, EntryRefusal, check_entries};
 use jurat_store::LogReader;
 use jurat_trust::{OrderedTime, Registry};
 use tokio::sync::watch;
@@ -29,7 +29,7 @@ pub(crate) struct Admission {
 impl Admission {
     /// Checks the form and signatures of entries, as every member does.
     pub(crate) fn check(&self, entries: Vec<EntryBytes>) -> Vec<Verdict> {
-        attestors::with_keys(|keys| check_entries_with(entries, self.network, rand::rng(), keys))
+        attestors::with_keys(|keys| check_entries(entries, self.network, rand::rng(), keys))
     }
 
     /// Adds a client's acceptable entries to `admitted`, and refuses the others. For an operation, this may wait

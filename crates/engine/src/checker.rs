@@ -81,10 +81,6 @@ pub struct CheckerStats {
     pub batches: AtomicU64,
     /// Number of members' entries that were dropped because too many were waiting.
     pub dropped: AtomicU64,
-    /// Always zero; stays for existing programs.
-    pub useful_waits: AtomicU64,
-    /// Always zero; stays for existing programs.
-    pub failed_waits: AtomicU64,
 }
 
 /// Waiting and running checks. Neither clients nor members can starve the other.

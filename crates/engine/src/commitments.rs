@@ -20,7 +20,6 @@ impl Commitments {
     }
 
     /// Creates access to a copy of the log, to which nothing can be submitted.
-    #[doc(hidden)]
     pub fn read_only(reader: LogReader) -> Self {
         Self::new(reader, mpsc::channel(1).0)
     }
@@ -75,7 +74,7 @@ mod tests {
     use jurat_council::{Genesis, Member, MemberName};
     use jurat_crypto::{Digest, Seed};
     use jurat_log::Origin;
-    use jurat_member::{Core, Event, Keys, Limits};
+    use jurat_member::{Core, Event, Keys, Limits, Start};
     use jurat_pbft::{BatchTime, Now};
     use jurat_store::{DataDir, LogStore, MemFs};
 
@@ -108,7 +107,16 @@ mod tests {
             let reader = ledger.reader().clone();
             let (sender, requests) = mpsc::channel(2);
             let (limits, keys) = (Limits::default(), Keys { seed });
-            let core = Core::recover(genesis, limits, &keys, ledger, None, [], Now::default()).unwrap();
+            let core = Core::recover(
+                genesis,
+                limits,
+                &keys,
+                ledger,
+                None,
+                [],
+                Start::without_roll_call(Now::default()),
+            )
+            .unwrap();
             let now = Now { elapsed: 0, wall: BatchTime(1_700_000_000_000) };
             Self { core, log: Commitments::new(reader, sender), requests, now }
         }

@@ -437,7 +437,8 @@ impl Driver {
 
     /// Plans a flush of the log. Returns false if there is nothing to store.
     fn store(&mut self) -> Result<bool, Stopped> {
-        let plan = StoredLedger::plan_flush_of(&mut self.core).map_err(|e| Stopped::Disk(e.to_string()))?;
+        let plan =
+            StoredLedger::plan_incremental_flush(&mut self.core).map_err(|e| Stopped::Disk(e.to_string()))?;
         match plan {
             None => Ok(false),
             Some(plan) => {

@@ -49,6 +49,8 @@ pub struct Setup {
     pub announced: Option<PeerAddress>,
     /// The dialer for links.
     pub dialer: Dialer,
+    /// The way in which a publisher replicates the log while it is solo, if there is one.
+    pub replication: Option<ReplicationMode>,
 }
 
 /// A council member that is ready to [run](Self::run).
@@ -66,24 +68,12 @@ pub struct Engine {
 impl Engine {
     /// Starts the threads of a recovered member. Must be called within a Tokio runtime.
     pub fn start(
-        core: Core<StoredLedger>,
-        journal: Journal,
-        dir: &DataDir,
-        setup: Setup,
-    ) -> io::Result<Self> {
-        Self::start_with(core, journal, dir, setup, None)
-    }
-
-    /// Like [`start`](Self::start), for a node whose publisher replicates the log while it is solo.
-    #[doc(hidden)]
-    pub fn start_with(
         mut core: Core<StoredLedger>,
         journal: Journal,
         dir: &DataDir,
         setup: Setup,
-        replication: Option<ReplicationMode>,
     ) -> io::Result<Self> {
-        let Setup { name, seed, clock, council, addresses, announced, dialer } = setup;
+        let Setup { name, seed, clock, council, addresses, announced, dialer, replication } = setup;
         test_arithmetic();
         if let Some(given) = &council {
             core.expect_history(given);

@@ -59,13 +59,10 @@ pub struct Handle {
     /// Counters of events on links.
     pub link_counters: Arc<LinkCounters>,
     /// The terms and the room for new entries.
-    #[doc(hidden)]
     pub entrance: Entrance,
     /// The history by which this node learned that it is an old copy of a solo log that has grown. It then stops.
-    #[doc(hidden)]
     pub outgrown: Arc<OnceLock<CouncilHistory>>,
     /// The replication of a solo log that has a published copy.
-    #[doc(hidden)]
     pub replication: Option<Arc<Replication>>,
     pub(crate) watched_clock: Arc<WatchedClock>,
     /// True while the driver waits for the end of a jump.
@@ -94,19 +91,16 @@ impl Handle {
     }
 
     /// Reads the clocks, and says if the node must not sign with that time.
-    #[doc(hidden)]
     pub fn read_clock(&self) -> (Now, Option<ClockJump>) {
         self.watched_clock.read()
     }
 
     /// Returns the jump of the clock that keeps the node from signing.
-    #[doc(hidden)]
     pub fn clock_jump(&self) -> Option<ClockJump> {
         self.read_clock().1
     }
 
     /// Returns the reason why a solo node takes no entries, if its synchronous copy is down.
-    #[doc(hidden)]
     pub fn copy_outage(&self) -> Option<String> {
         self.replication.as_ref()?.outage()
     }
@@ -121,7 +115,6 @@ impl Handle {
 
     /// Returns false while the member is copying the log. Soon after its start it waits a moment, in which a short
     /// log arrives.
-    #[doc(hidden)]
     pub async fn has_whole_log(&self) -> bool {
         let is_over = |detail: &Arc<Detail>| !detail.is_copying || detail.status.uptime >= QUICK_REJOIN;
         self.wait_briefly(is_over).await;
@@ -130,7 +123,6 @@ impl Handle {
 
     /// Returns true if the member's refusals are the council's. Soon after its start it waits a moment for the statuses
     /// of connected members.
-    #[doc(hidden)]
     pub async fn is_current(&self) -> bool {
         let is_over = |detail: &Arc<Detail>| {
             detail.goal.is_none() || !detail.status.has_quorum || detail.status.uptime >= QUICK_REJOIN
@@ -141,7 +133,6 @@ impl Handle {
 
     /// Returns false if the member lacks batches that the others have reported, and doesn't get them in a moment. Without
     /// a quorum, or without room on its disk, it can only answer from what it has.
-    #[doc(hidden)]
     pub async fn has_reported_batches(&self) -> bool {
         if self.detail.borrow().goal.is_none() || self.entrance.is_paused() {
             return true;
@@ -197,7 +188,6 @@ impl Handle {
     }
 
     /// Voids a solo log's invitations that were signed up to this time, until the node stops.
-    #[doc(hidden)]
     pub async fn call_off(&self, time: UnixMillis) -> Result<(), Stopping> {
         self.requests.send(Request::CallOff(time)).await.map_err(|_| Stopping)
     }

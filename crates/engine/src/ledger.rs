@@ -80,10 +80,8 @@ impl StoredLedger {
         Ok(plan)
     }
 
-    /// Like [`plan_flush`](Self::plan_flush) with the core's state, but writes only those records of the registry
-    /// that changed.
-    #[doc(hidden)]
-    pub fn plan_flush_of(core: &mut Core<Self>) -> Result<Option<FlushPlan>, LogError> {
+    /// Plans a [flush](Self::plan_flush) of the core's state that writes only the changed records of the registry.
+    pub fn plan_incremental_flush(core: &mut Core<Self>) -> Result<Option<FlushPlan>, LogError> {
         let stored = core.ledger().operations;
         let applied = core.counters().applied_operations;
         if stored == Some(applied) || !core.registry().is_stored_in_parts() {

@@ -41,8 +41,7 @@ mod version;
 mod waiters;
 
 pub use attestors::entry_of_envelope;
-pub use checker::CheckerStats;
-pub use checker::{Batcher, Demand};
+pub use checker::{Batcher, CheckerStats, Demand};
 pub use clock::{Clock, unix_millis};
 pub use clock_jumps::ClockJump;
 pub use commitments::Commitments;
@@ -58,11 +57,8 @@ pub use ledger::StoredLedger;
 pub use link::{BulletinSink, Known, LinkCounters, Peer, Peers};
 pub use proven_entry::ProvenEntry;
 pub use receipts::{Cosigners, NoReceipt, Receipts, verified};
-pub use recovery::recover_with;
 pub use recovery::{recover, tell_torn_tail};
-#[doc(hidden)]
-pub use registry_view::RegistryCopy;
-pub use registry_view::{RegistryView, Seen};
+pub use registry_view::{RegistryCopy, RegistryView, Seen};
 pub use replication::{Replication, ReplicationMode, Unreplicated};
 pub use status::{Detail, OTHER_NETWORK_ADVICE};
 pub use submission::{Outcome, SubmitError, Timeouts};

@@ -87,7 +87,6 @@ impl ProvenEntry {
     }
 
     /// Returns the index of the decision that erased the entry. The receipt then lacks the attestation.
-    #[doc(hidden)]
     #[must_use]
     pub const fn erased_by(&self) -> Option<LeafIndex> {
         self.erased_by

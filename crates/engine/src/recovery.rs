@@ -19,18 +19,6 @@ pub fn tell_torn_tail(recovered: &Recovered) {
 /// Restores a member from the state that was stored with its log, and from its journal's records.
 pub fn recover(
     genesis: Genesis,
-    seed: Seed,
-    ledger: StoredLedger,
-    state: Option<State>,
-    records: Vec<Record>,
-    clock: &Clock,
-) -> Result<Core<StoredLedger>, RecoverError> {
-    recover_with(genesis, Limits::default(), seed, ledger, state, records, clock)
-}
-
-/// Like [`recover`], with other limits than the default ones.
-pub fn recover_with(
-    genesis: Genesis,
     limits: Limits,
     seed: Seed,
     ledger: StoredLedger,
@@ -40,7 +28,7 @@ pub fn recover_with(
 ) -> Result<Core<StoredLedger>, RecoverError> {
     let replayed = records.len();
     let start = Start { now: clock.now(), entropy: Some(Digest::from_bytes(rand::random())) };
-    let core = Core::recover_with(genesis, limits, &Keys { seed }, ledger, state, records, start)?;
+    let core = Core::recover(genesis, limits, &Keys { seed }, ledger, state, records, start)?;
     info!(
         log_size = core.view().head.0.value(),
         replayed,

@@ -40,7 +40,6 @@ pub struct RegistryView {
 }
 
 /// One copy of the registry.
-#[doc(hidden)]
 pub struct RegistryCopy {
     seen: RwLock<Seen>,
     /// Operations executed since the last update. The lock is held only for moments, so the core never waits
@@ -89,7 +88,6 @@ impl RegistryView {
     }
 
     /// Like [`read`](Self::read), for a question about a key whose revocation may be in the log alone.
-    #[doc(hidden)]
     pub fn read_about(&self, key: &KeyBytes, log: &LogReader) -> Result<RwLockReadGuard<'_, Seen>, LogError> {
         let seen = self.read();
         let notice = if seen.registry.may_be_unlisted(key) { log.self_revocation(key)? } else { None };
@@ -107,7 +105,6 @@ impl RegistryView {
     }
 
     /// Returns the copy that decides whether a submission is accepted. Queries must not use it.
-    #[doc(hidden)]
     pub const fn for_admission(&self) -> &RegistryCopy {
         &self.admission
     }

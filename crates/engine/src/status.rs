@@ -36,16 +36,13 @@ pub struct Detail {
     /// The node's status.
     pub status: Status,
     /// The state of recoveries.
-    #[doc(hidden)]
     pub recovery: RecoveryStatus,
     /// Number of gaps between stored checkpoints that were given up for lack of room.
-    #[doc(hidden)]
     pub dropped_date_gaps: u64,
     pub(crate) is_copying: bool,
     /// The sequence that the node has to reach, as far as it knows; `None` while it is [current](Core::is_current).
     pub(crate) goal: Option<u64>,
     /// True if a known step or an honest member's report shows that the node lacks batches.
-    #[doc(hidden)]
     pub is_surely_behind: bool,
     pub(crate) standing: Standing,
     pub(crate) absence: Option<Absence>,
@@ -59,8 +56,6 @@ pub struct Detail {
     pub is_complaining: bool,
     /// Number of views about whose primary this node has complained.
     pub complaints: u64,
-    /// Zero for each member; stays for existing programs.
-    pub charged_views: Vec<(String, u64)>,
     /// The core's counters.
     pub counters: Counters,
     /// Number of consensus messages that were ignored, by reason.
@@ -191,7 +186,6 @@ impl Detail {
             waiting_bytes,
             is_complaining: replica.is_complaining(),
             complaints: replica.complaints(),
-            charged_views: ids.iter().map(|id| (name(*id), 0)).collect(),
             counters: *core.counters(),
             refused: replica.refused().iter().map(|(refusal, count)| (*refusal, *count)).collect(),
         }
@@ -220,7 +214,6 @@ impl Detail {
     }
 
     /// Returns true if this node was removed. It may learn that without the batch that would extend its history.
-    #[doc(hidden)]
     #[must_use]
     pub const fn is_former_member(&self) -> bool {
         matches!(self.standing, Standing::Former)

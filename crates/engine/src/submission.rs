@@ -7,7 +7,6 @@ use jurat_council::OrderRefusal;
 use jurat_crypto::Digest;
 use jurat_log::{Entry, is_attestation};
 use jurat_member::{Denial, EntryRefusal};
-use jurat_trust::Rejection;
 use smallvec::SmallVec;
 use tokio::{
     sync::oneshot,
@@ -119,29 +118,11 @@ impl Deadlines {
 }
 
 impl Handle {
-    /// Checks and submits entries, and returns an outcome for each. With `wait` it returns once the entries are
+    /// Checks and submits entries, and returns an outcome or a denial for each. With `wait` it returns once the entries are
     /// certified, and without once they are durable on this node.
+    ///
+    /// `stamp` is the nonce of the request's proof of work. If nothing is admitted, `delay` gets the time at which to respond.
     pub async fn submit(
-        &self,
-        entries: Vec<EntryBytes>,
-        wait: Option<Timeouts>,
-    ) -> Result<Vec<Outcome>, SubmitError> {
-        let futile = |denial| match denial {
-            Denial::Futile(refusal) => Outcome::Futile(*refusal),
-            Denial::Growth(rejection) => Outcome::Futile((*rejection).into()),
-            _ => Outcome::Futile(Rejection::Full("entries of this writer").into()),
-        };
-        let outcomes = self.submit_stamped(entries, wait, None, |_| ()).await?;
-        if outcomes.iter().any(|outcome| matches!(outcome, Err(Denial::Behind | Denial::PlaceTaken))) {
-            return Err(SubmitError::Overloaded);
-        }
-        Ok(outcomes.into_iter().map(|outcome| outcome.unwrap_or_else(futile)).collect())
-    }
-
-    /// Like [`submit`](Self::submit), with the nonce of the request's stamp, and with the reasons of admission.
-    /// If nothing passes, `delay` gets the time at which to answer.
-    #[doc(hidden)]
-    pub async fn submit_stamped(
         &self,
         entries: Vec<EntryBytes>,
         wait: Option<Timeouts>,

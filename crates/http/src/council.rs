@@ -138,10 +138,8 @@ impl NodeDestination for OwnCouncil {
             }
         }
         let operations = SubmittedOperations::among(&entries);
-        let outcomes = self
-            .member
-            .submit_stamped(entries, wait.map(|Wait::Receipt| self.timeouts), stamp, Delay::until)
-            .await;
+        let outcomes =
+            self.member.submit(entries, wait.map(|Wait::Receipt| self.timeouts), stamp, Delay::until).await;
         let mut outcomes = outcomes.map_err(|error| self.problem(&error))?.into_iter();
         for (position, entry) in operations {
             if let Some(Ok(outcome)) = outcomes.as_slice().get(position) {

@@ -32,7 +32,6 @@ pub trait Ledger {
     fn head(&self) -> (TreeSize, Digest);
 
     /// Returns the root at an earlier size, if the ledger can tell.
-    #[doc(hidden)]
     fn root_at(&self, size: TreeSize) -> Option<Digest> {
         let (last, root) = self.head();
         (last == size).then_some(root)
@@ -74,7 +73,6 @@ pub trait Ledger {
     }
 
     /// Like [`entries_with`](Self::entries_with), but the payloads of attestations may be cut off.
-    #[doc(hidden)]
     fn starts_of(&self, term: SearchTerm, limit: usize) -> Vec<EntryBytes> {
         self.entries_with(term, limit)
     }
@@ -104,19 +102,16 @@ pub trait Ledger {
     }
 
     /// Returns an entry as it is logged, or its stand-in if it is erased. Proposals to erase entries need this.
-    #[doc(hidden)]
     fn item(&self, index: LeafIndex) -> Result<EntryBytes, LedgerError> {
         Err(LedgerError(format!("this ledger can't read entry {index}, which a proposal would erase")))
     }
 
     /// Returns the digest of an entry's tombstone, or `None` if the entry can't be erased.
-    #[doc(hidden)]
     fn tombstone_digest(&self, index: LeafIndex) -> Result<Option<Digest>, LedgerError> {
         Ok(digest_of_tombstone(index, &self.item(index)?.0))
     }
 
     /// Returns the time of the batch that appended an entry, if the ledger can tell.
-    #[doc(hidden)]
     fn time_of(&self, index: LeafIndex) -> Option<UnixMillis> {
         let _ = index;
         None
@@ -124,19 +119,16 @@ pub trait Ledger {
 
     /// Returns true if the ledger implements [`self_revocation`](Self::self_revocation). Otherwise the core keeps all
     /// revocations in memory and in its stored state.
-    #[doc(hidden)]
     fn finds_revocations(&self) -> bool {
         false
     }
 
     /// Returns a key's revocation of itself, if one took effect. The registry lists only the first of these.
-    #[doc(hidden)]
     fn self_revocation(&self, key: &KeyBytes) -> Result<Option<Notice>, LedgerError> {
         Err(LedgerError(format!("this ledger can't tell whether key {key} has revoked itself")))
     }
 
     /// Returns the proof that a leaf is in the tree of this size, if the ledger can make it.
-    #[doc(hidden)]
     fn inclusion_proof(&self, index: LeafIndex, size: TreeSize) -> Option<InclusionProof> {
         let _ = (index, size);
         None

@@ -75,7 +75,6 @@ pub struct Position {
 
 impl Position {
     /// Creates the position of a log that was rebuilt from its entries, up to the batch with this stamp.
-    #[doc(hidden)]
     #[must_use]
     pub fn rebuilt(history: &CouncilHistory, stamp: BatchStamp) -> Self {
         Self {
@@ -97,6 +96,14 @@ pub struct Start {
     pub now: Now,
     /// A fresh random value. With one, the member calls the roll before it signs, and rejoins if its journal is old.
     pub entropy: Option<Digest>,
+}
+
+impl Start {
+    /// Describes the start of a member that trusts its journal, and votes at once. That is safe only in tests.
+    #[must_use]
+    pub const fn without_roll_call(now: Now) -> Self {
+        Self { now, entropy: None }
+    }
 }
 
 /// An error reading the stored state.
@@ -298,20 +305,6 @@ impl<L: Ledger> Core<L> {
     /// Checkpoints of batches that the journal decided but did not sign are signed once clocks are compared. If no council has
     /// contained the node's key yet, it follows the council until one does.
     pub fn recover(
-        genesis: Genesis,
-        limits: Limits,
-        keys: &Keys,
-        ledger: L,
-        state: Option<State>,
-        journal: impl IntoIterator<Item = Record>,
-        now: Now,
-    ) -> Result<Self, RecoverError> {
-        Self::recover_with(genesis, limits, keys, ledger, state, journal, Start { now, entropy: None })
-    }
-
-    /// Like [`recover`](Self::recover), for a member that may ask the others whether its journal is an old one.
-    #[doc(hidden)]
-    pub fn recover_with(
         genesis: Genesis,
         limits: Limits,
         keys: &Keys,

@@ -295,16 +295,8 @@ fn read(
 
 /// Checks entries of a network's log and verifies their signatures as one batch. `rng` must meet the
 /// requirements of [`SignatureBatch::verify`].
+/// `keys` caches the attestors' keys from one call to the next.
 pub fn check_entries(
-    entries: Vec<EntryBytes>,
-    network: NetworkId,
-    rng: impl CryptoRng,
-) -> Vec<Result<CheckedEntry, EntryRefusal>> {
-    check_entries_with(entries, network, rng, &mut KeyCache::new())
-}
-
-/// Like [`check_entries`], with a cache of attestors' keys that lasts from one call to the next.
-pub fn check_entries_with(
     entries: Vec<EntryBytes>,
     network: NetworkId,
     rng: impl CryptoRng,

@@ -22,7 +22,7 @@ use jurat_log::{
     verify_subject,
 };
 use jurat_member::LedgerError;
-use jurat_member::{Appended, CheckedEntry, Core, Event, Keys, Ledger, Limits, Record, check_entries};
+use jurat_member::{Appended, CheckedEntry, Core, Event, Keys, Ledger, Limits, Record, Start, check_entries};
 use jurat_pbft::{Batch, BatchDigest, BatchTime, Now, Phase, ReplicaId, RequestDigest, Sequence, View, Vote};
 use jurat_trust::OrderedTime;
 use rand::{SeedableRng, rngs::StdRng};
@@ -243,13 +243,26 @@ fn a_member_certifies_the_state_digest_of_the_page() {
     let network = genesis.network();
     let (limits, keys) = (Limits::default(), Keys { seed: seed(1) });
     let interval = limits.consensus.checkpoint_interval;
-    let mut core =
-        Core::recover(genesis, limits, &keys, Memory::default(), None, [], Now::default()).expect("a member");
+    let mut core = Core::recover(
+        genesis,
+        limits,
+        &keys,
+        Memory::default(),
+        None,
+        [],
+        Start::without_roll_call(Now::default()),
+    )
+    .expect("a member");
     let mut certified = None;
     for i in 0..interval {
         let now = Now { elapsed: i * 1_000, wall: BatchTime(TIME + i) };
         let entry = EntryBytes(Entry::Attestation(attest(&i.to_be_bytes())).encode().into());
-        let entries = check_entries(vec![entry], network, StdRng::from_seed([1; 32]));
+        let entries = check_entries(
+            vec![entry],
+            network,
+            StdRng::from_seed([1; 32]),
+            &mut jurat_crypto::KeyCache::new(),
+        );
         core.step(now, Event::Submitted(entries.into_iter().map(|entry| entry.expect("it holds")).collect()));
         for record in core.take_effects().records {
             if let Record::Consensus(jurat_pbft::Record::Stable(certificate)) = record {

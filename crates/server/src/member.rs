@@ -100,9 +100,18 @@ pub async fn run_with(
     let record = record.and_then(|record| record.keep(listening.http, &config.data));
     let NodeFiles { genesis, council, seed, member: own } = files;
     let (name, addresses) = (own.name.clone(), links.addresses);
-    let setup = Setup { name, seed: seed.clone(), clock, council, addresses, announced, dialer };
+    let setup = Setup {
+        name,
+        seed: seed.clone(),
+        clock,
+        council,
+        addresses,
+        announced,
+        dialer,
+        replication: later.replication(&config),
+    };
     let last_date = core.position().signed.map(|(_, _, date)| date);
-    let engine = Engine::start_with(core, journal, &dir, setup, later.replication(&config))?;
+    let engine = Engine::start(core, journal, &dir, setup)?;
     let member = engine.handle();
     let held_operation = http::last_held_operation(&member.reader)?;
     let owner = (own.name.to_string(), seed.signing_key(KeyUse::Link));

@@ -8,7 +8,7 @@ use std::{
 
 use jurat_client::outgoing::Outgoing;
 use jurat_council::CouncilHistory;
-use jurat_engine::{Clock, StoredLedger, recover_with, tell_torn_tail};
+use jurat_engine::{Clock, StoredLedger, tell_torn_tail};
 use jurat_member::{Core, Limits, Record, RecoverError, State};
 use jurat_store::{DataDir, FoundJournal, Journal, LogStore, ScratchFs, StdFs, Vfs};
 use tracing::warn;
@@ -117,8 +117,15 @@ pub(crate) fn recover(
     {
         warn!(reason, "others can't verify the council's history that this node serves");
     }
-    let core =
-        recover_with(files.genesis.clone(), limits, files.seed.clone(), ledger, state, records, clock)?;
+    let core = jurat_engine::recover(
+        files.genesis.clone(),
+        limits,
+        files.seed.clone(),
+        ledger,
+        state,
+        records,
+        clock,
+    )?;
     old_data::check_recovered(config, &core, published)?;
     check_proofs(config, files, core.history())?;
     old_data::check_not_outgrown(config, &core, files)?;

@@ -104,6 +104,7 @@ impl Salvage {
         // A journal that doesn't fit leaves the stored log, and the restoration reports it.
         let _ = jurat_engine::recover(
             files.genesis.clone(),
+            jurat_member::Limits::default(),
             files.seed.clone(),
             ledger,
             state,
@@ -194,6 +195,7 @@ impl Salvage {
         let ledger = StoredLedger::new(store)?;
         let mut core = jurat_engine::recover(
             files.genesis.clone(),
+            jurat_member::Limits::default(),
             files.seed.clone(),
             ledger,
             state,

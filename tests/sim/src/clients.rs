@@ -50,7 +50,13 @@ impl Clients {
             let entry = other.unwrap_or_else(|| Entry::Attestation(attestor.attest(&name)));
             let entry = EntryBytes(entry.encode().into());
             let network = setting.genesis.network();
-            let checked = check_entries(vec![entry], network, StdRng::seed_from_u64(0)).pop();
+            let checked = check_entries(
+                vec![entry],
+                network,
+                StdRng::seed_from_u64(0),
+                &mut jurat_crypto::KeyCache::new(),
+            )
+            .pop();
             let entry = checked.expect("one verdict").expect("a client's entry holds");
             Client {
                 entry,

@@ -325,7 +325,13 @@ impl Ledger for Tampered {
         if self.plant == Some(Plant::UnmarkedRefusals) {
             let unmarked = |entry: CheckedEntry| {
                 let bytes = EntryBytes(jurat_log::submitted_form(&entry.bytes().0).into());
-                let checked = check_entries(vec![bytes], self.network, StdRng::seed_from_u64(0)).pop();
+                let checked = check_entries(
+                    vec![bytes],
+                    self.network,
+                    StdRng::seed_from_u64(0),
+                    &mut jurat_crypto::KeyCache::new(),
+                )
+                .pop();
                 // The time of ordering never passes the check.
                 checked.and_then(Result::ok).unwrap_or(entry)
             };

@@ -191,15 +191,8 @@ impl Process {
         // A traitor keeps its key whatever it forgets, and the roll call would hide some planted bugs.
         let calls_roll = setting.is_honest(self.member) && setting.plan.plant.is_none();
         let start = Start { now: clocks, entropy: calls_roll.then(|| Digest::of(&self.life.to_be_bytes())) };
-        let core: Result<_, RecoverError> = Core::recover_with(
-            setting.genesis.clone(),
-            setting.limits(),
-            &keys,
-            ledger,
-            state,
-            records,
-            start,
-        );
+        let core: Result<_, RecoverError> =
+            Core::recover(setting.genesis.clone(), setting.limits(), &keys, ledger, state, records, start);
         let core = core?;
         let (history, known) = watch::channel(core.history().clone());
         Ok(Running {

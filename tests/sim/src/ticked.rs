@@ -299,7 +299,12 @@ where
     }
 
     pub(super) fn checked(&self, entries: Vec<EntryBytes>) -> Vec<CheckedEntry> {
-        let verdicts = check_entries(entries, self.setting.genesis.network(), StdRng::seed_from_u64(0));
+        let verdicts = check_entries(
+            entries,
+            self.setting.genesis.network(),
+            StdRng::seed_from_u64(0),
+            &mut jurat_crypto::KeyCache::new(),
+        );
         verdicts.into_iter().flatten().collect()
     }
 

@@ -59,7 +59,12 @@ impl Verified {
         rng: impl CryptoRng,
     ) -> Vec<CheckedEntry> {
         let input = entries.iter().map(|entry| Digest::of(&entry.0)).collect();
-        let check = || check_entries(entries, network, rng).into_iter().flatten().collect();
+        let check = || {
+            check_entries(entries, network, rng, &mut jurat_crypto::KeyCache::new())
+                .into_iter()
+                .flatten()
+                .collect()
+        };
         self.entries.entry(input).or_insert_with(check).clone()
     }
 }

@@ -5,7 +5,7 @@ use jurat_crypto::{Digest, Signature};
 use jurat_exchange::BulletinMessage;
 use jurat_member::{
     Checkpoints, Core, Frame, Hello, Keys, Limits, MemberAddress, MemberSignatures, Muster, Record, Renewal,
-    RollCall, RoundTrips, Sizes, State, StateToStore, Versions,
+    RollCall, RoundTrips, Sizes, Start, State, StateToStore, Versions,
 };
 use jurat_pbft::{EpochLink, Sequence};
 use serde::{Serialize, de::DeserializeOwned};
@@ -113,7 +113,7 @@ pub(super) fn state_seeds() -> Vec<Seed> {
         MemoryLedger::default(),
         None,
         [],
-        jurat_pbft::Now::default(),
+        Start::without_roll_call(jurat_pbft::Now::default()),
     );
     let StateToStore { state, snapshot, .. } = core.expect("a member").state(None);
     let length = u32::try_from(state.len()).expect("a short state").to_be_bytes();

@@ -181,7 +181,12 @@ pub(super) fn submission(input: &[u8]) -> Option<()> {
     let encode =
         |attestation: &Attestation| EntryBytes(Entry::Attestation(attestation.clone()).encode().into());
     let entries: Vec<EntryBytes> = attestations.iter().map(encode).collect();
-    let verdicts = check_entries(entries.clone(), fixtures::genesis().network(), StdRng::seed_from_u64(0));
+    let verdicts = check_entries(
+        entries.clone(),
+        fixtures::genesis().network(),
+        StdRng::seed_from_u64(0),
+        &mut jurat_crypto::KeyCache::new(),
+    );
     assert_eq!(verdicts.len(), entries.len());
     for ((attestation, entry), verdict) in attestations.iter().zip(&entries).zip(verdicts) {
         // In a batch, each attestation must get the same verdict as alone.

@@ -10,7 +10,7 @@ use jurat_log::{
 use jurat_member::LedgerError;
 use jurat_member::{
     Appended, CheckedEntry, Core, Effects, Event, Frame, Halt, Keys, Ledger, Limits, MemberSignatures,
-    Record, Sealed, State, check_entries,
+    Record, Sealed, Start, State, check_entries,
 };
 use jurat_pbft::{BatchTime, Now, ReplicaId, Sequence};
 use rand::{SeedableRng, rngs::StdRng};
@@ -118,9 +118,14 @@ fn member_keys(me: ReplicaId) -> Keys {
 
 fn checked(entry: u8) -> CheckedEntry {
     let bytes = EntryBytes(fixtures::entry(entry % forge::REQUESTS).encode().into());
-    let [verdict] = check_entries(vec![bytes], fixtures::genesis().network(), StdRng::seed_from_u64(0))
-        .try_into()
-        .expect("one verdict");
+    let [verdict] = check_entries(
+        vec![bytes],
+        fixtures::genesis().network(),
+        StdRng::seed_from_u64(0),
+        &mut jurat_crypto::KeyCache::new(),
+    )
+    .try_into()
+    .expect("one verdict");
     verdict.expect("the fixture is an entry")
 }
 
@@ -183,8 +188,12 @@ impl World {
                 }
             }
             for (from, entries) in check {
-                let verdicts =
-                    check_entries(entries, fixtures::genesis().network(), StdRng::seed_from_u64(0));
+                let verdicts = check_entries(
+                    entries,
+                    fixtures::genesis().network(),
+                    StdRng::seed_from_u64(0),
+                    &mut jurat_crypto::KeyCache::new(),
+                );
                 let all = verdicts.len();
                 let entries: Vec<_> = verdicts.into_iter().filter_map(Result::ok).collect();
                 events.push(Event::Checked { from, refused: all - entries.len(), entries });
@@ -313,7 +322,7 @@ fn start(me: ReplicaId, disk: &Disk) -> Core<MemoryLedger> {
     let Disk { ledger, state, journal } = disk.clone();
     let (genesis, keys) = (fixtures::genesis().clone(), member_keys(me));
     let now = Now { elapsed: 0, wall: BatchTime(fixtures::TIME) };
-    Core::recover(genesis, Limits::default(), &keys, ledger, state, journal, now)
+    Core::recover(genesis, Limits::default(), &keys, ledger, state, journal, Start::without_roll_call(now))
         .expect("a member starts from what it wrote")
 }
 

@@ -5,7 +5,7 @@ use std::sync::LazyLock;
 use jurat_codec::EntryBytes;
 use jurat_crypto::KeyUse;
 use jurat_log::{Attestation, Entry, STATEMENT_PAYLOAD_TYPE};
-use jurat_member::{Core, Door, Keys, Limits};
+use jurat_member::{Core, Door, Keys, Limits, Start};
 use jurat_pbft::Now;
 use jurat_trust::{ActionType, Registry, WriterMode, WriterPolicy, WriterSetting};
 
@@ -17,8 +17,15 @@ static LOG: LazyLock<(Door, Registry)> = LazyLock::new(|| {
     let genesis = fixtures::genesis().clone().with_writers(policy);
     let registry = genesis.registry().expect("a registry");
     let keys = Keys { seed: fixtures::key_seeds()[0].clone() };
-    let core =
-        Core::recover(genesis, Limits::default(), &keys, MemoryLedger::default(), None, [], Now::default());
+    let core = Core::recover(
+        genesis,
+        Limits::default(),
+        &keys,
+        MemoryLedger::default(),
+        None,
+        [],
+        Start::without_roll_call(Now::default()),
+    );
     (core.expect("a member").door().clone(), registry)
 });
 

@@ -6,7 +6,7 @@ use jurat_council::{Genesis, Member, MemberName};
 use jurat_crypto::{KeyUse, Seed};
 use jurat_engine::StoredLedger;
 use jurat_log::Origin;
-use jurat_member::{Core, Keys, Limits, Record};
+use jurat_member::{Core, Keys, Limits, Record, Start};
 use jurat_pbft::{Batch, CommitProof, Council, Now, Phase, ReplicaId, Sequence, Statement as _, View, Vote};
 use jurat_store::{DataDir, LogStore, MemFs};
 
@@ -35,7 +35,15 @@ fn a_long_journal_is_executed_on_a_short_stack() {
             let signers = if sequence == 1 { &seeds[..3] } else { &[] };
             Record::Consensus(decided(Sequence(sequence), &council, signers))
         });
-        let core = Core::recover(genesis, Limits::default(), &keys, ledger, None, journal, Now::default());
+        let core = Core::recover(
+            genesis,
+            Limits::default(),
+            &keys,
+            ledger,
+            None,
+            journal,
+            Start::without_roll_call(Now::default()),
+        );
         let mut core = core.unwrap();
         // The journal had no checkpoints, so these votes are new and must not be sent without a record.
         let records = core.take_effects().records;

@@ -7,7 +7,7 @@ use jurat_council::{Genesis, Member, MemberName};
 use jurat_crypto::{Seed, SigningKey};
 use jurat_engine::StoredLedger;
 use jurat_log::{Entry, OpaqueOperation, Origin};
-use jurat_member::{Core, Event, Keys, Limits, check_entries};
+use jurat_member::{Core, Event, Keys, Limits, Start, check_entries};
 use jurat_pbft::{BatchTime, Now};
 use jurat_server::OnDisk;
 use jurat_store::{DataDir, MemFs};
@@ -48,7 +48,12 @@ fn operate(core: &mut Core<StoredLedger>, sequence: u64) {
         signed.sign(key, network).unwrap();
     }
     let entry = Entry::RegistryOperation(OpaqueOperation::new(signed.encode()).unwrap()).encode();
-    let checked = check_entries(vec![EntryBytes(entry.into())], network, StdRng::seed_from_u64(7));
+    let checked = check_entries(
+        vec![EntryBytes(entry.into())],
+        network,
+        StdRng::seed_from_u64(7),
+        &mut jurat_crypto::KeyCache::new(),
+    );
     core.step(now(sequence), Event::Submitted(checked.into_iter().map(Result::unwrap).collect()));
     core.take_effects();
 }
@@ -63,11 +68,20 @@ fn payloads_stay_out_of_the_stored_state_and_an_abandoned_flush_loses_nothing() 
             Genesis::founded_with(RulesVersion::numbered(version).unwrap(), origin, vec![member]).unwrap();
         let dir = DataDir::open(Arc::new(MemFs::new()), "/data".as_ref(), genesis.network()).unwrap();
         let ledger = OnDisk::read(&dir).unwrap().ledger;
-        let mut core = Core::recover(genesis, Limits::default(), &keys, ledger, None, [], now(0)).unwrap();
+        let mut core = Core::recover(
+            genesis,
+            Limits::default(),
+            &keys,
+            ledger,
+            None,
+            [],
+            Start::without_roll_call(now(0)),
+        )
+        .unwrap();
 
         for sequence in 1..=40 {
             operate(&mut core, sequence);
-            let plan = StoredLedger::plan_flush_of(&mut core).unwrap().unwrap();
+            let plan = StoredLedger::plan_incremental_flush(&mut core).unwrap().unwrap();
             if sequence % 7 != 0 {
                 plan.write().unwrap();
             }

@@ -45,13 +45,11 @@ impl Peer {
     }
 
     /// Returns the bytes of the node's frames, without those for bulletins, messages and gates.
-    #[doc(hidden)]
     pub fn received_bytes(&self) -> u64 {
         self.inflow.received_bytes.value()
     }
 
     /// Returns the present link's round trip, once it is measured.
-    #[doc(hidden)]
     pub fn round_trip_millis(&self) -> Option<u64> {
         self.outbox.is_open().then(|| self.round_trips().millis())?
     }
@@ -61,7 +59,6 @@ impl Peer {
     }
 
     /// Returns true if the link can't keep up with its frames.
-    #[doc(hidden)]
     pub fn has_slow_link(&self) -> bool {
         self.outbox.is_slow()
     }

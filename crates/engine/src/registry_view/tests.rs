@@ -32,9 +32,20 @@ fn solo_engine() -> Engine {
     let ledger = StoredLedger::new(LogStore::open(&dir).unwrap().0).unwrap();
     let journal = Journal::open(&dir).unwrap().journal;
     let clock = Clock::start();
-    let core = recover(genesis, seed.clone(), ledger, None, Vec::new(), &clock).unwrap();
+    let core =
+        recover(genesis, jurat_member::Limits::default(), seed.clone(), ledger, None, Vec::new(), &clock)
+            .unwrap();
     let dialer = Dialer::new(None);
-    let setup = Setup { name, seed, clock, council: None, addresses: [].into(), announced: None, dialer };
+    let setup = Setup {
+        name,
+        seed,
+        clock,
+        council: None,
+        addresses: [].into(),
+        announced: None,
+        dialer,
+        replication: None,
+    };
     Engine::start(core, journal, &dir, setup).unwrap()
 }
 
@@ -81,5 +92,8 @@ async fn admission_neither_waits_for_a_query_nor_misses_an_operation() {
     });
     engine.run(TcpListener::bind("127.0.0.1:0").await.unwrap(), Arc::new(()), stopped).await.unwrap();
     let outcomes = client.await.unwrap();
-    assert!(matches!(outcomes[..], [Outcome::Certified(..), Outcome::Certified(..), Outcome::Futile(_)]));
+    assert!(matches!(
+        outcomes[..],
+        [Ok(Outcome::Certified(..)), Ok(Outcome::Certified(..)), Ok(Outcome::Futile(_))]
+    ));
 }

@@ -75,13 +75,11 @@ pub(super) struct Admitting {
 
 impl<L: Ledger> Core<L> {
     /// Returns the entries of clients that admission has refused or dropped since the last call.
-    #[doc(hidden)]
     pub fn take_denied(&mut self) -> Vec<(Digest, Denial)> {
         std::mem::take(&mut self.admitting.denied)
     }
 
     /// Number of other members' entries that admission has refused.
-    #[doc(hidden)]
     #[must_use]
     pub const fn inadmissible_entries(&self) -> u64 {
         self.admitting.refused

@@ -226,7 +226,6 @@ impl<L: Ledger> Core<L> {
     }
 
     /// Returns true if this node has lacked the confirmation of its next batch for several timeouts.
-    #[doc(hidden)]
     pub fn lacks_confirmation(&self) -> bool {
         self.confirmation.as_ref().is_some_and(|state| self.has_waited_since(state.progressed_at))
     }

@@ -27,7 +27,6 @@ const BATCH_BYTES: usize = 8 << 20;
 impl<L: Ledger> Core<L> {
     /// Returns false while the council may have batches that this node lacks, so that its refusals may be outdated. The
     /// usual lag of a member that votes doesn't count.
-    #[doc(hidden)]
     pub const fn is_current(&self) -> bool {
         self.is_current
     }
@@ -44,7 +43,6 @@ impl<L: Ledger> Core<L> {
     }
 
     /// Returns the sequence that this node has to reach, as far as it knows, or `None` while it is current.
-    #[doc(hidden)]
     pub fn goal(&self) -> Option<Sequence> {
         (!self.is_current).then(|| {
             let reported = self.replica.reached().max(self.reported_by_quorum().unwrap_or(Sequence(0)));
@@ -54,7 +52,6 @@ impl<L: Ledger> Core<L> {
 
     /// Returns true if a known step proves that this node lacks batches, or if f + 1 members report such batches. Unlike
     /// the [goal](Self::goal), liars can't feign that.
-    #[doc(hidden)]
     pub fn is_surely_behind(&self) -> bool {
         self.is_behind_step() || (!self.is_current && self.replica.reached() > self.replica.executed())
     }
@@ -81,7 +78,6 @@ impl<L: Ledger> Core<L> {
     }
 
     /// Returns true while this node lacks so much of the log that it can't tell what the log contains.
-    #[doc(hidden)]
     pub fn is_copying(&self) -> bool {
         let is_far = self.replica.reached() > self.replica.executed().plus(FAR);
         // A voting member that falls behind under load keeps answering.

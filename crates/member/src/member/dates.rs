@@ -112,7 +112,6 @@ struct Dated {
 
 impl<L: Ledger> Core<L> {
     /// Returns true while a connected neighbour may have checkpoints that this node lacks.
-    #[doc(hidden)]
     pub fn is_copying_dates(&self) -> bool {
         let [old, _] = self.dates.unsearched;
         (old.after > 0 && !old.is_empty()) || self.promising_gaps().next().is_some()
@@ -144,7 +143,6 @@ impl<L: Ledger> Core<L> {
     }
 
     /// Returns the number of gaps that are not pursued before the next start, because there were too many.
-    #[doc(hidden)]
     pub const fn dropped_date_gaps(&self) -> u64 {
         self.dates.dropped
     }

@@ -121,7 +121,6 @@ impl<L: Ledger> Core<L> {
     }
 
     /// Returns the roster that this member has accepted in the present epoch.
-    #[doc(hidden)]
     pub fn accepted_roster(&self) -> Option<&Roster> {
         self.rosters.journaled.as_ref().filter(|roster| roster.epoch == self.history.epoch())
     }

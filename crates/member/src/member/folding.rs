@@ -60,7 +60,6 @@ impl CheckedEntry {
     }
 
     /// Returns the keys that signed an attestation or an operation.
-    #[doc(hidden)]
     pub fn signers(&self) -> impl Iterator<Item = KeyBytes> {
         let (attestor, operation) = match self.content() {
             Content::Attestation(key) => (Some(*key), None),
@@ -71,7 +70,6 @@ impl CheckedEntry {
     }
 
     /// Returns true if the entry takes the date back from this revocation of its signer.
-    #[doc(hidden)]
     #[must_use]
     pub fn takes_date_back(&self, registry: &Registry, known: &Notice) -> bool {
         matches!(self.content(), Content::Operation(checked) if registry.takes_date_back(checked.operation(), known))

@@ -44,7 +44,6 @@ pub(super) struct Growth {
 /// The founder's side.
 impl<L: Ledger> Core<L> {
     /// Voids all invitations that were signed up to this time. The caller must repeat this after each start.
-    #[doc(hidden)]
     pub fn call_off(&mut self, time: UnixMillis) {
         self.growth.called_off = self.growth.called_off.max(Some(time));
         self.void_invitations();

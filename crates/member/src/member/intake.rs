@@ -342,7 +342,6 @@ impl<L: Ledger> Core<L> {
     }
 
     /// Returns the room that this node's window has for entries of its clients.
-    #[doc(hidden)]
     #[must_use]
     pub fn room(&self) -> Load {
         let own = self.own_account();

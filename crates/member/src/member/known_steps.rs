@@ -26,7 +26,6 @@ pub(super) struct KnownSteps {
 impl<L: Ledger> Core<L> {
     /// Gives a node a history that its operator trusts. The node halts if it has executed other steps. Call this after each
     /// start.
-    #[doc(hidden)]
     pub fn expect_history(&mut self, given: &CouncilHistory) {
         self.known_steps.given = Some(given.clone());
         match self
@@ -126,7 +125,6 @@ impl<L: Ledger> Core<L> {
     }
 
     /// Returns true if this node knows that its epoch has ended, and still lacks batches of that epoch.
-    #[doc(hidden)]
     pub fn is_behind_step(&self) -> bool {
         self.replica.closing_link().is_some()
     }
@@ -155,7 +153,6 @@ impl<L: Ledger> Core<L> {
 
     /// Returns true if a frame has come on the link of a learner whose id belongs to another node by now. The runtime closes
     /// that link, but must also drop the frames that are queued: they would count as the word of a present member.
-    #[doc(hidden)]
     pub fn is_from_displaced_learner(&self, event: &Event, link_key: &[u8; 32]) -> bool {
         let Event::Frame(from, _) = event else { return false };
         self.known_seat(*from).is_some_and(|seat| seat.member.link.key().as_bytes() != link_key)
@@ -168,7 +165,6 @@ impl<L: Ledger> Core<L> {
     }
 
     /// Returns a seat from the given history, or else from the executed one.
-    #[doc(hidden)]
     pub fn known_seat(&self, id: ReplicaId) -> Option<&Seat> {
         self.given_history().and_then(|given| given.seat(id)).or_else(|| self.history.seat(id))
     }
@@ -198,7 +194,6 @@ impl<L: Ledger> Core<L> {
 impl<L: Ledger> Core<L> {
     /// Returns the other members that may take an exposed epoch for the present one. Only a member that is up to date can
     /// tell.
-    #[doc(hidden)]
     pub fn members_in_older_epochs(&self) -> impl Iterator<Item = ReplicaId> {
         let council = self.replica.council();
         let can_tell = self.standing() == Standing::Member && !self.is_behind_step();
@@ -211,7 +206,6 @@ impl<L: Ledger> Core<L> {
 
     /// Returns true if this node should be given the newest history. Without it, a newcomer relies on the keys of an ended
     /// epoch, and a member can't link to those who have joined since. A [rehearsal](Self::rehearsal) may finish first.
-    #[doc(hidden)]
     pub fn needs_newer_history(&self) -> bool {
         let known = self.known_history().epoch();
         let reported = self.heard.keys().filter_map(|id| Some(self.replica.status_of(*id)?.epoch));

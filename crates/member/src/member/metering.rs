@@ -95,14 +95,12 @@ fn pays_for_records(entry: &CheckedEntry) -> bool {
 
 impl<L: Ledger> Core<L> {
     /// The present terms for clients.
-    #[doc(hidden)]
     #[must_use]
     pub const fn door(&self) -> &Door {
         &self.meter.door
     }
 
     /// Returns the [door](Self::door) if it has changed since the last call.
-    #[doc(hidden)]
     pub fn take_door(&mut self) -> Option<Door> {
         std::mem::take(&mut self.meter.has_changed).then(|| self.meter.door.clone())
     }

@@ -144,7 +144,6 @@ impl Return {
 
 impl<L: Ledger> Core<L> {
     /// Returns the reason why this member does not vote with a key of its own, if there is one.
-    #[doc(hidden)]
     #[must_use]
     pub fn absence(&self) -> Option<Absence> {
         if self.replica.is_retired() {
@@ -155,7 +154,6 @@ impl<L: Ledger> Core<L> {
     }
 
     /// Returns true if a cosignature of this size may be that of a journal which this member knows to be lost.
-    #[doc(hidden)]
     #[must_use]
     pub fn may_have_signed_before(&self, size: u64) -> bool {
         let Some((_, key)) = &self.rejoin.life else { return false };
@@ -273,7 +271,6 @@ impl<L: Ledger> Core<L> {
 
     /// Logs that a council of one was restored, with a request to rejoin that ends no epoch. Returns false if that
     /// failed. [`live_records`](Self::live_records) are the journal to continue with.
-    #[doc(hidden)]
     pub fn record_restoration(&mut self, nonce: Digest) -> bool {
         let seat = self.history.seat_with_link(&self.rejoin.link);
         let Some((leaf, entry)) = seat.and_then(|seat| entry_of(&self.request(seat, nonce, true))) else {

@@ -58,7 +58,6 @@ impl Roll {
 
 impl<L: Ledger> Core<L> {
     /// Returns false if another member is known to have no vote: it is rejoining, or has not reached its first epoch.
-    #[doc(hidden)]
     pub fn has_vote(&self, id: ReplicaId) -> bool {
         let joined = self.history.seat(id).map(|seat| seat.joined);
         // A removed replica keeps the statuses from before its removal.

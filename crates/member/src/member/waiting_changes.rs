@@ -414,7 +414,6 @@ impl<L: Ledger> Core<L> {
 
     /// Returns true if a submitted entry is waiting or logged. A change also counts if it waits with other signatures,
     /// or for its renewal.
-    #[doc(hidden)]
     #[must_use]
     pub fn keeps(&self, entry: &jurat_codec::EntryBytes) -> bool {
         let leaf = jurat_log::leaf_hash(&entry.0);

@@ -3,7 +3,7 @@
 use jurat_codec::EntryBytes;
 use jurat_council::CouncilChange;
 use jurat_crypto::Digest;
-use jurat_member::{Core, Event, Frame, Keys, Limits};
+use jurat_member::{Core, Event, Frame, Keys, Limits, Start};
 use jurat_pbft::{BatchTime, Now, ReplicaId};
 use jurat_trust::RulesVersion;
 
@@ -105,7 +105,7 @@ fn a_restart_keeps_a_flood_apart_from_the_entries_of_clients() {
             MemoryLedger::new(),
             None,
             journal,
-            now,
+            Start::without_roll_call(now),
         )
         .unwrap();
         core.step(now, Event::Up(ReplicaId(2)));

@@ -54,7 +54,14 @@ pub(crate) fn operation_in(
         signed.sign(key, network).unwrap();
     }
     let entry = Entry::RegistryOperation(OpaqueOperation::new(signed.encode()).unwrap()).encode();
-    check_entries(vec![EntryBytes(entry.into())], network, StdRng::seed_from_u64(7)).remove(0).unwrap()
+    check_entries(
+        vec![EntryBytes(entry.into())],
+        network,
+        StdRng::seed_from_u64(7),
+        &mut jurat_crypto::KeyCache::new(),
+    )
+    .remove(0)
+    .unwrap()
 }
 
 /// Proposes batches until the backups refuse one. Returns the number that they executed.
@@ -101,7 +108,13 @@ fn a_primary_orders_no_forged_request_to_enrol_and_none_before_the_fifth_rules()
             let mut signed = SignedOperation::new(operation).unwrap();
             signed.add_request(EnrolmentRequest::sign(name, &key, network, &asked)).unwrap();
             let entry = Entry::RegistryOperation(OpaqueOperation::new(signed.encode()).unwrap()).encode();
-            check_entries(vec![EntryBytes(entry.into())], network, StdRng::seed_from_u64(7)).remove(0)
+            check_entries(
+                vec![EntryBytes(entry.into())],
+                network,
+                StdRng::seed_from_u64(7),
+                &mut jurat_crypto::KeyCache::new(),
+            )
+            .remove(0)
         });
         assert!(forged.is_err());
 

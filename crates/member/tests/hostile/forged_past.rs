@@ -214,8 +214,16 @@ fn operators_hear_of_no_member_that_has_missed_only_a_rejoin() {
     // After its start, a node has heard from nobody.
     let (genesis, keys) = (world.core(0).genesis().clone(), Keys { seed: support::seed(1) });
     let (ledger, journal) = (MemoryLedger::new(), world.processes[&0].journal.clone());
-    let core =
-        Core::recover(genesis, Limits::default(), &keys, ledger, None, journal, world.clock()).unwrap();
+    let core = Core::recover(
+        genesis,
+        Limits::default(),
+        &keys,
+        ledger,
+        None,
+        journal,
+        Start::without_roll_call(world.clock()),
+    )
+    .unwrap();
     assert_eq!((core.history().epoch(), core.standing()), (Epoch(1), Standing::Member));
     assert_eq!(core.members_in_older_epochs().count(), 0);
 }
@@ -328,8 +336,16 @@ impl Scene {
             ledger.room = usize::MAX;
         }
         let genesis = core.genesis().clone();
-        *core =
-            Core::recover(genesis, Limits::default(), &keys, ledger, state, journal.clone(), now).unwrap();
+        *core = Core::recover(
+            genesis,
+            Limits::default(),
+            &keys,
+            ledger,
+            state,
+            journal.clone(),
+            Start::without_roll_call(now),
+        )
+        .unwrap();
     }
 }
 
@@ -498,7 +514,7 @@ fn start_empty(world: &mut World, member: u16, entropy: Option<&[u8]>) {
     let genesis = support::genesis(4).with_rules_version(RulesVersion::FIFTH);
     let keys = Keys { seed: support::seed(member as u8 + 1) };
     let start = Start { now: world.clock(), entropy: entropy.map(Digest::of) };
-    let core = Core::recover_with(genesis, Limits::default(), &keys, MemoryLedger::new(), None, [], start);
+    let core = Core::recover(genesis, Limits::default(), &keys, MemoryLedger::new(), None, [], start);
     world.processes.insert(member, Process { core: core.unwrap(), journal: Vec::new(), halt: None });
 }
 

@@ -5,7 +5,7 @@ use jurat_council::{CouncilChange, CouncilHistory};
 use jurat_crypto::Digest;
 use jurat_log::{Erasure, LeafIndex, Tombstone, UnixMillis, leaf_hash, node_hash};
 use jurat_member::ProvenErasures;
-use jurat_member::{Core, Event, Frame, Keys, Ledger as _, Limits, Record};
+use jurat_member::{Core, Event, Frame, Keys, Ledger as _, Limits, Record, Start};
 use jurat_pbft::{
     Batch, BatchTime, CommitProof, Message, Now, Phase, ReplicaId, RequestDigest, Sequence, View, Vote,
 };
@@ -40,8 +40,15 @@ struct Newcomer {
 impl Newcomer {
     fn start(journal: Vec<Record>) -> Self {
         let (genesis, keys) = (solo().genesis().clone(), Keys { seed: support::seed(2) });
-        let core =
-            Core::recover(genesis, Limits::default(), &keys, MemoryLedger::new(), None, journal.clone(), NOW);
+        let core = Core::recover(
+            genesis,
+            Limits::default(),
+            &keys,
+            MemoryLedger::new(),
+            None,
+            journal.clone(),
+            Start::without_roll_call(NOW),
+        );
         let mut newcomer = Self { core: core.unwrap(), journal, halt: None };
         newcomer.step(Event::Up(FOUNDER));
         newcomer

@@ -69,7 +69,10 @@ pub(crate) fn check(entries: Vec<EntryBytes>) -> Vec<CheckedEntry> {
 }
 
 pub(crate) fn check_in(network: NetworkId, entries: Vec<EntryBytes>) -> Vec<CheckedEntry> {
-    check_entries(entries, network, StdRng::seed_from_u64(7)).into_iter().map(Result::unwrap).collect()
+    check_entries(entries, network, StdRng::seed_from_u64(7), &mut jurat_crypto::KeyCache::new())
+        .into_iter()
+        .map(Result::unwrap)
+        .collect()
 }
 
 impl Net {
@@ -84,7 +87,16 @@ impl Net {
     pub(crate) fn with_genesis(genesis: &Genesis, played: u16, latency: u64, limits: Limits) -> Self {
         let core = |id: u16| {
             let (keys, now) = (Keys { seed: support::seed(id as u8 + 1) }, Now::default());
-            Core::recover(genesis.clone(), limits, &keys, MemoryLedger::new(), None, [], now).unwrap()
+            Core::recover(
+                genesis.clone(),
+                limits,
+                &keys,
+                MemoryLedger::new(),
+                None,
+                [],
+                Start::without_roll_call(now),
+            )
+            .unwrap()
         };
         let size = genesis.council().unwrap().size() as u16;
         let mut net = Self {
@@ -120,8 +132,15 @@ impl Net {
         let genesis = self.cores[&1].genesis().clone();
         let keys = Keys { seed: support::seed(2) };
         let now = Now { elapsed: self.now, wall: BatchTime(START + self.now) };
-        let core =
-            Core::recover(genesis, limits, &keys, MemoryLedger::new(), None, self.journal.clone(), now);
+        let core = Core::recover(
+            genesis,
+            limits,
+            &keys,
+            MemoryLedger::new(),
+            None,
+            self.journal.clone(),
+            Start::without_roll_call(now),
+        );
         self.cores.insert(1, core.unwrap());
         for other in (0..self.size).filter(|other| *other != 1) {
             self.push(0, 1, Event::Up(ReplicaId(other)));
@@ -136,7 +155,7 @@ impl Net {
         let now = Now { elapsed: self.now, wall: BatchTime(START + self.now) };
         let start = Start { now, entropy: Some(Digest::of(b"entropy")) };
         let core =
-            Core::recover_with(genesis, Limits::default(), &keys, MemoryLedger::new(), None, journal, start);
+            Core::recover(genesis, Limits::default(), &keys, MemoryLedger::new(), None, journal, start);
         self.resume(id, core.unwrap());
     }
 

@@ -3,7 +3,7 @@
 use jurat_council::{Genesis, standing_subject};
 use jurat_crypto::{Digest, KeyUse, SigningKey};
 use jurat_log::Entry;
-use jurat_member::{CheckedEntry, Core, Denial, Event, Keys, Ledger as _, Limits, Sealed};
+use jurat_member::{CheckedEntry, Core, Denial, Event, Keys, Ledger as _, Limits, Sealed, Start};
 use jurat_pbft::{BatchTime, Config, Now};
 use jurat_trust::{
     Act, Action, ActionType, Description, Draft, ERASE, FederationId, KeySet, KeyStanding, MILLIS_PER_DAY,
@@ -71,8 +71,16 @@ struct Log {
 impl Log {
     fn new(federation: &'static str) -> Self {
         let keys = Keys { seed: support::seed(1) };
-        let core = Core::recover(genesis(1), limits(), &keys, MemoryLedger::new(), None, [], Now::default())
-            .unwrap();
+        let core = Core::recover(
+            genesis(1),
+            limits(),
+            &keys,
+            MemoryLedger::new(),
+            None,
+            [],
+            Start::without_roll_call(Now::default()),
+        )
+        .unwrap();
         let admin = if federation == FOUNDER { keys.seed.signing_key(KeyUse::Link) } else { key(0) };
 
         let mut log = Self { core, now: 0, federation, admin, sequence: 0, chains: Vec::new() };

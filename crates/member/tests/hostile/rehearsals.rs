@@ -10,7 +10,7 @@ use jurat_log::{
 use jurat_member::ProvenErasures;
 use jurat_member::{
     Core, DecidedBatch, Event, Frame, Keys, Ledger as _, Limits, OtherHistory, Record, RehearsalProgress,
-    records_for_rejoin,
+    Start, records_for_rejoin,
 };
 use jurat_pbft::{Batch, Epoch, Message, ReplicaId, RequestDigest, Sequence};
 use jurat_trust::RevocationTerms;
@@ -64,7 +64,16 @@ impl Scene {
         let (keys, now) = (Keys { seed: support::seed(LAGGARD as u8 + 1) }, scene.world.clock());
         let process = scene.world.processes.get_mut(&LAGGARD).unwrap();
         let (ledger, journal) = (MemoryLedger::new(), process.journal.clone());
-        process.core = Core::recover(support::genesis(4), limits, &keys, ledger, None, journal, now).unwrap();
+        process.core = Core::recover(
+            support::genesis(4),
+            limits,
+            &keys,
+            ledger,
+            None,
+            journal,
+            Start::without_roll_call(now),
+        )
+        .unwrap();
         scene
     }
 }

@@ -1,6 +1,6 @@
 //! A journal that a program with more room for unstored entries has written.
 
-use jurat_member::{Core, Keys, Ledger as _, Limits, Record};
+use jurat_member::{Core, Keys, Ledger as _, Limits, Record, Start};
 use jurat_pbft::Now;
 
 use crate::hostile::{
@@ -13,8 +13,16 @@ fn recover(journal: Vec<Record>, room: usize) -> Core<MemoryLedger> {
     let keys = Keys { seed: support::seed(2) };
     let mut ledger = MemoryLedger::new();
     ledger.room = room;
-    Core::recover(support::genesis(4), Limits::default(), &keys, ledger, None, journal, Now::default())
-        .unwrap()
+    Core::recover(
+        support::genesis(4),
+        Limits::default(),
+        &keys,
+        ledger,
+        None,
+        journal,
+        Start::without_roll_call(Now::default()),
+    )
+    .unwrap()
 }
 
 #[test]

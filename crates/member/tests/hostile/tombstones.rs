@@ -69,6 +69,11 @@ fn nobody_can_submit_a_decision_or_a_stand_in() {
     let items =
         [decision.encode(), decision.logged_at(LeafIndex::MAX).encode()].map(|item| EntryBytes(item.into()));
     let rng = <rand::rngs::StdRng as rand::SeedableRng>::seed_from_u64(7);
-    let verdicts = jurat_member::check_entries(items.into(), support::genesis(4).network(), rng);
+    let verdicts = jurat_member::check_entries(
+        items.into(),
+        support::genesis(4).network(),
+        rng,
+        &mut jurat_crypto::KeyCache::new(),
+    );
     assert!(verdicts.iter().all(Result::is_err), "{verdicts:?}");
 }

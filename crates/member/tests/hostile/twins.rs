@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use jurat_codec::EntryBytes;
 use jurat_council::{CouncilChange, CouncilHistory};
 use jurat_log::{Checkpoint, Note};
-use jurat_member::{CheckedEntry, Core, Event, Frame, Keys, Ledger as _, Limits, Record, Sealed};
+use jurat_member::{CheckedEntry, Core, Event, Frame, Keys, Ledger as _, Limits, Record, Sealed, Start};
 use jurat_pbft::{BatchTime, Message, Now, Recipient, ReplicaId};
 
 use crate::hostile::{
@@ -56,8 +56,16 @@ impl World {
         let (genesis, keys) =
             (support::genesis(founders), Keys { seed: support::seed(id(process).0 as u8 + 1) });
         let (limits, ledger) = (Limits::default(), MemoryLedger::new());
-        let core =
-            Core::recover(genesis, limits, &keys, ledger, None, journal.clone(), self.clock()).unwrap();
+        let core = Core::recover(
+            genesis,
+            limits,
+            &keys,
+            ledger,
+            None,
+            journal.clone(),
+            Start::without_roll_call(self.clock()),
+        )
+        .unwrap();
         self.processes.insert(process, Process { core, journal, halt: None });
     }
 

@@ -1,6 +1,6 @@
 //! The calls for a new view name only the batches in flight.
 
-use jurat_member::{Core, Keys, Limits, Record, State};
+use jurat_member::{Core, Keys, Limits, Record, Start, State};
 use jurat_pbft::{BatchTime, Now, Record as Promise, Sequence};
 
 use crate::hostile::{
@@ -52,7 +52,15 @@ fn members_that_have_executed_nothing_since_their_start_certify_their_stored_sta
         let keys = Keys { seed: support::seed(id as u8 + 1) };
         let now = Now { elapsed: net.now, wall: BatchTime(START + net.now) };
         let (genesis, ledger, journal) = (old.genesis().clone(), old.ledger().clone(), old.live_records());
-        let new = Core::recover(genesis, Limits::default(), &keys, ledger, Some(state), journal, now);
+        let new = Core::recover(
+            genesis,
+            Limits::default(),
+            &keys,
+            ledger,
+            Some(state),
+            journal,
+            Start::without_roll_call(now),
+        );
         net.resume(id, new.unwrap());
         net.run(300);
     }

@@ -180,7 +180,7 @@ pub(super) async fn submit(
 
     let opaque = OpaqueOperation::new(operation.encode()).map_err(|error| error.to_string())?;
     let entry = EntryBytes(Entry::RegistryOperation(opaque).encode().into());
-    let outcomes = shared.member.submit_stamped(vec![entry], Some(TIMEOUTS), None, |_| ()).await;
+    let outcomes = shared.member.submit(vec![entry], Some(TIMEOUTS), None, |_| ()).await;
     match outcomes.map_err(|error| error.to_string())?.pop() {
         Some(Ok(Outcome::Certified(_, receipt))) if !receipt.is_refused() => Ok(()),
         // A logged refusal is final, even if the registry would accept the operation by now.

@@ -202,8 +202,6 @@ impl Collector for NodeMetrics {
                 "Batches of signature checks",
                 shared.member.checker_stats.batches.load(Relaxed),
             ),
-            ("useful_client_waits", "Always zero", 0),
-            ("failed_client_waits", "Always zero", 0),
             (
                 "dropped_checks",
                 "Entries of members dropped before a check",
@@ -284,8 +282,6 @@ impl Collector for NodeMetrics {
         labelled_gauge(&mut encoder, "member_rejoins", "Times that a member has rejoined", rejoins)?;
         let lag = status.members.iter().filter_map(|member| Some((member.name.clone(), member.lag?)));
         labelled_gauge(&mut encoder, "member_lag", "Batches that a member is behind", lag)?;
-        let help = "Always zero";
-        labelled_gauge(&mut encoder, "member_charged_views", help, detail.charged_views.iter().cloned())?;
         let silence = status.members.iter().filter_map(|member| Some((member.name.clone(), member.silence?)));
         let help = "Milliseconds since a member was heard";
         labelled_gauge(&mut encoder, "member_silence_milliseconds", help, silence)?;

@@ -9,7 +9,7 @@ use jurat_engine::StoredLedger;
 use jurat_log::PrivateCommitment;
 use jurat_member::{
     CheckedEntry, Core, Event, Frame, Keys, Ledger as _, Limits, Neighbour, Record, RecoverError, Sealed,
-    check_entries, former_members,
+    Start, check_entries, former_members,
 };
 use jurat_pbft::{BatchTime, Now, Recipient, ReplicaId};
 use jurat_server::OnDisk;
@@ -103,7 +103,7 @@ impl Net {
         let OnDisk { ledger, .. } = OnDisk::read(&dir.expect("a directory")).expect("an empty log");
         let keys = Keys { seed: seed(u8::try_from(node + 1).expect("few nodes")) };
         let (genesis, limits, now) = (self.genesis.clone(), self.limits, self.time());
-        Core::recover(genesis, limits, &keys, ledger, None, journal, now)
+        Core::recover(genesis, limits, &keys, ledger, None, journal, Start::without_roll_call(now))
     }
 
     pub(crate) fn connect(&mut self, one: usize, other: usize) {
@@ -260,5 +260,5 @@ fn check(
     genesis: &Genesis,
     entries: Vec<EntryBytes>,
 ) -> Vec<Result<CheckedEntry, jurat_member::EntryRefusal>> {
-    check_entries(entries, genesis.network(), StdRng::seed_from_u64(7))
+    check_entries(entries, genesis.network(), StdRng::seed_from_u64(7), &mut jurat_crypto::KeyCache::new())
 }

@@ -73,7 +73,12 @@ impl World {
             self.submit(entry);
         }
         if self.now == TICK && self.treason_of(0) == Some(Treason::Garbage) {
-            let forged = check_entries(forgeries(), self.setting.genesis.network(), Zeros);
+            let forged = check_entries(
+                forgeries(),
+                self.setting.genesis.network(),
+                Zeros,
+                &mut jurat_crypto::KeyCache::new(),
+            );
             self.step(0, Event::Submitted(forged.into_iter().flatten().collect()), Vec::new());
         }
         if self.script.people.calls_off_at.take_if(|at| *at <= self.now).is_some() {

@@ -77,10 +77,15 @@ fn attest(numbers: Range<usize>, padding: u64) -> Vec<CheckedEntry> {
 }
 
 fn checked(entries: Vec<EntryBytes>) -> Vec<CheckedEntry> {
-    check_entries(entries, NetworkId(Digest::of(b"")), StdRng::seed_from_u64(7))
-        .into_iter()
-        .flatten()
-        .collect()
+    check_entries(
+        entries,
+        NetworkId(Digest::of(b"")),
+        StdRng::seed_from_u64(7),
+        &mut jurat_crypto::KeyCache::new(),
+    )
+    .into_iter()
+    .flatten()
+    .collect()
 }
 
 /// The measurements of one history. Times are in milliseconds.

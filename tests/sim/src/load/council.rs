@@ -99,8 +99,15 @@ impl<'a> Council<'a> {
         let limits = Limits::default().with_timeout(setting.timeout);
         let node = |id| {
             let keys = keys_of(id);
-            let core =
-                Core::recover(genesis.clone(), limits, &keys, ChainLedger::new(), None, [], Now::default());
+            let core = Core::recover(
+                genesis.clone(),
+                limits,
+                &keys,
+                ChainLedger::new(),
+                None,
+                [],
+                Start::without_roll_call(Now::default()),
+            );
             Node::new(core.expect("a founder"))
         };
 
@@ -204,15 +211,8 @@ impl<'a> Council<'a> {
         let now = Now { elapsed: self.now, wall: BatchTime(EPOCH + self.now) };
         let start = Start { now, entropy: Some(Digest::of(b"entropy")) };
         let genesis = lost.genesis().clone();
-        let core = Core::recover_with(
-            genesis,
-            *lost.limits(),
-            &keys_of(last),
-            ChainLedger::new(),
-            None,
-            journal,
-            start,
-        );
+        let core =
+            Core::recover(genesis, *lost.limits(), &keys_of(last), ChainLedger::new(), None, journal, start);
         self.nodes.insert(last, Node::new(core.expect("a member without a disk")));
     }
 
