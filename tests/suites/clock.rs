@@ -14,7 +14,7 @@ use jurat_crypto::{NetworkId, Seed};
 use jurat_engine::StoredLedger;
 use jurat_log::{Cosignature, Entry, Note, NoteSignature, Origin};
 use jurat_member::{
-    CheckedEntry, ClockTrouble, Core, Event, Frame, Halt, Keys, Limits, Sealed, Start, check_entries,
+    CheckedEntry, ClockProblem, Core, Event, Frame, Halt, Keys, Limits, Sealed, Start, check_entries,
 };
 use jurat_pbft::{BatchTime, Now, Recipient, ReplicaId};
 use jurat_store::{DataDir, LogStore, MemFs};
@@ -223,15 +223,15 @@ fn clocks_that_are_corrected_in_turn_stop_nobody() {
     cores.run(60_000);
     for place in 0..4 {
         assert_eq!((&cores.halted[place], cores.certified(place)), (&None, 5), "member {place}");
-        let trouble = cores.members[place].clock_trouble();
-        assert!(matches!(trouble, Some(ClockTrouble::BehindLog(500_000..600_000))), "{trouble:?}");
+        let trouble = cores.members[place].clock_problem();
+        assert!(matches!(trouble, Some(ClockProblem::BehindLog(500_000..600_000))), "{trouble:?}");
     }
     // A clock that was still ahead may have dated a batch; none is dated further ahead than that.
     assert!((before + 4..before + 20_000).contains(&time(&cores)), "{before} {}", time(&cores));
     cores.run(MINUTES_10.unsigned_abs());
     cores.submit(0, "later");
     cores.run(2_000);
-    assert_eq!((time(&cores) / 10_000, cores.members[0].clock_trouble()), (cores.now() / 10_000, None));
+    assert_eq!((time(&cores) / 10_000, cores.members[0].clock_problem()), (cores.now() / 10_000, None));
 }
 
 /// Returns the times in a certified checkpoint: that of its batch, and each cosignature's date.

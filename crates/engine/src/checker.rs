@@ -38,8 +38,8 @@ use tracing::debug;
 
 use crate::{
     admission::{Admission, Refusals},
+    admission_queue::Reservation,
     histograms::Histograms,
-    lobby::Reservation,
 };
 pub use batcher::{Batcher, Demand};
 use member_queues::MemberQueues;
@@ -48,7 +48,7 @@ use member_queues::MemberQueues;
 const BATCH: usize = 512;
 
 /// Entries of one client or member that wait for their check.
-pub(crate) struct Job {
+pub(crate) struct CheckJob {
     pub(crate) entries: Vec<EntryBytes>,
     pub(crate) asker: Asker,
 }
@@ -86,9 +86,9 @@ pub struct CheckerStats {
 /// Waiting and running checks. Neither clients nor members can starve the other.
 pub(crate) struct Checker {
     /// Clients' jobs that the batcher has not counted yet. Clients wait while this is full.
-    arriving: mpsc::Receiver<Job>,
+    arriving: mpsc::Receiver<CheckJob>,
     /// At most [`BATCH`] jobs of clients.
-    clients: VecDeque<Job>,
+    clients: VecDeque<CheckJob>,
     members: MemberQueues,
     batcher: Batcher,
     /// Running checks. Each returns its number of entries with their results.
@@ -103,7 +103,7 @@ pub(crate) struct Checker {
 }
 
 impl Checker {
-    pub(crate) fn new(arriving: mpsc::Receiver<Job>, handle: &crate::Handle) -> Self {
+    pub(crate) fn new(arriving: mpsc::Receiver<CheckJob>, handle: &crate::Handle) -> Self {
         Self {
             arriving,
             clients: VecDeque::new(),
@@ -158,19 +158,20 @@ impl Checker {
 
         self.batcher.set_demand(demand);
         while self.running.len() < self.workers && self.batcher.is_due(self.now()) {
-            let of_member =
-                || self.members.pop().map(|(member, entries)| Job { entries, asker: Asker::Member(member) });
+            let of_member = || {
+                self.members.pop().map(|(member, entries)| CheckJob { entries, asker: Asker::Member(member) })
+            };
             let jobs = share(|| self.clients.pop_front(), of_member);
             self.begin(jobs);
         }
     }
 
-    fn push(&mut self, job: Job) {
+    fn push(&mut self, job: CheckJob) {
         self.batcher.push(self.now(), job.entries.len());
         self.clients.push_back(job);
     }
 
-    fn begin(&mut self, jobs: Vec<Job>) {
+    fn begin(&mut self, jobs: Vec<CheckJob>) {
         let entries = count(&jobs);
         self.batcher.begin(entries);
         let public = jobs.iter().flat_map(|job| &job.entries).filter(|entry| is_public(entry)).count();
@@ -208,13 +209,16 @@ pub(crate) fn is_public(entry: &EntryBytes) -> bool {
 }
 
 /// Returns the number of entries in some jobs.
-fn count(jobs: &[Job]) -> usize {
+fn count(jobs: &[CheckJob]) -> usize {
     jobs.iter().map(|job| job.entries.len()).sum()
 }
 
 /// Takes a batch from two queues. Each may fill half of it, however large the other's jobs are, and any space that
 /// the other leaves.
-fn share(mut clients: impl FnMut() -> Option<Job>, mut members: impl FnMut() -> Option<Job>) -> Vec<Job> {
+fn share(
+    mut clients: impl FnMut() -> Option<CheckJob>,
+    mut members: impl FnMut() -> Option<CheckJob>,
+) -> Vec<CheckJob> {
     let (mut jobs, mut of_members) = (Vec::new(), Vec::new());
     fill(&mut jobs, BATCH / 2, &mut clients);
     let of_clients = weigh(&jobs);
@@ -230,12 +234,12 @@ fn weight(entry: &EntryBytes) -> usize {
     1 + entry.0.len() / 1024
 }
 
-fn weigh(jobs: &[Job]) -> usize {
+fn weigh(jobs: &[CheckJob]) -> usize {
     jobs.iter().flat_map(|job| &job.entries).map(weight).sum()
 }
 
 /// Adds jobs until their entries weigh `limit`.
-fn fill(jobs: &mut Vec<Job>, limit: usize, mut next: impl FnMut() -> Option<Job>) {
+fn fill(jobs: &mut Vec<CheckJob>, limit: usize, mut next: impl FnMut() -> Option<CheckJob>) {
     let mut total = weigh(jobs);
     while total < limit
         && let Some(job) = next()
@@ -246,7 +250,7 @@ fn fill(jobs: &mut Vec<Job>, limit: usize, mut next: impl FnMut() -> Option<Job>
 }
 
 /// Checks the entries of all jobs as one batch.
-fn check(admission: &Admission, jobs: Vec<Job>) -> Checked {
+fn check(admission: &Admission, jobs: Vec<CheckJob>) -> Checked {
     let mut entries = Vec::with_capacity(count(&jobs));
     let mut askers = Vec::with_capacity(jobs.len());
     for job in jobs {
@@ -280,10 +284,13 @@ mod tests {
     fn large_jobs_of_one_side_leave_the_other_its_share() {
         let endless = |count| {
             move || {
-                Some(Job { entries: vec![EntryBytes([].into()); count], asker: Asker::Member(ReplicaId(0)) })
+                Some(CheckJob {
+                    entries: vec![EntryBytes([].into()); count],
+                    asker: Asker::Member(ReplicaId(0)),
+                })
             }
         };
-        let small = |jobs: Vec<Job>| jobs.iter().filter(|job| job.entries.len() == 1).count();
+        let small = |jobs: Vec<CheckJob>| jobs.iter().filter(|job| job.entries.len() == 1).count();
         assert_eq!(small(share(endless(4096), endless(1))), 4096);
         assert_eq!(small(share(endless(1), endless(BATCH))), BATCH / 2);
         assert_eq!(small(share(endless(1), || None)), BATCH);

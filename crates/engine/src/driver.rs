@@ -13,7 +13,7 @@ use std::{
 use jurat_council::{CouncilHistory, MemberName};
 use jurat_crypto::Digest;
 use jurat_log::{TreeSize, UnixMillis};
-use jurat_member::{Absence, Core, Effects, Event, Halt, OtherHistory, Sealed, Standing};
+use jurat_member::{Absence, Core, Effects, Event, Halt, MembershipState, OtherHistory, Sealed};
 use jurat_pbft::{Evidence, Now, Sequence};
 use jurat_store::LogHead;
 use tokio::sync::{mpsc, oneshot, watch};
@@ -23,13 +23,13 @@ use self::stages::Stages;
 pub(crate) use self::watermark::Watermark;
 use crate::{
     Handle,
+    admission_queue::Reservation,
     checker::{Checked, Checker, Demand},
     evidence::Accusation,
-    flush_pace::{self, Brake, FlushPace},
+    flush_pace::{self, FlushPace, WriteThrottle},
     journal_writer::Job,
     ledger::StoredLedger,
     link::{OUTGROWN, Room},
-    lobby::Reservation,
     participation::Participation,
     rejoins::Rejoins,
     status::Detail,
@@ -47,7 +47,7 @@ const JUMP_INTERVAL: Duration = Duration::from_millis(100);
 pub(crate) enum Request {
     /// Submit these entries. The sender is notified once they and all earlier ones are durable on this node.
     Submit(Vec<jurat_member::CheckedEntry>, Option<oneshot::Sender<()>>),
-    /// Submit entries that have passed the lobby.
+    /// Submit entries that have passed the admission queue.
     Enter(Vec<jurat_member::CheckedEntry>, Reservation),
     /// Tell whether the core [keeps](Core::keeps) all these entries, which were submitted before.
     Confirm(Vec<jurat_codec::EntryBytes>, oneshot::Sender<bool>),
@@ -117,7 +117,7 @@ pub(crate) struct LoopState {
     rejoins: Rejoins,
     participation: Participation,
     pace: FlushPace,
-    brake: Brake,
+    throttle: WriteThrottle,
     is_flushing: bool,
     /// Number of erased entries that the journal is known not to hold.
     erased: usize,
@@ -176,7 +176,7 @@ impl Driver {
             self.apply_effects()?;
             self.flush_if_due(now)?;
             self.report_if_due(now);
-            if let Some(pause) = self.state.brake.pause(self.shared.reader.unflushed_bytes()) {
+            if let Some(pause) = self.state.throttle.pause(self.shared.reader.unflushed_bytes()) {
                 tokio::time::sleep(pause).await;
             }
             if let Some(absence) = self.core.absence().filter(Absence::is_fatal) {
@@ -324,7 +324,7 @@ impl Driver {
             self.core.step_all(now, events);
         }
         // The window must count the entries before their reservations end.
-        self.shared.lobby.set_room(self.core.room());
+        self.shared.admission_queue.set_room(self.core.room());
         drop(reservations);
 
         for (entries, client) in confirmations {
@@ -337,7 +337,8 @@ impl Driver {
 
     /// Passes a history to the core, and links to the members that it names.
     fn extend_history(&mut self, given: &CouncilHistory) -> Result<bool, OtherHistory> {
-        let is_alone = self.core.standing() == Standing::Member && self.core.replica().council().size() == 1;
+        let is_alone =
+            self.core.membership() == MembershipState::Member && self.core.replica().council().size() == 1;
         let is_new = self.core.extend_history(given)?;
         if is_new && is_alone && given.growth().is_some() {
             self.shared.report_disk_failure(OUTGROWN.into());
@@ -380,7 +381,7 @@ impl Driver {
 
         let uptime = self.started.elapsed().as_secs();
         let mut detail = Detail::of(&self.core, &self.name, &self.shared.peers.all(), uptime);
-        detail.accepts_entries &= !self.shared.lobby.is_overloaded();
+        detail.accepts_entries &= !self.shared.admission_queue.is_overloaded();
         detail.recovery.rejoins =
             self.state.rejoins.update(self.core.history(), &self.shared.reader, now.wall);
         detail.recovery.not_cosigning = self.state.participation.update(&self.core, now.elapsed);
@@ -392,7 +393,7 @@ impl Driver {
         if let Some(absence) = detail.absence.as_ref().filter(|_| detail.absence != before.absence) {
             warn!("{absence}");
         }
-        if let Some(trouble) = self.core.clock_trouble()
+        if let Some(trouble) = self.core.clock_problem()
             && before.clock.is_none_or(|before| discriminant(&before) != discriminant(&trouble))
         {
             warn!("{trouble}");
@@ -450,7 +451,7 @@ impl Driver {
 
     fn apply_effects(&mut self) -> Result<(), Stopped> {
         self.shared.entrance.update(&mut self.core);
-        self.shared.lobby.set_room(self.core.room());
+        self.shared.admission_queue.set_room(self.core.room());
         let mut effects = self.core.take_effects();
         self.state.stages.observe(&effects, &self.shared.histograms);
         if let Some(watermark) = &mut self.watermark {
@@ -568,13 +569,15 @@ fn drain<T>(first: Option<T>, queue: &mut mpsc::Receiver<T>) -> Vec<T> {
 /// Tells the operator about the node's standing in the council.
 fn say_where_it_stands(core: &Core<StoredLedger>) {
     let epoch = core.history().council().epoch().0;
-    match core.standing() {
+    match core.membership() {
         _ if let Some(absence) = core.absence() => info!(epoch, "{absence}"),
-        Standing::Member => info!(epoch, "member of the council"),
-        Standing::Newcomer => info!(
+        MembershipState::Member => info!(epoch, "member of the council"),
+        MembershipState::Newcomer => info!(
             epoch,
             "not a member yet: waits for the council to execute the change that adds this node, and for a member to call"
         ),
-        Standing::Former => warn!(epoch, "removed from the council: this node only serves what it has"),
+        MembershipState::Former => {
+            warn!(epoch, "removed from the council: this node only serves what it has");
+        }
     }
 }

@@ -14,8 +14,9 @@ use tokio::{
 use tracing::{error, info};
 
 use crate::{
-    BulletinSink, Clock, Detail, Handle, Peers, Receipts, RegistryView, Stopped, StoredLedger,
+    Clock, Detail, Handle, MailSink, Peers, Receipts, RegistryView, Stopped, StoredLedger,
     admission::Admission,
+    admission_queue::AdmissionQueue,
     checker::Checker,
     clock_jumps::WatchedClock,
     disk_threads::{start_journal, start_store},
@@ -24,7 +25,6 @@ use crate::{
     entrance::Entrance,
     evidence::EvidenceKeeper,
     link::{Addresses, Links},
-    lobby::Lobby,
     replication::{Replication, ReplicationMode},
     turns::Turns,
 };
@@ -121,7 +121,7 @@ impl Engine {
             replication: watermark.as_ref().map(Watermark::replication),
             requests,
             back,
-            lobby: Lobby::new(),
+            admission_queue: AdmissionQueue::new(),
             checks,
             admission: Arc::new(admission),
             turns: Turns::new(),
@@ -162,11 +162,11 @@ impl Engine {
     pub fn run(
         self,
         listener: TcpListener,
-        bulletins: Arc<dyn BulletinSink>,
+        mail: Arc<dyn MailSink>,
         stop: watch::Receiver<bool>,
     ) -> Pin<Box<dyn Future<Output = Result<(), Stopped>> + Send>> {
         let Self { driver, driver_thread, handle, seed, addresses, dialer, events, threads } = self;
-        let links = Links::new(&handle, &seed, dialer, addresses, events, bulletins);
+        let links = Links::new(&handle, &seed, dialer, addresses, events, mail);
         Box::pin(async move {
             // Links stop with the driver, whatever its reason.
             let (stop_links, stopped) = watch::channel(false);

@@ -10,7 +10,7 @@ use std::{
 };
 
 use jurat_crypto::Digest;
-use jurat_member::{Core, Denial, Door, Event, Frame};
+use jurat_member::{AdmissionPolicy, Core, Denial, Event, Frame};
 use jurat_store::{DataDir, Patience};
 use tokio::time::Instant;
 use tracing::{info, warn};
@@ -25,7 +25,7 @@ const MEASURE_INTERVAL: Duration = Duration::from_millis(20);
 pub struct Entrance {
     data: PathBuf,
     pub(crate) patience: Arc<Patience>,
-    state: Mutex<State>,
+    state: Mutex<EntranceState>,
     /// True while the node orders nothing, for lack of room.
     is_paused: AtomicBool,
     /// Size of strangers' entries that were screened and have not reached the core, in bytes.
@@ -39,8 +39,8 @@ pub struct Entrance {
 }
 
 #[derive(Debug)]
-struct State {
-    door: Arc<Door>,
+struct EntranceState {
+    admission_policy: Arc<AdmissionPolicy>,
     /// The disk as it will be once all executed and waiting entries are stored.
     disk: Option<DiskSpace>,
     next_measure: Instant,
@@ -50,8 +50,8 @@ struct State {
 
 impl Entrance {
     pub(crate) fn new(core: &Core<StoredLedger>, dir: &DataDir) -> Self {
-        let state = State {
-            door: Arc::new(core.door().clone()),
+        let state = EntranceState {
+            admission_policy: Arc::new(core.admission_policy().clone()),
             disk: DiskSpace::of(dir.path()),
             next_measure: Instant::now(),
             denials: Denials::default(),
@@ -69,14 +69,14 @@ impl Entrance {
         }
     }
 
-    fn state(&self) -> MutexGuard<'_, State> {
+    fn state(&self) -> MutexGuard<'_, EntranceState> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Returns the present terms, and the disk as it will be once all accepted entries are stored.
-    pub fn look(&self) -> (Arc<Door>, Option<DiskSpace>) {
+    pub fn look(&self) -> (Arc<AdmissionPolicy>, Option<DiskSpace>) {
         let state = self.state();
-        (state.door.clone(), state.disk)
+        (state.admission_policy.clone(), state.disk)
     }
 
     /// Returns true while the node orders nothing, for lack of room.
@@ -119,14 +119,14 @@ impl Entrance {
     /// Takes over the results of the core's last steps.
     pub(crate) fn update(&self, core: &mut Core<StoredLedger>) {
         let now = Instant::now();
-        let door = core.take_door().map(Arc::new);
+        let admission_policy = core.take_admission_policy().map(Arc::new);
         let denials = core.take_denied();
         self.denied.fetch_add(denials.len() as u64, Relaxed);
         self.inadmissible.store(core.inadmissible_entries(), Relaxed);
 
         let mut state = self.state();
-        if let Some(door) = door {
-            state.door = door;
+        if let Some(admission_policy) = admission_policy {
+            state.admission_policy = admission_policy;
         }
         for (leaf, denial) in denials {
             state.denials.insert(leaf, if core.is_current() { denial } else { denial.while_behind() }, now);

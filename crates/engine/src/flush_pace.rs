@@ -1,4 +1,4 @@
-//! The interval between flushes of the log, and the brake for a node whose flushes fall behind.
+//! The interval between flushes of the log, and the throttle for a node whose flushes fall behind.
 //!
 //! Every flush creates and syncs a dozen files, however few entries it has. Under load, flushes therefore become rarer
 //! instead of taking up the processor. The journal covers what has not been flushed.
@@ -19,9 +19,9 @@ const MAX_UNFLUSHED: usize = 16 << 20;
 /// Size of unflushed data, in bytes, at which a flush doesn't wait for the shortest interval either.
 pub(crate) const URGENT_BYTES: usize = 24 << 20;
 /// Size of unflushed data, in bytes, above which the node pauses.
-const BRAKE_BYTES: usize = 36 << 20;
-/// Pause for each MiB appended and each MiB above [`BRAKE_BYTES`].
-const BRAKE: Duration = Duration::from_millis(2);
+const THROTTLE_BYTES: usize = 36 << 20;
+/// Pause for each MiB appended and each MiB above [`THROTTLE_BYTES`].
+const THROTTLE: Duration = Duration::from_millis(2);
 /// Longest pause. Votes wait for it too.
 const MAX_PAUSE: Duration = Duration::from_millis(150);
 /// Shortest pause. The timer is too coarse for less, so small batches share one.
@@ -29,19 +29,19 @@ const MIN_PAUSE: Duration = Duration::from_millis(4);
 
 /// Slows the log's growth down to the speed of its flushes.
 #[derive(Debug, Default)]
-pub(crate) struct Brake {
+pub(crate) struct WriteThrottle {
     /// Size of unflushed data at the previous call, in bytes.
     unflushed: usize,
     owed: Duration,
 }
 
-impl Brake {
+impl WriteThrottle {
     /// Returns the pause for the data that was appended since the previous call, if one is due.
     pub(crate) fn pause(&mut self, unflushed: usize) -> Option<Duration> {
         let appended = unflushed.saturating_sub(std::mem::replace(&mut self.unflushed, unflushed));
-        let excess = unflushed.saturating_sub(BRAKE_BYTES) >> 20;
-        self.owed +=
-            u32::try_from(appended.saturating_mul(excess)).map_or(MAX_PAUSE, |load| BRAKE * load / (1 << 20));
+        let excess = unflushed.saturating_sub(THROTTLE_BYTES) >> 20;
+        self.owed += u32::try_from(appended.saturating_mul(excess))
+            .map_or(MAX_PAUSE, |load| THROTTLE * load / (1 << 20));
         (self.owed >= MIN_PAUSE).then(|| std::mem::take(&mut self.owed).min(MAX_PAUSE))
     }
 }
@@ -82,18 +82,18 @@ mod tests {
     #[test]
     fn a_long_flush_leaves_a_small_backlog_whatever_the_size_of_batches() {
         for batch in [500, 600_000, 1 << 20] {
-            let mut brake = Brake::default();
-            assert_eq!(brake.pause(BRAKE_BYTES), None);
+            let mut throttle = WriteThrottle::default();
+            assert_eq!(throttle.pause(THROTTLE_BYTES), None);
 
-            let mut unflushed = BRAKE_BYTES;
+            let mut unflushed = THROTTLE_BYTES;
             let mut paused = Duration::ZERO;
             while paused < Duration::from_secs(2) {
                 unflushed += batch;
-                paused += brake.pause(unflushed).unwrap_or_default();
+                paused += throttle.pause(unflushed).unwrap_or_default();
                 assert!(unflushed < 84 << 20, "{batch}");
             }
-            assert_eq!(brake.pause(unflushed), None, "nothing was appended");
-            assert_eq!(brake.pause(usize::MAX), Some(MAX_PAUSE));
+            assert_eq!(throttle.pause(unflushed), None, "nothing was appended");
+            assert_eq!(throttle.pause(usize::MAX), Some(MAX_PAUSE));
         }
     }
 

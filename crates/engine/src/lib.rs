@@ -3,6 +3,7 @@
 #![cfg_attr(any(doc, doctest), doc = include_str!("../README.md"))]
 
 mod admission;
+mod admission_queue;
 mod attestors;
 mod checker;
 mod clock;
@@ -23,7 +24,6 @@ mod histograms;
 mod journal_writer;
 mod ledger;
 mod link;
-mod lobby;
 mod participation;
 mod proven_entry;
 mod receipts;
@@ -54,7 +54,7 @@ pub use handle::{Handle, Stopping};
 pub use histograms::{register_histograms, seconds_histogram};
 pub use journal_writer::{Job, JournalStats, Released, write_jobs};
 pub use ledger::StoredLedger;
-pub use link::{BulletinSink, Known, LinkCounters, Peer, Peers};
+pub use link::{Known, LinkCounters, MailSink, Peer, Peers};
 pub use proven_entry::ProvenEntry;
 pub use receipts::{Cosigners, NoReceipt, Receipts, verified};
 pub use recovery::{recover, tell_torn_tail};

@@ -19,8 +19,8 @@ mod outgrown;
 mod peers;
 
 pub(crate) use addresses::Addresses;
-pub use connections::BulletinSink;
 pub(crate) use connections::Links;
+pub use connections::MailSink;
 pub use counters::LinkCounters;
 pub(crate) use greeting::Greeting;
 pub(crate) use inflow::{Inflow, Room};

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use jurat_member::{Core, Event, Frame, Ledger, Standing};
+use jurat_member::{Core, Event, Frame, Ledger, MembershipState};
 use jurat_pbft::ReplicaId;
 
 /// Time for which a member may owe a cosignature without sending any, in milliseconds.
@@ -26,11 +26,11 @@ struct Cosigner {
     signed: (u64, u64),
     /// The last sequence that it reported as executed.
     executed: u64,
-    arrears: Option<Arrears>,
+    missed: Option<MissedCheckpoints>,
 }
 
 /// The checkpoints that were certified since a member last made progress.
-struct Arrears {
+struct MissedCheckpoints {
     /// This node's elapsed time and sequence at the first one.
     since: u64,
     sequence: u64,
@@ -60,8 +60,9 @@ impl Participation {
         let mut stopped = Vec::new();
         for id in replica.council().members().filter(|id| *id != replica.id()) {
             let member = self.members.entry(id).or_default();
-            if core.standing() != Standing::Member || !replica.is_connected(id) || !core.has_vote(id) {
-                member.arrears = None;
+            if core.membership() != MembershipState::Member || !replica.is_connected(id) || !core.has_vote(id)
+            {
+                member.missed = None;
                 continue;
             }
             member.execute(replica.status_of(id).map_or(0, |status| status.executed.0));
@@ -81,29 +82,29 @@ impl Cosigner {
         // A member repeats its last signatures without touching its disk.
         if (size, date) > self.signed {
             self.signed = (size, date);
-            self.arrears = None;
+            self.missed = None;
         }
     }
 
     fn execute(&mut self, sequence: u64) {
         // A member that is still working its way to the missed checkpoints is only slow.
         if sequence > self.executed {
-            self.arrears.take_if(|arrears| sequence < arrears.sequence);
+            self.missed.take_if(|missed| sequence < missed.sequence);
         }
         self.executed = sequence;
     }
 
     fn expect(&mut self, size: u64, sequence: u64, now: u64) {
         if self.signed.0 < size {
-            let arrears = self.arrears.get_or_insert(Arrears { since: now, sequence, missed: 0 });
-            arrears.missed = arrears.missed.saturating_add(1);
+            let missed = self.missed.get_or_insert(MissedCheckpoints { since: now, sequence, missed: 0 });
+            missed.missed = missed.missed.saturating_add(1);
         }
     }
 
     fn has_stopped(&self, now: u64) -> bool {
-        self.arrears
+        self.missed
             .as_ref()
-            .is_some_and(|arrears| arrears.missed >= MIN_MISSED && now >= arrears.since + MAX_SILENCE)
+            .is_some_and(|missed| missed.missed >= MIN_MISSED && now >= missed.since + MAX_SILENCE)
     }
 }
 

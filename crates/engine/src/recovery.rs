@@ -35,7 +35,7 @@ pub fn recover(
         sequence = core.replica().executed().0,
         "recovered"
     );
-    if let Some(trouble) = core.clock_trouble() {
+    if let Some(trouble) = core.clock_problem() {
         warn!("{trouble}");
     }
     Ok(core)

@@ -32,7 +32,7 @@ pub enum ReplicationMode {
 #[derive(Debug)]
 pub struct Replication {
     mode: ReplicationMode,
-    state: Mutex<State>,
+    state: Mutex<ReplicationState>,
     has_news: Notify,
     driver: mpsc::UnboundedSender<DiskReport>,
 }
@@ -47,7 +47,7 @@ pub struct Unreplicated {
 }
 
 #[derive(Debug, Default)]
-pub(crate) struct State {
+pub(crate) struct ReplicationState {
     /// True while this node is the log's only member.
     pub(crate) is_alone: bool,
     /// Size of the log after the last batch that this node decided alone.
@@ -65,7 +65,7 @@ pub(crate) struct State {
     failure: Option<String>,
 }
 
-impl State {
+impl ReplicationState {
     /// Returns true if the copy is the only other place that could have this node's latest decisions.
     pub(crate) fn needs_copy(&self) -> bool {
         self.is_alone || self.replicated < self.decided
@@ -80,7 +80,7 @@ impl Replication {
     /// Creates the state of a solo log that has stored the checkpoint of a size, for a test in the driver's place.
     #[must_use]
     pub fn without_driver(mode: ReplicationMode, stored: TreeSize) -> Self {
-        let state = State { is_alone: true, replicated: stored, ..State::default() };
+        let state = ReplicationState { is_alone: true, replicated: stored, ..ReplicationState::default() };
         Self { state: Mutex::new(state), ..Self::new(mode, mpsc::unbounded_channel().0) }
     }
 
@@ -91,7 +91,7 @@ impl Replication {
         state.replicated
     }
 
-    pub(crate) fn state(&self) -> MutexGuard<'_, State> {
+    pub(crate) fn state(&self) -> MutexGuard<'_, ReplicationState> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 

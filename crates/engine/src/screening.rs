@@ -7,7 +7,7 @@ use std::sync::{
 
 use jurat_codec::EntryBytes;
 use jurat_crypto::{Digest, Hashcash as _, TapeHash, leading_zero_bits};
-use jurat_member::{Denial, Door, Screened};
+use jurat_member::{AdmissionPolicy, Denial, Screened};
 use jurat_trust::{Payer, WriterMode, stamp_preimage};
 use tokio::time::Instant;
 
@@ -58,14 +58,14 @@ fn of_strangers(entries: &[EntryBytes], verdicts: &[Screened]) -> u64 {
 impl Handle {
     /// Screens the new entries of a request whose stamp has `paid` zero bits.
     pub(crate) async fn screen(&self, entries: Vec<EntryBytes>, paid: u32) -> Result<Passage<'_>, Stopping> {
-        let (door, disk) = self.entrance.look();
+        let (admission_policy, disk) = self.entrance.look();
         let bytes = size_of(&entries);
         let shortage = self.shortage(disk, bytes);
-        if door.payers().policy.mode == WriterMode::Open && shortage.is_none() {
+        if admission_policy.payers().policy.mode == WriterMode::Open && shortage.is_none() {
             return Ok(Passage { entries, denials: Vec::new(), under_way: None, turn: None });
         }
 
-        let (entries, mut verdicts) = self.find_payers(&door, entries).await?;
+        let (entries, mut verdicts) = self.find_payers(&admission_policy, entries).await?;
         for verdict in &mut verdicts {
             if let (Ok(_), Some(denial @ Denial::DiskFull)) | (Ok(Some(Payer::Strangers)), Some(denial)) =
                 (&*verdict, &shortage)
@@ -73,7 +73,7 @@ impl Handle {
                 *verdict = Err(denial.clone());
             }
         }
-        let under_way = self.collect_price(&door, of_strangers(&entries, &verdicts), paid);
+        let under_way = self.collect_price(&admission_policy, of_strangers(&entries, &verdicts), paid);
         let under_way = under_way.map_err(|denial| verdicts.fill(Err(denial))).ok();
 
         let mut passed = Vec::with_capacity(entries.len());
@@ -99,49 +99,58 @@ impl Handle {
         (disk.free < disk.reserve).then_some(Denial::DiskLow)
     }
 
-    fn collect_price(&self, door: &Door, bytes: u64, paid: u32) -> Result<UnderWay<'_>, Denial> {
+    fn collect_price(
+        &self,
+        admission_policy: &AdmissionPolicy,
+        bytes: u64,
+        paid: u32,
+    ) -> Result<UnderWay<'_>, Denial> {
         let ahead = self.entrance.under_way.fetch_add(bytes, Relaxed);
         let under_way = UnderWay(&self.entrance.under_way, bytes);
         if bytes == 0 {
             return Ok(under_way);
         }
 
-        let taken = door.taken(Payer::Strangers, unix_millis()) + ahead;
-        let price = price(door.payers().allowance(Payer::Strangers), taken, bytes);
+        let taken = admission_policy.taken(Payer::Strangers, unix_millis()) + ahead;
+        let price = price(admission_policy.payers().allowance(Payer::Strangers), taken, bytes);
         if paid < price { Err(Denial::Unpaid(price)) } else { Ok(under_way) }
     }
 
     async fn find_payers(
         &self,
-        door: &Arc<Door>,
+        admission_policy: &Arc<AdmissionPolicy>,
         entries: Vec<EntryBytes>,
     ) -> Result<(Vec<EntryBytes>, Vec<Screened>), Stopping> {
-        if let Some(verdicts) = self.find_payers_quickly(door, &entries) {
+        if let Some(verdicts) = self.find_payers_quickly(admission_policy, &entries) {
             return Ok((entries, verdicts));
         }
 
         let turn = self.turns.take(&entries).await;
-        let door = door.clone();
+        let admission_policy = admission_policy.clone();
         let admission = self.admission.clone();
         let found = tokio::task::spawn_blocking(move || {
             let _turn = turn;
             let search = |term, limit| starts_of(&admission.reader, term, limit);
             let seen = admission.registry.for_admission().read();
-            let verdicts = door.screen(&entries, &seen.registry, &search, unix_millis());
+            let verdicts = admission_policy.screen(&entries, &seen.registry, &search, unix_millis());
             (entries, verdicts)
         });
         found.await.map_err(|_| Stopping)
     }
 
     /// Returns `None` if the work is too much for a thread that serves sockets.
-    fn find_payers_quickly(&self, door: &Door, entries: &[EntryBytes]) -> Option<Vec<Screened>> {
+    fn find_payers_quickly(
+        &self,
+        admission_policy: &AdmissionPolicy,
+        entries: &[EntryBytes],
+    ) -> Option<Vec<Screened>> {
         let seen = self
             .registry
             .for_admission()
             .glance()
-            .filter(|seen| seen.registry.time() >= door.payers().as_of)?;
-        let is_quick = entries.iter().all(|entry| door.is_quick(entry, &seen.registry));
-        is_quick.then(|| door.screen(entries, &seen.registry, &|_, _| Vec::new(), unix_millis()))
+            .filter(|seen| seen.registry.time() >= admission_policy.payers().as_of)?;
+        let is_quick = entries.iter().all(|entry| admission_policy.is_quick(entry, &seen.registry));
+        is_quick.then(|| admission_policy.screen(entries, &seen.registry, &|_, _| Vec::new(), unix_millis()))
     }
 }
 

@@ -6,8 +6,8 @@ use jurat_api::{
 };
 use jurat_council::MemberName;
 use jurat_member::{
-    Absence, ClockTrouble, Core, Counters, Incompatible, Learner, Ledger, ProtocolVersion, RehearsalProgress,
-    Standing,
+    Absence, ClockProblem, Core, Counters, Incompatible, Learner, Ledger, MembershipState, ProtocolVersion,
+    RehearsalProgress,
 };
 use jurat_pbft::{Refusal, ReplicaId};
 use jurat_trust::RulesVersion;
@@ -44,10 +44,10 @@ pub struct Detail {
     pub(crate) goal: Option<u64>,
     /// True if a known step or an honest member's report shows that the node lacks batches.
     pub is_surely_behind: bool,
-    pub(crate) standing: Standing,
+    pub(crate) standing: MembershipState,
     pub(crate) absence: Option<Absence>,
     /// A problem with the machine's clock.
-    pub clock: Option<ClockTrouble>,
+    pub clock: Option<ClockProblem>,
     /// True if this node is a member, and small requests find room in time.
     pub accepts_entries: bool,
     /// Size of the entries that wait to be ordered, in bytes.
@@ -64,7 +64,7 @@ pub struct Detail {
 
 impl Detail {
     pub(crate) fn of<L: Ledger>(core: &Core<L>, own_name: &MemberName, peers: &Known, uptime: u64) -> Self {
-        let standing = core.standing();
+        let standing = core.membership();
         let (view, replica, history) = (core.view(), core.replica(), core.history());
         // A link names no member.
         let name = |id: ReplicaId| {
@@ -77,19 +77,19 @@ impl Detail {
             if id == own { Some(replica.executed().0) } else { known }
         };
         // The replica of a removed node stays in its last epoch, so use the history.
-        let council = if standing == Standing::Former { history.council() } else { replica.council() };
+        let council = if standing == MembershipState::Former { history.council() } else { replica.council() };
         let epoch = council.epoch();
         let role = match standing {
-            Standing::Member if council.size() == 1 => "solo",
-            Standing::Member => "member",
-            Standing::Newcomer => "newcomer",
-            Standing::Former => "former member",
+            MembershipState::Member if council.size() == 1 => "solo",
+            MembershipState::Member => "member",
+            MembershipState::Newcomer => "newcomer",
+            MembershipState::Former => "former member",
         };
         // A node that is stuck in an ended epoch waits for the present members, and not for those of that epoch.
         let is_stuck = core.lacks_confirmation();
         // So does a member that finds no quorum of that epoch, while the present members confirm its batches.
-        let needs_present =
-            is_stuck || (standing == Standing::Member && !view.has_quorum && replica.needs_confirmations());
+        let needs_present = is_stuck
+            || (standing == MembershipState::Member && !view.has_quorum && replica.needs_confirmations());
         let council = if needs_present { replica.newest_council() } else { council };
         let ids: Vec<_> = council.members().collect();
         let furthest = replica.reached().max(replica.newest_council().base()).0;
@@ -118,13 +118,15 @@ impl Detail {
         let recovery = RecoveryStatus { invited, rehearsal, ..recovery_status(core, &ids, own) };
         let votes =
             |member: &&MemberStatus| member.connected && !recovery.without_vote.contains(&member.name);
-        let has_quorum = if standing == Standing::Former || (standing == Standing::Member && needs_present) {
+        let has_quorum = if standing == MembershipState::Former
+            || (standing == MembershipState::Member && needs_present)
+        {
             members.iter().filter(votes).count() >= council.quorum()
         } else {
             view.has_quorum
         };
         let (waiting_entries, waiting_bytes) = core.waiting_in_public();
-        let waits = standing == Standing::Member && (!has_quorum || is_stuck || waiting_entries > 0);
+        let waits = standing == MembershipState::Member && (!has_quorum || is_stuck || waiting_entries > 0);
         let absent = |member: &&MemberStatus| {
             !votes(member) || member.silence.is_none_or(|silence| silence > LONG_SILENCE)
         };
@@ -133,7 +135,7 @@ impl Detail {
         let left_out = replica.is_left_out()
             && members.iter().filter(|member| !absent(member)).count() > council.quorum();
         let (view_changes, reason) = replica.view_changes();
-        let clock = core.clock_trouble();
+        let clock = core.clock_problem();
         let status = Status {
             name: own_name.to_string(),
             origin: core.genesis().origin().to_string(),
@@ -150,7 +152,11 @@ impl Detail {
             stable_sequence: replica.stable().0,
             high_watermark: replica.stable().0 + core.limits().consensus.window_of(replica.council()),
             // A former member does not learn the views of later epochs.
-            primary: if standing == Standing::Former { String::new() } else { name(replica.primary()) },
+            primary: if standing == MembershipState::Former {
+                String::new()
+            } else {
+                name(replica.primary())
+            },
             has_quorum,
             quorum: council.quorum(),
             waiting_entries,
@@ -182,7 +188,7 @@ impl Detail {
             standing,
             absence: core.absence(),
             clock,
-            accepts_entries: standing == Standing::Member,
+            accepts_entries: standing == MembershipState::Member,
             waiting_bytes,
             is_complaining: replica.is_complaining(),
             complaints: replica.complaints(),
@@ -202,12 +208,12 @@ impl Detail {
     pub(crate) fn no_member(&self) -> Option<String> {
         let epoch = self.status.epoch;
         match self.standing {
-            Standing::Member => None,
+            MembershipState::Member => None,
             _ if let Some(absence) = &self.absence => Some(format!("{absence}. Submit to another member")),
-            Standing::Newcomer => Some(format!(
+            MembershipState::Newcomer => Some(format!(
                 "this node is not a member of the council yet; it knows the council up to epoch {epoch}. Submit to a member"
             )),
-            Standing::Former => Some(format!(
+            MembershipState::Former => Some(format!(
                 "this node was removed from the council before epoch {epoch}; it only serves what it has. Submit to a member"
             )),
         }
@@ -216,7 +222,7 @@ impl Detail {
     /// Returns true if this node was removed. It may learn that without the batch that would extend its history.
     #[must_use]
     pub const fn is_former_member(&self) -> bool {
-        matches!(self.standing, Standing::Former)
+        matches!(self.standing, MembershipState::Former)
     }
 
     /// Describes which members are missing for a quorum, or why this node does not count.

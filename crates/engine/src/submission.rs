@@ -16,7 +16,7 @@ use tokio::{
 use crate::{
     Handle, NoReceipt, ProvenEntry, Stopping,
     admission::Refusals,
-    checker::{Asker, Job},
+    checker::{Asker, CheckJob},
     driver::Request,
     screening::{Passage, paid_by},
 };
@@ -232,11 +232,11 @@ impl Handle {
         places.retain(|place| !matches!(taken[*place], Taken::Denied(_)));
         self.entrance.outdate_denials(taken.iter().filter_map(Taken::awaited));
 
-        let rationed =
+        let reserved =
             entries.iter().enumerate().filter(|(_, entry)| !is_attestation(&entry.0) && !is_operation(entry));
-        let rationed = rationed.map(|(position, entry)| (position, entry.clone())).collect();
+        let reserved = reserved.map(|(position, entry)| (position, entry.clone())).collect();
         let refusals = self.pass_on(entries).await?;
-        self.confirm(rationed, &refusals).await?;
+        self.confirm(reserved, &refusals).await?;
 
         let admitted = places.len() - refusals.len();
         for (position, refusal) in refusals {
@@ -280,13 +280,13 @@ impl Handle {
             return self.pass_on_operations(entries).await;
         }
 
-        let mut visit = self.lobby.visit(entries, |entry| entry.0.len());
+        let mut visit = self.admission_queue.visit(entries, |entry| entry.0.len());
         let mut refusals = Refusals::new();
         let mut entered = 0;
         while let Some((entries, reservation)) = visit.next_piece().await? {
             let count = entries.len();
             let (reply, checked) = oneshot::channel();
-            let job = Job { entries, asker: Asker::Client(reply, reservation) };
+            let job = CheckJob { entries, asker: Asker::Client(reply, reservation) };
             self.checks.send(job).await.map_err(|_| Stopping)?;
 
             // Waiting for each piece keeps the entries in their order.
@@ -333,7 +333,7 @@ impl Handle {
         });
 
         let (admitted, refusals) = decided.await.map_err(|_| Stopping)?;
-        let mut visit = self.lobby.visit(admitted, |entry| entry.bytes().0.len());
+        let mut visit = self.admission_queue.visit(admitted, |entry| entry.bytes().0.len());
         while let Some((entries, reservation)) = visit.next_piece().await? {
             self.accepted.fetch_add(entries.len() as u64, Ordering::Relaxed);
             self.requests.send(Request::Enter(entries, reservation)).await.map_err(|_| Stopping)?;

@@ -19,14 +19,14 @@ const REMEMBERED: usize = 4096;
 /// Clients waiting for entries to be executed and certified.
 #[derive(Debug, Default)]
 pub(crate) struct Waiters {
-    state: Mutex<State>,
+    state: Mutex<WaitList>,
 }
 
 /// Clients waiting for the same event. An entry nearly always has a single client.
 type Clients = SmallVec<oneshot::Sender<()>, 1>;
 
 #[derive(Debug, Default)]
-struct State {
+struct WaitList {
     /// Clients by the leaf hash of their entry, until it is executed.
     executing: HashMap<Digest, Clients, SecretHasher>,
     /// Clients by the size of the log after their batch, until it is certified.
@@ -55,7 +55,7 @@ impl BuildHasher for SecretHasher {
 }
 
 impl Waiters {
-    fn state(&self) -> MutexGuard<'_, State> {
+    fn state(&self) -> MutexGuard<'_, WaitList> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 

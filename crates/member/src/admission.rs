@@ -3,7 +3,7 @@
 //! A refused entry is never ordered, so nothing here is certified. `docs/internals/admission.md` derives the bounds.
 
 mod denial;
-mod door;
+mod policy;
 mod writing;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -18,8 +18,8 @@ use jurat_trust::{
 use serde::{Deserialize, Serialize};
 
 pub use denial::Denial;
-pub use door::{Door, Screened};
 use jurat_codec::EntryBytes;
+pub use policy::{AdmissionPolicy, Screened};
 pub(crate) use writing::Writing;
 use writing::{Envelope, Naming, signer_of};
 
@@ -65,7 +65,7 @@ pub(crate) struct Terms {
 pub(crate) struct Records<'a> {
     pub(crate) registry: &'a Registry,
     pub(crate) search: Search<'a>,
-    /// Returns true if another entry with this [original](Bill::original) is ahead of the judged one.
+    /// Returns true if another entry with this [original](Charge::original) is ahead of the judged one.
     pub(crate) has_rival: &'a dyn Fn(&Digest) -> bool,
 }
 
@@ -77,20 +77,20 @@ impl Records<'_> {
 
 /// The payer of an entry.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Bill {
+pub(crate) struct Charge {
     /// The payer; `None` if the entry always gets through.
     pub(crate) payer: Option<Payer>,
     /// The mark that all variants of the entry share, if only the first of them has this payer.
     pub(crate) original: Option<Digest>,
     /// True if the entry is a known writer's envelope under another name.
     pub(crate) is_copy: bool,
-    pub(crate) hurdle: Hurdle,
+    pub(crate) scope: QuotaScope,
 }
 
 /// The part of a payer's use that keeps a client's entry out once it fills the allowance. Members don't check this of
 /// each other.
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum Hurdle {
+pub(crate) enum QuotaScope {
     /// The entry is a key's first revocation.
     Nothing,
     /// The entry is the business of known admins, which the records of a long chain must not lock out.
@@ -98,9 +98,9 @@ pub(crate) enum Hurdle {
     EntriesAndRecords,
 }
 
-impl Bill {
+impl Charge {
     pub(crate) const FREE: Self =
-        Self { payer: None, original: None, is_copy: false, hurdle: Hurdle::EntriesAndRecords };
+        Self { payer: None, original: None, is_copy: false, scope: QuotaScope::EntriesAndRecords };
     const COPY: Self = Self { is_copy: true, ..Self::to(Payer::Strangers) };
 
     const fn to(payer: Payer) -> Self {
@@ -119,26 +119,26 @@ impl Terms {
     }
 
     /// Finds the payer of an entry.
-    pub(crate) fn bill(&self, writing: &Writing<'_>, records: Records<'_>) -> Bill {
+    pub(crate) fn charge(&self, writing: &Writing<'_>, records: Records<'_>) -> Charge {
         match writing {
-            Writing::Attestation(envelope) => self.bill_attestation(envelope, records),
-            Writing::Operation(operation) => self.bill_operation(operation, records),
-            Writing::Commitment => Bill::to(Payer::Commitments),
-            Writing::ByCouncil => Bill::FREE,
+            Writing::Attestation(envelope) => self.charge_attestation(envelope, records),
+            Writing::Operation(operation) => self.charge_operation(operation, records),
+            Writing::Commitment => Charge::to(Payer::Commitments),
+            Writing::ByCouncil => Charge::FREE,
         }
     }
 
-    fn bill_attestation(&self, envelope: &Envelope<'_>, records: Records<'_>) -> Bill {
+    fn charge_attestation(&self, envelope: &Envelope<'_>, records: Records<'_>) -> Charge {
         let payer = self.payers.of_key(records.registry, &envelope.key);
         if payer == Payer::Strangers {
-            return Bill::to(payer);
+            return Charge::to(payer);
         }
 
         match envelope.naming() {
-            Naming::Signed => Bill::to(payer),
-            Naming::Contradicted => Bill::COPY,
+            Naming::Signed => Charge::to(payer),
+            Naming::Contradicted => Charge::COPY,
             // No search finds an entry that is logged as refused, so its copies would never end.
-            Naming::Unsigned if envelope.is_unfindable => Bill::COPY,
+            Naming::Unsigned if envelope.is_unfindable => Charge::COPY,
             Naming::Unsigned => {
                 let original = envelope_mark(envelope.signature);
                 if (records.has_rival)(&original)
@@ -148,29 +148,29 @@ impl Terms {
                         .iter()
                         .any(|logged| envelope.may_repeat(logged))
                 {
-                    return Bill::COPY;
+                    return Charge::COPY;
                 }
-                Bill { original: Some(original), ..Bill::to(payer) }
+                Charge { original: Some(original), ..Charge::to(payer) }
             }
         }
     }
 
     /// Finds the payer of any operation but a key's revocation of itself.
-    fn bill_federation(&self, operation: &CheckedOperation, registry: &Registry) -> Bill {
+    fn charge_federation(&self, operation: &CheckedOperation, registry: &Registry) -> Charge {
         let payer = self.payers.of_operation(registry, operation);
-        let hurdle = if payer == Payer::Guests || self.payers.is_first_revocation(registry, operation) {
-            Hurdle::Nothing
+        let scope = if payer == Payer::Guests || self.payers.is_first_revocation(registry, operation) {
+            QuotaScope::Nothing
         } else if matches!(payer, Payer::Admins(_)) && !operation.operation().act.is_chain_revocation() {
-            Hurdle::Entries
+            QuotaScope::Entries
         } else {
-            Hurdle::EntriesAndRecords
+            QuotaScope::EntriesAndRecords
         };
-        Bill { hurdle, ..Bill::to(payer) }
+        Charge { scope, ..Charge::to(payer) }
     }
 
-    fn bill_operation(&self, operation: &CheckedOperation, records: Records<'_>) -> Bill {
+    fn charge_operation(&self, operation: &CheckedOperation, records: Records<'_>) -> Charge {
         let Some((key, _)) = operation.operation().as_self_revocation() else {
-            return self.bill_federation(operation, records.registry);
+            return self.charge_federation(operation, records.registry);
         };
 
         let original = revocation_mark(&key.into());
@@ -185,14 +185,14 @@ impl Terms {
                 has_attested() && (records.search)(SearchTerm::Attestor(original), most).len() < most
             })
         {
-            return Bill { original: Some(original), ..Bill::FREE };
+            return Charge { original: Some(original), ..Charge::FREE };
         }
-        Bill::to(Payer::Strangers)
+        Charge::to(Payer::Strangers)
     }
 
     /// Checks everything about an entry except how much of its allowance is left.
-    pub(crate) fn permit(&self, writing: &Writing<'_>, bill: Bill) -> Result<(), Denial> {
-        let Some(payer) = bill.payer.filter(|_| !self.is_open()) else { return Ok(()) };
+    pub(crate) fn permit(&self, writing: &Writing<'_>, charge: Charge) -> Result<(), Denial> {
+        let Some(payer) = charge.payer.filter(|_| !self.is_open()) else { return Ok(()) };
         let has_allowance = self.payers.allowance(payer) > 0;
         if payer != Payer::Strangers {
             return if has_allowance { Ok(()) } else { Err(Denial::AboveAllowance) };
@@ -200,7 +200,7 @@ impl Terms {
 
         match writing {
             _ if has_allowance && (self.payers.policy.free_text || writing.is_bare()) => Ok(()),
-            _ if bill.is_copy => Err(Denial::Renamed),
+            _ if charge.is_copy => Err(Denial::Renamed),
             Writing::Operation(_) => Err(Denial::UnknownFederation),
             _ if has_allowance => Err(Denial::FreeText),
             _ => Err(Denial::UnknownKey),

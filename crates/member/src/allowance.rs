@@ -25,7 +25,7 @@ const GREETINGS: (u64, u64) = (1, 8);
 /// Questions and answers of the roll call that a member may send: per second, and as a burst.
 const ROLL_CALLS: (u64, u64) = (5, 16);
 /// Frames about a lost journal that a member may send: per second, and as a burst.
-const MUSTERS: (u64, u64) = (10, 32);
+const RECOVERY_MESSAGES: (u64, u64) = (10, 32);
 /// Empty answers that a member gets to its requests for batches: per second, and as a burst. It may ask again at once.
 const DECLINES: (u64, u64) = (10, 32);
 
@@ -45,7 +45,7 @@ pub(super) struct Allowance {
     refreshes: Budget,
     greetings: Budget,
     roll_calls: Budget,
-    musters: Budget,
+    recovery_messages: Budget,
     declines: Budget,
     /// Time at which this node, as a member, saw the member's last rejoin take effect.
     pub(super) rejoined_at: Option<u64>,
@@ -71,7 +71,7 @@ impl Allowance {
             refreshes: budget(REFRESHES, now),
             greetings: budget(GREETINGS, now),
             roll_calls: budget(ROLL_CALLS, now),
-            musters: budget(MUSTERS, now),
+            recovery_messages: budget(RECOVERY_MESSAGES, now),
             declines: budget(DECLINES, now),
             rejoined_at: None,
             handed_over: (0, 0),
@@ -154,8 +154,8 @@ impl Allowance {
         takes(&mut self.roll_calls, 1, now)
     }
 
-    pub(super) fn may_muster(&mut self, now: u64) -> bool {
-        takes(&mut self.musters, 1, now)
+    pub(super) fn may_send_recovery_message(&mut self, now: u64) -> bool {
+        takes(&mut self.recovery_messages, 1, now)
     }
 
     pub(super) fn may_be_declined(&mut self, now: u64) -> bool {

@@ -23,12 +23,12 @@ const MAX_AGE: u64 = 5_000;
 #[derive(Debug)]
 pub(super) struct Checks {
     /// The order of these tables depends on the secret seed, so it must never show.
-    members: BTreeMap<ReplicaId, HashMap<(u128, u128), Arrival, FixedState>>,
+    members: BTreeMap<ReplicaId, HashMap<(u128, u128), PendingCheck, FixedState>>,
     seed: u64,
 }
 
 #[derive(Debug)]
-struct Arrival {
+struct PendingCheck {
     time: u64,
     account: Account,
 }
@@ -47,7 +47,7 @@ impl Checks {
         let new = || HashMap::with_hasher(FixedState::with_seed(self.seed));
         let waiting = self.members.entry(account.member()).or_insert_with(new);
         if waiting.len() < MAX_ENTRIES {
-            waiting.insert(leaf.halves(), Arrival { time: now, account });
+            waiting.insert(leaf.halves(), PendingCheck { time: now, account });
         }
     }
 

@@ -15,7 +15,7 @@ const PATIENCE: u64 = 60_000;
 
 /// A problem with this machine's clock.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum ClockTrouble {
+pub enum ClockProblem {
     /// The clock is behind the last batch or cosignature by this many milliseconds. Ordering continues.
     BehindLog(u64),
     /// The clock differs from those of more members than can be faulty.
@@ -28,7 +28,7 @@ pub enum ClockTrouble {
     },
 }
 
-impl fmt::Display for ClockTrouble {
+impl fmt::Display for ClockProblem {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::BehindLog(behind) => write!(

@@ -5,7 +5,9 @@ use jurat_crypto::Digest;
 use jurat_pbft::{Batch, CommitProof, Message, Sequence};
 use serde::{Deserialize, Serialize};
 
-use crate::{Checkpoints, Copied, Echo, MemberSignatures, Muster, Pause, ProvenErasures, Renewal, RollCall};
+use crate::{
+    Checkpoints, Copied, Echo, MemberSignatures, Pause, ProvenErasures, RecoveryMessage, Renewal, RollCall,
+};
 
 /// A message between members. The link authenticates the sender; everything that affects a decision is also
 /// signed.
@@ -38,7 +40,7 @@ pub enum Frame {
     /// The roll call, which tells a member whether it has lost its journal.
     RollCall(RollCall),
     /// A notice of a rejoin, or the roster after a disaster.
-    Recovery(Muster),
+    Recovery(RecoveryMessage),
     /// A change of the council that a rejoin has overtaken.
     Renewal(Renewal),
     /// A request to pause or resume new entries.

@@ -32,9 +32,9 @@ mod window;
 
 use jurat_council::layout;
 
-pub use admission::{Denial, Door, Screened, Search};
+pub use admission::{AdmissionPolicy, Denial, Screened, Search};
 pub use bulletin_sender::{BULLETIN_SENDER, BulletinSender, SenderRefusal, sender_body, trust_of_node};
-pub use clocks::ClockTrouble;
+pub use clocks::ClockProblem;
 pub use cosigning::MemberSignatures;
 pub use encoding::FrameError;
 pub use event::{Effects, Event, RegistryStep, Sealed};
@@ -43,10 +43,10 @@ pub use halt::Halt;
 pub use incarnation::Incarnation;
 pub use ledger::{Appended, Ledger, LedgerError, MAX_DERIVED_ENTRIES};
 pub use limits::Limits;
-pub use member::{Core, Counters, Keys, Learner, Standing, View};
+pub use member::{Core, Counters, Keys, Learner, MembershipState, View};
 pub use member::{
     dates::{Checkpoints, Sizes},
-    disaster::Muster,
+    disaster::RecoveryMessage,
     growth::Copied,
     known_steps::OtherHistory,
     pausing::Pause,

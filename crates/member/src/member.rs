@@ -11,7 +11,7 @@ pub(crate) mod dates;
 pub(crate) mod disaster;
 mod entries;
 mod erasure;
-mod folding;
+mod execution;
 pub(crate) mod growth;
 mod housekeeping;
 mod intake;
@@ -19,12 +19,12 @@ pub(crate) mod known_steps;
 mod metering;
 mod ordering;
 pub(crate) mod pausing;
-mod rations;
 mod refresh;
 pub(crate) mod rehearsal;
 pub(crate) mod rejoin;
 pub(crate) mod relay;
 pub(crate) mod renewal;
+mod reserved_quota;
 pub(crate) mod roll_call;
 pub(crate) mod tombstones;
 mod waiting_changes;
@@ -53,7 +53,7 @@ use super::{
     window::Window,
 };
 pub(super) use changing::Ending;
-pub use changing::Standing;
+pub use changing::MembershipState;
 use intake::Held;
 use jurat_council::{CouncilHistory, Genesis};
 pub use waiting_changes::Learner;
@@ -179,7 +179,7 @@ pub struct Core<L> {
     /// Changes of the council that wait to be ordered, by leaf hash.
     pub(super) changes: BTreeMap<Digest, WaitingChange>,
     /// Changes by proposal whose epoch a rejoin has ended, by leaf hash.
-    pub(super) overtaken: BTreeMap<Digest, renewal::Overtaken>,
+    pub(super) overtaken: BTreeMap<Digest, renewal::StaleReconfiguration>,
     /// Leaf hash of the waiting change whose new nodes are catching up.
     learner: Option<Digest>,
     growth: growth::Growth,
@@ -392,7 +392,7 @@ impl<L: Ledger> Core<L> {
             Frame::FetchBatches(first, last) => self.on_fetch_batches(from, first, last),
             Frame::Batches(batches) => self.on_batches(from, batches),
             Frame::RollCall(call) => self.on_roll_call(from, call),
-            Frame::Recovery(message) => self.on_muster(from, message),
+            Frame::Recovery(message) => self.on_recovery_message(from, message),
             Frame::Renewal(renewal) => self.on_renewal(from, &renewal),
             Frame::Pause(pause) => self.on_pause(from, pause),
             Frame::Copied(report) => self.on_copied(from, report),

@@ -10,8 +10,8 @@ use jurat_pins::{bytes, check, check_enum, check_with, digest, key, pinned, sign
 use jurat_trust::Payer;
 
 use crate::{
-    Checkpoints, Copied, DecidedBatch, Echo, Frame, Incarnation, MemberSignatures, Muster, Pause,
-    ProvenErasures, Record, Renewal, RollCall, Sizes, incarnation::OldKey,
+    Checkpoints, Copied, DecidedBatch, Echo, Frame, Incarnation, MemberSignatures, Pause, ProvenErasures,
+    Record, RecoveryMessage, Renewal, RollCall, Sizes, incarnation::OldKey,
 };
 
 #[track_caller]
@@ -202,8 +202,11 @@ fn extensions() {
     check_enum("roll call", &roll_call);
     check_frames("roll call frame", &roll_call.map(Frame::RollCall));
 
-    let recovery =
-        [Muster::Notice { stands_in: true }, Muster::Request(roster()), Muster::Accepted(roster())];
+    let recovery = [
+        RecoveryMessage::Notice { stands_in: true },
+        RecoveryMessage::Request(roster()),
+        RecoveryMessage::Accepted(roster()),
+    ];
     check_enum("recovery message", &recovery);
     check_frames("recovery frame", &recovery.map(Frame::Recovery));
 

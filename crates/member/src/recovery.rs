@@ -21,7 +21,7 @@ use super::{
     electorate::Electorate,
     incarnation::Incarnation,
     layout::{Reader, push_block},
-    member::{Ending, renewal::Overtaken},
+    member::{Ending, renewal::StaleReconfiguration},
     pool::Account,
     validation::find_forgery,
 };
@@ -486,7 +486,7 @@ impl<L: Ledger> Core<L> {
         records.extend(self.cosigning.live_records());
         records.extend(self.rejoin.incarnation().cloned().map(Record::Incarnation));
         records.extend(self.rosters.journaled.clone().map(Record::Roster));
-        records.extend(self.overtaken.values().map(Overtaken::to_record));
+        records.extend(self.overtaken.values().map(StaleReconfiguration::to_record));
         records.extend(self.companions_record());
         records.extend(self.solo_erasure_records());
         records.extend(self.early_link_records());

@@ -38,7 +38,7 @@ use crate::{
 };
 
 use catching_up::Lag;
-use ended_epoch::Hindsight;
+use ended_epoch::EpochCatchUp;
 use epochs::EpochEnds;
 pub use epochs::MAX_LINKS_AHEAD;
 use extra_checkpoints::ExtraCheckpoints;
@@ -303,7 +303,7 @@ pub struct Replica {
     early: BTreeMap<ReplicaId, VecDeque<Message>>,
 
     epoch: EpochEnds,
-    hindsight: Hindsight,
+    catch_up: EpochCatchUp,
     lag: Lag,
     peers: Peers,
     next_status: u64,
@@ -369,7 +369,7 @@ impl Replica {
             new_view: None,
             early: BTreeMap::new(),
             epoch: EpochEnds::default(),
-            hindsight: Hindsight::default(),
+            catch_up: EpochCatchUp::default(),
             lag: Lag::default(),
             peers: Peers::new(&config),
             next_status: 0,

@@ -42,7 +42,7 @@ use jurat_bulletin::{BulletinKey, Refusal, Rules, TopicId, UnixSeconds, WorkRule
 use jurat_client::{key_file, message_json::MessageTermsJson};
 use jurat_codec::DecodeError;
 use jurat_crypto::Digest;
-use jurat_engine::{BulletinSink, Clock};
+use jurat_engine::{Clock, MailSink};
 use jurat_exchange::{BulletinExchange, NotReceived};
 use jurat_pbft::{Now, ReplicaId};
 use jurat_store::Patience;
@@ -287,7 +287,7 @@ impl Bulletins {
     }
 }
 
-impl BulletinSink for Bulletins {
+impl MailSink for Bulletins {
     fn linked(&self, member: ReplicaId, up: bool) {
         self.queue.push(Job::Linked(member, up));
     }

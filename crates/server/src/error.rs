@@ -63,7 +63,7 @@ pub enum RunError {
         flag: &'static str,
     },
     /// The clock is behind the time of the last ordered batch. Nodes only warn about this and start anyway:
-    /// see [`ClockTrouble`](jurat_member::ClockTrouble). Stricter programs can return this error.
+    /// see [`ClockProblem`](jurat_member::ClockProblem). Stricter programs can return this error.
     #[error(
         "this machine's clock is {seconds} s behind the last batch in the log: set it (for example with NTP) and start again"
     )]

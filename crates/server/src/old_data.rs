@@ -3,7 +3,7 @@
 use jurat_council::CouncilHistory;
 use jurat_engine::StoredLedger;
 use jurat_log::{Checkpoint, Note};
-use jurat_member::{Absence, Core, Position, Record, Standing};
+use jurat_member::{Absence, Core, MembershipState, Position, Record};
 use jurat_store::{MAX_CHECKPOINT_BYTES, StdFs, Vfs as _};
 
 use crate::{Config, NodeFiles, RunError};
@@ -41,7 +41,9 @@ pub(crate) fn check_recovered(
     {
         return Err(old_journal(config, published, "log/checkpoint"));
     }
-    if size < signed && core.standing() == Standing::Member && core.history().council().members().count() == 1
+    if size < signed
+        && core.membership() == MembershipState::Member
+        && core.history().council().members().count() == 1
     {
         return Err(RunError::Stopped(format!(
             "{} is an old one: with the journal it has {size} entries, this node has signed {signed}, and there is no \
@@ -58,7 +60,7 @@ pub(crate) fn check_not_outgrown(
     core: &Core<StoredLedger>,
     files: &NodeFiles,
 ) -> Result<(), RunError> {
-    let is_alone = core.standing() == Standing::Member && core.replica().council().size() == 1;
+    let is_alone = core.membership() == MembershipState::Member && core.replica().council().size() == 1;
     if is_alone && files.council.as_ref().and_then(CouncilHistory::growth).is_some() {
         return Err(RunError::Stopped(format!(
             "{} has the solo log, but {} shows that it has grown into a council since: {ADVICE}",

@@ -7,7 +7,7 @@ use jurat_codec::EntryBytes;
 use jurat_council::CouncilHistory;
 use jurat_crypto::Digest;
 use jurat_log::{Entry, PrivateCommitment, TreeSize};
-use jurat_member::{Effects, Event, Frame, Incarnation, Ledger as _, Limits, Neighbour, Standing};
+use jurat_member::{Effects, Event, Frame, Incarnation, Ledger as _, Limits, MembershipState, Neighbour};
 use jurat_pbft::{Config, ReplicaId, max_faulty};
 
 use crate::{
@@ -154,7 +154,8 @@ impl World<'_> {
 
     fn is_member(&self, p: usize) -> bool {
         self.processes[p].core().is_some_and(|core| {
-            core.standing() == Standing::Member && core.history().epoch() == self.newest_history().epoch()
+            core.membership() == MembershipState::Member
+                && core.history().epoch() == self.newest_history().epoch()
         })
     }
 

@@ -5,7 +5,7 @@ use std::{path::Path, sync::Arc};
 use jurat_codec as codec;
 use jurat_crypto::Digest;
 use jurat_log::TreeSize;
-use jurat_member::{Core, Incarnation, Ledger as _, Record, Standing};
+use jurat_member::{Core, Incarnation, Ledger as _, MembershipState, Record};
 use jurat_pbft::ReplicaId;
 use jurat_server::OnDisk;
 use jurat_store::{DataDir, MemFs};
@@ -39,7 +39,9 @@ impl World {
     /// Gives members the disks that `jurat council rejoin` prepares, unless an earlier loss is not mended yet.
     pub(super) fn lose_disks(&mut self, members: &[usize]) {
         let is_mended = self.processes.iter().filter(|process| process.has_lost).all(|process| {
-            process.core().is_some_and(|core| core.standing() == Standing::Member && core.absence().is_none())
+            process
+                .core()
+                .is_some_and(|core| core.membership() == MembershipState::Member && core.absence().is_none())
         });
         if !is_mended {
             return;

@@ -201,7 +201,7 @@ impl Plant {
                 )
             }),
             Some(Self::ForgottenLinks) => {
-                on_disk.records.retain(|record| !matches!(record, Record::EarlyLink(_)))
+                on_disk.records.retain(|record| !matches!(record, Record::EarlyLink(_)));
             }
             Some(Self::ForgottenRegistry) => {
                 if let (Some(state), Ok(registry)) = (&mut on_disk.state, setting.genesis.registry()) {

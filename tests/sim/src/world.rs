@@ -10,7 +10,7 @@ use std::{
 use jurat_council::{CouncilHistory, Genesis, Member, MemberName};
 use jurat_crypto::Seed;
 use jurat_log::{LeafIndex, Origin};
-use jurat_member::{Effects, Event, Standing};
+use jurat_member::{Effects, Event, MembershipState};
 use jurat_pbft::ReplicaId;
 
 use super::{
@@ -296,7 +296,8 @@ impl World {
             let seat = self.history.seat(process.member);
             seat.is_some_and(|seat| seat.left.is_some()) && self.setting.is_honest(process.member)
         });
-        if let Some(unaware) = left.filter_map(Process::core).find(|core| core.standing() != Standing::Former)
+        if let Some(unaware) =
+            left.filter_map(Process::core).find(|core| core.membership() != MembershipState::Former)
         {
             return Some(format!("member {} does not know that it was removed", unaware.replica().id()));
         }
@@ -329,7 +330,7 @@ impl World {
         let promised = self.clients.promised_since();
         let calm = self.active.is_empty();
         let up: Vec<_> =
-            self.honest_cores().iter().map(|core| (core.replica().id(), core.standing())).collect();
+            self.honest_cores().iter().map(|core| (core.replica().id(), core.membership())).collect();
         let verdict = waiting.look(&self.facts(), promised, &up, calm);
         self.waiting = waiting;
         self.judge(verdict);

@@ -4,8 +4,8 @@ use jurat_codec::{EntryBytes, decode, encode};
 use jurat_crypto::{Digest, Signature};
 use jurat_exchange::BulletinMessage;
 use jurat_member::{
-    Checkpoints, Core, Frame, Hello, Keys, Limits, MemberAddress, MemberSignatures, Muster, Record, Renewal,
-    RollCall, RoundTrips, Sizes, Start, State, StateToStore, Versions,
+    Checkpoints, Core, Frame, Hello, Keys, Limits, MemberAddress, MemberSignatures, Record, RecoveryMessage,
+    Renewal, RollCall, RoundTrips, Sizes, Start, State, StateToStore, Versions,
 };
 use jurat_pbft::{EpochLink, Sequence};
 use serde::{Serialize, de::DeserializeOwned};
@@ -79,7 +79,7 @@ pub(super) fn frame_seeds() -> Vec<Seed> {
         ("fetch_entries", Frame::FetchEntries(vec![Digest::of(b"a"), Digest::of(b"b")])),
         ("signatures", Frame::Signatures(signatures)),
         ("roll_call", Frame::RollCall(RollCall::Question(Sequence(7)))),
-        ("muster", Frame::Recovery(Muster::Notice { stands_in: true })),
+        ("muster", Frame::Recovery(RecoveryMessage::Notice { stands_in: true })),
         ("renewal", Frame::Renewal(Renewal(EntryBytes([0; 12].into())))),
         ("checkpoints", Frame::Checkpoints(Checkpoints::Request(Sizes { after: 1, through: 9 }))),
         ("fetch_checkpoint", Frame::FetchCheckpoint(7)),

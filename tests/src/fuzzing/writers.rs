@@ -5,14 +5,14 @@ use std::sync::LazyLock;
 use jurat_codec::EntryBytes;
 use jurat_crypto::KeyUse;
 use jurat_log::{Attestation, Entry, STATEMENT_PAYLOAD_TYPE};
-use jurat_member::{Core, Door, Keys, Limits, Start};
+use jurat_member::{AdmissionPolicy, Core, Keys, Limits, Start};
 use jurat_pbft::Now;
 use jurat_trust::{ActionType, Registry, WriterMode, WriterPolicy, WriterSetting};
 
 use super::{Seed, fixtures, member::MemoryLedger, seed};
 
 /// A log that takes no free text from strangers, and so reads the most of each entry.
-static LOG: LazyLock<(Door, Registry)> = LazyLock::new(|| {
+static LOG: LazyLock<(AdmissionPolicy, Registry)> = LazyLock::new(|| {
     let policy = WriterPolicy { mode: WriterMode::Limited, free_text: false, ..WriterPolicy::default() };
     let genesis = fixtures::genesis().clone().with_writers(policy);
     let registry = genesis.registry().expect("a registry");
@@ -26,7 +26,7 @@ static LOG: LazyLock<(Door, Registry)> = LazyLock::new(|| {
         [],
         Start::without_roll_call(Now::default()),
     );
-    (core.expect("a member").door().clone(), registry)
+    (core.expect("a member").admission_policy().clone(), registry)
 });
 
 /// Settings have one spelling, no attestation passes without a payer, and a quick verdict needs no search.

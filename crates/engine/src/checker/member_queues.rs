@@ -20,13 +20,13 @@ const ENTRY_BYTES: usize = 64;
 #[derive(Debug, Default)]
 pub(super) struct MemberQueues {
     /// Queues of the members with waiting entries. None is empty.
-    queues: BTreeMap<ReplicaId, Queue>,
+    queues: BTreeMap<ReplicaId, MemberQueue>,
     /// The member that was served last.
     last: ReplicaId,
 }
 
 #[derive(Debug, Default)]
-struct Queue {
+struct MemberQueue {
     /// Waiting entries, in batches of at most [`BATCH`].
     batches: VecDeque<Vec<EntryBytes>>,
     bytes: usize,

@@ -6,7 +6,7 @@ use std::{collections::VecDeque, mem::take, sync::Arc};
 use jurat_council::CouncilHistory;
 use jurat_crypto::{KeyUse, Seed, VerifyingKey};
 use jurat_log::{LeafIndex, TreeSize};
-use jurat_member::{Core, Effects, Frame, Ledger as _, RegistryStep, Sealed, Standing};
+use jurat_member::{Core, Effects, Frame, Ledger as _, MembershipState, RegistryStep, Sealed};
 use jurat_pbft::{Message, Sequence};
 use jurat_store::{LogError, LogReader};
 use tokio::sync::oneshot;
@@ -126,10 +126,10 @@ impl Watermark {
         let mut signers = history.members_of(history.epoch_at(size));
 
         let mut state = self.replication.state();
-        state.is_alone = core.standing() == Standing::Member && history.council().size() == 1;
+        state.is_alone = core.membership() == MembershipState::Member && history.council().size() == 1;
         state.history = Some(history.clone());
         // A founder that rejoins its council is a newcomer while it copies its own solo days.
-        if core.standing() != Standing::Newcomer
+        if core.membership() != MembershipState::Newcomer
             && signers.all(|seat| *seat.member.link.key() == self.link_key)
         {
             state.decided = size;

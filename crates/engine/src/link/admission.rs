@@ -12,12 +12,12 @@ const MAX_HANDSHAKES: usize = 32;
 
 /// Connections that are shaking hands, oldest first.
 #[derive(Debug, Default)]
-pub(super) struct Admission(VecDeque<(IpAddr, oneshot::Sender<Infallible>)>);
+pub(super) struct PendingHandshakes(VecDeque<(IpAddr, oneshot::Sender<Infallible>)>);
 
 /// Held during a handshake. It resolves when the handshake has to make room.
 pub(super) type Displaced = oneshot::Receiver<Infallible>;
 
-impl Admission {
+impl PendingHandshakes {
     /// Admits a connection from this address. Returns true if another one has to make room for it.
     pub(super) fn begin(&mut self, address: IpAddr) -> (Displaced, bool) {
         self.0.retain(|(_, handshake)| !handshake.is_closed());
@@ -44,7 +44,7 @@ mod tests {
 
     #[test]
     fn who_takes_most_of_the_room_makes_some() {
-        let (mut admission, address) = (Admission::default(), |last| IpAddr::from([10, 0, 0, last]));
+        let (mut admission, address) = (PendingHandshakes::default(), |last| IpAddr::from([10, 0, 0, last]));
         let is_open = |displaced: &mut Displaced| displaced.try_recv() == Err(TryRecvError::Empty);
         let mut member = admission.begin(address(1)).0;
         let mut strangers: Vec<_> = (0..1_000).map(|_| admission.begin(address(2)).0).collect();

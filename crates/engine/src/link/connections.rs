@@ -26,7 +26,7 @@ use tracing::{debug, info, warn};
 
 use super::{
     Addresses, Inflow, LinkCounters, Outbox, Parcel, Peers, Receiver, Sender,
-    admission::{Admission, Displaced},
+    admission::{Displaced, PendingHandshakes},
     dialling::Dialled,
     greeting::{Greeting, greet, greet_first, own_hello},
     outgrown::Outgrown,
@@ -46,7 +46,7 @@ const LINES: (u64, u64) = (1, 200);
 
 /// Time limits for the parts of a link's life.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Patience {
+pub(super) struct LinkTimeouts {
     /// Maximum time for establishing a connection.
     pub(super) connection: Duration,
     /// Time without a link after which the member with the higher id connects, too.
@@ -58,7 +58,7 @@ pub(super) struct Patience {
     stall: Duration,
 }
 
-impl Patience {
+impl LinkTimeouts {
     const DIRECT: Self = Self {
         connection: Duration::from_secs(3),
         out_of_turn: Duration::from_secs(5),
@@ -79,7 +79,7 @@ impl Patience {
 
 /// The receiver of bulletins, mail and gates, which share the links but are never ordered. Its methods must not
 /// block, since votes arrive over the same links.
-pub trait BulletinSink: Send + Sync {
+pub trait MailSink: Send + Sync {
     /// Reports that the link to a member was established or lost.
     fn linked(&self, member: ReplicaId, up: bool);
 
@@ -88,7 +88,7 @@ pub trait BulletinSink: Send + Sync {
 }
 
 /// Ignores bulletins, for members that only keep the log.
-impl BulletinSink for () {
+impl MailSink for () {
     fn linked(&self, _: ReplicaId, _: bool) {}
 
     fn heard(&self, _: ReplicaId, _: &[u8]) -> Result<(), DecodeError> {
@@ -104,10 +104,10 @@ pub(crate) struct Links {
     pub(super) peers: Arc<Peers>,
     pub(super) addresses: Arc<Addresses>,
     pub(super) dialer: Dialer,
-    pub(super) patience: Patience,
+    pub(super) patience: LinkTimeouts,
     counters: Arc<LinkCounters>,
     events: mpsc::Sender<QueuedEvent>,
-    bulletins: Arc<dyn BulletinSink>,
+    mail: Arc<dyn MailSink>,
     next_link: AtomicU64,
     clock: Clock,
     /// True during a jump of the clock. The node then has no links, so that the others count it as down.
@@ -125,7 +125,7 @@ impl Links {
         dialer: Dialer,
         addresses: Arc<Addresses>,
         events: mpsc::Sender<QueuedEvent>,
-        bulletins: Arc<dyn BulletinSink>,
+        mail: Arc<dyn MailSink>,
     ) -> Arc<Self> {
         let network = member.admission.network;
         let link_key = seed.signing_key(KeyUse::Link);
@@ -135,11 +135,11 @@ impl Links {
             link_key,
             peers: member.peers.clone(),
             addresses,
-            patience: if dialer.is_proxied() { Patience::PROXIED } else { Patience::DIRECT },
+            patience: if dialer.is_proxied() { LinkTimeouts::PROXIED } else { LinkTimeouts::DIRECT },
             dialer,
             counters: member.link_counters.clone(),
             events,
-            bulletins,
+            mail,
             next_link: AtomicU64::new(1),
             clock: member.clock,
             is_held: member.is_held.subscribe(),
@@ -155,7 +155,7 @@ impl Links {
         let mut peers = self.peers.changes();
         let mut dialled = Dialled::new();
         self.dial(&mut dialled, &mut tasks);
-        let mut admission = Admission::default();
+        let mut admission = PendingHandshakes::default();
         loop {
             let accepted = tokio::select! {
                 accepted = listener.accept() => accepted,
@@ -336,7 +336,7 @@ impl Links {
         if self.events.send((Event::Up(member), key, None)).await.is_err() {
             return;
         }
-        self.bulletins.linked(member, true);
+        self.mail.linked(member, true);
         if let Some(frame) = self.addresses.frame() {
             outbox.push(Parcel::new(&frame));
         }
@@ -417,7 +417,7 @@ impl Links {
             }
             let frame = match frame {
                 Frame::Mail(EntryBytes(payload)) => {
-                    let sink = self.bulletins.clone();
+                    let sink = self.mail.clone();
                     if inflow
                         .decode(&payload, move |payload| sink.heard(member, payload).ok())
                         .await
@@ -471,7 +471,7 @@ impl OpenLink<'_> {
     fn close(&self) -> bool {
         let was_open = self.outbox.close(self.link);
         if was_open {
-            self.links.bulletins.linked(self.member, false);
+            self.links.mail.linked(self.member, false);
         }
         was_open
     }

@@ -22,7 +22,7 @@ pub(crate) enum Lane {
     /// Entries, and decisions for members that fall behind.
     Bulk,
     /// Bulletins, which are sent after everything that the council needs.
-    Bulletins,
+    Mail,
 }
 
 /// An encoded frame that can be sent to any number of members.
@@ -37,7 +37,7 @@ pub(crate) struct Parcel {
 impl Parcel {
     pub(crate) fn new(frame: &Frame) -> Self {
         let lane = match frame {
-            Frame::Mail(_) | Frame::Addresses(_) => Lane::Bulletins,
+            Frame::Mail(_) | Frame::Addresses(_) => Lane::Mail,
             _ if frame.is_bulk() => Lane::Bulk,
             _ => Lane::Urgent,
         };
@@ -54,7 +54,7 @@ impl Parcel {
 /// repeats or requests those that it still needs.
 const URGENT_BYTES: usize = 20 << 20;
 const BULK_BYTES: usize = 24 << 20;
-const BULLETINS_BYTES: usize = 8 << 20;
+const MAIL_BYTES: usize = 8 << 20;
 
 /// Time after which answers that are not written yet show a slow line. On a fast one, requests may overlap.
 const LATE: Duration = Duration::from_millis(250);
@@ -64,19 +64,19 @@ const ANSWER_TIME: Duration = Duration::from_secs(1);
 /// A bounded queue for one member. It is open only while there is a link.
 #[derive(Debug, Default)]
 pub(crate) struct Outbox {
-    state: Mutex<State>,
+    state: Mutex<OutboxState>,
     changed: Notify,
     /// The link that was opened last.
     newest: watch::Sender<u64>,
 }
 
 #[derive(Debug, Default)]
-struct State {
+struct OutboxState {
     /// The link that drains the queue. A new link replaces the previous one.
     link: Option<u64>,
-    urgent: Queue,
-    bulk: Queue,
-    bulletins: Queue,
+    urgent: LaneQueue,
+    bulk: LaneQueue,
+    mail: LaneQueue,
     /// The load of `urgent` and `bulk`.
     congestion: Congestion,
     /// Time of the member's last admitted request.
@@ -86,7 +86,7 @@ struct State {
     dropped: u64,
 }
 
-impl State {
+impl OutboxState {
     fn is_of(&self, link: u64) -> bool {
         self.link == Some(link)
     }
@@ -98,14 +98,14 @@ impl State {
 }
 
 #[derive(Debug, Default)]
-struct Queue {
+struct LaneQueue {
     frames: VecDeque<Arc<[u8]>>,
     bytes: usize,
     /// Number of frames that have left the queue.
     popped: usize,
 }
 
-impl Queue {
+impl LaneQueue {
     fn push(&mut self, frame: Arc<[u8]>, limit: usize) -> bool {
         if self.bytes + frame.len() > limit {
             return false;
@@ -124,7 +124,7 @@ impl Queue {
 }
 
 impl Outbox {
-    fn state(&self) -> MutexGuard<'_, State> {
+    fn state(&self) -> MutexGuard<'_, OutboxState> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -138,7 +138,7 @@ impl Outbox {
             Lane::Urgent | Lane::Bulk if !state.congestion.admit(&bytes) => false,
             Lane::Urgent => state.urgent.push(bytes, URGENT_BYTES),
             Lane::Bulk => state.bulk.push(bytes, BULK_BYTES),
-            Lane::Bulletins => state.bulletins.push(bytes, BULLETINS_BYTES),
+            Lane::Mail => state.mail.push(bytes, MAIL_BYTES),
         };
         if !fits {
             state.dropped += 1;
@@ -185,7 +185,7 @@ impl Outbox {
     pub(super) fn open(&self, link: u64) {
         let mut state = self.state();
         let dropped = state.dropped;
-        *state = State { link: Some(link), dropped, ..State::default() };
+        *state = OutboxState { link: Some(link), dropped, ..OutboxState::default() };
         self.newest.send_replace(link);
         drop(state);
         self.changed.notify_waiters();
@@ -197,7 +197,7 @@ impl Outbox {
         let current = state.is_of(link);
         if current {
             let dropped = state.dropped;
-            *state = State { dropped, ..State::default() };
+            *state = OutboxState { dropped, ..OutboxState::default() };
         }
         current
     }
@@ -221,8 +221,8 @@ impl Outbox {
                 }
                 let (mut frames, mut taken) = (Vec::new(), 0);
                 while taken < bytes {
-                    let State { urgent, bulk, bulletins, .. } = &mut *state;
-                    let frame = urgent.pop().or_else(|| bulk.pop()).or_else(|| bulletins.pop());
+                    let OutboxState { urgent, bulk, mail, .. } = &mut *state;
+                    let frame = urgent.pop().or_else(|| bulk.pop()).or_else(|| mail.pop());
                     let Some(frame) = frame else { break };
                     taken += frame.len();
                     frames.push(frame);
@@ -259,7 +259,7 @@ mod tests {
     async fn votes_overtake_entries_and_those_overtake_bulletins() {
         let outbox = Outbox::default();
         outbox.open(1);
-        outbox.push(parcel(Lane::Bulletins, 10, 4));
+        outbox.push(parcel(Lane::Mail, 10, 4));
         outbox.push(parcel(Lane::Bulk, 10, 1));
         outbox.push(parcel(Lane::Urgent, 10, 2));
         outbox.push(parcel(Lane::Bulk, 10, 3));

@@ -11,7 +11,7 @@ use std::{
 use jurat_council::{CouncilHistory, EpochStep};
 use jurat_link::Session;
 use jurat_log::MAX_COUNCIL_CHANGE_BYTES;
-use jurat_member::{Hello, Standing};
+use jurat_member::{Hello, MembershipState};
 use jurat_pbft::ReplicaId;
 use tokio::{
     io::AsyncRead,
@@ -56,7 +56,7 @@ impl Outgrown {
     /// Reads a stranger's first frame if this node keeps a solo log, and stops the node if that has a valid notice.
     pub(super) async fn hear(&self, session: Session, stream: impl AsyncRead + Unpin) {
         let detail = self.detail.borrow().clone();
-        if detail.standing != Standing::Member || detail.status.members.len() > 1 {
+        if detail.standing != MembershipState::Member || detail.status.members.len() > 1 {
             return;
         }
         let mut receiver = session.receiver(stream, MAX_COUNCIL_CHANGE_BYTES);

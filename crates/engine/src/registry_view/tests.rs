@@ -83,7 +83,8 @@ async fn admission_neither_waits_for_a_query_nor_misses_an_operation() {
         let mut outcomes = Vec::new();
         for entry in [attestation(&key, "early"), revocation, attestation(&key, "late")] {
             let timeouts = Timeouts { receipt: DEADLINE, no_quorum: DEADLINE };
-            let submission = member.submit(vec![EntryBytes(entry.encode().into())], Some(timeouts));
+            let submission =
+                member.submit(vec![EntryBytes(entry.encode().into())], Some(timeouts), None, |_| ());
             outcomes.extend(timeout(DEADLINE, submission).await.into_iter().flatten().flatten());
         }
         drop(end_query);

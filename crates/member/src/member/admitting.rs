@@ -15,10 +15,10 @@ use jurat_crypto::Digest;
 use jurat_pbft::{ReplicaId, RequestDigest, Sequence};
 use jurat_trust::{Payer, RulesVersion};
 
-use super::{Core, intake::Origin, rations::Rations};
+use super::{Core, intake::Origin, reserved_quota::ReservedQuota};
 use crate::{
     CheckedEntry, Ledger, Limits,
-    admission::{Bill, Denial, Records, Search, Terms, Writing},
+    admission::{Charge, Denial, Records, Search, Terms, Writing},
     pool::Account,
     validation::Content,
 };
@@ -59,7 +59,7 @@ struct Doubts {
 pub(super) struct Admitting {
     /// Entries of the pool that the replica doesn't wait for. They stay while a batch names them.
     suspended: BTreeSet<Digest>,
-    /// The entry of the pool that stands for each [original](Bill::original).
+    /// The entry of the pool that stands for each [original](Charge::original).
     originals: BTreeMap<Digest, Digest>,
     /// True if a batch has displaced one of these.
     needs_review: bool,
@@ -70,7 +70,7 @@ pub(super) struct Admitting {
     denied: Vec<(Digest, Denial)>,
     /// Number of refused entries of other members. It is public, so it leaves out private commitments.
     refused: u64,
-    pub(super) rations: Rations,
+    pub(super) reserved_quota: ReservedQuota,
 }
 
 impl<L: Ledger> Core<L> {
@@ -91,7 +91,7 @@ impl<L: Ledger> Core<L> {
 
     /// Returns true if every entry is admissible. Rules before the fourth don't limit a large registry's growth.
     fn admits_all(&self) -> bool {
-        self.meter.door.terms.is_open()
+        self.meter.admission_policy.terms.is_open()
             && (self.registry.version() >= RulesVersion::FOURTH || !self.registry.is_stored_in_parts())
     }
 
@@ -131,63 +131,68 @@ impl<L: Ledger> Core<L> {
                 is_admitted
             }
             Origin::Decision => {
-                self.note_waiting(entry, self.judge(entry, Purpose::Vote).unwrap_or(Bill::FREE));
+                self.note_waiting(entry, self.judge(entry, Purpose::Vote).unwrap_or(Charge::FREE));
                 true
             }
         }
     }
 
     fn admit_for_client(&mut self, entry: &CheckedEntry) -> Result<(), Denial> {
-        let bill = self.judge(entry, Purpose::Await).or_else(|denial| {
-            self.take_ration(self.replica.id(), entry, Purpose::Await).then_some(Bill::FREE).ok_or(denial)
+        let charge = self.judge(entry, Purpose::Await).or_else(|denial| {
+            self.take_reserve(self.replica.id(), entry, Purpose::Await).then_some(Charge::FREE).ok_or(denial)
         })?;
         // A commitment needs no margin, since its holders submit it until it is logged.
-        if bill.payer != Some(Payer::Commitments) {
-            self.meter.door.require_room(bill, 0, entry.bytes().0.len() as u64, self.now.wall.0)?;
+        if charge.payer != Some(Payer::Commitments) {
+            self.meter.admission_policy.require_room(
+                charge,
+                0,
+                entry.bytes().0.len() as u64,
+                self.now.wall.0,
+            )?;
         }
-        self.note_waiting(entry, bill);
+        self.note_waiting(entry, charge);
         Ok(())
     }
 
     fn admit_for_member(&mut self, from: ReplicaId, entry: &CheckedEntry) -> bool {
-        if let Some(bill) = self.judge_for(from, entry, self.own_purpose()) {
-            self.note_waiting(entry, bill);
+        if let Some(charge) = self.judge_for(from, entry, self.own_purpose()) {
+            self.note_waiting(entry, charge);
             return true;
         }
 
-        let Some(bill) = self.judge_wanted(from, entry) else { return false };
-        self.note_waiting(entry, Bill { payer: None, ..bill });
+        let Some(charge) = self.judge_wanted(from, entry) else { return false };
+        self.note_waiting(entry, Charge { payer: None, ..charge });
         self.admitting.suspended.insert(*entry.leaf());
         true
     }
 
     /// Judges an entry for the batch that lacks it, if there is one.
-    fn judge_wanted(&mut self, from: ReplicaId, entry: &CheckedEntry) -> Option<Bill> {
+    fn judge_wanted(&mut self, from: ReplicaId, entry: &CheckedEntry) -> Option<Charge> {
         let request = RequestDigest(*entry.leaf());
         if !self.replica.is_wanted(&request) {
             return None;
         }
         self.judge_for(from, entry, Purpose::Vote)
-            .or_else(|| self.replica.is_wanted_by_quorum(&request).then_some(Bill::FREE))
+            .or_else(|| self.replica.is_wanted_by_quorum(&request).then_some(Charge::FREE))
     }
 
     /// Returns true if a batch that lacks a suspended entry may have it.
     pub(super) fn may_supply(&mut self, leaf: &Digest) -> bool {
         let Some(entry) = self.pool.find(leaf).cloned() else { return false };
-        let Some(bill) = self.judge_wanted(self.replica.primary(), &entry) else { return false };
-        self.note_waiting(&entry, Bill { payer: None, ..bill });
+        let Some(charge) = self.judge_wanted(self.replica.primary(), &entry) else { return false };
+        self.note_waiting(&entry, Charge { payer: None, ..charge });
         true
     }
 
     /// Returns true if a batch may name a logged entry again, as an honest one rarely does.
     pub(super) fn may_name_again(&self, request: &RequestDigest) -> bool {
-        !self.is_spent(&self.meter.door.terms, Payer::Repeats, Purpose::Vote)
+        !self.is_spent(&self.meter.admission_policy.terms, Payer::Repeats, Purpose::Vote)
             || self.replica.is_wanted_by_quorum(request)
     }
 
     /// Like [`judge`](Self::judge), but limits the searches of the log that a member causes in vain, and draws on
-    /// its rations.
-    fn judge_for(&mut self, from: ReplicaId, entry: &CheckedEntry, purpose: Purpose) -> Option<Bill> {
+    /// its reserves.
+    fn judge_for(&mut self, from: ReplicaId, entry: &CheckedEntry, purpose: Purpose) -> Option<Charge> {
         let may_search = self
             .admitting
             .doubts
@@ -199,21 +204,26 @@ impl<L: Ledger> Core<L> {
             if may_search { self.ledger.starts_of(term, limit) } else { Vec::new() }
         });
 
-        let bill = verdict.ok().filter(|_| may_search || searches.get() == 0);
-        if bill.is_none() {
+        let charge = verdict.ok().filter(|_| may_search || searches.get() == 0);
+        if charge.is_none() {
             self.admitting.doubts.entry(from).or_default().vain_searches[purpose as usize] += searches.get();
         }
-        bill.or_else(|| self.take_ration(from, entry, purpose).then_some(Bill::FREE))
+        charge.or_else(|| self.take_reserve(from, entry, purpose).then_some(Charge::FREE))
     }
 
-    fn judge(&self, entry: &CheckedEntry, purpose: Purpose) -> Result<Bill, Denial> {
+    fn judge(&self, entry: &CheckedEntry, purpose: Purpose) -> Result<Charge, Denial> {
         self.judge_with(entry, purpose, &|term, limit| self.ledger.starts_of(term, limit))
     }
 
-    fn judge_with(&self, entry: &CheckedEntry, purpose: Purpose, search: Search<'_>) -> Result<Bill, Denial> {
+    fn judge_with(
+        &self,
+        entry: &CheckedEntry,
+        purpose: Purpose,
+        search: Search<'_>,
+    ) -> Result<Charge, Denial> {
         self.require_readable(entry)?;
-        if self.admitting.rations.cover(entry.leaf(), purpose) {
-            return Ok(Bill::FREE);
+        if self.admitting.reserved_quota.cover(entry.leaf(), purpose) {
+            return Ok(Charge::FREE);
         }
 
         // The primary may have received the variants of an entry in another order, but proposes only one.
@@ -228,7 +238,7 @@ impl<L: Ledger> Core<L> {
         let writing = Writing::of(entry);
         let judge = |terms| self.judge_by(terms, &writing, records, purpose);
 
-        judge(&self.meter.door.terms).or_else(|denial| {
+        judge(&self.meter.admission_policy.terms).or_else(|denial| {
             let mut recent = self.meter.recent().filter(|_| purpose == Purpose::Vote);
             recent.find_map(|terms| judge(terms).ok()).ok_or(denial)
         })
@@ -240,7 +250,7 @@ impl<L: Ledger> Core<L> {
         writing: &Writing<'_>,
         records: Records<'_>,
         purpose: Purpose,
-    ) -> Result<Bill, Denial> {
+    ) -> Result<Charge, Denial> {
         if let Writing::Operation(operation) = writing {
             terms
                 .payers
@@ -248,16 +258,16 @@ impl<L: Ledger> Core<L> {
                 .map_err(|full| Denial::Growth(full.into()))?;
         }
         if terms.is_open() {
-            return Ok(Bill::FREE);
+            return Ok(Charge::FREE);
         }
 
-        let bill = terms.bill(writing, records);
-        terms.permit(writing, bill)?;
-        match bill.payer {
+        let charge = terms.charge(writing, records);
+        terms.permit(writing, charge)?;
+        match charge.payer {
             Some(payer) if self.is_spent(terms, payer, purpose) => {
-                Err(self.meter.door.spent(payer, self.now.wall.0))
+                Err(self.meter.admission_policy.spent(payer, self.now.wall.0))
             }
-            _ => Ok(bill),
+            _ => Ok(charge),
         }
     }
 
@@ -266,12 +276,12 @@ impl<L: Ledger> Core<L> {
             && self.now.wall.0.saturating_sub(purpose.renewal_delay(&self.limits)) < terms.end_of_day()
     }
 
-    fn note_waiting(&mut self, entry: &CheckedEntry, bill: Bill) {
-        if let Some(payer) = bill.payer {
-            *self.meter.door.waiting.entry(payer).or_default() += entry.bytes().0.len() as u64;
+    fn note_waiting(&mut self, entry: &CheckedEntry, charge: Charge) {
+        if let Some(payer) = charge.payer {
+            *self.meter.admission_policy.waiting.entry(payer).or_default() += entry.bytes().0.len() as u64;
             self.meter.has_changed = true;
         }
-        if let Some(original) = bill.original {
+        if let Some(original) = charge.original {
             let displaced = self.admitting.originals.insert(original, *entry.leaf());
             self.admitting.needs_review |= displaced.is_some_and(|other| other != *entry.leaf());
         }
@@ -288,7 +298,7 @@ impl<L: Ledger> Core<L> {
         let doubts = self.admitting.doubts.entry(from).or_default();
         let has_room =
             doubts.entries.len() < config.max_batch_requests && doubts.bytes < config.max_batch_bytes;
-        // Old commitments would use up their sender's ration, and a proposal's are fetched again.
+        // Old commitments would use up their sender's reserve, and a proposal's are fetched again.
         if has_room && !entry.is_commitment() && !doubts.entries.contains_key(entry.leaf()) {
             doubts.bytes += entry.bytes().0.len();
             doubts.entries.insert(*entry.leaf(), (entry, since));
@@ -297,7 +307,7 @@ impl<L: Ledger> Core<L> {
 
     /// Suspends the waiting entries that the terms don't allow, and counts the others anew. Takes no step of the replica.
     pub(crate) fn review_pool(&mut self) {
-        self.meter.door.waiting.clear();
+        self.meter.admission_policy.waiting.clear();
         self.meter.has_changed = true;
         if self.admits_all() {
             return;
@@ -306,8 +316,8 @@ impl<L: Ledger> Core<L> {
         let offered: Vec<_> =
             self.pool.entries().filter(|entry| !self.is_suspended(entry.leaf())).cloned().collect();
         for entry in offered {
-            if let Ok(bill) = self.judge(&entry, self.own_purpose()) {
-                self.note_waiting(&entry, bill);
+            if let Ok(charge) = self.judge(&entry, self.own_purpose()) {
+                self.note_waiting(&entry, charge);
             } else {
                 self.replica.withdraw_all(&[RequestDigest(*entry.leaf())]);
                 self.admitting.suspended.insert(*entry.leaf());
@@ -359,10 +369,10 @@ impl<L: Ledger> Core<L> {
             !doubts.entries.is_empty()
         });
         self.admitting.originals.retain(|_, leaf| self.pool.get(leaf).is_some());
-        self.admitting.rations.paid.retain(|leaf, _| self.pool.get(leaf).is_some());
+        self.admitting.reserved_quota.paid.retain(|leaf, _| self.pool.get(leaf).is_some());
         self.admitting.suspended.retain(|leaf| self.pool.get(leaf).is_some());
         // Entries also leave the pool when their loans end.
-        if self.meter.door.waiting.values().sum::<u64>() > self.pool.bytes() as u64 {
+        if self.meter.admission_policy.waiting.values().sum::<u64>() > self.pool.bytes() as u64 {
             self.review_pool();
         }
         if self.admitting.suspended.is_empty() {
@@ -385,7 +395,8 @@ impl<L: Ledger> Core<L> {
     fn end_suspension(&mut self, leaf: Digest) -> bool {
         self.admitting.suspended.remove(&leaf);
         let Some(entry) = self.pool.find(&leaf).cloned() else { return false };
-        let Err(denial) = self.judge(&entry, self.own_purpose()).map(|bill| self.note_waiting(&entry, bill))
+        let Err(denial) =
+            self.judge(&entry, self.own_purpose()).map(|charge| self.note_waiting(&entry, charge))
         else {
             return true;
         };

@@ -5,7 +5,7 @@ use jurat_log::{BatchStamp, Checkpoint, Note, TreeSize};
 use jurat_pbft::{EpochLink, Recipient, ReplicaId, Sequence};
 use jurat_trust::RulesVersion;
 
-use super::{Core, Standing, refresh::is_old};
+use super::{Core, MembershipState, refresh::is_old};
 use crate::{Event, Frame, Halt, Ledger, MemberSignatures, Sealed, cosigning::Progress};
 
 impl<L: Ledger> Core<L> {
@@ -53,7 +53,7 @@ impl<L: Ledger> Core<L> {
         }
 
         // A former member gets no statuses, and the last checkpoint of its epoch may need it.
-        let is_ready = !is_late || self.is_up_to_date() || self.standing() == Standing::Former;
+        let is_ready = !is_late || self.is_up_to_date() || self.membership() == MembershipState::Former;
         if is_ready && self.may_date() {
             self.send_signatures(&checkpoint, time);
         } else {
@@ -73,7 +73,7 @@ impl<L: Ledger> Core<L> {
     pub(super) fn send_signatures(&mut self, checkpoint: &Checkpoint, time: u64) {
         if let Some((record, mut signatures)) = self.cosigning.sign(checkpoint, time) {
             // A former member can't tell whether the log has grown since. Its record still keeps the date.
-            if self.standing() == Standing::Former && is_old(self.stamp, time) {
+            if self.membership() == MembershipState::Former && is_old(self.stamp, time) {
                 self.cosigning.remove_date(checkpoint, &mut signatures);
             }
             self.effects.records.push(record);

@@ -29,7 +29,7 @@ pub(crate) struct Ending {
 
 /// Relation of a node to its council.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Standing {
+pub enum MembershipState {
     /// The node is not yet a member. It executes earlier decisions and waits to be added.
     Newcomer,
     /// The node is a member.
@@ -41,13 +41,13 @@ pub enum Standing {
 impl<L: Ledger> Core<L> {
     /// Returns the relation of this node to its council.
     #[must_use]
-    pub fn standing(&self) -> Standing {
+    pub fn membership(&self) -> MembershipState {
         if self.replica.is_retired() {
-            Standing::Former
+            MembershipState::Former
         } else if self.replica.is_following() {
-            Standing::Newcomer
+            MembershipState::Newcomer
         } else {
-            Standing::Member
+            MembershipState::Member
         }
     }
 

@@ -88,7 +88,7 @@ impl<L: Ledger> Core<L> {
     /// Anyone can name a federation, so only its admins, as payers, get its places.
     fn place_of(&self, operation: &CheckedOperation) -> Place {
         let federation = operation.operation().federation.clone();
-        let payers = self.meter.door.payers();
+        let payers = self.meter.admission_policy.payers();
         let is_first = payers.is_first_revocation(&self.registry, operation);
         match payers.of_operation(&self.registry, operation) {
             Payer::Admins(_) => Place::Known { federation, is_first },

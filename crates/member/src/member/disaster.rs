@@ -9,7 +9,7 @@ use jurat_council::voting_key;
 use jurat_pbft::{Consent, Recipient, ReplicaId, Roster, Status, View};
 use serde::{Deserialize, Serialize};
 
-use super::{Core, Standing, rejoin::Absence};
+use super::{Core, MembershipState, rejoin::Absence};
 use crate::Record;
 use crate::{
     Frame, Ledger, Sealed,
@@ -22,7 +22,7 @@ const OUTAGE: u64 = 5;
 
 /// A frame about a lost journal.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub enum Muster {
+pub enum RecoveryMessage {
     /// The sender is rejoining.
     Notice {
         /// True if it votes with its old key meanwhile.
@@ -56,22 +56,24 @@ impl Rosters {
 }
 
 impl<L: Ledger> Core<L> {
-    pub(super) fn on_muster(&mut self, from: ReplicaId, muster: Muster) {
+    pub(super) fn on_recovery_message(&mut self, from: ReplicaId, message: RecoveryMessage) {
         let now = self.now.elapsed;
-        if !self.allowance(from).may_muster(now) {
+        if !self.allowance(from).may_send_recovery_message(now) {
             self.counters.refused_fetches += 1;
             return;
         }
 
-        match muster {
-            Muster::Notice { stands_in } => {
+        match message {
+            RecoveryMessage::Notice { stands_in } => {
                 self.roll.rejoining.insert(from, stands_in);
             }
-            Muster::Request(roster) | Muster::Accepted(roster) if !roster.fits(self.history.council()) => {
+            RecoveryMessage::Request(roster) | RecoveryMessage::Accepted(roster)
+                if !roster.fits(self.history.council()) =>
+            {
                 self.counters.refused_changes += 1;
             }
-            Muster::Request(roster) => self.on_roster(from, roster),
-            Muster::Accepted(roster) => {
+            RecoveryMessage::Request(roster) => self.on_roster(from, roster),
+            RecoveryMessage::Accepted(roster) => {
                 self.rosters.accepted.insert(from, roster);
             }
         }
@@ -79,7 +81,7 @@ impl<L: Ledger> Core<L> {
 
     /// Journals the first possible roster of the epoch, and answers with the journaled one.
     fn on_roster(&mut self, from: ReplicaId, roster: Roster) {
-        let is_survivor = self.standing() == Standing::Member && !self.is_rejoining();
+        let is_survivor = self.membership() == MembershipState::Member && !self.is_rejoining();
         if !is_survivor || !roster.survivors.contains(&self.replica.id()) || !roster.stand_ins.contains(&from)
         {
             self.counters.refused_changes += 1;
@@ -95,7 +97,7 @@ impl<L: Ledger> Core<L> {
         }
 
         if let Some(journaled) = self.accepted_roster() {
-            let answer = Frame::Recovery(Muster::Accepted(journaled.clone()));
+            let answer = Frame::Recovery(RecoveryMessage::Accepted(journaled.clone()));
             self.effects.sealed.push(Sealed::Send(Recipient::One(from), answer));
         }
     }
@@ -206,7 +208,7 @@ impl<L: Ledger> Core<L> {
                     survivor: self.names_of([survivor]),
                     stand_ins: self.names_of(roster.stand_ins.iter().copied()),
                 };
-                let request = Frame::Recovery(Muster::Request(roster));
+                let request = Frame::Recovery(RecoveryMessage::Request(roster));
                 self.effects.frames.push((Recipient::One(survivor), request));
                 Err(absence)
             }

@@ -10,7 +10,7 @@ use jurat_log::{PrivateCommitment, Redaction, UnixMillis};
 use jurat_pbft::{EpochLink, Message, Recipient, ReplicaId, Sequence};
 use serde::{Deserialize, Serialize};
 
-use super::{Core, Standing};
+use super::{Core, MembershipState};
 use crate::LedgerError;
 use crate::{CheckedEntry, Event, Frame, Ledger, Record, Sealed, validation::find_forgery};
 use jurat_codec::EntryBytes;
@@ -189,7 +189,7 @@ impl<L: Ledger> Core<L> {
         }
         let commitment = step.link.certificate.checkpoint.state.0;
         let entry = CheckedEntry::commitment(PrivateCommitment { commitment, tag: Digest::of(TAKEOVER) });
-        if self.standing() == Standing::Member && self.pool.get(entry.leaf()).is_none() {
+        if self.membership() == MembershipState::Member && self.pool.get(entry.leaf()).is_none() {
             self.effects.sealed.push(Sealed::Back(Event::Submitted(vec![entry])));
         }
     }

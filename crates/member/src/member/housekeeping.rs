@@ -3,7 +3,7 @@
 use jurat_pbft::{Recipient, ReplicaId, RequestDigest};
 
 use super::Core;
-use crate::{ClockTrouble, Frame, Halt, Ledger};
+use crate::{ClockProblem, Frame, Halt, Ledger};
 
 impl<L: Ledger> Core<L> {
     pub(super) fn on_clock(&mut self, member: ReplicaId, wall: u64) {
@@ -38,15 +38,15 @@ impl<L: Ledger> Core<L> {
 
     /// Returns the problem with this machine's clock, if there is one.
     #[must_use]
-    pub fn clock_trouble(&self) -> Option<ClockTrouble> {
+    pub fn clock_problem(&self) -> Option<ClockProblem> {
         let (limit, max_faulty) = (self.max_clock_offset(), self.present_council().max_faulty());
         if let Some((offset, members)) = self.clocks.verdict(limit, max_faulty, self.now.elapsed) {
-            return Some(ClockTrouble::OffMembers { offset, members });
+            return Some(ClockProblem::OffMembers { offset, members });
         }
         // An idle log gets new dates without any batch, and they never go back either.
         let signed = self.cosigning.last_signed().map_or(0, |mark| mark.time.saturating_mul(1000));
         let behind = self.registry.time().0.max(signed).saturating_sub(self.now.wall.0);
-        (behind > self.limits.max_behind_log()).then_some(ClockTrouble::BehindLog(behind))
+        (behind > self.limits.max_behind_log()).then_some(ClockProblem::BehindLog(behind))
     }
 
     fn max_clock_offset(&self) -> i64 {

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use jurat_crypto::Digest;
 use jurat_pbft::{Input, ReplicaId, RequestDigest, Source};
 
-use super::{Core, Standing};
+use super::{Core, MembershipState};
 use crate::LedgerError;
 use crate::{
     CheckedEntry, EntryRefusal, Ledger,
@@ -357,6 +357,7 @@ impl<L: Ledger> Core<L> {
     pub(super) fn has_room_in(&self, account: Account) -> bool {
         let extra = if account.member() == self.replica.id() { Extra::All } else { Extra::Half };
         let members = self.replica.council().size();
-        self.standing() == Standing::Member && self.pool.has_room_for(account, extra, members, &self.limits)
+        self.membership() == MembershipState::Member
+            && self.pool.has_room_for(account, extra, members, &self.limits)
     }
 }

@@ -5,7 +5,7 @@
 
 use jurat_pbft::{Council, Epoch, EpochLink, ReplicaId, Sequence, StateDigest};
 
-use super::{Core, Standing};
+use super::{Core, MembershipState};
 use crate::{Event, Halt, Ledger, Record};
 use jurat_council::{CouncilHistory, EpochStep, Seat, StepError};
 
@@ -196,7 +196,7 @@ impl<L: Ledger> Core<L> {
     /// tell.
     pub fn members_in_older_epochs(&self) -> impl Iterator<Item = ReplicaId> {
         let council = self.replica.council();
-        let can_tell = self.standing() == Standing::Member && !self.is_behind_step();
+        let can_tell = self.membership() == MembershipState::Member && !self.is_behind_step();
         let reported = |id: ReplicaId| self.replica.status_of(id).map_or(Epoch(0), |status| status.epoch);
         let exposed = (0..council.epoch().0).map(Epoch).rfind(|epoch| self.is_exposed(*epoch));
         council
@@ -212,7 +212,7 @@ impl<L: Ledger> Core<L> {
         let is_outdated = reported.chain([self.present_council().epoch()]).any(|epoch| epoch > known);
         is_outdated
             && self.rehearsal().is_none()
-            && (self.standing() == Standing::Newcomer || self.lacks_confirmation())
+            && (self.membership() == MembershipState::Newcomer || self.lacks_confirmation())
     }
 }
 

@@ -13,7 +13,7 @@ use jurat_trust::{KeyBytes, OrderedTime, Payer, Payers, Registry, SequenceDomain
 use super::{Core, admitting::Purpose};
 use crate::{
     CheckedEntry, Ledger, Limits,
-    admission::{Door, Records, Terms, Usage, Writing},
+    admission::{AdmissionPolicy, Records, Terms, Usage, Writing},
     validation::Content,
 };
 use jurat_council::CouncilHistory;
@@ -34,8 +34,8 @@ struct Ended {
 /// The terms of admission, and the day's use of each allowance.
 #[derive(Debug)]
 pub(super) struct Meter {
-    pub(super) door: Door,
-    /// True if the door has changed since the runtime took its copy.
+    pub(super) admission_policy: AdmissionPolicy,
+    /// True if the admission policy has changed since the runtime took its copy.
     pub(super) has_changed: bool,
     /// The epoch whose members the terms know.
     epoch: Epoch,
@@ -47,19 +47,19 @@ impl Meter {
     pub(super) fn new(registry: &Registry, history: &CouncilHistory, limits: &Limits, usage: Usage) -> Self {
         let payers = Payers::of(registry, history.roster(history.epoch()), usage.as_of);
         let spent = spent(&payers, &usage.bytes, limits);
-        let door = Door {
+        let admission_policy = AdmissionPolicy {
             terms: Arc::new(Terms { payers, spent }),
             used: usage.bytes,
             records: usage.records,
             waiting: BTreeMap::new(),
             renewal_delay: Purpose::Await.renewal_delay(limits),
         };
-        Self { door, has_changed: true, epoch: history.epoch(), ended: VecDeque::new() }
+        Self { admission_policy, has_changed: true, epoch: history.epoch(), ended: VecDeque::new() }
     }
 
     /// Returns the state to store. An open log has none.
     pub(super) fn usage(&self) -> Option<Usage> {
-        let Door { terms, used, records, .. } = &self.door;
+        let AdmissionPolicy { terms, used, records, .. } = &self.admission_policy;
         (!terms.is_open()).then(|| Usage {
             as_of: terms.payers.as_of,
             bytes: used.clone(),
@@ -73,8 +73,11 @@ impl Meter {
     }
 
     fn charge(&mut self, payer: Payer, bytes: usize) {
-        *self.door.used.entry(payer).or_default() += bytes as u64;
-        self.door.waiting.entry(payer).and_modify(|waiting| *waiting = waiting.saturating_sub(bytes as u64));
+        *self.admission_policy.used.entry(payer).or_default() += bytes as u64;
+        self.admission_policy
+            .waiting
+            .entry(payer)
+            .and_modify(|waiting| *waiting = waiting.saturating_sub(bytes as u64));
         self.has_changed = true;
     }
 }
@@ -96,13 +99,13 @@ fn pays_for_records(entry: &CheckedEntry) -> bool {
 impl<L: Ledger> Core<L> {
     /// The present terms for clients.
     #[must_use]
-    pub const fn door(&self) -> &Door {
-        &self.meter.door
+    pub const fn admission_policy(&self) -> &AdmissionPolicy {
+        &self.meter.admission_policy
     }
 
-    /// Returns the [door](Self::door) if it has changed since the last call.
-    pub fn take_door(&mut self) -> Option<Door> {
-        std::mem::take(&mut self.meter.has_changed).then(|| self.meter.door.clone())
+    /// Returns the [admission policy](Self::admission_policy) if it has changed since the last call.
+    pub fn take_admission_policy(&mut self) -> Option<AdmissionPolicy> {
+        std::mem::take(&mut self.meter.has_changed).then(|| self.meter.admission_policy.clone())
     }
 
     pub(crate) fn restore_usage(&mut self, usage: Option<Usage>) {
@@ -120,9 +123,9 @@ impl<L: Ledger> Core<L> {
     ) -> BTreeMap<Digest, Payer> {
         let mut payers = BTreeMap::new();
         self.follow_epoch();
-        let terms = self.meter.door.terms.clone();
+        let terms = self.meter.admission_policy.terms.clone();
         if time.0 >= terms.end_of_day() {
-            self.meter.door.forget_use();
+            self.meter.admission_policy.forget_use();
         }
         if terms.is_open() {
             return payers;
@@ -142,9 +145,9 @@ impl<L: Ledger> Core<L> {
                 search: &|term, limit| self.ledger.starts_of(term, limit),
                 has_rival: &|original| originals.contains(original),
             };
-            let bill = terms.bill(&Writing::of(entry), records);
-            originals.extend(bill.original);
-            if let Some(payer) = bill.payer {
+            let charge = terms.charge(&Writing::of(entry), records);
+            originals.extend(charge.original);
+            if let Some(payer) = charge.payer {
                 self.meter.charge(payer, entry.bytes().0.len());
                 if pays_for_records(entry) {
                     payers.insert(*entry.leaf(), payer);
@@ -163,14 +166,14 @@ impl<L: Ledger> Core<L> {
     pub(super) fn charge_records(&mut self, payers: &BTreeMap<Digest, Payer>, records: &[(Digest, usize)]) {
         for (operation, bytes) in records {
             if let Some(payer) = payers.get(operation) {
-                *self.meter.door.records.entry(*payer).or_default() += *bytes as u64;
+                *self.meter.admission_policy.records.entry(*payer).or_default() += *bytes as u64;
             }
         }
     }
 
     /// Brings the terms up to date after a batch, before the replica can propose the next one.
     pub(super) fn update_terms(&mut self, sequence: Sequence, time: UnixMillis, has_operations: bool) {
-        let Door { terms, used, .. } = &self.meter.door;
+        let AdmissionPolicy { terms, used, .. } = &self.meter.admission_policy;
         if has_operations || time.0 >= terms.end_of_day() {
             self.replace_terms(sequence, OrderedTime(time.0));
         } else if spent(&terms.payers, used, &self.limits) != terms.spent {
@@ -182,18 +185,19 @@ impl<L: Ledger> Core<L> {
     /// Updates the known federations if the council has changed.
     pub(super) fn follow_epoch(&mut self) {
         if self.meter.epoch != self.history.epoch() {
-            self.replace_terms(self.replica.executed(), self.meter.door.payers().as_of);
+            self.replace_terms(self.replica.executed(), self.meter.admission_policy.payers().as_of);
         }
     }
 
     fn replace_terms(&mut self, sequence: Sequence, as_of: OrderedTime) {
         self.meter.epoch = self.history.epoch();
         let payers = Payers::of(&self.registry, self.history.roster(self.meter.epoch), as_of);
-        let spent = spent(&payers, &self.meter.door.used, &self.limits);
-        let terms = std::mem::replace(&mut self.meter.door.terms, Arc::new(Terms { payers, spent }));
+        let spent = spent(&payers, &self.meter.admission_policy.used, &self.limits);
+        let terms =
+            std::mem::replace(&mut self.meter.admission_policy.terms, Arc::new(Terms { payers, spent }));
 
-        if self.meter.door.terms.is_open() {
-            self.meter.door.forget_use();
+        if self.meter.admission_policy.terms.is_open() {
+            self.meter.admission_policy.forget_use();
         }
         self.meter.ended.push_back(Ended { terms, sequence, at: self.now.elapsed });
         self.meter.has_changed = true;

@@ -8,7 +8,7 @@ use jurat_pbft::{
 };
 use jurat_trust::OrderedTime;
 
-use super::{Core, folding::Folded};
+use super::{Core, execution::Execution};
 use crate::LedgerError;
 use crate::{
     Appended, Frame, Halt, Ledger, Record, RegistryStep, Sealed,
@@ -146,8 +146,8 @@ impl<L: Ledger> Core<L> {
 
         let payers = self.charge(&batch, time, &entries);
         let bodies = NewEntries::of(&entries, &self.ledger);
-        let Folded { logged, refused, operations, records } =
-            if batch.is_null() { Folded::default() } else { self.fold(sequence, time, entries) };
+        let Execution { logged, refused, operations, records } =
+            if batch.is_null() { Execution::default() } else { self.fold(sequence, time, entries) };
         self.effects.halt.take().map_or(Ok(()), Err)?;
         if let Some(rules) = self.registry.later_rules() {
             return Err(Halt::Rules(rules));

@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 use jurat_pbft::{Recipient, ReplicaId, Sequence};
 use serde::{Deserialize, Serialize};
 
-use super::{Core, Standing, copying::FAR};
+use super::{Core, MembershipState, copying::FAR};
 use crate::{Frame, Ledger};
 use jurat_codec::EntryBytes;
 
@@ -122,13 +122,13 @@ impl<L: Ledger> Core<L> {
 
         let overflowed = self.counters.overflowed_entries;
         let has_dropped = std::mem::replace(&mut self.pauses.overflowed, overflowed) < overflowed;
-        let is_wanted = match self.standing() {
+        let is_wanted = match self.membership() {
             // Without a vote, a node keeps only the entries of decided batches.
-            Standing::Newcomer => true,
-            Standing::Former => false,
+            MembershipState::Newcomer => true,
+            MembershipState::Former => false,
             // Entries that fit into the pool needn't be copied.
-            Standing::Member if !self.pauses.is_asking && !has_dropped => false,
-            Standing::Member => {
+            MembershipState::Member if !self.pauses.is_asking && !has_dropped => false,
+            MembershipState::Member => {
                 let lag = if self.pauses.is_asking { FAR } else { VERY_FAR };
                 self.replica.is_behind() && self.replica.reached() > self.replica.executed().plus(lag)
             }

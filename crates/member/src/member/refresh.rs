@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use jurat_log::{BatchStamp, Checkpoint, MAX_SIGNATURES, Note, NoteSignature};
 use jurat_pbft::{Epoch, Message, Recipient, ReplicaId};
 
-use super::{Core, Standing};
+use super::{Core, MembershipState};
 use crate::{Frame, Ledger, MemberSignatures};
 use jurat_council::Member;
 
@@ -58,7 +58,7 @@ impl<L: Ledger> Core<L> {
                     .is_some_and(|status| status.executed <= self.replica.executed())
         };
         let council = self.replica.council();
-        self.standing() == Standing::Member
+        self.membership() == MembershipState::Member
             && !self.is_behind_step()
             && council.members().filter(agrees).count() + 1 >= council.quorum()
     }

@@ -9,7 +9,7 @@ use jurat_pbft::{Epoch, Recipient, Sequence};
 use jurat_text::Command;
 use jurat_trust::RulesVersion;
 
-use super::{Core, disaster::Muster, renewal::entry_of};
+use super::{Core, disaster::RecoveryMessage, renewal::entry_of};
 use crate::Record;
 use crate::{
     Frame, Ledger, Sealed,
@@ -201,7 +201,7 @@ impl<L: Ledger> Core<L> {
         let Some(life) = self.rejoin.incarnation().filter(|_| self.is_rejoining()).cloned() else { return };
         self.rejoin.absence = self.try_to_ask(&life).err().unwrap_or(Absence::Asking);
         self.hand_over_link();
-        let notice = Muster::Notice { stands_in: self.is_rejoining_with_old_key() };
+        let notice = RecoveryMessage::Notice { stands_in: self.is_rejoining_with_old_key() };
         self.effects.frames.push((Recipient::All, Frame::Recovery(notice)));
     }
 

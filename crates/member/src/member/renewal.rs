@@ -8,7 +8,7 @@ use jurat_log::leaf_hash;
 use jurat_pbft::{Epoch, Recipient, ReplicaId};
 use serde::{Deserialize, Serialize};
 
-use super::{Core, Learner, Standing};
+use super::{Core, Learner, MembershipState};
 use crate::{CheckedEntry, Event, Frame, Ledger, Record, Sealed};
 use jurat_codec::EntryBytes;
 use jurat_council::CouncilChange;
@@ -35,7 +35,7 @@ impl Renewal {
 
 /// A change that waits for its renewal.
 #[derive(Debug)]
-pub(crate) struct Overtaken {
+pub(crate) struct StaleReconfiguration {
     change: CouncilChange,
     pub(super) learner: Option<Learner>,
     /// State in which the change was last judged.
@@ -43,7 +43,7 @@ pub(crate) struct Overtaken {
     next_attempt: u64,
 }
 
-impl Overtaken {
+impl StaleReconfiguration {
     pub(crate) fn to_record(&self) -> Record {
         Record::Overtaken(Renewal::of(&self.change))
     }
@@ -76,7 +76,8 @@ impl<L: Ledger> Core<L> {
         };
 
         let learner = Learner::all_of(&change, &next).pop();
-        let overtaken = Overtaken { change, learner, judged: self.time_of_judgement(), next_attempt: 0 };
+        let overtaken =
+            StaleReconfiguration { change, learner, judged: self.time_of_judgement(), next_attempt: 0 };
         self.effects.records.push(overtaken.to_record());
         self.overtaken.insert(leaf, overtaken);
     }
@@ -98,7 +99,7 @@ impl<L: Ledger> Core<L> {
                 continue;
             }
 
-            if self.standing() == Standing::Member && self.now.elapsed >= overtaken.next_attempt {
+            if self.membership() == MembershipState::Member && self.now.elapsed >= overtaken.next_attempt {
                 overtaken.next_attempt = self.now.elapsed + REPEAT;
                 self.try_to_renew(leaf, &overtaken);
             }
@@ -106,7 +107,11 @@ impl<L: Ledger> Core<L> {
         }
     }
 
-    fn try_to_renew(&mut self, leaf: Digest, Overtaken { change, learner, .. }: &Overtaken) {
+    fn try_to_renew(
+        &mut self,
+        leaf: Digest,
+        StaleReconfiguration { change, learner, .. }: &StaleReconfiguration,
+    ) {
         if let Some(learner) = learner {
             if self.learner == Some(leaf) {
                 self.send_renewal(learner.id, change);
@@ -128,7 +133,7 @@ impl<L: Ledger> Core<L> {
             return;
         };
 
-        if self.standing() == Standing::Newcomer {
+        if self.membership() == MembershipState::Newcomer {
             if let Some(renewed) = change.renewed(&self.history, &self.rejoin.seed) {
                 self.send_renewal(from, &renewed);
             }

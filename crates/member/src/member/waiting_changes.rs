@@ -9,7 +9,7 @@
 use jurat_crypto::Digest;
 use jurat_pbft::{Council, Epoch, Input, ReplicaId, RequestDigest, Sequence};
 
-use super::{Core, Standing, arrival::Arrival};
+use super::{Core, MembershipState, arrival::Arrival};
 use crate::{CheckedEntry, Ledger};
 use jurat_council::{CouncilChange, Newcomer};
 
@@ -199,7 +199,7 @@ impl<L: Ledger> Core<L> {
         entry: &mut CheckedEntry,
     ) -> Option<(CouncilChange, Council)> {
         let (is_own, now) = (from == self.replica.id(), self.now.elapsed);
-        let may_be = self.standing() == Standing::Member
+        let may_be = self.membership() == MembershipState::Member
             && self.ending.is_none()
             && (is_own || self.replica.council().contains(from))
             && self.changes.len() < 2 * MAX_WAITING

@@ -306,7 +306,7 @@ fn honest_commitments_are_ordered_after_a_member_has_spent_their_allowance() {
         net.run(500);
         assert!(round >= 6 || net.is_logged(&honest), "{round}{}", net.describe());
 
-        // Each node has one ration for the flooder as a backup, and two as the primary. Leading again renews neither.
+        // Each node has one reserve for the flooder as a backup, and two as the primary. Leading again renews neither.
         let logged = net.cores[&1].view().head.0.value() - before;
         let limit = match net.view() {
             1 => 500,
@@ -351,8 +351,12 @@ fn a_strangers_federation_revokes_a_key_after_a_member_has_spent_that_allowance(
     let honest = revoke(&net, 2, 2);
     let core = &net.cores[&2];
     assert!(
-        core.door().screen(std::slice::from_ref(honest.bytes()), core.registry(), &|_, _| Vec::new(), START)
-            [0]
+        core.admission_policy().screen(
+            std::slice::from_ref(honest.bytes()),
+            core.registry(),
+            &|_, _| Vec::new(),
+            START
+        )[0]
         .is_ok()
     );
     net.submit(2, &honest);

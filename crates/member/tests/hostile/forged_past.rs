@@ -5,8 +5,8 @@ use jurat_council::CouncilHistory;
 use jurat_crypto::{Digest, KeyUse, SigningKey};
 use jurat_log::{Cause, Erasure, LeafIndex, Redaction, Tombstone};
 use jurat_member::{
-    CheckedEntry, Core, DecidedBatch, Event, Frame, Keys, Ledger as _, Limits, Record, Sealed, Standing,
-    Start, State,
+    CheckedEntry, Core, DecidedBatch, Event, Frame, Keys, Ledger as _, Limits, MembershipState, Record,
+    Sealed, Start, State,
 };
 use jurat_pbft::{
     Batch, BatchTime, Checkpoint, CheckpointCertificate, CommitProof, Council, Epoch, Message, Phase,
@@ -224,7 +224,7 @@ fn operators_hear_of_no_member_that_has_missed_only_a_rejoin() {
         Start::without_roll_call(world.clock()),
     )
     .unwrap();
-    assert_eq!((core.history().epoch(), core.standing()), (Epoch(1), Standing::Member));
+    assert_eq!((core.history().epoch(), core.membership()), (Epoch(1), MembershipState::Member));
     assert_eq!(core.members_in_older_epochs().count(), 0);
 }
 
@@ -283,7 +283,7 @@ fn a_learner_of_the_ended_council_confirms_nothing() {
             scene.send(sender, Frame::Clock(START + 86_400_000));
         }
     }
-    assert_eq!((scene.laggard().clock_trouble(), scene.laggard().learner()), (None, None));
+    assert_eq!((scene.laggard().clock_problem(), scene.laggard().learner()), (None, None));
 
     scene.world.step(LAGGARD, Event::Down(ReplicaId(4)));
     scene.assert_catches_up();
@@ -644,7 +644,7 @@ fn a_member_that_is_rolled_back_past_its_own_rejoin_keeps_the_given_steps() {
             scene.send(TRAITOR, answer);
         }
     }
-    assert_eq!(scene.laggard().standing(), Standing::Newcomer);
+    assert_eq!(scene.laggard().membership(), MembershipState::Newcomer);
 
     scene.begin_rehearsal();
     scene.send(TRAITOR, Frame::Batches(scene.batches.clone()));

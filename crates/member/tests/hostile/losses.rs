@@ -4,7 +4,7 @@ use jurat_codec::EntryBytes;
 use jurat_crypto::Digest;
 use jurat_log::TreeSize;
 use jurat_member::{
-    Absence, Checkpoints, Event, Frame, Incarnation, Limits, Muster, Pause, Record, RollCall, Sizes,
+    Absence, Checkpoints, Event, Frame, Incarnation, Limits, Pause, Record, RecoveryMessage, RollCall, Sizes,
 };
 use jurat_pbft::{Message, Now, ReplicaId, Roster, Sequence, Status};
 use jurat_trust::RulesVersion;
@@ -99,7 +99,7 @@ fn a_liar_can_neither_forge_nor_delay_a_date() {
         net.start(1, new_journal(&net, &[]));
         // At first only the liar answers. It is asked last.
         net.is_delayed = |frame| matches!(frame, Frame::Checkpoints(_));
-        tell(&mut net, 3, 1, Frame::Recovery(Muster::Notice { stands_in: false }));
+        tell(&mut net, 3, 1, Frame::Recovery(RecoveryMessage::Notice { stands_in: false }));
         net.run(6_000);
 
         let answer =
@@ -147,8 +147,8 @@ fn a_survivor_journals_one_roster_and_only_without_a_quorum() {
     let roster = |lost: [u16; 2]| Roster::new(&support::genesis(4).council().unwrap(), &lost.map(ReplicaId));
     let ask = |net: &mut Net, roster: Roster| {
         let from = roster.stand_ins[0].0;
-        tell(net, from, 1, Frame::Recovery(Muster::Notice { stands_in: false }));
-        tell(net, from, 1, Frame::Recovery(Muster::Request(roster)));
+        tell(net, from, 1, Frame::Recovery(RecoveryMessage::Notice { stands_in: false }));
+        tell(net, from, 1, Frame::Recovery(RecoveryMessage::Request(roster)));
         net.cores[&1].accepted_roster().cloned()
     };
     net.run(6_000);

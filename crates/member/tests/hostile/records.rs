@@ -107,7 +107,7 @@ impl Log {
 
     fn charged(&self) -> u64 {
         let payers = [Payer::Strangers, Payer::Guests, Payer::Admins(0), Payer::Federation(0)];
-        payers.iter().map(|payer| self.core.door().taken(*payer, START + self.now)).sum()
+        payers.iter().map(|payer| self.core.admission_policy().taken(*payer, START + self.now)).sum()
     }
 
     /// Submits entries, and checks that exactly what they log is charged.
@@ -290,7 +290,7 @@ proptest! {
                 Step::Revoke { attestor, key, kind, rounds, at_once } => {
                     let chain = attestor.get(&log.chains).clone();
                     for _ in 0..rounds {
-                        let is_spent = log.core.door().taken(Payer::Strangers, START + log.now) >= ALLOWANCE;
+                        let is_spent = log.core.admission_policy().taken(Payer::Strangers, START + log.now) >= ALLOWANCE;
                         let is_repeat = !chain.iter().any(|key| log.works(key));
                         let burst = (0..at_once).map(|_| log.revocation(key.get(&chain), kind)).collect();
                         let logged = log.revoke(burst).logged;
@@ -348,7 +348,7 @@ fn a_stolen_key_is_stopped_after_its_successor_has_revoked_itself_and_the_allowa
 
 /// A member of an earlier release counts no records, and would wait for its clients' entries until midnight.
 #[test]
-fn records_close_the_door_to_clients_but_not_to_other_members() {
+fn records_close_the_admission_policy_to_clients_but_not_to_other_members() {
     let mut net = Net::with_genesis(&genesis(4), 3, 1, limits());
     let admin = KeySet::new([key(0).verifying_key()], 1).unwrap();
     let settings = Settings::new(Name::new("x").unwrap());
@@ -363,7 +363,7 @@ fn records_close_the_door_to_clients_but_not_to_other_members() {
         net.hand_in(&[0, 1, 2], part);
         net.run(30);
     }
-    assert!(net.cores[&1].door().taken(Payer::Strangers, START + net.now) > ALLOWANCE + 2_000);
+    assert!(net.cores[&1].admission_policy().taken(Payer::Strangers, START + net.now) > ALLOWANCE + 2_000);
 
     let [of_client, of_member] = [0, 1].map(|number| attestation(number, 10));
     net.submit(1, &of_client);

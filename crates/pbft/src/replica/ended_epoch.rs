@@ -12,7 +12,7 @@ use crate::{BatchDigest, Council, EpochChain, EpochLink, Message, ReplicaId, Seq
 
 /// The knowledge with which a replica crosses epochs that have ended.
 #[derive(Clone, Hash, Debug, Default)]
-pub(super) struct Hindsight {
+pub(super) struct EpochCatchUp {
     /// The last council of the chain that the application trusts.
     trusted: Option<Council>,
     /// True if the application confirms the batches of exposed epochs.
@@ -59,7 +59,7 @@ impl Replica {
     #[must_use]
     pub fn newest_council(&self) -> &Council {
         let furthest = self.furthest_council();
-        match &self.hindsight.trusted {
+        match &self.catch_up.trusted {
             Some(trusted) if self.is_epoch_over() && trusted.epoch() > furthest.epoch() => trusted,
             _ => furthest,
         }
@@ -73,7 +73,7 @@ impl Replica {
     /// Takes the links of a chain that the application trusts, so that no others can take their place. The chain must
     /// agree with all epochs that have begun here. Call this after each start.
     pub fn trust_chain(&mut self, chain: &EpochChain) {
-        self.hindsight.trusted = Some(chain.last().clone());
+        self.catch_up.trusted = Some(chain.last().clone());
         if self.is_retired() || chain.last().epoch() <= self.council.epoch() {
             return;
         }
@@ -94,7 +94,7 @@ impl Replica {
     #[must_use]
     pub fn lacks_trusted_links(&self) -> bool {
         let furthest = self.furthest_council();
-        self.hindsight.trusted.as_ref().is_some_and(|trusted| trusted.epoch() > furthest.epoch())
+        self.catch_up.trusted.as_ref().is_some_and(|trusted| trusted.epoch() > furthest.epoch())
             && !self.is_retired()
             && self.goes_beyond(furthest)
     }
@@ -117,21 +117,19 @@ impl Replica {
     /// Makes this replica accept the decisions of an [exposed](Council::is_exposed_under) epoch only after the application
     /// has [confirmed](Self::confirm) them.
     pub const fn require_confirmations(&mut self) {
-        self.hindsight.confirms = true;
+        self.catch_up.confirms = true;
     }
 
     /// Returns true if the decisions of the current epoch need a confirmation.
     #[must_use]
     pub fn needs_confirmations(&self) -> bool {
-        self.hindsight.confirms
-            && self.is_epoch_over()
-            && self.council.is_exposed_under(self.newest_council())
+        self.catch_up.confirms && self.is_epoch_over() && self.council.is_exposed_under(self.newest_council())
     }
 
     /// Returns the last sequence up to which all batches are delivered or confirmed.
     #[must_use]
     pub fn confirmed(&self) -> Sequence {
-        let last = self.hindsight.confirmed.last_key_value().map(|(sequence, _)| *sequence);
+        let last = self.catch_up.confirmed.last_key_value().map(|(sequence, _)| *sequence);
         last.map_or(self.delivered, |last| last.max(self.delivered))
     }
 
@@ -139,8 +137,8 @@ impl Replica {
     /// step on.
     pub fn confirm(&mut self, batch: BatchDigest) {
         let sequence = self.confirmed().next();
-        self.hindsight.confirmed = self.hindsight.confirmed.split_off(&self.delivered.next());
-        self.hindsight.confirmed.insert(sequence, batch);
+        self.catch_up.confirmed = self.catch_up.confirmed.split_off(&self.delivered.next());
+        self.catch_up.confirmed.insert(sequence, batch);
         self.lag.stalled = 0;
         self.lag.fetching.get_or_insert_default();
     }
@@ -148,7 +146,7 @@ impl Replica {
     /// Forgets all that speaks for an undelivered batch, because keys that no longer count may have supplied it. The true
     /// batches are confirmed and fetched again.
     pub(super) fn forget_undelivered(&mut self) {
-        self.hindsight.confirmed.clear();
+        self.catch_up.confirmed.clear();
         self.slots.range_mut(self.delivered.next()..).for_each(|(_, slot)| slot.forget_decision());
         // The answers to open requests would be refused, and their senders blamed for that.
         if let Some(fetching) = &mut self.lag.fetching {
@@ -158,7 +156,7 @@ impl Replica {
 
     /// Returns true if a valid commit proof shows that this batch was decided.
     pub(super) fn is_credible(&self, sequence: Sequence, batch: BatchDigest) -> bool {
-        !self.needs_confirmations() || self.hindsight.confirmed.get(&sequence) == Some(&batch)
+        !self.needs_confirmations() || self.catch_up.confirmed.get(&sequence) == Some(&batch)
     }
 
     /// Returns true for a message that no longer counts, because the signers' epoch is over.

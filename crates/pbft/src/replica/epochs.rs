@@ -103,7 +103,7 @@ impl Replica {
         self.ready.links.push(link.clone());
         self.checkpoints.clear();
         self.states.clear();
-        self.hindsight.confirmed.clear();
+        self.catch_up.confirmed.clear();
         self.view_changes.clear();
         self.early.clear();
         self.peers.welcomed.clear();

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use jurat_council::CouncilHistory;
 use jurat_crypto::VerifyingKey;
 use jurat_engine::{Clock, Commitments, Handle};
-use jurat_member::ClockTrouble;
+use jurat_member::ClockProblem;
 use jurat_store::LogReader;
 
 use crate::guest::Guest;
@@ -99,7 +99,7 @@ impl Standing {
             );
         }
         match self.member().and_then(|member| member.detail().clock) {
-            Some(trouble @ ClockTrouble::OffMembers { offset, .. }) if offset.unsigned_abs() > MAX_OFFSET => {
+            Some(trouble @ ClockProblem::OffMembers { offset, .. }) if offset.unsigned_abs() > MAX_OFFSET => {
                 Err(format!("nothing was sent: {trouble}"))
             }
             _ => Ok(()),

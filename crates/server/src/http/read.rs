@@ -12,7 +12,7 @@ use jurat_api::counts;
 use jurat_crypto::{KeyName, KeyUse, Seed};
 use jurat_http::Problem;
 use jurat_log::{Checkpoint, EMPTY_ROOT, Note, Origin, TreeSize};
-use jurat_member::ClockTrouble;
+use jurat_member::ClockProblem;
 
 use super::{
     pages,
@@ -142,8 +142,8 @@ pub(crate) async fn readyz(State(shared): State<Arc<Shared>>) -> Response {
     }
     match shared.member.detail().clock {
         None => "ready\n".into_response(),
-        Some(trouble @ ClockTrouble::BehindLog(_)) => format!("ready\n{trouble}\n").into_response(),
-        Some(trouble @ ClockTrouble::OffMembers { .. }) => not_ready(trouble.to_string()),
+        Some(trouble @ ClockProblem::BehindLog(_)) => format!("ready\n{trouble}\n").into_response(),
+        Some(trouble @ ClockProblem::OffMembers { .. }) => not_ready(trouble.to_string()),
     }
 }
 

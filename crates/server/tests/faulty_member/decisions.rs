@@ -1,6 +1,6 @@
 //! Decisions that a member requests, or finds in its journal.
 
-use jurat_member::{Event, Frame, Record, RecoverError, Sealed, Standing};
+use jurat_member::{Event, Frame, MembershipState, Record, RecoverError, Sealed};
 use jurat_pbft::{BatchTime, Message, Now, Sequence};
 
 use crate::{
@@ -69,7 +69,7 @@ fn a_removed_member_executes_its_journal_after_a_crash() {
     let again = net.recovered(4, net.cores[4].live_records());
     let change = &net.cores[0].history().steps()[0];
     assert_eq!((again.view().head, again.history().epoch().0), ((change.size, change.root), 1));
-    assert_eq!(again.standing(), Standing::Former);
+    assert_eq!(again.membership(), MembershipState::Former);
 }
 
 #[test]

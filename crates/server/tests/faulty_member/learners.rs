@@ -1,7 +1,7 @@
 //! Nodes that join a council which has just enough working members.
 
 use jurat_council::{CouncilChange, CouncilHistory, MembershipChange, Newcomer, PeerAddress};
-use jurat_member::{Frame, Standing};
+use jurat_member::{Frame, MembershipState};
 
 use crate::{
     net::{Net, commitment, id},
@@ -40,7 +40,7 @@ fn a_node_that_joins_counts_once_it_has_caught_up() {
     net.add();
     (0..3).for_each(|member| net.link(member));
     assert!(net.run_until(10_000, |net| net.epoch(4) == 1) < 10_000, "size {}", net.size(4));
-    assert_eq!(net.cores[4].standing(), Standing::Member);
+    assert_eq!(net.cores[4].membership(), MembershipState::Member);
     (0..3).for_each(|member| assert_orders(&mut net, member, 200 + member as u64));
     assert_orders(&mut net, 4, 300);
 }
@@ -142,7 +142,7 @@ fn a_dead_member_is_replaced_in_one_step() {
         net.add();
         (0..new - dead.len()).for_each(|member| net.link(member));
         assert!(net.run_until(10_000, |net| net.size(new) == net.size(0)) < 10_000);
-        assert_eq!(net.cores[new].standing(), Standing::Member);
+        assert_eq!(net.cores[new].membership(), MembershipState::Member);
         // Now another member may fail.
         net.run(1_000);
         net.kill(1);

@@ -6,7 +6,7 @@ use jurat_codec::EntryBytes;
 use jurat_council::{CouncilChange, CouncilHistory, MembershipChange};
 use jurat_crypto::Digest;
 use jurat_log::UnixMillis;
-use jurat_member::{Event, Standing, check_entries};
+use jurat_member::{Event, MembershipState, check_entries};
 use jurat_pbft::Epoch;
 
 use super::{LATECOMER, World, whole_copy};
@@ -128,9 +128,9 @@ impl World {
 
     fn invite(&mut self) {
         let is_alone = |p: &usize| {
-            self.processes[*p]
-                .core()
-                .is_some_and(|core| core.standing() == Standing::Member && core.history().growth().is_none())
+            self.processes[*p].core().is_some_and(|core| {
+                core.membership() == MembershipState::Member && core.history().growth().is_none()
+            })
         };
         for p in (0..self.processes.len()).filter(is_alone).collect::<Vec<_>>() {
             let present = (self.now >= self.script.people.invites_at).then(|| self.invitation());

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use jurat_crypto::Digest;
 use jurat_log::{Entry, TreeSize, leaf_hash};
-use jurat_member::{Core, Effects, Ledger as _, Standing};
+use jurat_member::{Core, Effects, Ledger as _, MembershipState};
 use jurat_pbft::{Checkpoint, Epoch};
 
 use super::{LATECOMER, World, people::forgeries};
@@ -167,8 +167,8 @@ impl World {
             let (epoch, view) = (core.history().epoch(), core.view());
             let mut promised = self.script.people.promised.values().chain(&self.script.people.last_entry);
 
-            let lack = if epoch != Epoch(2) || core.standing() != Standing::Member {
-                format!("is a {:?} in epoch {epoch}, with {} entries", core.standing(), view.head.0)
+            let lack = if epoch != Epoch(2) || core.membership() != MembershipState::Member {
+                format!("is a {:?} in epoch {epoch}, with {} entries", core.membership(), view.head.0)
             } else if let Some(leaf) = promised.find(|leaf| !self.has_logged(p, leaf)) {
                 format!("has not logged {leaf}, which was promised")
             } else if view.certified != view.head.0 {

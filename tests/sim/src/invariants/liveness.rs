@@ -3,7 +3,7 @@
 //! Castro and Liskov, TOCS 2002, section 4.2.2. Traitors stay traitors.
 
 use jurat_crypto::Digest;
-use jurat_member::{Core, Ledger as _, Standing};
+use jurat_member::{Core, Ledger as _, MembershipState};
 
 use super::{Facts, Tampered, Violation, index_of};
 
@@ -33,9 +33,10 @@ impl Liveness<'_> {
             if let Some(absence) = core.absence() {
                 return Some(absence.to_string());
             }
-            if core.history().epoch() != facts.history.epoch() || core.standing() != Standing::Member {
+            if core.history().epoch() != facts.history.epoch() || core.membership() != MembershipState::Member
+            {
                 let (id, epoch) = (core.replica().id(), core.history().epoch());
-                return Some(format!("member {id} is a {:?} in epoch {epoch}", core.standing()));
+                return Some(format!("member {id} is a {:?} in epoch {epoch}", core.membership()));
             }
             let member = core.replica().id();
             let size = core.ledger().head().0;

@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 
 use jurat_crypto::Digest;
-use jurat_member::Standing;
+use jurat_member::MembershipState;
 use jurat_pbft::{ReplicaId, quorum};
 
 use super::{Facts, Violation};
@@ -25,12 +25,12 @@ impl Waiting {
         &mut self,
         facts: &Facts<'_>,
         mut promised: impl Iterator<Item = (Digest, u64)>,
-        up: &[(ReplicaId, Standing)],
+        up: &[(ReplicaId, MembershipState)],
         calm: bool,
     ) -> Result<(), Violation> {
         let council = facts.history.council();
-        let ready = up.iter().filter(|(_, standing)| *standing == Standing::Member).count();
-        let is_ready = |id: ReplicaId| up.contains(&(id, Standing::Member));
+        let ready = up.iter().filter(|(_, standing)| *standing == MembershipState::Member).count();
+        let is_ready = |id: ReplicaId| up.contains(&(id, MembershipState::Member));
         let late = facts.history.seats().filter(|seat| {
             seat.joined.0 > 0 && seat.left.is_none() && facts.setting.is_honest(seat.id) && !is_ready(seat.id)
         });

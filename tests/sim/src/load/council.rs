@@ -9,7 +9,7 @@ use std::{
 use jurat_council::{Genesis, Member, MemberName};
 use jurat_crypto::{Digest, Seed};
 use jurat_log::{Origin, TreeSize};
-use jurat_member::{Core, Event, Frame, Incarnation, Keys, Limits, Record, Sealed, Standing, Start};
+use jurat_member::{Core, Event, Frame, Incarnation, Keys, Limits, MembershipState, Record, Sealed, Start};
 use jurat_pbft::{BatchTime, Epoch, Message, Now, Recipient, ReplicaId};
 use jurat_trust::RulesVersion;
 
@@ -224,7 +224,7 @@ impl<'a> Council<'a> {
         let Some(Node { core, .. }) = self.nodes.get(&(self.size - 1)) else { return };
         let near = core.replica().executed().plus(core.limits().consensus.max_in_flight);
         let is_near = self.nodes.values().all(|other| other.core.replica().executed() <= near);
-        if is_near && core.standing() == Standing::Member {
+        if is_near && core.membership() == MembershipState::Member {
             self.report.back_after.get_or_insert(waited);
         }
     }
@@ -271,7 +271,7 @@ impl<'a> Council<'a> {
         let single = self.dice.below(honest.into());
         for id in 0..honest {
             // Clients go elsewhere while a node has no vote.
-            if self.nodes.get(&id).is_some_and(|node| node.core.standing() != Standing::Member) {
+            if self.nodes.get(&id).is_some_and(|node| node.core.membership() != MembershipState::Member) {
                 continue;
             }
             self.ask(id, Client::Single, usize::from(usize::from(id) == single));

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use jurat_council::{CouncilChange, CouncilHistory};
 use jurat_crypto::Digest;
 use jurat_log::UnixMillis;
-use jurat_member::{Event, Frame, Incarnation, Standing};
+use jurat_member::{Event, Frame, Incarnation, MembershipState};
 use jurat_pbft::{Epoch, Message};
 
 use super::{Phase, Victim, World};
@@ -37,7 +37,7 @@ impl World {
 
         let is_open = |p: &usize| {
             let core = self.processes[*p].core();
-            !self.is_victim(*p) && core.is_some_and(|core| core.standing() == Standing::Member)
+            !self.is_victim(*p) && core.is_some_and(|core| core.membership() == MembershipState::Member)
         };
         let open: Vec<usize> = (0..self.setting.plan.all_members()).filter(is_open).collect();
         let Some(p) = open.get(self.dice.below(open.len())).copied() else { return };

@@ -1,7 +1,7 @@
 //! The rules for nodes that know of a step. `docs/internals/membership.md`, "Ended epochs", has their reasons.
 
 use jurat_log::{Checkpoint, Cosignature, Note, TreeSize};
-use jurat_member::{Effects, Frame, Ledger as _, Sealed, Standing};
+use jurat_member::{Effects, Frame, Ledger as _, MembershipState, Sealed};
 use jurat_pbft::Message;
 
 use super::{Phase, World};
@@ -106,8 +106,8 @@ impl World {
                 return Some(format!("member {p} does not run"));
             };
             let (epoch, view) = (core.history().epoch(), core.view());
-            let lack = if epoch != self.history().epoch() || core.standing() != Standing::Member {
-                format!("is a {:?} in epoch {epoch}, with {} entries", core.standing(), view.head.0)
+            let lack = if epoch != self.history().epoch() || core.membership() != MembershipState::Member {
+                format!("is a {:?} in epoch {epoch}, with {} entries", core.membership(), view.head.0)
             } else if !self.has_logged(p, &last_entry) {
                 "has not logged the last entry".into()
             } else if view.certified != view.head.0 {

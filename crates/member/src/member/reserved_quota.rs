@@ -1,4 +1,4 @@
-//! Each member's rations of private commitments and of revocations by strangers' federations, for the rest of a day on
+//! Each member's reserves of private commitments and of revocations by strangers' federations, for the rest of a day on
 //! which their shared allowance is spent.
 //!
 //! Neither names a known author, so one member can spend that allowance. Only links tell who sends what, so each node
@@ -21,36 +21,36 @@ const AT_ONCE: u64 = 100;
 /// Size of a commitment, in bytes. A revocation counts as several, by its size.
 const UNIT_BYTES: usize = 66;
 
-/// The rest of each ration, and the entries that were paid from one.
+/// The rest of each reserve, and the entries that were paid from one.
 #[derive(Debug, Default)]
-pub(super) struct Rations {
+pub(super) struct ReservedQuota {
     left: BTreeMap<(Payer, ReplicaId, Purpose), Budget>,
     /// Each entry has the strictest purpose for which it was paid, until it leaves the pool.
     pub(super) paid: BTreeMap<Digest, Purpose>,
 }
 
-impl Rations {
+impl ReservedQuota {
     pub(super) fn cover(&self, leaf: &Digest, purpose: Purpose) -> bool {
         self.paid.get(leaf).is_some_and(|paid| *paid <= purpose)
     }
 }
 
 impl<L: Ledger> Core<L> {
-    /// Returns the entry's payer, if members have rations beyond its allowance.
-    fn rationed_payer(&self, entry: &CheckedEntry, purpose: Purpose) -> Option<Payer> {
+    /// Returns the entry's payer, if members have reserves beyond its allowance.
+    fn reserved_payer(&self, entry: &CheckedEntry, purpose: Purpose) -> Option<Payer> {
         let Content::Operation(operation) = entry.content() else {
             return entry.is_commitment().then_some(Payer::Commitments);
         };
         let recent = self.meter.recent().filter(|_| purpose == Purpose::Vote);
         recent
-            .chain([&*self.meter.door.terms])
+            .chain([&*self.meter.admission_policy.terms])
             .map(|terms| terms.payers.of_operation(&self.registry, operation))
             .find(|payer| *payer == Payer::Guests)
     }
 
-    /// Returns true if a ration pays for the entry.
-    pub(super) fn take_ration(&mut self, from: ReplicaId, entry: &CheckedEntry, purpose: Purpose) -> bool {
-        let Some(kind) = self.rationed_payer(entry, purpose) else { return false };
+    /// Returns true if a reserve pays for the entry.
+    pub(super) fn take_reserve(&mut self, from: ReplicaId, entry: &CheckedEntry, purpose: Purpose) -> bool {
+        let Some(kind) = self.reserved_payer(entry, purpose) else { return false };
 
         let council = self.replica.council();
         // A backup forwards the entries that faulty members gave to it alone.
@@ -70,12 +70,13 @@ impl<L: Ledger> Core<L> {
         }
 
         let now = self.now.elapsed;
-        let rations = &mut self.admitting.rations;
+        let reserved_quota = &mut self.admitting.reserved_quota;
         let full = || Budget::new(shares * PER_SECOND, shares * AT_ONCE, now);
-        let is_paid = rations.left.entry((kind, payer, purpose)).or_insert_with(full).spend(units, now)
-            == Verdict::Take;
+        let is_paid =
+            reserved_quota.left.entry((kind, payer, purpose)).or_insert_with(full).spend(units, now)
+                == Verdict::Take;
         if is_paid {
-            rations.paid.insert(*entry.leaf(), purpose);
+            reserved_quota.paid.insert(*entry.leaf(), purpose);
         }
         is_paid
     }

@@ -19,7 +19,7 @@ use jurat_council::{CouncilHistory, OrderRefusal, judge_evidence};
 
 /// Result of executing a batch's entries.
 #[derive(Default)]
-pub(super) struct Folded {
+pub(super) struct Execution {
     /// Entries to log, in order.
     pub(super) logged: Vec<CheckedEntry>,
     /// Refused entries, by leaf hash as submitted, with the reasons.
@@ -151,14 +151,14 @@ impl<L: Ledger> Core<L> {
         sequence: Sequence,
         time: UnixMillis,
         entries: Vec<CheckedEntry>,
-    ) -> Folded {
+    ) -> Execution {
         let at = OrderedTime(time.0);
         // The replica's times never decrease.
         let _ = self.registry.advance(at);
         if self.ledger.finds_revocations() {
             self.recall_revocations(&entries);
         }
-        let mut folded = Folded { logged: Vec::with_capacity(entries.len()), ..Folded::default() };
+        let mut execution = Execution { logged: Vec::with_capacity(entries.len()), ..Execution::default() };
 
         // Indexes matter only in a batch that begins with its time.
         let (mut recorder, time_index) = (Recorder::default(), self.ledger.head().0.value());
@@ -167,11 +167,11 @@ impl<L: Ledger> Core<L> {
             let roster = self.history.roster(epoch);
             let records = self
                 .standings(|registry, earlier| recorder.after_change(registry, roster, time_index, earlier));
-            folded.logged.extend(records);
+            execution.logged.extend(records);
         }
 
         // Anyone who replays the log must judge these entries at the same time.
-        let mut needs_time = !folded.logged.is_empty();
+        let mut needs_time = !execution.logged.is_empty();
         let mut standings: Vec<CheckedEntry> = Vec::new();
         let mut decisions = Vec::new();
         for entry in entries {
@@ -179,7 +179,7 @@ impl<L: Ledger> Core<L> {
                 Content::Attestation(key) => entry.judge_attestation(&self.registry, *key),
                 Content::Operation(operation) => {
                     let operation = judge_evidence(operation, &self.history, sequence);
-                    let occasion = self.registry.occasion(time_index + 1 + folded.logged.len() as u64);
+                    let occasion = self.registry.occasion(time_index + 1 + execution.logged.len() as u64);
                     self.apply_operation(&operation, at).map_err(OrderRefusal::Operation).map(|made| {
                         decisions.extend(made);
                         standings = self.standings(|registry, earlier| {
@@ -187,8 +187,8 @@ impl<L: Ledger> Core<L> {
                         });
                         let written = standings.iter().map(|record| record.bytes().0.len()).sum();
                         let bytes = self.settle_cost(&operation.operation().act, written);
-                        folded.operations.push(operation);
-                        folded.records.push((*entry.leaf(), bytes));
+                        execution.operations.push(operation);
+                        execution.records.push((*entry.leaf(), bytes));
                     })
                 }
                 Content::PrivateCommitment
@@ -201,27 +201,27 @@ impl<L: Ledger> Core<L> {
                 }
             };
             needs_time |= entry.is_operation() || verdict.is_err();
-            folded.logged.push(match verdict {
+            execution.logged.push(match verdict {
                 Ok(()) => entry,
                 Err(reason) => {
                     let is_operation = entry.is_operation();
                     self.counters.refused_operations += u64::from(is_operation);
                     self.counters.refused_attestations += u64::from(!is_operation);
-                    folded.refused.push((*entry.leaf(), reason));
+                    execution.refused.push((*entry.leaf(), reason));
                     entry.into_refused()
                 }
             });
-            folded.logged.append(&mut standings);
+            execution.logged.append(&mut standings);
         }
-        folded.logged.append(&mut decisions);
+        execution.logged.append(&mut decisions);
         if self.ledger.finds_revocations() {
             self.registry.forget_unlisted();
         }
         self.registry.settle();
-        self.counters.applied_operations += folded.operations.len() as u64;
+        self.counters.applied_operations += execution.operations.len() as u64;
         if needs_time {
-            folded.logged.insert(0, CheckedEntry::ordered_time(sequence.0, time));
+            execution.logged.insert(0, CheckedEntry::ordered_time(sequence.0, time));
         }
-        folded
+        execution
     }
 }

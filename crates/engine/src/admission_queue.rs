@@ -27,32 +27,32 @@ const LAST_PIECE: Duration = Duration::from_secs(20);
 const OVERLOADED_FOR: Duration = Duration::from_secs(2);
 
 /// The queue in front of the window. The limits on connections and their bodies bound its length.
-pub(crate) struct Lobby {
+pub(crate) struct AdmissionQueue {
     /// For each class, held by the one request that may queue.
     large: [Semaphore; 2],
     /// Held by the request at the front of the queue.
     front: Semaphore,
     /// Wakes the request at the front.
     has_room: Notify,
-    state: Mutex<State>,
+    state: Mutex<QueueState>,
 }
 
 #[derive(Default)]
-struct State {
+struct QueueState {
     /// The room in the window after the core's last step.
     room: Load,
-    /// The entries that have left the lobby and not reached the core.
+    /// The entries that have left the admission queue and not reached the core.
     reserved: Load,
     /// Time at which a small request was last refused.
     refused_at: Option<Instant>,
 }
 
 /// Room in the window. It travels with its entries until the core has them, even if their client hangs up.
-pub(crate) struct Reservation(Arc<Lobby>, Load);
+pub(crate) struct Reservation(Arc<AdmissionQueue>, Load);
 
-/// A request in the lobby.
+/// A request in the admission queue.
 pub(crate) struct Visit<'a, T> {
-    lobby: &'a Arc<Lobby>,
+    admission_queue: &'a Arc<AdmissionQueue>,
     /// The entries that have yet to enter.
     entries: Vec<T>,
     size_of: fn(&T) -> usize,
@@ -63,17 +63,17 @@ pub(crate) struct Visit<'a, T> {
     patience: Duration,
 }
 
-impl Lobby {
+impl AdmissionQueue {
     pub(crate) fn new() -> Arc<Self> {
         let (large, front) = (CLASSES.map(|_| Semaphore::new(1)), Semaphore::new(1));
         Arc::new(Self { large, front, has_room: Notify::new(), state: Mutex::default() })
     }
 
-    fn state(&self) -> MutexGuard<'_, State> {
+    fn state(&self) -> MutexGuard<'_, QueueState> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn update(&self, change: impl FnOnce(&mut State)) {
+    fn update(&self, change: impl FnOnce(&mut QueueState)) {
         let mut state = self.state();
         change(&mut state);
         if !state.room.minus(state.reserved).is_empty() {
@@ -96,7 +96,15 @@ impl Lobby {
         let bytes: usize = entries.iter().map(size_of).sum();
         let class = CLASSES.iter().rposition(|least| bytes > *least && entries.len() > 1);
         let arrived = Instant::now();
-        Visit { lobby: self, entries, size_of, class, large_turn: None, arrived, patience: FIRST_PIECE }
+        Visit {
+            admission_queue: self,
+            entries,
+            size_of,
+            class,
+            large_turn: None,
+            arrived,
+            patience: FIRST_PIECE,
+        }
     }
 }
 
@@ -108,7 +116,7 @@ impl<T> Visit<'_, T> {
         }
         let Ok(reservation) = timeout_at(self.arrived + self.patience, self.wait_for_room()).await else {
             if self.class.is_none() {
-                self.lobby.state().refused_at = Some(Instant::now());
+                self.admission_queue.state().refused_at = Some(Instant::now());
             }
             return Err(SubmitError::Overloaded);
         };
@@ -122,33 +130,33 @@ impl<T> Visit<'_, T> {
     }
 
     async fn wait_for_room(&mut self) -> Reservation {
-        let lobby = self.lobby;
+        let admission_queue = self.admission_queue;
         if let Some(class) = self.class
             && self.large_turn.is_none()
         {
-            self.large_turn = lobby.large[class].acquire().await.ok();
+            self.large_turn = admission_queue.large[class].acquire().await.ok();
         }
         // While nobody waits, requests on different threads need not hand the front to each other.
-        if lobby.front.available_permits() > 0
+        if admission_queue.front.available_permits() > 0
             && let Some(reservation) = self.reserve()
         {
             return reservation;
         }
 
-        let _front = lobby.front.acquire().await;
+        let _front = admission_queue.front.acquire().await;
         loop {
             if let Some(reservation) = self.reserve() {
                 return reservation;
             }
-            lobby.has_room.notified().await;
+            admission_queue.has_room.notified().await;
         }
     }
 
     fn reserve(&self) -> Option<Reservation> {
-        let mut state = self.lobby.state();
+        let mut state = self.admission_queue.state();
         let piece = state.room.minus(state.reserved).piece_of(self.entries.iter().map(self.size_of))?;
         state.reserved = state.reserved.plus(piece);
-        Some(Reservation(self.lobby.clone(), piece))
+        Some(Reservation(self.admission_queue.clone(), piece))
     }
 }
 
@@ -167,10 +175,10 @@ mod tests {
     /// Lets requests with these numbers of 64 KiB entries arrive together, at a window that passes an entry every
     /// 1.1 s. Returns the second in which each has entered or is refused, and true if the node was overloaded.
     async fn play(requests: &[usize]) -> (Vec<Result<u64, u64>>, bool) {
-        let (lobby, began) = (Lobby::new(), Instant::now());
-        lobby.set_room(Load { entries: 1, bytes: 1 });
-        let client = |lobby: Arc<Lobby>, count| async move {
-            let mut visit = lobby.visit(vec![(); count], |()| 64 << 10);
+        let (admission_queue, began) = (AdmissionQueue::new(), Instant::now());
+        admission_queue.set_room(Load { entries: 1, bytes: 1 });
+        let client = |admission_queue: Arc<AdmissionQueue>, count| async move {
+            let mut visit = admission_queue.visit(vec![(); count], |()| 64 << 10);
             while let Some(piece) = visit.next_piece().await.map_err(|_| began.elapsed().as_secs())? {
                 tokio::spawn(async move {
                     sleep(Duration::from_millis(1_100)).await;
@@ -181,12 +189,12 @@ mod tests {
         };
 
         let clients: Vec<_> =
-            requests.iter().map(|count| tokio::spawn(client(lobby.clone(), *count))).collect();
+            requests.iter().map(|count| tokio::spawn(client(admission_queue.clone(), *count))).collect();
         let mut results = Vec::new();
         for client in clients {
             results.push(client.await.unwrap());
         }
-        (results, lobby.is_overloaded())
+        (results, admission_queue.is_overloaded())
     }
 
     #[tokio::test(start_paused = true)]
@@ -202,12 +210,12 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn clients_that_hang_up_leave_no_more_than_a_window() {
-        let lobby = Lobby::new();
-        lobby.set_room(Load { entries: 5, bytes: 99 });
+        let admission_queue = AdmissionQueue::new();
+        admission_queue.set_room(Load { entries: 5, bytes: 99 });
         for _ in 0..2 {
             let mut unchecked = Vec::new();
             for _ in 0..9 {
-                unchecked.extend(lobby.visit(vec![()], |()| 1).next_piece().await);
+                unchecked.extend(admission_queue.visit(vec![()], |()| 1).next_piece().await);
             }
             assert_eq!(unchecked.len(), 5);
         }

@@ -6,16 +6,18 @@ use jurat_council::judge_by_key;
 use jurat_log::Entry;
 use jurat_trust::{Act, MILLIS_PER_DAY, OrderedTime, Payer, Payers, Registry, Rejection, SignedOperation};
 
-use super::{Bill, Denial, Envelope, Hurdle, Records, Search, Terms, Writing, writing::MAX_LASTING_BYTES};
+use super::{
+    Charge, Denial, Envelope, QuotaScope, Records, Search, Terms, Writing, writing::MAX_LASTING_BYTES,
+};
 use jurat_codec::EntryBytes;
 use jurat_council::OrderRefusal;
 
-/// Time in which a member's ration grows by several revocations.
-const RATION_WAIT: Duration = Duration::from_secs(10);
+/// Time in which a member's reserve grows by several revocations.
+const RESERVE_WAIT: Duration = Duration::from_secs(10);
 
 /// The terms for clients at one moment. A runtime keeps a copy, to refuse entries before it checks their signatures.
 #[derive(Clone, Debug)]
-pub struct Door {
+pub struct AdmissionPolicy {
     pub(crate) terms: Arc<Terms>,
     /// The bytes of each payer's entries that were logged on the day of the terms.
     pub(crate) used: BTreeMap<Payer, u64>,
@@ -31,7 +33,7 @@ pub struct Door {
 /// The verdict on an unchecked entry: its payer, if it needs one.
 pub type Screened = Result<Option<Payer>, Denial>;
 
-impl Door {
+impl AdmissionPolicy {
     /// The policy, and the known federations.
     #[must_use]
     pub fn payers(&self) -> &Payers {
@@ -60,24 +62,30 @@ impl Door {
     }
 
     /// Checks that an entry fits its allowance, behind others of `ahead` bytes.
-    pub(crate) fn require_room(&self, bill: Bill, ahead: u64, bytes: u64, wall: u64) -> Result<(), Denial> {
-        let Some(payer) = bill.payer else { return Ok(()) };
+    pub(crate) fn require_room(
+        &self,
+        charge: Charge,
+        ahead: u64,
+        bytes: u64,
+        wall: u64,
+    ) -> Result<(), Denial> {
+        let Some(payer) = charge.payer else { return Ok(()) };
         let allowance = self.payers().allowance(payer);
         if bytes > allowance {
             return Err(Denial::AboveAllowance);
         }
-        let taken = match bill.hurdle {
-            // The margin among members has room for it, and a key in use has a ration beyond that.
-            Hurdle::Nothing => return Ok(()),
-            Hurdle::Entries => self.taken_by_entries(payer, wall),
-            Hurdle::EntriesAndRecords => self.taken(payer, wall),
+        let taken = match charge.scope {
+            // The margin among members has room for it, and a key in use has a reserve beyond that.
+            QuotaScope::Nothing => return Ok(()),
+            QuotaScope::Entries => self.taken_by_entries(payer, wall),
+            QuotaScope::EntriesAndRecords => self.taken(payer, wall),
         };
         if taken + ahead + bytes > allowance { Err(self.spent(payer, wall)) } else { Ok(()) }
     }
 
     pub(crate) fn spent(&self, payer: Payer, wall: u64) -> Denial {
         if payer == Payer::Guests {
-            return Denial::Spent { payer, wait: RATION_WAIT };
+            return Denial::Spent { payer, wait: RESERVE_WAIT };
         }
 
         let now = wall.saturating_sub(self.renewal_delay);
@@ -109,17 +117,17 @@ impl Door {
         let records = Records { registry, search, has_rival: &|_| false };
         let mut ahead = BTreeMap::new();
         let screen = |entry: &EntryBytes| {
-            let bill = self.bill(entry, records, wall)?;
-            let Some(payer) = bill.payer else { return Ok(None) };
+            let charge = self.charge(entry, records, wall)?;
+            let Some(payer) = charge.payer else { return Ok(None) };
             let ahead = ahead.entry(payer).or_default();
-            self.require_room(bill, *ahead, entry.0.len() as u64, wall)?;
+            self.require_room(charge, *ahead, entry.0.len() as u64, wall)?;
             *ahead += entry.0.len() as u64;
             Ok(Some(payer))
         };
         entries.iter().map(screen).collect()
     }
 
-    fn bill(&self, entry: &EntryBytes, records: Records<'_>, wall: u64) -> Result<Bill, Denial> {
+    fn charge(&self, entry: &EntryBytes, records: Records<'_>, wall: u64) -> Result<Charge, Denial> {
         let operation;
         let writing = if let Some(envelope) = Envelope::read(&entry.0) {
             Writing::Attestation(envelope)
@@ -130,24 +138,24 @@ impl Door {
             Writing::Operation(&operation)
         } else {
             // The later checks settle all other entries.
-            return Ok(Bill::FREE);
+            return Ok(Charge::FREE);
         };
 
-        let bill = self.terms.bill(&writing, records);
-        if let Err(denial) = self.terms.permit(&writing, bill) {
-            let is_as_stranger = bill.payer == Some(Payer::Strangers);
+        let charge = self.terms.charge(&writing, records);
+        if let Err(denial) = self.terms.permit(&writing, charge) {
+            let is_as_stranger = charge.payer == Some(Payer::Strangers);
             let fault = is_as_stranger.then(|| fault_of(&writing, records.registry, wall)).flatten();
             return Err(fault.map_or(denial, |fault| Denial::Futile(fault.into())));
         }
 
         // Members don't hold each other to this limit, since an older one would wait in vain for its clients' entries.
-        if bill.payer == Some(Payer::Strangers)
+        if charge.payer == Some(Payer::Strangers)
             && !self.terms.is_open()
             && let excess @ 1.. = writing.lasting_excess()
         {
             return Err(Denial::TooLongToKeep(excess));
         }
-        Ok(bill)
+        Ok(charge)
     }
 }
 
@@ -170,6 +178,6 @@ fn fault_of(writing: &Writing<'_>, registry: &Registry, wall: u64) -> Option<Ord
         return None;
     }
     let rejection = registry.check(checked, registry.time().max(OrderedTime(wall))).err()?;
-    // The evidence is verified only after the door, so it may well be sound.
+    // The evidence is verified only after the admission policy, so it may well be sound.
     (rejection != Rejection::UnverifiedEvidence).then(|| rejection.into())
 }
