@@ -11,12 +11,12 @@ const LAYERS: &[&[&str]] = &[
     &["crypto"],
     // Only tests use it.
     &["pins"],
-    &["log", "trust", "bulletin", "gates", "pbft"],
+    &["log", "trust", "bulletin", "pbft"],
     &["api", "council", "gossip", "link", "os", "store"],
-    &["exchange", "gossip-net", "pbft-net"],
-    &["member"],
-    &["engine"],
-    &["client", "http"],
+    &["gossip-net", "member", "pbft-net"],
+    // Consensus must not depend on mail.
+    &["engine", "gates"],
+    &["client", "exchange", "http"],
     &["server", "verify"],
     &["attest"],
     &["cli"],
