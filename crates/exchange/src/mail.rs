@@ -120,9 +120,6 @@ pub enum NotSent {
     /// The resulting event does not pass the checks.
     #[error(transparent)]
     Private(#[from] PrivateRefusal),
-    /// There is no room for a [single letter](MailExchange::send).
-    #[error(transparent)]
-    Mail(#[from] jurat_bulletin::MailRefusal),
 }
 
 /// Counters since the start.

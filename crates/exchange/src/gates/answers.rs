@@ -96,7 +96,7 @@ impl AnswerLetter {
     }
 }
 
-/// Opens the answers for the owner of `reader` among the bytes returned by [`GateExchange::answers`], the
+/// Opens the answers for the owner of `reader` among the bytes returned by [`GateExchange::answers_made_by`], the
 /// oldest first. Returns `None` if the bytes are cut short.
 #[must_use]
 pub fn open_answers(bytes: &[u8], reader: &SigningKey) -> Option<Vec<AnswerLetter>> {
@@ -204,7 +204,7 @@ impl GateExchange {
         answers
     }
 
-    /// A number that changes whenever [`answers`](Self::answers) does.
+    /// A number that changes whenever [`answers_made_by`](Self::answers_made_by) does.
     #[must_use]
     pub const fn answers_version(&self) -> u64 {
         self.spool.version()

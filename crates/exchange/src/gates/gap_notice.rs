@@ -62,7 +62,7 @@ fn public_reader() -> SigningKey {
     SigningKey::from_seed(Digest::of(GAP).as_bytes())
 }
 
-/// Opens the notices among the bytes returned by [`GateExchange::answers`]. Returns `None` if the bytes are cut short.
+/// Opens the notices among the bytes returned by [`GateExchange::answers_made_by`]. Returns `None` if the bytes are cut short.
 #[must_use]
 pub fn open_gap_notices(bytes: &[u8]) -> Option<Vec<GapNotice>> {
     Some(open_all(bytes, &public_reader(), GAP)?.iter().filter_map(GapNotice::of).collect())
