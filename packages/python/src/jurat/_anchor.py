@@ -1,14 +1,15 @@
 """Whose signatures count: those in a policy, or those of the members of a checkpoint's epoch."""
 
 import copy
+import functools
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from ._account import DatedBy
-from ._checkpoint import Checkpoint
+from ._checkpoint import RECENT_CHECKPOINTS, Checkpoint
 from ._content import Content, read
-from ._history import MAX_HISTORY_BYTES, read_history
+from ._history import MAX_HISTORY_BYTES, History, read_history
 from ._note import Note, signers
 from ._policy import Policy, read_policy
 from ._saved import parse_saved
@@ -23,6 +24,8 @@ if TYPE_CHECKING:
 
 # Bytes of white space, byte-order marks and UTF-16 that may come before a history's opening brace.
 PADDING = b"\0\t\n\r \xbb\xbf\xef\xfe\xff"
+# Number of histories and policies that stay verified. A node serves the same history to each call.
+RECENT_ANCHORS = 4
 
 
 class TooFewSigners(Failure):
@@ -50,7 +53,7 @@ class Endorsement:
     @property
     def entries_dated_by(self) -> DatedBy:
         """Those who vouch for `no_later_than`."""
-        return replace(self.dated_by, former_members=self.is_former)
+        return replace(self.dated_by, former_members=True) if self.is_former else self.dated_by
 
 
 class Anchor:
@@ -59,13 +62,20 @@ class Anchor:
     def __init__(self, data: bytes) -> None:
         if len(data) > MAX_HISTORY_BYTES:
             raise Unreadable("policy", "the policy or history is too long")
-        history = parse_saved(data, read_history) if data.lstrip(PADDING).startswith(b"{") else None
+        history, self._policy = _parse_anchor(data)
         self._history = history
-        self._policy = history.policy_of(-1) if history else read_policy(data)
         self._required: Witnesses | None = None
         self._memory: Memory | None = None
         self.network = history.network if history else None
         self.epoch = history.epochs[-1].number if history else None
+
+
+@functools.lru_cache(maxsize=RECENT_ANCHORS)
+def _parse_anchor(data: bytes) -> tuple[History | None, Policy]:
+    if not data.lstrip(PADDING).startswith(b"{"):
+        return None, read_policy(data)
+    history = parse_saved(data, read_history)
+    return history, history.policy_of(len(history.epochs) - 1)
 
 
 def read_anchor(anchor: Content | Anchor, *, network: str | None = None) -> Anchor:
@@ -164,7 +174,7 @@ def rule_for(anchor: Anchor, checkpoint: Checkpoint) -> Callable[[Note], Endorse
 
     def endorse(note: Note) -> Endorsement:
         try:
-            endorsed = replace(_endorse(note, checkpoint, history.policy_of(epoch), "", anchor._required), epoch=epoch)
+            endorsed = _endorse(note, checkpoint, history.policy_of(epoch), "", anchor._required, epoch)
             endorsed = _with_recency(anchor, checkpoint, endorsed)
             if remembers_later_epoch(anchor):
                 # The keys of this history's last epoch are retired, and can sign a tree of any size.
@@ -195,8 +205,14 @@ def _with_recency(anchor: Anchor, checkpoint: Checkpoint, endorsed: Endorsement)
     return replace(endorsed, as_of=None, former_as_of=endorsed.as_of, is_former=not confirmed)
 
 
+@functools.lru_cache(maxsize=RECENT_CHECKPOINTS)
 def _endorse(
-    note: Note, checkpoint: Checkpoint, policy: Policy, hint: str, required: Witnesses | None = None
+    note: Note,
+    checkpoint: Checkpoint,
+    policy: Policy,
+    hint: str,
+    required: Witnesses | None = None,
+    epoch: int | None = None,
 ) -> Endorsement:
     """Checks that the log and a quorum of the policy's witnesses have signed."""
     origin = checkpoint.origin
@@ -226,7 +242,7 @@ def _endorse(
     batch_time = format_milliseconds(checkpoint.batch_time) if is_agreed and checkpoint.batch_time is not None else None
     no_later_than, as_of = proven_times(policy, checkpoint, cosigned, is_agreed)
     backers = dated_by(origin, lines, no_later_than is not None)
-    return Endorsement(is_agreed, cosignatures, batch_time, no_later_than, as_of, backers, cosigned)
+    return Endorsement(is_agreed, cosignatures, batch_time, no_later_than, as_of, backers, cosigned, epoch)
 
 
 def _refusal(check: str) -> Callable[[Vkey], Failure]:

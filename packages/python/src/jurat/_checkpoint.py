@@ -1,10 +1,13 @@
 """Checkpoints (C2SP tlog-checkpoint): a log's name, size and root, and what a council adds to them."""
 
+import functools
 from dataclasses import dataclass
 
 from ._text import Failure, Unreadable, has_control, parse_decimal, parse_hash
 
 MAX_EXTENSION_BYTES = 16 * 1024
+# Number of checkpoints that stay parsed and verified. The receipts and proofs of one call share a few.
+RECENT_CHECKPOINTS = 16
 BATCH, REGISTRY = "jurat.batch ", "jurat.registry "
 
 
@@ -20,6 +23,7 @@ class Checkpoint:
     extensions: tuple[str, ...] = ()
 
 
+@functools.lru_cache(maxsize=RECENT_CHECKPOINTS)
 def parse_checkpoint(text: str, needs_epoch: bool = False) -> Checkpoint:
     lines = text.split("\n")
     if len(lines) < 4 or lines.pop() != "":

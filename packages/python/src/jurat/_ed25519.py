@@ -78,20 +78,18 @@ def is_key(data: bytes) -> bool:
 @cached
 def holds(signature: bytes, message: bytes, key: bytes) -> bool:
     """Whether a signature holds for a message under a key for which `is_key` is true."""
-    r = _decompress(signature[:32]) if len(signature) == 64 else None
-    if r is None:
-        return False
     try:
-        # Without the cofactor, and so stricter: what passes here passes below.
+        # The library omits the cofactor, and compares R with a canonical encoding. So what passes here passes below.
         Ed25519PublicKey.from_public_bytes(key).verify(signature, message)
         return True
     except InvalidSignature:
-        return _holds_with_cofactor(signature, message, key, r)
+        return _holds_with_cofactor(signature, message, key)
 
 
-def _holds_with_cofactor(signature: bytes, message: bytes, key: bytes, r: Point) -> bool:
+def _holds_with_cofactor(signature: bytes, message: bytes, key: bytes) -> bool:
+    r = _decompress(signature[:32]) if len(signature) == 64 else None
     s = int.from_bytes(signature[32:], "little")
-    if s >= ORDER:
+    if r is None or s >= ORDER:
         return False
     k = int.from_bytes(hashlib.sha512(signature[:32] + key + message).digest(), "little") % ORDER
     x, y, z, t = _decompress(key)

@@ -1,6 +1,6 @@
 """A council's history (council.json), verified from its genesis on."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 from ._checkpoint import Checkpoint
 from ._genesis import Member, demand, read_genesis
@@ -19,8 +19,14 @@ class History:
     network: str
     epochs: tuple[Epoch, ...]
     began_without_free_text: bool
+    _policies: dict[int, Policy] = field(default_factory=dict, compare=False, repr=False)
 
     def policy_of(self, epoch: int) -> Policy:
+        if epoch not in self._policies:
+            self._policies[epoch] = self._write_policy(epoch)
+        return self._policies[epoch]
+
+    def _write_policy(self, epoch: int) -> Policy:
         members = {member.name: member.vkeys(self.origin) for member in self.epochs[epoch].members}
         keys = "".join(f"log {vkeys['log']}\nwitness {name} {vkeys['cosign']}\n" for name, vkeys in members.items())
         group = f"group council {council_quorum(len(members))} {' '.join(members)}"

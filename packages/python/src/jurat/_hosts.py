@@ -2,6 +2,7 @@
 
 import contextlib
 import enum
+import functools
 import socket
 from collections.abc import Iterable
 from ipaddress import IPv4Address, IPv6Address, ip_network
@@ -31,7 +32,12 @@ def is_hidden(url: Url) -> bool:
 
 
 def scope_of(url: Url) -> Scope:
-    return next((scope for scope, patterns in PATTERNS.items() if is_among(url, patterns)), Scope.WORLD)
+    return _scope_of_host(url.host)
+
+
+@functools.lru_cache(maxsize=256)
+def _scope_of_host(host: str | None) -> Scope:
+    return next((scope for scope, patterns in PATTERNS.items() if is_among(Url(host=host), patterns)), Scope.WORLD)
 
 
 def is_among(url: Url, patterns: Iterable[str]) -> bool:

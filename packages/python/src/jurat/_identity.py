@@ -1,5 +1,6 @@
 """Who signed: fingerprints, the keys that a caller has pinned, and a key's standing in the registry."""
 
+import copy
 from collections.abc import Sequence
 from dataclasses import dataclass
 
@@ -110,6 +111,12 @@ class Pins:
         self.is_empty = not attestors and not federations
         # An empty list of pins accepts nobody.
         self._refuses_strangers = attestors is not None or federations is not None
+
+    def unlearned(self) -> "Pins":
+        """A copy without any proven standing, which a node that is behind must not pass on to the next."""
+        pins = copy.copy(self)
+        pins._proven = {}
+        return pins
 
     def standing(self, signer: str | None) -> Standing | None:
         return self._standings.get(signer or "")

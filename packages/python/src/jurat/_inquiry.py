@@ -97,6 +97,7 @@ class Inquiry:
         self._is_searched = False
         # Whether a private manifest has prevented that search.
         self._is_silenced = False
+        self._conclusions: dict[datetime.datetime | None, Conclusion] = {}
 
     def ask(self, lookup: Lookup, sha256: str | None, name: str | None) -> None:
         """A folder has no digest."""
@@ -331,6 +332,12 @@ class Inquiry:
         return () if self._is_searched else ("findings",)
 
     def conclude(self, now: datetime.datetime | None = None) -> Conclusion:
+        """Call it after `ask`. The choice among nodes and the caller share the result."""
+        if now not in self._conclusions:
+            self._conclusions[now] = self._conclude(now)
+        return self._conclusions[now]
+
+    def _conclude(self, now: datetime.datetime | None) -> Conclusion:
         # Without a log to compare them with, the receipts at hand are its history.
         for held in () if self._is_asked else self._held:
             if held.verdict.batch_time:

@@ -37,6 +37,8 @@ def parse_pairs(text: str) -> object:
 
 def is_deeper(text: str, levels: int) -> bool:
     """Whether arrays and objects are nested more deeply. The text need not be JSON."""
+    if text.count("[") + text.count("{") <= levels:
+        return False
     steps = (STEPS.get(token[0], 0) for token in TOKEN.finditer(text))
     return any(depth > levels for depth in itertools.accumulate(steps))
 
@@ -59,7 +61,7 @@ def value_or_text(text: str | None) -> Predicate:
     if text is None or not all(is_whole(json.loads(token)) for token in TOKEN.findall(text) if "\\u" in token):
         return text
     try:
-        return fields_of(json.loads(text, parse_int=_integer, parse_float=_finite))
+        return fields_of(VALUES.decode(text))
     except (ValueError, RecursionError):
         return text
 
@@ -76,13 +78,17 @@ def _integer(text: str) -> int:
 def object_in(data: bytes) -> dict[str, object]:
     """The members of the JSON object in some bytes, without null ones. Anything else has none."""
     try:
-        return fields_of(json.loads(data.decode(), parse_int=_integer, object_hook=without_nulls))
+        return fields_of(RESPONSES.decode(data.decode()))
     except (ValueError, RecursionError):
         return {}
 
 
 def without_nulls(fields: dict[str, object]) -> dict[str, object]:
     return {name: value for name, value in fields.items() if value is not None}
+
+
+VALUES = json.JSONDecoder(parse_int=_integer, parse_float=_finite)
+RESPONSES = json.JSONDecoder(parse_int=_integer, object_hook=without_nulls)
 
 
 def fields_of(value: object) -> dict[str, object]:

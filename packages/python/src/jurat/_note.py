@@ -1,13 +1,14 @@
 """Signed notes (C2SP signed-note), and the lines by which logs and witnesses sign checkpoints."""
 
+import functools
 import re
 from collections.abc import Callable, Collection, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 from cryptography.exceptions import InvalidSignature
 from cryptography.hazmat.primitives.asymmetric.mldsa import MLDSA44PublicKey
 
-from ._checkpoint import parse_checkpoint
+from ._checkpoint import RECENT_CHECKPOINTS, parse_checkpoint
 from ._ed25519 import holds
 from ._signature_cache import cached
 from ._text import Failure, Unreadable, from_base64, sha256
@@ -33,10 +34,11 @@ class Note:
     """A text and its signature lines, none of them checked."""
 
     text: str
-    lines: list[Line]
+    lines: tuple[Line, ...] = field(compare=False)
     whole: str
 
 
+@functools.lru_cache(maxsize=RECENT_CHECKPOINTS)
 def parse_note(note: str) -> Note:
     if len(note.encode()) > MAX_NOTE_BYTES:
         raise _malformed("the checkpoint's note is too long")
@@ -53,7 +55,7 @@ def parse_note(note: str) -> Note:
         raise _malformed("the note's last line has no line feed; the receipt may be cut off")
     if not 0 < len(lines) <= MAX_SIGNATURES:
         raise _malformed(f"a note has 1 to {MAX_SIGNATURES} signatures")
-    return Note(text, [_parse_line(line) for line in lines], note)
+    return Note(text, tuple(map(_parse_line, lines)), note)
 
 
 def _parse_line(line: str) -> Line:

@@ -58,6 +58,9 @@ def subjects_in(attestation: Attestation) -> list[Subject]:
 
 def digests_of_photo(attestation: Attestation) -> list[str]:
     """The digests of a photo's files. Any other statement has none."""
+    # Parsing is slow, and a name is written either out or with escapes.
+    if b"pdq" not in attestation.payload and b"\\u00" not in attestation.payload:
+        return []
     statement = attestation.statement
     digests = [sha256 for sha256, _ in statement.subjects if sha256]
     if len(digests) != len(statement.subjects) or len(digests) > 1 + MAX_RENDITIONS:

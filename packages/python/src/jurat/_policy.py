@@ -20,7 +20,7 @@ class Group:
     members: tuple["Vkey | Group", ...]
 
 
-@dataclass
+@dataclass(eq=False)
 class Policy:
     """Which checkpoints to rely on. `quorum` is `None` where the policy says `quorum none`."""
 
@@ -96,7 +96,8 @@ class Policy:
 
 
 def is_member_of(origin: str, witness: Vkey) -> bool:
-    return re.fullmatch(re.escape(origin) + "/[^/]+", witness.name) is not None
+    log, _, member = witness.name.rpartition("/")
+    return log == origin and member != ""
 
 
 def council_quorum(members: int) -> int:

@@ -1,13 +1,15 @@
 """Attestations: an in-toto Statement in a DSSE envelope, signed with Ed25519."""
 
+import functools
 import json
 import re
+import string
 from dataclasses import dataclass
 
 from ._file_name import name_hash_in
 from ._json import Object, is_deeper, member_text, parse_pairs
 from ._reader import Reader
-from ._text import Failure, from_base64, from_utf8, has_control, is_whole, sha256, to_base64
+from ._text import Failure, from_base64, from_utf8, has_control, is_whole, parse_hex_hash, sha256, to_base64
 from ._vkey import LOG, Vkey, parse_vkey, write_vkey
 
 MAX_ENVELOPE_BYTES = 128 * 1024
@@ -20,7 +22,14 @@ STATEMENT_MEMBERS = ("_type", "subject", "predicateType", "predicate", "attestor
 
 
 # A string as it is written: only quotation marks and backslashes are escaped.
-ESCAPED = r'((?:[^"\\]|\\["\\])*)'
+ESCAPED = r'([^"\\]*(?:\\["\\][^"\\]*)*)'
+ENVELOPE = re.compile(
+    r'{"payload":"([^"\\]*)","payloadType":"%s","signatures":\[{"keyid":"%s","sig":"([^"\\]*)"}]}' % (ESCAPED, ESCAPED)
+)
+# A laxer parser ignores underscores and case, and takes the long s and the Kelvin sign for letters.
+FOLDING = str.maketrans(f"{string.ascii_uppercase}\u017f\u212a", f"{string.ascii_lowercase}sk", "_")
+# Number of envelopes that stay parsed. A verdict meets each in a receipt, in the log, and in the node's receipt.
+RECENT_ENVELOPES = 16
 
 
 @dataclass(frozen=True)
@@ -84,18 +93,15 @@ def withdrawal_subject(attestation: Attestation) -> str:
     return sha256(b"jurat/v1/withdrawal\n", attestation.attestor.key, sha256(attestation.signed_message())).hex()
 
 
+@functools.lru_cache(maxsize=RECENT_ENVELOPES)
 def parse_attestation(data: bytes) -> Attestation:
     """Reads the envelope of a receipt, which has one spelling, and the statement in it."""
     text = from_utf8(data) if len(data) <= MAX_ENVELOPE_BYTES else None
-    envelope = re.fullmatch(
-        r'{"payload":"([^"\\]*)","payloadType":"%s","signatures":\[{"keyid":"%s","sig":"([^"\\]*)"}]}'
-        % (ESCAPED, ESCAPED),
-        text or "",
-    )
+    envelope = ENVELOPE.fullmatch(text or "")
     if not envelope:
         raise _refused("the receipt's attestation is not in its canonical form; the receipt was altered")
     payload, signature = from_base64(envelope[1]), from_base64(envelope[4])
-    payload_type, key_id = (re.sub(r"\\(.)", r"\1", envelope[part]) for part in (2, 3))
+    payload_type, key_id = (_unescaped(envelope[part]) for part in (2, 3))
     attestor = parse_vkey(key_id)
     if payload is None or signature is None or len(signature) != 64:
         raise _refused("the attestation's payload or signature is not base64")
@@ -106,6 +112,10 @@ def parse_attestation(data: bytes) -> Attestation:
     if len(_entry(attestor, signature, payload_type, payload)) > MAX_ENTRY_BYTES:
         raise _refused("the attestation is too long for the log")
     return Attestation(attestor, signature, payload_type, payload, _parse_statement(payload, attestor))
+
+
+def _unescaped(text: str) -> str:
+    return re.sub(r"\\(.)", r"\1", text) if "\\" in text else text
 
 
 def _parse_statement(payload: bytes, attestor: Vkey) -> Statement:
@@ -142,7 +152,7 @@ def _parse_subject(subject: object) -> tuple[str | None, str | None]:
     if not digests or not all(_string(digests, algorithm) for algorithm in digests):
         raise _refused("a subject has one digest at least, and none is empty")
     digest = digests.get("sha256")
-    if digest is not None and not re.fullmatch("[0-9a-f]{64}", digest):
+    if digest is not None and not parse_hex_hash(digest):
         raise _refused("a sha256 is not 64 lower-case hex digits")
     return digest, _string(members, "name") if "name" in members else None
 
@@ -169,15 +179,10 @@ def _members(value: object, known: tuple[str, ...]) -> dict[str, object]:
     members = dict(value)
     if len(members) < len(value) or not all(map(is_whole, members)):
         raise _refused("an object has a member twice, or half a character in a name")
-    folded = {_fold(name) for name in known}
-    if any(name not in known and _fold(name) in folded for name in members):
+    others = {name.translate(FOLDING) for name in members if name not in known}
+    if others and any(name.translate(FOLDING) in others for name in known):
         raise _refused("an object has a member that some parsers take for another")
     return members
-
-
-def _fold(name: str) -> str:
-    lower = re.sub("[A-Z]", lambda letter: letter[0].lower(), name.replace("_", ""))
-    return lower.replace("\u017f", "s").replace("\u212a", "k")
 
 
 def _string(members: dict[str, object], name: str) -> str:

@@ -1,13 +1,19 @@
 """The spellings of bytes, hashes and numbers that the text formats share: one for each value."""
 
-import base64
+import binascii
 import hashlib
 import re
-import unicodedata
 
 MAX_QUOTED_CHARACTERS = 200
 # Persian, Indic scripts and emoji are spelt with these.
 JOINERS = "\u200c\u200d"
+# Unicode's category Cc, which never changes.
+CONTROL = re.compile("[\x00-\x1f\x7f-\x9f]")
+SURROGATE = re.compile("[\ud800-\udfff]")
+HEX_HASH = re.compile("[0-9a-f]{64}")
+# The last digit has two trailing bits, which are zero.
+BASE64_HASH = re.compile("[A-Za-z0-9+/]{42}[AEIMQUYcgkosw048]=")
+DECIMAL = re.compile("0|[1-9][0-9]{0,19}")
 
 
 class Failure(Exception):
@@ -49,38 +55,38 @@ def from_utf8(data: bytes) -> str | None:
 def from_base64(text: str) -> bytes | None:
     """Bytes of padded standard base64 with zero trailing bits."""
     try:
-        data = base64.b64decode(text, validate=True)
+        data = binascii.a2b_base64(text)
     except ValueError:
         return None
-    return data if base64.b64encode(data).decode() == text else None
+    # The decoder skips foreign characters; what it has read has one spelling.
+    return data if to_base64(data) == text else None
 
 
 def to_base64(data: bytes) -> str:
-    return base64.b64encode(data).decode()
+    return binascii.b2a_base64(data, newline=False).decode()
 
 
 def parse_hex_hash(text: object) -> bytes | None:
-    return bytes.fromhex(text) if isinstance(text, str) and re.fullmatch("[0-9a-f]{64}", text) else None
+    return bytes.fromhex(text) if isinstance(text, str) and HEX_HASH.fullmatch(text) else None
 
 
 def parse_hash(text: str) -> bytes | None:
-    data = from_base64(text) if len(text) == 44 else None
-    return data if data is not None and len(data) == 32 else None
+    return binascii.a2b_base64(text) if BASE64_HASH.fullmatch(text) else None
 
 
 def parse_decimal(text: str) -> int | None:
     """An unsigned decimal number of at most 64 bits, without leading zeros."""
-    number = int(text) if re.fullmatch("0|[1-9][0-9]{0,19}", text) else None
+    number = int(text) if DECIMAL.fullmatch(text) else None
     return number if number is not None and number < 1 << 64 else None
 
 
 def has_control(text: str) -> bool:
-    return any(unicodedata.category(character) == "Cc" for character in text)
+    return CONTROL.search(text) is not None
 
 
 def is_whole(text: str) -> bool:
     """Whether a text has no half of a surrogate pair, which JSON can write and UTF-8 can't."""
-    return not re.search("[\ud800-\udfff]", text)
+    return text.isascii() or not SURROGATE.search(text)
 
 
 def sha256(*parts: bytes) -> bytes:

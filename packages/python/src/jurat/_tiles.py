@@ -1,18 +1,39 @@
 """A log's tree, read from its tiles (C2SP tlog-tiles) and checked against a checkpoint."""
 
+import hashlib
+
 from ._checkpoint import Checkpoint
-from ._reader import Reader
 from ._receipt import is_included
 from ._source import Source, unusable
 from ._text import sha256
 
 WIDTH = 256
+CUT_SHORT = "the data is cut short"
 MISMATCH = "the log's tiles don't match its checkpoint"
 
 
 def _left_size(size: int) -> int:
     """The size of the left subtree of a tree with at least two leaves."""
     return 1 << ((size - 1).bit_length() - 1)
+
+
+def _entries_in(bundle: bytes, count: int) -> list[bytes]:
+    entries = []
+    end = 0
+    for _ in range(count):
+        start = end + 2
+        end = start + int.from_bytes(bundle[end:start], "big")
+        entries.append(bundle[start:end])
+    if end > len(bundle):
+        raise unusable(CUT_SHORT)
+    return entries
+
+
+def _root_of(hashes: bytes) -> bytes:
+    """The root above a row of hashes, whose number is a power of two."""
+    while len(hashes) > 32:
+        hashes = b"".join([hashlib.sha256(b"\1" + hashes[at : at + 64]).digest() for at in range(0, len(hashes), 64)])
+    return hashes
 
 
 class Tiles:
@@ -23,30 +44,29 @@ class Tiles:
         # Each tile is fetched once, so the log can't change a hash between two uses.
         self._fetched: dict[tuple[int, int], bytes] = {}
         self._last_bundle: dict[int, list[bytes]] = {}
-        # The siblings in the last proof, most of which the next entry of a list shares.
-        self._siblings: dict[tuple[int, int], bytes] = {}
+        # The hashes of whole subtrees by their ranges. Neighbouring entries and sizes share most of them.
+        self._whole: dict[tuple[int, int], bytes] = {}
+        self._roots = {checkpoint.size: checkpoint.root}
 
     def root_at(self, size: int) -> bytes:
         """The root that the tree had at an earlier size, above 0."""
-        if size == self._size:
-            return self._root
-        if self._subtree(0, self._size, size) != self._root:
-            raise unusable(MISMATCH)
-        return self._subtree(0, size)
+        if size not in self._roots:
+            if self._subtree(0, self._size, size) != self._root:
+                raise unusable(MISMATCH)
+            self._roots[size] = self._subtree(0, size)
+        return self._roots[size]
 
     def prove(self, index: int, entry: bytes) -> list[bytes]:
         """The inclusion proof of an entry."""
-        siblings = {}
+        hashes = []
         start = 0
         end = self._size
         while end - start > 1:
             middle = start + _left_size(end - start)
-            span = (middle, end) if index < middle else (start, middle)
-            siblings[span] = self._siblings.get(span) or self._subtree(*span)
+            hashes.append(self._subtree(middle, end) if index < middle else self._subtree(start, middle))
             start, end = (start, middle) if index < middle else (middle, end)
-        self._siblings = siblings
 
-        hashes = list(reversed(siblings.values()))
+        hashes.reverse()
         if not is_included(sha256(b"\0", entry), index, self._size, self._root, hashes):
             raise unusable(MISMATCH)
         return hashes
@@ -55,8 +75,8 @@ class Tiles:
         """An entry, unchecked."""
         number, place = divmod(index, WIDTH)
         if number not in self._last_bundle:
-            reader = Reader(self._fetch("entries", number, self._size), "registry")
-            self._last_bundle = {number: [reader.block(2) for _ in range(min(WIDTH, self._size - number * WIDTH))]}
+            bundle = self._fetch("entries", number, self._size)
+            self._last_bundle = {number: _entries_in(bundle, min(WIDTH, self._size - number * WIDTH))}
         return self._last_bundle[number][place]
 
     def leaf(self, index: int) -> bytes:
@@ -66,15 +86,24 @@ class Tiles:
     def _subtree(self, start: int, end: int, cut: int = 0) -> bytes:
         """The hash of a range of leaves, made of stored hashes of which none spans `cut`."""
         span = end - start
-        level = (span.bit_length() - 1) // 8
-        if span != WIDTH**level or start < cut < end:
+        if span.bit_count() > 1 or start < cut < end:
             middle = start + _left_size(span)
             return sha256(b"\1", self._subtree(start, middle, cut), self._subtree(middle, end, cut))
+        if (start, end) not in self._whole:
+            self._whole[start, end] = _root_of(self._stored(start, span))
+        return self._whole[start, end]
 
-        number, place = divmod(start // span, WIDTH)
+    def _stored(self, start: int, span: int) -> bytes:
+        """The highest row of stored hashes in a whole subtree. It lies in one tile."""
+        level = (span.bit_length() - 1) // 8
+        leaves = WIDTH**level
+        number, place = divmod(start // leaves, WIDTH)
         if (level, number) not in self._fetched:
-            self._fetched[level, number] = self._fetch(str(level), number, self._size // span)[: 32 * WIDTH]
-        return Reader(self._fetched[level, number][32 * place :], "registry").take(32)
+            self._fetched[level, number] = self._fetch(str(level), number, self._size // leaves)[: 32 * WIDTH]
+        tile, end = self._fetched[level, number], 32 * (place + span // leaves)
+        if end > len(tile):
+            raise unusable(CUT_SHORT)
+        return tile[32 * place : end]
 
     def _fetch(self, level: str, number: int, count: int) -> bytes:
         *groups, last = (group.zfill(3) for group in f"{number:,}".split(","))

@@ -1,6 +1,5 @@
 """The verdict on a file or folder, from its receipts and from what the log says today."""
 
-import copy
 import datetime
 import functools
 import os
@@ -137,8 +136,7 @@ class Question:
         may_send = not claims or any(isinstance(claim, Genuine) for claim in claims)
 
         def ask(lookup: Lookup) -> Inquiry:
-            # The pins learn the standing of keys, which a node that is behind must not pass on to the next.
-            inquiry = Inquiry(claims, copy.deepcopy(self._pins), self._type, limit)
+            inquiry = Inquiry(claims, self._pins.unlearned(), self._type, limit)
             inquiry.ask(lookup, self.sha256() if may_send and not self._folder else None, self._name)
             return inquiry
 

@@ -1,5 +1,6 @@
 """Named public keys as they are written everywhere (C2SP signed-note, "Verifier keys")."""
 
+import functools
 import re
 from dataclasses import dataclass
 
@@ -9,6 +10,8 @@ from ._text import from_base64, has_control, is_whole, sha256, to_base64
 # What a key signs, the type byte of C2SP signed-note.
 LOG, COSIGNER, ML_DSA_COSIGNER = 0x01, 0x04, 0x06
 KEY_BYTES = {LOG: 32, COSIGNER: 32, ML_DSA_COSIGNER: 1312}
+# The longest name, id and key need less.
+MAX_VKEY_CHARACTERS = 2048
 # Unicode's White_Space; `str.isspace` takes four control characters more.
 WHITE_SPACE = re.compile("[\t-\r \x85\xa0\u1680\u2000-\u200a\u2028\u2029\u202f\u205f\u3000]")
 
@@ -38,6 +41,11 @@ def write_vkey(name: str, key_type: int, key: bytes) -> str:
 
 
 def parse_vkey(text: str) -> Vkey | None:
+    return _parse_vkey(text) if len(text) <= MAX_VKEY_CHARACTERS else None
+
+
+@functools.lru_cache(maxsize=1024)
+def _parse_vkey(text: str) -> Vkey | None:
     name, _, rest = text.partition("+")
     key_id, _, typed = rest.partition("+")
     data = from_base64(typed)
