@@ -1,9 +1,11 @@
 // The spellings of bytes, hashes and numbers that the text formats share: one for each value.
 
-import { sha256 } from "@noble/hashes/sha2.js";
 import { hexToBytes } from "@noble/hashes/utils.js";
 
+export { hash } from "#crypto";
+
 const encoder = new TextEncoder();
+const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
 /** Bytes of a text in UTF-8. */
 export const utf8 = (text) => encoder.encode(text);
@@ -11,7 +13,7 @@ export const utf8 = (text) => encoder.encode(text);
 /** Text of bytes in UTF-8, or `null` if they are something else. */
 export function fromUtf8(bytes) {
   try {
-    return new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(bytes);
+    return decoder.decode(bytes);
   } catch {
     return null;
   }
@@ -20,7 +22,7 @@ export function fromUtf8(bytes) {
 /** Bytes as a string with a character for each, for work on text in an unknown encoding. */
 export function toOctets(bytes) {
   const parts = [];
-  for (let at = 0; at < bytes.length; at += 8192) parts.push(String.fromCharCode(...bytes.subarray(at, at + 8192)));
+  for (let at = 0; at < bytes.length; at += 8192) parts.push(String.fromCharCode.apply(null, bytes.subarray(at, at + 8192)));
   return parts.join("");
 }
 
@@ -44,8 +46,8 @@ export function fromBase64(text) {
 
 /** A hash of 32 bytes in base64, or `null`. */
 export function parseHash(text) {
-  const bytes = text.length === 44 ? fromBase64(text) : null;
-  return bytes?.length === 32 ? bytes : null;
+  // The last digit has two trailing bits, which are zero.
+  return /^[A-Za-z0-9+/]{42}[AEIMQUYcgkosw048]=$/.test(text) ? fromOctets(atob(text)) : null;
 }
 
 /** An unsigned decimal number of at most 64 bits, without leading zeros, or `null`. */
@@ -65,7 +67,10 @@ export function u64(number) {
 export const readU64 = (bytes) => new DataView(bytes.buffer, bytes.byteOffset, 8).getBigUint64(0);
 
 /** Parts in one piece, each an array of bytes. */
-export function concat(...parts) {
+export const concat = (...parts) => joined(parts);
+
+/** Like `concat`, for more parts than a call has arguments. */
+export function joined(parts) {
   const whole = new Uint8Array(parts.reduce((length, part) => length + part.length, 0));
   let end = 0;
   for (const part of parts) {
@@ -77,10 +82,10 @@ export function concat(...parts) {
 
 export const equal = (one, other) => one.length === other.length && one.every((byte, at) => byte === other[at]);
 
-export const hex = (bytes) => Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join("");
+const HEX_PAIRS = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, "0"));
 
-/** SHA-256 of parts, one behind the other. */
-export const hash = (...parts) => sha256(concat(...parts));
+/** @returns {string} */
+export const hex = (bytes) => bytes.reduce((text, byte) => text + HEX_PAIRS[byte], "");
 
 /** @param {Uint8Array} bytes */
 export const toBase64 = (bytes) => btoa(toOctets(bytes));

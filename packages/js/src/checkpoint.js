@@ -2,10 +2,16 @@
 
 import { parseDecimal, parseHash, utf8 } from "./bytes.js";
 import { Failure, Unreadable } from "./failure.js";
+import { Recent } from "./recent.js";
 
 const MAX_EXTENSION_BYTES = 16 * 1024;
 const BATCH = "jurat.batch ";
 const REGISTRY = "jurat.registry ";
+/** Number of checkpoints that stay parsed. The receipts and proofs of one call share a few. */
+export const RECENT_CHECKPOINTS = 16;
+
+/** @type {Recent<Checkpoint>} */
+const recent = new Recent(RECENT_CHECKPOINTS);
 
 const malformed = (reason) => new Unreadable("receipt", reason);
 
@@ -15,7 +21,9 @@ const malformed = (reason) => new Unreadable("receipt", reason);
  */
 
 /** The checkpoint that a note's text is. @returns {Checkpoint} */
-export function parseCheckpoint(text, needsEpoch = false) {
+export const parseCheckpoint = (text, needsEpoch = false) => recent.get(text, () => parse(text, needsEpoch));
+
+function parse(text, needsEpoch) {
   const [origin, size, root, ...extensions] = text.split("\n");
   if (extensions.pop() !== "") throw malformed("a checkpoint has at least three lines: origin, size and root");
   if (origin === "" || utf8(origin).length > 255 || /\p{Cc}/u.test(origin)) {

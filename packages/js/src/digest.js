@@ -1,6 +1,6 @@
 // SHA-256 of a file of any size, read in pieces.
 
-import { sha256 } from "@noble/hashes/sha2.js";
+import { createSha256 } from "#crypto";
 import { hex, utf8 } from "./bytes.js";
 
 const PIECE_BYTES = 4 * 1024 * 1024;
@@ -14,7 +14,7 @@ export async function digest(file, { progress, signal } = {}) {
   if (typeof file.sha256 === "string") return file.sha256;
   const isFresh = isUnread(file);
   if (isFresh === false) throw new TypeError(`the stream was read already; ${ADVICE}`);
-  const hasher = sha256.create();
+  const hasher = createSha256();
   let done = 0;
   for await (const piece of pieces(file)) {
     // `throwIfAborted` is younger than browsers that this has to work in.

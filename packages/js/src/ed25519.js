@@ -2,6 +2,7 @@
 // key of small order.
 
 import { ed25519 } from "@noble/curves/ed25519.js";
+import { verifies } from "#crypto";
 import { cached } from "./signature-cache.js";
 
 const { Point } = ed25519;
@@ -39,5 +40,5 @@ function isLargeOrder(bytes) {
 /** Whether a signature of 64 bytes holds for a message under a key that [`isKey`]. */
 export const holds = cached((signature, message, key) => {
   const hasForm = signature.length === 64 && isCanonical(signature.subarray(0, 32));
-  return hasForm && ed25519.verify(signature, message, key, { zip215: true });
+  return hasForm && verifies(signature, message, key);
 });

@@ -2,8 +2,10 @@
 
 /** @param {string | null} text @returns {unknown} the value, or `undefined` if the text is not JSON */
 export function parseJson(text) {
+  // Many members are optional, and an exception is slow.
+  if (!text) return undefined;
   try {
-    return JSON.parse(text ?? "");
+    return JSON.parse(text);
   } catch {
     return undefined;
   }

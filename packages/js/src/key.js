@@ -4,6 +4,7 @@ import { chacha20poly1305 } from "@noble/ciphers/chacha.js";
 import { ed25519 } from "@noble/curves/ed25519.js";
 import { argon2idAsync } from "@noble/hashes/argon2.js";
 import { randomBytes } from "@noble/hashes/utils.js";
+import { signerFor } from "#crypto";
 import { concat, fromBase64, toBase64, toBytes, u32, utf8 } from "./bytes.js";
 import { refuseUnknown } from "./options.js";
 import { Reader } from "./reader.js";
@@ -53,7 +54,7 @@ function keyOf(name, secret) {
   return {
     name,
     vkey,
-    sign: (message) => ed25519.sign(message, secret),
+    sign: signerFor(secret),
     async export(options = {}) {
       refuseUnknown("export", options);
       return options.passphrase === undefined ? line : seal(name, line, options.passphrase);

@@ -167,7 +167,7 @@ export class Nodes {
     };
     const { best, error } = await this.unlessStopped(closeAll, () => this.collect(question, gradeOf));
     this.prefer(best?.contact);
-    if (!best) throw error;
+    if (!best) throw error ?? unusable("no node has answered");
     return best.result;
   }
 
@@ -212,7 +212,7 @@ export class Nodes {
     const end = Promise.race([Promise.all(attempts), settled.raised]);
     await Promise.race([end, usable.raised]);
     await atMost(GRACE_MS, end);
-    return { best: bestOf(answers), error: refusal() ?? errors[0] ?? unusable("no node has answered") };
+    return { best: bestOf(answers), error: refusal() ?? errors[0] };
   }
 
   /** Puts a source first for the next question, and starts afresh with those that failed or still work. @param {Contact} [best] */

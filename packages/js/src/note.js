@@ -2,9 +2,10 @@
 
 import { ml_dsa44 } from "@noble/post-quantum/ml-dsa.js";
 import { concat, fromBase64, hash, hex, readU64, u64, utf8 } from "./bytes.js";
-import { parseCheckpoint } from "./checkpoint.js";
+import { parseCheckpoint, RECENT_CHECKPOINTS } from "./checkpoint.js";
 import { holds } from "./ed25519.js";
 import { Unreadable } from "./failure.js";
+import { Recent } from "./recent.js";
 import { cached } from "./signature-cache.js";
 import { COSIGNER, LOG, isKeyName } from "./vkey.js";
 
@@ -17,8 +18,13 @@ const mlDsaHolds = cached((signature, message, key) => ml_dsa44.verify(signature
 
 const malformed = (reason) => new Unreadable("receipt", reason);
 
+/** @type {Recent<ReturnType<typeof parse>>} */
+const recent = new Recent(RECENT_CHECKPOINTS);
+
 /** A note's text and signature lines, none of them checked. */
-export function parseNote(note) {
+export const parseNote = (note) => recent.get(note, () => parse(note));
+
+function parse(note) {
   if (utf8(note).length > MAX_NOTE_BYTES) throw malformed("the checkpoint's note is too long");
   const end = note.lastIndexOf("\n\n");
   if (end < 0) throw malformed("the note has no empty line between text and signatures");

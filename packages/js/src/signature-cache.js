@@ -1,6 +1,7 @@
 // The results of recent signature checks. The receipts and proofs about one file share a few checkpoints.
 
 import { hash, hex } from "./bytes.js";
+import { Recent } from "./recent.js";
 
 /** Maximum number of results that are kept for one algorithm. The least recently used goes first. */
 export const MAX_RESULTS = 4096;
@@ -13,18 +14,9 @@ export const MAX_RESULTS = 4096;
  * @returns {Check}
  */
 export function cached(check) {
-  /** @type {Map<string, boolean>} */
-  const results = new Map();
-  return (signature, message, key) => {
-    // Each part is hashed alone, so that no byte can move from one to the next.
-    const id = hex(hash(hash(signature), hash(message), hash(key)));
-    const result = results.get(id) ?? check(signature, message, key);
-    results.delete(id);
-    results.set(id, result);
-    if (results.size > MAX_RESULTS) {
-      const [oldest] = results.keys();
-      results.delete(oldest);
-    }
-    return result;
-  };
+  /** @type {Recent<boolean>} */
+  const results = new Recent(MAX_RESULTS);
+  // Each part is hashed alone, so that no byte can move from one to the next.
+  return (signature, message, key) =>
+    results.get(hex(hash(hash(signature), hash(message), hash(key))), () => check(signature, message, key));
 }

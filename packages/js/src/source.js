@@ -1,7 +1,7 @@
 // Requests to a node or a published copy, bounded in time, size and number. No error quotes the URL.
 
 import { send } from "#http";
-import { fromUtf8 } from "./bytes.js";
+import { fromUtf8, joined } from "./bytes.js";
 import { Unreachable, Unreadable, unusable } from "./failure.js";
 import { fieldsOf, parseJson, textOf } from "./json.js";
 import { quoted } from "./options.js";
@@ -15,8 +15,10 @@ const MAX_PAUSE_SECONDS = 30;
 const MAX_DETAIL_CHARACTERS = 500;
 const BUSY = [408, 429, 502, 503, 504];
 const OUTAGES = [...BUSY, 500];
-/** The causes with which Node.js reports that the server has closed a connection, or a stream of HTTP/2. */
+/** The codes with which Node.js reports that the server has closed a connection, or a stream of HTTP/2. */
 const BROKEN = ["ECONNRESET", "EPIPE", "UND_ERR_SOCKET", "UND_ERR_INFO", "ERR_HTTP2_STREAM_ERROR"];
+/** After this error of HTTP/2, undici has repeated the request already. */
+const REFUSED_STREAM = 7;
 /** A bucket that can't be listed answers 403 for a missing file. A bundle with a withheld entry gets 451. */
 const MISSING = [403, 404, 451];
 
@@ -74,9 +76,9 @@ export class Source {
       const answer = await this.within(TIMEOUT_MS, (signal) => {
         const ask = () => exchange(this.url + path, body, signal);
         // A server may close an idle connection just as it is used again.
-        return ask().catch((error) => (BROKEN.includes(causeOf(error).code ?? "") ? ask() : Promise.reject(error)));
+        return ask().catch((error) => (isBroken(error) ? ask() : Promise.reject(error)));
       });
-      const seconds = Math.max(attempt, retryAfterIn(answer.headers) ?? 0);
+      const seconds = Math.max(attempt, answer.retryAfter ?? 0);
       if (!BUSY.includes(answer.status) || attempt === MAX_ATTEMPTS || seconds > MAX_PAUSE_SECONDS) return answer;
       await this.within(seconds * 1000, (signal) => new Promise((done) => signal.addEventListener("abort", done)));
     }
@@ -113,7 +115,7 @@ export class Source {
 /** @param {Uint8Array} body */
 export const objectIn = (body) => fieldsOf(parseJson(fromUtf8(body)));
 
-/** @typedef {{ status: number, headers: Headers, body: Uint8Array }} Answer */
+/** @typedef {{ status: number, retryAfter: number | null, body: Uint8Array }} Answer */
 
 /** @param {Answer} answer @param {number[]} refusals The statuses that are final. */
 export function bodyOf(answer, refusals = []) {
@@ -122,21 +124,20 @@ export function bodyOf(answer, refusals = []) {
 }
 
 /** Returns the error for a response with another status than 200. @param {Answer} answer @param {number[]} refusals */
-export function failureOf({ status, headers, body }, refusals = []) {
+export function failureOf({ status, retryAfter, body }, refusals = []) {
   const problem = objectIn(body);
   const detail = printable(problem.detail);
   const reason = `the log answers ${status}${detail && `: ${detail}`}`;
   const error = detail && refusals.includes(status) ? new Refusal("registry", reason) : unusable(reason);
-  error.refusal = { status, title: printable(problem.title) || null, retryAfter: retryAfterIn(headers) };
+  error.refusal = { status, title: printable(problem.title) || null, retryAfter };
   return error;
 }
 
 /** @param {unknown} text */
 const printable = (text) => quoted(textOf(text), MAX_DETAIL_CHARACTERS);
 
-/** Returns the seconds that a response asks for, as a number or a date (RFC 9110, section 10.2.3). @param {Headers} headers */
-function retryAfterIn(headers) {
-  const value = headers.get("retry-after") ?? "";
+/** Returns the seconds that `Retry-After` asks for, as a number or a date (RFC 9110, section 10.2.3). @param {string} value */
+function secondsIn(value) {
   if (/^\d+$/.test(value)) return Number(value);
   // `Date.parse` alone would also take "-1" or "1.5" for a date.
   const date = value.endsWith(" GMT") ? Date.parse(value) : Number.NaN;
@@ -154,19 +155,14 @@ async function exchange(address, body, signal) {
   }
   const response = await send(url, { method: body ? "POST" : "GET", headers: sent, body, signal });
 
-  const reader = response.body?.getReader();
   const pieces = [];
   let length = 0;
-  for (let piece = await reader?.read(); piece?.value; piece = await reader?.read()) {
-    length += piece.value.length;
-    if (length > MAX_ANSWER_BYTES) {
-      await reader?.cancel();
-      throw unusable(`the log's answer has more than ${MAX_ANSWER_BYTES} bytes`);
-    }
-    pieces.push(piece.value);
+  for await (const piece of response.body) {
+    length += piece.length;
+    if (length > MAX_ANSWER_BYTES) throw unusable(`the log's answer has more than ${MAX_ANSWER_BYTES} bytes`);
+    pieces.push(piece);
   }
-  const { status, headers } = response;
-  return { status, headers, body: new Uint8Array(await new Blob(pieces).arrayBuffer()) };
+  return { status: response.status, retryAfter: secondsIn(response.retryAfter ?? ""), body: joined(pieces) };
 }
 
 /** Unlike `decodeURIComponent`, this keeps a `%` that begins no escape. @param {string} escaped */
@@ -174,11 +170,14 @@ const octetsOf = (escaped) =>
   escaped.replace(/%([\da-f]{2})/gi, (_, hex) => String.fromCharCode(Number.parseInt(hex, 16)));
 
 /** @param {unknown} error */
-const causeOf = (error) => /** @type {{ cause?: { code?: string, message?: string } }} */ (error)?.cause ?? {};
+function isBroken(error) {
+  const { code, http2ErrorCode } = fieldsOf(error);
+  return BROKEN.includes(textOf(code)) && http2ErrorCode !== REFUSED_STREAM;
+}
 
 /** Says why Node.js has refused a certificate. Browsers don't tell. @param {unknown} error */
 function certificateFault(error) {
-  const { code = "", message = "" } = causeOf(error);
+  const [code, message] = [fieldsOf(error).code, fieldsOf(error).message].map(textOf);
   // After a colon or a semicolon, the library names the host or its own flags.
   return /CERT|LEAF_SIGNATURE/.test(code) ? `the log's certificate is refused: ${message.split(/[:;]/)[0]}` : null;
 }

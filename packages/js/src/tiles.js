@@ -15,6 +15,10 @@ const leftSize = (size) => 1n << BigInt((size - 1n).toString(2).length - 1);
 
 const mismatch = () => unusable("the log's tiles don't match its checkpoint");
 
+/** Returns the root above a row of hashes, whose number is a power of two. @param {Uint8Array} row @returns {Uint8Array} */
+const rootOf = (row) =>
+  row.length === 32 ? row : node(rootOf(row.subarray(0, row.length / 2)), rootOf(row.subarray(row.length / 2)));
+
 export class Tiles {
   /** @param {Source} source @param {Checkpoint} checkpoint */
   constructor(source, { size, root }) {
@@ -25,34 +29,33 @@ export class Tiles {
     this.fetched = new Map();
     /** @type {{ number: bigint, entries: Uint8Array[] } | null} */
     this.bundle = null;
-    /** The siblings in the last proof, most of which the next entry of a list shares. @type {Map<string, Uint8Array>} */
-    this.siblings = new Map();
+    /** The hashes of whole subtrees by their ranges. Neighbouring entries and sizes share most of them. @type {Map<string, Uint8Array>} */
+    this.whole = new Map();
+    this.roots = new Map([[size, root]]);
   }
 
   /** Returns the root that the tree had at an earlier size, above 0. @param {bigint} size */
   async rootAt(size) {
-    if (size === this.size) return this.root;
+    const known = this.roots.get(size);
+    if (known) return known;
     if (!equal(await this.subtree(0n, this.size, size), this.root)) throw mismatch();
-    return this.subtree(0n, size);
+    const root = await this.subtree(0n, size);
+    this.roots.set(size, root);
+    return root;
   }
 
   /** Returns the inclusion proof of an entry. @param {bigint} index @param {Uint8Array} entry */
   async prove(index, entry) {
-    /** @type {Map<string, Uint8Array>} */
-    const siblings = new Map();
+    const hashes = [];
     let from = 0n;
     let to = this.size;
     while (to - from > 1n) {
       const middle = from + leftSize(to - from);
-      const [start, end] = index < middle ? [middle, to] : [from, middle];
-      const range = `${start}-${end}`;
-      siblings.set(range, this.siblings.get(range) ?? (await this.subtree(start, end)));
+      hashes.unshift(await (index < middle ? this.subtree(middle, to) : this.subtree(from, middle)));
       if (index < middle) to = middle;
       else from = middle;
     }
-    this.siblings = siblings;
 
-    const hashes = [...siblings.values()].reverse();
     if (!isIncluded({ leaf: hash([0], entry), index, size: this.size, root: this.root, hashes })) throw mismatch();
     return hashes;
   }
@@ -76,16 +79,26 @@ export class Tiles {
    */
   async subtree(from, to, cut = 0n) {
     const span = to - from;
-    const level = BigInt(span.toString(2).length - 1) / 8n;
-    if (span !== WIDTH ** level || (from < cut && cut < to)) {
+    if ((span & (span - 1n)) !== 0n || (from < cut && cut < to)) {
       const middle = from + leftSize(span);
       return node(await this.subtree(from, middle, cut), await this.subtree(middle, to, cut));
     }
+    const root = this.whole.get(`${from}-${to}`) ?? rootOf(await this.stored(from, span));
+    this.whole.set(`${from}-${to}`, root);
+    return root;
+  }
 
-    const number = from / span / WIDTH;
-    const tile = this.fetched.get(`${level}/${number}`) ?? (await this.fetch(level, number, this.size / span));
-    this.fetched.set(`${level}/${number}`, tile.slice(0, 32 * Number(WIDTH)));
-    return new Reader(tile.subarray(32 * Number((from / span) % WIDTH)), "registry").bytes(32);
+  /** Returns the highest row of stored hashes in a whole subtree. It lies in one tile. @param {bigint} from @param {bigint} span */
+  async stored(from, span) {
+    const level = BigInt(span.toString(2).length - 1) / 8n;
+    const leaves = WIDTH ** level;
+    const number = from / leaves / WIDTH;
+    const name = `${level}/${number}`;
+    const tile =
+      this.fetched.get(name) ?? (await this.fetch(level, number, this.size / leaves)).slice(0, 32 * Number(WIDTH));
+    this.fetched.set(name, tile);
+    const row = new Reader(tile.subarray(32 * Number((from / leaves) % WIDTH)), "registry");
+    return row.bytes(32 * Number(span / leaves));
   }
 
   /**

@@ -2,6 +2,7 @@
 
 import { concat, fromBase64, hash, hex, toBase64, utf8 } from "./bytes.js";
 import { isKey } from "./ed25519.js";
+import { Recent } from "./recent.js";
 
 /** What a key signs, the type byte of C2SP signed-note. */
 export const LOG = 0x01;
@@ -9,6 +10,11 @@ export const COSIGNER = 0x04;
 export const ML_DSA_COSIGNER = 0x06;
 
 const KEY_BYTES = { [LOG]: 32, [COSIGNER]: 32, [ML_DSA_COSIGNER]: 1312 };
+/** The longest name, id and key need less. */
+const MAX_VKEY_CHARACTERS = 2048;
+
+/** @type {Recent<Vkey | null>} */
+const recent = new Recent(1024);
 
 /** Whether a text can name a key: 1 to 255 bytes without white space, control character and `+`. */
 export function isKeyName(name) {
@@ -17,7 +23,9 @@ export function isKeyName(name) {
 }
 
 /** A key with its name, type and id; `null` if the text is not a vkey. */
-export function parseVkey(text) {
+export const parseVkey = (text) => (text.length > MAX_VKEY_CHARACTERS ? null : recent.get(text, () => parse(text)));
+
+function parse(text) {
   const [name, id, ...rest] = text.split("+");
   const typed = rest.length > 0 ? fromBase64(rest.join("+")) : null;
   if (!typed || !isKeyName(name)) return null;

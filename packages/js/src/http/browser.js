@@ -3,11 +3,23 @@
 /** Scripts can't tell a browser's proxy. @type {(named: string, other: string) => boolean} */
 export const goesAround = () => false;
 
-/**
- * @param {URL} url
- * @param {{ method: string, headers: Record<string, string>, body?: string, signal: AbortSignal }} request
- */
-export const send = (url, request) => fetch(url, { ...request, ...caching(url) });
+/** @typedef {{ method: string, headers: Record<string, string>, body?: string, signal: AbortSignal }} Request */
+/** @typedef {{ status: number, retryAfter: string | null, body: AsyncIterable<Uint8Array> }} Response */
+
+/** @param {URL} url @param {Request} request @returns {Promise<Response>} */
+export async function send(url, request) {
+  const { status, headers, body } = await fetch(url, { ...request, ...caching(url) });
+  return { status, retryAfter: headers.get("retry-after"), body: piecesOf(body?.getReader()) };
+}
+
+/** Safari can't iterate over a stream. @param {ReadableStreamDefaultReader<Uint8Array>} [reader] */
+async function* piecesOf(reader) {
+  try {
+    for (let piece = await reader?.read(); piece?.value; piece = await reader?.read()) yield piece.value;
+  } finally {
+    await reader?.cancel();
+  }
+}
 
 /**
  * Keeps a browser's cache from hiding a withdrawal. Tiles are large and proven, so the server may confirm a cached one.

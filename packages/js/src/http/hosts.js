@@ -2,6 +2,7 @@
 
 // @ts-expect-error: the package is checked without the types of Node.js, which browsers lack
 import { BlockList, isIP } from "node:net";
+import { Recent } from "../recent.js";
 
 /** The parts of the network from which a host can be reached, the narrowest first. */
 export const [LINK, MACHINE, SITE, WORLD] = [0, 1, 2, 3];
@@ -11,6 +12,9 @@ const RANGES = [
   ["10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "fc00::/7"],
 ];
 
+/** @type {Recent<number>} */
+const scopes = new Recent(256);
+
 /** @param {URL} url */
 const hostOf = ({ hostname }) => hostname.replace(/^\[|\]$|\.+$/g, "");
 
@@ -18,7 +22,10 @@ const hostOf = ({ hostname }) => hostname.replace(/^\[|\]$|\.+$/g, "");
 export const isHidden = (url) => /\.(onion|rns)$/.test(hostOf(url));
 
 /** @param {URL} url */
-export function scopeOf(url) {
+export const scopeOf = (url) => scopes.get(url.hostname, () => findScope(url));
+
+/** @param {URL} url */
+function findScope(url) {
   if (isAmong(url, ["localhost"])) return MACHINE;
   const scope = RANGES.findIndex((ranges) => isAmong(url, ranges));
   return scope < 0 ? WORLD : scope;

@@ -2,12 +2,16 @@
 
 // @ts-expect-error: the package is checked without the types of Node.js, which browsers lack
 import { env } from "node:process";
+// @ts-expect-error: the package is checked without the types of Node.js
+import { pipeline } from "node:stream";
+// @ts-expect-error: the package is checked without the types of Node.js
+import { createGunzip } from "node:zlib";
 import { unusable } from "../failure.js";
 import { isHidden, MACHINE, scopeOf } from "./hosts.js";
 import { proxyFor, variableFor } from "./proxy.js";
 
 /** Some firewalls refuse the default name of a library. */
-const USER_AGENT = "jurat-js";
+const HEADERS = { "user-agent": "jurat-js", "accept-encoding": "gzip" };
 const MAX_REDIRECTS = 5;
 const REDIRECTS = [301, 302, 303, 307, 308];
 /** Only these repeat a request with its body. */
@@ -15,6 +19,8 @@ const EXACT_REDIRECTS = [307, 308];
 
 /** The connections through each proxy. @type {Map<string, Promise<import("undici").Dispatcher>>} */
 const agents = new Map();
+/** @type {typeof import("undici")} */
+let undici;
 
 /** Whether a client that is told to ask one URL would leave its proxy by asking another. @param {string} named @param {string} other */
 export function goesAround(named, other) {
@@ -25,18 +31,18 @@ export function goesAround(named, other) {
 
 /** @type {typeof import("./browser.js").send} */
 export async function send(first, request) {
-  const headers = Object.assign({ "user-agent": USER_AGENT }, request.headers);
+  const headers = Object.assign({ ...HEADERS }, request.headers);
   if (headers.authorization && !isEncrypted(first) && scopeOf(first) !== MACHINE && env.JURAT_INSECURE_HTTP !== "1") {
     throw unusable("the log's password would travel unencrypted; use https://, or set JURAT_INSECURE_HTTP=1");
   }
 
   for (let url = first, redirects = 0; redirects <= MAX_REDIRECTS; redirects += 1) {
-    const response = await sendOnce(url, { ...request, headers, redirect: "manual" });
+    const response = await sendOnce(url, { ...request, headers });
     const to = targetOf(url, response);
-    if (!to) return response;
-    await response.body?.cancel();
+    if (!to) return decoded(response);
+    await response.body.dump();
 
-    const objection = objectionTo(url, to, request.body === undefined || EXACT_REDIRECTS.includes(response.status));
+    const objection = objectionTo(url, to, request.body === undefined || EXACT_REDIRECTS.includes(response.statusCode));
     if (objection) throw unusable(`the log redirects to an address that ${objection}`);
     if (!keepsPassword(url, to)) delete headers.authorization;
     url = to;
@@ -44,33 +50,38 @@ export async function send(first, request) {
   throw unusable(`the log redirects more than ${MAX_REDIRECTS} times`);
 }
 
-/** @param {URL} url @param {RequestInit} request @returns {Promise<Response>} */
+/**
+ * A request by `fetch` takes three times the CPU time.
+ * @param {URL} url
+ * @param {import("./browser.js").Request} request
+ */
 async function sendOnce(url, request) {
+  // A program that works offline never has to load the library.
+  undici ??= await import("undici");
   const proxy = proxyFor(url);
-  if (!proxy) return fetch(url, request);
-
-  // Node's own `fetch` is this library without its proxies. Most programs never have to load it.
-  const undici = await import("undici");
-  if (!agents.has(proxy.href)) agents.set(proxy.href, agentFor(proxy));
-  const dispatcher = await agents.get(proxy.href);
-  // @ts-expect-error: the library declares its own copies of the types of `fetch`
-  return undici.fetch(url, { ...request, dispatcher });
+  if (proxy && !agents.has(proxy.href)) agents.set(proxy.href, agentFor(proxy));
+  return undici.request(url, { ...request, dispatcher: proxy ? await agents.get(proxy.href) : undefined });
 }
 
 /** @param {URL} proxy */
 async function agentFor(proxy) {
-  if (proxy.protocol === "socks5:") {
-    const { socksAgent } = await import("./socks.js");
-    return socksAgent(proxy, decodeURIComponent(proxy.username), decodeURIComponent(proxy.password));
-  }
-  const { ProxyAgent } = await import("undici");
-  return new ProxyAgent(proxy.href);
+  if (proxy.protocol !== "socks5:") return new undici.ProxyAgent(proxy.href);
+  const { socksAgent } = await import("./socks.js");
+  return socksAgent(proxy, decodeURIComponent(proxy.username), decodeURIComponent(proxy.password));
 }
 
-/** @param {URL} from @param {Response} response */
-function targetOf(from, { status, headers }) {
-  const location = REDIRECTS.includes(status) ? headers.get("location") : null;
-  const to = location === null ? null : URL.parse(location, from);
+/** @param {import("undici").Dispatcher.ResponseData} response @returns {import("./browser.js").Response} */
+function decoded({ statusCode, headers, body }) {
+  // The stream that is read reports any error.
+  const pieces = /^(x-)?gzip$/i.test(String(headers["content-encoding"]))
+    ? pipeline(body, createGunzip(), () => {})
+    : body;
+  return { status: statusCode, retryAfter: headers["retry-after"]?.toString() ?? null, body: pieces };
+}
+
+/** @param {URL} from @param {import("undici").Dispatcher.ResponseData} response */
+function targetOf(from, { statusCode, headers: { location } }) {
+  const to = REDIRECTS.includes(statusCode) && location !== undefined ? URL.parse(String(location), from) : null;
   return to && /^https?:$/.test(to.protocol) ? Object.assign(to, { username: "", password: "" }) : null;
 }
 

@@ -69,7 +69,7 @@ class PackedAnswers extends Source {
     const { contents, head } = this.recording;
     const answer = contents.records.get(/^api\/v1\/subjects\/(\w+)\/proof/.exec(path)?.[1] ?? "");
     const whole = { ...answer, proof: `${textOf(answer?.proof).trimEnd()}\n\n${head.note}` };
-    return { status: answer ? 200 : 404, headers: new Headers(), body: utf8(JSON.stringify(whole)) };
+    return { status: answer ? 200 : 404, retryAfter: null, body: utf8(JSON.stringify(whole)) };
   }
 }
 

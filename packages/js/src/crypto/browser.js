@@ -1,0 +1,23 @@
+// SHA-256 and Ed25519 in a browser, whose own are asynchronous, and missing on old phones and over plain HTTP.
+
+import { ed25519 } from "@noble/curves/ed25519.js";
+import { sha256 } from "@noble/hashes/sha2.js";
+
+/** SHA-256 of parts, one behind the other. @param {(Uint8Array | number[])[]} parts @returns {Uint8Array} */
+export function hash(...parts) {
+  const hasher = sha256.create();
+  for (const part of parts) hasher.update(Array.isArray(part) ? Uint8Array.from(part) : part);
+  return hasher.digest();
+}
+
+/** @type {() => { update(piece: Uint8Array): unknown, digest(): Uint8Array }} */
+export const createSha256 = () => sha256.create();
+
+/** @type {(secret: Uint8Array) => (message: Uint8Array) => Uint8Array} */
+export const signerFor = (secret) => (message) => ed25519.sign(message, secret);
+
+/**
+ * Verifies a signature of 64 bytes by ZIP 215.
+ * @type {(signature: Uint8Array, message: Uint8Array, key: Uint8Array) => boolean}
+ */
+export const verifies = (signature, message, key) => ed25519.verify(signature, message, key, { zip215: true });

@@ -1,0 +1,40 @@
+// SHA-256 and Ed25519 from the OpenSSL in Node.js.
+
+// @ts-expect-error: the package is checked without the types of Node.js, which browsers lack
+import { createHash, createPrivateKey, createPublicKey, hash as hashAtOnce, sign, verify } from "node:crypto";
+import * as portable from "./browser.js";
+
+/** Allocating a buffer takes longer than hashing a tree's node, so short inputs share this one. */
+const scratch = new Uint8Array(4096);
+
+/** @type {typeof portable.hash} */
+export function hash(...parts) {
+  const length = parts.reduce((sum, part) => sum + part.length, 0);
+  const whole = length <= scratch.length ? scratch.subarray(0, length) : new Uint8Array(length);
+  let end = 0;
+  for (const part of parts) {
+    whole.set(part, end);
+    end += part.length;
+  }
+  const octets = hashAtOnce("sha256", whole, "latin1");
+  const digest = new Uint8Array(octets.length);
+  for (let at = 0; at < digest.length; at += 1) digest[at] = octets.charCodeAt(at);
+  return digest;
+}
+
+/** @type {typeof portable.createSha256} */
+export const createSha256 = () => createHash("sha256");
+
+/** @type {typeof portable.signerFor} */
+export function signerFor(secret) {
+  const key = createPrivateKey({ key: secret, format: "raw-private", asymmetricKeyType: "ed25519" });
+  return (message) => new Uint8Array(sign(null, message, key));
+}
+
+/**
+ * OpenSSL omits the cofactor, so it accepts only what ZIP 215 does. It refuses more, but no honest signer's work.
+ * @type {typeof portable.verifies}
+ */
+export const verifies = (signature, message, key) =>
+  verify(null, message, createPublicKey({ key, format: "raw-public", asymmetricKeyType: "ed25519" }), signature) ||
+  portable.verifies(signature, message, key);
