@@ -1,5 +1,6 @@
 export { describePolicy, readAnchor, requireWitnesses, updateAnchor, withMemory } from "./anchor.js";
-export { attest, federationOf, StillTrusted, withdraw, withdrawAll } from "./client.js";
+export { attest } from "./attest.js";
+export { federationOf, StillTrusted, withdraw, withdrawAll } from "./client.js";
 export { digest } from "./digest.js";
 export { Failure } from "./failure.js";
 export { fetchFederation } from "./federation.js";

@@ -7,9 +7,9 @@ import { link, open, readFile, rm, stat } from "node:fs/promises";
 // @ts-expect-error: the package is checked without the types of Node.js
 import { basename, dirname, join } from "node:path";
 import { randomBytes } from "@noble/hashes/utils.js";
+import { attestWith } from "./attest.js";
 import { equal, hash, hex, toBytes, utf8 } from "./bytes.js";
 import { parseCheckpoint } from "./checkpoint.js";
-import { attestWith } from "./client.js";
 import { digest } from "./digest.js";
 import { Failure } from "./failure.js";
 import { refuseUnknown } from "./options.js";

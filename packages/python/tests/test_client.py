@@ -7,11 +7,11 @@ import unittest
 from unittest import mock
 
 import jurat
-from jurat._client import sign
 from jurat._lookup import PAGE_ENTRIES
 from jurat._receipt import read_receipt
 from jurat._statement import parse_attestation, withdrawal_subject
 from jurat._withdrawal import WITHDRAWAL_TYPE
+from jurat._writer import sign
 from real_log import Log, project
 
 DESK = jurat.generate_key("paper.example/desk")

@@ -1,8 +1,8 @@
 // Attesting files: whatever becomes public is shown before anything is sent.
 
+import { attestWith } from "../../../js/src/attest.js";
 import { compareWithReceipts } from "../../../js/src/beside.js";
 import { checkFile } from "../../../js/src/claim.js";
-import { attestWith } from "../../../js/src/client.js";
 import { Failure, isOutage } from "../../../js/src/failure.js";
 import { inquire } from "../../../js/src/inquiry.js";
 import { Source } from "../../../js/src/source.js";

@@ -2,7 +2,8 @@
 
 from ._account import Account, Author, DatedBy, Logged, Retraction, Said, Size, WitnessDate
 from ._anchor import Anchor, read_anchor, require_witnesses, update_anchor
-from ._client import Attested, Found, Status, StillTrusted, attest, federation_of, find, withdraw, withdraw_all
+from ._attest import attest
+from ._client import Found, StillTrusted, federation_of, find, withdraw, withdraw_all
 from ._content import Digest
 from ._correction import Notice
 from ._federation import fetch_federation
@@ -19,6 +20,7 @@ from ._text import Failure
 from ._trusted import NotTrusted, Statement, trusted
 from ._verdict import Cosignature, Judgement, Verdict, Withdrawal
 from ._verify import Evidence, Ruling, judge, verify
+from ._writer import Attested, Status
 
 __all__ = [
     "Account",

@@ -7,12 +7,12 @@ import secrets
 from collections.abc import Callable, Iterable
 
 from ._checkpoint import parse_checkpoint
-from ._client import Attested
 from ._content import Path, digest, read
 from ._receipt import MAX_RECEIPT_BYTES, read_receipt
 from ._sidecars import Sidecars
 from ._statement import Attestation, parse_attestation, withdrawal_subject
 from ._text import Failure
+from ._writer import Attested
 
 # Other users of the machine must not read a private manifest's salt.
 PRIVATE_MODE = 0o600

@@ -1,0 +1,100 @@
+"""Signing a statement and having it logged. The receipt is checked against the caller's anchor."""
+
+import json
+from collections.abc import Mapping
+from dataclasses import dataclass, field, replace
+from typing import Literal
+
+from ._account import Said
+from ._claim import Checker
+from ._correction import (
+    Notice,
+)
+from ._inquiry import Inquiry
+from ._key import Key
+from ._lookup import Lookup, receipt_in
+from ._photo import Subject, subject_of
+from ._receipt import read_receipt
+from ._secrets import contains_secret
+from ._stamp import submit_and_pay
+from ._statement import STATEMENT_TYPE, parse_attestation, signed_message, withdrawal_subject, write_envelope
+from ._text import Failure
+from ._verdict import Verdict, judged
+from ._writer_nodes import WriterNodes
+
+PAYLOAD_TYPE = "application/vnd.in-toto+json"
+
+Status = Literal["stands", "withdrawn", "corrected", "unknown"]
+
+
+@dataclass(frozen=True)
+class Attested:
+    """A receipt, for `save_receipt`, and the verdict on it. It is true if no check of the receipt has failed."""
+
+    receipt: bytes
+    verdict: Verdict
+    status: Status | None = None
+    """Set by `attest`: what has become of the statement. The log answers a repeated one with its first receipt."""
+    manifest: bytes | None = field(default=None, repr=False)
+    """Set if the statement is private. Keep it: the log can't restore it, and the receipt is useless without it."""
+    notices: tuple[Notice, ...] = ()
+    """Set by `attest`: what the writer should know."""
+    still_standing: tuple[Said, ...] | None = None
+    """Set for a withdrawal: the statements by your federation's other keys that still vouch for the file or its sizes.
+
+    Their signers or an admin can withdraw them. It stays `None` if the node doesn't prove them.
+    """
+
+    def __bool__(self) -> bool:
+        return not self.verdict.failed
+
+
+def sign(sha256: str, name: str | None, key: Key, predicate_type: str, predicate: Mapping[str, object]) -> bytes:
+    return sign_subjects([subject_of(sha256, name)], key, predicate_type, predicate)
+
+
+def sign_subjects(subjects: list[Subject], key: Key, predicate_type: str, predicate: Mapping[str, object]) -> bytes:
+    payload = payload_of(subjects, key, predicate_type, predicate)
+    envelope = write_envelope(key.vkey, key.sign(signed_message(PAYLOAD_TYPE, payload)), PAYLOAD_TYPE, payload)
+    # A statement that the log would refuse is not sent.
+    parse_attestation(envelope)
+    return envelope
+
+
+def payload_of(subjects: list[Subject], key: Key, predicate_type: str, predicate: Mapping[str, object]) -> bytes:
+    return write_statement(subjects, predicate_type, {"attestor": key.vkey, **predicate})
+
+
+def write_statement(subjects: list[Subject], predicate_type: str, predicate: Mapping[str, object]) -> bytes:
+    statement = {"_type": STATEMENT_TYPE, "subject": subjects, "predicateType": predicate_type, "predicate": predicate}
+    text = json.dumps(statement, separators=(",", ":"), ensure_ascii=False)
+    if contains_secret(text):
+        raise Failure("attestation", "the statement has a secret key or token in it, so it was not sent")
+    return text.encode()
+
+
+def id_of(receipt: bytes) -> str:
+    return withdrawal_subject(parse_attestation(read_receipt(receipt).extra))
+
+
+def submit(envelope: bytes, sha256: str, nodes: WriterNodes, checker: Checker) -> Attested:
+    def submit_at(lookup: Lookup) -> Attested:
+        receipt = receipt_in(submit_and_pay(lookup.source, envelope), envelope)
+        lookup.check_leads_to_present(receipt)
+        try:
+            return accept(receipt, sha256, replace(checker, anchor=nodes.anchor))
+        except Failure as failure:
+            if failure.check != "epoch":
+                raise
+        nodes.check_log(lookup.source)
+        return accept(receipt, sha256, replace(checker, anchor=nodes.anchor))
+
+    return nodes.ask(submit_at)
+
+
+def accept(receipt: bytes, sha256: str, checker: Checker) -> Attested:
+    claim = checker.file(lambda: sha256, None, receipt)
+    verdict = judged(claim.demanded, Inquiry([claim], checker.pins, None).conclude().judgement)
+    if verdict.failed:
+        raise Failure(verdict.failed, f"the receipt can't be accepted: {verdict.reason}")
+    return Attested(receipt, verdict)
