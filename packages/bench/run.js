@@ -1,0 +1,103 @@
+// Measures the CPU time of the packages' calls at real nodes, beside that of an earlier release.
+//
+// Usage: node packages/bench/run.js REVISION [--json] [--scale FRACTION]
+
+import { execFileSync, spawn } from "node:child_process";
+import { mkdirSync, symlinkSync } from "node:fs";
+import { createInterface } from "node:readline";
+import { parseArgs } from "node:util";
+import { Council, inProject } from "../page/test/council.js";
+
+const ROUNDS = 3;
+/** The number of files or events in one round. */
+const WORK = { attest: 60, trusted: 60, "attest events": 5000, "trusted events": 500, "attest files": 500 };
+/** That number for a release without calls for many. */
+const FEW = 20;
+
+const { values, positionals } = parseArgs({
+  options: { json: { type: "boolean" }, scale: { type: "string", default: "1" } },
+  allowPositionals: true,
+});
+const [revision] = positionals;
+if (!revision) throw new Error("name the revision to compare with, such as that of the last release");
+const scaled = (count) => Math.ceil(count * Number(values.scale));
+
+/** One process for all rounds, as in a service. It answers each line with the microseconds that one item took. */
+function startClient(language, root, council) {
+  const [program, script] =
+    language === "Python"
+      ? [process.env.JURAT_PYTHON ?? "python3", "timed_client.py"]
+      : [process.execPath, "client.js"];
+  const client = spawn(program, [inProject(`packages/bench/${script}`), root, council.url], {
+    cwd: council.folder,
+    env: { ...process.env, PYTHONPATH: `${root}/packages/python/src` },
+    stdio: ["pipe", "pipe", "inherit"],
+  });
+  const lines = createInterface(client.stdout)[Symbol.asyncIterator]();
+  return {
+    async time(work) {
+      client.stdin.write(`${JSON.stringify([work, scaled(WORK[work]), scaled(FEW)])}\n`);
+      const { value } = await lines.next();
+      if (!value) throw new Error(`the client for ${language} has failed`);
+      return Number(value);
+    },
+    stop: () => client.stdin.end(),
+  };
+}
+
+/** The earlier release gets today's libraries, so that only our code differs. */
+function unpackRelease(root) {
+  mkdirSync(root);
+  const archive = execFileSync("git", ["archive", revision, "packages/js", "packages/python"], {
+    cwd: inProject(""),
+    maxBuffer: 1 << 28,
+  });
+  execFileSync("tar", ["-x", "-C", root], { input: archive });
+  symlinkSync(inProject("packages/node_modules"), `${root}/node_modules`);
+  return root;
+}
+
+const median = (times) => times.toSorted((one, other) => one - other)[Math.floor(times.length / 2)];
+
+async function* rowsAt(council, members) {
+  await (members === 1 ? council.startSolo() : council.start());
+  const admin = members === 1 ? "council" : "council/paper";
+  const vkey = council.makeKey("desk", "paper.example/desk");
+  council.submit(`federation add-attestors ${vkey} --as fed:paper --key ${admin} --key desk.key`);
+  const roots = [unpackRelease(council.path("release")), inProject("")];
+
+  for (const language of ["Python", "Node.js"]) {
+    const clients = roots.map((root) => startClient(language, root, council));
+    try {
+      for (const work of Object.keys(WORK)) {
+        // The releases take turns, so that a busy machine slows both. The first round only warms them up.
+        const times = [[], []];
+        for (let round = 0; round <= ROUNDS; round += 1) {
+          for (const [at, client] of clients.entries()) times[at].push(await client.time(work));
+        }
+        const [before, now] = times.map((all) => median(all.slice(1)));
+        yield { language, members, work, before_us: before, now_us: now };
+      }
+    } finally {
+      for (const client of clients) client.stop();
+    }
+  }
+}
+
+if (!values.json) {
+  console.log(`| package | members | work | ${revision}, CPU µs each | now | a second | speed-up |`);
+  console.log("|---|--:|---|--:|--:|--:|--:|");
+}
+for (const members of [1, 4]) {
+  const council = new Council();
+  try {
+    for await (const row of rowsAt(council, members)) {
+      const { language, work, before_us: before, now_us: now } = row;
+      const numbers = [before, now, 1e6 / now].map(Math.round);
+      const cells = [language, members, work, ...numbers, `${(before / now).toFixed(1)} ×`];
+      console.log(values.json ? JSON.stringify(row) : `| ${cells.join(" | ")} |`);
+    }
+  } finally {
+    await council.remove();
+  }
+}
