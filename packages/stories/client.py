@@ -5,7 +5,7 @@ import datetime
 import json
 import sys
 import warnings
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from typing import Any
 from unittest import mock
 
@@ -79,6 +79,81 @@ def retract(
     return [{"index": each.verdict.index, "still_standing": each.still_standing} for each in withdrawals]
 
 
+def item_of(given: dict[str, Any]) -> Any:
+    if "id" in given:
+        return jurat.AuditEvent(given["id"], bytes.fromhex(given["hex"]) if "hex" in given else given["event"])
+    return jurat.Digest(given["sha256"]) if "sha256" in given else given["path"]
+
+
+def attest_many(
+    items: list[dict[str, Any]], key: str, node: str | list[str], anchor: str, options: dict[str, Any]
+) -> dict[str, object]:
+    """Reports items by their places in the input. An item with the member `raises` makes the input fail."""
+    places: dict[int, int] = {}
+    kept: list[dict[str, object]] = []
+    # The items stay alive, so that no id is used twice.
+    taken: list[object] = []
+
+    def take() -> Iterator[Any]:
+        for given in items:
+            if "raises" in given:
+                raise RuntimeError(given["raises"])
+            taken.append(item_of(given))
+            places[id(taken[-1])] = len(taken) - 1
+            yield taken[-1]
+
+    def keep(logged: jurat.LoggedItem[Any]) -> None:
+        if isinstance(logged.item, str):
+            jurat.save_receipt(logged.item, logged)
+        texts = {name: text.decode() for name in ("receipt", "record", "manifest") if (text := getattr(logged, name))}
+        place = places[id(logged.item)]
+        kept.append({"at": place, "taken": len(taken), "index": logged.index, "status": logged.status, **texts})
+
+    options["vouch_again"] = options.pop("vouchAgain", False)
+    options["accept_changes"] = options.pop("acceptChanges", False)
+    try:
+        return {
+            "kept": kept,
+            "count": jurat.attest_many(take(), jurat.read_key(key), node, anchor.encode(), keep, **options),
+        }
+    except RuntimeError as error:
+        return {"kept": kept, "thrown": str(error)}
+    except jurat.NotAllLogged as failure:
+        unlogged = [
+            {
+                "at": places[id(each.item)],
+                "check": getattr(each.error, "check", None),
+                "mayBeLogged": each.may_be_logged,
+                "manifest": each.manifest and each.manifest.decode(),
+            }
+            for each in failure.unlogged
+        ]
+        refusal = {"status": failure.status, "title": failure.title, "retryAfter": failure.retry_after}
+        summary = {"logged": failure.logged, "isStopped": failure.is_stopped, "refusal": refusal}
+        return {"kept": kept, "unlogged": unlogged, "taken": len(taken), "said": str(failure), **summary}
+
+
+def trusted_many(files: list[Any], anchor: str, options: dict[str, Any]) -> dict[str, object]:
+    """A file is its content, or a folder with its `path`."""
+
+    def pair_of(file: str | dict[str, str], evidence: list[dict[str, str]]) -> tuple[str | bytes, list[jurat.Evidence]]:
+        held = [jurat.Evidence(**{name: text.encode() for name, text in each.items()}) for each in evidence]
+        return file.encode() if isinstance(file, str) else file["path"], held
+
+    indexes: list[int | None] = []
+    try:
+        count = jurat.trusted_many(
+            (pair_of(*pair) for pair in files),
+            anchor.encode(),
+            each=lambda _, statement: indexes.append(statement.verdict.index),
+            **options,
+        )
+    except jurat.NotAllTrusted as refusal:
+        untrusted = [[each.position, getattr(each.error, "outcome", None)] for each in refusal.untrusted]
+        return {"indexes": indexes, "trusted": refusal.trusted, "untrusted": untrusted, "isStopped": refusal.is_stopped}
+    return {"indexes": indexes, "count": count}
+
+
 def told(call: str, **arguments: Any) -> dict[str, object]:
     """Makes another call, and returns its result with all that the writer is told."""
     with warnings.catch_warnings(record=True) as caught:
@@ -92,7 +167,19 @@ def told(call: str, **arguments: Any) -> dict[str, object]:
 
 CALLS: dict[str, Callable[..., object]] = {
     call.__name__: call
-    for call in (answer, find, sign, sign_hours_later, attest, retract, told, parts_of_pack, spoil_pack)
+    for call in (
+        answer,
+        find,
+        sign,
+        sign_hours_later,
+        attest,
+        attest_many,
+        trusted_many,
+        retract,
+        told,
+        parts_of_pack,
+        spoil_pack,
+    )
 }
 
 # The stories provoke the writers' warnings on purpose.

@@ -85,7 +85,7 @@ export class Anchor {
       // A history would drop the reader's demand for outside witnesses.
       const hasOnlyMembers = this.policy.witnesses.every(({ name }) => name.startsWith(`${checkpoint.origin}/`));
       const hint = claimed || (checkpoint.batch && hasOnlyMembers) ? advice : "";
-      return (/** @type {Note} */ note) => ({ ...endorse(note, checkpoint, this.policy, hint), council: {} });
+      return (/** @type {Note} */ note) => ({ ...endorse(note, checkpoint, this.policy, hint, null), council: {} });
     }
 
     const epoch = epochOf(history, checkpoint);
@@ -172,14 +172,32 @@ function recencyByHistory({ history, policy, sizeAtLastChange }, checkpoint, { a
   return { asOf: present, formerAsOf: present || isSolo ? null : asOf, isFormer: !confirmed && !isSolo };
 }
 
+/** The last endorsement of each parsed note. @type {WeakMap<Note, { terms: unknown[], endorsed: ReturnType<typeof endorseAnew> }>} */
+const endorsements = new WeakMap();
+
+/** Like `endorseAnew`, which it calls once for the many receipts that share a checkpoint. @type {typeof endorseAnew} */
+function endorse(note, ...terms) {
+  let last = endorsements.get(note);
+  if (!last?.terms.every((term, at) => term === terms[at])) {
+    last = { terms, endorsed: endorseAnew(note, ...terms) };
+    endorsements.set(note, last);
+  }
+  // Callers hand these out, so they must not share them.
+  const { fields } = last.endorsed;
+  const dated_by = { ...fields.dated_by, witnesses: fields.dated_by.witnesses.map((one) => ({ ...one })) };
+  const cosignatures = fields.cosignatures.map((one) => ({ ...one }));
+  return { ...last.endorsed, fields: { ...fields, dated_by, cosignatures, cosigners: [...fields.cosigners] } };
+}
+
 /**
  * Checks that the log and a quorum of the policy's witnesses have signed, and returns what that proves.
  * @param {Note} note
  * @param {Checkpoint} checkpoint
  * @param {Policy} policy
+ * @param {string} hint
  * @param {Witnesses | null} required
  */
-function endorse(note, checkpoint, policy, hint = "", required = null) {
+function endorseAnew(note, checkpoint, policy, hint, required) {
   const { origin, size, batch } = checkpoint;
   if (!policy.logs.some(({ name }) => name === origin)) {
     throw new Unrelated("log-signature", `the policy lists no log ${origin}`);

@@ -80,7 +80,10 @@ export function joined(parts) {
   return whole;
 }
 
-export const equal = (one, other) => one.length === other.length && one.every((byte, at) => byte === other[at]);
+export function equal(one, other) {
+  for (let at = 0; at < one.length; at += 1) if (one[at] !== other[at]) return false;
+  return one.length === other.length;
+}
 
 const HEX_PAIRS = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, "0"));
 

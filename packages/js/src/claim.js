@@ -188,9 +188,11 @@ export const refused = (error) => ({
  * @returns {Promise<Genuine>}
  */
 async function checkReceipt(file, receipt, anchor, options) {
-  const { extra, index, hashes, note } = readReceipt(toBytes(receipt));
+  const parsed = readReceipt(toBytes(receipt));
+  const { extra, index, note } = parsed;
   const checkpoint = parseCheckpoint(note.text, anchor.epoch !== null);
-  const endorse = anchor.ruleFor(checkpoint);
+  // A checkpoint that contradicts the history fails first.
+  anchor.ruleFor(checkpoint);
   const attestation = parseAttestation(extra);
   const { attestor, statement, signature } = attestation;
   if (!holds(signature, signedMessage(attestation), attestor.key)) {
@@ -202,11 +204,7 @@ async function checkReceipt(file, receipt, anchor, options) {
 
   const sha256 = await digest(file, options);
   const subject = subjectFor(statement.subjects, sha256, options.name ?? null);
-  if (!isIncluded({ ...checkpoint, leaf: leafHash(attestation), index, hashes })) {
-    throw new Failure("inclusion", "the entry is not in the checkpoint's tree");
-  }
-  const endorsed = endorse(note);
-  rememberReceipt(anchor, { note, checkpoint });
+  const endorsed = checkInclusion(parsed, checkpoint, leafHash(attestation), anchor);
   const { pinned, standing, unwanted } = new Pins(options).identify(attestor, Number(index));
   const operator = soleOperator(anchor.history, checkpoint.size);
 
@@ -234,6 +232,23 @@ async function checkReceipt(file, receipt, anchor, options) {
   };
   const signed = { id: withdrawalSubject(attestation), index: Number(index), attestation, checkpoint };
   return { receipt, verdict: withStanding(verdict, standing), signed, sha256, unwanted };
+}
+
+/**
+ * Checks that a receipt leads from a leaf to its checkpoint, and that the log's members have signed that.
+ * @param {ReturnType<typeof readReceipt>} receipt
+ * @param {Checkpoint} checkpoint
+ * @param {Uint8Array} leaf
+ * @param {Anchor} anchor
+ */
+export function checkInclusion({ index, hashes, note }, checkpoint, leaf, anchor) {
+  const endorse = anchor.ruleFor(checkpoint);
+  if (!isIncluded({ ...checkpoint, leaf, index, hashes })) {
+    throw new Failure("inclusion", "the entry is not in the checkpoint's tree");
+  }
+  const endorsed = endorse(note);
+  rememberReceipt(anchor, { note, checkpoint });
+  return endorsed;
 }
 
 /**

@@ -10,9 +10,8 @@ import { Failure, refusalIn, reportOf, Unreadable } from "./failure.js";
 import { BEFORE_CHANGE, gapsIn, isSeenToStand, offersLookups, stalenessOf } from "./gaps.js";
 import { fingerprint, publicKey } from "./identity.js";
 import { inquire } from "./inquiry.js";
-import { provenStanding } from "./lookup.js";
+import { NO_SUBJECT, provenStanding } from "./lookup.js";
 import { mayStand, stands } from "./outcome.js";
-import { NO_SUBJECT } from "./photo-lists.js";
 import { isBrowser, unusable } from "./source.js";
 
 /** @import { Known } from "./account.js" */

@@ -1,23 +1,21 @@
 // New receipts whose checkpoint is of an ended epoch. That epoch's keys can still sign any tree for its sizes, and so does
 // an old copy of a solo log's node.
 
-import { equal, utf8 } from "./bytes.js";
-import { parseCheckpoint } from "./checkpoint.js";
+import { equal } from "./bytes.js";
 import { Failure } from "./failure.js";
 import { soleOperator } from "./history.js";
-import { readReceipt } from "./receipt.js";
 import { Tiles } from "./tiles.js";
 
+/** @import { Checkpoint } from "./checkpoint.js" */
 /** @import { Lookup } from "./lookup.js" */
 
 /**
  * Refuses a new receipt of an ended epoch, unless the present council's log extends its checkpoint.
  * @param {Lookup} lookup
- * @param {string} receipt
+ * @param {Checkpoint} receipt
  */
-export async function checkLeadsToPresent(lookup, receipt) {
+export async function checkLeadsToPresent(lookup, { size, root }) {
   const { history, sizeAtLastChange } = lookup.anchor;
-  const { size, root } = parseCheckpoint(readReceipt(utf8(receipt)).note.text);
   // At the size of the change itself, the anchor has compared the root.
   if (size >= sizeAtLastChange) return;
 

@@ -4,9 +4,8 @@
 // a later attempt may see more.
 
 import { equal } from "./bytes.js";
-import { Keys } from "./lookup.js";
+import { Keys, NO_SUBJECT } from "./lookup.js";
 import { isStale, stands } from "./outcome.js";
-import { NO_SUBJECT } from "./photo-lists.js";
 import { readStandIn, signerIn } from "./redaction.js";
 import { photosAmong } from "./sizes.js";
 import { WIDTH } from "./tiles.js";

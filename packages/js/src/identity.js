@@ -126,17 +126,21 @@ export class Pins {
   identify({ name, key }, index) {
     const signer = fingerprintOf(key);
     const pinned = this.trusts(signer, index);
+    // As in the program, the receipt of a proven attestor stays valid outside its term. Only the outcome tells.
+    const isAttestor = this.proven.has(signer) && this.keys.has(signer);
+    const unwanted = !pinned && !isAttestor && this.refusesStrangers ? this.refusalOf(name, signer) : undefined;
+    return { pinned, standing: this.keys.get(signer)?.standing, unwanted };
+  }
+
+  /** @param {string} name @param {string} signer */
+  refusalOf(name, signer) {
+    if (this.isOpen(signer, false)) {
+      return unusable(`nothing proves the federation of the key that calls itself ${name} (${signer})`);
+    }
     const problem = this.keys.has(signer)
       ? "outside its time in the federation"
       : "not by an attestor that you asked for";
-    const reason = `the file was attested by a key that calls itself ${name} (${signer}), ${problem}`;
-    const refusal = this.isOpen(signer, false)
-      ? unusable(`nothing proves the federation of the key that calls itself ${name} (${signer})`)
-      : new Failure("attestor", reason);
-    // As in the program, the receipt of a proven attestor stays valid outside its term. Only the outcome tells.
-    const isAttestor = this.proven.has(signer) && this.keys.has(signer);
-    const unwanted = !pinned && !isAttestor && this.refusesStrangers ? refusal : undefined;
-    return { pinned, standing: this.keys.get(signer)?.standing, unwanted };
+    return new Failure("attestor", `the file was attested by a key that calls itself ${name} (${signer}), ${problem}`);
   }
 }
 

@@ -509,6 +509,80 @@ export interface Attested {
   manifest?: string;
 }
 
+/**
+ * Bytes or a JSON value, with an id that you choose, such as the key of its row. The id tells a retry from a second event:
+ * the same id and content are logged only once by a key, however often you send them. Equal contents with different ids
+ * are different events.
+ */
+export class AuditEvent {
+  /** Throws for a content that JSON can't express, such as `NaN` or a `Map`. */
+  constructor(id: string | number | bigint, content: unknown);
+  readonly id: string | number | bigint;
+}
+
+export interface AttestedEvent extends Omit<Attested, "status" | "manifest"> {
+  /** The event's line of JSON, which is the file that the receipt is about. */
+  record: string;
+  /** The log is not asked about an event. */
+  status: null;
+}
+
+export type AttestManyOptions = Omit<AttestOptions, "name" | "finding" | "photo" | "renditions" | "routine">;
+
+/** An item of `attestMany` with its verified receipt. */
+export interface LoggedItem<T> {
+  item: T;
+  receipt: string;
+  index: number;
+  /** The item existed by this time (RFC 3339, UTC); `null` where the cosignatures prove no time. */
+  no_later_than: string | null;
+  /** Present for an event: its line of JSON, which is the file that the receipt is about. */
+  record?: string;
+  /** Present for a private file. Keep it: the log can't restore it, and the receipt is useless without it. */
+  manifest?: string;
+  /** What has become of a file's statement. The log is not asked about an event. */
+  status: Status | null;
+  notices: Notice[];
+}
+
+/** An item of `attestMany` without a receipt. */
+export interface UnloggedItem {
+  item: unknown;
+  error: unknown;
+  /** Whether it was sent, and no node's refusal settles what became of it. */
+  mayBeLogged: boolean;
+  /** Present for a private file that may be logged. */
+  manifest?: string;
+}
+
+/** Some items of `attestMany` have no receipt. `check` and `refusal` are those of the failure that it names. */
+export class NotAllLogged extends Failure {
+  /** The number of items that `keep` has got. */
+  readonly logged: number;
+  /** All other items that the call has taken, in their order. */
+  readonly unlogged: UnloggedItem[];
+  /** Whether the call may have left items in the input. None of them was sent. */
+  readonly isStopped: boolean;
+}
+
+export interface UntrustedFile {
+  file: Content | Folder;
+  /** Its place in the input, from 0. */
+  position: number;
+  /** `NotTrusted`, or the reason why the file can't be read. */
+  error: unknown;
+}
+
+/** The reason why `trustedMany` refuses. */
+export class NotAllTrusted extends Error {
+  /** The number of files that are trusted. */
+  readonly trusted: number;
+  /** All other files that the call has judged, in their order. */
+  readonly untrusted: UntrustedFile[];
+  /** Whether the call may have left later files unjudged. */
+  readonly isStopped: boolean;
+}
+
 /** Everything in a folder. */
 export interface Folder {
   folder: Iterable<FolderEntry>;
@@ -648,6 +722,20 @@ export function trusted(
 ): Promise<Statement>;
 
 /**
+ * Like `trusted`, for pairs of a file and its evidence. Returns their number, or rejects with `NotAllTrusted`. An event's
+ * file is its record. The call holds only one batch at a time, and goes on after a file that is not trusted. It stops if
+ * no node responds, or after 10 000 such files. An anchor that can't be used is a `Failure`.
+ */
+export function trustedMany<T extends Content | Folder>(
+  files: Iterable<readonly [T, Text | Iterable<Evidence>]> | AsyncIterable<readonly [T, Text | Iterable<Evidence>]>,
+  anchor: Text | Anchor,
+  options?: Omit<VerifyOptions, "strangers" | "manifest" | "name"> & {
+    /** Gets every trusted file with its statement. */
+    each?: (file: T, statement: Statement) => unknown;
+  },
+): Promise<number>;
+
+/**
  * Checks a file against its receipt: who said what about it, in which log, and whether the organisations that the anchor
  * asks for stand behind it. The result is `valid` only for a trusted file. Works offline unless `node` is given. Rejects
  * only for an unreadable file, a malformed pin or an unknown option.
@@ -699,6 +787,31 @@ export function attest(
   anchor: Text | Anchor,
   options?: AttestOptions,
 ): Promise<Attested>;
+export function attest(
+  event: AuditEvent,
+  key: Key,
+  node: Nodes,
+  anchor: Text | Anchor,
+  options?: NetworkOptions & Pick<AttestOptions, "type" | "predicate" | "caption">,
+): Promise<AttestedEvent>;
+
+/**
+ * Logs files, digests and events in batches, and returns their number. `keep` gets each item that has a verified receipt,
+ * in their order, and is awaited. The call holds only one batch at a time, and sends it once it has 1 000 items or the
+ * input ends. It treats each file as a `routine` call of `attest` does.
+ *
+ * Rejects with `NotAllLogged` unless every item was logged. An item that is refused or unreadable doesn't stop the others.
+ * An outage, a used-up quota or a false receipt stops the call after that batch. Repeating a call, also after a crash,
+ * logs nothing twice except private files.
+ */
+export function attestMany<T extends Content | AuditEvent>(
+  items: Iterable<T> | AsyncIterable<T>,
+  key: Key,
+  node: Nodes,
+  anchor: Text | Anchor,
+  keep: (logged: LoggedItem<T>) => unknown,
+  options?: AttestManyOptions,
+): Promise<number>;
 
 /** Returns the id of the federation whose attestor a key is, or `null`. Only its attestors correct each other's captions. */
 export function federationOf(

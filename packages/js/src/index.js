@@ -1,7 +1,9 @@
 export { describePolicy, readAnchor, requireWitnesses, updateAnchor, withMemory } from "./anchor.js";
 export { attest } from "./attest.js";
+export { attestMany, NotAllLogged } from "./attest-many.js";
 export { federationOf, StillTrusted, withdraw, withdrawAll } from "./client.js";
 export { digest } from "./digest.js";
+export { AuditEvent } from "./event.js";
 export { Failure } from "./failure.js";
 export { fetchFederation } from "./federation.js";
 export { fingerprint } from "./identity.js";
@@ -9,4 +11,5 @@ export { generateKey, readKey } from "./key.js";
 export { Memory } from "./memory.js";
 export { verifyProof } from "./proof.js";
 export { NotTrusted, trusted } from "./trusted.js";
+export { NotAllTrusted, trustedMany } from "./trusted-many.js";
 export { find, judge, verify, verifyFolder } from "./verify.js";

@@ -1,18 +1,20 @@
 // Gathers all statements about a file, from its receipts and from the log, and has the rules decide.
 
 import { accountOf, authorOf, bestByAuthor, lastWord, pivotalAmong, voucherAmong, wordsIn } from "./account.js";
+import { bytesIn, inBatches } from "./batches.js";
 import { toBytes } from "./bytes.js";
 import { checkLogged, withManifest, withPins } from "./claim.js";
 import { Colleagues } from "./colleagues.js";
 import { isOutage, refusalIn, reportOf } from "./failure.js";
 import { fingerprintOf, Pins } from "./identity.js";
 import { fieldsOf, parseJson } from "./json.js";
-import { entryAt, Listing, MAX_LISTED_ENTRIES, onlyIndexIn, provenStanding } from "./lookup.js";
+import { entryAt, Listing, onlyIndexIn, provenStanding } from "./lookup.js";
 import { applyLoose, gapsInLoose } from "./loose.js";
 import { MANIFEST_TYPE } from "./manifest.js";
 import { natureOf } from "./nature.js";
 import { decide, decidingAmong, isStale, QUESTIONS, stands } from "./outcome.js";
 import { digestsOfPhoto } from "./photo.js";
+import { prefill } from "./prefill.js";
 import { UNPROVEN } from "./proof.js";
 import { readReceipt } from "./receipt.js";
 import { signerIn } from "./redaction.js";
@@ -73,6 +75,27 @@ export const judgementOf = ({ valid, outcome, reason, doubt, isAsked, asOf, notA
 
 /** @param {Claim} claim @returns {claim is Genuine} */
 const isGenuine = (claim) => claim.signed !== undefined;
+
+/** The receipt of a manifest, even of a public one, has only the manifest's digest. @param {Evidence} evidence */
+function isKeptPrivate({ claims, isPrivate }) {
+  const isPublished = claims.some((claim) => isGenuine(claim) && !claim.verdict.manifest);
+  return !isPublished && Boolean(isPrivate || claims.some((claim) => claim.isPrivate));
+}
+
+/** If no receipt holds, one may belong to a private manifest that the reader left out. @param {Claim[]} claims */
+const hasOnlyFlawed = (claims) => claims.length > 0 && !claims.some(isGenuine);
+
+/** Returns the digests with which an inquiry begins. A private file's is not among them. @param {Evidence} evidence */
+export function subjectsToAsk(evidence) {
+  const { sha256, claims } = evidence;
+  const own = sha256 && !isKeptPrivate(evidence) && !hasOnlyFlawed(claims) ? [sha256] : [];
+  const held = claims.filter(isGenuine);
+  return [
+    ...own,
+    ...held.flatMap(({ verdict }) => verdict.manifest?.sha256 ?? []),
+    ...held.map(({ signed }) => signed.id),
+  ];
+}
 
 /** @param {Known} statement */
 const isKeyUnproven = ({ claim }) => !claim.areKeysProven;
@@ -173,12 +196,8 @@ class Inquiry {
     this.isByPack = lookup.isPack;
     this.batches = lookup.knownBatches();
 
-    // The receipt of a manifest, even of a public one, has only the manifest's digest.
-    const isPublished = genuine.some(({ verdict }) => !verdict.manifest);
-    const mayBePrivate = this.evidence.isPrivate || claims.some((claim) => claim.isPrivate);
-    const isPrivate = !isPublished && !this.isByPack && mayBePrivate;
-    if (sha256 && !isPrivate && (genuine.length > 0 || claims.length === 0)) {
-      // If no receipt holds, one may belong to a private manifest that the reader left out.
+    const isPrivate = !this.isByPack && isKeptPrivate(this.evidence);
+    if (sha256 && !isPrivate && !hasOnlyFlawed(claims)) {
       this.list = await this.read(lookup, sha256);
       this.isSearched = true;
     }
@@ -282,15 +301,14 @@ class Inquiry {
 
   /** Looks for findings against the files of a folder or a photo. @param {Lookup} lookup @param {Set<string>} parts */
   async readParts(lookup, parts) {
-    if (parts.size > MAX_LISTED_ENTRIES && !this.isByPack) {
-      this.doubts.push("incomplete");
-      return;
-    }
-    for (const part of parts) {
-      this.isSearched = true;
-      // A source that fails would do so for each of thousands of files. A pack shows all the bad news that it proves.
-      const { complete, redacted } = await this.read(lookup, part, "part");
-      if (!complete && redacted.length === 0 && !this.isByPack) return;
+    for await (const batch of inBatches(parts, bytesIn)) {
+      if (this.head) await prefill(lookup, batch, this.head, lookup.isForWriter);
+      for (const part of batch) {
+        this.isSearched = true;
+        // A source that fails would do so for each of thousands of files. A pack shows all the bad news that it proves.
+        const { complete, redacted } = await this.read(lookup, part, "part");
+        if (!complete && redacted.length === 0 && !this.isByPack) return;
+      }
     }
   }
 

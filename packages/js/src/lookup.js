@@ -38,6 +38,8 @@ import { Tiles, WIDTH } from "./tiles.js";
 /** @typedef {ReturnType<typeof checkProof>["proven"]} Proven */
 /** @typedef {Awaited<ReturnType<Lookup["open"]>>} Search */
 
+/** Any proof comes with a checkpoint, and this subject tells the source nothing. */
+export const NO_SUBJECT = "0".repeat(64);
 /** A reader does not read a longer list to its end, so it counts as incomplete. */
 export const MAX_LISTED_ENTRIES = 10_000;
 const PAGE_ENTRIES = 1000;
@@ -89,6 +91,11 @@ export class Lookup {
     return this.passes !== null;
   }
 
+  /** Whether the reader requires outside witnesses, which cosign only the checkpoint that is served to readers. */
+  get isWitnessed() {
+    return Boolean(this.anchor.required?.fewest);
+  }
+
   /**
    * Gets a verified checkpoint, with a proof about the digest unless the log is only published.
    * @param {string} sha256
@@ -125,8 +132,7 @@ export class Lookup {
 
   /** @param {string} sha256 @param {Head} [first] */
   async headFor(sha256, first) {
-    // Only the checkpoint that a node serves to readers has the cosignatures of outside witnesses.
-    const served = first ?? (this.anchor.required?.fewest ? await this.latest() : null);
+    const served = first ?? (this.isWitnessed ? await this.latest() : null);
     const proof = await this.proofAt(sha256, served);
     const head =
       proof === null
@@ -137,17 +143,17 @@ export class Lookup {
 
   /** Returns a node's proof about a digest, unchecked. @param {string} sha256 @param {Head | null} head */
   async proofAt(sha256, head) {
-    /** @param {string} query */
-    const get = async (query) => {
-      const answer = await this.source.file(`api/v1/subjects/${sha256}/proof${query}`);
+    /** @param {bigint} [size] */
+    const get = async (size) => {
+      const answer = await this.source.file(proofPath(sha256, size));
       return answer && textOf(objectIn(answer).proof);
     };
-    if (!head) return get("");
+    if (!head) return get();
     const { size } = head.checkpoint;
     // A writer keeps its responses, and asks about each size of a photo again without naming a checkpoint.
-    const latest = this.isForWriter ? await get("") : null;
+    const latest = this.isForWriter ? await get() : null;
     const isOfHead = latest?.split("\n\n")[1]?.split("\n")[1] === String(size);
-    const proof = isOfHead ? latest : await get(`?size=${size}`);
+    const proof = isOfHead ? latest : await get(size);
     return proof && `${proof.split("\n\n")[0]}\n\n${head.note}`;
   }
 
@@ -170,13 +176,13 @@ export class Lookup {
 
   /** @param {Search} search @param {Vkey} [attestor] */
   async *listed({ sha256, checkpoint, proven }, attestor) {
-    const query = listQuery(sha256);
-    if (attestor) query.set("attestor", attestor.text);
+    /** @type {Record<string, string>} */
+    const filters = attestor ? { attestor: attestor.text } : {};
     let last = -1;
     let emptyPages = 0;
     let hasMore = proven.entries !== 0;
     while (hasMore) {
-      const { attestations, redacted, next } = await this.source.json(`api/v1/attestations?${query}`);
+      const { attestations, redacted, next } = await this.source.json(listPath(sha256, filters));
       this.hasGarbledList ||= !Array.isArray(attestations);
       const indexes = indexesIn([...itemsOf(attestations), ...itemsOf(redacted)]);
       for (const index of indexes) {
@@ -188,7 +194,7 @@ export class Lookup {
       const goesOn = attestor && indexes.length === 0 && Number(next) > last && emptyPages++ < MAX_EMPTY_PAGES;
       if (goesOn) last = Number(next);
       hasMore = Boolean(indexes.length > 0 || goesOn) && typeof next === "number";
-      query.set("after", String(last));
+      filters.after = String(last);
     }
   }
 
@@ -207,7 +213,7 @@ export class Lookup {
     if (!isServed) return yield* this.listed(search, attestor);
     if (proven.entries === 1) return yield first;
 
-    const servesList = await this.source.file(`api/v1/attestations?${listQuery(search.sha256)}`);
+    const servesList = await this.source.file(listPath(search.sha256));
     const listed = servesList ? this.listed(search) : this.found(search);
     const start = await listed.next();
     if (!this.hasGarbledList) yield* inBundle(search, first, start.done ? checkpoint.size : start.value);
@@ -409,8 +415,12 @@ async function isAbout({ sha256, tiles }, index) {
   return Boolean(attestationAbout(sha256, bytes) || readStandIn(bytes)?.isAbout(sha256));
 }
 
-/** @param {string} sha256 */
-const listQuery = (sha256) => new URLSearchParams({ subject: sha256, limit: String(PAGE_ENTRIES) });
+/** Without a size, the proof is at the latest checkpoint. @param {string} sha256 @param {bigint} [size] */
+export const proofPath = (sha256, size) => `api/v1/subjects/${sha256}/proof${size ? `?size=${size}` : ""}`;
+
+/** @param {string} sha256 @param {Record<string, string>} [filters] */
+export const listPath = (sha256, filters) =>
+  `api/v1/attestations?${new URLSearchParams({ subject: sha256, limit: String(PAGE_ENTRIES), ...filters })}`;
 
 /** Returns a checkpoint without any proof about a digest. @param {Head} head */
 function headOf({ checkpoint, note, proven: { log_size, as_of, dated_by } }) {
@@ -433,7 +443,7 @@ export function receiptFromTiles({ note }, { index, envelope, hashes }) {
 }
 
 /** @param {Record<string, unknown>} answer @param {Uint8Array} envelope */
-export function receiptIn(answer, envelope) {
+function receiptIn(answer, envelope) {
   const receipt = textOf(answer.receipt);
   if (!equal(readReceipt(utf8(receipt)).extra, envelope)) throw unusable("the node sent another entry's receipt");
   return receipt;

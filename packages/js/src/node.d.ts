@@ -1,4 +1,4 @@
-import type { Anchor, Attested, AttestOptions, Key, Nodes, Text } from "./index.js";
+import type { Anchor, Attested, AttestManyOptions, AttestOptions, Key, LoggedItem, Nodes, Text } from "./index.js";
 
 export interface FileOptions extends AttestOptions {
   /** Publishes a file that has a private manifest, or lies in a folder that has one. */
@@ -21,8 +21,18 @@ export function attestFile(
   options?: FileOptions,
 ): Promise<Attested>;
 
+/** Like `attestMany`, for the files at some paths, which it compares with their receipts and manifests as `attestFile` does. */
+export function attestFiles(
+  paths: Iterable<string> | AsyncIterable<string>,
+  key: Key,
+  node: Nodes,
+  anchor: Text | Anchor,
+  keep: (logged: LoggedItem<string>) => unknown,
+  options?: AttestManyOptions & Pick<FileOptions, "public" | "acceptChanges">,
+): Promise<number>;
+
 /**
- * Saves what `attest` returned beside the file at `path`, and returns the receipt's path. That is `NAME.jurat` unless
+ * Saves a result of `attest` or `attestMany` beside the file at `path`, and returns the receipt's path. That is `NAME.jurat` unless
  * another receipt has this name: no file is ever replaced. A manifest is saved too, readable only by its owner.
  */
 export function saveReceipt(path: string, attested: { receipt: Text; manifest?: Text }): Promise<string>;

@@ -8,13 +8,15 @@ import { link, open, readFile, rm, stat } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 import { randomBytes } from "@noble/hashes/utils.js";
 import { attestWith } from "./attest.js";
+import { attestEach } from "./attest-many.js";
+import { MAX_BATCH_ITEMS } from "./batches.js";
 import { equal, hash, hex, toBytes, utf8 } from "./bytes.js";
+import { candidateOf } from "./candidate.js";
 import { parseCheckpoint } from "./checkpoint.js";
-import { digest } from "./digest.js";
 import { Failure } from "./failure.js";
 import { refuseUnknown } from "./options.js";
 import { MAX_RECEIPT_BYTES, readReceipt } from "./receipt.js";
-import { receiptsBeside, refusePrivate, whatReceiptsShow } from "./sidecars.js";
+import { Folders, receiptsBeside, refusePrivate, whatReceiptsShow } from "./sidecars.js";
 import { leafHash, parseAttestation, withdrawalSubject } from "./statement.js";
 
 /** Other users of the machine must not read a private manifest's salt. */
@@ -24,15 +26,40 @@ const PUBLIC_MODE = 0o666;
 /** @type {typeof import("./node.js").attestFile} */
 export async function attestFile(path, key, node, anchor, options = {}) {
   refuseUnknown("attestFile", options);
+  const { file, lookBeside } = await opened(path, key, options, new Folders());
+  const { name = basename(path) } = options;
+  return attestWith(lookBeside, file, key, node, anchor, { ...options, name });
+}
+
+/** @type {typeof import("./node.js").attestFiles} */
+export async function attestFiles(paths, key, node, anchor, keep, options = {}) {
+  refuseUnknown("attestFiles", options);
+  let folders = new Folders();
+  let count = 0;
+  /** @param {string} path @param {import("./intent.js").Intent} intent */
+  async function read(path, intent) {
+    // A long run has to see new private manifests.
+    if (count++ % MAX_BATCH_ITEMS === 0) folders = new Folders();
+    const { file, lookBeside } = await opened(path, key, { ...options, routine: true }, folders);
+    return candidateOf(file, intent, lookBeside, basename(path));
+  }
+  return attestEach(read, paths, key, node, anchor, keep, options);
+}
+
+/**
+ * @param {string} path
+ * @param {import("./index.js").Key} key
+ * @param {import("./node.js").FileOptions} options
+ * @param {Folders} folders
+ */
+async function opened(path, { vkey }, options, folders) {
   // `openAsBlob` would report a missing file without its cause.
   await stat(path);
-  if (!options.private && !options.public) await refusePrivate(path);
-  const sha256 = await digest(await openAsBlob(path), options);
-  const refusesChange = (options.refuseChanged || options.routine) && !options.acceptChanges;
-  const beside = await whatReceiptsShow(path, sha256, key.vkey, Boolean(refusesChange));
-  const { name = basename(path) } = options;
-  const checkpoints = (await receiptsBeside(path)).map(({ signed }) => signed);
-  return attestWith({ ...beside, checkpoints }, { sha256 }, key, node, anchor, { ...options, name });
+  if (!options.private && !options.public) await refusePrivate(path, folders);
+  const refusesChange = Boolean(options.refuseChanged || options.routine) && !options.acceptChanges;
+  /** @param {string} sha256 */
+  const lookBeside = (sha256) => whatReceiptsShow(path, sha256, vkey, refusesChange, folders);
+  return { file: /** @type {Blob} */ (await openAsBlob(path)), lookBeside };
 }
 
 /** @type {typeof import("./node.js").saveReceipt} */

@@ -8,21 +8,23 @@ import { reportOf } from "./failure.js";
 import { Lookup } from "./lookup.js";
 import { Floor } from "./memory.js";
 import { atMost, event, GRACE_MS, PATIENCE_MS, Poll } from "./poll.js";
+import { MIN_SUBJECTS, prefill } from "./prefill.js";
+import { Responses } from "./responses.js";
 import { failureOf, Refusal, Source, unusable, urlsOf } from "./source.js";
+import { refuseStopped } from "./turns.js";
 
 /** @import { Anchor } from "./anchor.js" */
 /** @import { Grade } from "./answers.js" */
 /** @import * as api from "./index.js" */
 /** @import { Signed } from "./memory.js" */
 /** @import { Trust } from "./poll.js" */
-/** @import { Responses } from "./responses.js" */
 /**
  * @typedef {object} Options
  * @property {AbortSignal} [signal]
  * @property {Date | number} [now]
  * @property {string[]} [spares]
  * @property {boolean} [comparesAll] Whether no node is used before its checkpoint was compared with the others'.
- * @property {Responses} [responses] Saves repeated requests, for nodes that are kept no longer than one call.
+ * @property {boolean} [isWriter] A writer keeps its nodes no longer than one call, and so can keep their responses.
  */
 
 /** Number of round trips that a chosen node gets on top of the usual patience, for the sake of slow lines. */
@@ -32,7 +34,7 @@ const DOWN = [502, 503, 504];
 
 /** One source, with what it has proven so far. */
 class Contact extends Source {
-  /** @param {string} url @param {number} patience @param {Responses} [responses] */
+  /** @param {string} url @param {number} patience @param {Responses} responses */
   constructor(url, patience, responses) {
     const control = new AbortController();
     super(url, control.signal);
@@ -41,6 +43,8 @@ class Contact extends Source {
     this.close = () => control.abort();
     this.silence = event();
     this.isBusy = false;
+    /** Whether a request of the last question has met an outage. */
+    this.hadOutage = false;
     /** Once a request has failed, the others don't wait for their own time limits. @type {unknown} */
     this.failure = null;
     /** @type {Lookup | null} */
@@ -53,7 +57,7 @@ class Contact extends Source {
     const timer = setTimeout(this.silence.raise, this.patience);
     try {
       const send = () => super.request(path, body);
-      const answer = await (this.responses?.get(this.url + path, Boolean(body), send) ?? send());
+      const answer = await this.responses.get(this.url + path, Boolean(body), send);
       if (DOWN.includes(answer.status)) this.failure = failureOf(answer);
       return answer;
     } catch (error) {
@@ -68,6 +72,7 @@ class Contact extends Source {
   async ask(question, anchor, target, all, floor) {
     this.silence = event();
     this.isBusy = true;
+    const { outages } = this;
     try {
       if (this.lookup?.anchor !== anchor) this.lookup = new Lookup(this, anchor, target);
       this.lookup.floor = floor;
@@ -75,6 +80,7 @@ class Contact extends Source {
       return await question(this.lookup);
     } finally {
       this.isBusy = false;
+      this.hadOutage = this.outages > outages;
     }
   }
 }
@@ -96,9 +102,12 @@ export class Nodes {
    * @param {Trust} trust
    * @param {Options} options
    */
-  constructor(urls, trust, { signal, now, spares = [], comparesAll = false, responses }) {
+  constructor(urls, trust, { signal, now, spares = [], comparesAll = false, isWriter = false }) {
     this.comparesAll = comparesAll;
-    this.responses = responses;
+    this.isWriter = isWriter;
+    this.responses = new Responses(isWriter);
+    /** Whether the last question has met an outage at its best source, or found none at all. */
+    this.isDown = false;
     this.own = urlsOf(urls);
     this.spares = spares.flatMap(urlsOf).filter((url) => !this.own.includes(url) && !goesAround(this.own[0], url));
     this.trust = trust;
@@ -166,9 +175,17 @@ export class Nodes {
       for (const contact of this.contacts) contact.close();
     };
     const { best, error } = await this.unlessStopped(closeAll, () => this.collect(question, gradeOf));
+    this.isDown = !best || best.contact.hadOutage;
     this.prefer(best?.contact);
     if (!best) throw error ?? unusable("no node has answered");
     return best.result;
+  }
+
+  /** Saves the next questions their requests about these digests. They report any failure themselves. @param {string[]} digests */
+  async prefill(digests) {
+    const distinct = [...new Set(digests)];
+    if (distinct.length < MIN_SUBJECTS) return;
+    await this.ask((lookup) => prefill(lookup, distinct, null, this.isWriter)).catch(reportOf);
   }
 
   /** @template T @param {(lookup: Lookup) => Promise<T>} question @param {(result: T) => Grade} gradeOf */
@@ -228,16 +245,13 @@ export class Nodes {
   /** Runs an action that `stop` ends when the caller's signal aborts. @template T @param {() => void} stop @param {() => Promise<T>} action */
   async unlessStopped(stop, action) {
     const { signal } = this;
-    const check = () => {
-      if (signal?.aborted) throw signal.reason ?? new DOMException("the request was stopped", "AbortError");
-    };
-    check();
+    refuseStopped(signal);
     signal?.addEventListener("abort", stop);
     try {
       return await action();
     } finally {
       signal?.removeEventListener("abort", stop);
-      check();
+      refuseStopped(signal);
     }
   }
 }

@@ -6,16 +6,20 @@ const DEMANDS = [...NETWORK, "attestors", "federations", "admitted", "strangers"
 const VERIFYING = [...DEMANDS, "node"];
 const STATING = ["name", "names", "type", "predicate", "caption", "finding", "private", "photo", "renditions"];
 const ATTESTING = [...NETWORK, ...STATING, "routine", "vouchAgain"];
+const MANY = [...NETWORK, "names", "type", "predicate", "caption", "private", "vouchAgain"];
 
 const KNOWN = {
   attest: ATTESTING,
   attestFile: [...ATTESTING, "public", "refuseChanged", "acceptChanges"],
+  attestFiles: [...MANY, "public", "acceptChanges"],
+  attestMany: MANY,
   export: ["passphrase"],
   federationOf: NETWORK,
   find: [...DEMANDS, "limit"],
   judge: VERIFYING,
   readKey: ["passphrase"],
   trusted: [...VERIFYING, "manifest"],
+  trustedMany: [...VERIFYING.filter((name) => name !== "name"), "each"],
   verify: [...VERIFYING, "manifest"],
   verifyFolder: VERIFYING,
   withdraw: NETWORK,

@@ -5,7 +5,7 @@ import { checkLogged } from "./claim.js";
 import { fingerprint, fingerprintOf, Pins, publicKey } from "./identity.js";
 import { inquire } from "./inquiry.js";
 import { fieldsOf, itemsOf, textOf } from "./json.js";
-import { provenStanding } from "./lookup.js";
+import { NO_SUBJECT, provenStanding } from "./lookup.js";
 import { disputedPictureIn, photoIn } from "./photo.js";
 import { bodyOf, objectIn, unusable } from "./source.js";
 import { envelopeOf, parseAttestation } from "./statement.js";
@@ -35,8 +35,6 @@ const MAX_KEYS = 4096;
 const MAX_ROWS = 4_000_000;
 /** Maximum number of files that are read from a published copy. */
 const MAX_FILES = 20_000;
-/** Any proof comes with a checkpoint, and this subject tells the source nothing. */
-export const NO_SUBJECT = "0".repeat(64);
 
 /**
  * Returns the rows of all signers whom the reader searches, end to end, and whether the lists cover the whole log.

@@ -5,7 +5,9 @@ import { openAsBlob } from "node:fs";
 // @ts-expect-error: the package is checked without the types of Node.js
 import { readdir, readFile, realpath, stat } from "node:fs/promises";
 // @ts-expect-error: the package is checked without the types of Node.js
-import { basename, dirname } from "node:path";
+import { basename, dirname, isAbsolute, sep } from "node:path";
+// @ts-expect-error: the package is checked without the types of Node.js
+import { cwd } from "node:process";
 import { compareWithReceipts } from "./beside.js";
 import { parseCheckpoint } from "./checkpoint.js";
 import { Failure } from "./failure.js";
@@ -21,18 +23,42 @@ const USUAL_SUFFIXES = [".jurat", ".jurat.json", ".jurat.json.jurat"];
 /** A manifest's salt lies within so many bytes, after the longest name and all patterns. */
 const HEAD_BYTES = 256 << 10;
 
-/** Returns what follows a file's name in those of its neighbours. @param {string} path @returns {Promise<string[]>} */
-async function suffixesBeside(path) {
-  const base = basename(path);
+/** The names in folders, each of which is listed once. The files of a batch share a few. */
+export class Folders {
+  /** The suffixes of receipts and manifests after each name. @type {Map<string, Map<string, string[]> | null>} */
+  listings = new Map();
+
+  /** Returns what follows a file's name in those of its neighbours that may be its receipts and manifests. @param {string} path */
+  async suffixesBeside(path) {
+    // The input of a long call may change the working directory.
+    const folder = isAbsolute(path) ? dirname(path) : `${cwd()}${sep}${dirname(path)}`;
+    if (!this.listings.has(folder)) this.listings.set(folder, await listingOf(folder));
+    const listing = this.listings.get(folder);
+    if (listing) return listing.get(basename(path)) ?? [];
+
+    // A folder may let its files be opened without listing them.
+    const found = await Promise.all(USUAL_SUFFIXES.map((suffix) => stat(path + suffix).catch(() => null)));
+    return USUAL_SUFFIXES.filter((_, at) => found[at]);
+  }
+}
+
+/** @param {string} folder */
+async function listingOf(folder) {
   /** @type {string[] | null} */
-  const names = await readdir(dirname(path)).catch((/** @type {{ code?: string }} */ error) =>
+  const names = await readdir(folder).catch((/** @type {{ code?: string }} */ error) =>
     error.code === "EACCES" || error.code === "EPERM" ? null : Promise.reject(error),
   );
-  if (names) return names.flatMap((name) => (name.startsWith(base) ? name.slice(base.length) : [])).sort();
-
-  // A folder may let its files be opened without listing them.
-  const found = await Promise.all(USUAL_SUFFIXES.map((suffix) => stat(path + suffix).catch(() => null)));
-  return USUAL_SUFFIXES.filter((_, at) => found[at]);
+  /** @type {Map<string, string[]>} */
+  const listing = new Map();
+  for (const name of names?.filter((one) => one.includes(".jurat")).sort() ?? []) {
+    // The name of its file may end at any dot.
+    for (const { index } of name.matchAll(/\./g)) {
+      const suffix = name.slice(index);
+      if (!RECEIPT_SUFFIX.test(suffix) && !MANIFEST_SUFFIX.test(suffix)) continue;
+      listing.set(name.slice(0, index), [...(listing.get(name.slice(0, index)) ?? []), suffix]);
+    }
+  }
+  return names && listing;
 }
 
 /** Returns a real path and the folders above it, without the root. @param {string} path @returns {string[]} */
@@ -61,9 +87,9 @@ async function parsed(place, limit, parse) {
 const manifestAt = (place) => parsed(place, MAX_MANIFEST_BYTES, (bytes) => parseManifest(unedited(bytes)));
 
 /** Returns the readable receipts, each with the path of its manifest if it has one. @param {string} path */
-export async function receiptsBeside(path) {
+export async function receiptsBeside(path, folders = new Folders()) {
   const receipts = [];
-  for (const suffix of await suffixesBeside(path)) {
+  for (const suffix of await folders.suffixesBeside(path)) {
     const parts = RECEIPT_SUFFIX.exec(suffix);
     if (!parts) continue;
     const place = path + suffix;
@@ -89,11 +115,11 @@ async function mayBePrivate(place) {
   return (await manifestAt(place))?.summary.private !== false;
 }
 
-/** Refuses to send the digest of a file that has a private manifest, or lies in a folder with one. @param {string} path */
-export async function refusePrivate(path) {
+/** Refuses to send the digest of a file that has a private manifest, or lies in a folder with one. @param {string} path @param {Folders} folders */
+export async function refusePrivate(path, folders) {
   const above = [await realpath(dirname(path)), await realpath(path)].flatMap(andAbove);
   for (const owner of new Set([path, ...above])) {
-    for (const suffix of await suffixesBeside(owner)) {
+    for (const suffix of await folders.suffixesBeside(owner)) {
       const place = owner + suffix;
       if (!MANIFEST_SUFFIX.test(suffix) || !(await mayBePrivate(place))) continue;
       const advice = "give the option private, or public to publish it";
@@ -102,12 +128,14 @@ export async function refusePrivate(path) {
   }
 }
 
-/** Compares a file with the receipts beside it. @param {string} path @param {string} sha256 @param {string} vkey @param {boolean} refusesChange */
-export async function whatReceiptsShow(path, sha256, vkey, refusesChange) {
+/** Compares a file with the receipts beside it. @param {string} path @param {string} sha256 @param {string} vkey @param {boolean} refusesChange @param {Folders} folders */
+export async function whatReceiptsShow(path, sha256, vkey, refusesChange, folders) {
+  const receipts = await receiptsBeside(path, folders);
   const neighbours = [];
-  for (const { place, attestation, manifest } of await receiptsBeside(path)) {
+  for (const { place, attestation, manifest } of receipts) {
     const listing = manifest ? await manifestAt(manifest) : attestation.statement;
     if (listing) neighbours.push({ place, attestation, isOfManifest: manifest !== null, subjects: listing.subjects });
   }
-  return compareWithReceipts(neighbours, sha256, vkey, refusesChange);
+  const checkpoints = receipts.map(({ signed }) => signed);
+  return { ...compareWithReceipts(neighbours, sha256, vkey, refusesChange), checkpoints };
 }

@@ -13,7 +13,7 @@ const MAX_ANSWER_BYTES = 256 * (2 + 65535);
 const MAX_ATTEMPTS = 5;
 const MAX_PAUSE_SECONDS = 30;
 const MAX_DETAIL_CHARACTERS = 500;
-const BUSY = [408, 429, 502, 503, 504];
+export const BUSY = [408, 429, 502, 503, 504];
 const OUTAGES = [...BUSY, 500];
 /** The codes with which Node.js reports that the server has closed a connection, or a stream of HTTP/2. */
 const BROKEN = ["ECONNRESET", "EPIPE", "UND_ERR_SOCKET", "UND_ERR_INFO", "ERR_HTTP2_STREAM_ERROR"];
@@ -21,6 +21,7 @@ const BROKEN = ["ECONNRESET", "EPIPE", "UND_ERR_SOCKET", "UND_ERR_INFO", "ERR_HT
 const REFUSED_STREAM = 7;
 /** A bucket that can't be listed answers 403 for a missing file. A bundle with a withheld entry gets 451. */
 const MISSING = [403, 404, 451];
+export const WITHHELD = 451;
 
 export { unusable };
 
@@ -47,6 +48,10 @@ export class Source {
     this.signal = signal;
     /** The number of requests that got no response, or one that asks to try again. */
     this.outages = 0;
+    /** The number of submissions that may have been logged although no response says so. */
+    this.lostWrites = 0;
+    /** @type {import("./responses.js").Responses | null} */
+    this.responses = null;
   }
 
   /** Returns a file, or `null` if there is none. @param {string} path @param {number[]} missing The statuses that say so. */
@@ -74,14 +79,29 @@ export class Source {
   async requestPatiently(path, body) {
     for (let attempt = 1; ; attempt += 1) {
       const answer = await this.within(TIMEOUT_MS, (signal) => {
-        const ask = () => exchange(this.url + path, body, signal);
+        const ask = () => this.requestOnce(path, body, signal);
         // A server may close an idle connection just as it is used again.
         return ask().catch((error) => (isBroken(error) ? ask() : Promise.reject(error)));
       });
-      const seconds = Math.max(attempt, answer.retryAfter ?? 0);
-      if (!BUSY.includes(answer.status) || attempt === MAX_ATTEMPTS || seconds > MAX_PAUSE_SECONDS) return answer;
-      await this.within(seconds * 1000, (signal) => new Promise((done) => signal.addEventListener("abort", done)));
+      if (!BUSY.includes(answer.status) || !(await this.waitsOut(answer.retryAfter, attempt))) return answer;
     }
+  }
+
+  /** @param {string} path @param {string | undefined} body @param {AbortSignal} signal */
+  async requestOnce(path, body, signal) {
+    // A submission counts as lost until a response says what became of it.
+    if (body) this.lostWrites += 1;
+    const answer = await exchange(this.url + path, body, signal);
+    if (body && (answer.status === 200 || isRefusal(answer.status))) this.lostWrites -= 1;
+    return answer;
+  }
+
+  /** Pauses after a node was busy, and returns whether to try again. @param {number | null} retryAfter @param {number} attempt */
+  async waitsOut(retryAfter, attempt) {
+    const seconds = Math.max(attempt, retryAfter ?? 0);
+    if (attempt === MAX_ATTEMPTS || seconds > MAX_PAUSE_SECONDS) return false;
+    await this.within(seconds * 1000, (signal) => new Promise((done) => signal.addEventListener("abort", done)));
+    return true;
   }
 
   /**
@@ -124,8 +144,14 @@ export function bodyOf(answer, refusals = []) {
 }
 
 /** Returns the error for a response with another status than 200. @param {Answer} answer @param {number[]} refusals */
-export function failureOf({ status, retryAfter, body }, refusals = []) {
-  const problem = objectIn(body);
+export const failureOf = ({ status, retryAfter, body }, refusals = []) =>
+  failureFor(status, retryAfter, objectIn(body), refusals);
+
+/** Whether a status says that a submission was not logged. @param {number} status */
+export const isRefusal = (status) => status >= 400 && status < 500 && status !== WITHHELD;
+
+/** @param {number} status @param {number | null} retryAfter @param {Record<string, unknown>} problem @param {number[]} refusals */
+export function failureFor(status, retryAfter, problem, refusals) {
   const detail = printable(problem.detail);
   const reason = `the log answers ${status}${detail && `: ${detail}`}`;
   const error = detail && refusals.includes(status) ? new Refusal("registry", reason) : unusable(reason);
@@ -147,8 +173,9 @@ function secondsIn(value) {
 /** @param {string} address @param {string | undefined} body @param {AbortSignal} signal */
 async function exchange(address, body, signal) {
   const url = new URL(address, globalThis.location?.href);
+  // An envelope has no line feed, so a body with one has several.
   /** @type {Record<string, string>} */
-  const sent = body ? { "content-type": "application/json" } : {};
+  const sent = body ? { "content-type": body.includes("\n") ? "application/x-ndjson" : "application/json" } : {};
   if (url.username || url.password) {
     sent.authorization = `Basic ${btoa(octetsOf(`${url.username}:${url.password}`))}`;
     Object.assign(url, { username: "", password: "" });

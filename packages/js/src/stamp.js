@@ -5,15 +5,12 @@ import { md5 } from "@noble/hashes/legacy.js";
 import { sha256 } from "@noble/hashes/sha2.js";
 import { sha3_256, sha3_512, shake128, shake256 } from "@noble/hashes/sha3.js";
 import { concat, hash, readU64, u64, utf8 } from "./bytes.js";
-import { bodyOf, objectIn } from "./source.js";
+import { objectIn } from "./source.js";
+import { nextTurn, refuseStopped, TURN_MS } from "./turns.js";
 
 /** The highest price of the largest entry, in zero bits. A node that asks for more is not paid. */
 const MAX_PRICE = 19;
-/** With these statuses a node objects to the entry itself. */
-const REFUSED = [400, 403, 409, 413, 422];
 const CODE_BYTES = 20;
-/** The search lets other tasks run at this interval, so that a page stays responsive. */
-const TURN_MS = 50;
 
 /** Operations 0 to 9 of tapehash change a byte. @type {((byte: number) => number)[]} */
 const ARITHMETIC = [
@@ -48,43 +45,32 @@ export function tapehash(preimage) {
   return sha256(tape);
 }
 
-/** Unlike a timer, a message is not slowed down in a hidden tab. */
-async function nextTurn() {
-  const { port1, port2 } = new MessageChannel();
-  await new Promise((done) => {
-    port1.onmessage = done;
-    port2.postMessage(null);
-  });
-  port1.close();
-}
-
-/** @param {Uint8Array} leaf @param {number} price @param {AbortSignal} [signal] */
-async function findNonce(leaf, price, signal) {
-  const request = hash(utf8("jurat/v1/write-stamp\n"), leaf);
-  let nonce = 0n;
-  while (!signal?.aborted) {
+/** @param {Uint8Array[]} leaves @param {number} price @param {AbortSignal} [signal] */
+async function findNonce(leaves, price, signal) {
+  const request = hash(utf8("jurat/v1/write-stamp\n"), ...leaves);
+  for (let nonce = 0n; ; await nextTurn()) {
+    refuseStopped(signal);
     for (const end = performance.now() + TURN_MS; performance.now() < end; nonce += 1n) {
       if (readU64(tapehash(concat(request, u64(nonce)))) >> BigInt(64 - price) === 0n) return nonce;
     }
-    await nextTurn();
   }
-  throw signal.reason ?? new DOMException("the request was stopped", "AbortError");
 }
 
 /**
- * Submits an envelope, and repeats that with a stamp for as long as the node raises its price.
+ * Submits envelopes, and repeats that with a stamp for as long as the node raises its price.
  * @param {import("./source.js").Source} source
- * @param {string} envelope
- * @param {Uint8Array} leaf
+ * @param {{ envelope: string, leaf: Uint8Array }[]} entries
  */
-export async function submitAndPay(source, envelope, leaf) {
+export async function postAndPay(source, entries) {
   const path = "api/v1/attestations?wait=receipt";
-  let answer = await source.request(path, envelope);
+  const body = entries.map(({ envelope }) => envelope).join("\n");
+  let answer = await source.request(path, body);
   for (let paid = 0; answer.status === 402;) {
     const { price } = objectIn(answer.body);
     if (typeof price !== "number" || !Number.isInteger(price) || price <= paid || price > MAX_PRICE) break;
-    answer = await source.request(`${path}&stamp=${await findNonce(leaf, price, source.signal)}`, envelope);
+    const leaves = entries.map(({ leaf }) => leaf);
+    answer = await source.request(`${path}&stamp=${await findNonce(leaves, price, source.signal)}`, body);
     paid = price;
   }
-  return objectIn(bodyOf(answer, REFUSED));
+  return answer;
 }

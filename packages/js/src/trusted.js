@@ -4,9 +4,11 @@ import { checkFolder, nameOf } from "./claim.js";
 import { judgementOf } from "./inquiry.js";
 import { fieldsOf, textOf } from "./json.js";
 import { quoted, refuseUnknown } from "./options.js";
-import { checkedDigest, rule, ruleOnFile } from "./verify.js";
+import { checkAll, checkedDigest, rule } from "./verify.js";
 
+/** @import { Anchor } from "./anchor.js" */
 /** @import * as api from "./index.js" */
+/** @import { Evidence, Ruling } from "./inquiry.js" */
 
 /** @implements {api.NotTrusted} */
 export class NotTrusted extends Error {
@@ -25,7 +27,12 @@ export class NotTrusted extends Error {
 /** @type {typeof api.trusted} */
 export async function trusted(file, evidence, anchor, options = {}) {
   refuseUnknown("trusted", options);
-  const ruling = await ruleOn(file, listOf(evidence, options), anchor, options);
+  const question = await questionAbout(file, evidence, options);
+  return vouchingStatement(await rule(anchor, question.options, question.gather));
+}
+
+/** @param {Ruling} ruling */
+export function vouchingStatement(ruling) {
   const judgement = judgementOf(ruling);
   const { outcome, outcome_reason } = judgement;
   if (!ruling.voucher) {
@@ -58,24 +65,26 @@ function listOf(evidence, { manifest }) {
 }
 
 /**
+ * Returns the check of a file's receipts, and the options with its name.
  * @param {api.Content | api.Folder} file
- * @param {api.Evidence[]} evidence
- * @param {api.Text | api.Anchor} anchor
+ * @param {api.Text | Iterable<api.Evidence>} given
  * @param {api.VerifyOptions} options
+ * @returns {Promise<{ options: api.VerifyOptions, gather: (anchor: Anchor) => Promise<Evidence> }>}
  */
-async function ruleOn(file, evidence, anchor, options) {
+export async function questionAbout(file, given, options) {
+  const evidence = listOf(given, options);
   if (typeof file === "string" || !("folder" in file)) {
-    return ruleOnFile(await checkedDigest(file, options), evidence, anchor, {
-      ...options,
-      name: nameOf(file, options),
-    });
+    const sha256 = await checkedDigest(file, options);
+    const named = { ...options, name: nameOf(file, options) };
+    return { options: named, gather: (anchor) => checkAll(sha256, evidence, anchor, named) };
   }
   const { receipt, manifest } = evidence[0] ?? {};
   if (evidence.length !== 1 || manifest === undefined)
     throw new TypeError("a folder needs one receipt and its manifest");
-  return rule(anchor, options, async (known) => ({
-    claims: [await checkFolder(file.folder, { receipt, manifest }, known, options)],
-  }));
+  return {
+    options,
+    gather: async (anchor) => ({ claims: [await checkFolder(file.folder, { receipt, manifest }, anchor, options)] }),
+  };
 }
 
 /** With a manifest, the signer's words are in it, and not in the logged entry. @param {api.Valid} verdict */

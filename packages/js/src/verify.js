@@ -105,12 +105,15 @@ export async function checkedDigest(file, options) {
  * @param {api.Text | api.Anchor} anchor
  * @param {api.VerifyOptions & { limit?: number }} options
  */
-export const ruleOnFile = (sha256, evidence, anchor, options) =>
-  rule(anchor, options, async (trusted) => {
-    const claims = [];
-    for (const one of evidence) claims.push(await checkFile({ sha256 }, one, trusted, options));
-    return { claims, sha256 };
-  });
+const ruleOnFile = (sha256, evidence, anchor, options) =>
+  rule(anchor, options, (trusted) => checkAll(sha256, evidence, trusted, options));
+
+/** @param {string} sha256 @param {Iterable<api.Evidence>} evidence @param {Anchor} anchor @param {api.Demands} options */
+export async function checkAll(sha256, evidence, anchor, options) {
+  const claims = [];
+  for (const one of evidence) claims.push(await checkFile({ sha256 }, one, anchor, options));
+  return { claims, sha256 };
+}
 
 /**
  * @param {api.Text | api.Anchor} anchor
@@ -121,16 +124,19 @@ export async function rule(anchor, options, gather) {
   const { node, signal, now } = options;
   try {
     const known = readAnchor(anchor, options);
-    if (node === undefined) return await inquire(await gather(known), null, options);
-
-    const nodes = new Nodes(node, trustIn(known), { signal, now });
-    const evidence = await gather(await nodes.open());
-    return await nodes.ask(
-      (lookup) => inquire(evidence, lookup, { ...options, needsOnlyVerdict: true }),
-      (ruling) => gradeOf({ ruling }, Number(now ?? Date.now())),
-    );
+    const nodes = node === undefined ? null : new Nodes(node, trustIn(known), { signal, now });
+    return await askAbout(await gather((await nodes?.open()) ?? known), nodes, options);
   } catch (error) {
     if (!(error instanceof Failure)) throw error;
     return inquire({ claims: [{ receipt: "", verdict: refused(error) }] }, null, options);
   }
+}
+
+/** @param {Evidence} evidence @param {Nodes | null} nodes @param {api.Demands} options */
+export function askAbout(evidence, nodes, options) {
+  if (!nodes) return inquire(evidence, null, options);
+  return nodes.ask(
+    (lookup) => inquire(evidence, lookup, { ...options, needsOnlyVerdict: true }),
+    (ruling) => gradeOf({ ruling }, Number(options.now ?? Date.now())),
+  );
 }

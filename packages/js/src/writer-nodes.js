@@ -4,7 +4,6 @@ import { fromUtf8, parseDecimal } from "./bytes.js";
 import { Failure } from "./failure.js";
 import { soloSize } from "./history.js";
 import { Nodes, trustIn } from "./nodes.js";
-import { Responses } from "./responses.js";
 import { unusable } from "./source.js";
 
 /** @import { Anchor } from "./anchor.js" */
@@ -26,7 +25,7 @@ export class WriterNodes extends Nodes {
       signal,
       spares,
       comparesAll: isRoutine,
-      responses: new Responses(),
+      isWriter: true,
     });
     /** @type {Set<string>} */
     this.checked = new Set();
@@ -35,6 +34,7 @@ export class WriterNodes extends Nodes {
   /** @template T @param {(lookup: Lookup) => Promise<T>} question @param {(result: T) => Grade} [gradeOf] */
   async ask(question, gradeOf) {
     await this.open().catch((error) => {
+      this.isDown = true;
       throw error instanceof Failure ? otherLog(error.message) : error;
     });
     return super.ask(async (lookup) => {

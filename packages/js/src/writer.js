@@ -1,19 +1,20 @@
 // Signing a statement and having it logged. The receipt is checked against the caller's anchor.
 
-import { toBytes, utf8 } from "./bytes.js";
+import { fromUtf8, toBytes, utf8 } from "./bytes.js";
 import { Desk } from "./desk.js";
-import { checkLeadsToPresent } from "./ended-epoch.js";
 import { Failure } from "./failure.js";
-import { receiptIn } from "./lookup.js";
+import { NO_SUBJECT } from "./lookup.js";
 import { readReceipt } from "./receipt.js";
 import { refuseSecrets } from "./secrets.js";
-import { submitAndPay } from "./stamp.js";
 import { leafHash, parseAttestation, STATEMENT_TYPE, signedMessage, writeEnvelope } from "./statement.js";
+import { confirmationOf, submit } from "./submission.js";
 import { verify } from "./verify.js";
+import { parseVkey } from "./vkey.js";
 import { WITHDRAWAL_TYPE } from "./withdrawal.js";
 
 /** @import * as api from "./index.js" */
 /** @import { WriterNodes } from "./writer-nodes.js" */
+/** @import { Submission } from "./submission.js" */
 /** @import { Subject } from "./photo.js" */
 
 const PAYLOAD_TYPE = "application/vnd.in-toto+json";
@@ -29,34 +30,40 @@ export class Writer {
     this.nodes = nodes;
   }
 
+  /** @param {Subject[]} subjects @param {string} type @param {object} predicate */
+  sign(subjects, type, predicate) {
+    const submission = this.signPayload(this.payloadOf(subjects, type, predicate));
+    // A statement that the log would refuse is not sent.
+    parseAttestation(utf8(submission.envelope));
+    return submission;
+  }
+
   /**
-   * Signs a statement, has it logged, and checks the receipt.
-   * @param {Subject[]} subjects
+   * Returns a function that signs one statement about any digest. It is written and checked once for all.
    * @param {string} type
    * @param {object} predicate
-   * @param {string} sha256 The subject that the verdict is about.
+   * @returns {(sha256: string) => Submission}
    */
-  async log(subjects, type, predicate, sha256 = subjects[0].digest.sha256) {
-    const { vkey } = this.key;
-    const payload = this.payloadOf(subjects, type, predicate);
-    const unsigned = { payloadType: PAYLOAD_TYPE, payload };
-    const envelope = writeEnvelope(vkey, { ...unsigned, signature: this.key.sign(signedMessage(unsigned)) });
-    // A statement that the log would refuse is not sent.
-    const leaf = leafHash(parseAttestation(utf8(envelope)));
+  signerOf(type, predicate) {
+    const model = this.sign([{ digest: { sha256: NO_SUBJECT } }], type, predicate);
+    const statement = fromUtf8(parseAttestation(utf8(model.envelope)).payload) ?? "";
+    return (sha256) => this.signPayload(utf8(statement.replace(NO_SUBJECT, sha256)));
+  }
 
-    const { nodes } = this;
-    return nodes.ask(async (lookup) => {
-      const receipt = receiptIn(await submitAndPay(lookup.source, envelope, leaf), utf8(envelope));
-      const check = () => verify({ sha256 }, receipt, nodes.trust.anchor(), { attestors: [vkey] });
-      let verdict = await check();
-      if (verdict.failed === "epoch") {
-        await nodes.checkLog(lookup.source);
-        verdict = await check();
-      }
-      if (verdict.failed) throw new Failure(verdict.failed, `the node's receipt can't be accepted: ${verdict.reason}`);
-      await checkLeadsToPresent(lookup, receipt);
-      return { receipt, verdict };
-    });
+  /** @param {Uint8Array} payload @returns {Submission} */
+  signPayload(payload) {
+    const { vkey } = this.key;
+    const unsigned = { payloadType: PAYLOAD_TYPE, payload };
+    const signed = { ...unsigned, signature: this.key.sign(signedMessage(unsigned)), attestor: parseVkey(vkey) };
+    return { envelope: writeEnvelope(vkey, signed), leaf: leafHash(signed), unsettled: 0 };
+  }
+
+  /** Returns the receipt with its verdict, or throws the reason why there is none. @param {Submission} submission @param {string} sha256 */
+  async resultOf(submission, sha256) {
+    const { receipt } = confirmationOf(submission);
+    const verdict = await verify({ sha256 }, receipt, this.nodes.trust.anchor(), { attestors: [this.key.vkey] });
+    if (verdict.failed) throw new Failure(verdict.failed, `the node's receipt can't be accepted: ${verdict.reason}`);
+    return { receipt, verdict };
   }
 
   /** @param {Subject[]} subjects @param {string} type @param {object} predicate */
@@ -69,8 +76,10 @@ export class Writer {
   }
 
   /** @param {string} sha256 the statement's withdrawal subject @param {string} reason */
-  withdraw(sha256, reason) {
-    return this.log([{ digest: { sha256 } }], WITHDRAWAL_TYPE, { reason });
+  async withdraw(sha256, reason) {
+    const submission = this.sign([{ digest: { sha256 } }], WITHDRAWAL_TYPE, { reason });
+    await submit([submission], this.nodes);
+    return this.resultOf(submission, sha256);
   }
 }
 

@@ -1,7 +1,8 @@
 // The types as a caller sees them; compiled, never run.
 
 import { type Key, NotTrusted, type Verdict, attest, describePolicy, digest, trusted, verify } from "jurat";
-import { saveReceipt } from "jurat/node";
+import { AuditEvent, attestMany, trustedMany } from "jurat";
+import { attestFiles, saveReceipt } from "jurat/node";
 
 export async function describe(file: File, receipt: string, policy: Uint8Array): Promise<string> {
   const verdict: Verdict = await verify(file, receipt, policy, { progress: (bytes) => bytes / file.size });
@@ -20,4 +21,11 @@ export async function upload(file: File, key: Key, node: URL, council: string): 
   } catch (error) {
     return error instanceof NotTrusted ? error.outcome : null;
   }
+}
+
+export async function audit(paths: string[], key: Key, node: URL, council: string): Promise<number> {
+  await attestFiles(paths, key, node, council, (logged) => saveReceipt(logged.item, logged));
+  await attestMany([new AuditEvent(1, { user: "ana" })], key, node, council, ({ item }) => item.id);
+  const { record, receipt } = await attest(new AuditEvent("2", new Uint8Array()), key, node, council);
+  return trustedMany([[record, receipt]], council, { attestors: [key.vkey], each: (file) => file.length });
 }

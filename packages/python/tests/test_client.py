@@ -141,7 +141,9 @@ class Client(unittest.TestCase):
         with self.assertRaisesRegex(jurat.Failure, "only the signer"):
             jurat.withdraw(self.receipt, "no", NAMESAKE, self.log.url, self.log.anchor)
         subject = withdrawal_subject(parse_attestation(read_receipt(self.receipt.read_bytes()).extra))
-        first, *flood = (sign(subject, None, NAMESAKE, WITHDRAWAL_TYPE, {"n": n}) for n in range(PAGE_ENTRIES + 1))
+        first, *flood = (
+            sign(subject, None, NAMESAKE, WITHDRAWAL_TYPE, {"n": n}).envelope for n in range(PAGE_ENTRIES + 1)
+        )
         self.log.ask("/api/v1/attestations?wait=receipt", first)
         self.assert_has(self.online(), receipt_valid=True, withdrawal={"status": "not-withdrawn", "ignored": 1})
 

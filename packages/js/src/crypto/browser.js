@@ -1,6 +1,7 @@
 // SHA-256 and Ed25519 in a browser, whose own are asynchronous, and missing on old phones and over plain HTTP.
 
 import { ed25519 } from "@noble/curves/ed25519.js";
+import { hmac } from "@noble/hashes/hmac.js";
 import { sha256 } from "@noble/hashes/sha2.js";
 
 /** SHA-256 of parts, one behind the other. @param {(Uint8Array | number[])[]} parts @returns {Uint8Array} */
@@ -21,3 +22,6 @@ export const signerFor = (secret) => (message) => ed25519.sign(message, secret);
  * @type {(signature: Uint8Array, message: Uint8Array, key: Uint8Array) => boolean}
  */
 export const verifies = (signature, message, key) => ed25519.verify(signature, message, key, { zip215: true });
+
+/** @type {(secret: Uint8Array, message: Uint8Array) => Uint8Array} */
+export const hmacSha256 = (secret, message) => hmac(sha256, secret, message);

@@ -1,7 +1,7 @@
 // SHA-256 and Ed25519 from the OpenSSL in Node.js.
 
 // @ts-expect-error: the package is checked without the types of Node.js, which browsers lack
-import { createHash, createPrivateKey, createPublicKey, hash as hashAtOnce, sign, verify } from "node:crypto";
+import * as crypto from "node:crypto";
 import * as portable from "./browser.js";
 
 /** Allocating a buffer takes longer than hashing a tree's node, so short inputs share this one. */
@@ -16,19 +16,19 @@ export function hash(...parts) {
     whole.set(part, end);
     end += part.length;
   }
-  const octets = hashAtOnce("sha256", whole, "latin1");
+  const octets = crypto.hash("sha256", whole, "latin1");
   const digest = new Uint8Array(octets.length);
   for (let at = 0; at < digest.length; at += 1) digest[at] = octets.charCodeAt(at);
   return digest;
 }
 
 /** @type {typeof portable.createSha256} */
-export const createSha256 = () => createHash("sha256");
+export const createSha256 = () => crypto.createHash("sha256");
 
 /** @type {typeof portable.signerFor} */
 export function signerFor(secret) {
-  const key = createPrivateKey({ key: secret, format: "raw-private", asymmetricKeyType: "ed25519" });
-  return (message) => new Uint8Array(sign(null, message, key));
+  const key = crypto.createPrivateKey({ key: secret, format: "raw-private", asymmetricKeyType: "ed25519" });
+  return (message) => new Uint8Array(crypto.sign(null, message, key));
 }
 
 /**
@@ -36,5 +36,13 @@ export function signerFor(secret) {
  * @type {typeof portable.verifies}
  */
 export const verifies = (signature, message, key) =>
-  verify(null, message, createPublicKey({ key, format: "raw-public", asymmetricKeyType: "ed25519" }), signature) ||
-  portable.verifies(signature, message, key);
+  crypto.verify(
+    null,
+    message,
+    crypto.createPublicKey({ key, format: "raw-public", asymmetricKeyType: "ed25519" }),
+    signature,
+  ) || portable.verifies(signature, message, key);
+
+/** @type {typeof portable.hmacSha256} */
+export const hmacSha256 = (secret, message) =>
+  new Uint8Array(crypto.createHmac("sha256", secret).update(message).digest());

@@ -373,7 +373,7 @@ async function attestOne(one, { key, standing, vouchAgain, signal }) {
 
   let logged;
   try {
-    logged = await attestWith({ ...beside, notices: [] }, { sha256 }, key, ".", anchor(), {
+    logged = await attestWith(async () => ({ ...beside, notices: [] }), { sha256 }, key, ".", anchor(), {
       name: baseName(path),
       names: shown.withNames || undefined,
       caption,

@@ -5,7 +5,7 @@ from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field, replace
 from typing import Literal
 
-from ._anchor import Anchor, requiring, rule_for, sole_operator
+from ._anchor import Anchor, Endorsement, requiring, rule_for, sole_operator
 from ._checkpoint import Checkpoint, parse_checkpoint
 from ._content import Path, digest
 from ._ed25519 import holds
@@ -24,7 +24,7 @@ from ._manifest import (
 )
 from ._memory import Signed, remember_receipt
 from ._nature import nature_of
-from ._receipt import read_receipt
+from ._receipt import Receipt, read_receipt
 from ._statement import Attestation, parse_attestation, withdrawal_subject
 from ._text import Failure, Unreadable, Unrelated
 from ._theft import Dating
@@ -178,7 +178,8 @@ class Checker:
         """Makes the checks in the order of `jurat verify`."""
         receipt = read_receipt(data)
         checkpoint = parse_checkpoint(receipt.note.text, self.anchor.epoch is not None)
-        endorse = rule_for(self.anchor, checkpoint)
+        # A checkpoint that contradicts the history fails first.
+        rule_for(self.anchor, checkpoint)
         attestation = parse_attestation(receipt.extra)
         attestor = attestation.attestor
         statement = attestation.statement
@@ -187,10 +188,7 @@ class Checker:
 
         subjects = zip(statement.subjects, statement.name_hashes, strict=True)
         subject_name, renamed = _subject_for(subjects, sha256(), name)
-        if not receipt.includes(attestation.leaf_hash(), checkpoint):
-            raise Failure("inclusion", "the entry is not in the checkpoint's tree")
-        endorsement = endorse(receipt.note)
-        remember_receipt(self.anchor, Signed(receipt.note, checkpoint))
+        endorsement = check_inclusion(receipt, checkpoint, attestation.leaf_hash(), self.anchor)
         signer = fingerprint_of(attestor.key)
         plain, finding = nature_of(statement.predicate_type, statement.predicate)
 
@@ -232,6 +230,16 @@ class Checker:
             return claim
         problem = f"the attestation is of the type {claim.type}, not the one that you asked for"
         return replace(claim, unwanted=Failure("type", problem))
+
+
+def check_inclusion(receipt: Receipt, checkpoint: Checkpoint, leaf: bytes, anchor: Anchor) -> Endorsement:
+    """Checks that a receipt leads from a leaf to its checkpoint, and that the log's members have signed that."""
+    endorse = rule_for(anchor, checkpoint)
+    if not receipt.includes(leaf, checkpoint):
+        raise Failure("inclusion", "the entry is not in the checkpoint's tree")
+    endorsement = endorse(receipt.note)
+    remember_receipt(anchor, Signed(receipt.note, checkpoint))
+    return endorsement
 
 
 def _with_differences(claim: Claim, manifest: Manifest) -> Claim:

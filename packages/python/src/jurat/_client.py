@@ -11,7 +11,7 @@ from ._claim import Checker, Genuine, failed
 from ._content import Content, digest, read
 from ._desk import Desk, Glimpse, is_vouched
 from ._family import Family
-from ._identity import Federation, Pins
+from ._identity import Federation, Pins, public_key
 from ._key import Key
 from ._known import Known
 from ._lookup import Listing
@@ -27,7 +27,7 @@ from ._text import Failure, quoted
 from ._verdict import Judgement, judged
 from ._verify import Question
 from ._withdrawal import WITHDRAWAL_TYPE, may_withdraw
-from ._writer import Attested, accept, id_of, sign, submit
+from ._writer import Attested, accept, id_of, log_one, sign
 from ._writer_nodes import WriterNodes
 
 
@@ -75,13 +75,13 @@ def withdraw(receipt: Content, reason: str, key: Key, node: Urls, anchor: Conten
     is_finding = accept(data, attestation.statement.subjects[0][0] or "", Checker(trusted)).verdict.finding
 
     subject = withdrawal_subject(attestation)
-    envelope = sign(subject, None, key, WITHDRAWAL_TYPE, {"reason": reason})
+    submission = sign(subject, None, key, WITHDRAWAL_TYPE, {"reason": reason})
     signer = attestation.attestor.key
-    own = parse_attestation(envelope).attestor.key
+    own = public_key(key.vkey)
     if not nodes.ask(lambda lookup: may_withdraw(lookup.standing, own, signer, lookup.standing(signer))):
         raise Failure("attestor", "only the signer, or an admin of the signer's federation, can withdraw a statement")
     desk = Desk(key.vkey, nodes)
-    withdrawal = submit(envelope, subject, nodes, Checker(trusted, Pins([key.vkey])))
+    withdrawal = log_one(submission, subject, nodes, Checker(trusted, Pins([key.vkey])))
     files = [] if is_finding else [sha256 for sha256, _ in attestation.statement.subjects if sha256]
     left = desk.standing_by_colleagues(files, withdrawal.verdict.index or 0)
     _warn_of_colleagues(left.statements)
@@ -132,7 +132,8 @@ def withdraw_all(
     found = retraction_of(sha256, glimpse, desk, reason, colleagues=colleagues)
     taken = [each for each in found.taken if each.id != spared]
     withdrawals = [
-        submit(sign(each.id, None, key, WITHDRAWAL_TYPE, {"reason": reason}), each.id, nodes, checker) for each in taken
+        log_one(sign(each.id, None, key, WITHDRAWAL_TYPE, {"reason": reason}), each.id, nodes, checker)
+        for each in taken
     ]
 
     if found.gap:

@@ -108,6 +108,8 @@ def _stream(file: Path | Readable) -> Iterator[Readable]:
     with contextlib.ExitStack() as stack:
         if isinstance(file, str | os.PathLike):
             file = stack.enter_context(_open(file))
+        elif not hasattr(file, "read"):
+            raise TypeError(f"a file is a path, bytes or a file object, not {type(file).__name__}")
         elif hasattr(file, "seek") and hasattr(file, "tell"):
             # An upload that was just saved is at its end, and would pass for an empty file. A pipe can't seek.
             with contextlib.suppress(OSError):

@@ -13,7 +13,6 @@ from ._anchor import size_at_last_change
 from ._claim import Claim
 from ._gaps import (
     BEFORE_CHANGE,
-    NO_SUBJECT,
     Hidden,
     gaps_in,
     has_pruned,
@@ -25,7 +24,7 @@ from ._identity import Pins, Standing, is_in_term, public_key
 from ._inquiry import Conclusion, Inquiry
 from ._known import Known, newest_first
 from ._last_word import captioned
-from ._lookup import Listing, Lookup, Search
+from ._lookup import NO_SUBJECT, Listing, Lookup, Search
 from ._nodes import Grade, Nodes
 from ._source import unusable
 from ._text import Failure

@@ -10,7 +10,7 @@ from typing import NamedTuple
 
 from ._anchor import remembers_later_epoch, size_at_last_change
 from ._known import Known
-from ._lookup import Keys, Listing, Lookup, Search
+from ._lookup import NO_SUBJECT, Keys, Listing, Lookup, Search
 from ._redaction import Redacted, is_other_photo, signer_in
 from ._sizes import photos_among
 from ._text import Failure
@@ -18,8 +18,6 @@ from ._tiles import WIDTH
 from ._time import is_stale
 from ._withdrawal import ONLY_A_COPY
 
-# Any proof comes with a checkpoint, and this subject tells the source nothing.
-NO_SUBJECT = "0" * 64
 BEFORE_CHANGE = "the node's checkpoint is from before a change of the council"
 # Statuses with which a server says that it doesn't serve a route at all.
 NOT_SERVED = (401, 403, 404, 405, 410, 501)

@@ -26,7 +26,10 @@ def send(address: str, body: bytes | None, timeout: float) -> urllib3.BaseHTTPRe
     url = parse_url(address)
     if url.scheme not in PORTS:
         raise unusable("a log's URL begins with http:// or https://")
-    headers = HEADERS | ({"content-type": "application/json"} if body else {})
+    # An envelope has no line feed, so a body with one has several.
+    headers = HEADERS | (
+        {"content-type": "application/x-ndjson" if b"\n" in body else "application/json"} if body else {}
+    )
     if url.auth:
         if not _is_encrypted(url) and scope_of(url) != Scope.MACHINE and os.environ.get("JURAT_INSECURE_HTTP") != "1":
             raise unusable("the log's password would travel unencrypted; use https://, or set JURAT_INSECURE_HTTP=1")

@@ -5,17 +5,19 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from typing import Literal, NamedTuple
 
+from ._batches import in_batches
 from ._claim import Checker, Claim, Genuine
 from ._colleagues import Colleagues
 from ._identity import Pins, fingerprint_of
 from ._json import fields_of, value_or_text
 from ._known import Known
 from ._last_word import account_of, best_by_author, last_word, pivotal_among, voucher_among
-from ._lookup import MAX_LISTED_ENTRIES, Entry, Listing, Lookup, Search
+from ._lookup import Entry, Listing, Lookup, Search
 from ._manifest import MANIFEST_TYPE
 from ._nature import nature_of
 from ._outcome import QUESTIONS, Doubt, Facts, Question, decide, deciding_among
 from ._photo import digests_of_photo
+from ._prefill import prefill
 from ._receipt import read_receipt
 from ._redaction import Redacted, signer_in
 from ._sizes import Link, links_of, photos_among, sizes_of, with_loose_findings
@@ -104,9 +106,7 @@ class Inquiry:
         self._is_asked = True
         self._sha256 = sha256
 
-        # The receipt of a manifest, even of a public one, has only the manifest's digest.
-        is_published = any(not claim.verdict.manifest for claim in self._held)
-        is_private = not is_published and any(claim.is_private for claim in self.at_hand)
+        is_private = _is_private(self.at_hand)
         if sha256 and not is_private:
             self.answer = self._read(lookup, sha256, name, "file")
             self._is_searched = True
@@ -193,15 +193,15 @@ class Inquiry:
 
     def _read_parts(self, lookup: Lookup, parts: set[str]) -> None:
         """Looks for findings against the files of a folder or a photo."""
-        if len(parts) > MAX_LISTED_ENTRIES:
-            self._doubts.add("incomplete")
-            return
-        for part in sorted(parts):
-            self._is_searched = True
-            # A source that fails would do so for each of thousands of files.
-            answer = self._read(lookup, part, None, "part")
-            if isinstance(answer, Failure) or not (answer.is_complete or answer.redacted):
-                return
+        for batch in in_batches(sorted(parts), len):
+            if self._head:
+                prefill(lookup, batch, self._head, is_for_writer=lookup.is_for_writer)
+            for part in batch:
+                self._is_searched = True
+                # A source that fails would do so for each of thousands of files.
+                answer = self._read(lookup, part, None, "part")
+                if isinstance(answer, Failure) or not (answer.is_complete or answer.redacted):
+                    return
 
     def _identify(self, search: Search, key: bytes) -> None:
         """Asks for a signer's federation, if the pins depend on it."""
@@ -424,6 +424,19 @@ class Inquiry:
             undecided,
             renamed[0] if renamed and len(vouchers) - len(renamed) < at_least else None,
         )
+
+
+def subjects_to_ask(claims: Sequence[Claim], sha256: str | None) -> list[str]:
+    """The digests with which `Inquiry.ask` begins. A private file's is not among them."""
+    held = [claim for claim in claims if isinstance(claim, Genuine)]
+    own = [sha256] if sha256 and not _is_private(claims) else []
+    return own + [each.verdict.manifest.sha256 for each in held if each.verdict.manifest] + [each.id for each in held]
+
+
+def _is_private(claims: Sequence[Claim]) -> bool:
+    # The receipt of a manifest, even of a public one, has only the manifest's digest.
+    is_published = any(isinstance(claim, Genuine) and not claim.verdict.manifest for claim in claims)
+    return not is_published and any(claim.is_private for claim in claims)
 
 
 def _has_caption(attestation: Attestation) -> bool:

@@ -29,6 +29,8 @@ from ._text import sha256 as hash_of
 from ._tiles import WIDTH, Tiles
 from ._vkey import Vkey
 
+# Any proof comes with a checkpoint, and this subject tells the source nothing.
+NO_SUBJECT = "0" * 64
 # A longer list is not read to its end, and so counts as incomplete.
 MAX_LISTED_ENTRIES = 10_000
 PAGE_ENTRIES = 1000
@@ -80,13 +82,19 @@ class Lookup:
         """A reader can answer that it doesn't know. A writer would sign, so it does all to read a list whole."""
         return self.passes is not None
 
-    def check_leads_to_present(self, receipt: bytes) -> None:
-        """Refuses a new receipt of an ended epoch, unless the present council's log extends its checkpoint.
+    def continued(self, anchor: Anchor, target: int) -> "Lookup":
+        """A look-up for another question to the same source."""
+        lookup = Lookup(self.source, anchor, target)
+        lookup._last_tiles = self._last_tiles
+        lookup._last_records = {signed: each for signed, each in self._last_records.items() if not each.failures}
+        return lookup
+
+    def check_leads_to_present(self, early: Checkpoint) -> None:
+        """Refuses a new receipt's checkpoint of an ended epoch, unless the present council's log extends it.
 
         That epoch's keys can still sign any tree for its sizes, and so does an old copy of a solo log's node.
         """
         change = size_at_last_change(self.anchor)
-        early = parse_checkpoint(read_receipt(receipt).note.text)
         # At the size of the change itself, the anchor has compared the root.
         if early.size >= change:
             return
@@ -130,7 +138,7 @@ class Search:
         self.source = lookup.source
         self.sha256 = sha256
         self.chain: bytes | None = None
-        self._note: str = ""
+        self.note: str = ""
 
         self._read_head(first)
         # A node certifies the checkpoint of a change just after it has learnt of that change.
@@ -143,55 +151,60 @@ class Search:
         while not first and lookup.floor and max(self.checkpoint.size, lookup.target) < lookup.floor.size:
             lookup.floor.pause(self.checkpoint.size)
             self._read_head(None)
-        remember(lookup.anchor, self._note)
+        remember(lookup.anchor, self.note)
 
         self.tiles = lookup.tiles(self.checkpoint)
         # Only with a proof is it known that the members vouch for the subject map.
         self.records = lookup.records(self.checkpoint) if self.proof else None
         lookup.sizes.add(self.checkpoint.size)
 
+    @property
+    def is_witnessed(self) -> bool:
+        """Whether the reader requires outside witnesses, which cosign only the checkpoint that is served to readers."""
+        required = self.lookup.anchor._required
+        return bool(required and required.fewest)
+
     def _read_head(self, first: "Search | None") -> None:
         anchor = self.lookup.anchor
         served = self._keep_to(first) if first else None
-        # Only the checkpoint that a node serves to readers has the cosignatures of outside witnesses.
-        if not served and anchor._required and anchor._required.fewest:
+        if not served and self.is_witnessed:
             served = self._read_latest(anchor)
-        self.proof: bytes | None = self._proof_at_checkpoint() if served else self._ask_for_proof("")
+        self.proof: bytes | None = self._proof_at_checkpoint() if served else self._ask_for_proof()
         if self.proof is None:
             self.proven: Proven = served or self._read_latest(anchor)
         else:
             self.proven = self._read_proof(self.proof, anchor)
 
     def _keep_to(self, first: "Search") -> Proven:
-        self._note = first._note
+        self.note = first.note
         self.checkpoint: Checkpoint = first.checkpoint
         known = first.proven
         return Proven(sha256=self.sha256, log_size=known.log_size, as_of=known.as_of, dated_by=known.dated_by)
 
-    def _ask_for_proof(self, query: str) -> bytes | None:
-        answer = self.source.file(f"api/v1/subjects/{self.sha256}/proof{query}")
+    def _ask_for_proof(self, size: int | None = None) -> bytes | None:
+        answer = self.source.file(proof_path(self.sha256, size))
         return None if answer is None else text_of(object_in(answer).get("proof")).encode()
 
     def _proof_at_checkpoint(self) -> bytes | None:
         size = self.checkpoint.size
         # A writer keeps its responses, and asks about each size of a photo again without naming a checkpoint.
-        proof = self._ask_for_proof("") if self.lookup.is_for_writer else None
+        proof = self._ask_for_proof() if self.lookup.is_for_writer else None
         if not proof or proof.partition(b"\n\n")[2].split(b"\n")[1:2] != [str(size).encode()]:
-            proof = self._ask_for_proof(f"?size={size}")
-        return proof and proof.partition(b"\n\n")[0] + b"\n\n" + self._note.encode()
+            proof = self._ask_for_proof(size)
+        return proof and proof.partition(b"\n\n")[0] + b"\n\n" + self.note.encode()
 
     def _read_proof(self, data: bytes, anchor: Anchor) -> Proven:
         proof = read_proof(data)
-        self._note = restore_text(data).partition("\n\n")[2]
+        self.note = restore_text(data).partition("\n\n")[2]
         self.checkpoint = proof.checkpoint
         self.chain = proof.entries.chain if proof.entries else chain_of(())
         return check_proof(self.sha256, proof, anchor)
 
     def _read_latest(self, anchor: Anchor) -> Proven:
-        self._note = from_utf8(self.source.file("checkpoint") or b"") or ""
-        if not self._note:
+        self.note = from_utf8(self.source.file("checkpoint") or b"") or ""
+        if not self.note:
             raise unusable("there is no log at this URL")
-        note = parse_note(self._note)
+        note = parse_note(self.note)
         self.checkpoint = parse_checkpoint(note.text)
         if self.checkpoint.size == 0:
             raise unusable("the log says that it is empty, which it can't prove")
@@ -207,7 +220,7 @@ class Search:
         first = solo_size(anchor)
         if first is None or self.checkpoint.size <= first:
             return None
-        times = [rule_for(anchor, self.checkpoint)(parse_note(self._note)).no_later_than]
+        times = [rule_for(anchor, self.checkpoint)(parse_note(self.note)).no_later_than]
         with contextlib.suppress(Failure):
             # A node has the first checkpoint of the council in the receipt of its first entry.
             leaf = hash_of(b"\0", self.tiles.entry(first))
@@ -248,21 +261,19 @@ class Search:
     def receipt_from_tiles(self, entry: Entry) -> bytes:
         """Such a receipt has the time of the latest checkpoint."""
         head = (HEADER, f"extra {to_base64(entry.envelope)}", f"index {entry.index}")
-        return "\n".join((*head, *map(to_base64, entry.hashes), "", self._note)).encode()
+        return "\n".join((*head, *map(to_base64, entry.hashes), "", self.note)).encode()
 
     def receipt(self, entry: Entry) -> bytes:
         """A node's receipt for an entry, unchecked."""
         return receipt_in(self.source.json(f"api/v1/receipts/{entry.attestation.leaf_hash().hex()}"), entry.envelope)
 
     def listed(self, attestor: Vkey | None) -> Iterator[int]:
-        query = {"subject": self.sha256, "limit": PAGE_ENTRIES}
-        if attestor:
-            query["attestor"] = attestor.text
+        query: dict[str, object] = {"attestor": attestor.text} if attestor else {}
         last = -1
         empty_pages = 0
         has_more = self.proven.entries != 0
         while has_more:
-            page = self.source.json(f"api/v1/attestations?{urllib.parse.urlencode(query)}")
+            page = self.source.json(list_path(self.sha256, **query))
             self.lookup.has_garbled_list |= not isinstance(page.get("attestations"), list)
             indexes = _indexes_in([*items_of(page.get("attestations")), *items_of(page.get("redacted"))])
             for index in indexes:
@@ -295,7 +306,7 @@ class Search:
         if self.proven.entries == 1:
             yield first
             return
-        serves_list = self.source.file(f"api/v1/attestations?subject={self.sha256}&limit={PAGE_ENTRIES}") is not None
+        serves_list = self.source.file(list_path(self.sha256)) is not None
         # In place of a node's list, the log is read until it has shown as many entries as the proof counts.
         found = itertools.islice(filter(self._is_about_digest, self.scanned()), self.proven.entries)
         listed = self.listed(None) if serves_list else found
@@ -451,6 +462,15 @@ class Listing:
         """Like `is_complete`, for a reader who has the receipts of these entries, withheld or not."""
         has_gap = any(gap.decision is None and gap.index not in at_hand for gap in self.redacted)
         return self.search.chain is not None and not self.lacks_indexes and not has_gap
+
+
+def proof_path(sha256: str, size: int | None = None) -> str:
+    """Without a size, the proof is at the latest checkpoint."""
+    return f"api/v1/subjects/{sha256}/proof" + ("" if size is None else f"?size={size}")
+
+
+def list_path(sha256: str, **filters: object) -> str:
+    return f"api/v1/attestations?{urllib.parse.urlencode({'subject': sha256, 'limit': PAGE_ENTRIES, **filters})}"
 
 
 def _indexes_in(rows: Iterable[object]) -> list[int]:

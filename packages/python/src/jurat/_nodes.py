@@ -1,6 +1,7 @@
 """The nodes and published copies that are asked. The next one answers if one is silent, behind or unproven."""
 
-from collections.abc import Callable, Sequence
+import contextlib
+from collections.abc import Callable, Collection, Sequence
 from dataclasses import dataclass
 from typing import Generic, TypeVar
 
@@ -8,6 +9,7 @@ from ._anchor import Anchor
 from ._lookup import Lookup
 from ._memory import Floor, Signed
 from ._poll import PATIENCE_SECONDS, Poll, extend, history_at
+from ._prefill import MIN_SUBJECTS, prefill
 from ._proxy import goes_around
 from ._source import Refusal, Responses, Source, unusable
 from ._text import Failure
@@ -35,6 +37,7 @@ class _Answer(Generic[T]):
     grade: Grade
     url: str
     sizes: set[int]
+    had_outage: bool
 
     def knows_better(self, other: "_Answer[T]") -> bool:
         """Whether it has seen all that another has, and proves more."""
@@ -54,18 +57,30 @@ class _Answer(Generic[T]):
 class Nodes:
     """Chooses the node, and learns the council's later epochs. Raises `Failure` only if two histories conflict."""
 
-    _responses: Responses | None = None
     _receipts: Sequence[Signed] = ()
     # It is set at the first question, when a reader's receipts are in the memory.
     _floor: Floor | None = None
 
-    def __init__(self, urls: Urls, anchor: Anchor, spares: Sequence[str] = (), *, compares_all: bool = False) -> None:
+    def __init__(
+        self,
+        urls: Urls,
+        anchor: Anchor,
+        spares: Sequence[str] = (),
+        *,
+        compares_all: bool = False,
+        is_writer: bool = False,
+    ) -> None:
         """With `compares_all`, no node is used before its checkpoint was compared with the others'."""
         own = _distinct(urls)
         if not own:
             raise ValueError("the list of nodes is empty")
         spares = [url for url in _distinct(spares) if url not in own and not goes_around(own[0], url)]
 
+        # Whether the last question has met an outage at its best source, or found none at all.
+        self.is_down = False
+        self._is_writer = is_writer
+        self._responses = Responses(keeps_all=is_writer)
+        self._last: tuple[str, float | None, Lookup] | None = None
         self._poll = Poll(anchor)
         if len(own + spares) > 1:
             self._order = self._poll.choose(
@@ -91,13 +106,13 @@ class Nodes:
             # A silent source gets the whole time limit only as the last resort, since the line may be the slow part.
             if patience is None and has_current_answer:
                 break
-            lookup = Lookup(Source(url, patience, self._responses), self.anchor, target)
+            lookup = self._lookup_at(url, patience, target)
             lookup.floor = self._floor
             lookup.others = [Source(other, None, self._responses) for other in self._order if other != url]
             try:
                 self._admit(url, lookup.source)
                 result = question(lookup)
-                answer = _Answer(result, grade_of(result), url, lookup.sizes)
+                answer = _Answer(result, grade_of(result), url, lookup.sizes, lookup.source.had_outage)
                 best = answer if not best or answer.overrules(best) else best
             except Refusal as refusal:
                 # Nothing proves a refusal, but only a node that knows as much may overrule it.
@@ -111,10 +126,27 @@ class Nodes:
             elif any(size >= target for size in lookup.sizes):
                 has_current_answer = True
 
+        self.is_down = not best or best.had_outage
         if not best:
             raise failures[0] if failures else unusable("no node has answered")
         self._order = _distinct([best.url, *self._order])
         return best.result
+
+    def prefill(self, digests: Collection[str]) -> None:
+        """Saves the next questions their requests about these digests. They report any failure themselves."""
+        if len(digests) >= MIN_SUBJECTS:
+            with contextlib.suppress(Failure):
+                self.ask(lambda lookup: prefill(lookup, digests, None, is_for_writer=self._is_writer))
+
+    def _lookup_at(self, url: str, patience: float | None, target: int) -> Lookup:
+        """While a source works, the next question goes on with the tiles and records that it has proven."""
+        last = self._last[2] if self._last and self._last[:2] == (url, patience) else None
+        if last and not last.source.had_outage and not last.source.is_given_up:
+            lookup = last.continued(self.anchor, target)
+        else:
+            lookup = Lookup(Source(url, patience, self._responses), self.anchor, target)
+        self._last = (url, patience, lookup)
+        return lookup
 
     def _admit(self, url: str, source: Source) -> None:
         """Raises `Failure` if a node must not get a question. A reader asks any."""

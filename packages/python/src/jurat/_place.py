@@ -5,7 +5,9 @@ import os
 import pathlib
 import secrets
 from collections.abc import Callable, Iterable
+from typing import Any
 
+from ._attest_many import LoggedItem
 from ._checkpoint import parse_checkpoint
 from ._content import Path, digest, read
 from ._receipt import MAX_RECEIPT_BYTES, read_receipt
@@ -20,8 +22,8 @@ PUBLIC_MODE = 0o666
 ID_DIGITS = 8
 
 
-def save_receipt(path: Path, attested: Attested) -> pathlib.Path:
-    """Saves what `attest` returned beside the file at `path`, and returns the receipt's path.
+def save_receipt(path: Path, attested: Attested | LoggedItem[Any]) -> pathlib.Path:
+    """Saves a result of `attest` or `attest_many` beside the file at `path`, and returns the receipt's path.
 
     That is `NAME.jurat` unless another receipt has this name: no file is ever replaced. A manifest is saved too,
     readable only by its owner.

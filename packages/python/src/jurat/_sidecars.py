@@ -3,6 +3,7 @@
 import contextlib
 import os
 import re
+from bisect import bisect_left
 from collections.abc import Iterator
 from pathlib import Path
 from typing import NamedTuple
@@ -20,6 +21,7 @@ from ._text import Failure
 MANIFEST_SUFFIX = r"(\.[0-9a-f]{8})?\.jurat\.json"
 # What follows a file's name in that of its receipt, or of its manifest's receipt.
 RECEIPT_SUFFIX = rf"({MANIFEST_SUFFIX})?(\.[0-9a-f]{{8}})?\.jurat"
+USUAL_SUFFIXES = (".jurat", ".jurat.json", ".jurat.json.jurat")
 # A manifest's salt lies within so many bytes, after the longest name and all patterns.
 HEAD_BYTES = 256 << 10
 
@@ -33,17 +35,39 @@ class Sidecar(NamedTuple):
     signed: Signed
 
 
+class Folders:
+    """The names in folders, each of which is listed once. The files of a batch share a few."""
+
+    def __init__(self) -> None:
+        self._names: dict[str, list[str] | None] = {}
+
+    def suffixes_beside(self, path: str) -> list[str]:
+        """What follows a file's name in those of its neighbours that may be its receipts and manifests."""
+        folder, base = os.path.split(path)
+        if not base:
+            return []
+        # The input of a long call may change the working directory.
+        names = self._listing(os.path.realpath(folder))
+        if names is None:
+            return [suffix for suffix in USUAL_SUFFIXES if os.path.lexists(path + suffix)]
+        # A slash is the character after a dot.
+        return [name[len(base) :] for name in names[bisect_left(names, f"{base}.") : bisect_left(names, f"{base}/")]]
+
+    def _listing(self, folder: str) -> list[str] | None:
+        if folder not in self._names:
+            try:
+                self._names[folder] = sorted(name for name in os.listdir(folder) if ".jurat" in name)
+            except PermissionError:
+                # A folder may let its files be opened without listing them.
+                self._names[folder] = None
+        return self._names[folder]
+
+
 class Sidecars:
-    def __init__(self, file: Content) -> None:
+    def __init__(self, file: Content, folders: Folders | None = None) -> None:
         self._path = os.fspath(own_path(file) or "")
-        folder, base = os.path.split(self._path)
-        try:
-            names = os.listdir(folder or os.curdir) if base else []
-        except PermissionError:
-            # A folder may let its files be opened without listing them.
-            usual = (f"{base}{suffix}" for suffix in (".jurat", ".jurat.json", ".jurat.json.jurat"))
-            names = [name for name in usual if os.path.lexists(os.path.join(folder, name))]
-        self._suffixes = sorted(name.removeprefix(base) for name in names if name.startswith(base))
+        self._folders = folders or Folders()
+        self._suffixes = self._folders.suffixes_beside(self._path)
 
     def receipts(self) -> Iterator[Sidecar]:
         """Those that can be read."""
@@ -80,7 +104,7 @@ class Sidecars:
         path = Path(self._path)
         folder = path.parent.resolve()
         targets = [path.resolve(), *path.resolve().parents] if path.is_symlink() else []
-        for sidecars in (self, *map(Sidecars, [folder, *folder.parents, *targets])):
+        for sidecars in (self, *(Sidecars(each, self._folders) for each in (folder, *folder.parents, *targets))):
             for place in filter(_may_be_private, sidecars.manifests()):
                 raise Failure("manifest", f"the file may be private, as {place} shows, so nothing was sent; {advice}")
 

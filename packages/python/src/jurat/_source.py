@@ -5,7 +5,7 @@ import math
 import re
 import ssl
 import time
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Collection, Iterable
 from dataclasses import dataclass
 
 import urllib3
@@ -13,7 +13,7 @@ from urllib3.exceptions import HTTPError, InvalidHeader, ProtocolError
 
 from ._http import send
 from ._json import object_in, text_of
-from ._text import Unreadable, quoted
+from ._text import Failure, Unreadable, quoted
 from ._text import unusable as unusable
 
 # A node waits up to 30 seconds for a receipt.
@@ -24,6 +24,7 @@ MAX_ANSWER_BYTES = 256 * (2 + 65535)
 LEAST_SPEED = 256
 # Maximum size of a writer's kept responses. Further ones are requested again.
 MAX_KEPT_BYTES = 8 * 1024 * 1024
+MAX_PREFILLED_BYTES = 32 * 1024 * 1024
 MAX_ATTEMPTS = 5
 MAX_PAUSE_SECONDS = 30
 MAX_DETAIL_CHARACTERS = 500
@@ -39,9 +40,6 @@ LASTING = (200, 404, 451)
 class Refusal(Unreadable):
     """A node has refused an entry."""
 
-    title: str = ""
-    """The kind of problem."""
-
 
 @dataclass(frozen=True)
 class Answer:
@@ -52,37 +50,63 @@ class Answer:
     def success(self, refusals: Collection[int] = ()) -> bytes:
         if self.status == 200:
             return self.body
-        detail = quoted(text_of(object_in(self.body).get("detail")), MAX_DETAIL_CHARACTERS)
-        reason = f"the log answers {self.status}: {detail}".removesuffix(": ")
-        if not detail or self.status not in refusals:
-            raise unusable(reason)
-        refusal = Refusal("registry", reason)
-        refusal.title = text_of(object_in(self.body).get("title"))
-        raise refusal
+        raise failure_of(self.status, self.retry_after, object_in(self.body), refusals)
+
+
+def is_refusal(status: int) -> bool:
+    """Whether a status says that a submission was not logged. A withheld entry gets 451."""
+    return 400 <= status < 500 and status != 451
+
+
+def failure_of(status: int, retry_after: int, problem: dict[str, object], refusals: Collection[int]) -> Failure:
+    """`refusals` has the statuses that are final."""
+    detail = quoted(text_of(problem.get("detail")), MAX_DETAIL_CHARACTERS)
+    kind = Refusal if detail and status in refusals else Unreadable
+    failure = kind("registry", f"the log answers {status}: {detail}".removesuffix(": "))
+    failure.status, failure.retry_after = status, retry_after or None
+    failure.title = quoted(text_of(problem.get("title"))) or None
+    return failure
 
 
 class Responses:
-    """The responses that a writer has got since it last logged an entry. A photo's sizes lead to the same look-ups."""
+    """The responses that need no request: those that came in bulk, and those that a writer has got since it last logged
+    an entry. A photo's sizes lead to the same look-ups.
+    """
 
-    def __init__(self) -> None:
+    def __init__(self, *, keeps_all: bool) -> None:
+        self._keeps_all = keeps_all
         self._kept: dict[str, Answer] = {}
         self._bytes = 0
+        self._prefilled: dict[str, Answer] = {}
 
     def get(self, url: str, send: Callable[[], Answer], *, is_write: bool) -> Answer:
         """Returns a kept response, or else sends the request. After a write, any response may be outdated."""
         if is_write:
             self.forget()
             return send()
-        answer = self._kept.get(url) or send()
+        if known := self._prefilled.get(url) or self._kept.get(url):
+            return known
+        answer = send()
         size = len(url) + len(answer.body)
-        if answer.status in LASTING and url not in self._kept and self._bytes + size <= MAX_KEPT_BYTES:
+        if self._keeps_all and answer.status in LASTING and self._bytes + size <= MAX_KEPT_BYTES:
             self._kept[url] = answer
             self._bytes += size
         return answer
 
+    def prefill(self, bodies: Iterable[tuple[str, bytes]]) -> None:
+        """Takes the bodies for some URLs in place of the last ones, as many as fit."""
+        self._prefilled = {}
+        size = 0
+        for url, body in bodies:
+            size += len(url) + len(body)
+            if size > MAX_PREFILLED_BYTES:
+                return
+            self._prefilled[url] = Answer(200, 0, body)
+
     def forget(self) -> None:
         self._kept.clear()
         self._bytes = 0
+        self._prefilled.clear()
 
 
 class Source:
@@ -95,6 +119,8 @@ class Source:
         self.is_given_up = False
         # Whether a request got no response, or one that asks to try again.
         self.had_outage = False
+        # Number of submissions that may have been logged although no response says so.
+        self.lost_writes = 0
 
     def file(self, path: str) -> bytes | None:
         answer = self.request(path, None)
@@ -108,17 +134,28 @@ class Source:
             return self._send(path, body)
         return self._responses.get(f"{self._url}/{path}", lambda: self._send(path, body), is_write=bool(body))
 
+    def prefill(self, bodies: Iterable[tuple[str, bytes]]) -> None:
+        """Answers the next requests for some paths with these bodies."""
+        if self._responses:
+            self._responses.prefill((f"{self._url}/{path}", body) for path, body in bodies)
+
+    def waits_out(self, retry_after: int, attempt: int) -> bool:
+        """Pauses after a node was busy, and returns whether to try again."""
+        if attempt == MAX_ATTEMPTS or retry_after > MAX_PAUSE_SECONDS:
+            return False
+        pause = max(attempt, retry_after)
+        if self._patience is not None and attempt * pause > self._patience:
+            self.is_given_up = True
+            return False
+        time.sleep(pause)
+        return True
+
     def _send(self, path: str, body: bytes | None) -> Answer:
         """Any request can be repeated, because a log has each entry only once."""
         for attempt in range(1, MAX_ATTEMPTS + 1):
             answer = self._attempt(path, body)
-            if answer.status not in BUSY or attempt == MAX_ATTEMPTS or answer.retry_after > MAX_PAUSE_SECONDS:
+            if answer.status not in BUSY or not self.waits_out(answer.retry_after, attempt):
                 break
-            pause = max(attempt, answer.retry_after)
-            if self._patience is not None and attempt * pause > self._patience:
-                self.is_given_up = True
-                break
-            time.sleep(pause)
         self.had_outage |= answer.status in OUTAGES
         return answer
 
@@ -141,6 +178,8 @@ class Source:
         patience = self._patience or TIMEOUT_SECONDS
         deadline = time.monotonic() + TIMEOUT_SECONDS
         data = bytearray()
+        # A submission counts as lost until a response says what became of it.
+        self.lost_writes += bool(body)
         with contextlib.closing(send(f"{self._url}/{path}", body, patience)) as response:
             begun = time.monotonic()
             while piece := response.read1(1 << 16, decode_content=True):
@@ -149,6 +188,7 @@ class Source:
                     raise unusable(f"the log's answer has more than {MAX_ANSWER_BYTES} bytes, or takes too long")
                 if time.monotonic() - begun > patience + len(data) / LEAST_SPEED:
                     raise TimeoutError
+        self.lost_writes -= bool(body) and (response.status == 200 or is_refusal(response.status))
         return Answer(response.status, _retry_after(response), bytes(data))
 
 

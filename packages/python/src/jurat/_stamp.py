@@ -1,17 +1,14 @@
 """The hashcash that a node asks of strangers once half of their daily allowance is used."""
 
 import hashlib
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from http import HTTPStatus
 
 from ._json import object_in
-from ._source import Source
-from ._statement import parse_attestation
+from ._source import Answer, Source
 
 # The highest price of the largest entry, in zero bits. A node that asks for more is not paid.
 MAX_PRICE = 19
-# With these statuses a node objects to the entry itself.
-REFUSED = (400, 403, 409, 413, 422)
 CODE_BYTES = 20
 
 # Operations 0 to 9 of tapehash change a byte.
@@ -52,23 +49,23 @@ def tapehash(preimage: bytes) -> bytes:
     return hashlib.sha256(tape).digest()
 
 
-def submit_and_pay(source: Source, envelope: bytes) -> dict[str, object]:
-    """Submits an envelope, and repeats that with a stamp for as long as the node raises its price."""
+def post_and_pay(source: Source, envelopes: Sequence[bytes], leaves: Sequence[bytes]) -> Answer:
+    """Submits envelopes, and repeats that with a stamp for as long as the node raises its price."""
     path = "api/v1/attestations?wait=receipt"
-    answer = source.request(path, envelope)
+    body = b"\n".join(envelopes)
+    answer = source.request(path, body)
     paid = 0
     while answer.status == HTTPStatus.PAYMENT_REQUIRED:
         price = object_in(answer.body).get("price")
         if not isinstance(price, int) or not paid < price <= MAX_PRICE:
             break
-        nonce = _find_nonce(parse_attestation(envelope).leaf_hash(), price)
-        answer = source.request(f"{path}&stamp={nonce}", envelope)
+        answer = source.request(f"{path}&stamp={_find_nonce(leaves, price)}", body)
         paid = price
-    return object_in(answer.success(REFUSED))
+    return answer
 
 
-def _find_nonce(leaf: bytes, price: int) -> int:
-    request = hashlib.sha256(b"jurat/v1/write-stamp\n" + leaf).digest()
+def _find_nonce(leaves: Sequence[bytes], price: int) -> int:
+    request = hashlib.sha256(b"jurat/v1/write-stamp\n" + b"".join(leaves)).digest()
     nonce = 0
     while int.from_bytes(tapehash(request + nonce.to_bytes(8, "big")), "big") >> (256 - price):
         nonce += 1

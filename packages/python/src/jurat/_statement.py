@@ -23,6 +23,7 @@ STATEMENT_MEMBERS = ("_type", "subject", "predicateType", "predicate", "attestor
 
 # A string as it is written: only quotation marks and backslashes are escaped.
 ESCAPED = r'([^"\\]*(?:\\["\\][^"\\]*)*)'
+JSON = json.JSONEncoder(separators=(",", ":"), ensure_ascii=False)
 ENVELOPE = re.compile(
     r'{"payload":"([^"\\]*)","payloadType":"%s","signatures":\[{"keyid":"%s","sig":"([^"\\]*)"}]}' % (ESCAPED, ESCAPED)
 )
@@ -60,7 +61,7 @@ class Attestation:
 
     def leaf_hash(self) -> bytes:
         """The hash of the attestation as a leaf of the log."""
-        return sha256(b"\0", _entry(self.attestor, self.signature, self.payload_type, self.payload))
+        return leaf_hash(self.attestor, self.signature, self.payload_type, self.payload)
 
 
 def signed_message(payload_type: str, payload: bytes) -> bytes:
@@ -68,9 +69,9 @@ def signed_message(payload_type: str, payload: bytes) -> bytes:
 
 
 def write_envelope(vkey: str, signature: bytes, payload_type: str, payload: bytes) -> bytes:
-    signatures = [{"keyid": vkey, "sig": to_base64(signature)}]
-    envelope = {"payload": to_base64(payload), "payloadType": payload_type, "signatures": signatures}
-    return json.dumps(envelope, separators=(",", ":"), ensure_ascii=False).encode()
+    signed = f'{{"keyid":{JSON.encode(vkey)},"sig":"{to_base64(signature)}"}}'
+    kind = JSON.encode(payload_type)
+    return f'{{"payload":"{to_base64(payload)}","payloadType":{kind},"signatures":[{signed}]}}'.encode()
 
 
 def envelope_of(entry: bytes) -> bytes | None:
@@ -80,6 +81,10 @@ def envelope_of(entry: bytes) -> bytes | None:
         return None
     vkey = write_vkey(fields.text(), fields.number(1), fields.take(32))
     return write_envelope(vkey, fields.take(64), fields.text(), fields.rest())
+
+
+def leaf_hash(attestor: Vkey, signature: bytes, payload_type: str, payload: bytes) -> bytes:
+    return sha256(b"\0", _entry(attestor, signature, payload_type, payload))
 
 
 def _entry(attestor: Vkey, signature: bytes, payload_type: str, payload: bytes) -> bytes:

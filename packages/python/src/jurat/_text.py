@@ -19,6 +19,13 @@ DECIMAL = re.compile("0|[1-9][0-9]{0,19}")
 class Failure(Exception):
     """A check that a receipt did not pass, by its name in `jurat verify --json`."""
 
+    status: int | None = None
+    """The status of the HTTP response that has caused it, if any."""
+    title: str | None = None
+    """That response's kind of problem, such as "allowance used up". A node's titles never change."""
+    retry_after: int | None = None
+    """The seconds after which that response says to try again."""
+
     def __init__(self, check: str, reason: str):
         super().__init__(reason)
         self.check = check

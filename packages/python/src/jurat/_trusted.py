@@ -9,12 +9,16 @@ from ._account import Account, DatedBy
 from ._anchor import Anchor
 from ._content import Content
 from ._identity import Federation, Pins
+from ._inquiry import Inquiry
 from ._json import Predicate, fields_of, text_of
 from ._nodes import Urls
 from ._outcome import Doubt, Outcome
 from ._text import Failure, quoted
 from ._verdict import Verdict, judged
 from ._verify import Evidence, Question
+
+# One receipt, or any number with their manifests.
+Receipts = Content | list[Evidence] | tuple[Evidence, ...]
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -69,7 +73,7 @@ class NotTrusted(Exception):
 
 def trusted(
     file: Content,
-    evidence: Content | list[Evidence] | tuple[Evidence, ...],
+    evidence: Receipts,
     anchor: Content | Anchor,
     *,
     attestors: Sequence[str] | None = None,
@@ -89,7 +93,10 @@ def trusted(
     `evidence` is one receipt, or a list, which may be empty if there is a `node`. See `verify` for the options.
     """
     question = Question(file, name, Pins(attestors, federations, at_least=at_least), type)
-    inquiry = question.inquire(_list_of(evidence, manifest), anchor, network, node)
+    return vouching_statement(question.inquire(list_of(evidence, manifest), anchor, network, node), now)
+
+
+def vouching_statement(inquiry: Inquiry, now: datetime.datetime | None) -> Statement:
     conclusion = inquiry.conclude(now)
     judgement = conclusion.judgement
     if not conclusion.voucher:
@@ -110,7 +117,7 @@ def trusted(
     return statement
 
 
-def _list_of(evidence: Content | list[Evidence] | tuple[Evidence, ...], manifest: Content | None) -> Sequence[Evidence]:
+def list_of(evidence: Receipts, manifest: Content | None) -> Sequence[Evidence]:
     if not isinstance(evidence, list | tuple):
         return [Evidence(evidence, manifest)]
     if manifest is not None:

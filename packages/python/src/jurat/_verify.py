@@ -122,22 +122,29 @@ class Question:
         *,
         limit: int = 0,
     ) -> Inquiry:
-        """If there are receipts and none holds, the digest is not sent: one may belong to a private manifest."""
         try:
             known = read_anchor(anchor, network=network)
             nodes = None if node is None else Nodes(node, known)
         except Failure as failure:
             return Inquiry([failed(failure)], self._pins, self._type)
+        return self.ask(self.check(evidence, nodes.anchor if nodes else known), nodes, limit)
 
-        checker = Checker(nodes.anchor if nodes else known, self._pins, self._type)
-        claims = [self._check(checker, each) for each in evidence]
+    def check(self, evidence: Iterable[Evidence], anchor: Anchor) -> list[Claim]:
+        checker = Checker(anchor, self._pins, self._type)
+        return [self._check(checker, each) for each in evidence]
+
+    def digest_to_send(self, claims: Sequence[Claim]) -> str | None:
+        """If there are receipts and none holds, the digest is not sent: one may belong to a private manifest."""
+        may_send = not claims or any(isinstance(claim, Genuine) for claim in claims)
+        return self.sha256() if may_send and not self._folder else None
+
+    def ask(self, claims: Sequence[Claim], nodes: Nodes | None, limit: int = 0) -> Inquiry:
         if not nodes:
             return Inquiry(claims, self._pins, self._type, limit)
-        may_send = not claims or any(isinstance(claim, Genuine) for claim in claims)
 
         def ask(lookup: Lookup) -> Inquiry:
             inquiry = Inquiry(claims, self._pins.unlearned(), self._type, limit)
-            inquiry.ask(lookup, self.sha256() if may_send and not self._folder else None, self._name)
+            inquiry.ask(lookup, self.digest_to_send(claims), self._name)
             return inquiry
 
         return nodes.ask(ask, _grade_of)

@@ -1,25 +1,30 @@
 """Signing a statement and having it logged. The receipt is checked against the caller's anchor."""
 
-import json
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from typing import Literal
 
 from ._account import Said
 from ._claim import Checker
-from ._correction import (
-    Notice,
-)
+from ._correction import Notice
 from ._inquiry import Inquiry
 from ._key import Key
-from ._lookup import Lookup, receipt_in
 from ._photo import Subject, subject_of
 from ._receipt import read_receipt
 from ._secrets import contains_secret
-from ._stamp import submit_and_pay
-from ._statement import STATEMENT_TYPE, parse_attestation, signed_message, withdrawal_subject, write_envelope
+from ._statement import (
+    JSON,
+    STATEMENT_TYPE,
+    leaf_hash,
+    parse_attestation,
+    signed_message,
+    withdrawal_subject,
+    write_envelope,
+)
+from ._submission import Submission, submit
 from ._text import Failure
 from ._verdict import Verdict, judged
+from ._vkey import parse_vkey
 from ._writer_nodes import WriterNodes
 
 PAYLOAD_TYPE = "application/vnd.in-toto+json"
@@ -34,7 +39,7 @@ class Attested:
     receipt: bytes
     verdict: Verdict
     status: Status | None = None
-    """Set by `attest`: what has become of the statement. The log answers a repeated one with its first receipt."""
+    """Set by `attest`: what has become of a file's statement. The log answers a repeated one with its first receipt."""
     manifest: bytes | None = field(default=None, repr=False)
     """Set if the statement is private. Keep it: the log can't restore it, and the receipt is useless without it."""
     notices: tuple[Notice, ...] = ()
@@ -44,21 +49,32 @@ class Attested:
 
     Their signers or an admin can withdraw them. It stays `None` if the node doesn't prove them.
     """
+    record: bytes | None = field(default=None, repr=False)
+    """Set for an event: its line of JSON, which is the file that the receipt is about."""
 
     def __bool__(self) -> bool:
         return not self.verdict.failed
 
 
-def sign(sha256: str, name: str | None, key: Key, predicate_type: str, predicate: Mapping[str, object]) -> bytes:
+def sign(sha256: str, name: str | None, key: Key, predicate_type: str, predicate: Mapping[str, object]) -> Submission:
     return sign_subjects([subject_of(sha256, name)], key, predicate_type, predicate)
 
 
-def sign_subjects(subjects: list[Subject], key: Key, predicate_type: str, predicate: Mapping[str, object]) -> bytes:
-    payload = payload_of(subjects, key, predicate_type, predicate)
-    envelope = write_envelope(key.vkey, key.sign(signed_message(PAYLOAD_TYPE, payload)), PAYLOAD_TYPE, payload)
+def sign_subjects(
+    subjects: list[Subject], key: Key, predicate_type: str, predicate: Mapping[str, object]
+) -> Submission:
+    submission = sign_payload(payload_of(subjects, key, predicate_type, predicate), key)
     # A statement that the log would refuse is not sent.
-    parse_attestation(envelope)
-    return envelope
+    parse_attestation(submission.envelope)
+    return submission
+
+
+def sign_payload(payload: bytes, key: Key) -> Submission:
+    signature = key.sign(signed_message(PAYLOAD_TYPE, payload))
+    attestor = parse_vkey(key.vkey)
+    assert attestor
+    leaf = leaf_hash(attestor, signature, PAYLOAD_TYPE, payload)
+    return Submission(write_envelope(key.vkey, signature, PAYLOAD_TYPE, payload), leaf)
 
 
 def payload_of(subjects: list[Subject], key: Key, predicate_type: str, predicate: Mapping[str, object]) -> bytes:
@@ -67,7 +83,7 @@ def payload_of(subjects: list[Subject], key: Key, predicate_type: str, predicate
 
 def write_statement(subjects: list[Subject], predicate_type: str, predicate: Mapping[str, object]) -> bytes:
     statement = {"_type": STATEMENT_TYPE, "subject": subjects, "predicateType": predicate_type, "predicate": predicate}
-    text = json.dumps(statement, separators=(",", ":"), ensure_ascii=False)
+    text = JSON.encode(statement)
     if contains_secret(text):
         raise Failure("attestation", "the statement has a secret key or token in it, so it was not sent")
     return text.encode()
@@ -77,19 +93,9 @@ def id_of(receipt: bytes) -> str:
     return withdrawal_subject(parse_attestation(read_receipt(receipt).extra))
 
 
-def submit(envelope: bytes, sha256: str, nodes: WriterNodes, checker: Checker) -> Attested:
-    def submit_at(lookup: Lookup) -> Attested:
-        receipt = receipt_in(submit_and_pay(lookup.source, envelope), envelope)
-        lookup.check_leads_to_present(receipt)
-        try:
-            return accept(receipt, sha256, replace(checker, anchor=nodes.anchor))
-        except Failure as failure:
-            if failure.check != "epoch":
-                raise
-        nodes.check_log(lookup.source)
-        return accept(receipt, sha256, replace(checker, anchor=nodes.anchor))
-
-    return nodes.ask(submit_at)
+def log_one(submission: Submission, sha256: str, nodes: WriterNodes, checker: Checker) -> Attested:
+    submit([submission], nodes)
+    return accept(submission.confirmed().receipt, sha256, replace(checker, anchor=nodes.anchor))
 
 
 def accept(receipt: bytes, sha256: str, checker: Checker) -> Attested:

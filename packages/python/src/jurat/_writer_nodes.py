@@ -5,7 +5,7 @@ from collections.abc import Sequence
 from ._anchor import Anchor, requiring, solo_size, update_anchor
 from ._memory import Signed
 from ._nodes import Nodes, Urls
-from ._source import Responses, Source, unusable
+from ._source import Source, unusable
 from ._text import Failure, from_utf8, parse_decimal
 
 
@@ -18,10 +18,9 @@ class WriterNodes(Nodes):
         members = anchor._history.epochs[-1].members if anchor._history else ()
         spares = [member.http for member in members if member.http]
         self._checked: set[str] = set()
-        self._responses = Responses()
         try:
             # A fresh receipt has no outside witnesses.
-            super().__init__(urls, requiring(anchor, None), spares, compares_all=is_routine)
+            super().__init__(urls, requiring(anchor, None), spares, compares_all=is_routine, is_writer=True)
         except Failure as conflict:
             raise _other_log(conflict) from None
 
