@@ -1,6 +1,6 @@
 // The parts of PNG and WebP files that hold EXIF data. Browsers differ in which of them they apply.
 
-import { numberAt } from "./photo/metadata.js";
+import { numberAt } from "../../js/src/metadata.js";
 
 const PNG_SIGNATURE_BYTES = 8;
 /** A chunk's length, name and checksum. */

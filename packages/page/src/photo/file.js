@@ -1,6 +1,6 @@
 // Walking through a picture's file without decoding it, to learn its size and metadata and to see that it is complete.
 
-import { has, namesAPosition, numberAt, readExif } from "./metadata.js";
+import { has, namesAPosition, numberAt, readExif } from "../../../js/src/metadata.js";
 
 export const MAX_PIXELS = 120_000_000;
 export const MAX_FILE_BYTES = 256 * 2 ** 20;
