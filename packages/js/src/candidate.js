@@ -8,6 +8,7 @@ import { withHashedName, withImageName, withoutName } from "./file-name.js";
 import { fieldsOf } from "./json.js";
 import { parseManifest } from "./manifest.js";
 import { describePhoto } from "./photo.js";
+import { digestAndWarning } from "./position.js";
 import { checkedDigest } from "./verify.js";
 import { writeStatement } from "./writer.js";
 
@@ -49,7 +50,8 @@ export async function candidateOf(item, intent, lookBeside, name = intent.option
   if (item instanceof AuditEvent) return ofEvent(item, intent);
   const { options, naming, type, predicate } = intent;
   const file = /** @type {api.Content} */ (item);
-  let named = await subjectOf(file, { ...options, name });
+  const own = await read(file, options.photo?.url, { ...options, name });
+  let named = own.subject;
   if (fieldsOf(file).sha256) named = withImageName(named, naming === "hashed" && !options.private);
   const { sha256 } = named.digest;
   const beside = (await lookBeside?.(sha256)) ?? NOTHING;
@@ -63,11 +65,13 @@ export async function candidateOf(item, intent, lookBeside, name = intent.option
     return { sha256, subjects: [named], beside, manifest };
   }
 
-  const given = options.photo ? await subjectsOfPhoto(named, options.photo, options) : [named];
+  const renditions = await readRenditions(options);
+  const given = options.photo ? describePhoto(named, options.photo, renditions) : [named];
   // Not even the digest is sent for a statement that has a secret in it.
   writeStatement(given, type, predicate);
   const subjects = naming === "plain" ? given : given.map(naming === "hashed" ? withHashedName : withoutName);
-  return { sha256, subjects, beside };
+  const notices = [beside, own, ...renditions].flatMap((one) => one.notices);
+  return { sha256, subjects, beside: { ...beside, notices } };
 }
 
 /** @param {AuditEvent} event @param {Intent} intent @returns {Candidate} */
@@ -82,18 +86,26 @@ function ofEvent(event, intent) {
   return { sha256, subjects: [], beside: NOTHING, record };
 }
 
-/** @param {api.Content} file @param {api.Options & { name?: string | null }} options @returns {Promise<Subject>} */
-async function subjectOf(file, options) {
-  return { name: nameOf(file, options) ?? undefined, digest: { sha256: await checkedDigest(file, options) } };
+/**
+ * Returns a file's subject, with a notice if it gets an address and has a GPS position.
+ * @param {api.Content} file
+ * @param {string | URL | undefined} url
+ * @param {api.Options & { name?: string | null }} options
+ * @returns {Promise<{ subject: Subject, notices: api.Notice[] }>}
+ */
+async function read(file, url, options) {
+  const { sha256, warning } = await digestAndWarning(file, url, options);
+  const subject = { name: nameOf(file, options) ?? undefined, digest: { sha256: await checkedDigest({ sha256 }, {}) } };
+  return { subject, notices: warning ? [{ kind: "position", message: warning, sizes: [sha256] }] : [] };
 }
 
-/** @param {Subject} original @param {api.Photo} photo @param {api.AttestOptions} options */
-async function subjectsOfPhoto(original, photo, { renditions = [], name, signal }) {
+/** @param {api.AttestOptions} options */
+async function readRenditions({ renditions = [], name, signal }) {
   const described = [];
   for (const { file, ...rendition } of renditions) {
     // A rendition's name usually has that of the original in it.
     const naming = name === null ? { name, ...rendition } : rendition;
-    described.push({ ...rendition, subject: await subjectOf(file, { ...naming, signal }) });
+    described.push({ ...rendition, ...(await read(file, rendition.url, { ...naming, signal })) });
   }
-  return describePhoto(original, photo, described);
+  return described;
 }

@@ -10,7 +10,11 @@ const ADVICE = "give a new one, or the content itself";
  * SHA-256 of a file's content in hex, unless it is known already. `progress` is called with the number of bytes hashed so far.
  * @type {typeof import("./index.js").digest}
  */
-export async function digest(file, { progress, signal } = {}) {
+export const digest = (file, options = {}) => digestWith(file, options, () => {});
+
+/** Like `digest`, and gives `observe` each piece that it hashes. @returns {Promise<string>} */
+export async function digestWith(file, options, observe) {
+  const { progress, signal } = options;
   if (typeof file.sha256 === "string") return file.sha256;
   const isFresh = isUnread(file);
   if (isFresh === false) throw new TypeError(`the stream was read already; ${ADVICE}`);
@@ -20,6 +24,7 @@ export async function digest(file, { progress, signal } = {}) {
     // `throwIfAborted` is younger than browsers that this has to work in.
     if (signal?.aborted) throw signal.reason ?? new DOMException("the reading was stopped", "AbortError");
     hasher.update(piece);
+    observe(piece);
     done += piece.length;
     progress?.(done);
   }

@@ -482,7 +482,9 @@ export interface Notice {
     // A federation vouches for the file, and your key is no federation's attestor, so it corrects nothing.
     | "not-enrolled"
     // The log serves no look-ups, or an entry about the file is hidden.
-    | "not-checked";
+    | "not-checked"
+    // A file of the photo gets an address, and has or may have a GPS position. A digest can't be searched for one.
+    | "position";
   message: string;
   /** The digests of the sizes that it is about. */
   sizes?: string[];

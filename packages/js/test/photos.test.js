@@ -2,8 +2,9 @@
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
-import { appendFileSync, existsSync, mkdirSync } from "node:fs";
+import { appendFileSync, existsSync, mkdirSync, readFileSync } from "node:fs";
 import { createServer } from "node:http";
+import { Readable } from "node:stream";
 import { after, before, describe, test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
 import { hex } from "../src/bytes.js";
@@ -11,6 +12,7 @@ import { checkFile } from "../src/claim.js";
 import { attest, digest, find, generateKey, judge, readAnchor, verify, withdraw, withdrawAll } from "../src/index.js";
 import { inquire } from "../src/inquiry.js";
 import { Lookup } from "../src/lookup.js";
+import { attestFile } from "../src/node.js";
 import { filesToCompare } from "../src/photo.js";
 import { checkHit, fetchRows } from "../src/photo-lists.js";
 import { Source } from "../src/source.js";
@@ -37,6 +39,31 @@ describe("photos", { skip }, () => {
   const withSize = (file) => ({ photo, renditions: [{ file, width: 600, height: 400 }] });
   const outcomes = (...files) =>
     Promise.all(files.map(async (file) => (await judge(file, [], log.anchor, { ...pins, node: log.url })).outcome));
+
+  test("a file with a GPS position gets a warning before its address is logged, as the command's does", async (t) => {
+    const sample = (name) => readFileSync(new URL(`../../../crates/photo/samples/${name}`, import.meta.url));
+    const { files } = JSON.parse(sample("cases.json"));
+    const { mock } = t.mock.method(console, "warn", () => {});
+    const url = "https://images.example/harbour";
+    const positionsIn = ({ notices }) =>
+      notices.filter(({ kind }) => kind === "position").flatMap(({ sizes }) => sizes);
+    const key = generateKey("gps");
+    for (const { name, position } of [...files, { name: "packed-position.png", position: true }]) {
+      const bytes = sample(name);
+      const expected = position ? [await digest(bytes)] : [];
+      const stream = Readable.from([bytes.subarray(0, 25), bytes.subarray(25)]);
+      assert.deepEqual(positionsIn(await sign(stream, { photo: { ...photo, url } }, key)), expected, name);
+      const withSize = { photo, renditions: [{ file: new Blob([bytes]), url }] };
+      assert.deepEqual(positionsIn(await sign(`original of ${name}`, withSize, key)), expected, name);
+      assert.deepEqual(positionsIn(await sign(bytes, { photo }, key)), [], name);
+    }
+
+    log.write("turned.jpg", sample("turned.jpg"));
+    mock.resetCalls();
+    const refusing = await log.proxy(t, /wait=receipt/, () => 403);
+    await assert.rejects(attestFile(log.path("turned.jpg"), key, refusing, log.anchor, { photo: { ...photo, url } }));
+    assert.match(mock.calls[0].arguments[0], /images.example\/harbour has a GPS position/);
+  });
 
   test("a finding reaches all sizes in one step, through a standing statement of a trusted key", async () => {
     const first = await sign("a", withSize("a small"));

@@ -1,15 +1,21 @@
 """Photos in several sizes at a real node: a caption, a finding and a withdrawal reach each size."""
 
 import base64
+import dataclasses
+import hashlib
+import json
 import os
+import pathlib
 import unittest
 import urllib.request
+import warnings
 
 import jurat
 from real_log import Log
 
 DESK = jurat.generate_key("paper.example/desk")
 STRANGER = jurat.generate_key("paper.example/desk")
+SAMPLES = pathlib.Path(__file__).parents[3] / "crates" / "photo" / "samples"
 PHOTO = jurat.Photo("5a" * 32, 1200, 800)
 
 
@@ -32,6 +38,32 @@ class Photos(unittest.TestCase):
         line = f"verify file --strict --attestor {DESK.vkey} --council council.json --node {self.log.url}"
         self.assertEqual(self.log.run(line, {"trusted": 0, "unchecked": 3}.get(outcome, 1))["outcome"], outcome)
         return outcome
+
+    def test_a_file_with_a_gps_position_gets_a_warning_before_its_address_is_logged(self) -> None:
+        key, url = jurat.generate_key("gps"), "https://images.example/harbour"
+        served = dataclasses.replace(PHOTO, url=url)
+
+        def positions(file, **options):
+            with warnings.catch_warnings():
+                warnings.simplefilter("ignore")
+                notices = jurat.attest(file, key, self.log.url, self.log.anchor, **options).notices
+            return [size for each in notices if each.kind == "position" for size in each.sizes]
+
+        cases = json.loads((SAMPLES / "cases.json").read_text())["files"]
+        for case in [*cases, {"name": "packed-position.png", "position": True}]:
+            with self.subTest(case["name"]):
+                path = SAMPLES / case["name"]
+                expected = [hashlib.sha256(path.read_bytes()).hexdigest()] if case["position"] else []
+                self.assertEqual(positions(path, photo=served), expected)
+                sizes = [jurat.Rendition(path.read_bytes(), url=url)]
+                self.assertEqual(positions(case["name"].encode(), photo=PHOTO, renditions=sizes), expected)
+                self.assertEqual(positions(path, photo=PHOTO), [])
+
+        unseen = (SAMPLES / "turned.jpg").read_bytes() + b"new"
+        with warnings.catch_warnings(), self.assertRaisesRegex(UserWarning, "harbour has a GPS position"):
+            warnings.simplefilter("error")
+            jurat.attest(unseen, key, self.log.url, self.log.anchor, photo=served)
+        self.assertEqual(jurat.find(unseen, self.log.url, self.log.anchor).entries, 0)
 
     def test_a_finding_reaches_all_sizes_in_one_step_through_a_standing_statement(self) -> None:
         first = self.attest(b"a", b"a small")

@@ -13,6 +13,7 @@ from ._intent import Intent
 from ._manifest import parse_manifest
 from ._memory import Signed
 from ._photo import Subject, describe_photo, subject_of
+from ._position import digest_and_warning
 from ._sidecars import Folders, Sidecars
 from ._writer import write_statement
 
@@ -53,7 +54,7 @@ def candidate_of(item: Item, name: str | EllipsisType | None, intent: Intent, fo
 
 def _of_file(file: Content, name: str | EllipsisType | None, intent: Intent, folders: Folders) -> Candidate:
     vkey, naming = intent.key.vkey, intent.naming
-    sha256 = digest(file)
+    sha256, warning = digest_and_warning(file, intent.photo.url if intent.photo else None)
     named = subject_of(sha256, name_of(file) if isinstance(name, EllipsisType) else name)
     if isinstance(file, Digest):
         named = with_image_name(named, is_hashed=naming == "hashed" and not intent.private)
@@ -63,7 +64,10 @@ def _of_file(file: Content, name: str | EllipsisType | None, intent: Intent, fol
             each.refuse_private("give private=True, or public=True to publish it")
     notices = sidecars.changes(sha256, vkey, are_refused=intent.refuses_changes)
 
-    subjects = describe_photo(named, intent.photo, intent.renditions, name is not None) if intent.photo else [named]
+    sizes = [(each, *digest_and_warning(each.file, each.url)) for each in intent.renditions]
+    notices += (Notice("position", text, (size,)) for _, size, text in [(None, sha256, warning), *sizes] if text)
+    renditions = [(each, size) for each, size, _ in sizes]
+    subjects = describe_photo(named, intent.photo, renditions, name is not None) if intent.photo else [named]
     manifest = None
     if intent.private:
         salted = (without_name(named) if naming == "none" else named) | {

@@ -4,7 +4,7 @@ import contextlib
 import hashlib
 import io
 import os
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from typing import BinaryIO, Protocol
 
@@ -52,8 +52,10 @@ def read(content: Content, limit: int) -> bytes:
     return bytes(data)
 
 
-def digest(file: Content) -> str:
+def digest(file: Content, observe: Callable[[bytes], object] = len) -> str:
+    """`observe` gets each piece that is hashed."""
     if isinstance(file, bytes | bytearray | memoryview):
+        observe(file)
         return hashlib.sha256(file).hexdigest()
     if isinstance(file, Digest):
         return file.sha256
@@ -65,6 +67,7 @@ def digest(file: Content) -> str:
         is_empty = True
         while piece := _read_piece(stream, PIECE_BYTES):
             hasher.update(piece)
+            observe(piece)
             is_empty = False
     if is_empty and position is None:
         raise ValueError(f"the stream is empty, so it may have been read already; {ADVICE}")

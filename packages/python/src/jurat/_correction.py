@@ -16,7 +16,14 @@ from ._text import Failure, quoted
 from ._withdrawal import ONLY_A_COPY
 
 Kind = Literal[
-    "colleagues-sizes", "sizes-left-out", "changed", "not-enrolled", "not-checked", "old-caption", "keeps-caption"
+    "colleagues-sizes",
+    "sizes-left-out",
+    "changed",
+    "not-enrolled",
+    "not-checked",
+    "old-caption",
+    "keeps-caption",
+    "position",
 ]
 
 
@@ -32,6 +39,7 @@ class Notice:
       or has added the current one.
     - `not-enrolled`: a federation vouches for the file, and your key is nobody's attestor, so it corrects nothing.
     - `not-checked`: the log serves no look-ups, or an entry about the file is hidden.
+    - `position`: a file of the photo gets an address, and has or may have a GPS position.
     """
 
     kind: Kind

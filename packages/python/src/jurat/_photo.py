@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from dataclasses import KW_ONLY, dataclass
 from types import EllipsisType
 
-from ._content import Content, digest, name_of
+from ._content import Content, name_of
 from ._file_name import Subject as Subject
 from ._json import fields_of, items_of, text_of, without_nulls
 from ._nature import nature_of
@@ -73,8 +73,10 @@ def digests_of_photo(attestation: Attestation) -> list[str]:
     return digests if has_hash and has_size and not is_finding else []
 
 
-def describe_photo(original: Subject, photo: Photo, renditions: Sequence[Rendition], has_names: bool) -> list[Subject]:
-    """The subjects of a new photo statement."""
+def describe_photo(
+    original: Subject, photo: Photo, renditions: Sequence[tuple[Rendition, str]], has_names: bool
+) -> list[Subject]:
+    """The subjects of a new photo statement. Each rendition comes with its digest."""
     if not parse_hex_hash(photo.pdq.lower()):
         raise ValueError("a photo's PDQ hash has 64 hex digits")
     if len(renditions) > MAX_RENDITIONS:
@@ -82,9 +84,9 @@ def describe_photo(original: Subject, photo: Photo, renditions: Sequence[Renditi
 
     annotations = {"pdq": photo.pdq.lower(), **_size(photo.width, photo.height)}
     subjects = [original | _address(photo.url) | {"annotations": annotations}]
-    for each in renditions:
+    for each, sha256 in renditions:
         default = name_of(each.file) if has_names else None
-        subject = subject_of(digest(each.file), default if isinstance(each.name, EllipsisType) else each.name)
+        subject = subject_of(sha256, default if isinstance(each.name, EllipsisType) else each.name)
         subject |= _address(each.url)
         if each.width is not None or each.height is not None:
             subject["annotations"] = _size(each.width, each.height)
