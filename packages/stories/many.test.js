@@ -236,6 +236,15 @@ for (const [language, client] of Object.entries(clients)) {
     );
   });
 
+  test(`${language}: a log without free text gets a batch's digests alone`, async (context) => {
+    const strict = new Log("--writers limited --free-text no");
+    await strict.start();
+    context.after(() => strict.remove());
+    const items = ["bare", "plain"].map((name) => file(name));
+    const call = { items, key: keyFile, node: strict.url, anchor: strict.anchor, options: {} };
+    assert.equal((await client.attest(call)).count, 2);
+  });
+
   test(`${language}: no false receipt is kept`, async (context) => {
     const [stranger] = (await attestAll(events(`${language} earlier`, 1))).kept;
     const edit = (change) => (lines) => lines.with(1, { receipt: change(lines[1].receipt) });

@@ -23,6 +23,8 @@ export async function digestWith(file, options, observe) {
   for await (const piece of pieces(file)) {
     // `throwIfAborted` is younger than browsers that this has to work in.
     if (signal?.aborted) throw signal.reason ?? new DOMException("the reading was stopped", "AbortError");
+    // A stream that decodes text has lost the file's bytes.
+    if (!ArrayBuffer.isView(piece)) throw new TypeError("a stream has to give bytes: open it without an encoding");
     hasher.update(piece);
     observe(piece);
     done += piece.length;

@@ -38,7 +38,7 @@ export async function attestFiles(paths, key, node, anchor, keep, options = {}) 
   let count = 0;
   /** @param {string} path @param {import("./intent.js").Intent} intent */
   async function read(path, intent) {
-    // A long run has to see new private manifests.
+    // Only one batch's listings are held.
     if (count++ % MAX_BATCH_ITEMS === 0) folders = new Folders();
     const { file, lookBeside } = await opened(path, key, { ...options, routine: true }, folders);
     return candidateOf(file, intent, lookBeside, basename(path));

@@ -5,9 +5,7 @@ import { openAsBlob } from "node:fs";
 // @ts-expect-error: the package is checked without the types of Node.js
 import { readdir, readFile, realpath, stat } from "node:fs/promises";
 // @ts-expect-error: the package is checked without the types of Node.js
-import { basename, dirname, isAbsolute, sep } from "node:path";
-// @ts-expect-error: the package is checked without the types of Node.js
-import { cwd } from "node:process";
+import { basename, dirname } from "node:path";
 import { compareWithReceipts } from "./beside.js";
 import { parseCheckpoint } from "./checkpoint.js";
 import { Failure } from "./failure.js";
@@ -23,17 +21,19 @@ const USUAL_SUFFIXES = [".jurat", ".jurat.json", ".jurat.json.jurat"];
 /** A manifest's salt lies within so many bytes, after the longest name and all patterns. */
 const HEAD_BYTES = 256 << 10;
 
-/** The names in folders, each of which is listed once. The files of a batch share a few. */
+/** The names in folders, each of which is listed again only if it has changed. The files of a batch share a few. */
 export class Folders {
-  /** The suffixes of receipts and manifests after each name. @type {Map<string, Map<string, string[]> | null>} */
+  /** The suffixes of receipts and manifests after each name. @type {Map<string, { version: string, listing: Map<string, string[]> | null }>} */
   listings = new Map();
 
   /** Returns what follows a file's name in those of its neighbours that may be its receipts and manifests. @param {string} path */
   async suffixesBeside(path) {
-    // The input of a long call may change the working directory.
-    const folder = isAbsolute(path) ? dirname(path) : `${cwd()}${sep}${dirname(path)}`;
-    if (!this.listings.has(folder)) this.listings.set(folder, await listingOf(folder));
-    const listing = this.listings.get(folder);
+    const folder = dirname(path);
+    const status = await stat(folder, { bigint: true }).catch(() => null);
+    const version = `${status?.dev} ${status?.ino} ${status?.mtimeNs}`;
+    const known = this.listings.get(folder);
+    const listing = known?.version === version ? known.listing : await listingOf(folder);
+    this.listings.set(folder, { version, listing });
     if (listing) return listing.get(basename(path)) ?? [];
 
     // A folder may let its files be opened without listing them.

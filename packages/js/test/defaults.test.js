@@ -5,8 +5,11 @@ import { createReadStream, mkdirSync, openAsBlob, symlinkSync } from "node:fs";
 import { buffer } from "node:stream/consumers";
 import { after, before, describe, mock, test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
+import { inspect } from "node:util";
 import {
+  AuditEvent,
   attest,
+  attestMany,
   digest,
   find,
   generateKey,
@@ -17,7 +20,7 @@ import {
   withdraw,
   withdrawAll,
 } from "../src/index.js";
-import { attestFile, saveReceipt } from "../src/node.js";
+import { attestFile, attestFiles, saveReceipt } from "../src/node.js";
 import { subjectsIn } from "../src/photo.js";
 import { readReceipt } from "../src/receipt.js";
 import { parseAttestation } from "../src/statement.js";
@@ -228,6 +231,43 @@ describe("a writer's defaults", { skip }, () => {
     const iterator = [Buffer.from("upload")].values();
     await digest(iterator);
     await assert.rejects(sign(iterator), /read already/);
+  });
+
+  test("a stream that decodes text is refused", () =>
+    assert.rejects(sign(createReadStream(log.path("upload"), "utf8")), /has to give bytes/));
+
+  test("an event that JSON would change, or that has no id, is refused", async () => {
+    const contents = [undefined, Number.NaN, { roles: new Set(["admin"]) }, [undefined], { key: Buffer.alloc }];
+    for (const content of contents) assert.throws(() => new AuditEvent(1, content), TypeError);
+    for (const id of ["", undefined, 1.5, 2 ** 53]) assert.throws(() => new AuditEvent(id, {}), TypeError);
+    const event = new AuditEvent(2n ** 64n, { at: new Date(0), none: undefined, 10: 2n ** 64n, 9: "\u2028" });
+    const { record, status } = await sign(event);
+    const written = '{"10":18446744073709551616,"9":"\\u2028","at":"1970-01-01T00:00:00.000Z"}';
+    assert.ok(record.startsWith(`{"id":"18446744073709551616","event":${written},"salt":"`), record);
+    assert.equal(status, null);
+    assert.doesNotMatch(inspect(event), /1970/);
+    await assert.rejects(attestMany("report.pdf", desk, log.url, log.anchor, assert.fail), /not a single file/);
+    await assert.rejects(attestMany([event], desk, log.url, log.anchor, { private: true }), /keep is a function/);
+  });
+
+  test("a file that becomes private during a call for many stays private", async () => {
+    for (const name of ["early", "late"]) log.write(name, name);
+    async function* paths() {
+      yield log.path("early");
+      await saveReceipt(log.path("late"), await signFile("late", { private: true }));
+      yield log.path("late");
+    }
+    const error = await attestFiles(paths(), desk, log.url, log.anchor, () => {}).catch((thrown) => thrown);
+    assert.deepEqual([error.logged, error.unlogged[0].error.check], [1, "manifest"]);
+  });
+
+  test("a call for many that is stopped still accounts for its batch", async (context) => {
+    const control = new AbortController();
+    const node = await log.proxy(context, /wait=receipt/, () => control.abort() ?? 503);
+    const { signal } = control;
+    const events = [new AuditEvent("stopped", {})];
+    const error = await attestMany(events, desk, node, log.anchor, assert.fail, { signal }).catch((thrown) => thrown);
+    assert.deepEqual([error.cause, error.unlogged[0].mayBeLogged], [signal.reason, true]);
   });
 
   test("a stranger's withheld entry stops neither a new file nor a withdrawal, but a correction", async () => {

@@ -5,12 +5,15 @@ import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
 import {
+  AuditEvent,
   attest,
+  attestMany,
   find,
   generateKey,
   judge,
   readAnchor,
   requireWitnesses,
+  trustedMany,
   updateAnchor,
   verify,
   verifyProof,
@@ -75,4 +78,17 @@ test("a witnessed log of one member proves times and absence", { skip }, async (
   const { proof } = await find("draft", log.url, anchor);
   assert.equal((await verifyProof("draft", proof, anchor)).absent, true);
   assert.equal((await verifyProof("draft", proof, policy)).failed, "policy");
+
+  // The proofs in bulk come without the witness's line, and have to be joined with the checkpoint that has it.
+  const key = generateKey("shop.example");
+  const logged = [];
+  const events = Array.from({ length: 40 }, (_, id) => new AuditEvent(id, "login"));
+  await attestMany(events, key, log.url, anchor, (one) => logged.push(one));
+  const size = async () => Number((await (await fetch(`${log.url}/checkpoint`)).text()).split("\n")[1]);
+  while ((await size()) < verdict.log_size + events.length) await pause(50);
+  const pairs = logged.map(({ record }) => [record, []]);
+  const names = new Set();
+  const each = (_, { dated_by }) => names.add(dated_by.witnesses[0].name);
+  assert.equal(await trustedMany(pairs, anchor, { attestors: [key.vkey], node: log.url, each }), 40);
+  assert.deepEqual([...names], ["log.example/ben/ben"]);
 });

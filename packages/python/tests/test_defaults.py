@@ -196,6 +196,31 @@ class Defaults(unittest.TestCase):
                 self.assertRaisesRegex(ValueError, "read already", self.sign, used)
                 self.assertEqual(subjects_of(self.sign(fresh)), subjects_of(self.sign(b"upload")))
 
+    def many(self, items):
+        return jurat.attest_many(items, self.desk, self.log.url, self.log.anchor, lambda _: None)
+
+    def test_an_event_that_json_cannot_express_or_without_an_id_is_refused(self):
+        for id, content in [(1, float("nan")), (1, {"roles": {"admin"}}), ("", {}), (None, {}), (1.5, {}), (True, {})]:
+            self.assertRaises((TypeError, ValueError), jurat.AuditEvent, id, content)
+        event = jurat.AuditEvent(1, {"text": "secret\u2028"})
+        attested = self.sign(event)
+        self.assertTrue(attested.record.startswith(b'{"id":"1","event":{"text":"secret\\u2028"},"salt":"'))
+        self.assertIsNone(attested.status)
+        self.assertNotIn("secret", repr([event, attested]))
+        self.assertRaisesRegex(TypeError, "not a single file", self.many, "report.pdf")
+        self.assertRaisesRegex(jurat.NotAllLogged, "not dict", self.many, [{"user": "ana"}])
+
+    def test_a_file_that_becomes_private_during_a_call_for_many_stays_private(self):
+        early, late = (self.log.write(name, name.encode()) for name in ("early", "late"))
+
+        def paths():
+            yield early
+            jurat.save_receipt(late, self.sign(late, private=True))
+            yield late
+
+        failure = self.refusal("manifest", self.many, paths())
+        self.assertEqual((failure.logged, [each.item for each in failure.unlogged]), (1, [late]))
+
     def test_withholding_a_strangers_entry_stops_neither_a_new_file_nor_a_withdrawal_but_a_correction(self):
         index = self.sign(b"seized", jurat.generate_key("stranger")).verdict.index
         self.log.run(f"log withhold log {index} --reason order")

@@ -76,3 +76,17 @@ class Witnesses(unittest.TestCase):
         proof = jurat.find(b"draft", log.url, anchor).proof
         self.assertTrue(jurat.verify_proof(b"draft", proof, anchor).absent)
         self.assertEqual(jurat.verify_proof(b"draft", proof, policy).failed, "policy")
+
+        # The proofs in bulk come without the witness's line, and have to be joined with the checkpoint that has it.
+        key, logged, names = jurat.generate_key("shop.example"), [], set()
+        jurat.attest_many((jurat.AuditEvent(id, "login") for id in range(40)), key, log.url, anchor, logged.append)
+        while int(log.ask("/checkpoint")[1].split(b"\n")[1]) < attested.verdict.log_size + 40:
+            time.sleep(0.05)
+        count = jurat.trusted_many(
+            ((each.record, []) for each in logged),
+            anchor,
+            attestors=[key.vkey],
+            node=log.url,
+            each=lambda _, statement: names.add(statement.dated_by.witnesses[0].name),
+        )
+        self.assertEqual((count, names), (40, {"log.example/ben/ben"}))

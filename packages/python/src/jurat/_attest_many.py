@@ -132,7 +132,7 @@ def attest_many(
 def _jobs_for(items: Iterable[T], intent: Intent) -> Iterator[_Job[T]]:
     """Reads each item as it comes, since the input may close its file before it yields the next."""
     for number, item in enumerate(items):
-        # A long run has to see new private manifests.
+        # Only one batch's listings are held.
         if number % MAX_BATCH_ITEMS == 0:
             folders = Folders()
         job = _Job(item)

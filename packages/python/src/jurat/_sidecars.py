@@ -36,31 +36,32 @@ class Sidecar(NamedTuple):
 
 
 class Folders:
-    """The names in folders, each of which is listed once. The files of a batch share a few."""
+    """The names in folders, each of which is listed again only if it has changed. The files of a batch share a few."""
 
     def __init__(self) -> None:
-        self._names: dict[str, list[str] | None] = {}
+        self._listings: dict[str, tuple[tuple[int, ...], list[str]]] = {}
 
     def suffixes_beside(self, path: str) -> list[str]:
         """What follows a file's name in those of its neighbours that may be its receipts and manifests."""
         folder, base = os.path.split(path)
         if not base:
             return []
-        # The input of a long call may change the working directory.
-        names = self._listing(os.path.realpath(folder))
+        names = self._listing(folder or os.curdir)
         if names is None:
             return [suffix for suffix in USUAL_SUFFIXES if os.path.lexists(path + suffix)]
         # A slash is the character after a dot.
         return [name[len(base) :] for name in names[bisect_left(names, f"{base}.") : bisect_left(names, f"{base}/")]]
 
     def _listing(self, folder: str) -> list[str] | None:
-        if folder not in self._names:
-            try:
-                self._names[folder] = sorted(name for name in os.listdir(folder) if ".jurat" in name)
-            except PermissionError:
-                # A folder may let its files be opened without listing them.
-                self._names[folder] = None
-        return self._names[folder]
+        try:
+            status = os.stat(folder)
+            version = (status.st_dev, status.st_ino, status.st_mtime_ns)
+            if folder not in self._listings or self._listings[folder][0] != version:
+                self._listings[folder] = version, sorted(name for name in os.listdir(folder) if ".jurat" in name)
+        except PermissionError:
+            # A folder may let its files be opened without listing them.
+            return None
+        return self._listings[folder][1]
 
 
 class Sidecars:
