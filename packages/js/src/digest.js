@@ -1,6 +1,6 @@
 // SHA-256 of a file of any size, read in pieces.
 
-import { sha256 } from "@noble/hashes/sha2.js";
+import { createSha256 } from "#crypto";
 import { hex, utf8 } from "./bytes.js";
 
 const PIECE_BYTES = 4 * 1024 * 1024;
@@ -10,16 +10,23 @@ const ADVICE = "give a new one, or the content itself";
  * SHA-256 of a file's content in hex, unless it is known already. `progress` is called with the number of bytes hashed so far.
  * @type {typeof import("./index.js").digest}
  */
-export async function digest(file, { progress, signal } = {}) {
+export const digest = (file, options = {}) => digestWith(file, options, () => {});
+
+/** Like `digest`, and gives `observe` each piece that it hashes. @returns {Promise<string>} */
+export async function digestWith(file, options, observe) {
+  const { progress, signal } = options;
   if (typeof file.sha256 === "string") return file.sha256;
   const isFresh = isUnread(file);
   if (isFresh === false) throw new TypeError(`the stream was read already; ${ADVICE}`);
-  const hasher = sha256.create();
+  const hasher = createSha256();
   let done = 0;
   for await (const piece of pieces(file)) {
     // `throwIfAborted` is younger than browsers that this has to work in.
     if (signal?.aborted) throw signal.reason ?? new DOMException("the reading was stopped", "AbortError");
+    // A stream that decodes text has lost the file's bytes.
+    if (!ArrayBuffer.isView(piece)) throw new TypeError("a stream has to give bytes: open it without an encoding");
     hasher.update(piece);
+    observe(piece);
     done += piece.length;
     progress?.(done);
   }

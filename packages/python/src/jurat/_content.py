@@ -4,7 +4,7 @@ import contextlib
 import hashlib
 import io
 import os
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from typing import BinaryIO, Protocol
 
@@ -52,8 +52,10 @@ def read(content: Content, limit: int) -> bytes:
     return bytes(data)
 
 
-def digest(file: Content) -> str:
+def digest(file: Content, observe: Callable[[bytes], object] = len) -> str:
+    """`observe` gets each piece that is hashed."""
     if isinstance(file, bytes | bytearray | memoryview):
+        observe(file)
         return hashlib.sha256(file).hexdigest()
     if isinstance(file, Digest):
         return file.sha256
@@ -65,6 +67,7 @@ def digest(file: Content) -> str:
         is_empty = True
         while piece := _read_piece(stream, PIECE_BYTES):
             hasher.update(piece)
+            observe(piece)
             is_empty = False
     if is_empty and position is None:
         raise ValueError(f"the stream is empty, so it may have been read already; {ADVICE}")
@@ -108,6 +111,8 @@ def _stream(file: Path | Readable) -> Iterator[Readable]:
     with contextlib.ExitStack() as stack:
         if isinstance(file, str | os.PathLike):
             file = stack.enter_context(_open(file))
+        elif not hasattr(file, "read"):
+            raise TypeError(f"a file is a path, bytes or a file object, not {type(file).__name__}")
         elif hasattr(file, "seek") and hasattr(file, "tell"):
             # An upload that was just saved is at its end, and would pass for an empty file. A pipe can't seek.
             with contextlib.suppress(OSError):
