@@ -18,7 +18,7 @@ mod vote;
 use std::collections::BTreeMap;
 
 use jurat_crypto::Digest;
-use jurat_trust::{FederationId, OrderedTime, Parameter, Registry, RegistryRules};
+use jurat_trust::{FederationId, OrderedTime, Parameter, Registry, RulesVersion};
 use serde::{Deserialize, Serialize};
 
 pub use collusion::{CollusionReport, PartnerReport, ReciprocityReport, RiskAnswer};
@@ -99,7 +99,7 @@ impl Summary {
 
 /// The version of the rules on nodes whose answer doesn't name one.
 const fn first_rules() -> u8 {
-    RegistryRules::First.number()
+    RulesVersion::FIRST.number()
 }
 
 fn rfc3339(time: OrderedTime) -> String {

@@ -8,7 +8,6 @@ extern crate alloc;
 mod board;
 mod bulletin;
 pub mod compat;
-mod deprecated;
 mod mailbox;
 mod message;
 mod posting;

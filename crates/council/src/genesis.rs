@@ -8,7 +8,7 @@ use jurat_bulletin::{Rules, WorkRules};
 use jurat_crypto::{Digest, KeyName, KeyUse, NetworkId, Seed, SignatureType, VerifyingKey, Vkey};
 use jurat_log::{CouncilMember, Origin, Policy, PolicyError, PolicyWord};
 use jurat_pbft::{Council, CouncilError, Epoch, MAX_MEMBERS, ReplicaId, quorum};
-use jurat_trust::{FederationId, Registry, RegistryRules, RulesVersion, WriterPolicy};
+use jurat_trust::{FederationId, Registry, RulesVersion, WriterPolicy};
 use serde::{Deserialize, Serialize};
 
 pub use work::{WorkError, WorkJson};
@@ -166,7 +166,7 @@ impl TryFrom<GenesisFile> for Genesis {
         let work = file.work.map(|work| work.rules()).transpose()?.unwrap_or_default();
         let genesis = Self::founded_with(RulesVersion::FIRST, origin, file.members)?.with_work_rules(work);
         let genesis = Self { writers: file.writers, ..genesis };
-        let number = file.registry_rules.unwrap_or(RegistryRules::First.number());
+        let number = file.registry_rules.unwrap_or(RulesVersion::FIRST.number());
         if file.writers.is_some() && number < RulesVersion::FOURTH.number() {
             return Err(GenesisError::RegistryRules(number));
         }
@@ -176,7 +176,7 @@ impl TryFrom<GenesisFile> for Genesis {
             // The first version must be omitted, so that the genesis has one spelling, as its network has one
             // id.
             Some(number) => match RulesVersion::numbered(number) {
-                Some(rules) if rules.base() != RegistryRules::First => Ok(genesis.with_rules_version(rules)),
+                Some(rules) if rules != RulesVersion::FIRST => Ok(genesis.with_rules_version(rules)),
                 _ => Err(GenesisError::RegistryRules(number)),
             },
         }
@@ -187,7 +187,7 @@ impl From<Genesis> for GenesisFile {
     fn from(genesis: Genesis) -> Self {
         let work = Some(WorkJson::new(&genesis.work));
         let rules = genesis.registry_rules;
-        let registry_rules = (rules.base() != RegistryRules::First).then(|| rules.number());
+        let registry_rules = (rules != RulesVersion::FIRST).then(|| rules.number());
         Self {
             origin: genesis.origin.as_str().to_owned(),
             members: genesis.members,
@@ -356,14 +356,6 @@ impl Genesis {
     #[must_use]
     pub fn member(&self, id: ReplicaId) -> Option<&Member> {
         self.members.get(usize::from(id.0))
-    }
-
-    /// Returns the member with this link key.
-    #[must_use]
-    #[deprecated(note = "use `CouncilHistory::seat_with_link`, which knows later members too")]
-    pub fn member_with_link(&self, key: &VerifyingKey) -> Option<ReplicaId> {
-        let place = self.members.iter().position(|member| member.link.key() == key)?;
-        u16::try_from(place).ok().map(ReplicaId)
     }
 
     /// Returns the consensus council of epoch 0.

@@ -4,7 +4,6 @@
 
 mod accusation;
 mod change;
-mod deprecated;
 mod epoch_policy;
 mod founder;
 mod genesis;

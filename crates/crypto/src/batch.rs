@@ -101,11 +101,6 @@ impl SignatureBatch {
         self.find_weighted(&weights)
     }
 
-    /// The same as [`find_invalid`](Self::find_invalid); stays for existing programs.
-    pub fn find_invalid_with(self, rng: impl CryptoRng, _keys: &mut KeyCache) -> Vec<usize> {
-        self.find_invalid(rng)
-    }
-
     /// Returns the arithmetic in vector lanes, if the processor has it and it is faster for this batch.
     fn lanes(&self) -> Option<Lanes> {
         in_lanes().filter(|_| self.len >= MIN_IN_LANES && self_test::is_on())

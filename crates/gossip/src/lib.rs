@@ -9,7 +9,6 @@ mod address;
 mod backoff;
 mod budget;
 mod catch_up;
-mod deprecated;
 mod follow;
 mod followed_source;
 mod follower;
@@ -32,10 +31,6 @@ pub use address::{Address, AddressError, MAX_ADDRESS_BYTES, Transport};
 pub use backoff::Backoff;
 pub use budget::{Budget, Verdict};
 pub use catch_up::{CatchUp, Misbehaved, Reply, SessionCounts};
-#[expect(deprecated, reason = "earlier programs use the worker")]
-pub use deprecated::{
-    MAX_PEERS_IN_RUN, PeerSync, RunId, STALE_RUN_SECONDS, Start, SyncOutcome, SyncState, SyncWorker,
-};
 pub use follow::{
     FollowCounts, FollowOutput, GetFailure, MAX_FOLLOWED_SOURCES, MAX_RESOURCES_AT_ONCE, RequestId, Supplier,
 };

@@ -40,14 +40,11 @@ async fn a_solo_log_restarts_but_not_without_its_data() {
 }
 
 #[test]
-#[expect(deprecated, reason = "existing networks must keep their ids")]
-fn the_recommended_genesis_has_the_rules_of_init_and_the_deprecated_one_the_first() {
+fn the_recommended_genesis_has_the_rules_of_init() {
     let home = tempfile::tempdir().unwrap();
     create(home.path(), "log", "init log --name test --origin localhost/test");
     let of_init = Config::read(&home.path().join("log")).unwrap().read_genesis().unwrap();
     assert_eq!(of_init.rules_version(), RulesVersion::LATEST);
-    let deprecated = Genesis::new(of_init.origin().clone(), of_init.members().to_vec()).unwrap();
-    assert_eq!(deprecated.rules_version().number(), 1);
 }
 
 #[tokio::test(flavor = "multi_thread")]

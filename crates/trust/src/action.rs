@@ -15,7 +15,7 @@ use alloc::{boxed::Box, vec::Vec};
 use jurat_crypto::{KeyName, VerifyingKey};
 
 use crate::{
-    ActionType, DecodeError, FederationId, KeyBytes, KeySet, PolicyChange, PolicyError, RegistryRules,
+    ActionType, DecodeError, FederationId, KeyBytes, KeySet, PolicyChange, PolicyError, RulesVersion,
     TextError,
     wire::{Read, Reader, Write},
 };
@@ -71,10 +71,13 @@ pub enum ActionError {
     #[error("registry.rules: version {asked} can't follow version {current}")]
     OldRules {
         /// The requested version.
-        asked: RegistryRules,
+        asked: u8,
         /// The version in force.
-        current: RegistryRules,
+        current: RulesVersion,
     },
+    /// This binary doesn't know the requested version of the rules.
+    #[error("registry.rules: this node doesn't know version {0} of the rules; upgrade all members first")]
+    UnknownRules(u8),
     /// The federation does not exist.
     #[error("{action}: there is no federation {federation}")]
     Unknown {
@@ -147,11 +150,9 @@ pub enum Action {
     SetPolicy(PolicyChange),
     /// Replaces the admin keys of a federation that lost them, or had them stolen.
     Recover(Box<Recovery>),
-    /// Makes the registry judge by newer rules.
-    AdoptRules(RegistryRules),
-    /// Adopts a version of the rules after the third. Members whose program doesn't know it record the
-    /// proposal like the others, and stop if it is approved: see [`Registry::later_rules`](crate::Registry::later_rules).
-    AdoptLaterRules(u8),
+    /// Makes the registry judge by the [version](RulesVersion::adoption) with this number. Members whose binary doesn't
+    /// know it record the proposal like the others, and [stop](crate::Registry::later_rules) if it is approved.
+    AdoptRules(u8),
 }
 
 impl Action {
@@ -175,8 +176,7 @@ impl Action {
             .map_err(|problem| ActionError::Payload { action: name, problem: problem.into() })
     }
 
-    /// Returns true for the types that were only recorded until
-    /// [`Draft::with_witness`](crate::Draft::with_witness) was introduced.
+    /// Returns true for the types that are only recorded in the first encoding of a draft.
     pub(crate) fn is_later(action: &ActionType) -> bool {
         [RECOVER, RULES].contains(&action.as_str())
     }
@@ -188,7 +188,7 @@ impl Action {
             Self::CouncilAdd(member) => Some(&member.federation),
             Self::CouncilRemove(subject) | Self::Suspend(subject) | Self::Reinstate(subject) => Some(subject),
             Self::Recover(recovery) => Some(&recovery.federation),
-            Self::SetPolicy(_) | Self::AdoptRules(_) | Self::AdoptLaterRules(_) => None,
+            Self::SetPolicy(_) | Self::AdoptRules(_) => None,
         }
     }
 
@@ -202,7 +202,7 @@ impl Action {
             Self::Reinstate(_) => REINSTATE,
             Self::SetPolicy(_) => POLICY_SET,
             Self::Recover(_) => RECOVER,
-            Self::AdoptRules(_) | Self::AdoptLaterRules(_) => RULES,
+            Self::AdoptRules(_) => RULES,
         }
     }
 
@@ -231,8 +231,7 @@ impl Action {
                 out.short(recovery.federation.as_str());
                 recovery.admin.layout(&mut out);
             }
-            Self::AdoptRules(rules) => out.u8(rules.number()),
-            Self::AdoptLaterRules(number) => out.u8(*number),
+            Self::AdoptRules(number) => out.u8(*number),
         }
         out
     }
@@ -243,11 +242,10 @@ fn read_recovery(reader: &mut Reader<'_>) -> Result<Recovery, DecodeError> {
 }
 
 fn read_rules(reader: &mut Reader<'_>) -> Result<Action, DecodeError> {
-    let number = reader.u8("version of the rules")?;
-    match RegistryRules::numbered(number) {
-        Some(rules) => Ok(Action::AdoptRules(rules)),
-        None if number > RegistryRules::Third.number() => Ok(Action::AdoptLaterRules(number)),
-        None => Err(DecodeError::Value { what: "version of the rules", value: number.into() }),
+    let what = "version of the rules";
+    match reader.u8(what)? {
+        0 => Err(DecodeError::Value { what, value: 0 }),
+        number => Ok(Action::AdoptRules(number)),
     }
 }
 
@@ -280,8 +278,8 @@ mod tests {
             Action::Suspend(federation.clone()),
             Action::Reinstate(federation.clone()),
             Action::Recover(Recovery { federation, admin: KeySet::new([link, vote], 2).unwrap() }.into()),
-            Action::AdoptRules(RegistryRules::Second),
-            Action::AdoptLaterRules(u8::MAX),
+            RulesVersion::SECOND.adoption(),
+            Action::AdoptRules(u8::MAX),
             Action::SetPolicy(PolicyChange::new([(Parameter::REFUSE, 0)]).unwrap()),
         ]
     }

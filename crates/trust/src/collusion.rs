@@ -222,7 +222,7 @@ impl Windows {
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize)]
 pub struct Figures {
     /// Number of proposals of either federation that affect the other. Under the [second
-    /// rules](crate::RegistryRules::Second), only proposals that affect nobody else count, and only as far as the
+    /// rules](crate::RulesVersion::SECOND), only proposals that affect nobody else count, and only as far as the
     /// other side did the same: five in one direction and two in the other count as four.
     pub mutual_proposals: u64,
     /// Number of proposals of both federations. The second rules leave out proposals for actions that the

@@ -5,8 +5,8 @@ use alloc::{collections::BTreeSet, vec::Vec};
 use jurat_crypto::{Digest, VerifyingKey};
 
 use crate::{
-    Action, ActionError, DecodeError, Event, FederationId, KeyBytes, MAX_EVIDENCE, OrderedTime, Outcome,
-    ProposalId, Registry, RegistryRules, Rejection, RulesVersion, Status,
+    Action, ActionError, Event, FederationId, KeyBytes, MAX_EVIDENCE, OrderedTime, Outcome, ProposalId,
+    Registry, Rejection, RulesVersion, Status,
     apply::Step,
     federation::Federation,
     operation::CheckedOperation,
@@ -136,20 +136,9 @@ impl Registry {
                 let taken = keys.find(|key| self.keys.is_listed(key));
                 taken.map_or(Ok(()), |key| Err(ActionError::KeyTaken(key)))
             }
-            Action::AdoptRules(asked) => self.check_adoption(name, asked.number()),
-            Action::AdoptLaterRules(number) => self.check_adoption(name, *number),
+            Action::AdoptRules(asked) if *asked > self.rules.number() => Ok(()),
+            Action::AdoptRules(asked) => Err(ActionError::OldRules { asked: *asked, current: self.rules }),
         }
-    }
-
-    fn check_adoption(&self, action: &'static str, number: u8) -> Result<(), ActionError> {
-        if number > self.rules.number() {
-            return Ok(());
-        }
-        if let Some(asked) = RegistryRules::numbered(number).filter(|_| !self.rules.are_fourth()) {
-            return Err(ActionError::OldRules { asked, current: self.rules.base() });
-        }
-        let problem = DecodeError::Value { what: "successor of the rules in force", value: number.into() };
-        Err(ActionError::Payload { action, problem: problem.into() })
     }
 
     /// Records that a proposal removed a federation's seat. A member that joined by signatures has no record yet.
@@ -191,8 +180,7 @@ impl Registry {
                     self.replace_admins(index, &recovery.admin);
                 }
             }
-            Action::AdoptRules(rules) => self.adopt((*rules).into()),
-            Action::AdoptLaterRules(number) => match RulesVersion::numbered(*number) {
+            Action::AdoptRules(number) => match RulesVersion::numbered(*number) {
                 Some(rules) => self.adopt(rules),
                 None => self.later_rules = Some(*number),
             },

@@ -321,6 +321,7 @@ pub struct Draft {
     payload: Vec<u8>,
     /// Last moment at which the proposal can be decided.
     pub expires_at: OrderedTime,
+    /// `None` selects the first encoding, in which `federation.recover` and `registry.rules` are only recorded.
     witness: Option<WitnessRule>,
 }
 
@@ -359,12 +360,11 @@ impl Draft {
         if payload.len() > MAX_PAYLOAD_BYTES {
             return Err(ActionError::PayloadTooLong(payload.len()).into());
         }
-        Ok(Self { team, affected, action, description, payload, expires_at, witness: None })
+        let witness = Action::is_later(&action).then(WitnessRule::default);
+        Ok(Self { team, affected, action, description, payload, expires_at, witness })
     }
 
-    /// Sets the requirement of a witness. Only drafts that set it can use the actions introduced together
-    /// with it, `federation.recover` and `registry.rules`. In other drafts, these types are still only
-    /// recorded.
+    /// Sets the requirement of a witness.
     #[must_use]
     pub fn with_witness(self, witness: WitnessRule) -> Self {
         Self { witness: Some(witness), ..self }

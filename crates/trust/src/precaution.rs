@@ -1,7 +1,7 @@
 //! Refusals before ordering. They protect a node under any rules, and change no certified result.
 
 use crate::{
-    Action, ActionError, CheckedOperation, DecodeError, OrderedTime, Registry, Rejection, RulesVersion,
+    Action, ActionError, CheckedOperation, OrderedTime, Registry, Rejection, RulesVersion,
     apply::{Plan, Step},
     federation::Federation,
     motion::Motion,
@@ -40,12 +40,10 @@ impl Registry {
     }
 
     fn check_decision(&self, motion: &Motion, affected: &[Index<Federation>]) -> Result<(), Rejection> {
-        if let Motion::Action(Action::AdoptLaterRules(number)) = *motion
+        if let Motion::Action(Action::AdoptRules(number)) = *motion
             && RulesVersion::numbered(number).is_none()
         {
-            let what = "version of the rules for this node's program; upgrade all members first";
-            let problem = DecodeError::Value { what, value: number.into() }.into();
-            return Err(ActionError::Payload { action: motion.name(), problem }.into());
+            return Err(ActionError::UnknownRules(number).into());
         }
         let require = |votes| self.require_named_quorum(&votes, motion, affected);
         if self.rules.are_fifth() || require(self.votes()).is_err() {
@@ -54,7 +52,8 @@ impl Registry {
         }
 
         // The way to later rules stays open, since only they give a dissolved federation's seat its vote back.
-        if !matches!(motion, Motion::Action(Action::AdoptLaterRules(_))) {
+        if !matches!(*motion, Motion::Action(Action::AdoptRules(number)) if number >= RulesVersion::FOURTH.number())
+        {
             require(self.votes_of_all_seats())?;
         }
         if self.rules.are_fourth() || self.votes_of_members().is_some_and(|votes| require(votes).is_ok()) {

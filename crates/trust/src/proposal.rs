@@ -430,11 +430,4 @@ impl Registry {
                 .collect(),
         })
     }
-
-    /// Returns the action that the approval of this proposal carries out.
-    #[must_use]
-    #[deprecated = "use `Registry::carried_out`, or `Draft::obeyed` for a proposal that is not approved"]
-    pub fn proposal_action(&self, id: &ProposalId) -> Option<Action> {
-        self.proposals.at(*self.indexes.proposals.get(id)?).obeyed()
-    }
 }

@@ -8,11 +8,13 @@ use core::fmt;
 
 use crate::Action;
 
-/// Use [`RulesVersion`]: this type names only the first three versions of the rules.
+/// A version of the rules that this program knows. A new network takes [`LATEST`](Self::LATEST).
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub enum RegistryRules {
+pub struct RulesVersion(u8);
+
+impl RulesVersion {
     /// The first version. Networks begin with it if their genesis names no version.
-    First = 1,
+    pub const FIRST: Self = Self(1);
     /// The second version. It differs from the first as follows:
     ///
     /// - A key can be revoked or replaced at once. In its grace period, it can't sign changes of keys or
@@ -27,7 +29,7 @@ pub enum RegistryRules {
     /// - The subject of an action can't witness its proposal. If nobody else could, no witness is needed.
     /// - An attestation counts only if each of its subjects has a SHA-256 digest, by which it is found.
     /// - Making a proposal approves it, by the proposing team.
-    Second = 2,
+    pub const SECOND: Self = Self(2);
     /// The third version. It differs from the second as follows:
     ///
     /// - A key in its grace period can be revoked at once, or sooner than its grace period ends.
@@ -37,41 +39,8 @@ pub enum RegistryRules {
     /// - A key that replaced another one can't be rotated for a day.
     /// - Sequence numbers above [`MAX_SEQUENCE_STEP`](crate::MAX_SEQUENCE_STEP) rise by at most 65 536 at a time.
     /// - An action is void if its approvers are no longer a quorum of the council when it is approved.
-    Third = 3,
-}
-
-impl RegistryRules {
-    /// Returns the version's number.
-    #[must_use]
-    pub const fn number(self) -> u8 {
-        self as u8
-    }
-
-    /// Returns the version with this number, or `None` if this type doesn't name it.
-    #[must_use]
-    pub fn numbered(number: u8) -> Option<Self> {
-        [Self::First, Self::Second, Self::Third].into_iter().find(|rules| rules.number() == number)
-    }
-}
-
-impl fmt::Display for RegistryRules {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.number().fmt(f)
-    }
-}
-
-/// Any version of the rules that this program knows.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub struct RulesVersion(u8);
-
-impl RulesVersion {
-    /// The [first version](RegistryRules::First).
-    pub const FIRST: Self = Self(1);
-    /// The [second version](RegistryRules::Second).
-    pub const SECOND: Self = Self(2);
-    /// The [third version](RegistryRules::Third).
     pub const THIRD: Self = Self(3);
-    /// The fourth version. It differs from the [third](RegistryRules::Third) as follows:
+    /// The fourth version. It differs from the [third](Self::THIRD) as follows:
     ///
     /// - Any key can [revoke itself](crate::Operation::self_revocation). A revocation can claim a time of theft,
     ///   and a federation's can include the key's successors.
@@ -108,20 +77,10 @@ impl RulesVersion {
         Self::all().find(|version| version.0 == number)
     }
 
-    /// Returns this version if [`RegistryRules`] names it, and otherwise the third, on which it builds.
-    #[must_use]
-    pub const fn base(self) -> RegistryRules {
-        match self.0 {
-            1 => RegistryRules::First,
-            2 => RegistryRules::Second,
-            _ => RegistryRules::Third,
-        }
-    }
-
     /// Returns the action that adopts this version.
     #[must_use]
-    pub fn adoption(self) -> Action {
-        RegistryRules::numbered(self.0).map_or(Action::AdoptLaterRules(self.0), Action::AdoptRules)
+    pub const fn adoption(self) -> Action {
+        Action::AdoptRules(self.0)
     }
 
     pub(crate) fn all() -> impl Iterator<Item = Self> {
@@ -146,12 +105,6 @@ impl RulesVersion {
     /// Returns true if the changes of the fifth version apply.
     pub(crate) const fn are_fifth(self) -> bool {
         self.0 >= 5
-    }
-}
-
-impl From<RegistryRules> for RulesVersion {
-    fn from(rules: RegistryRules) -> Self {
-        Self(rules.number())
     }
 }
 

@@ -94,5 +94,5 @@ fn summary(registry: &OpenRegistry) -> Option<Summary> {
 
 /// Returns true for the rules under which a bar refuses every proposal that affects the partner.
 const fn is_first(rules: u8) -> bool {
-    rules == jurat_trust::RegistryRules::First.number()
+    rules == jurat_trust::RulesVersion::FIRST.number()
 }

@@ -333,6 +333,7 @@ impl Draft {
             return Err(crate::ActionError::PayloadTooLong(length).into());
         }
         let payload = reader.bytes(length, "payload")?.to_vec();
-        Self::new(team, affected, action, description, payload, reader.time("expiry")?)
+        let draft = Self::new(team, affected, action, description, payload, reader.time("expiry")?)?;
+        Ok(Self { witness: None, ..draft })
     }
 }

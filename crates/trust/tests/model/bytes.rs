@@ -1,7 +1,7 @@
 //! Untrusted bytes never cause a panic, and have only one encoding.
 
 use jurat_crypto::Digest;
-use jurat_trust::{Action, ActionType, Operation, Registry, RegistryRules, SignedOperation};
+use jurat_trust::{Action, ActionType, Operation, Registry, RulesVersion, SignedOperation};
 use proptest::prelude::*;
 
 use crate::model::moves::{self, any_move};
@@ -9,7 +9,7 @@ use crate::model::moves::{self, any_move};
 proptest! {
     #[test]
     fn operations_have_one_spelling(moves in prop::collection::vec(any_move(), 1..20)) {
-        let (_, model) = moves::beginning(RegistryRules::Second.into());
+        let (_, model) = moves::beginning(RulesVersion::SECOND);
         for wanted in moves {
             let operation = wanted.interpret(&model).operation().operation().clone();
             let bytes = operation.encode();
@@ -43,10 +43,10 @@ proptest! {
             prop_assert!(Registry::restore(bytes, &Digest::of(b"")).is_err());
         }
         // A valid snapshot whose end is replaced by random bytes.
-        let snapshot = moves::beginning(RegistryRules::Second.into()).0.registry.snapshot();
+        let snapshot = moves::beginning(RulesVersion::SECOND).0.registry.snapshot();
         let damaged = [&snapshot[..end.index(snapshot.len())], &bytes[..]].concat();
         if damaged != snapshot {
-            prop_assert!(Registry::restore(&damaged, &moves::beginning(RegistryRules::Second.into()).0.registry.digest()).is_err());
+            prop_assert!(Registry::restore(&damaged, &moves::beginning(RulesVersion::SECOND).0.registry.digest()).is_err());
         }
     }
 }

@@ -1,7 +1,7 @@
 //! Compares the registry with the model, record by record and query by query.
 
 use jurat_trust::{
-    Health, Outcome, Parameter, Payers, ProposalStatus, Registry, RegistryRules, Relationship, Risk,
+    Health, Outcome, Parameter, Payers, ProposalStatus, Registry, Relationship, Risk, RulesVersion,
     Status as RealStatus,
 };
 use proptest::{prop_assert, prop_assert_eq, test_runner::TestCaseError};
@@ -21,8 +21,8 @@ pub(crate) fn everything(registry: &Registry, model: &Model) -> Same {
 pub(crate) fn records(registry: &Registry, model: &Model) -> Same {
     crate::model::moves::name_proposals(model);
     prop_assert_eq!(registry.time().0, model.time);
-    prop_assert_eq!(registry.version().base() >= RegistryRules::Second, model.second);
-    prop_assert_eq!(registry.version().base() >= RegistryRules::Third, model.third);
+    prop_assert_eq!(registry.version() >= RulesVersion::SECOND, model.second);
+    prop_assert_eq!(registry.version() >= RulesVersion::THIRD, model.third);
     prop_assert_eq!(registry.version().number() >= 4, model.fourth);
     allowances(registry, model)?;
     prop_assert_eq!(registry.policy().value(Parameter::REFUSE), u32::from(model.refuse));

@@ -13,7 +13,7 @@ mod votes;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use jurat_trust::{Registry, RegistryRules, RulesVersion};
+use jurat_trust::{Registry, RulesVersion};
 use proptest::{prelude::*, strategy::ValueTree};
 
 use crate::model::{
@@ -78,7 +78,7 @@ fn replay(moves: &[Move], rules: RulesVersion) -> Registry {
 fn a_wrong_model_is_noticed() {
     let wanted = [Move::success(0), Move::success(0), Move::success(0), Move::success(0)];
     for (step, same) in [(500, true), (499, false)] {
-        let (mut world, mut model) = moves::beginning(RegistryRules::First.into());
+        let (mut world, mut model) = moves::beginning(RulesVersion::FIRST);
         model.success_step = step;
         for wanted in &wanted {
             let ask = wanted.interpret(&model);

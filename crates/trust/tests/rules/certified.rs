@@ -2,7 +2,7 @@
 //! values may ever change; a new version adds one.
 
 use jurat_trust::{
-    Act, Action, KeyGroup, KeySet, OrderedTime, ProposalId, Recovery, RegistryRules, Rotation, WitnessRule,
+    Act, Action, KeyGroup, KeySet, OrderedTime, ProposalId, Recovery, Rotation, RulesVersion, WitnessRule,
 };
 
 use crate::rules::world::{World, admin_key, fed, public, registration, signed, team, team_key, trust};
@@ -52,7 +52,7 @@ fn history(world: &mut World, name: &str) {
 
 #[test]
 fn a_history_under_each_version_ends_in_the_certified_digest() {
-    let [first, second, third] = [1, 2, 3].map(|number| RegistryRules::numbered(number).unwrap());
+    let [first, second, third] = [1, 2, 3].map(|number| RulesVersion::numbered(number).unwrap());
     for (began, adopted, certified) in [
         (first, None, "88b49661b652fe5bcce828c4cb6ffd43627d3d8f701e880f9f4a86e3e06922a2"),
         (second, None, "2f0860ac2bba3d749ae98636a24e1f683cfcdedd8b6e90c92185cefa1886d3b9"),
@@ -65,8 +65,8 @@ fn a_history_under_each_version_ends_in_the_certified_digest() {
         world.run("a", trust("e", 5_000)).unwrap();
         history(&mut world, "g");
         if let Some(rules) = adopted {
-            pass(&mut world, &Action::AdoptRules(rules), &[]);
-            assert_eq!(world.registry.version().base(), rules);
+            pass(&mut world, &rules.adoption(), &[]);
+            assert_eq!(world.registry.version(), rules);
             history(&mut world, "h");
         }
         assert_eq!(world.registry.digest().to_string(), certified, "from {began} to {adopted:?}");

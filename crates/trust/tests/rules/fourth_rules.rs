@@ -1,8 +1,7 @@
 //! The fourth rules: adoption, admission, witnesses and collusion.
 
 use jurat_trust::{
-    Act, Action, Admission, Health, Outcome, ProposalId, Registry, RegistryRules, Rejection, RulesVersion,
-    WitnessRule,
+    Act, Action, Admission, Health, Outcome, ProposalId, Registry, Rejection, RulesVersion, WitnessRule,
 };
 
 use crate::rules::world::{World, fed, network, trust};
@@ -36,7 +35,7 @@ pub(crate) fn restored(world: &World) -> Registry {
 
 #[test]
 fn the_rules_are_adopted_once_and_actions_can_be_proven_under_them() {
-    let mut world = World::under(RegistryRules::Third);
+    let mut world = World::under(RulesVersion::THIRD);
     let action = RulesVersion::FOURTH.adoption();
     world.run("a", trust("e", 5_000)).unwrap();
     let id = decide(&mut world, &["b", "c"], action.name(), action.payload()).unwrap();

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use jurat_crypto::{Digest, Signature};
 use jurat_trust::{
-    Act, CheckedOperation, OperationSignature, ProposalId, Registry, RegistryRules, Rejection, Revision,
-    RevocationTerms, RulesVersion, SignedOperation,
+    Act, CheckedOperation, OperationSignature, ProposalId, Registry, Rejection, Revision, RevocationTerms,
+    RulesVersion, SignedOperation,
 };
 use proptest::prelude::*;
 
@@ -43,7 +43,7 @@ fn fill(world: &mut World, name: &str, payload_bytes: usize) -> CheckedOperation
 
 #[test]
 fn earlier_rules_meet_the_limit_only_before_ordering() {
-    let mut world = World::under(RegistryRules::Third);
+    let mut world = World::under(RulesVersion::THIRD);
     let refused = fill(&mut world, "e", 65_000);
     world.apply(&refused).unwrap();
     assert!(world.registry.snapshot().len() < 2 << 20);

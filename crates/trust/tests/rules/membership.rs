@@ -1,8 +1,6 @@
 //! The votes follow the members that order the log. Here, a member's link key is its federation's admin key.
 
-use jurat_trust::{
-    Act, Action, KeyGroup, Outcome, RECLAIM_VOTES, RegistryRules, Rejection, RulesVersion, WitnessRule,
-};
+use jurat_trust::{Act, Action, KeyGroup, Outcome, RECLAIM_VOTES, Rejection, RulesVersion, WitnessRule};
 
 use crate::rules::{
     fourth_rules::{decide, restored},
@@ -68,7 +66,7 @@ fn a_replaced_link_key_stops_signing_for_the_federation_of_its_successor() {
 }
 
 /// A registry under earlier rules, in which the former members `b` and `c` still have votes.
-fn with_two_lists(rules: RegistryRules) -> World {
+fn with_two_lists(rules: RulesVersion) -> World {
     let mut world = World::under(rules);
     seat(&mut world, &["a", "d", "e", "f"], &["b", "c"]);
     world.run("a", trust("d", 5_000)).unwrap();
@@ -77,7 +75,7 @@ fn with_two_lists(rules: RegistryRules) -> World {
 
 #[test]
 fn nobody_adopts_rules_by_naming_the_members_or_with_the_votes_of_former_ones() {
-    let world = with_two_lists(RegistryRules::Third);
+    let world = with_two_lists(RulesVersion::THIRD);
     let action = RulesVersion::FOURTH.adoption();
     let proposal = |by: &str, others: &[&str], name: &str| {
         let draft = world.draft(others, name, action.payload()).with_witness(WitnessRule::BySettings);
@@ -96,16 +94,16 @@ fn nobody_adopts_rules_by_naming_the_members_or_with_the_votes_of_former_ones() 
 
 #[test]
 fn only_the_approvals_of_a_quorum_of_present_members_mend_two_different_lists() {
-    for rules in [RegistryRules::First, RegistryRules::Second, RegistryRules::Third] {
+    for rules in [RulesVersion::FIRST, RulesVersion::SECOND, RulesVersion::THIRD] {
         for (others, version, outcome, former_votes) in [
-            (["b", "c"], rules.into(), Outcome::None, 2),
-            (["b", "e"], rules.into(), Outcome::None, 2),
+            (["b", "c"], rules, Outcome::None, 2),
+            (["b", "e"], rules, Outcome::None, 2),
             (["e", "f"], RulesVersion::FOURTH, Outcome::Done, 0),
         ] {
             let mut world = with_two_lists(rules);
             let id = decide(&mut world, &others, RECLAIM_VOTES, Vec::new()).unwrap();
             world.approve("a", id).unwrap();
-            assert_eq!(world.registry.version(), rules.into());
+            assert_eq!(world.registry.version(), rules);
 
             world.witness("d", id).unwrap();
             assert_eq!(restored(&world).version(), version);

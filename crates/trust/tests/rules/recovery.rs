@@ -1,7 +1,7 @@
 //! Recovery of federations that lost their admin keys, or had them stolen.
 
 use jurat_trust::{
-    Act, Action, ActionError, KeyBytes, KeyGroup, KeySet, KeyStanding, OrderedTime, Recovery, RegistryRules,
+    Act, Action, ActionError, KeyBytes, KeyGroup, KeySet, KeyStanding, Operation, OrderedTime, Recovery,
     Rejection, RulesVersion, Settings, WitnessRule,
 };
 
@@ -13,7 +13,7 @@ use crate::rules::{
 
 /// Creates a world with the federation `g`, which opted in to recovery or did not.
 fn world(opted_in: bool) -> World {
-    let mut world = World::under(RegistryRules::Second);
+    let mut world = World::under(RulesVersion::SECOND);
     let mut registration = registration("g");
     registration.settings = registration.settings.with_recovery(opted_in);
     world.run("g", Act::Register(registration)).unwrap();
@@ -78,13 +78,16 @@ fn new_keys_are_new_and_prove_themselves() {
     let action = Action::Recover(Recovery { federation: fed("g"), admin }.into());
     let draft = world.draft(&["b", "c"], action.name(), action.payload());
     let missing = Rejection::MissingSignature(KeyBytes::from(&public("g/new")));
-    let act = Act::Propose(draft.clone().with_witness(WitnessRule::BySettings));
-    assert_eq!(world.run("a", act), Err(missing));
-    // In a draft that doesn't set a rule for witnesses, this type is only recorded, as in older logs.
-    let id = world.run_draft("a", draft).unwrap();
-    #[expect(deprecated, reason = "it has to work for as long as it is offered")]
-    let action = world.registry.proposal_action(&id);
-    assert_eq!(action, None);
+    assert_eq!(draft.obeyed(), Ok(Some(action)));
+    assert_eq!(world.run("a", Act::Propose(draft.clone())), Err(missing));
+
+    // In the first encoding of a draft, which lacks the rule for witnesses, this type is only recorded.
+    let mut bytes = Operation { federation: fed("a"), sequence: 1, act: Act::Propose(draft) }.encode();
+    bytes[1] = 13;
+    bytes.pop();
+    let Act::Propose(first) = Operation::decode(&bytes).unwrap().act else { panic!("not a proposal") };
+    assert_eq!(first.obeyed(), Ok(None));
+    let id = world.run_draft("a", first).unwrap();
     assert_eq!(world.registry.proposal(&id).unwrap().team, team(1));
 }
 

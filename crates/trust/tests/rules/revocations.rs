@@ -1,8 +1,8 @@
 //! Stolen keys under the fourth rules.
 
 use jurat_trust::{
-    Act, Event, KeyReport, KeyStanding, Operation, OrderedTime, RegistryRules, Rejection, RevocationTerms,
-    Revoker, Rotation, RulesVersion,
+    Act, Event, KeyReport, KeyStanding, Operation, OrderedTime, Rejection, RevocationTerms, Revoker,
+    Rotation, RulesVersion,
 };
 
 use crate::rules::{
@@ -56,7 +56,7 @@ fn an_unregistered_key_revokes_itself_once_and_for_good() {
 
 #[test]
 fn earlier_rules_refuse_all_revocations_with_terms() {
-    for mut world in [RegistryRules::First, RegistryRules::Second, RegistryRules::Third].map(World::under) {
+    for mut world in [RulesVersion::FIRST, RulesVersion::SECOND, RulesVersion::THIRD].map(World::under) {
         vouch(&mut world, "a", "ana").unwrap();
         assert!(revoke_itself(&mut world, "ana", None).is_err());
         assert!(world.run("a", RevocationTerms::new(THEFT, true).revoke(public("ana"))).is_err());

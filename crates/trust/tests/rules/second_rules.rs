@@ -2,17 +2,17 @@
 
 use jurat_trust::{
     Act, Action, Event, FederationId, KeyBytes, KeyGroup, KeyStanding, OrderedTime, Parameter, PolicyChange,
-    ProposalStatus, Registry, RegistryRules, Rejection, Relationship, Rotation, WitnessRule,
+    ProposalStatus, Registry, Rejection, Relationship, Rotation, RulesVersion, WitnessRule,
 };
 
 use crate::rules::world::{START, World, fed, public, registration, score, team, trust};
 
 fn worlds() -> [World; 2] {
-    [RegistryRules::First, RegistryRules::Second].map(World::under)
+    [RulesVersion::FIRST, RulesVersion::SECOND].map(World::under)
 }
 
 fn second() -> World {
-    World::under(RegistryRules::Second)
+    World::under(RulesVersion::SECOND)
 }
 
 type History<'a> = &'a dyn Fn(&mut World) -> Result<(), Rejection>;
@@ -160,7 +160,7 @@ fn a_hundred_successes_in_six_seconds_count_as_one() {
 fn a_forecast_is_what_happens() {
     for mut world in worlds() {
         world.run("e", trust("f", 4_000)).unwrap();
-        let rules = world.registry.version().base();
+        let rules = world.registry.version();
         let forecast = |world: &World, successes, until| {
             world.registry.bootstrap_forecast(&fed("e"), &fed("f"), successes, until).unwrap()
         };
@@ -168,7 +168,7 @@ fn a_forecast_is_what_happens() {
         let until = world.now.plus_days(8);
         let by_then = forecast(&world, 10, Some(until));
         for i in 0..10 {
-            if i > 0 && rules == RegistryRules::Second {
+            if i > 0 && rules == RulesVersion::SECOND {
                 world.pass_days(1);
             }
             world.run("e", Act::RecordInteraction { target: fed("f"), successful: true }).unwrap();
@@ -318,7 +318,7 @@ fn answers_are_as_of_now() {
 #[test]
 fn a_network_adopts_newer_rules() {
     let adopt = |world: &mut World| {
-        let action = Action::AdoptRules(RegistryRules::Second);
+        let action = RulesVersion::SECOND.adoption();
         let draft = world.draft(&["b", "c"], action.name(), action.payload());
         let id = world.run_draft("a", draft.with_witness(WitnessRule::BySettings))?;
         world.witness("e", id)?;
@@ -332,12 +332,9 @@ fn a_network_adopts_newer_rules() {
     }
     assert!(world.propose("e", &["f"]).is_err());
     let created = |world: &World| world.registry.federation(&fed("a")).unwrap().created_at;
-    assert_eq!((world.registry.version().base(), created(&world)), (RegistryRules::First, OrderedTime(0)));
+    assert_eq!((world.registry.version(), created(&world)), (RulesVersion::FIRST, OrderedTime(0)));
     adopt(&mut world).unwrap();
-    assert_eq!(
-        (world.registry.version().base(), created(&world)),
-        (RegistryRules::Second, OrderedTime(START))
-    );
+    assert_eq!((world.registry.version(), created(&world)), (RulesVersion::SECOND, OrderedTime(START)));
     world.propose("e", &["f"]).unwrap();
     let restored = Registry::restore(&world.registry.snapshot(), &world.registry.settle());
     assert_eq!(restored.unwrap(), world.registry);

@@ -3,7 +3,7 @@
 use jurat_crypto::KeyName;
 use jurat_trust::{
     Act, Action, Event, KeyBytes, KeyGroup, KeySet, KeyStanding, MAX_SEQUENCE_STEP, NewMember, NewTeam,
-    Operation, OrderedTime, Outcome, Recovery, Registry, RegistryRules, Rejection, Revocation, Rotation,
+    Operation, OrderedTime, Outcome, Recovery, Registry, Rejection, Revocation, Rotation, RulesVersion,
     SequenceDomain, WitnessRule,
 };
 
@@ -12,7 +12,7 @@ use crate::rules::world::{
 };
 
 fn worlds() -> [World; 2] {
-    [RegistryRules::Second, RegistryRules::Third].map(World::under)
+    [RulesVersion::SECOND, RulesVersion::THIRD].map(World::under)
 }
 
 fn rotate(world: &mut World, name: &str, grace_until: OrderedTime) {
@@ -61,7 +61,7 @@ fn a_grace_can_end_sooner_but_not_later() {
 /// A thief can use a replaced key until its grace period ends, or until its owner ends it.
 #[test]
 fn yesterdays_key_signs_no_operation_once_it_is_revoked() {
-    let mut world = World::under(RegistryRules::Third);
+    let mut world = World::under(RulesVersion::THIRD);
     world.run("a", trust("e", 4_000)).unwrap();
     world.run("b", trust("a", 5_000)).unwrap();
     let own = world.propose("a", &["b"]).unwrap();

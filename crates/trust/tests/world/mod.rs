@@ -7,8 +7,8 @@ use std::{cell::RefCell, collections::BTreeMap};
 use jurat_crypto::{Digest, NetworkId, SigningKey, VerifyingKey};
 use jurat_trust::{
     Act, Action, ActionType, CheckedOperation, Description, Draft, Event, FederationId, KeySet,
-    MILLIS_PER_DAY, Name, NewTeam, Operation, OrderedTime, ProposalId, Registration, Registry, RegistryRules,
-    Rejection, Relationship, Score, SequenceDomain, Settings, SignedOperation, TeamId,
+    MILLIS_PER_DAY, Name, NewTeam, Operation, OrderedTime, ProposalId, Registration, Registry, Rejection,
+    Relationship, RulesVersion, Score, SequenceDomain, Settings, SignedOperation, TeamId,
 };
 
 pub(crate) const START: u64 = 1_700_000_000_000;
@@ -88,13 +88,13 @@ impl World {
     /// Creates a world with the founders `a` to `d`, which are on the council and have teams, and the later
     /// federations `e` and `f`.
     pub(crate) fn new() -> Self {
-        Self::under(RegistryRules::First)
+        Self::under(RulesVersion::FIRST)
     }
 
     /// Like [`new`](Self::new), but under the given rules.
-    pub(crate) fn under(rules: impl Into<jurat_trust::RulesVersion>) -> Self {
+    pub(crate) fn under(rules: RulesVersion) -> Self {
         let founders = ["a", "b", "c", "d"].map(|name| (fed(name), public(&admin_key(name))));
-        let registry = Registry::founded_with(rules.into(), network(), founders).unwrap();
+        let registry = Registry::founded_with(rules, network(), founders).unwrap();
         let mut world = Self { registry, now: OrderedTime(START) };
         for name in ["a", "b", "c", "d"] {
             for team in registration(name).teams {

@@ -7,7 +7,7 @@ use jurat_client::{
 };
 use jurat_crypto::VerifyingKey;
 use jurat_trust::{
-    Act, FederationId, KeyBytes, KeyGroup, OrderedTime, RegistryRules, RevocationTerms, Rotation, TeamId,
+    Act, FederationId, KeyBytes, KeyGroup, OrderedTime, RevocationTerms, Rotation, RulesVersion, TeamId,
 };
 use jurat_verify::source::KeyLoss;
 
@@ -147,8 +147,8 @@ pub(super) fn retire(context: &Context, arguments: &RetireArguments, output: Out
     let rules = end.ask.rules(context)?;
     let (key, retirement) = end.look_up(context)?;
     retirement.tell(*with_successors, output);
-    if let Some(until) = retirement.works_until.filter(|_| rules < RegistryRules::Third.number()) {
-        let latest = RegistryRules::Third;
+    if let Some(until) = retirement.works_until.filter(|_| rules < RulesVersion::THIRD.number()) {
+        let latest = RulesVersion::THIRD;
         return Err(Failure::False(format!(
             "the key was replaced or revoked and works until {until}: version {rules} of the registry's rules can't end \
              that sooner, version {latest} can:{}",
@@ -159,7 +159,7 @@ pub(super) fn retire(context: &Context, arguments: &RetireArguments, output: Out
     let grace_until = match grace.given() {
         Some(until) => until,
         // Any time in the past will do.
-        None if rules >= RegistryRules::Second.number() => OrderedTime(0),
+        None if rules >= RulesVersion::SECOND.number() => OrderedTime(0),
         None => grace.end(),
     };
     let act = if *with_successors {

@@ -18,7 +18,7 @@ use jurat_council::CouncilHistory;
 use jurat_crypto::{Digest, VerifyingKey};
 use jurat_text::{Command, names};
 use jurat_trust::{
-    Act, EnrolmentRequest, FederationId, Operation, ProposalId, RegistryRules, RevocationTerms, RulesVersion,
+    Act, EnrolmentRequest, FederationId, Operation, ProposalId, RevocationTerms, RulesVersion,
     SequenceDomain, SignedOperation,
 };
 use serde::Serialize;
@@ -181,8 +181,7 @@ impl AskArguments {
             return Ok(ask_node::<Summary>(&client, &Query::Summary)?.answer.rules);
         }
         let history = self.trusted_history(context)?;
-        Ok(history
-            .map_or(RegistryRules::First.number(), |history| history.genesis().rules_version().number()))
+        Ok(history.map_or(RulesVersion::FIRST.number(), |history| history.genesis().rules_version().number()))
     }
 
     /// Fails if the node's rules are older than the fourth. Without a node, the rules in force are not known.

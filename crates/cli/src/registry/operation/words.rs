@@ -248,11 +248,10 @@ pub(crate) fn action_in_words(action: &Action) -> String {
             let (threshold, keys) = (admin.threshold(), keys.join(", "));
             format!("{federation} loses all its admin keys and gets {keys}, of which {threshold} must sign")
         }
-        Action::AdoptRules(rules) => format!("the registry judges by version {rules} of its rules"),
-        Action::AdoptLaterRules(rules) if RulesVersion::numbered(*rules).is_some() => {
+        Action::AdoptRules(rules) if RulesVersion::numbered(*rules).is_some() => {
             format!("the registry judges by version {rules} of its rules")
         }
-        Action::AdoptLaterRules(rules) => {
+        Action::AdoptRules(rules) => {
             format!(
                 "the registry judges by version {rules} of its rules, which this program doesn't know: members with it stop"
             )

@@ -4,7 +4,7 @@
 use jurat_api::status_json::MemberStatus;
 use jurat_client::registry_json::{FederationShown, Query, Summary};
 use jurat_text::Command;
-use jurat_trust::{FederationId, KeyRole, RegistryRules, RulesVersion, Status};
+use jurat_trust::{FederationId, KeyRole, RulesVersion, Status};
 
 use super::create::Arguments;
 use crate::{
@@ -124,7 +124,7 @@ fn reachable_rules(
     let mut dissolved = Vec::new();
     for id in &council {
         let shown: FederationShown = registry.ask(&Query::Federation(id.clone()))?.answer;
-        if shown.status == Status::Dissolved && in_force >= RegistryRules::Second.number() {
+        if shown.status == Status::Dissolved && in_force >= RulesVersion::SECOND.number() {
             dissolved.push(id);
         } else if !present.contains(id) && (counts_members || !former.contains(id)) {
             present.push(id.clone());
@@ -180,7 +180,7 @@ fn steps(rules: RulesVersion, in_force: u8, arguments: &Arguments, named: &[Fede
         named[1..].iter().fold(create, |create, other| create.option("--affects", &other.id, "FEDERATION"));
     commands.push(by_team(create, &named[0]));
     // Under the first rules, proposing is not approving.
-    let approvers = named.iter().skip((in_force >= RegistryRules::Second.number()).into());
+    let approvers = named.iter().skip((in_force >= RulesVersion::SECOND.number()).into());
     let approve = Command::new("jurat proposal approve").placeholder("ID");
     commands.extend(approvers.map(|approver| by_team(approve.clone(), approver)));
     lines.extend(commands.iter().map(|command| format!("  {command}")));

@@ -84,12 +84,9 @@ impl Arguments {
             expires,
         )
         .map_err(|error| Failure::Usage(error.to_string()))?;
-        let is_later = self.what.recover.is_some() || self.what.adopt_rules.is_some();
         let mut draft = match self.witness {
             Some(Witness::Required) => draft.with_witness(WitnessRule::Required),
             Some(Witness::Waived) => draft.with_witness(WitnessRule::Waived),
-            // Only proposals with a witness rule can adopt these rules.
-            None if is_later => draft.with_witness(WitnessRule::BySettings),
             None => draft,
         };
         draft.team = self.team_for(context, &draft)?;

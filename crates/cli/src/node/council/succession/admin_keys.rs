@@ -8,7 +8,7 @@ use jurat_crypto::{KeyUse, SecretKey, SignatureType, VerifyingKey};
 use jurat_server::Succession;
 use jurat_text::{Command, names};
 use jurat_trust::{
-    Act, FederationId, KeyBytes, KeyGroup, Operation, OperationSignature, OrderedTime, RegistryRules,
+    Act, FederationId, KeyBytes, KeyGroup, Operation, OperationSignature, OrderedTime, RulesVersion,
     SignedOperation, Status,
 };
 
@@ -88,7 +88,7 @@ impl Successor<'_> {
         }
         // Whoever has the old key can give it a long grace, which only the third rules let admins end.
         let is_in_grace =
-            retired.is_some_and(|shown| shown.works) && rules(node)? >= RegistryRules::Third.number();
+            retired.is_some_and(|shown| shown.works) && rules(node)? >= RulesVersion::THIRD.number();
         if self.former.left.is_some() && (is_admin(&federation, old) || is_in_grace) {
             remaining.push(Succession::unretired(&id, self.former));
             let others = given
@@ -152,7 +152,7 @@ fn is_admin(federation: &FederationShown, key: &VerifyingKey) -> bool {
 
 /// Returns the end of the shortest grace period that the rules in force allow.
 fn soonest_end(node: &Client) -> Result<OrderedTime, Failure> {
-    Ok(OrderedTime(if rules(node)? < RegistryRules::Second.number() {
+    Ok(OrderedTime(if rules(node)? < RulesVersion::SECOND.number() {
         now().0 + FIRST_RULES_GRACE
     } else {
         0
