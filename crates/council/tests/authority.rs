@@ -11,7 +11,7 @@ use jurat_log::{JsonError, JsonProblem, SearchTerm, StandingEntry, UnixMillis};
 use jurat_pbft::{Epoch, ReplicaId};
 use jurat_trust::{
     Act, Action, Description, Draft, FederationId, KeySet, Name, NewMember, NewTeam, Operation, OrderedTime,
-    ProposalId, Registry, Settings, SignedOperation, TeamId,
+    ProposalId, Registry, RevocationTerms, Settings, SignedOperation, TeamId,
 };
 
 use crate::support::{genesis, join, leave, name, newcomer, replace, seed, signed, step, step_in};
@@ -260,7 +260,12 @@ fn an_attestation_needs_a_key_in_use_and_subjects_that_can_be_found() {
     let public = key.verifying_key();
     let (_, mut registry) = founded_under(RulesVersion::LATEST, 4);
     assert_eq!(judge_attestor(&registry, &public), Ok(()));
-    let mut revocation = SignedOperation::new(Operation::self_revocation(public, None).unwrap()).unwrap();
+    let mut revocation = SignedOperation::new(Operation {
+        federation: FederationId::none(),
+        sequence: 0,
+        act: RevocationTerms::at_once(None, false).revoke(public),
+    })
+    .unwrap();
     revocation.sign(&key, registry.network()).unwrap();
     registry.apply(&revocation.verify(registry.network()).unwrap(), OrderedTime(1)).unwrap();
     registry.advance(OrderedTime(2)).unwrap();

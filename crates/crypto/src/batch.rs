@@ -16,7 +16,7 @@ use self::{
     challenges::Challenges,
     sums::Sums,
 };
-use crate::{Digest, KeyCache, Signature, VerifyError, VerifyingKey, ed25519::Equation, key_table::KeyTable};
+use crate::{Digest, Signature, VerifyError, VerifyingKey, ed25519::Equation, key_table::KeyTable};
 
 /// Number of signatures that make up for the higher fixed cost of a sum in lanes.
 const MIN_IN_LANES: usize = 4;

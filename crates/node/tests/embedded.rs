@@ -4,7 +4,7 @@
 
 use std::{fs, path::Path, process::Command};
 
-use jurat_council::{Genesis, RulesVersion};
+use jurat_council::RulesVersion;
 use jurat_server::{Config, RunError, run_dir};
 use tokio::sync::watch;
 

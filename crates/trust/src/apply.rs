@@ -198,8 +198,8 @@ impl Registry {
             }
             Act::AddAttestors { keys } => (authorise_newcomers(keys)?, self.plan_attestors(author, keys)?),
             Act::RotateKey(rotation) => (Vec::new(), self.plan_rotation(author, checked, at, rotation)?),
-            Act::RevokeKey { key, grace_until } => {
-                (authorise_admins()?, self.plan_revocation(author, at, key, *grace_until)?)
+            Act::RevokeKey { key, terms } => {
+                (authorise_admins()?, self.plan_revocation(author, at, key, *terms)?)
             }
             Act::EstablishTrust { target, relationship, witness_allowed, score } => {
                 let terms = (*relationship, *witness_allowed, *score);

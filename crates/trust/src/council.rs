@@ -5,8 +5,8 @@ use alloc::{collections::BTreeSet, vec::Vec};
 use jurat_crypto::{Digest, VerifyingKey};
 
 use crate::{
-    Action, ActionError, Event, FederationId, KeyBytes, MAX_EVIDENCE, OrderedTime, Outcome, ProposalId,
-    Registry, Rejection, RulesVersion, Status,
+    Action, ActionError, DecodeError, Event, FederationId, KeyBytes, MAX_EVIDENCE, OrderedTime, Outcome,
+    ProposalId, Registry, Rejection, RulesVersion, Status,
     apply::Step,
     federation::Federation,
     operation::CheckedOperation,

@@ -98,12 +98,14 @@ impl Registry {
         author: Index<Federation>,
         at: OrderedTime,
         key: &VerifyingKey,
-        grace_until: OrderedTime,
+        terms: RevocationTerms,
     ) -> Result<Step<'a>, Rejection> {
         let index = self.known_key(author, key)?;
-        if let Some(terms) = RevocationTerms::read(grace_until).filter(|_| self.rules.are_fourth()) {
+        if terms.grace_until().is_none() && self.rules.are_fourth() {
             return self.plan_revocation_on_terms(author, index, terms);
         }
+        // Earlier rules judge any terms by their encoding, as a time.
+        let grace_until = terms.pack();
         if let Some(Revocation { grace_until: known, .. }) = self.keys.table.at(index).revocation {
             let works = self.rules.are_third() && at <= known;
             let sooner = works.then(|| self.end_of_grace(at, grace_until)).transpose()?;

@@ -12,7 +12,7 @@ pub use signed::{CheckedOperation, Checks, MAX_SIGNATURES, OPERATION, OperationS
 
 use crate::{
     Action, ActionError, ActionType, DecodeError, Description, FederationId, MAX_PAYLOAD_BYTES, Name,
-    OrderedTime, ProposalId, Relationship, Score, SequenceDomain, TeamId,
+    OrderedTime, ProposalId, Relationship, RevocationTerms, Score, SequenceDomain, TeamId,
 };
 
 /// Maximum number of keys of an admin group or team at a time.
@@ -70,12 +70,12 @@ pub enum Act {
     },
     /// Replaces a key, whatever its role. Signed by the old key and the new one, and by nobody else.
     RotateKey(Box<Rotation>),
-    /// Revokes a key.
+    /// Takes one of the federation's keys out of use. A key can also [revoke itself](Operation::self_revocation).
     RevokeKey {
         /// The key.
         key: VerifyingKey,
-        /// Last moment at which the key's signatures count, or [terms](crate::RevocationTerms).
-        grace_until: OrderedTime,
+        /// When the key stops working, and whether it was stolen.
+        terms: RevocationTerms,
     },
     /// Establishes trust in another federation, or changes the relationship.
     EstablishTrust {

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::{
     Act, Action, BULLETIN_PRICE, CheckedOperation, FederationId, KeyBytes, Operation, OrderedTime,
-    ProposalId, Registry, Rejection, RevocationTerms, Revoker, SequenceDomain, Status,
+    ProposalId, Registry, Rejection, Revoker, SequenceDomain, Status,
     federation::Federation,
     keys::{Key, Role},
     membership::Roster,
@@ -163,17 +163,15 @@ impl Payers {
     /// stop a key in its grace period at once. Each succeeds only once for a key.
     #[must_use]
     pub fn is_first_revocation(&self, registry: &Registry, operation: &CheckedOperation) -> bool {
-        let Operation { federation, act: Act::RevokeKey { key, grace_until }, .. } = &operation.operation
-        else {
+        let Operation { federation, act: Act::RevokeKey { key, terms }, .. } = &operation.operation else {
             return false;
         };
         let (Ok(author), Some(mut key)) = (registry.find(federation), registry.keys.find(&key.into())) else {
             return false;
         };
-        let terms = RevocationTerms::read(*grace_until);
-        let is_at_once = terms.is_some() || *grace_until <= self.as_of;
+        let is_at_once = terms.grace_until().is_none_or(|time| time <= self.as_of);
         let ends_grace = is_at_once && self.working(registry, &registry.keys.table.at(key).bytes).is_some();
-        if terms.is_some_and(|terms| terms.with_successors) {
+        if terms.with_successors() {
             key = registry.keys.chain(key).next_back().unwrap_or(key);
         }
 

@@ -1,16 +1,14 @@
-//! Revocations of the fourth rules: by a key itself, with a claim of theft, and together with successors.
-//!
-//! They are spelled as [`Act::RevokeKey`] with values that all earlier rules refuse. So an earlier program can
-//! decode them, and agrees with this one for as long as the earlier rules apply.
+//! The terms of a revocation, and those that came with the fourth rules: by a key itself, with a claim of theft, and
+//! together with successors.
 
-use alloc::{format, string::ToString as _, vec::Vec};
+use alloc::{string::ToString as _, vec::Vec};
 
 use jurat_crypto::{Digest, VerifyingKey, Vkey};
 use serde::{Deserialize, Serialize};
 
 use crate::{
     Act, CheckedOperation, DecodeError, Event, FederationId, KeyBytes, Operation, OrderedTime, Registry,
-    Rejection, Revocation, TextError,
+    Rejection, Revocation,
     apply::Step,
     federation::Federation,
     key_changes::just_before,
@@ -20,64 +18,93 @@ use crate::{
     wire::{Read, Reader, Write},
 };
 
-/// Marks a value of `grace_until` as terms. The pattern is one that nobody would write for "never".
+/// Marks an encoded end of grace as other terms. The pattern is one that nobody would write for "never".
 const TERMS: u64 = 0xa5a0 << 48;
 const WITH_SUCCESSORS: u64 = 1 << 48;
 const TIME_BITS: u64 = WITH_SUCCESSORS - 1;
 
-/// The terms of a revocation that takes effect at once.
-#[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
-#[non_exhaustive]
-pub struct RevocationTerms {
-    /// The revoker's claim that somebody else has had the key since this time. It invalidates no receipt.
-    pub stolen_since: Option<OrderedTime>,
-    /// True if the keys that replaced this one are revoked too.
-    pub with_successors: bool,
+/// When a [revoked](Act::RevokeKey) key stops working, and why.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum RevocationTerms {
+    /// The key retires, and its signatures count until this time. A time in the past stops it at once.
+    GraceUntil(OrderedTime),
+    /// The key stops at once. This needs the [fourth rules](crate::RulesVersion::FOURTH).
+    AtOnce {
+        /// True if the keys that replaced this one are revoked too.
+        with_successors: bool,
+    },
+    /// The key was stolen, and stops at once. This needs the [fourth rules](crate::RulesVersion::FOURTH).
+    Stolen {
+        /// The revoker's claim that somebody else has had the key since this time. It invalidates no receipt.
+        since: OrderedTime,
+        /// True if the keys that replaced this one are revoked too.
+        with_successors: bool,
+    },
 }
 
 impl RevocationTerms {
-    /// Creates terms. The Unix epoch counts as no claim.
+    /// Returns the terms on which a key stops at once, as stolen if there is a time. The Unix epoch counts as none.
     #[must_use]
-    pub fn new(stolen_since: Option<OrderedTime>, with_successors: bool) -> Self {
-        let stolen_since =
-            stolen_since.filter(|time| time.0 > 0).map(|time| time.min(OrderedTime(TIME_BITS)));
-        Self { stolen_since, with_successors }
+    pub fn at_once(stolen_since: Option<OrderedTime>, with_successors: bool) -> Self {
+        match stolen_since.filter(|time| time.0 > 0) {
+            Some(since) => Self::Stolen { since: since.min(OrderedTime(TIME_BITS)), with_successors },
+            None => Self::AtOnce { with_successors },
+        }
     }
 
-    /// Reads the terms in the `grace_until` of [`Act::RevokeKey`]. Returns `None` for an ordinary time.
+    /// Returns the time since which the key is claimed to be stolen.
     #[must_use]
-    pub fn read(OrderedTime(bits): OrderedTime) -> Option<Self> {
-        (bits & !(WITH_SUCCESSORS | TIME_BITS) == TERMS)
-            .then(|| Self::new(Some(OrderedTime(bits & TIME_BITS)), bits & WITH_SUCCESSORS != 0))
+    pub const fn stolen_since(self) -> Option<OrderedTime> {
+        if let Self::Stolen { since, .. } = self { Some(since) } else { None }
+    }
+
+    /// Returns the end of the grace period, or `None` if the terms have none.
+    #[must_use]
+    pub const fn grace_until(self) -> Option<OrderedTime> {
+        if let Self::GraceUntil(time) = self { Some(time) } else { None }
+    }
+
+    /// Returns true if the keys that replaced this one are revoked too.
+    #[must_use]
+    pub const fn with_successors(self) -> bool {
+        matches!(self, Self::AtOnce { with_successors: true } | Self::Stolen { with_successors: true, .. })
     }
 
     /// Returns the act that revokes a key on these terms.
     #[must_use]
-    pub fn revoke(self, key: VerifyingKey) -> Act {
-        let successors = if self.with_successors { WITH_SUCCESSORS } else { 0 };
-        let since = self.stolen_since.map_or(0, |time| time.0.min(TIME_BITS));
-        Act::RevokeKey { key, grace_until: OrderedTime(TERMS | successors | since) }
+    pub const fn revoke(self, key: VerifyingKey) -> Act {
+        Act::RevokeKey { key, terms: self }
+    }
+
+    /// Encodes the terms as an end of grace. Those of the fourth rules are times that all earlier rules refuse.
+    pub(crate) fn pack(self) -> OrderedTime {
+        let successors = if self.with_successors() { WITH_SUCCESSORS } else { 0 };
+        let since = self.stolen_since().map_or(0, |time| time.0.min(TIME_BITS));
+        self.grace_until().unwrap_or(OrderedTime(TERMS | successors | since))
+    }
+
+    pub(crate) fn unpack(time: OrderedTime) -> Self {
+        if time.0 & !(WITH_SUCCESSORS | TIME_BITS) != TERMS {
+            return Self::GraceUntil(time);
+        }
+        Self::at_once(Some(OrderedTime(time.0 & TIME_BITS)), time.0 & WITH_SUCCESSORS != 0)
     }
 }
 
 impl Operation {
     /// Creates the operation by which a key revokes itself. Only that key signs it. It names no federation and
     /// has no sequence number, so it can be signed years before it is needed.
-    pub fn self_revocation(key: VerifyingKey, stolen_since: Option<OrderedTime>) -> Result<Self, TextError> {
-        let act = RevocationTerms::new(stolen_since, false).revoke(key);
-        Ok(Self { federation: FederationId::new(NO_ID)?, sequence: 0, act })
+    ///
+    /// Give the name under which the key attests. By that name a log finds that it has seen the key, and then accepts the
+    /// revocation even if it accepts nothing else from strangers.
+    #[must_use]
+    pub fn self_revocation(attestor: &Vkey, stolen_since: Option<OrderedTime>) -> Self {
+        let federation = FederationId::of_attestor(&Digest::of(attestor.to_string().as_bytes()));
+        let act = RevocationTerms::at_once(stolen_since, false).revoke(*attestor.key());
+        Self { federation, sequence: 0, act }
     }
 
-    /// Like [`self_revocation`](Self::self_revocation), with the name under which the key attests. By that name a log
-    /// finds that it has seen the key, and then accepts the revocation even if it accepts nothing else from strangers.
-    pub fn self_revocation_of(attestor: &Vkey, stolen_since: Option<OrderedTime>) -> Result<Self, TextError> {
-        let digest = Digest::of(attestor.to_string().as_bytes());
-        let federation = FederationId::new(format!("{NO_ID}{digest}"))?;
-        Ok(Self { federation, ..Self::self_revocation(*attestor.key(), stolen_since)? })
-    }
-
-    /// Returns the digest of the vkey that a self-revocation [names](Self::self_revocation_of).
-    #[doc(hidden)]
+    /// Returns the digest of the vkey that a [self-revocation](Self::self_revocation) names, if it names one.
     #[must_use]
     pub fn revoked_attestor(&self) -> Option<Digest> {
         self.federation.as_str().strip_prefix(NO_ID)?.parse().ok()
@@ -86,21 +113,20 @@ impl Operation {
     /// Returns the key and the terms if this is a [self-revocation](Self::self_revocation).
     #[must_use]
     pub fn as_self_revocation(&self) -> Option<(&VerifyingKey, RevocationTerms)> {
-        let Act::RevokeKey { key, grace_until } = &self.act else { return None };
-        let terms = RevocationTerms::read(*grace_until).filter(|terms| !terms.with_successors)?;
+        let Act::RevokeKey { key, terms } = &self.act else { return None };
         let is_alone = self.federation.as_str() == NO_ID || self.revoked_attestor().is_some();
-        (self.sequence == 0 && is_alone).then_some((key, terms))
+        let stops_one_key = terms.grace_until().is_none() && !terms.with_successors();
+        (self.sequence == 0 && is_alone && stops_one_key).then_some((key, *terms))
     }
 }
 
 impl Act {
     /// Returns true if acts like this one can change the records of a whole chain of keys again and again: with another
     /// date of theft, or with an earlier end of grace. No other act can, unless a quorum has decided it.
-    #[doc(hidden)]
     #[must_use]
     pub fn is_chain_revocation(&self) -> bool {
-        let Self::RevokeKey { grace_until, .. } = self else { return false };
-        RevocationTerms::read(*grace_until).map_or(grace_until.0 > 0, |terms| terms.with_successors)
+        let Self::RevokeKey { terms, .. } = self else { return false };
+        terms.with_successors() || terms.grace_until().is_some_and(|time| time.0 > 0)
     }
 }
 
@@ -179,7 +205,12 @@ impl Registry {
             return Err(Rejection::RevokedKey { key, grace_until: known.revocation().grace_until });
         }
 
-        Ok(Step::RevokeItself(Notice { key, revoker: Revoker::Itself, at, stolen_since: terms.stolen_since }))
+        Ok(Step::RevokeItself(Notice {
+            key,
+            revoker: Revoker::Itself,
+            at,
+            stolen_since: terms.stolen_since(),
+        }))
     }
 
     /// Returns true if an operation is of the kind that may follow its key's dated revocation of itself: one without a
@@ -190,7 +221,7 @@ impl Registry {
     pub fn may_revoke_again(&self, operation: &Operation) -> bool {
         self.rules.are_fifth()
             && operation.as_self_revocation().is_some_and(|(key, terms)| {
-                terms.stolen_since.is_none() && self.keys.find(&key.into()).is_none()
+                terms.stolen_since().is_none() && self.keys.find(&key.into()).is_none()
             })
     }
 
@@ -220,11 +251,11 @@ impl Registry {
         key: Index<Key>,
         terms: RevocationTerms,
     ) -> Result<Step<'static>, Rejection> {
-        let last = self.keys.chain(key).next_back().filter(|_| terms.with_successors).unwrap_or(key);
+        let last = self.keys.chain(key).next_back().filter(|_| terms.with_successors()).unwrap_or(key);
         if self.keys.table.at(last).revocation.is_none() {
             self.require_spare_key(author, self.keys.table.at(last).role)?;
         }
-        Ok(Step::RevokeChain { first: key, last, stolen_since: terms.stolen_since })
+        Ok(Step::RevokeChain { first: key, last, stolen_since: terms.stolen_since() })
     }
 
     /// Revokes a person's keys from `first` to `last`, and ends the grace periods of the earlier ones.

@@ -1,8 +1,9 @@
 //! Ids and texts. Their length is checked when they are created, so oversized ones get no further.
 
-use alloc::{string::String, sync::Arc};
+use alloc::{format, string::String, sync::Arc};
 use core::fmt;
 
+use jurat_crypto::Digest;
 use serde::{Deserialize, Serialize};
 
 /// Maximum length of a federation's or team's id in bytes.
@@ -159,8 +160,15 @@ text!(
 pub(crate) const NO_ID: &str = "-";
 
 impl FederationId {
-    pub(crate) fn none() -> Self {
+    /// Returns `-`, which an operation has in place of an id if no federation makes it.
+    #[must_use]
+    pub fn none() -> Self {
         Self(NO_ID.into())
+    }
+
+    /// Returns the id by which a self-revocation names the digest of its vkey.
+    pub(crate) fn of_attestor(vkey: &Digest) -> Self {
+        Self(format!("{NO_ID}{vkey}").into())
     }
 }
 

@@ -30,7 +30,7 @@ impl Notice {
     #[must_use]
     pub fn of(operation: &Operation, at: OrderedTime) -> Option<Self> {
         let (key, terms) = operation.as_self_revocation()?;
-        Some(Self { key: key.into(), revoker: Revoker::Itself, at, stolen_since: terms.stolen_since })
+        Some(Self { key: key.into(), revoker: Revoker::Itself, at, stolen_since: terms.stolen_since() })
     }
 }
 

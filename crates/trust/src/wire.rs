@@ -50,6 +50,9 @@ pub enum DecodeError {
     /// A list is not strictly ascending, so it has duplicates or more than one possible encoding.
     #[error("the {0} are not in strictly ascending order, or one of them is there twice")]
     Order(&'static str),
+    /// The operation would be decoded as another one.
+    #[error("the operation has no encoding: a time or a list in it is out of range")]
+    NoEncoding,
     /// A threshold is zero, or above the number of keys.
     #[error("a threshold of {threshold} with {keys} keys; it is at least 1 and at most the number of keys")]
     Threshold {

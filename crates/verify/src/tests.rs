@@ -85,6 +85,15 @@ impl Who {
     }
 }
 
+/// Returns a key's revocation of itself that names no vkey.
+fn unnamed_revocation(key: jurat_crypto::VerifyingKey, since: Option<OrderedTime>) -> Operation {
+    Operation {
+        federation: FederationId::none(),
+        sequence: 0,
+        act: RevocationTerms::at_once(since, false).revoke(key),
+    }
+}
+
 fn photo() -> Digest {
     Digest::of(b"photo")
 }
@@ -133,9 +142,7 @@ impl Story {
             }
             RevokeItself(who) | RevokeLate(who) => {
                 let since = matches!(step, RevokeLate(_)).then(|| OrderedTime(self.log.now()));
-                return self
-                    .log
-                    .operate(Operation::self_revocation(public(who), since).unwrap(), &[who.key()]);
+                return self.log.operate(unnamed_revocation(public(who), since), &[who.key()]);
             }
             Enrol(who) => (Act::AddAttestors { keys: vec![public(who)] }, vec![Admin.key(), who.key()]),
             Rotate(who) => {
@@ -144,10 +151,10 @@ impl Story {
                 let rotation = Rotation { old: public(who), new: new.verifying_key(), grace_until };
                 (Act::RotateKey(Box::new(rotation)), vec![who.key(), new])
             }
-            Retire(who) => (RevocationTerms::default().revoke(public(who)), vec![Admin.key()]),
+            Retire(who) => (RevocationTerms::at_once(None, false).revoke(public(who)), vec![Admin.key()]),
             ReportTheft(who, number) => {
                 let since = OrderedTime(time_of(said(number).0) - 50_000);
-                (RevocationTerms::new(Some(since), false).revoke(public(who)), vec![Admin.key()])
+                (RevocationTerms::at_once(Some(since), false).revoke(public(who)), vec![Admin.key()])
             }
         };
         self.administer(act, &signers)

@@ -2,7 +2,7 @@
 
 use jurat_crypto::KeyUse;
 use jurat_log::{Attestation, Entry, OpaqueOperation, STATEMENT_PAYLOAD_TYPE, Statement, Subject};
-use jurat_trust::{Act, FederationId, Operation, OrderedTime, SignedOperation};
+use jurat_trust::{Act, FederationId, Operation, OrderedTime, RevocationTerms, SignedOperation};
 
 use crate::{Attestor, Scenario, process::Setting};
 
@@ -31,7 +31,9 @@ pub(super) fn entry(setting: &Setting, number: u64) -> Entry {
         (Scenario::Disagreements, 0) => {
             (Act::AddAttestors { keys: vec![key] }, vec![&admin, colleague.key()])
         }
-        (Scenario::Disagreements, 3) => (Act::RevokeKey { key, grace_until: OrderedTime(0) }, vec![&admin]),
+        (Scenario::Disagreements, 3) => {
+            (RevocationTerms::GraceUntil(OrderedTime(0)).revoke(key), vec![&admin])
+        }
         _ => {
             let subject = Subject::unnamed(&jurat_crypto::Digest::of(&number.to_be_bytes()));
             let payload =

@@ -10,7 +10,8 @@ use jurat_crypto::{Digest, KeyName, NetworkId, SigningKey};
 use jurat_trust::{
     Act, ActionType, BULLETIN_PRICE, Description, Draft, EnrolmentRequest, FederationId, KeySet,
     MILLIS_PER_DAY, Name, NewTeam, Operation, OperationSignature, OrderedTime, ProposalId, Registration,
-    Registry, Relationship, RulesVersion, Score, Settings, SignedOperation, SnapshotError, TeamId,
+    Registry, Relationship, RevocationTerms, RulesVersion, Score, Settings, SignedOperation, SnapshotError,
+    TeamId,
 };
 
 use super::{Seed, fixtures, seed};
@@ -149,8 +150,11 @@ pub(super) fn snapshot_seeds() -> Vec<Seed> {
     }
 
     let key = SigningKey::from_seed(&[99; 32]);
-    let revocation =
-        Operation::self_revocation(key.verifying_key(), Some(OrderedTime(1))).expect("an operation");
+    let revocation = Operation {
+        federation: FederationId::none(),
+        sequence: 0,
+        act: RevocationTerms::at_once(Some(OrderedTime(1)), false).revoke(key.verifying_key()),
+    };
     let mut signed = SignedOperation::new(revocation).expect("an operation");
     signed.sign(&key, network()).expect("one signature");
     let mut latest = under_latest_rules();

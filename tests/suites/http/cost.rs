@@ -310,8 +310,8 @@ fn every_kind_of_entry(log: &Log) {
     let eve = Attestor::named("eve");
     let revocation = |signer: &Attestor| {
         // The operation names Eve's attestations, whoever signs it.
-        let federation = Operation::self_revocation_of(&eve.vkey(), None).unwrap().federation;
-        let own = Operation::self_revocation(signer.key().verifying_key(), None).unwrap();
+        let federation = Operation::self_revocation(&eve.vkey(), None).federation;
+        let own = Operation::self_revocation(&signer.vkey(), None);
         let mut signed = SignedOperation::new(Operation { federation, ..own }).unwrap();
         signed.sign(signer.key(), log.council.network()).unwrap();
         signed.encode()

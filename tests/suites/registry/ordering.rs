@@ -12,7 +12,9 @@ use jurat_log::{
     split_bundle,
 };
 use jurat_tests::{Answer, Attestor, Council, Federation, jurat, path, until, until_true};
-use jurat_trust::{Act, ActionType, Description, Draft, FederationId, OrderedTime, Relationship, Score};
+use jurat_trust::{
+    Act, ActionType, Description, Draft, FederationId, OrderedTime, Relationship, RevocationTerms, Score,
+};
 
 use super::{OPERATIONS, WAIT, operate, refused, taken};
 
@@ -246,7 +248,7 @@ fn an_attestation_by_a_revoked_key_is_refused() {
     };
     assert_eq!(key_of(&council.url(1))["standing"], "in-use");
     let revoke = |sequence, grace_until| {
-        let revoke = Act::RevokeKey { key: *ana.vkey().key(), grace_until };
+        let revoke = RevocationTerms::GraceUntil(grace_until).revoke(*ana.vkey().key());
         operate(council.http(0), &lab.asks(sequence, revoke))
     };
     refused(&revoke(2, OrderedTime(u64::MAX)), 422, "is longer than");

@@ -55,7 +55,7 @@ fn propose(office: &Office) -> Vec<u8> {
         submit(founder.decides(2, Act::AddTeam(founder.new_team())));
     }
     let [proposer, second, last] = &quorum;
-    let action = Action::AdoptLaterRules(u8::MAX);
+    let action = Action::AdoptRules(u8::MAX);
     let draft = Draft::new(
         proposer.team(),
         vec![second.id().clone(), last.id().clone()],

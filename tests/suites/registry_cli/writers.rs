@@ -6,7 +6,7 @@ use data_encoding::BASE64;
 use jurat_crypto::{Digest, KeyName, KeyUse, SigningKey};
 use jurat_log::{Attestation, Entry, STATEMENT_PAYLOAD_TYPE, Statement, Subject};
 use jurat_tests::{Answer, Attestor, Council, Federation, Http, Node, Place, Ports, path, until_true};
-use jurat_trust::{KeyBytes, Operation, SignedOperation};
+use jurat_trust::{FederationId, KeyBytes, Operation, RevocationTerms, SignedOperation};
 use serde_json::json;
 
 use crate::registry_cli::Office;
@@ -247,8 +247,12 @@ fn strangers_cannot_use_up_the_room_for_revocations() {
     let council = &office.council;
     let http = council.http(0);
     let revocation = |key: &SigningKey| {
-        let mut signed =
-            SignedOperation::new(Operation::self_revocation(key.verifying_key(), None).unwrap()).unwrap();
+        let mut signed = SignedOperation::new(Operation {
+            federation: FederationId::none(),
+            sequence: 0,
+            act: RevocationTerms::at_once(None, false).revoke(key.verifying_key()),
+        })
+        .unwrap();
         signed.sign(key, council.network()).unwrap();
         signed.encode()
     };

@@ -46,8 +46,8 @@ pub(crate) fn run(context: &Context, arguments: &Arguments, output: Output) -> R
         (Ok(()), _) => {}
     }
 
-    let operation = Operation::self_revocation_of(signer.vkey()?, *stolen_since);
-    ask.sign_and_deliver(context, operation.map_err(Failure::unreachable)?, &signer, output)
+    let operation = Operation::self_revocation(signer.vkey()?, *stolen_since);
+    ask.sign_and_deliver(context, operation, &signer, output)
 }
 
 /// Names a successor that stays in use, and refuses to lock a federation's admins out by accident.

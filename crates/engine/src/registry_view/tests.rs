@@ -13,7 +13,7 @@ use jurat_crypto::{Digest, KeyName, Seed, SignatureType, SigningKey, Vkey};
 use jurat_link::Dialer;
 use jurat_log::{Attestation, Entry, OpaqueOperation, Origin, STATEMENT_PAYLOAD_TYPE, Statement, Subject};
 use jurat_store::{DataDir, Journal, LogStore, MemFs};
-use jurat_trust::{Operation, SignedOperation};
+use jurat_trust::{FederationId, Operation, RevocationTerms, SignedOperation};
 use tokio::{net::TcpListener, sync::watch, time::timeout};
 
 use crate::{Clock, Engine, Outcome, Setup, StoredLedger, Timeouts, recover};
@@ -52,8 +52,12 @@ async fn admission_neither_waits_for_a_query_nor_misses_an_operation() {
     let member = engine.handle();
     let network = member.registry.read().registry.network();
     let key = SigningKey::from_seed(&[1; 32]);
-    let mut revocation =
-        SignedOperation::new(Operation::self_revocation(key.verifying_key(), None).unwrap()).unwrap();
+    let mut revocation = SignedOperation::new(Operation {
+        federation: FederationId::none(),
+        sequence: 0,
+        act: RevocationTerms::at_once(None, false).revoke(key.verifying_key()),
+    })
+    .unwrap();
     revocation.sign(&key, network).unwrap();
     let revocation = Entry::RegistryOperation(OpaqueOperation::new(revocation.encode()).unwrap());
 

@@ -238,7 +238,7 @@ fn a_revocation_beyond_the_registrys_list_takes_no_room_and_binds_a_primary() {
     net.cores.get_mut(&3).unwrap().ledger_mut().finds_revocations = false;
     let revocation = |net: &Net, seed: &[u8; 32], since| {
         let key = SigningKey::from_seed(seed);
-        let act = RevocationTerms::new(Some(OrderedTime(since)), false).revoke(key.verifying_key());
+        let act = RevocationTerms::at_once(Some(OrderedTime(since)), false).revoke(key.verifying_key());
         operation(net, "-", 0, act, &[key])
     };
     let junk: Vec<_> = (0..1024_u32)
@@ -319,7 +319,13 @@ fn a_strangers_federation_revokes_a_key_after_a_member_has_spent_that_allowance(
         settings: Settings::new(Name::new("x").unwrap()).with_min_team_count(1).unwrap(),
     });
     let revoke = |net: &Net, sequence, key: usize| {
-        operation(net, "fed:x", sequence, RevocationTerms::default().revoke(public[key]), &keys[..1])
+        operation(
+            net,
+            "fed:x",
+            sequence,
+            RevocationTerms::at_once(None, false).revoke(public[key]),
+            &keys[..1],
+        )
     };
     // The only admin can't be revoked, so each of these is logged as refused.
     let futile =

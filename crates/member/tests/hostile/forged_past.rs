@@ -579,7 +579,13 @@ fn a_rehearsal_remembers_that_an_unlisted_revocation_has_lost_its_date() {
     let network = world.core(0).genesis().network();
     let revocation = |number: u32, by: &str, since| {
         let key = SigningKey::from_seed(Digest::of(&number.to_be_bytes()).as_bytes());
-        operation_in(network, by, 0, RevocationTerms::new(since, false).revoke(key.verifying_key()), &[key])
+        operation_in(
+            network,
+            by,
+            0,
+            RevocationTerms::at_once(since, false).revoke(key.verifying_key()),
+            &[key],
+        )
     };
     let submit = |world: &mut World, entries| {
         world.step(0, Event::Submitted(entries));

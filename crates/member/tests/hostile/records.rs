@@ -7,8 +7,8 @@ use jurat_member::{CheckedEntry, Core, Denial, Event, Keys, Ledger as _, Limits,
 use jurat_pbft::{BatchTime, Config, Now};
 use jurat_trust::{
     Act, Action, ActionType, Description, Draft, ERASE, FederationId, KeySet, KeyStanding, MILLIS_PER_DAY,
-    Name, NewTeam, Operation, OrderedTime, Payer, Registration, RevocationTerms, Rotation, RulesVersion,
-    Settings, TeamId, Topic, WriterMode, WriterPolicy,
+    Name, NewTeam, OrderedTime, Payer, Registration, RevocationTerms, Rotation, RulesVersion, Settings,
+    TeamId, Topic, WriterMode, WriterPolicy,
 };
 use proptest::{
     collection::vec,
@@ -34,7 +34,7 @@ fn key(number: u64) -> SigningKey {
 }
 
 fn theft_of(key: &SigningKey, since: u64) -> Act {
-    RevocationTerms::new(Some(OrderedTime(since)), true).revoke(key.verifying_key())
+    RevocationTerms::at_once(Some(OrderedTime(since)), true).revoke(key.verifying_key())
 }
 
 fn genesis(members: u8) -> Genesis {
@@ -184,17 +184,16 @@ impl Log {
         self.by_admin(match kind {
             Kind::NewDate => theft_of(key, START + self.sequence),
             Kind::SameDate => theft_of(key, START),
-            Kind::SoonerGrace => Act::RevokeKey { key: key.verifying_key(), grace_until: sooner },
-            Kind::AtOnce => RevocationTerms::default().revoke(key.verifying_key()),
+            Kind::SoonerGrace => RevocationTerms::GraceUntil(sooner).revoke(key.verifying_key()),
+            Kind::AtOnce => RevocationTerms::at_once(None, false).revoke(key.verifying_key()),
         })
     }
 
     /// Revokes a key by its own signature, which is free once, and has one record.
     fn revoke_itself(&mut self, key: &SigningKey) {
-        let Operation { federation, sequence, act } =
-            Operation::self_revocation(key.verifying_key(), None).unwrap();
+        let act = RevocationTerms::at_once(None, false).revoke(key.verifying_key());
         let network = self.core.genesis().network();
-        let entry = operation_in(network, federation.as_str(), sequence, act, std::slice::from_ref(key));
+        let entry = operation_in(network, "-", 0, act, std::slice::from_ref(key));
         let most = entry.bytes().0.len() as u64 + RECORD_BYTES;
         assert!(self.execute(vec![entry]).logged <= most);
     }

@@ -200,7 +200,7 @@ fn a_rehearsal_refuses_a_batch_with_two_costly_operations() {
         let (network, key) =
             (scene.laggard().genesis().network(), support::seed(1).signing_key(KeyUse::Link));
         let revocation = |sequence| {
-            let act = RevocationTerms::new(None, true).revoke(key.verifying_key());
+            let act = RevocationTerms::at_once(None, true).revoke(key.verifying_key());
             operation_in(network, "fed:node-1", sequence, act, std::slice::from_ref(&key)).bytes().clone()
         };
         let batch = scene.in_place_of(0, (1..=operations).map(revocation).collect());

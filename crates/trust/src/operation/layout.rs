@@ -15,7 +15,7 @@ use super::{
     Operation, Registration, Rotation, Settings, WitnessRule,
 };
 use crate::{
-    ActionType, DecodeError, Description, MAX_PAYLOAD_BYTES, Name, ProposalId, Relationship,
+    ActionType, DecodeError, Description, MAX_PAYLOAD_BYTES, Name, ProposalId, Relationship, RevocationTerms,
     wire::{Read, Reader, Write, ascending},
 };
 
@@ -135,9 +135,9 @@ impl Act {
                 out.key(new);
                 out.u64(grace_until.0);
             }
-            Self::RevokeKey { key, grace_until } => {
+            Self::RevokeKey { key, terms } => {
                 out.key(key);
-                out.u64(grace_until.0);
+                out.u64(terms.pack().0);
             }
             Self::EstablishTrust { target, relationship, witness_allowed, score } => {
                 out.short(target.as_str());
@@ -203,9 +203,10 @@ impl Act {
                 let grace_until = reader.time("end of grace")?;
                 Self::RotateKey(Rotation { old, new, grace_until }.into())
             }
-            REVOKE_KEY => {
-                Self::RevokeKey { key: reader.key("key")?, grace_until: reader.time("end of grace")? }
-            }
+            REVOKE_KEY => Self::RevokeKey {
+                key: reader.key("key")?,
+                terms: RevocationTerms::unpack(reader.time("end of grace")?),
+            },
             ESTABLISH_TRUST => Self::EstablishTrust {
                 target: reader.federation()?,
                 relationship: Relationship::read(reader)?,

@@ -60,7 +60,7 @@ impl SignedOperation {
     pub fn new(operation: Operation) -> Result<Self, DecodeError> {
         let decoded = Operation::decode(&operation.encode())?;
         if decoded != operation {
-            return Err(DecodeError::Order("fields"));
+            return Err(DecodeError::NoEncoding);
         }
         Ok(Self { operation, signatures: Vec::new(), requests: Vec::new() })
     }

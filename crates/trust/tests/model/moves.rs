@@ -235,7 +235,7 @@ impl Ask {
                 settings.requires_external_witness = *witness;
                 Act::Configure(settings.with_recovery(*recovery))
             }
-            What::RevokeItself(key) => RevocationTerms::default().revoke(public(key)),
+            What::RevokeItself(key) => RevocationTerms::at_once(None, false).revoke(public(key)),
             What::Dissolve => Act::Dissolve,
             What::AddAdmin { key, threshold } => Act::ChangeKeys {
                 group: KeyGroup::Admin,
@@ -246,7 +246,7 @@ impl Ask {
                 let (old, new) = (public(old), public(new));
                 Act::RotateKey(Rotation { old, new, grace_until: time(*until) }.into())
             }
-            What::Revoke { key, until } => Act::RevokeKey { key: public(key), grace_until: time(*until) },
+            What::Revoke { key, until } => RevocationTerms::GraceUntil(time(*until)).revoke(public(key)),
             What::Trust { target, relationship, witness, score } => Act::EstablishTrust {
                 target: fed(target),
                 relationship: Relationship::ALL[usize::from(*relationship)],

@@ -2,7 +2,8 @@
 //! values may ever change; a new version adds one.
 
 use jurat_trust::{
-    Act, Action, KeyGroup, KeySet, OrderedTime, ProposalId, Recovery, Rotation, RulesVersion, WitnessRule,
+    Act, Action, KeyGroup, KeySet, OrderedTime, ProposalId, Recovery, RevocationTerms, Rotation,
+    RulesVersion, WitnessRule,
 };
 
 use crate::rules::world::{World, admin_key, fed, public, registration, signed, team, team_key, trust};
@@ -41,7 +42,8 @@ fn history(world: &mut World, name: &str) {
     let group = KeyGroup::Team(team(1));
     let _ = world.run(name, Act::ChangeKeys { group, add: vec![], threshold: 1 });
     for grace_until in [world.now.plus_days(1), OrderedTime(0)] {
-        let _ = world.run_signed(name, Act::RevokeKey { key: public(&admin), grace_until }, &[&new]);
+        let _ =
+            world.run_signed(name, RevocationTerms::GraceUntil(grace_until).revoke(public(&admin)), &[&new]);
         let _ = world.run(name, trust("b", 1_000));
     }
     let admin = KeySet::new([public(&found)], 1).unwrap();

@@ -2,7 +2,8 @@
 
 use jurat_crypto::{Digest, KeyName, NetworkId};
 use jurat_trust::{
-    Act, EnrolmentRequest, KeyGroup, KeyRole, OrderedTime, Rejection, Rotation, RulesVersion, SignedOperation,
+    Act, EnrolmentRequest, KeyGroup, KeyRole, OrderedTime, Rejection, RevocationTerms, Rotation,
+    RulesVersion, SignedOperation,
 };
 
 use crate::rules::{
@@ -58,7 +59,7 @@ fn a_request_lasts_and_works_once_but_the_signature_of_the_admin_goes_stale() {
     world.run_signed("a", Act::RotateKey(rotation.into()), &["eva", "next"]).unwrap();
     assert_eq!(world.registry.key_name(&(&public("next")).into()), Some(&eva.name));
 
-    world.run("a", Act::RevokeKey { key: ana.key, grace_until: OrderedTime(0) }).unwrap();
+    world.run("a", RevocationTerms::GraceUntil(OrderedTime(0)).revoke(ana.key)).unwrap();
     assert_eq!(enrol(&mut world, &[&ana]), Err(Rejection::KeyInUse(bytes)));
 }
 

@@ -141,7 +141,9 @@ fn a_link_key_votes_only_under_these_rules_and_until_it_revokes_itself() {
         let id = world.propose_action("a", &["b", "c"], &Action::Suspend(fed("e"))).unwrap();
         let link = [admin_key("x")];
         if is_revoked {
-            world.apply(&signed(Operation::self_revocation(public(&link[0]), None).unwrap(), &link)).unwrap();
+            world
+                .apply(&signed(super::revocations::unnamed_revocation(public(&link[0]), None), &link))
+                .unwrap();
         }
         let cast = world.apply(&signed(Operation::ballot(id, true), &link));
         assert_eq!(cast.is_ok(), rules == RulesVersion::FIFTH && !is_revoked);

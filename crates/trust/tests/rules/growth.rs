@@ -63,7 +63,7 @@ fn strangers_who_fill_their_room_stop_neither_the_council_nor_a_revocation() {
     assert!(world.registry.snapshot().len() < 1 << 20);
     world.registry = Registry::restore_own(&world.registry.snapshot(), &world.registry.digest()).unwrap();
 
-    world.run("e", RevocationTerms::default().revoke(public("ana"))).unwrap();
+    world.run("e", RevocationTerms::at_once(None, false).revoke(public("ana"))).unwrap();
     revoke_itself(&mut world, "ben", None).unwrap();
 
     let act = Act::Register(registration("late"));
@@ -117,7 +117,7 @@ proptest! {
                 2 => world.run(name, trust("b", 1_000)),
                 3 => vouch(&mut world, name, name),
                 4 => revoke_itself(&mut world, name, None),
-                _ => world.run(name, RevocationTerms::new(Some(world.now), true).revoke(public(name))),
+                _ => world.run(name, RevocationTerms::at_once(Some(world.now), true).revoke(public(name))),
             };
             if settles {
                 world.registry.settle();

@@ -2,7 +2,7 @@
 
 use jurat_trust::{
     Act, DecodeError, Event, KeyBytes, KeyGroup, KeySet, KeyStanding, MAX_GRACE_DAYS, OrderedTime, Rejection,
-    Revocation, Rotation,
+    Revocation, RevocationTerms, Rotation,
 };
 
 use crate::rules::world::{World, fed, public, team, trust};
@@ -102,7 +102,7 @@ fn grace_neither_ends_before_it_begins_nor_lasts_for_ever() {
 #[test]
 fn a_group_keeps_enough_keys_for_its_threshold() {
     let mut world = World::new();
-    let revoke = |label: &str, at| Act::RevokeKey { key: public(label), grace_until: at };
+    let revoke = |label: &str, at| RevocationTerms::GraceUntil(at).revoke(public(label));
     let admin = |keys, threshold| Rejection::ThresholdOutOfReach { group: KeyGroup::Admin, keys, threshold };
     let act = revoke("a/admin", world.now);
     assert_eq!(world.run_signed("a", act, &["a/admin"]), Err(admin(0, 1)));
@@ -154,7 +154,7 @@ fn attestors_are_vouched_for_rotated_and_revoked() {
     );
     let grace_until = world.now.plus_days(1);
     world.run_signed("a", rotate("ana", "ana2", grace_until), &["ana", "ana2"]).unwrap();
-    let act = Act::RevokeKey { key: public("ana2"), grace_until };
+    let act = RevocationTerms::GraceUntil(grace_until).revoke(public("ana2"));
     assert!(world.run_signed("a", act.clone(), &["ana2"]).is_err());
     world.run_signed("a", act, &["a/admin"]).unwrap();
     assert!(matches!(world.registry.key_standing(&public("ana2")), KeyStanding::InGrace(_)));

@@ -1,23 +1,33 @@
 //! Stolen keys under the fourth rules.
 
+use jurat_crypto::{Digest, KeyName, SignatureType, VerifyingKey, Vkey};
 use jurat_trust::{
-    Act, Event, KeyReport, KeyStanding, Operation, OrderedTime, Rejection, RevocationTerms, Revoker,
-    Rotation, RulesVersion,
+    Act, DecodeError, Event, FederationId, KeyReport, KeyStanding, Operation, OrderedTime, Rejection,
+    RevocationTerms, Revoker, Rotation, RulesVersion, SignedOperation,
 };
 
 use crate::rules::{
     fourth_rules::restored,
-    world::{START, World, public, signed, trust},
+    world::{START, World, fed, public, signed, trust},
 };
 
 const THEFT: Option<OrderedTime> = Some(OrderedTime(START - 5));
+
+/// Returns a key's revocation of itself that names no vkey.
+pub(crate) fn unnamed_revocation(key: VerifyingKey, since: Option<OrderedTime>) -> Operation {
+    Operation {
+        federation: FederationId::none(),
+        sequence: 0,
+        act: RevocationTerms::at_once(since, false).revoke(key),
+    }
+}
 
 pub(crate) fn revoke_itself(
     world: &mut World,
     key: &str,
     since: Option<OrderedTime>,
 ) -> Result<Vec<Event>, Rejection> {
-    world.apply(&signed(Operation::self_revocation(public(key), since).unwrap(), &[key.into()]))
+    world.apply(&signed(unnamed_revocation(public(key), since), &[key.into()]))
 }
 
 pub(crate) fn vouch(world: &mut World, by: &str, key: &str) -> Result<Vec<Event>, Rejection> {
@@ -42,7 +52,7 @@ fn is_revoked(world: &World, key: &str) -> bool {
 fn an_unregistered_key_revokes_itself_once_and_for_good() {
     let mut world = World::under(RulesVersion::FOURTH);
     for signers in [vec![], vec!["a/admin".into()], vec!["ana".into(), "ben".into()]] {
-        let operation = Operation::self_revocation(public("ana"), None).unwrap();
+        let operation = unnamed_revocation(public("ana"), None);
         assert!(world.apply(&signed(operation, &signers)).is_err());
     }
 
@@ -59,7 +69,7 @@ fn earlier_rules_refuse_all_revocations_with_terms() {
     for mut world in [RulesVersion::FIRST, RulesVersion::SECOND, RulesVersion::THIRD].map(World::under) {
         vouch(&mut world, "a", "ana").unwrap();
         assert!(revoke_itself(&mut world, "ana", None).is_err());
-        assert!(world.run("a", RevocationTerms::new(THEFT, true).revoke(public("ana"))).is_err());
+        assert!(world.run("a", RevocationTerms::at_once(THEFT, true).revoke(public("ana"))).is_err());
     }
 }
 
@@ -71,11 +81,8 @@ fn a_key_revokes_only_itself_and_admins_end_its_successors() {
     for pair in keys.windows(2) {
         rotate(&mut world, pair[0], pair[1]);
     }
-    let with_successors = RevocationTerms::new(THEFT, true).revoke(public("ana"));
-    let overreach = Operation {
-        act: with_successors.clone(),
-        ..Operation::self_revocation(public("ana"), None).unwrap()
-    };
+    let with_successors = RevocationTerms::at_once(THEFT, true).revoke(public("ana"));
+    let overreach = Operation { act: with_successors.clone(), ..unnamed_revocation(public("ana"), None) };
     assert!(world.apply(&signed(overreach, &["ana".into()])).is_err());
 
     revoke_itself(&mut world, "ana", None).unwrap();
@@ -92,7 +99,7 @@ fn a_key_revokes_only_itself_and_admins_end_its_successors() {
 fn admins_keep_their_threshold_but_no_federation_shields_a_key_from_itself() {
     let mut world = World::under(RulesVersion::FOURTH);
     rotate(&mut world, "a/team-1", "thief");
-    let refused = world.run("a", RevocationTerms::new(None, true).revoke(public("a/team-1")));
+    let refused = world.run("a", RevocationTerms::at_once(None, true).revoke(public("a/team-1")));
     assert!(matches!(refused, Err(Rejection::ThresholdOutOfReach { .. })));
 
     revoke_itself(&mut world, "e/admin", None).unwrap();
@@ -106,7 +113,7 @@ fn only_an_admitted_federation_overrules_the_claim_of_a_key() {
         let mut world = World::under(RulesVersion::FOURTH);
         vouch(&mut world, federation, "ana").unwrap();
         revoke_itself(&mut world, "ana", THEFT).unwrap();
-        world.run(federation, RevocationTerms::new(other, false).revoke(public("ana"))).unwrap();
+        world.run(federation, RevocationTerms::at_once(other, false).revoke(public("ana"))).unwrap();
         assert_eq!(report(&world, "ana").stolen_since, shown);
     }
 }
@@ -116,7 +123,7 @@ fn a_retirement_hides_no_revocation_by_the_key_itself() {
     let mut world = World::under(RulesVersion::FOURTH);
     vouch(&mut world, "a", "ana").unwrap();
     revoke_itself(&mut world, "ana", None).unwrap();
-    world.run("a", RevocationTerms::default().revoke(public("ana"))).unwrap();
+    world.run("a", RevocationTerms::at_once(None, false).revoke(public("ana"))).unwrap();
     assert_eq!(report(&world, "ana").revoked_by, Some(Revoker::Itself));
 }
 
@@ -138,4 +145,46 @@ fn under_the_fifth_rules_only_an_unregistered_key_can_take_its_date_back_but_nev
     vouch(&mut world, "e", "ben").unwrap();
     revoke_itself(&mut world, "ben", THEFT).unwrap();
     assert!(revoke_itself(&mut world, "ben", None).is_err());
+}
+
+#[test]
+fn terms_keep_the_bytes_of_an_end_of_grace() {
+    let since = OrderedTime(0x1234);
+    let operation = |terms: RevocationTerms| Operation {
+        federation: fed("a"),
+        sequence: 1,
+        act: terms.revoke(public("ana")),
+    };
+    for (terms, bits) in [
+        (RevocationTerms::GraceUntil(since), 0x1234),
+        (RevocationTerms::GraceUntil(OrderedTime(u64::MAX)), u64::MAX),
+        (RevocationTerms::AtOnce { with_successors: false }, 0xa5a0_0000_0000_0000),
+        (RevocationTerms::AtOnce { with_successors: true }, 0xa5a1_0000_0000_0000),
+        (RevocationTerms::Stolen { since, with_successors: false }, 0xa5a0_0000_0000_1234),
+        (RevocationTerms::Stolen { since, with_successors: true }, 0xa5a1_0000_0000_1234),
+    ] {
+        let bytes = operation(terms).encode();
+        assert_eq!((bytes[1], bytes.last_chunk()), (9, Some(&bits.to_be_bytes())), "{terms:?}");
+        assert_eq!(Operation::decode(&bytes), Ok(operation(terms)));
+    }
+
+    // Nobody signs a theft as a grace period, or the reverse.
+    for terms in [
+        RevocationTerms::GraceUntil(OrderedTime(0xa5a0_0000_0000_1234)),
+        RevocationTerms::Stolen { since: OrderedTime(0), with_successors: false },
+        RevocationTerms::Stolen { since: OrderedTime(u64::MAX), with_successors: false },
+    ] {
+        assert_eq!(SignedOperation::new(operation(terms)), Err(DecodeError::NoEncoding));
+    }
+}
+
+#[test]
+fn a_self_revocation_names_the_vkey_by_which_a_closed_log_knows_it() {
+    let vkey = Vkey::new(KeyName::new("lab.example/ana").unwrap(), SignatureType::Ed25519, public("ana"));
+    let operation = Operation::self_revocation(&vkey, THEFT);
+    assert_eq!(operation.revoked_attestor(), Some(Digest::of(vkey.to_string().as_bytes())));
+
+    let mut world = World::under(RulesVersion::LATEST);
+    world.apply(&signed(operation, &["ana".into()])).unwrap();
+    assert_eq!(report(&world, "ana").stolen_since, THEFT);
 }

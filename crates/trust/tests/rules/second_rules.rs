@@ -2,7 +2,7 @@
 
 use jurat_trust::{
     Act, Action, Event, FederationId, KeyBytes, KeyGroup, KeyStanding, OrderedTime, Parameter, PolicyChange,
-    ProposalStatus, Registry, Rejection, Relationship, Rotation, RulesVersion, WitnessRule,
+    ProposalStatus, Registry, Rejection, Relationship, RevocationTerms, Rotation, RulesVersion, WitnessRule,
 };
 
 use crate::rules::world::{START, World, fed, public, registration, score, team, trust};
@@ -84,7 +84,7 @@ fn favours_in_one_direction_are_not_returned() {
 
 #[test]
 fn a_key_is_revoked_at_once() {
-    let revoke = |at| Act::RevokeKey { key: public("a/second"), grace_until: at };
+    let revoke = |at| RevocationTerms::GraceUntil(at).revoke(public("a/second"));
     let add = |key: &str| Act::ChangeKeys { group: KeyGroup::Admin, add: vec![public(key)], threshold: 1 };
     let [mut first, mut second] = worlds();
     for world in [&mut first, &mut second] {

@@ -3,8 +3,8 @@
 use jurat_crypto::KeyName;
 use jurat_trust::{
     Act, Action, Event, KeyBytes, KeyGroup, KeySet, KeyStanding, MAX_SEQUENCE_STEP, NewMember, NewTeam,
-    Operation, OrderedTime, Outcome, Recovery, Registry, Rejection, Revocation, Rotation, RulesVersion,
-    SequenceDomain, WitnessRule,
+    Operation, OrderedTime, Outcome, Recovery, Registry, Rejection, Revocation, RevocationTerms, Rotation,
+    RulesVersion, SequenceDomain, WitnessRule,
 };
 
 use crate::rules::world::{
@@ -22,7 +22,7 @@ fn rotate(world: &mut World, name: &str, grace_until: OrderedTime) {
 }
 
 fn revoke(label: &str, grace_until: OrderedTime) -> Act {
-    Act::RevokeKey { key: public(label), grace_until }
+    RevocationTerms::GraceUntil(grace_until).revoke(public(label))
 }
 
 #[test]

@@ -260,7 +260,7 @@ fn a_replay_without_earlier_checkpoints_leaves_a_theft_undecided() {
 fn a_replay_refuses_a_registry_that_does_not_follow_from_the_log() {
     let failures = [true, false].map(|is_logged| {
         let mut story = Story::of(&[Vouch(Desk)]);
-        let revocation = Operation::self_revocation(Desk.key().verifying_key(), None).unwrap();
+        let revocation = unnamed_revocation(Desk.key().verifying_key(), None);
         let batch = story.log.execute(revocation, &[Desk.key()]).unwrap();
         let other = Entry::Attestation(Stranger.sign(&photo(), PLAIN_TYPE, "{}")).encode();
         story.log.certify(if is_logged { batch } else { vec![other] });

@@ -72,7 +72,7 @@ fn revocations_beyond_the_full_list_are_proven_from_the_adoption_on() {
     let mut story = Story::under(RulesVersion::FOURTH, &[Vouch(Desk)]);
     for number in 0..1024_u16 {
         let key = SigningKey::from_seed(Digest::of(&number.to_be_bytes()).as_bytes());
-        assert!(story.log.operate(Operation::self_revocation(key.verifying_key(), None).unwrap(), &[key]));
+        assert!(story.log.operate(unnamed_revocation(key.verifying_key(), None), &[key]));
     }
     story.adopt_fifth_rules();
     // The test's clock counts entries, so the checkpoint with a thousand records is hours old.
@@ -109,7 +109,7 @@ fn a_replay_exposes_a_council_that_omits_alters_or_adds_a_record() {
         [|batch| batch.truncate(2), |batch| batch[2][50] ^= 1, |batch| batch.push(batch[2].clone())];
     for fraud in frauds {
         let mut story = Story::of(&[Enrol(Ana), Vouch(Ana)]);
-        let revocation = Operation::self_revocation(Ana.key().verifying_key(), None).unwrap();
+        let revocation = unnamed_revocation(Ana.key().verifying_key(), None);
         let mut batch = story.log.execute(revocation, &[Ana.key()]).unwrap();
         fraud(&mut batch);
         story.log.certify(batch);

@@ -151,7 +151,7 @@ fn a_date_that_only_the_stolen_key_names_sheds_no_finding() {
     story.show(Ana, &[original, other], "{}");
     story.show(Desk, &[other], r#"{"finding":"a second ship"}"#);
     let since = OrderedTime(time_of(story.said[1].0) - 40_000);
-    let revocation = Operation::self_revocation(Ana.key().verifying_key(), Some(since)).unwrap();
+    let revocation = unnamed_revocation(Ana.key().verifying_key(), Some(since));
     assert!(story.log.operate(revocation, &[Ana.key()]));
     let verdicts = |story: &Story| {
         let mut node = story.node(None);
@@ -172,7 +172,7 @@ fn a_date_that_only_the_stolen_key_names_sheds_no_finding() {
 fn a_date_that_only_the_stolen_key_names_revives_no_caption() {
     let mut story = Story::of(&[Enrol(Ana), Vouch(Ana), Vouch(Ana), Retire(Ana)]);
     let since = OrderedTime(time_of(story.said[1].0) - 40_000);
-    let revocation = Operation::self_revocation(Ana.key().verifying_key(), Some(since)).unwrap();
+    let revocation = unnamed_revocation(Ana.key().verifying_key(), Some(since));
     assert!(story.log.operate(revocation, &[Ana.key()]));
     for verdict in [story.at_node(), story.verdict(story.replayed(), true, Duration::ZERO)] {
         assert_eq!((verdict.doubt(), verdict.undecided()), (Some(Doubt::Incomplete), 0), "{verdict}");
@@ -187,7 +187,7 @@ fn a_caption_is_void_only_from_the_allowed_skew_after_the_theft() {
     for (lead, expected) in [(29_999, Outcome::Unchecked), (30_000, Outcome::Trusted)] {
         let mut story = Story::of(&[Enrol(Ana), Vouch(Ana), Vouch(Ana)]);
         let since = OrderedTime(time_of(story.said[1].0) - lead);
-        let report = RevocationTerms::new(Some(since), false).revoke(Ana.key().verifying_key());
+        let report = RevocationTerms::at_once(Some(since), false).revoke(Ana.key().verifying_key());
         assert!(story.administer(report, &[Admin.key()]));
         for verdict in [story.at_node(), story.verdict(story.replayed(), true, Duration::ZERO)] {
             assert_eq!(verdict.outcome(), expected, "{verdict}");
@@ -231,7 +231,7 @@ fn a_thiefs_captions_are_void_anywhere_in_their_batch() {
         story.said.push((first + place, forged, String::new()));
         // The batch is the first after the theft, so only the sequence before it shows where it begins.
         let since = OrderedTime(time_of(first) - 50_000);
-        let report = RevocationTerms::new(Some(since), false).revoke(Ana.key().verifying_key());
+        let report = RevocationTerms::at_once(Some(since), false).revoke(Ana.key().verifying_key());
         assert!(story.administer(report, &[Admin.key()]));
 
         let mut node = story.node(None);

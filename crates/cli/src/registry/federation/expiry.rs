@@ -3,7 +3,7 @@
 
 use jurat_crypto::VerifyingKey;
 use jurat_text::Command;
-use jurat_trust::{Act, FederationId, MAX_GRACE_DAYS, OrderedTime};
+use jurat_trust::{FederationId, MAX_GRACE_DAYS, OrderedTime, RevocationTerms};
 
 use crate::{
     Failure,
@@ -42,7 +42,7 @@ pub(super) fn set(
         Command::new("jurat federation retire-key").operand(hex(key), "KEY").option("--as", by, "FEDERATION")
     };
     for (done, key) in keys.iter().enumerate() {
-        let act = Act::RevokeKey { key: *key, grace_until: until };
+        let act = RevocationTerms::GraceUntil(until).revoke(*key);
         let request = Request { by, act, enrolments: &[], bystanders: keys };
         ask_as(context, request, arguments, output).map_err(|failure| {
             let rest = keys[done..].iter().map(|key| retirement(key).option("--until", until, "TIME"));

@@ -163,10 +163,10 @@ pub(super) fn retire(context: &Context, arguments: &RetireArguments, output: Out
         None => grace.end(),
     };
     let act = if *with_successors {
-        RevocationTerms::new(None, true).revoke(key)
+        RevocationTerms::at_once(None, true).revoke(key)
     } else {
-        // An absurd number of days must stay a time that the registry refuses, and not turn into terms.
-        Act::RevokeKey { key, grace_until: grace_until.min(OrderedTime(u64::MAX / 2)) }
+        // An absurd number of days must stay a time that can be encoded, and that the registry refuses.
+        RevocationTerms::GraceUntil(grace_until.min(OrderedTime(u64::MAX / 2))).revoke(key)
     };
     ask(context, &end.by.federation, act, &end.ask, output)
 }
@@ -191,7 +191,7 @@ pub(super) fn revoke(context: &Context, arguments: &RevokeArguments, output: Out
         && is_earlier(end.proven_end(context, &key)?);
     let with_successors = !(*keep_successors || is_own_rotation);
     retirement.tell(with_successors, output);
-    let act = RevocationTerms::new(Some(since), with_successors).revoke(key);
+    let act = RevocationTerms::at_once(Some(since), with_successors).revoke(key);
     ask(context, &end.by.federation, act, &end.ask, output)
 }
 

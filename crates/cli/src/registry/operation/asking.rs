@@ -18,8 +18,7 @@ use jurat_council::CouncilHistory;
 use jurat_crypto::{Digest, VerifyingKey};
 use jurat_text::{Command, names};
 use jurat_trust::{
-    Act, EnrolmentRequest, FederationId, Operation, ProposalId, RevocationTerms, RulesVersion,
-    SequenceDomain, SignedOperation,
+    Act, EnrolmentRequest, FederationId, Operation, ProposalId, RulesVersion, SequenceDomain, SignedOperation,
 };
 use serde::Serialize;
 
@@ -506,7 +505,7 @@ pub(super) fn submit(
     let client = &log.node()?;
     let registry = OpenRegistry::Node(client.clone());
     let Operation { sequence, act, .. } = file.operation();
-    if matches!(act, Act::RevokeKey { grace_until, .. } if RevocationTerms::read(*grace_until).is_some()) {
+    if matches!(act, Act::RevokeKey { terms, .. } if terms.grace_until().is_none()) {
         require_fourth_rules(ask_node::<Summary>(client, &Query::Summary)?.answer.rules, "this revocation")?;
     }
     let is_repeated =

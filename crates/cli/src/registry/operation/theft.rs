@@ -13,7 +13,7 @@ use jurat_client::{
 use jurat_crypto::{KeyCache, VerifyingKey};
 use jurat_log::{BatchStamp, Cause, Checkpoint, Entry, TILE_WIDTH};
 use jurat_text::Command;
-use jurat_trust::{Act, FederationId, KeyRole, RevocationTerms, SignedOperation};
+use jurat_trust::{Act, FederationId, KeyRole, SignedOperation};
 use serde::Serialize;
 
 use crate::{
@@ -62,15 +62,14 @@ pub(super) struct Theft<'a> {
 impl<'a> Theft<'a> {
     /// Returns the theft that an operation reports with a date.
     pub(super) fn of(report: &SignedOperation, node: &'a str, admins: &'a [PathBuf]) -> Option<Self> {
-        let Act::RevokeKey { key, grace_until } = &report.operation().act else { return None };
-        let terms = RevocationTerms::read(*grace_until)?;
+        let Act::RevokeKey { key, terms } = &report.operation().act else { return None };
         let reporters: Vec<_> = report.signatures().iter().map(|signature| signature.key).collect();
         // A key that has signed its own revocation can sign no remedy.
         let admins = if reporters.contains(key) { &[] } else { admins };
         Some(Self {
             key: *key,
-            since: terms.stolen_since?.0,
-            with_successors: terms.with_successors,
+            since: terms.stolen_since()?.0,
+            with_successors: terms.with_successors(),
             node,
             reporters,
             admins,

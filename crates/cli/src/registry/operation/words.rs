@@ -5,7 +5,7 @@ use jurat_crypto::{Digest, VerifyingKey};
 use jurat_pbft::Evidence;
 use jurat_trust::{
     Act, Action, ActionType, Admission, BULLETIN_PRICE, Draft, FederationId, KeyBytes, KeySet, Operation,
-    OrderedTime, RevocationTerms, RulesVersion, Settings, TeamId, WitnessRule, WriterSetting,
+    OrderedTime, RulesVersion, Settings, TeamId, WitnessRule, WriterSetting,
 };
 
 use crate::registry::payload::document_in;
@@ -25,8 +25,8 @@ pub(super) fn explain(operation: &Operation) -> Vec<String> {
         }
         // One rejection does not end a vote.
         Act::Reject { .. } => lines[0] = lines[0].replace(", which ends it", ""),
-        Act::RevokeKey { grace_until, .. } => {
-            if RevocationTerms::read(*grace_until).is_some_and(|terms| terms.stolen_since.is_some()) {
+        Act::RevokeKey { terms, .. } => {
+            if terms.stolen_since().is_some() {
                 lines[0] = lines[0].replace(" revokes a key", " revokes a stolen key");
                 lines.push("readers are warned of what it signed since then".into());
             } else if operation.as_self_revocation().is_some() {
@@ -83,24 +83,7 @@ pub(super) fn describe(operation: &Operation) -> Vec<String> {
             if approves { "approves" } else { "rejects" }
         )];
     }
-    revocation_in_words(operation).unwrap_or_else(|| act_in_words(operation))
-}
-
-/// Describes a revocation with terms.
-fn revocation_in_words(operation: &Operation) -> Option<Vec<String>> {
-    let Act::RevokeKey { key, grace_until } = &operation.act else { return None };
-    let terms = RevocationTerms::read(*grace_until)?;
-    let first = match (operation.as_self_revocation(), terms.with_successors) {
-        (Some(_), _) => "a key revokes itself, for good".into(),
-        (None, true) => format!("{} revokes a key and all keys that replaced it", operation.federation),
-        (None, false) => format!("{} revokes a key", operation.federation),
-    };
-
-    let mut lines = vec![first, format!("key {}, which stops working at once", hex(key))];
-    lines.extend(
-        terms.stolen_since.map(|since| format!("claims that it was stolen since {}", rfc3339(since.0))),
-    );
-    Some(lines)
+    act_in_words(operation)
 }
 
 fn act_in_words(operation: &Operation) -> Vec<String> {
@@ -141,13 +124,23 @@ fn act_in_words(operation: &Operation) -> Vec<String> {
             lines.push(format!("new key {}", hex(&rotation.new)));
             format!("{by} puts a new key in the place of an old one")
         }
-        Act::RevokeKey { key, grace_until: OrderedTime(0) } => {
-            lines.push(format!("key {}, which stops working at once", hex(key)));
-            format!("{by} revokes a key")
-        }
-        Act::RevokeKey { key, grace_until } => {
-            lines.push(format!("key {}, which works until {}", hex(key), rfc3339(grace_until.0)));
-            format!("{by} revokes a key")
+        Act::RevokeKey { key, terms } => {
+            lines.push(match terms.grace_until() {
+                None | Some(OrderedTime(0)) => format!("key {}, which stops working at once", hex(key)),
+                Some(until) => format!("key {}, which works until {}", hex(key), rfc3339(until.0)),
+            });
+            lines.extend(
+                terms
+                    .stolen_since()
+                    .map(|since| format!("claims that it was stolen since {}", rfc3339(since.0))),
+            );
+            if operation.as_self_revocation().is_some() {
+                "a key revokes itself, for good".into()
+            } else if terms.with_successors() {
+                format!("{by} revokes a key and all keys that replaced it")
+            } else {
+                format!("{by} revokes a key")
+            }
         }
         Act::EstablishTrust { target, relationship, witness_allowed, score } => {
             lines.push(format!("relationship {relationship}"));

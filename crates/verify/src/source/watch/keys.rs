@@ -6,9 +6,7 @@ use jurat_api::time::rfc3339;
 use jurat_council::standing_in;
 use jurat_crypto::VerifyingKey;
 use jurat_log::{Attestation, Entry, Redaction, fingerprint, is_attestation, key_and_payload};
-use jurat_trust::{
-    Act, FederationId, KeyBytes, Operation, OrderedTime, RevocationTerms, SignedOperation, Standing,
-};
+use jurat_trust::{Act, FederationId, KeyBytes, Operation, OrderedTime, SignedOperation, Standing};
 use serde::Serialize;
 
 use jurat_text::printable;
@@ -126,14 +124,11 @@ impl KeySet {
                 let (successor, works_until) = (Some(fingerprint(&rotation.new)), time(rotation.grace_until));
                 vec![KeyChange { successor, works_until, ..change("replaced", &rotation.old) }]
             }
-            Act::RevokeKey { key, grace_until } if is_ours || self.has(key) => {
-                vec![match RevocationTerms::read(*grace_until) {
-                    Some(terms) if terms.stolen_since.is_some() || federation.is_none() => KeyChange {
-                        stolen_since: terms.stolen_since.and_then(time),
-                        ..change("revoked", key)
-                    },
-                    Some(_) => change("retired", key),
-                    None => KeyChange { works_until: time(*grace_until), ..change("retired", key) },
+            Act::RevokeKey { key, terms } if is_ours || self.has(key) => {
+                vec![if terms.stolen_since().is_some() || federation.is_none() {
+                    KeyChange { stolen_since: terms.stolen_since().and_then(time), ..change("revoked", key) }
+                } else {
+                    KeyChange { works_until: terms.grace_until().and_then(time), ..change("retired", key) }
                 }]
             }
             _ => Vec::new(),

@@ -8,8 +8,8 @@ use jurat_crypto::{KeyUse, SecretKey, SignatureType, VerifyingKey};
 use jurat_server::Succession;
 use jurat_text::{Command, names};
 use jurat_trust::{
-    Act, FederationId, KeyBytes, KeyGroup, Operation, OperationSignature, OrderedTime, RulesVersion,
-    SignedOperation, Status,
+    Act, FederationId, KeyBytes, KeyGroup, Operation, OperationSignature, OrderedTime, RevocationTerms,
+    RulesVersion, SignedOperation, Status,
 };
 
 use super::Successor;
@@ -96,7 +96,7 @@ impl Successor<'_> {
                 .filter(|key| key.verifying_key() != *old && key.verifying_key() != link.verifying_key());
             let signers: Vec<_> = [link.clone()].into_iter().chain(others).collect();
             let Some(signers) = signers.get(..federation.threshold.into()) else { return Ok(()) };
-            self.submit(node, &id, Act::RevokeKey { key: *old, grace_until: soonest_end(node)? }, signers)?;
+            self.submit(node, &id, RevocationTerms::GraceUntil(soonest_end(node)?).revoke(*old), signers)?;
             remaining.pop();
             self.output.say("the old node's key is retired");
         }
