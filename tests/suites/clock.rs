@@ -229,7 +229,7 @@ fn dates(council: &Council) -> (u64, BTreeMap<String, u64>) {
     let endorsement = council.policy().check(&note).unwrap();
     let cosigners = endorsement.cosigners.iter();
     let dates = cosigners.map(|cosigner| (cosigner.vkey.to_string(), cosigner.time.value())).collect();
-    (endorsement.time().unwrap().0, dates)
+    (endorsement.claimed_time().unwrap().0, dates)
 }
 
 #[track_caller]

@@ -16,7 +16,7 @@ pub fn standing_subject(topic: &Topic) -> Digest {
 
 /// Returns the record in an entry, if it is an entry of standing.
 pub fn standing_in(entry: &[u8]) -> Option<Standing> {
-    Standing::decode(StandingEntry::decode(entry)?.record).ok()
+    Standing::decode(&StandingEntry::decode(entry)?.record).ok()
 }
 
 /// Derives entries of standing, and remembers the last record that it made or read about each topic.
@@ -82,7 +82,7 @@ impl Recorder {
 
             let index = occasion.index + 1 + entries.len() as u64;
             entries.push(
-                StandingEntry { subject: standing_subject(&topic), index, record: &record.encode() }.encode(),
+                StandingEntry { subject: standing_subject(&topic), index, record: record.encode() }.encode(),
             );
             self.0.insert(topic, record);
         }

@@ -5,8 +5,7 @@ use std::{fmt::Write as _, sync::Arc};
 use jurat_api::log_json::ReceiptAnswer;
 use jurat_crypto::Digest;
 use jurat_log::{
-    AttestationView, Entry, EntryError, Erasure, InclusionProof, LeafIndex, Receipt, Redaction,
-    StandingEntry, TreeSize,
+    AttestationView, Entry, EntryError, InclusionProof, LeafIndex, Receipt, Redaction, TreeSize,
 };
 use serde_json::json;
 
@@ -70,12 +69,7 @@ impl ProvenEntry {
         let erased = Redaction::decode(bytes);
         let envelope = crate::attestors::with_keys(|keys| match AttestationView::of_entry(bytes, keys) {
             Some(attestation) => Ok(attestation.to_envelope()),
-            None if erased.is_some()
-                || Erasure::decode(bytes).is_some()
-                || StandingEntry::decode(bytes).is_some() =>
-            {
-                Ok(String::new())
-            }
+            None if erased.is_some() => Ok(String::new()),
             None => Entry::decode_with(bytes, keys).map(|_| String::new()),
         })?;
         let (leaf, is_refused) = match &erased {

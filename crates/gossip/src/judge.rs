@@ -24,6 +24,6 @@ impl Judge for Policy {
 
     fn time(&self, note: &Note) -> Option<UnixMillis> {
         let accepted = self.check(note).ok()?;
-        CosignedTimes::of(&accepted, self).map(|times| times.as_of).or_else(|| accepted.time())
+        CosignedTimes::of(&accepted, self).map(|times| times.as_of).or_else(|| accepted.claimed_time())
     }
 }

@@ -9,8 +9,8 @@ use alloc::{
 
 use jurat_crypto::Digest;
 use jurat_log::{
-    Checkpoint, ConsistencyProof, ExpandedTile, Fetch, LogReader, ProveError, ReadError, TileCoord, TileKind,
-    TiledNodesError, TreeSize, push_entry,
+    Checkpoint, ConsistencyProof, ExpandedTile, Fetch, LogReader, ProveError, ReadError, Redaction,
+    TileCoord, TileKind, TiledNodesError, TreeSize, push_entry,
 };
 
 /// Received but unread resources, by path; `None` for one that its source does not have.
@@ -135,8 +135,16 @@ impl Reading {
             TileKind::Hashes(level) => Ok([hashes(level)?].into()),
             TileKind::Entries => {
                 let mut bundle = Vec::new();
-                let read = if takes_redacted { LogReader::items } else { LogReader::entries };
-                for entry in read(reader, coord.index()).map_err(stop)? {
+                let logged = reader.tile(0, coord.index()).map_err(stop)?;
+                for (place, entry) in
+                    reader.served_items(coord.index()).map_err(stop)?.into_iter().enumerate()
+                {
+                    let is_placeholder = |placeholder: Redaction| {
+                        logged.node(0, place) == Some(placeholder.tombstone.leaf_hash)
+                    };
+                    if !takes_redacted && Redaction::decode(&entry).is_some_and(is_placeholder) {
+                        return Err(stop(ReadError::WrongEntry { bundle: coord, entry: place }));
+                    }
                     push_entry(&mut bundle, &entry).map_err(|error| Stop::Wrong(error.to_string()))?;
                 }
                 Ok([hashes(0)?, Verified { coord, bytes: bundle }].into())

@@ -71,13 +71,13 @@ pub enum EndorsementError {
 }
 
 impl Endorsement {
-    /// Time of the checkpoint: the one agreed on by the log's members, or else the [date](Self::quorum_date)
-    /// given by a quorum.
+    /// The time that the checkpoint claims: the one agreed on by the log's members, or else the
+    /// [date](Self::quorum_date) given by a quorum.
     ///
     /// A council's primary chooses the agreed time, and a faulty one can backdate it. For the time by which an entry
-    /// is proven to have existed, use `jurat_verify::Statement::no_later_than`.
+    /// is proven to have existed, use [`CosignedTimes`](crate::CosignedTimes).
     #[must_use]
-    pub fn time(&self) -> Option<UnixMillis> {
+    pub fn claimed_time(&self) -> Option<UnixMillis> {
         let agreed = BatchStamp::of(&self.checkpoint).ok().flatten().filter(|_| self.extensions_agreed);
         let dated = || self.quorum_date.map(|date| UnixMillis(date.value().saturating_mul(1000)));
         agreed.map(|stamp| stamp.time).or_else(dated)
@@ -85,12 +85,15 @@ impl Endorsement {
 }
 
 impl Policy {
-    /// Checks the note of a checkpoint: at least one listed key of its origin must have signed it, and a
-    /// quorum of the listed witnesses must have cosigned it.
+    /// Checks the signatures of a checkpoint, even under a weak policy; for a receipt, use
+    /// [`verify_receipt`](crate::verify_receipt).
     ///
+    /// At least one listed key of the checkpoint's origin must have signed it, and a quorum of the listed witnesses
+    /// must have cosigned it.
     /// Signatures by unlisted keys are ignored, but one invalid signature by a listed key makes the check
     /// fail, whatever else the note has. Each cosigner counts once, even with several signature lines. This
-    /// does not check that the policy itself is [strong enough](Self::council_weakness).
+    /// does not check that the policy itself is [strong enough](Self::council_weakness): a mirror may follow a log
+    /// without any witness.
     pub fn check(&self, note: &Note) -> Result<Endorsement, EndorsementError> {
         let Signers { checkpoint, logs, ml_dsa_logs, cosigned } = self.read_signers(note)?;
         let has_cosigned = |position: usize| {

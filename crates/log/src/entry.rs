@@ -7,8 +7,8 @@
 //!               3 private commitment
 //!               4 council change
 //!               5 ordered time
-//!               6 decision to erase an entry; not an [`Entry`]
-//!               7 standing of a key or a federation; not an [`Entry`]
+//!               6 decision to erase an entry
+//!               7 standing of a key or a federation
 //!               0x81, 0x82: an attestation or operation that was refused at execution
 //! attestation = name length(1) || attestor's key name
 //!            || key type(1) = 0x01 || public key(32) || signature(64)
@@ -33,7 +33,10 @@ use alloc::{borrow::Cow, vec::Vec};
 
 use jurat_crypto::{Digest, KeyCache, KeyError, KeyName, KeyNameError, Signature, SignatureType, Vkey};
 
-use crate::{Attestation, AttestationError, AttestationView, MAX_ENTRY_BYTES, UnixMillis, leaf_hash};
+use crate::{
+    Attestation, AttestationError, AttestationView, Erasure, MAX_ENTRY_BYTES, StandingEntry, UnixMillis,
+    leaf_hash,
+};
 
 const VERSION: u8 = 1;
 const ATTESTATION: u8 = 1;
@@ -41,6 +44,8 @@ const REGISTRY_OPERATION: u8 = 2;
 const PRIVATE_COMMITMENT: u8 = 3;
 const COUNCIL_CHANGE: u8 = 4;
 const ORDERED_TIME: u8 = 5;
+const ERASURE: u8 = 6;
+const STANDING: u8 = 7;
 /// Bit set in the kind of a refused entry.
 const REFUSED: u8 = 0x80;
 const REFUSED_ATTESTATION: u8 = ATTESTATION | REFUSED;
@@ -58,6 +63,8 @@ pub(crate) const MAX_NAMED_BYTES: usize = 255;
 pub(crate) const ATTESTATION_OVERHEAD: usize = 2 + 1 + 1 + 32 + 64 + 1;
 
 /// One leaf of the log.
+///
+/// The enum is exhaustive on purpose: code that replays a log must not skip a new kind without knowing it.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Entry {
     /// A signed statement.
@@ -73,6 +80,10 @@ pub enum Entry {
     /// An entry that was ordered and then refused. It has no effect. The council creates it from the
     /// submitted entry; clients can't submit one.
     Refused(RefusedEntry),
+    /// The council's decision to erase an earlier entry. Clients can't submit one.
+    Erasure(Erasure),
+    /// The council's record of a key's or a federation's standing. Clients can't submit one.
+    Standing(StandingEntry),
 }
 
 /// An entry that was ordered and then refused.
@@ -169,6 +180,12 @@ pub enum EntryError {
     /// An ordered time has bytes besides its sequence and time.
     #[error("{0} bytes follow the ordered time")]
     AfterTime(usize),
+    /// A decision to erase an entry is malformed.
+    #[error("the decision to erase an entry is malformed")]
+    Erasure,
+    /// A record of standing is cut short, or its subject is not a reserved one.
+    #[error("the record of standing is malformed")]
+    Standing,
 }
 
 impl OpaqueOperation {
@@ -234,11 +251,12 @@ impl Entry {
             Self::Refused(RefusedEntry::RegistryOperation(operation)) => {
                 [&[VERSION, REFUSED_OPERATION], &*operation.0].concat()
             }
+            Self::Erasure(erasure) => erasure.encode(),
+            Self::Standing(standing) => standing.encode(),
         }
     }
 
-    /// Decodes an entry without verifying any signature. The kinds 6 and 7, which a council derives from operations, give
-    /// [`EntryError::Kind`]; a reader can skip them.
+    /// Decodes an entry without verifying any signature.
     pub fn decode(bytes: &[u8]) -> Result<Self, EntryError> {
         Self::decode_with(bytes, &mut KeyCache::new())
     }
@@ -259,6 +277,8 @@ impl Entry {
             PRIVATE_COMMITMENT => decode_commitment(rest).map(Self::PrivateCommitment),
             COUNCIL_CHANGE => OpaqueChange::new(rest.to_vec()).map(Self::CouncilChange),
             ORDERED_TIME => decode_time(rest).map(Self::OrderedTime),
+            ERASURE => Erasure::decode(bytes).map(Self::Erasure).ok_or(EntryError::Erasure),
+            STANDING => StandingEntry::decode(bytes).map(Self::Standing).ok_or(EntryError::Standing),
             REFUSED_ATTESTATION => decode_attestation(rest, keys)
                 .map(|attestation| Self::Refused(RefusedEntry::Attestation(attestation))),
             REFUSED_OPERATION => OpaqueOperation::new(rest.to_vec())

@@ -96,7 +96,7 @@ pub use inclusion_batch::{FailedInclusion, Inclusion, verify_inclusions};
 pub use json::check_nesting;
 pub use json::{JsonError, JsonProblem};
 pub use log_key::LogKey;
-pub use log_reader::{Fetch, LogReader, ReadError};
+pub use log_reader::{BundleItem, Fetch, LogReader, ReadError};
 pub use lookup::{LOOKUP_RUN, LookupRun, MAX_LOOKUP_BYTES, looked_up, lookup_path};
 #[cfg(feature = "ml-dsa")]
 pub use ml_dsa_cosignature::MlDsaCosignature;

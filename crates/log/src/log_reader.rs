@@ -14,8 +14,8 @@ use jurat_crypto::Digest;
 
 use crate::{
     BundleError, Checkpoint, ExpandedTile, MAX_ENTRY_BYTES, Nodes, ResumeError, RightEdge, TILE_WIDTH, Tile,
-    TileCoord, TileDataError, TileKind, TiledNodes, TiledNodesError, TreeSize, leaf_hashes,
-    redaction::{Redaction, may_have_redactions},
+    TileCoord, TileDataError, TileKind, TiledNodes, TiledNodesError, TreeSize, leaf_hash, leaf_hashes,
+    redaction::{Redaction, may_have_redactions, redacted_path},
     split_bundle, tree_root,
 };
 
@@ -35,6 +35,32 @@ pub trait Fetch {
     /// resource of more than `limit` bytes is an error, and the rest of it must not be read.
     fn fetch(&mut self, path: &str, limit: usize) -> Result<Option<Vec<u8>>, Self::Error>;
 }
+
+/// What a bundle has at one index of the log.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum BundleItem {
+    /// The entry, whose hash is in the tree. In a Jurat log, [`Entry::decode`](crate::Entry::decode) reads it.
+    Entry(Vec<u8>),
+    /// The placeholder of an entry that the council erased. The log has that decision, which proves the placeholder.
+    Erased(Redaction),
+    /// The placeholder of an entry that this source doesn't serve. Only its index and leaf hash are proven, so the entry
+    /// may be anything, such as a withdrawal. Another source may have it.
+    Withheld(Redaction),
+}
+
+impl BundleItem {
+    /// Returns the hash that the tree has at this index.
+    #[must_use]
+    pub fn leaf_hash(&self) -> Digest {
+        match self {
+            Self::Entry(entry) => leaf_hash(entry),
+            Self::Erased(placeholder) | Self::Withheld(placeholder) => placeholder.tombstone.leaf_hash,
+        }
+    }
+}
+
+/// The bytes of an item, and their meaning if they are a placeholder.
+type ServedItem = (Vec<u8>, Option<Redaction>);
 
 /// A log at one checkpoint, read from one untrusted source.
 #[derive(Debug)]
@@ -153,7 +179,8 @@ impl<F: Fetch> LogReader<F> {
         if known > self.size {
             return Err(ReadError::Older { size: self.size, known });
         }
-        let theirs = if known == self.size { self.root } else { self.root_at(known)? };
+        let theirs =
+            if known == self.size { self.root } else { tree_root(self, known).map_err(read_error)? };
         if theirs == *ours { Ok(()) } else { Err(ReadError::Forked { known, ours: *ours, theirs }) }
     }
 
@@ -162,46 +189,77 @@ impl<F: Fetch> LogReader<F> {
         &mut self.source.get_mut().fetch
     }
 
-    fn root_at(&self, size: TreeSize) -> Result<Digest, ReadError<F::Error>> {
-        tree_root(self, size).map_err(|error| match error {
-            TiledNodesError::Read(_, error) => error,
-            TiledNodesError::WrongTile { asked, .. } => ReadError::WrongTile(asked),
-            // The root of a prefix is computed from the prefix's own nodes, so this can't happen.
-            TiledNodesError::OutsideTree { size, .. } => ReadError::WrongRoot(size),
-        })
+    /// Number of bundles in the log. Each has 256 entries, and the last may have fewer.
+    #[must_use]
+    pub const fn bundles(&self) -> u64 {
+        self.size.value().div_ceil(TILE_WIDTH as u64)
     }
 
-    /// Reads and verifies the entries of bundle `index`: 256 of them, or fewer in the last bundle.
+    /// Reads and verifies the entries of a bundle, counted from 0.
     ///
-    /// This fails at a bundle with a withheld or erased entry. A monitor of a council's log should use
-    /// `jurat_verify::Watch`, which reports such an entry and goes on.
-    pub fn entries(&self, index: u64) -> Result<Vec<Vec<u8>>, ReadError<F::Error>> {
-        self.read_bundle(index, false)
+    /// A council's log has a placeholder for each erased or withheld entry. Such a bundle is read from its
+    /// [other path](crate::redacted_path), and each erasure is checked against the log.
+    pub fn entries(&self, bundle: u64) -> Result<Vec<BundleItem>, ReadError<F::Error>> {
+        let served = self.read_bundle(bundle, |fetch, coord| {
+            match read(fetch, coord, BUNDLE_BYTES, TileCoord::path) {
+                // A node refuses the usual path with a status that a source may report as an error.
+                Err(error) if self.may_have_redactions => {
+                    read(fetch, coord, BUNDLE_BYTES, redacted_path).map_err(|_| error)
+                }
+                found => found,
+            }
+        })?;
+        served
+            .into_iter()
+            .map(|(bytes, placeholder)| placeholder.map_or(Ok(BundleItem::Entry(bytes)), |it| self.prove(it)))
+            .collect()
     }
 
-    /// Like [`entries`](Self::entries), but a council's bundle may have stand-ins. Only their indices and leaf hashes
-    /// are verified.
-    #[doc(hidden)]
-    pub fn items(&self, index: u64) -> Result<Vec<Vec<u8>>, ReadError<F::Error>> {
-        self.read_bundle(index, self.may_have_redactions)
+    /// Reads the items of a bundle as the source has them at the usual path, for a copy of the log. Of a
+    /// [placeholder](Redaction), only the index and the leaf hash are verified.
+    pub fn served_items(&self, bundle: u64) -> Result<Vec<Vec<u8>>, ReadError<F::Error>> {
+        let served =
+            self.read_bundle(bundle, |fetch, coord| read(fetch, coord, BUNDLE_BYTES, TileCoord::path))?;
+        Ok(served.into_iter().map(|(bytes, _)| bytes).collect())
     }
 
-    fn read_bundle(&self, index: u64, takes_stand_ins: bool) -> Result<Vec<Vec<u8>>, ReadError<F::Error>> {
+    /// Counts a placeholder as erased only if the log has the decision that it names.
+    fn prove(&self, placeholder: Redaction) -> Result<BundleItem, ReadError<F::Error>> {
+        if let Some((decision, hash)) = placeholder.proving_leaf()
+            && self.size.contains(decision)
+            && self.node(0, decision.value()).map_err(read_error)? == hash
+        {
+            return Ok(BundleItem::Erased(placeholder));
+        }
+        Ok(BundleItem::Withheld(placeholder.unproven()))
+    }
+
+    fn read_bundle(
+        &self,
+        index: u64,
+        read: impl FnOnce(&mut F, TileCoord) -> Result<(Vec<u8>, TileCoord), ReadError<F::Error>>,
+    ) -> Result<Vec<ServedItem>, ReadError<F::Error>> {
         let hashes = self.tile(0, index)?;
         let bundle = TileCoord::in_tree(TileKind::Entries, index, self.size);
         let bundle = bundle.ok_or(ReadError::OutsideTree { level: 0, index, size: self.size })?;
-        let (bytes, found) = read(&mut self.source.borrow_mut().fetch, bundle, BUNDLE_BYTES)?;
+        let (bytes, found) = read(&mut self.source.borrow_mut().fetch, bundle)?;
         let mut entries = split_bundle(found, &bytes)?;
         entries.truncate(bundle.width());
-        for (entry, hash) in leaf_hashes(&entries).into_iter().enumerate() {
+        let verify = |(entry, hash)| {
+            let item: &[u8] = entries[entry];
             let leaf = index * TILE_WIDTH as u64 + entry as u64;
-            let stands_in =
-                |logged| takes_stand_ins && Redaction::of_leaf(entries[entry], leaf, &logged).is_some();
-            if !hashes.node(0, entry).is_some_and(|logged| logged == hash || stands_in(logged)) {
-                return Err(ReadError::WrongEntry { bundle, entry });
+            match hashes.node(0, entry) {
+                Some(logged) if logged == hash => Ok((item.to_vec(), None)),
+                Some(logged)
+                    if self.may_have_redactions
+                        && let Some(placeholder) = Redaction::of_leaf(item, leaf, &logged) =>
+                {
+                    Ok((item.to_vec(), Some(placeholder)))
+                }
+                _ => Err(ReadError::WrongEntry { bundle, entry }),
             }
-        }
-        Ok(entries.into_iter().map(<[u8]>::to_vec).collect())
+        };
+        leaf_hashes(&entries).into_iter().enumerate().map(verify).collect()
     }
 
     /// Reads the tile of hashes with its width at the log's size. A full tile is verified against the one
@@ -245,14 +303,24 @@ impl<F: Fetch> Nodes for LogReader<F> {
     }
 }
 
+fn read_error<E: core::error::Error>(error: TiledNodesError<ReadError<E>>) -> ReadError<E> {
+    match error {
+        TiledNodesError::Read(_, error) => error,
+        TiledNodesError::WrongTile { asked, .. } => ReadError::WrongTile(asked),
+        // The reader asks only for nodes of its tree, so this can't happen.
+        TiledNodesError::OutsideTree { size, .. } => ReadError::WrongRoot(size),
+    }
+}
+
 /// Reads a tile, or the full one if the source no longer has the partial one.
 fn read<F: Fetch>(
     fetch: &mut F,
     coord: TileCoord,
     limit: usize,
+    path_of: fn(TileCoord) -> String,
 ) -> Result<(Vec<u8>, TileCoord), ReadError<F::Error>> {
     let mut get = |coord: TileCoord| {
-        let path = coord.path();
+        let path = path_of(coord);
         fetch.fetch(&path, limit).map_err(|error| ReadError::Fetch { path, error })
     };
     if let Some(bytes) = get(coord)? {
@@ -263,7 +331,7 @@ fn read<F: Fetch>(
 }
 
 fn read_tile<F: Fetch>(fetch: &mut F, coord: TileCoord) -> Result<Tile, ReadError<F::Error>> {
-    let (bytes, found) = read(fetch, coord, TILE_BYTES)?;
+    let (bytes, found) = read(fetch, coord, TILE_BYTES, TileCoord::path)?;
     let mut tile = Tile::from_bytes(found, &bytes)?;
     tile.narrow(coord);
     Ok(tile)

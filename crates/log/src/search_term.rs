@@ -4,10 +4,7 @@ use alloc::{string::ToString, vec::Vec};
 
 use jurat_crypto::{Digest, Vkey};
 
-use crate::{
-    Attestation, Entry, Statement, StatementOutline, Subject, redaction::Erasure,
-    standing_entry::StandingEntry,
-};
+use crate::{Attestation, Entry, Statement, StatementOutline, Subject, redaction::Erasure};
 
 /// A key for searching an index of entries.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
@@ -43,11 +40,9 @@ impl SearchTerm {
             Ok(Entry::Attestation(attestation)) => {
                 StatementOutline::of(&attestation).map_or_default(|outline| outline.terms)
             }
-            Ok(_) => Vec::new(),
-            Err(_) => {
-                let standing = StandingEntry::decode(entry).map(|standing| Self::Subject(standing.subject));
-                standing.into_iter().chain(Erasure::decode(entry).map(|_| Erasure::TERM)).collect()
-            }
+            Ok(Entry::Standing(standing)) => [Self::Subject(standing.subject)].into(),
+            Ok(Entry::Erasure(_)) => [Erasure::TERM].into(),
+            _ => Vec::new(),
         }
     }
 

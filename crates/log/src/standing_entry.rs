@@ -11,17 +11,17 @@ const HEADER: [u8; 2] = [1, 7];
 const RESERVED: &[u8; 8] = b"standing";
 
 /// An entry of kind 7. Members derive it from the registry; nobody can submit one.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct StandingEntry<'a> {
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct StandingEntry {
     /// The reserved subject by which the entry is found.
     pub subject: Digest,
     /// The entry's own index. A standing can return to an earlier one, and a log has no entry twice.
     pub index: u64,
-    /// The record, which only the registry interprets.
-    pub record: &'a [u8],
+    /// The record, which `jurat_trust::Standing::decode` reads.
+    pub record: Vec<u8>,
 }
 
-impl<'a> StandingEntry<'a> {
+impl StandingEntry {
     /// Returns the reserved subject of an encoded topic.
     #[must_use]
     pub fn subject_of(topic: &[u8]) -> Digest {
@@ -40,14 +40,14 @@ impl<'a> StandingEntry<'a> {
     /// Encodes the entry.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
-        [&HEADER[..], self.subject.as_bytes(), &self.index.to_be_bytes(), self.record].concat()
+        [&HEADER[..], self.subject.as_bytes(), &self.index.to_be_bytes(), &self.record].concat()
     }
 
     /// Decodes an entry, if it is of this kind.
     #[must_use]
-    pub fn decode(entry: &'a [u8]) -> Option<Self> {
+    pub fn decode(entry: &[u8]) -> Option<Self> {
         let mut reader = ByteReader(entry.strip_prefix(&HEADER)?);
         let subject = Some(Digest::from_bytes(*reader.array()?)).filter(Self::reserves)?;
-        Some(Self { subject, index: reader.u64()?, record: reader.0 })
+        Some(Self { subject, index: reader.u64()?, record: reader.0.to_vec() })
     }
 }

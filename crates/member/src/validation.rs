@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use jurat_crypto::{Digest, KeyCache, NetworkId, SignatureBatch, verify_together};
 use jurat_log::{
-    AttestationView, Entry, EntryError, Erasure, OrderedTime, PrivateCommitment, Redaction, SearchTerm,
-    StandingEntry, StatementError, StatementOutline, Tombstone, UnixMillis,
+    AttestationView, Entry, EntryError, OrderedTime, PrivateCommitment, Redaction, SearchTerm,
+    StatementError, StatementOutline, Tombstone, UnixMillis,
 };
 use jurat_trust::{CheckedOperation, KeyBytes, SignedOperation};
 use rand_core::CryptoRng;
@@ -263,9 +263,6 @@ fn read(
         let content = Content::Attestation(key.into());
         return Ok(CheckedEntry::new(leaf, bytes, terms, content));
     }
-    if Erasure::decode(&bytes.0).is_some() || StandingEntry::decode(&bytes.0).is_some() {
-        return Err(EntryRefusal::MadeInOrder);
-    }
     let content = match Entry::decode_with(&bytes.0, keys)? {
         Entry::Attestation(attestation) => {
             let StatementOutline { terms, findable } = StatementOutline::of(&attestation)?;
@@ -288,7 +285,9 @@ fn read(
             CouncilChange::decode(change.as_bytes())?;
             Content::CouncilChange
         }
-        Entry::OrderedTime(_) | Entry::Refused(_) => return Err(EntryRefusal::MadeInOrder),
+        Entry::OrderedTime(_) | Entry::Refused(_) | Entry::Erasure(_) | Entry::Standing(_) => {
+            return Err(EntryRefusal::MadeInOrder);
+        }
     };
     Ok(CheckedEntry::new(leaf, bytes, Vec::new(), content))
 }

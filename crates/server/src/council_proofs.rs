@@ -7,7 +7,7 @@
 use std::sync::Arc;
 
 use jurat_council::{CouncilHistory, Genesis, judge_evidence};
-use jurat_log::{Entry, Erasure, LeafIndex, Redaction, StandingEntry};
+use jurat_log::{Entry, LeafIndex, Redaction};
 use jurat_member::Position;
 use jurat_pbft::Sequence;
 use jurat_store::LogReader;
@@ -53,10 +53,7 @@ pub(crate) fn fold(
     sequence: &mut Sequence,
     entry: &[u8],
 ) -> Option<()> {
-    if Erasure::decode(entry).is_some()
-        || Redaction::decode(entry).is_some()
-        || StandingEntry::decode(entry).is_some()
-    {
+    if Redaction::decode(entry).is_some() {
         return Some(());
     }
     match Entry::decode(entry).ok()? {

@@ -30,6 +30,8 @@ pub(super) fn entry(input: &[u8]) -> Option<()> {
         }
         Entry::PrivateCommitment(_) => assert_eq!(input.len(), 66),
         Entry::OrderedTime(_) => assert_eq!(input.len(), 18),
+        Entry::Erasure(erasure) => assert_eq!(Erasure::decode(input), Some(erasure)),
+        Entry::Standing(standing) => assert_eq!(StandingEntry::decode(input), Some(standing)),
         Entry::Refused(refused) => {
             assert!(is_refused(input));
             let submitted = refused.submitted().encode();
@@ -219,7 +221,7 @@ pub(super) fn submission_seeds() -> Vec<Seed> {
 pub(super) fn standing(input: &[u8]) -> Option<()> {
     let entry = StandingEntry::decode(input)?;
     assert_eq!(entry.encode(), input);
-    assert_eq!(Standing::decode(entry.record).ok()?.encode(), entry.record);
+    assert_eq!(Standing::decode(&entry.record).ok()?.encode(), entry.record);
     Some(())
 }
 
@@ -229,12 +231,8 @@ pub(super) fn standing_seeds() -> Vec<Seed> {
     let topics = Vec::from_iter(registry.all_topics());
     let entry = |place: usize| {
         let record = registry.standing_on(&topics[place], None, occasion).expect("a record").encode();
-        StandingEntry {
-            subject: StandingEntry::subject_of(&topics[place].encode()),
-            index: 2,
-            record: &record,
-        }
-        .encode()
+        StandingEntry { subject: StandingEntry::subject_of(&topics[place].encode()), index: 2, record }
+            .encode()
     };
     vec![seed("start", entry(0)), seed("federation", entry(1)), seed("key", entry(topics.len() - 1))]
 }

@@ -8,6 +8,7 @@ mod founded_council;
 mod grown_log;
 mod key_value_store;
 mod ledger;
+mod libraries;
 mod limited_council;
 mod mail;
 mod public_log;

@@ -8,8 +8,7 @@ use std::{
 use data_encoding::BASE64;
 use jurat_crypto::{Digest, SigningKey};
 use jurat_log::{
-    Entry, Note, OpaqueOperation, Receipt, RefusedEntry, StandingEntry, TileCoord, TileKind, TreeSize,
-    split_bundle,
+    Entry, Note, OpaqueOperation, Receipt, RefusedEntry, TileCoord, TileKind, TreeSize, split_bundle,
 };
 use jurat_tests::{Answer, Attestor, Council, Federation, jurat, path, until, until_true};
 use jurat_trust::{
@@ -30,7 +29,7 @@ fn entries(council: &Council, member: usize) -> Vec<Option<Entry>> {
     let entries = split_bundle(coord, &bundle.body).unwrap();
     entries
         .into_iter()
-        .map(|entry| StandingEntry::decode(entry).is_none().then(|| Entry::decode(entry).unwrap()))
+        .map(|entry| Some(Entry::decode(entry).unwrap()).filter(|entry| !matches!(entry, Entry::Standing(_))))
         .collect()
 }
 

@@ -32,7 +32,7 @@ fn a_log_is_followed_while_it_grows() {
         world.assert_copied();
     }
     let reader = LogReader::open(&world.sites[0].checkpoint_at(131_073), world.stored.clone()).unwrap();
-    assert_eq!(reader.entries(511).unwrap()[255], site::entry("", 131_071));
+    assert_eq!(reader.entries(511).unwrap()[255], jurat_log::BundleItem::Entry(site::entry("", 131_071)));
     assert_eq!(world.follower.counts().entries, 131_073);
     assert_eq!(world.follower.counts().failures, [0; 5]);
 }

@@ -144,7 +144,9 @@ fn each_part_of_an_entry_is_checked() {
     assert_eq!(with(0, 2), EntryError::Version(2));
     assert_eq!(with(1, 0x83), EntryError::Kind(0x83));
     assert_eq!(with(1, 0), EntryError::Kind(0));
-    assert_eq!(with(1, 6), EntryError::Kind(6));
+    assert_eq!(with(1, 6), EntryError::Erasure);
+    assert_eq!(with(1, 7), EntryError::Standing);
+    assert_eq!(with(1, 8), EntryError::Kind(8));
     assert!(matches!(with(2, 0), EntryError::Name(_)));
     assert!(matches!(with(3, b'+'), EntryError::Name(_)));
     assert_eq!(with(3, 0xff), EntryError::NotUtf8("attestor's name"));

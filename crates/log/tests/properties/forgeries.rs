@@ -303,7 +303,7 @@ fn a_checkpoint_is_as_recent_as_a_quorum_says() {
         let text = policy(MEMBERS, groups).to_string();
         let listed = text.lines().filter(|line| !line.starts_with("witness own-"));
         let policy = Policy::parse(listed.map(|line| format!("{line}\n")).collect::<String>().as_bytes());
-        policy.unwrap().check(&note).unwrap().time().map(|time| time.0)
+        policy.unwrap().check(&note).unwrap().claimed_time().map(|time| time.0)
     };
     let date = |groups: &str| date_by([100, 90, 80, 4_000_000_000], groups);
     assert_eq!(date_by([100, 90, 0, 0], &(group("out", "3") + "quorum out\n")), None, "zero is no date");

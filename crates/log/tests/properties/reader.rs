@@ -5,8 +5,9 @@ use std::{cell::Cell, collections::BTreeMap, rc::Rc};
 
 use jurat_crypto::Digest;
 use jurat_log::{
-    Checkpoint, Fetch, InclusionProof, LogReader, Origin, ReadError, RightEdge, TileCoord, TileDataError,
-    Tree, leaf_hash, push_entry,
+    BatchStamp, BundleItem, Cause, Checkpoint, Erasure, Fetch, InclusionProof, LogReader, Origin, ReadError,
+    Redaction, RightEdge, SubjectRoot, TileCoord, TileDataError, Tombstone, Tree, UnixMillis, leaf_hash,
+    push_entry, redacted_path, rewrite_bundle,
 };
 use proptest::{prelude::*, sample::Index};
 
@@ -65,9 +66,8 @@ fn checkpoint(count: usize, tree: &Tree) -> Checkpoint {
     Checkpoint::new(Origin::new("log.example").unwrap(), size(count), tree.root_at(size(count)).unwrap())
 }
 
-fn read_all<F: Fetch>(reader: &LogReader<F>) -> Result<Vec<Vec<u8>>, ReadError<F::Error>> {
-    let bundles = reader.size().value().div_ceil(256);
-    Ok((0..bundles).map(|bundle| reader.entries(bundle)).collect::<Result<Vec<_>, _>>()?.concat())
+fn read_all<F: Fetch>(reader: &LogReader<F>) -> Result<Vec<BundleItem>, ReadError<F::Error>> {
+    Ok((0..reader.bundles()).map(|bundle| reader.entries(bundle)).collect::<Result<Vec<_>, _>>()?.concat())
 }
 
 /// More than 65 536 entries, so that a full tile of level 1 has full tiles of level 0 below it.
@@ -77,7 +77,7 @@ fn a_large_log_is_read_with_each_tile_fetched_once() {
     let (site, tree) = publish(count, &[], entry);
     let fetched = site.fetched.clone();
     let reader = LogReader::open(&checkpoint(count, &tree), site).unwrap();
-    assert_eq!(read_all(&reader).unwrap(), (0..count).map(entry).collect::<Vec<_>>());
+    assert_eq!(read_all(&reader).unwrap(), (0..count).map(entry).map(BundleItem::Entry).collect::<Vec<_>>());
     // Full tiles of levels 0 and 1, the partial tiles of three levels, and the bundles.
     let needed = 257 + 1 + 3 + 258;
     assert_eq!(fetched.get(), needed);
@@ -102,7 +102,7 @@ fn where_partial_tiles_are_gone_the_full_ones_are_read() {
     );
     site.files.insert("tile/1/000.p/1".into(), tree_tile_1(&tree));
     let reader = LogReader::open(&at_300, site).unwrap();
-    assert_eq!(read_all(&reader).unwrap(), (0..300).map(entry).collect::<Vec<_>>());
+    assert_eq!(read_all(&reader).unwrap(), (0..300).map(entry).map(BundleItem::Entry).collect::<Vec<_>>());
 }
 
 fn tree_tile_1(tree: &Tree) -> Vec<u8> {
@@ -149,6 +149,46 @@ fn what_the_source_did_is_told() {
     assert_eq!(forked.confirm(size(700), &ours), Err(ReadError::Forked { known: size(700), ours, theirs }));
 }
 
+#[test]
+fn a_placeholder_counts_as_erased_only_with_its_decision() {
+    let tombstone = |i| Tombstone::of(index(i), &entry(i)).unwrap();
+    let erasure = |i| Erasure { proposal: Digest::of(b"proposal"), tombstone: tombstone(i) };
+    let (mut site, tree) = publish(300, &[], |i| if i == 299 { erasure(0).encode() } else { entry(i) });
+    let placeholders = [
+        erasure(0).logged_at(index(299)),
+        erasure(1).logged_at(index(299)),
+        erasure(2).logged_at(index(300)),
+        Redaction { tombstone: tombstone(3), cause: Cause::Withheld("a court's order".into()) },
+    ];
+    let coord: TileCoord = "tile/entries/000".parse().unwrap();
+    let bundle = site.files.remove(&coord.path()).unwrap();
+    let mut left = placeholders.iter();
+    let redacted = rewrite_bundle(coord, &bundle, |_, _| left.next().map(Redaction::encode)).unwrap();
+    site.files.insert(redacted_path(coord), redacted.clone());
+
+    let plain = checkpoint(300, &tree);
+    let stamp = BatchStamp { epoch: 0, sequence: 1, time: UnixMillis(1), registry: Digest::of(b"registry") };
+    let of_council =
+        Checkpoint::stamped(plain.origin().clone(), plain.size(), *plain.root(), stamp, &SubjectRoot::EMPTY);
+    let [erased, other, later, withheld] = placeholders;
+    let expected = [
+        BundleItem::Erased(erased),
+        BundleItem::Withheld(other.unproven()),
+        BundleItem::Withheld(later.unproven()),
+        BundleItem::Withheld(withheld),
+        BundleItem::Entry(entry(4)),
+    ];
+    let items = read_all(&LogReader::open(&of_council, site.clone()).unwrap()).unwrap();
+    assert_eq!(items[..5], expected);
+    assert_eq!(items.iter().map(BundleItem::leaf_hash).collect::<Tree>().root(), tree.root());
+
+    // Other logs have no placeholders.
+    assert_eq!(read_all(&LogReader::open(&plain, site.clone()).unwrap()), Err(ReadError::Missing(coord)));
+    site.files.insert(coord.path(), redacted);
+    let wrong = ReadError::WrongEntry { bundle: coord, entry: 0 };
+    assert_eq!(read_all(&LogReader::open(&plain, site).unwrap()), Err(wrong));
+}
+
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(40))]
 
@@ -186,7 +226,7 @@ proptest! {
         while edge.size() < reader.size() {
             let known = usize::try_from(edge.size().value()).unwrap();
             let entries = reader.entries(edge.size().value() / 256).unwrap();
-            edge.extend(entries[known % 256..].iter().map(|entry| leaf_hash(entry)));
+            edge.extend(entries[known % 256..].iter().map(BundleItem::leaf_hash));
         }
         prop_assert_eq!(edge.root(), tree.root());
     }

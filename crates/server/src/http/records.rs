@@ -164,7 +164,7 @@ fn parse(text: &str) -> Result<EntryBytes, Problem> {
         Entry::PrivateCommitment(_) => {
             Err(bad("only members can submit private commitments, each at its own node".into()))
         }
-        Entry::OrderedTime(_) | Entry::Refused(_) => Err(bad(
+        Entry::OrderedTime(_) | Entry::Refused(_) | Entry::Erasure(_) | Entry::Standing(_) => Err(bad(
             "ordered times and refused entries are written by the council and can't be submitted".into(),
         )),
     }

@@ -92,7 +92,9 @@ impl OpenedCopy {
 
     /// Returns the items of a bundle. The stand-in of an erased entry is proven, or else becomes that of a withheld one.
     pub(super) fn bundle(&self, number: u64) -> Result<Vec<Vec<u8>>, ReadFailure> {
-        Ok(self.read(|reader| reader.items(number)?.into_iter().map(|item| proven(reader, item)).collect())?)
+        Ok(self.read(|reader| {
+            reader.served_items(number)?.into_iter().map(|item| proven(reader, item)).collect()
+        })?)
     }
 
     /// Like [`bundle`](Self::bundle), for one item that was found elsewhere and matches its leaf hash.

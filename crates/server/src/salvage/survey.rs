@@ -14,8 +14,7 @@ use data_encoding::BASE64;
 use jurat_council::CouncilHistory;
 use jurat_crypto::Digest;
 use jurat_log::{
-    BatchStamp, Checkpoint, Entry, Erasure, Note, Redaction, StandingEntry, TILE_WIDTH, is_attestation,
-    leaf_hash, submitted_form,
+    BatchStamp, Checkpoint, Entry, Note, Redaction, TILE_WIDTH, is_attestation, leaf_hash, submitted_form,
 };
 use jurat_pbft::{Batch, CommitProof};
 
@@ -279,7 +278,7 @@ fn request_of(entry: &[u8]) -> Option<Digest> {
     if let Some(erased) = Redaction::decode(entry) {
         return Some(erased.tombstone.name);
     }
-    let is_time = !is_attestation(entry) && matches!(Entry::decode(entry), Ok(Entry::OrderedTime(_)));
-    let is_derived = is_time || Erasure::decode(entry).is_some() || StandingEntry::decode(entry).is_some();
+    let is_derived = !is_attestation(entry)
+        && matches!(Entry::decode(entry), Ok(Entry::OrderedTime(_) | Entry::Erasure(_) | Entry::Standing(_)));
     (!is_derived).then(|| leaf_hash(&submitted_form(entry)))
 }

@@ -183,6 +183,10 @@ impl<'h> Fold<'h> {
                     verdict.ok_or("it is marked as refused, but the registry accepts it")?.to_string();
                 self.note_refusal(index, reason);
             }
+            Entry::Erasure(erasure) => self.check_decision(&erasure)?,
+            Entry::Standing(_) => {
+                return Err("a record of standing that does not follow from the registry".into());
+            }
             Entry::PrivateCommitment(_) | Entry::CouncilChange(_) => {}
         }
         Ok(())

@@ -106,7 +106,7 @@ impl OpenedLog {
         let is_plain = self.checkpoint.extension_lines().next().is_none();
         let is_absent =
             |error: &ReadError<_>| matches!(error, ReadError::Missing(_) | ReadError::Fetch { .. });
-        match self.reader.items(index) {
+        match self.reader.served_items(index) {
             Err(first) if is_plain && is_absent(&first) => self
                 .data_tile(index)
                 .map_err(|error| if matches!(error, ReadError::Missing(_)) { first } else { error }),

@@ -6,8 +6,8 @@ use clap::Args;
 use jurat_api::RedactedEntry;
 use jurat_council::{CouncilChange, LayoutError};
 use jurat_log::{
-    BatchStamp, Checkpoint, Entry, Erasure, Note, OrderedTime, PrivateCommitment, Redaction, StandingEntry,
-    TILE_WIDTH, may_have_redactions, validate_attestation,
+    BatchStamp, Checkpoint, Entry, Erasure, Note, OrderedTime, PrivateCommitment, Redaction, TILE_WIDTH,
+    may_have_redactions, validate_attestation,
 };
 use jurat_text::printable;
 use jurat_trust::{Operation, ProposalId, SequenceDomain, SignedOperation, Standing, Topic};
@@ -117,29 +117,8 @@ impl EntryJson {
         }
     }
 
-    /// Describes an entry if it is a record of standing.
-    fn of_standing(index: u64, entry: &[u8]) -> Option<Self> {
-        let topic = match Standing::decode(StandingEntry::decode(entry)?.record).ok()?.topic() {
-            Topic::Start => "start".into(),
-            Topic::Federation(id) => id.to_string(),
-            Topic::Key(key) => key.to_string(),
-        };
-        Some(Self {
-            topic: Some(topic),
-            ..Self::new(index, jurat_log::leaf_hash(entry).to_string(), "standing")
-        })
-    }
-
-    /// Describes an item of a council's log if it is a stand-in, or a decision to erase an entry.
+    /// Describes an item of a council's log if it is a placeholder.
     fn of_redaction(index: u64, item: &[u8]) -> Option<Self> {
-        if let Some(Erasure { proposal, tombstone }) = Erasure::decode(item) {
-            let erases =
-                Some(ShownErasure { index: tombstone.index.value(), proposal: ProposalId(proposal) });
-            return Some(Self {
-                erases,
-                ..Self::new(index, jurat_log::leaf_hash(item).to_string(), "erasure")
-            });
-        }
         let redaction = Redaction::decode(item)?;
         let RedactedEntry { decision, reason, .. } = (&redaction).into();
         let kind = if decision.is_some() { "erased" } else { "withheld" };
@@ -303,8 +282,7 @@ fn show_entries(source: &Tiles, note: &Note, from: u64, output: Output) -> Resul
 
 /// Returns the description of an entry in the log of this checkpoint, which may be another program's.
 pub(super) fn shown_in(checkpoint: &Checkpoint, index: u64, bytes: &[u8]) -> Result<EntryJson, Unreadable> {
-    let derived = EntryJson::of_redaction(index, bytes).or_else(|| EntryJson::of_standing(index, bytes));
-    if let Some(shown) = derived.filter(|_| may_have_redactions(checkpoint)) {
+    if let Some(shown) = EntryJson::of_redaction(index, bytes).filter(|_| may_have_redactions(checkpoint)) {
         return Ok(shown);
     }
     match (Entry::decode(bytes), BatchStamp::of(checkpoint)) {
@@ -371,6 +349,18 @@ pub(crate) fn shown(index: u64, bytes: &[u8], entry: &Entry) -> Result<EntryJson
         }
         Entry::Refused(refused) => {
             EntryJson { refused: true, ..self::shown(index, bytes, &refused.clone().submitted())? }
+        }
+        Entry::Erasure(Erasure { proposal, tombstone }) => {
+            let erases = ShownErasure { index: tombstone.index.value(), proposal: ProposalId(*proposal) };
+            EntryJson { erases: Some(erases), ..shown("erasure") }
+        }
+        Entry::Standing(standing) => {
+            let topic = match Standing::decode(&standing.record)?.topic() {
+                Topic::Start => "start".into(),
+                Topic::Federation(id) => id.to_string(),
+                Topic::Key(key) => key.to_string(),
+            };
+            EntryJson { topic: Some(topic), ..shown("standing") }
         }
     })
 }

@@ -76,7 +76,7 @@ impl<'a> CopiedLog<'a> {
         for bundle in 0..self.checkpoint.size().value().div_ceil(TILE_WIDTH as u64) {
             leaves.extend(
                 self.reader
-                    .items(bundle)
+                    .served_items(bundle)
                     .map_err(|error| error.to_string())?
                     .iter()
                     .map(|item| item_hash(item)),

@@ -24,8 +24,6 @@ impl Fold<'_> {
             (due == item)
                 .then_some(())
                 .ok_or_else(|| "it is not the record of standing that follows from the registry".into())
-        } else if let Some(erasure) = Erasure::decode(item) {
-            self.check_decision(&erasure)
         } else if self.has_false_tombstone(log, item)? {
             self.note_refusal(index, "its tombstones are not those of erasable entries".into());
             Ok(())
@@ -45,7 +43,7 @@ impl Fold<'_> {
         }
     }
 
-    fn check_decision(&self, erasure: &Erasure) -> Result<(), String> {
+    pub(super) fn check_decision(&self, erasure: &Erasure) -> Result<(), String> {
         let payload = self.registry.decided_erasure(&ProposalId(erasure.proposal)).unwrap_or_default();
         let is_approved = Tombstone::decode_all(&payload).is_some_and(|all| all.contains(&erasure.tombstone));
         is_approved.then_some(()).ok_or_else(|| "an erasure that no quorum has approved".into())
