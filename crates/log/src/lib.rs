@@ -51,11 +51,9 @@ mod standing_entry;
 mod statement;
 mod statement_outline;
 pub mod subject;
-mod subject_cache;
+mod subject_batch;
 mod subject_map;
 mod subject_node;
-mod subject_page;
-mod subject_pages;
 mod subject_proof;
 mod subject_trie;
 mod subtree;
@@ -129,13 +127,13 @@ pub use statement::{
     MAX_STATEMENT_NESTING, STATEMENT_PAYLOAD_TYPE, Statement, StatementError, Subject, validate_attestation,
 };
 pub use statement_outline::StatementOutline;
-pub use subject_cache::{ChangedPages, SubjectBatch, SubjectCache};
+pub use subject_batch::SubjectBatch;
 pub use subject_map::{SubjectMap, SubjectNodes, SubjectNodesMut, SubjectRoot};
 pub use subject_node::SubjectNode;
-pub use subject_page::SubjectRegion;
-pub use subject_pages::{PagedSubjects, SubjectChanges, SubjectPages, first_entry_about};
 pub use subject_proof::{MAX_SUBJECT_PROOF_BYTES, SubjectEntries, SubjectProof, SubjectProofError};
-pub use subject_trie::{SubjectRow, SubjectRows, SubjectTop, SubjectTrie, TrieNode, prove_subject};
+pub use subject_trie::{
+    MissingRows, SubjectRow, SubjectRows, SubjectTop, SubjectTrie, TrieNode, prove_subject,
+};
 pub use subtree::{Subtree, SubtreeError, SubtreeNodes};
 pub use tile::{ExpandedTile, Tile, TileDataError};
 pub use tile_coord::{TILE_WIDTH, TileCoord, TileError, TileKind};

@@ -4,27 +4,25 @@
 //! and keeps only the hash of such a *bucket*. A change reads the bucket's rows and hashes them again. No hash is ever
 //! stored, so the table only gains rows, and nothing on disk changes in place.
 
+mod plan;
 mod proof;
 #[cfg(test)]
 mod tests;
 
-use alloc::{boxed::Box, vec::Vec};
+use alloc::{boxed::Box, collections::BTreeSet, vec::Vec};
 use core::{fmt, hint::black_box, mem};
 
 use jurat_crypto::Digest;
 
+use self::plan::{Plan, Step, hash_of};
 pub use self::proof::{SubjectTop, prove_subject};
 use crate::{
     EMPTY_ROOT, LeafIndex, SubjectBatch, SubjectRoot, TreeSize,
-    subject_cache::{
-        KEYS_AT_ONCE,
-        leaf_hashes::hash_of,
-        plan::{Plan, Step},
-    },
-    subject_node::{bit_of, prefix_of},
-    subject_page::PageLeaf,
+    subject_node::{EMPTY_CHAIN, Leaf, bit_of, chain_of, prefix_of},
 };
 
+/// Number of keys whose paths are hashed together. They fill the lanes, and their plan stays in the processor's cache.
+const KEYS_AT_ONCE: usize = 128;
 /// Capacity of a bucket while all rows are in memory. Hashing is then most of a change's work.
 const CACHED_CAPACITY: u8 = 4;
 /// Least capacity of a bucket whose rows are on disk.
@@ -51,6 +49,24 @@ pub trait SubjectRows {
     /// Returns the error for missing rows.
     fn damaged(&self) -> Self::Error;
 }
+
+/// A table in memory. Add each batch's [keys](SubjectBatch::keys) after the trie has taken the batch.
+impl SubjectRows for BTreeSet<SubjectRow> {
+    type Error = MissingRows;
+
+    fn rows(&self, first: SubjectRow, last: &Digest, limit: usize) -> Result<Vec<SubjectRow>, MissingRows> {
+        Ok(self.range(first..=(*last, LeafIndex::MAX)).take(limit).copied().collect())
+    }
+
+    fn damaged(&self) -> MissingRows {
+        MissingRows
+    }
+}
+
+/// A table in memory lacks rows that were added to its trie.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[error("the subject map's table lacks rows of earlier batches")]
+pub struct MissingRows;
 
 /// The hashes of a subject map, down to its buckets.
 pub struct SubjectTrie {
@@ -79,9 +95,35 @@ enum Content {
     /// `rows` is either complete or empty.
     Bucket { count: u8, rows: Box<[SubjectRow]> },
     /// A single subject with too many entries for a bucket.
-    Subject(Box<PageLeaf>),
+    Subject(Box<BucketLeaf>),
     /// The halves in which `bit` is 0 and 1, at the place `left` and the next. One may be empty.
     Halves { bit: u8, left: usize },
+}
+
+/// A subject with its entries.
+#[derive(Clone, Debug)]
+struct BucketLeaf {
+    key: Digest,
+    first: LeafIndex,
+    /// Number and chain of the entries, if there are several. Most subjects have one.
+    several: Option<Box<(u64, Digest)>>,
+}
+
+impl BucketLeaf {
+    /// Returns the subject's leaf in the trie.
+    fn leaf(&self) -> Leaf {
+        let (count, chain) = match self.several.as_deref() {
+            Some(&(count, chain)) => (count, chain),
+            None => (1, chain_of(EMPTY_CHAIN, [&self.first])),
+        };
+        Leaf { key: self.key, first: self.first, count, chain }
+    }
+
+    /// Adds a later entry about the subject.
+    fn repeat(&mut self, index: LeafIndex) {
+        let Leaf { count, chain, .. } = self.leaf();
+        self.several = Some(Box::new((count.saturating_add(1), chain_of(chain, [&index]))));
+    }
 }
 
 impl TrieNode {
@@ -104,7 +146,7 @@ struct Work {
     planned: Vec<(usize, Step)>,
     /// The places of the buckets that the batch has changed.
     buckets: Vec<usize>,
-    leaves: Vec<PageLeaf>,
+    leaves: Vec<BucketLeaf>,
 }
 
 impl SubjectTrie {
@@ -301,11 +343,11 @@ impl fmt::Debug for SubjectTrie {
 }
 
 /// Continues sorted leaves with the next rows.
-fn extend_leaves<'a>(leaves: &mut Vec<PageLeaf>, rows: impl IntoIterator<Item = &'a SubjectRow>) {
+fn extend_leaves<'a>(leaves: &mut Vec<BucketLeaf>, rows: impl IntoIterator<Item = &'a SubjectRow>) {
     for &(key, index) in rows {
         match leaves.last_mut() {
             Some(leaf) if leaf.key == key => leaf.repeat(index),
-            _ => leaves.push(PageLeaf { key, first: index, several: None }),
+            _ => leaves.push(BucketLeaf { key, first: index, several: None }),
         }
     }
 }

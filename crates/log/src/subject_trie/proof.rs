@@ -7,13 +7,15 @@ use alloc::vec::Vec;
 
 use jurat_crypto::Digest;
 
+use super::{
+    BucketLeaf,
+    plan::{Plan, hash_of},
+};
 use super::{Content, SubjectRows, TrieNode, bounds, extend_leaves};
 use crate::{
     EMPTY_ROOT, LeafIndex, SubjectProof, TreeSize,
-    subject_cache::{leaf_hashes::hash_of, plan::Plan},
     subject_map::Search,
     subject_node::{Node, bit_of, common_bits, prefix_of, subject_key},
-    subject_page::PageLeaf,
 };
 
 /// Number of rows that are read at once. One subject may have millions.
@@ -174,7 +176,7 @@ impl<'a, T: SubjectRows> Earlier<'a, T> {
         Ok(found)
     }
 
-    fn search_leaves(&mut self, leaves: &[PageLeaf], key: &Digest) -> Search {
+    fn search_leaves(&mut self, leaves: &[BucketLeaf], key: &Digest) -> Search {
         let ends = leaves.first().zip(leaves.last());
         let Some(bit) = ends.and_then(|(first, last)| u8::try_from(common_bits(&first.key, &last.key)).ok())
         else {
@@ -213,7 +215,7 @@ impl<'a, T: SubjectRows> Earlier<'a, T> {
         Ok(region.join(bit, [self.hash(low)?, self.hash(high)?]))
     }
 
-    fn hash_leaves(&mut self, leaves: &[PageLeaf]) -> Option<Digest> {
+    fn hash_leaves(&mut self, leaves: &[BucketLeaf]) -> Option<Digest> {
         let step = hash_of(leaves, &mut self.plan)?;
         let mut hash = None;
         self.plan.run(|hashes| hash = Some(hashes.of(step)));
@@ -221,7 +223,7 @@ impl<'a, T: SubjectRows> Earlier<'a, T> {
     }
 
     /// Returns the earlier leaves of a region.
-    fn leaves(&self, region: Region, node: TrieNode) -> Result<Vec<PageLeaf>, T::Error> {
+    fn leaves(&self, region: Region, node: TrieNode) -> Result<Vec<BucketLeaf>, T::Error> {
         let mut leaves = Vec::new();
         match node.content {
             Content::Subject(leaf) if node.changed <= self.size => leaves.push(*leaf),

@@ -4,8 +4,8 @@ use std::{collections::BTreeSet, path::PathBuf};
 
 use jurat_crypto::Digest;
 use jurat_log::{
-    LeafIndex, RightEdge, SubjectBatch, SubjectRow, SubjectRows, SubjectTrie, TILE_WIDTH, Tile, TileCoord,
-    TileKind, TreeSize, split_bundle,
+    LeafIndex, RightEdge, SubjectBatch, SubjectRow, SubjectTrie, TILE_WIDTH, Tile, TileCoord, TileKind,
+    TreeSize, split_bundle,
 };
 
 use super::{
@@ -62,7 +62,7 @@ pub fn fsck(dir: &DataDir) -> Result<FsckReport, LogError> {
         edge: RightEdge::new(),
         attested: Some(0),
         erased: 0,
-        subjects: Some(Subjects { map: SubjectTrie::new(0), rows: ReadRows(BTreeSet::new()) }),
+        subjects: Some(Subjects { map: SubjectTrie::new(0), rows: BTreeSet::new() }),
         tables: None,
         batch: Vec::new(),
         maps: 0,
@@ -84,20 +84,8 @@ fn indices(bundle: TileCoord) -> impl Iterator<Item = LeafIndex> {
 /// The subject map of the batches read so far.
 struct Subjects {
     map: SubjectTrie,
-    rows: ReadRows,
-}
-
-/// The subjects of the entries themselves, so that the map doesn't depend on the stored tables.
-struct ReadRows(BTreeSet<SubjectRow>);
-
-impl SubjectRows for ReadRows {
-    type Error = ();
-
-    fn rows(&self, first: SubjectRow, last: &Digest, limit: usize) -> Result<Vec<SubjectRow>, ()> {
-        Ok(self.0.range(first..=(*last, LeafIndex::MAX)).take(limit).copied().collect())
-    }
-
-    fn damaged(&self) {}
+    /// The subjects of the entries themselves, so that the map doesn't depend on the stored tables.
+    rows: BTreeSet<SubjectRow>,
 }
 
 struct Check {
@@ -248,7 +236,7 @@ impl Check {
         let batch = SubjectBatch::of_keys(std::mem::take(&mut self.batch));
         let Some(subjects) = &mut self.subjects else { return Ok(()) };
         let added = subjects.map.add(&subjects.rows, &batch);
-        subjects.rows.0.extend(batch.keys());
+        subjects.rows.extend(batch.keys());
         self.maps += u64::from(!batch.keys().is_empty());
 
         let found = self.index.subject_root(size)?;
@@ -267,7 +255,7 @@ impl Check {
 
     /// Looks for rows and roots that no entry accounts for.
     fn check_counts(&mut self) -> Result<(), LogError> {
-        let subjects = self.subjects.take().map(|subjects| subjects.rows.0.len() as u64);
+        let subjects = self.subjects.take().map(|subjects| subjects.rows.len() as u64);
         let maps = self.index.subject_map_count()?;
         if subjects.is_some() && maps != self.maps {
             let problem = format!("the subject map has {maps} versions instead of {}", self.maps);

@@ -2,17 +2,15 @@
 //! checkpoint, so the entries come from any copy of the log.
 
 use std::{
+    collections::BTreeSet,
     ffi::OsStr,
-    io,
     path::{Path, PathBuf},
-    sync::Arc,
 };
 
 use jurat_api::counts;
-use jurat_crypto::Digest;
 use jurat_log::{
-    Checkpoint, LeafIndex, Note, PagedSubjects, SearchTerm, SubjectBatch, SubjectCache, SubjectPages,
-    SubjectProofError, SubjectRegion, SubjectRoot, TILE_WIDTH, TreeSize,
+    Checkpoint, LeafIndex, Note, SearchTerm, SubjectBatch, SubjectProofError, SubjectRoot, SubjectTrie,
+    TILE_WIDTH,
 };
 use jurat_text::names;
 use serde::Serialize;
@@ -107,7 +105,7 @@ impl Description for FalseMap {
 
 /// Computes the subject map in memory, from entries that are checked against the checkpoint.
 fn subject_root(log: &OpenedLog, output: Output) -> Result<SubjectRoot, Failure> {
-    let mut map = SubjectCache::new(PagedSubjects::EMPTY);
+    let (mut map, mut rows) = (SubjectTrie::new(0), BTreeSet::new());
     let progress = output.progress(log.bundles(), "reading the log");
     for bundle in 0..log.bundles() {
         let indexes = (bundle * TILE_WIDTH as u64..).map_while(|index| LeafIndex::new(index).ok());
@@ -122,28 +120,11 @@ fn subject_root(log: &OpenedLog, output: Output) -> Result<SubjectRoot, Failure>
             }));
         }
         keys.extend(SubjectBatch::of_subjects(&subjects).keys());
-        map.add(&mut NoPages, &SubjectBatch::of_keys(keys)).map_err(Failure::unreachable)?;
+        let batch = SubjectBatch::of_keys(keys);
+        map.add(&rows, &batch).map_err(Failure::unreachable)?;
+        rows.extend(batch.keys());
         progress.inc(1);
     }
     progress.finish_and_clear();
     Ok(map.root())
-}
-
-/// The store of a map that stays in memory.
-struct NoPages;
-
-impl SubjectPages for NoPages {
-    type Error = io::Error;
-
-    fn page(&mut self, _: SubjectRegion) -> io::Result<Option<Arc<[u8]>>> {
-        Err(self.damaged())
-    }
-
-    fn repeats(&mut self, _: &Digest, _: TreeSize) -> io::Result<Vec<LeafIndex>> {
-        Err(self.damaged())
-    }
-
-    fn damaged(&self) -> io::Error {
-        io::Error::other("a part of the subject map is not in memory")
-    }
 }
