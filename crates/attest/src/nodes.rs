@@ -22,7 +22,7 @@ pub fn first_node_in(anchor: &Anchor) -> Result<String, Failure> {
 
 /// Returns the URLs of a log's nodes. A policy of several logs has none, since it doesn't say which log is meant.
 pub fn nodes_in(policy: &Policy) -> impl Iterator<Item = &str> {
-    let has_one_log = policy.origins().all(|origin| Some(origin) == policy.origins().next());
+    let has_one_log = policy.native_origins().all(|origin| Some(origin) == policy.native_origins().next());
     let logs = if has_one_log { policy.logs() } else { &[] };
     logs.iter().filter_map(|log| str::from_utf8(log.url.as_ref()?.as_bytes()).ok())
 }

@@ -26,5 +26,4 @@ pub use jurat_trust::RulesVersion;
 pub use layout::LayoutError;
 pub use newcomer::{AddressError, HttpUrl, Newcomer, NewcomerError, PeerAddress};
 pub use recorder::{Earlier, Recorder, standing_in, standing_subject};
-pub use refusal::{OrderRefusal, judge_attestation, judge_attestor};
-pub use refusal::{judge_by_key, judge_subjects};
+pub use refusal::{OrderRefusal, judge_attestation, judge_subjects};

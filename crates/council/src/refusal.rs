@@ -30,28 +30,15 @@ fn fingerprint_of(key: &KeyBytes) -> String {
     VerifyingKey::from_bytes(key.0).map_or_else(|_| key.to_string(), |key| jurat_log::fingerprint(&key))
 }
 
-/// Checks whether attestations by this key take effect at the registry's current time.
-pub fn judge_attestor(registry: &Registry, key: &VerifyingKey) -> Result<(), OrderRefusal> {
-    judge_attestation(registry, key, || Ok(()))
-}
-
 /// Checks whether an attestation by this key takes effect at the registry's current time. Since the second
 /// rules, each of its subjects must be findable, so that no attested file can be proven absent.
 pub fn judge_attestation(
     registry: &Registry,
-    key: &VerifyingKey,
+    key: impl Into<KeyBytes>,
     check_findable: impl FnOnce() -> Result<(), StatementError>,
 ) -> Result<(), OrderRefusal> {
-    judge_by_key(registry, key.into(), check_findable)
-}
-
-/// Like [`judge_attestation`], for a key that is not decoded.
-pub fn judge_by_key(
-    registry: &Registry,
-    key: KeyBytes,
-    check_findable: impl FnOnce() -> Result<(), StatementError>,
-) -> Result<(), OrderRefusal> {
-    match registry.standing_of(&key) {
+    let key = key.into();
+    match registry.key_standing(key) {
         KeyStanding::Revoked(revocation) => {
             return Err(OrderRefusal::RevokedKey { key, grace_until: revocation.grace_until });
         }

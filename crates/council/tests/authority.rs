@@ -4,7 +4,7 @@
 
 use jurat_council::{
     ChangeRefusal, CouncilChange, CouncilHistory, MembershipChange, Newcomer, RulesVersion, StepError,
-    judge_attestation, judge_attestor,
+    judge_attestation,
 };
 use jurat_crypto::{Digest, KeyName, KeyUse, SigningKey, VerifyingKey};
 use jurat_log::{JsonError, JsonProblem, SearchTerm, StandingEntry, UnixMillis};
@@ -259,7 +259,7 @@ fn an_attestation_needs_a_key_in_use_and_subjects_that_can_be_found() {
     let key = seed(9).signing_key(KeyUse::Vote);
     let public = key.verifying_key();
     let (_, mut registry) = founded_under(RulesVersion::LATEST, 4);
-    assert_eq!(judge_attestor(&registry, &public), Ok(()));
+    assert_eq!(judge_attestation(&registry, &public, || Ok(())), Ok(()));
     let mut revocation = SignedOperation::new(Operation {
         federation: FederationId::none(),
         sequence: 0,
@@ -269,7 +269,7 @@ fn an_attestation_needs_a_key_in_use_and_subjects_that_can_be_found() {
     revocation.sign(&key, registry.network()).unwrap();
     registry.apply(&revocation.verify(registry.network()).unwrap(), OrderedTime(1)).unwrap();
     registry.advance(OrderedTime(2)).unwrap();
-    assert!(judge_attestor(&registry, &public).unwrap_err().to_string().contains("revoked"));
+    assert!(judge_attestation(&registry, &public, || Ok(())).unwrap_err().to_string().contains("revoked"));
 
     let takes_unfindable = |rules| {
         let unfindable =

@@ -42,7 +42,7 @@ impl StoredLedger {
     pub fn new(mut store: LogStore) -> Result<Self, LogError> {
         store.obey_erasures()?;
         // A decided batch can't be refused, however many records it has. The core waits for room between batches.
-        store.accept_any_batch();
+        store.limit_unflushed(usize::MAX);
         let reader = store.reader();
         let certified = reader.latest_checkpoint()?.map_or(TreeSize::EMPTY, |(size, _)| size);
         Ok(Self {

@@ -6,8 +6,8 @@ use core::ptr;
 use jurat_crypto::{KeyName, Vkey};
 
 use crate::{
-    BatchStamp, Checkpoint, CheckpointError, Note, NoteKey, NoteSignature, Origin, Policy, UnixMillis,
-    UnixSeconds, council_quorum, foreign_log::all_origins, note_key::LineKey as _,
+    BatchStamp, Checkpoint, CheckpointError, LogKey, Note, NoteKey, NoteSignature, Origin, Policy,
+    UnixMillis, UnixSeconds, council_quorum, note_key::LineKey as _,
 };
 
 /// A checkpoint that a policy accepts, with its signers.
@@ -95,7 +95,7 @@ impl Policy {
     /// does not check that the policy itself is [strong enough](Self::council_weakness): a mirror may follow a log
     /// without any witness.
     pub fn check(&self, note: &Note) -> Result<Endorsement, EndorsementError> {
-        let Signers { checkpoint, logs, ml_dsa_logs, cosigned } = self.read_signers(note)?;
+        let Signers { checkpoint, logs, ml_dsa_logs, cosigned, .. } = self.read_signers(note)?;
         let has_cosigned = |position: usize| {
             let vkey = &self.witnesses()[position].vkey;
             cosigned.iter().any(|(cosigner, _)| ptr::eq(*cosigner, vkey))
@@ -185,16 +185,17 @@ impl Policy {
 
     /// Returns the listed keys of this origin and the listed witnesses whose signatures on a checkpoint's
     /// note verify. At least one key of the log must have signed; a quorum is not required.
-    pub(crate) fn signers(&self, note: &Note) -> Result<Vec<NoteKey>, EndorsementError> {
-        let Signers { logs, ml_dsa_logs, cosigned, .. } = self.read_signers(note)?;
-        let logs = logs.into_iter().map(|vkey| vkey.clone().into()).chain(ml_dsa_logs.into_iter().cloned());
-        Ok(logs.chain(cosigned.into_iter().map(|(vkey, _)| vkey.clone())).collect())
+    pub(crate) fn signers(&self, note: &Note) -> Result<Vec<LogKey>, EndorsementError> {
+        let Signers { foreign, logs, ml_dsa_logs, cosigned, .. } = self.read_signers(note)?;
+        let others = ml_dsa_logs.into_iter().chain(cosigned.into_iter().map(|(vkey, _)| vkey));
+        let native = logs.into_iter().cloned().map(LogKey::from).chain(others.cloned().map(LogKey::from));
+        Ok(foreign.into_iter().cloned().chain(native).collect())
     }
 
     fn read_signers(&self, note: &Note) -> Result<Signers<'_>, EndorsementError> {
         let checkpoint = Checkpoint::parse(note.text())?;
         let is_origin = |name: &KeyName| name.as_str() == checkpoint.origin().as_str();
-        if !all_origins(self).any(|origin| origin == checkpoint.origin().as_str()) {
+        if !self.origins().any(|origin| origin == checkpoint.origin().as_str()) {
             return Err(EndorsementError::UnknownOrigin(checkpoint.origin().clone()));
         }
         // Valid lines by logs of other origins are ignored, as are cosignatures by unlisted keys.
@@ -217,13 +218,14 @@ impl Policy {
         if logs.is_empty() && ml_dsa_logs.is_empty() && foreign.is_empty() {
             return Err(EndorsementError::NoLogSignature(checkpoint.origin().clone()));
         }
-        Ok(Signers { checkpoint, logs, ml_dsa_logs, cosigned })
+        Ok(Signers { checkpoint, foreign, logs, ml_dsa_logs, cosigned })
     }
 }
 
 /// Signers of a note, whether they suffice or not.
 struct Signers<'p> {
     checkpoint: Checkpoint,
+    foreign: Vec<&'p LogKey>,
     logs: Vec<&'p Vkey>,
     ml_dsa_logs: Vec<&'p NoteKey>,
     cosigned: Vec<(&'p NoteKey, Option<UnixSeconds>)>,

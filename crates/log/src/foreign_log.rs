@@ -14,19 +14,20 @@ pub(crate) struct ForeignLog {
     pub(crate) url: Option<PolicyWord>,
 }
 
-/// Returns the origins of all logs in a policy, repeated for each key.
-pub fn all_origins(policy: &Policy) -> impl Iterator<Item = &str> {
-    policy.origins().map(KeyName::as_str).chain(policy.foreign_logs.iter().map(|log| log.origin.as_str()))
-}
-
-/// Returns the URLs of all logs in a policy.
-pub fn all_log_urls(policy: &Policy) -> impl Iterator<Item = &PolicyWord> {
-    let ml_dsa = policy.ml_dsa_logs.iter().map(|log| &log.url);
-    let foreign = policy.foreign_logs.iter().map(|log| &log.url);
-    policy.logs.iter().map(|log| &log.url).chain(ml_dsa).chain(foreign).flatten()
-}
-
 impl Policy {
+    /// Returns the origins of all logs, repeated for each key.
+    pub fn origins(&self) -> impl Iterator<Item = &str> {
+        let foreign = self.foreign_logs.iter().map(|log| log.origin.as_str());
+        self.native_origins().map(KeyName::as_str).chain(foreign)
+    }
+
+    /// Returns the URLs of all logs.
+    pub fn log_urls(&self) -> impl Iterator<Item = &PolicyWord> {
+        let ml_dsa = self.ml_dsa_logs.iter().map(|log| &log.url);
+        let foreign = self.foreign_logs.iter().map(|log| &log.url);
+        self.logs.iter().map(|log| &log.url).chain(ml_dsa).chain(foreign).flatten()
+    }
+
     /// Returns the foreign keys of this origin that have signed a note. Fails if a line of theirs is invalid.
     pub(crate) fn foreign_signers(
         &self,

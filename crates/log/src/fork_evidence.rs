@@ -20,8 +20,8 @@ use alloc::{string::ToString, vec::Vec};
 use core::{fmt, str};
 
 use crate::{
-    Checkpoint, CheckpointError, ConsistencyProof, EndorsementError, MAX_NOTE_BYTES, Note, NoteError,
-    NoteKey, Policy, ProofError,
+    Checkpoint, CheckpointError, ConsistencyProof, EndorsementError, MAX_NOTE_BYTES, Note, NoteError, Policy,
+    ProofError,
     log_key::LogKey,
     text::{parse_decimal, parse_hash, write_hash},
 };
@@ -46,12 +46,12 @@ pub struct ForkEvidence {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ForkSigners {
     /// Keys of the log and witnesses that signed the smaller checkpoint, or the first in the file.
-    pub smaller: Vec<NoteKey>,
+    pub smaller: Vec<LogKey>,
     /// Keys that signed the larger checkpoint, or the second in the file.
-    pub larger: Vec<NoteKey>,
+    pub larger: Vec<LogKey>,
     /// Keys that signed both checkpoints, which no honest signer does. If there is none, for example with two
     /// members of a council, one of the signers is at fault and the evidence doesn't show which.
-    pub both: Vec<NoteKey>,
+    pub both: Vec<LogKey>,
 }
 
 /// An error reading or checking evidence of a fork.
@@ -193,15 +193,6 @@ impl ForkEvidence {
         let larger = policy.signers(&self.larger.0).map_err(ForkEvidenceError::Second)?;
         let both = smaller.iter().filter(|key| larger.contains(key)).cloned().collect();
         Ok(ForkSigners { smaller, larger, both })
-    }
-
-    /// Returns the signers of both checkpoints that [`ForkSigners`] omits: ECDSA keys, and keys with another
-    /// name than the origin.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn foreign_signers<'p>(&self, policy: &'p Policy) -> [Vec<&'p LogKey>; 2] {
-        [&self.smaller, &self.larger]
-            .map(|(note, checkpoint)| policy.foreign_signers(checkpoint.origin(), note).unwrap_or_default())
     }
 }
 

@@ -85,7 +85,6 @@ pub use entry::{
     Entry, EntryError, MAX_COUNCIL_CHANGE_BYTES, MAX_OPERATION_ENTRY_BYTES, OpaqueChange, OpaqueOperation,
     OrderedTime, PrivateCommitment, RefusedEntry, is_attestation, is_refused, refused_form, submitted_form,
 };
-pub use foreign_log::{all_log_urls, all_origins};
 pub use fork_evidence::{ForkEvidence, ForkEvidenceError, ForkSigners, MAX_FORK_EVIDENCE_BYTES};
 pub use frontier::{Frontier, FrontierError};
 pub use hash::{EMPTY_ROOT, leaf_hash, leaf_hashes, node_hash};

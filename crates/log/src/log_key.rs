@@ -11,7 +11,7 @@ use crate::{
     Note, NoteKey, NoteSignature, NoteText, NoteVerifyError, Origin, UnixSeconds, note_key::LineKey,
 };
 
-/// The named public key of a log. Its name need not be the log's origin.
+/// The named public key of a log or a witness, of any type. A log's key need not be named after its origin.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct LogKey(Kind);
 
@@ -87,6 +87,12 @@ impl LineKey for LogKey {
 impl From<Vkey> for LogKey {
     fn from(key: Vkey) -> Self {
         Self(Kind::Note(key.into()))
+    }
+}
+
+impl From<NoteKey> for LogKey {
+    fn from(key: NoteKey) -> Self {
+        Self(Kind::Note(key))
     }
 }
 

@@ -418,8 +418,9 @@ impl Policy {
         &self.ml_dsa_logs
     }
 
-    /// Origins of the [`logs`](Self::logs) and [`ml_dsa_logs`](Self::ml_dsa_logs), repeated for each key.
-    pub fn origins(&self) -> impl Iterator<Item = &KeyName> {
+    /// Origins of the logs that a council may keep, repeated for each key: those of [`logs`](Self::logs) and
+    /// [`ml_dsa_logs`](Self::ml_dsa_logs).
+    pub fn native_origins(&self) -> impl Iterator<Item = &KeyName> {
         let ml_dsa = self.ml_dsa_logs.iter().map(|log| log.vkey.name());
         self.logs.iter().map(|log| log.vkey.name()).chain(ml_dsa)
     }
@@ -451,7 +452,7 @@ impl Policy {
     #[must_use]
     pub fn council_weakness(&self) -> Option<CouncilWeakness> {
         let (fewest, overlap) = (self.rule.fewest(), self.rule.overlap());
-        self.origins().find_map(|origin| {
+        self.native_origins().find_map(|origin| {
             let members = self.log_members(origin.as_str());
             let (needed, faults) = (council_quorum(members), council_faults(members));
             if members == 1 {

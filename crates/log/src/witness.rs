@@ -202,35 +202,23 @@ impl Witness {
     }
 
     /// Decides on a request with the checks of C2SP tlog-witness, in their order. `log_keys` are the keys
-    /// that the witness trusts for the request's origin; without any, the log is unknown. `last` is the log's
+    /// that the witness trusts for the request's origin, each a [`Vkey`] or a [`LogKey`]; without any, the log is unknown. `last` is the log's
     /// record, if it has one.
-    pub fn decide<'k>(
+    pub fn decide<'k, K: Clone + Into<LogKey> + 'k>(
         &self,
         request: &AddCheckpoint,
-        log_keys: impl IntoIterator<Item = &'k Vkey, IntoIter: Clone>,
+        log_keys: impl IntoIterator<Item = &'k K>,
         last: Option<&Cosigned>,
         now: UnixSeconds,
     ) -> Result<PendingCosignature, Refusal> {
-        let log_keys: Vec<LogKey> = log_keys.into_iter().cloned().map(LogKey::from).collect();
-        self.decide_by(request, &log_keys, last, now)
-    }
-
-    /// Like [`decide`](Self::decide), for log keys of any type.
-    #[doc(hidden)]
-    pub fn decide_by(
-        &self,
-        request: &AddCheckpoint,
-        log_keys: &[LogKey],
-        last: Option<&Cosigned>,
-        now: UnixSeconds,
-    ) -> Result<PendingCosignature, Refusal> {
+        let log_keys: Vec<LogKey> = log_keys.into_iter().cloned().map(Into::into).collect();
         let (old, proof, checkpoint) = (request.old(), request.proof(), request.checkpoint());
         let (origin, size) = (checkpoint.origin(), checkpoint.size());
         if log_keys.is_empty() {
             return Err(Refusal::UnknownOrigin(origin.clone()));
         }
         let untrusted = |reason| Refusal::Untrusted { origin: origin.clone(), reason };
-        LogKey::verify(request.note(), log_keys).map_err(untrusted)?;
+        LogKey::verify(request.note(), &log_keys).map_err(untrusted)?;
         if old > size {
             return Err(Refusal::OldBeyondSize { old, size });
         }

@@ -278,7 +278,7 @@ fn read(
             if signatures.is_some() {
                 verify_operation(&operation, network)?;
             }
-            Content::Operation(Arc::new(operation.assume_verified(network).logged_as(leaf)))
+            Content::Operation(Arc::new(operation.assume_checked_with_requests(network).logged_as(leaf)))
         }
         Entry::PrivateCommitment(private) => return Ok(CheckedEntry::commitment(private)),
         Entry::CouncilChange(change) => {

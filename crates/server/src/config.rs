@@ -216,7 +216,7 @@ impl Config {
         }
         let log = self.follow.clone().or_else(|| Some(self.own_log().ok()??.to_string()));
         if let (Some(log), Ok(Some(policy))) = (log, self.checkpoint_policy())
-            && policy.origins().all(|origin| origin.as_str() != log)
+            && policy.native_origins().all(|origin| origin.as_str() != log)
         {
             warn(&format!(
                 "http.checkpoint_policy has no key of the log {log}: no checkpoint can satisfy it"

@@ -265,17 +265,16 @@ impl NodeWitness {
                 .cloned()
                 .map(LogKey::from)
                 .collect(),
-            _ => self.0.dir.all_keys(origin)?,
+            _ => self.0.dir.keys(origin)?,
         };
         let record = self.0.dir.record(origin);
         let last = record.read()?.map(|bytes| self.0.witness.load(origin, &bytes)).transpose()?;
         let now = self.now()?;
-        let pending =
-            self.0.witness.decide_by(request, &keys, last.as_ref(), now).inspect_err(|refusal| {
-                if let (Refusal::Inconsistent(_), Some(last)) = (refusal, &last) {
-                    self.keep_evidence(request, last);
-                }
-            })?;
+        let pending = self.0.witness.decide(request, &keys, last.as_ref(), now).inspect_err(|refusal| {
+            if let (Refusal::Inconsistent(_), Some(last)) = (refusal, &last) {
+                self.keep_evidence(request, last);
+            }
+        })?;
         // Only now has the log's signature been verified.
         match &self.0.log {
             WitnessedLog::Followed(followed, ..) if followed == origin => {

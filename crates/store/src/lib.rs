@@ -40,4 +40,4 @@ pub use vfs::patient_fs::Patience;
 #[cfg(feature = "mem-fs")]
 pub use vfs::{Fault, MemFs, Operation, Step, Survivors};
 pub use vfs::{Lock, ScratchFs, StdFs, Vfs, VfsFile};
-pub use witness_dir::{FollowedLog, LogRecord, MAX_LOG_KEYS, WitnessDir, WitnessDirError};
+pub use witness_dir::{LogRecord, MAX_LOG_KEYS, WitnessDir, WitnessDirError};

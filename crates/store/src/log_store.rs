@@ -293,13 +293,8 @@ impl LogStore {
         LogReader(Arc::clone(&self.shared))
     }
 
-    /// Lifts [`MAX_UNFLUSHED_BYTES`], for an owner that waits for flushes by itself and can't refuse a batch of any size.
-    #[doc(hidden)]
-    pub fn accept_any_batch(&mut self) {
-        self.limit_unflushed(usize::MAX);
-    }
-
-    /// Replaces [`MAX_UNFLUSHED_BYTES`] with another limit.
+    /// Replaces [`MAX_UNFLUSHED_BYTES`] with another limit. An owner that waits for flushes by itself, and can't
+    /// refuse a batch of any size, gives `usize::MAX`.
     #[doc(hidden)]
     pub fn limit_unflushed(&mut self, bytes: usize) {
         self.shared.memory_mut().limit = bytes;

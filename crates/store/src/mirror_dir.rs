@@ -29,7 +29,7 @@ use std::{
 use jurat_crypto::Digest;
 use jurat_log::{
     CheckpointError, MAX_ENTRY_BYTES, MAX_NOTE_BYTES, MAX_POLICY_BYTES, Note, NoteError, Origin, Policy,
-    PolicyTextError, TILE_WIDTH, TileCoord, TileKind, TreeSize, all_origins, redacted_path,
+    PolicyTextError, TILE_WIDTH, TileCoord, TileKind, TreeSize, redacted_path,
 };
 
 use crate::{
@@ -146,8 +146,8 @@ impl MirroredLog {
     /// Creates a mirrored log from a policy that lists exactly one log, and the sources from which to read
     /// it.
     pub fn new(policy: Policy, sources: Vec<String>) -> Result<Self, MirrorDirError> {
-        let name = all_origins(&policy).next().ok_or(MirrorDirError::NoLog)?;
-        if let Some(other) = all_origins(&policy).find(|other| *other != name) {
+        let name = policy.origins().next().ok_or(MirrorDirError::NoLog)?;
+        if let Some(other) = policy.origins().find(|other| *other != name) {
             return Err(MirrorDirError::SeveralLogs { first: name.into(), other: other.into() });
         }
         let origin =

@@ -89,13 +89,10 @@ pub struct WitnessDir {
     replacing: Mutex<()>,
 }
 
-/// A log known to the witness.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct FollowedLog {
-    /// Origin of the log.
-    pub origin: Origin,
-    /// Keys of the log, at least one.
-    pub keys: Vec<Vkey>,
+/// A log with its native keys, at least one.
+struct FollowedLog {
+    origin: Origin,
+    keys: Vec<Vkey>,
 }
 
 /// The record of one log. Nobody else can replace it while this value exists.
@@ -113,21 +110,25 @@ impl WitnessDir {
         Self { vfs, root: root.into(), replacing: Mutex::default() }
     }
 
-    /// Adds a key of a log. The key's name is the log's origin.
-    pub fn trust(&self, key: &Vkey) -> Result<FollowedLog, WitnessDirError> {
-        let name = key.name().as_str();
-        let origin =
-            Origin::new(name).map_err(|error| WitnessDirError::NotAnOrigin { name: name.into(), error })?;
-        let mut keys = self.keys(&origin)?;
+    /// Adds a key of any type and name to a log.
+    pub fn trust(&self, origin: &Origin, key: &LogKey) -> Result<(), WitnessDirError> {
+        match key.as_member_of(origin) {
+            Some(key) => self.trust_native(origin, key),
+            None => self.trust_foreign(origin, key),
+        }
+    }
+
+    fn trust_native(&self, origin: &Origin, key: &Vkey) -> Result<(), WitnessDirError> {
+        let mut keys = self.native_keys(origin)?;
         if !keys.contains(key) {
             if keys.len() == MAX_LOG_KEYS {
-                return Err(WitnessDirError::TooManyKeys(origin));
+                return Err(WitnessDirError::TooManyKeys(origin.clone()));
             }
             keys.push(key.clone());
             let text: String = keys.iter().map(|key| format!("{key}\n")).collect();
-            self.replace(&self.dir_of(&origin).join(KEYS), text.as_bytes())?;
+            self.replace(&self.dir_of(origin).join(KEYS), text.as_bytes())?;
         }
-        Ok(FollowedLog { origin, keys })
+        Ok(())
     }
 
     /// Removes a log's keys; returns false if it had none. The last cosigned checkpoint is kept, and
@@ -140,14 +141,9 @@ impl WitnessDir {
         Ok(was_known)
     }
 
-    /// Returns the keys of a log; empty if the log is unknown.
-    pub fn keys(&self, origin: &Origin) -> Result<Vec<Vkey>, WitnessDirError> {
+    /// Returns those [keys](Self::keys) of a log that may be its council's: Ed25519, and named after the log.
+    pub fn native_keys(&self, origin: &Origin) -> Result<Vec<Vkey>, WitnessDirError> {
         Ok(self.read_keys(&self.dir_of(origin))?.map_or_else(Vec::new, |log| log.keys))
-    }
-
-    /// Returns all known logs.
-    pub fn logs(&self) -> Result<Vec<FollowedLog>, WitnessDirError> {
-        self.log_dirs()?.iter().filter_map(|dir| self.read_keys(dir).transpose()).collect()
     }
 
     /// Locks the record of a log for reading and replacing it.
@@ -239,17 +235,8 @@ impl WitnessDir {
         }
         replace(&*self.vfs, path, content)
     }
-}
 
-/// Methods for the other crates of the workspace.
-#[doc(hidden)]
-impl WitnessDir {
-    /// Adds a key of any type and name to a log.
-    pub fn trust_for(&self, origin: &Origin, key: &LogKey) -> Result<(), WitnessDirError> {
-        if let Some(key) = key.as_member_of(origin) {
-            return self.trust(key).map(drop);
-        }
-
+    fn trust_foreign(&self, origin: &Origin, key: &LogKey) -> Result<(), WitnessDirError> {
         let dir = self.dir_of(origin);
         let keys = self.read_other_keys(&dir)?.map_or_else(Vec::new, |(_, keys)| keys);
         if keys.contains(key) {
@@ -286,10 +273,10 @@ impl WitnessDir {
         self.dir_of(origin).join(HISTORY)
     }
 
-    /// Returns a log's keys of all types and names.
-    pub fn all_keys(&self, origin: &Origin) -> Result<Vec<LogKey>, WitnessDirError> {
+    /// Returns a log's keys of all types and names; none if the log is unknown.
+    pub fn keys(&self, origin: &Origin) -> Result<Vec<LogKey>, WitnessDirError> {
         let others = self.read_other_keys(&self.dir_of(origin))?.into_iter().flat_map(|(_, keys)| keys);
-        Ok(self.keys(origin)?.into_iter().map(LogKey::from).chain(others).collect())
+        Ok(self.native_keys(origin)?.into_iter().map(LogKey::from).chain(others).collect())
     }
 
     /// Returns the origins of all logs that have a key.

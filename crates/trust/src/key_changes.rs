@@ -19,14 +19,8 @@ impl Registry {
     /// Returns the current standing of a key. Attestors' keys that no federation vouches for are
     /// [unknown](KeyStanding::Unknown), which is not held against them.
     #[must_use]
-    pub fn key_standing(&self, key: &VerifyingKey) -> KeyStanding {
-        self.standing_of(&KeyBytes::from(key))
-    }
-
-    /// Like [`key_standing`](Self::key_standing), for a key that is not parsed.
-    #[must_use]
-    pub fn standing_of(&self, key: &KeyBytes) -> KeyStanding {
-        self.keys.standing(key, self.now())
+    pub fn key_standing(&self, key: impl Into<KeyBytes>) -> KeyStanding {
+        self.keys.standing(&key.into(), self.now())
     }
 
     pub(crate) fn plan_key_change<'a>(

@@ -95,7 +95,7 @@ impl Registry {
         let (revoked_by, stolen_since) = self.claims(key).prevailing(federation.as_ref());
 
         KeyReport {
-            standing: self.standing_of(key),
+            standing: self.key_standing(*key),
             federation,
             role: record.map(|record| match record.role {
                 Role::Admin => KeyRole::Admin,

@@ -4,8 +4,8 @@ use std::sync::LazyLock;
 
 use jurat_crypto::Digest;
 use jurat_log::{
-    AddCheckpoint, Checkpoint, ConsistencyProof, Cosignature, Cosigned, ForkEvidence, Note, NoteText, Tree,
-    TreeSize, UnixSeconds, Witness, WitnessAnswer, leaf_hash,
+    AddCheckpoint, Checkpoint, ConsistencyProof, Cosignature, Cosigned, ForkEvidence, LogKey, Note, NoteText,
+    Tree, TreeSize, UnixSeconds, Witness, WitnessAnswer, leaf_hash,
 };
 
 use super::{Seed, fixtures, seed};
@@ -72,7 +72,7 @@ pub(super) fn add_checkpoint(input: &[u8]) -> Option<()> {
     if witness.decide(&request, log, last, now).is_ok() {
         assert!([smaller, larger].into_iter().any(|note| note.text() == request.note().text()));
     }
-    assert!(witness.decide(&request, [], last, now).is_err());
+    assert!(witness.decide::<LogKey>(&request, [], last, now).is_err());
     Some(())
 }
 

@@ -16,9 +16,7 @@ use jurat_client::{
 };
 use jurat_council::CouncilHistory;
 use jurat_crypto::Digest;
-use jurat_log::{
-    Checkpoint, Note, Origin, Policy, TILE_WIDTH, TileCoord, TreeSize, all_log_urls, redacted_path,
-};
+use jurat_log::{Checkpoint, Note, Origin, Policy, TILE_WIDTH, TileCoord, TreeSize, redacted_path};
 use jurat_server::{LogConfig, LogPeers, LogShown, MAX_MIRRORS, MirrorConfig, Source, SourceError};
 use jurat_store::{MirrorDir, MirrorDirError, MirroredLog, StdFs};
 use jurat_text::names;
@@ -341,7 +339,7 @@ fn council_of(dir: &MirrorDir, origin: &Origin) -> Result<Option<CouncilHistory>
 fn absolute(sources: &[String], policy: &Policy) -> Result<Vec<String>, Failure> {
     let mut sources = sources.to_vec();
     if sources.is_empty() {
-        sources = all_log_urls(policy).map(ToString::to_string).collect();
+        sources = policy.log_urls().map(ToString::to_string).collect();
     }
     let absolute = |source: String| match Source::new(&source) {
         Ok(Source::Http(url)) => {

@@ -159,7 +159,7 @@ fn trust(arguments: &TrustArguments, output: Output) -> Result<(), Failure> {
     let origins = origins.map_err(|error| Failure::Usage(error.to_string()))?;
     refuse_own(&origins)?;
     for (origin, key) in origins.iter().zip(&arguments.keys) {
-        dir.trust_for(origin, key).map_err(Failure::unreachable)?;
+        dir.trust(origin, key).map_err(Failure::unreachable)?;
     }
 
     let mut seen = BTreeSet::new();
@@ -200,7 +200,7 @@ fn refuse_outdated(dir: &WitnessDir, history: &CouncilHistory) -> Result<(), Fai
     }
 
     // Keys that were named one by one come with no history.
-    let keys = dir.keys(origin).map_err(Failure::unreachable)?;
+    let keys = dir.native_keys(origin).map_err(Failure::unreachable)?;
     match keys.iter().find(|key| history.seats().all(|seat| seat.member.log != **key)) {
         Some(key) => refuse(format!("the witness trusts {key}, which no member in this history has had")),
         None => Ok(()),
@@ -246,7 +246,7 @@ fn show(dir: &WitnessDir, origin: &Origin, output: Output) -> Result<(), Failure
         .and_then(|note| Some(Cosignature::from_bytes(note.signatures().first()?.bytes())?.time()));
     let shown = WitnessedLogJson {
         origin: origin.to_string(),
-        keys: dir.all_keys(origin).map_err(Failure::unreachable)?.iter().map(ToString::to_string).collect(),
+        keys: dir.keys(origin).map_err(Failure::unreachable)?.iter().map(ToString::to_string).collect(),
         log_size: checkpoint.as_ref().map(|checkpoint| checkpoint.size().value()),
         root: checkpoint.as_ref().map(|checkpoint| checkpoint.root().to_string()),
         time: time.map(|time| rfc3339_seconds(time.value())),

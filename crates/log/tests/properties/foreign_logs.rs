@@ -2,7 +2,7 @@
 
 use data_encoding::{BASE64, HEXLOWER};
 use jurat_crypto::Digest;
-use jurat_log::{Checkpoint, Endorsement, EndorsementError, MAX_POLICY_ITEMS, Note, Policy};
+use jurat_log::{Checkpoint, Endorsement, EndorsementError, ForkEvidence, MAX_POLICY_ITEMS, Note, Policy};
 use p256::ecdsa::{Signature, SigningKey, signature::Signer as _};
 
 use super::council::{cosignature, cosigner_vkey, log_vkey};
@@ -52,8 +52,16 @@ fn check(
     text: &str,
     signatures: &[Vec<u8>],
 ) -> Result<Endorsement, EndorsementError> {
-    let policy =
+    policy(kind, origin).check(&note(kind, text, signatures))
+}
+
+fn policy(kind: u8, origin: &str) -> Policy {
+    let text =
         format!("origin {origin}\nlog {}\nwitness w {}\nquorum w\n", vkey(kind, &der()), cosigner_vkey(0));
+    Policy::parse(text.as_bytes()).unwrap()
+}
+
+fn note(kind: u8, text: &str, signatures: &[Vec<u8>]) -> Note {
     let line = |signature: &Vec<u8>| {
         format!("\u{2014} {NAME} {}\n", BASE64.encode(&[&id(kind, &der())[..], signature].concat()))
     };
@@ -61,7 +69,20 @@ fn check(
         Note::parse(format!("{text}\n{}", signatures.iter().map(line).collect::<String>()).as_bytes())
             .unwrap();
     note.add(cosignature(&Checkpoint::parse(note.text()).unwrap(), 0)).unwrap();
-    Policy::parse(policy.as_bytes()).unwrap().check(&note)
+    note
+}
+
+#[test]
+fn a_foreign_log_has_its_origin_in_the_policy_and_is_named_for_its_fork() {
+    let policy = policy(NOTE, NAME);
+    assert_eq!(policy.origins().collect::<Vec<_>>(), [NAME]);
+
+    let [one, other] = [9, 8].map(|root| {
+        let text = format!("{NAME}\n7\n{}\n", BASE64.encode(&[root; 32]));
+        note(NOTE, &text, &[signed(1, text.as_bytes())])
+    });
+    let signers = ForkEvidence::same_size(one, other).unwrap().verify(&policy).unwrap();
+    assert_eq!(signers.both, [vkey(NOTE, &der()).parse().unwrap(), cosigner_vkey(0).into()]);
 }
 
 #[test]

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
-use jurat_council::judge_by_key;
+use jurat_council::judge_attestation;
 use jurat_log::Entry;
 use jurat_trust::{Act, MILLIS_PER_DAY, OrderedTime, Payer, Payers, Registry, Rejection, SignedOperation};
 
@@ -126,7 +126,7 @@ impl Door {
         } else if let Ok(Entry::RegistryOperation(opaque)) = Entry::decode(&entry.0)
             && let Ok(signed) = SignedOperation::decode(opaque.as_bytes())
         {
-            operation = signed.assume_verified(records.registry.network());
+            operation = signed.assume_checked_with_requests(records.registry.network());
             Writing::Operation(&operation)
         } else {
             // The later checks settle all other entries.
@@ -156,7 +156,7 @@ impl Door {
 /// a signature, and waits for the answer as for any other refusal.
 fn fault_of(writing: &Writing<'_>, registry: &Registry, wall: u64) -> Option<OrderRefusal> {
     let checked = match writing {
-        Writing::Attestation(envelope) => return judge_by_key(registry, envelope.key, || Ok(())).err(),
+        Writing::Attestation(envelope) => return judge_attestation(registry, envelope.key, || Ok(())).err(),
         Writing::Operation(checked) => checked,
         Writing::Commitment | Writing::ByCouncil => return None,
     };

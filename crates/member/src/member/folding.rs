@@ -6,7 +6,7 @@
 
 use std::{cell::Cell, collections::BTreeSet, sync::Arc};
 
-use jurat_council::{Earlier, Recorder, judge_by_key, judge_subjects, standing_in, standing_subject};
+use jurat_council::{Earlier, Recorder, judge_attestation, judge_subjects, standing_in, standing_subject};
 use jurat_crypto::Digest;
 use jurat_log::UnixMillis;
 use jurat_pbft::{Batch, RequestDigest, Sequence};
@@ -54,7 +54,7 @@ impl CheckedEntry {
     }
 
     fn judge_attestation(&self, registry: &Registry, key: KeyBytes) -> Result<(), OrderRefusal> {
-        judge_by_key(registry, key, || {
+        judge_attestation(registry, key, || {
             self.check_findable().and_then(|()| judge_subjects(registry, self.terms()))
         })
     }

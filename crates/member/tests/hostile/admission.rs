@@ -268,7 +268,7 @@ fn a_revocation_beyond_the_registrys_list_takes_no_room_and_binds_a_primary() {
     let is_stored = [1, 3].map(|member| {
         let stored = net.cores[&member].state(None);
         let state = State::decode(&stored.state, stored.snapshot.as_deref()).unwrap();
-        jurat_council::judge_attestor(&state.registry, &key).is_err()
+        jurat_council::judge_attestation(&state.registry, &key, || Ok(())).is_err()
     });
     assert_eq!(is_stored, [false, true]);
 }
@@ -352,7 +352,7 @@ fn a_strangers_federation_revokes_a_key_after_a_member_has_spent_that_allowance(
     net.run(3_000);
 
     assert!(
-        jurat_council::judge_attestor(net.cores[&1].registry(), &public[2]).is_err(),
+        jurat_council::judge_attestation(net.cores[&1].registry(), &public[2], || Ok(())).is_err(),
         "{}",
         net.describe()
     );

@@ -99,7 +99,7 @@ impl Salvage {
     ) -> Result<(), RunError> {
         let (mut store, state) = open_log(&self.dir)?;
         store.obey_erasures()?;
-        store.accept_any_batch();
+        store.limit_unflushed(usize::MAX);
         let head = store.reader().head();
         let last = copy.checkpoint();
         if last.size() <= head.size {

@@ -194,7 +194,7 @@ fn a_batch_above_the_limit_is_flushed_and_read_after_reopening() {
     store.limit_unflushed(1_000);
     assert!(matches!(store.append(model.next_batch(700)), Err(LogError::NotFlushed)));
 
-    store.accept_any_batch();
+    store.limit_unflushed(usize::MAX);
     store.append(model.next_batch(700)).unwrap();
     model.append(700);
     assert_eq!(flush(&mut store, b"").unwrap(), Some(model.head()));
@@ -223,7 +223,7 @@ fn appending_ends_when_nothing_is_flushed() {
     assert!(matches!(store.reader().put_checkpoint(size(0), "note"), Err(LogError::NotFlushed)));
     assert_eq!(store.reader().head(), head);
 
-    store.accept_any_batch();
+    store.limit_unflushed(usize::MAX);
     store.append(batch(fit as u64 + 1)).unwrap();
     store.reader().put_checkpoint(size(0), "note").unwrap();
     assert!(store.reader().unflushed_bytes() > jurat_store::MAX_UNFLUSHED_BYTES);

@@ -34,31 +34,31 @@ fn witness(fs: &MemFs) -> WitnessDir {
 #[test]
 fn logs_are_followed_by_their_keys_and_forgotten_by_their_origin() {
     let witness = witness(&MemFs::new());
-    assert_eq!(witness.logs().unwrap(), []);
+    assert_eq!(witness.origins().unwrap(), []);
     let (a, b) = (origin("a.example/log"), origin("b.example/log"));
     let keys = [key("a.example/log", 1), key("a.example/log", 2)];
     for key in &keys {
-        witness.trust(key).unwrap();
-        witness.trust(key).unwrap();
+        witness.trust(&a, &key.clone().into()).unwrap();
+        witness.trust(&a, &key.clone().into()).unwrap();
     }
-    witness.trust(&key("b.example/log", 3)).unwrap();
-    assert_eq!(witness.keys(&a).unwrap(), keys);
-    assert_eq!(witness.logs().unwrap().len(), 2);
+    witness.trust(&origin("b.example/log"), &key("b.example/log", 3).into()).unwrap();
+    assert_eq!(witness.native_keys(&a).unwrap(), keys);
+    assert_eq!(witness.origins().unwrap().len(), 2);
     witness.record(&a).replace(b"one").unwrap();
     assert!(witness.forget(&a).unwrap());
     assert!(!witness.forget(&a).unwrap());
     assert_eq!(witness.keys(&a).unwrap(), []);
-    assert_eq!(witness.logs().unwrap().iter().map(|log| &log.origin).collect::<Vec<_>>(), [&b]);
+    assert_eq!(witness.origins().unwrap(), [b]);
     assert_eq!(witness.record(&a).read().unwrap().as_deref(), Some(&b"one"[..]), "what was signed stays");
     let digest = Digest::of(b"a.example/log");
     assert_eq!(witness.record_by_digest(&digest).unwrap().as_deref(), Some(&b"one"[..]));
     assert_eq!(witness.record_by_digest(&Digest::of(b"?")).unwrap(), None);
-    let many = |seed| witness.trust(&key("b.example/log", seed));
+    let many = |seed| witness.trust(&origin("b.example/log"), &key("b.example/log", seed).into());
     for seed in (4..).take(MAX_LOG_KEYS - 1) {
         many(seed).unwrap();
     }
     assert!(matches!(many(200), Err(WitnessDirError::TooManyKeys(_))));
-    witness.trust(&key("b.example/log", 3)).unwrap();
+    witness.trust(&origin("b.example/log"), &key("b.example/log", 3).into()).unwrap();
 }
 
 #[test]
@@ -66,21 +66,21 @@ fn evidence_is_kept_once_and_not_without_end() {
     let fs = MemFs::new();
     let witness = witness(&fs);
     let log = origin("a.example/log");
-    witness.trust(&key("a.example/log", 1)).unwrap();
+    witness.trust(&origin("a.example/log"), &key("a.example/log", 1).into()).unwrap();
     let first = witness.keep_fork(&log, b"one").unwrap().unwrap();
     assert_eq!(witness.keep_fork(&log, b"one").unwrap().as_ref(), Some(&first));
     assert_eq!(fs.after_power_cut(Survivors::Nothing).read(&first, 10).unwrap(), b"one");
     let kept = (0..100_u8).filter(|i| witness.keep_fork(&log, &[*i]).unwrap().is_some()).count();
     assert!((1..30).contains(&kept), "{kept}");
     assert_eq!(witness.keep_fork(&log, b"one").unwrap(), Some(first));
-    assert_eq!(witness.logs().unwrap().len(), 1);
+    assert_eq!(witness.origins().unwrap().len(), 1);
 }
 
 #[test]
 fn a_damaged_file_of_keys_is_named() {
     let fs = MemFs::new();
     let witness = witness(&fs);
-    witness.trust(&key("a.example/log", 1)).unwrap();
+    witness.trust(&origin("a.example/log"), &key("a.example/log", 1).into()).unwrap();
     let path = format!("/node/witness/{}/keys", Digest::of(b"a.example/log"));
     assert!(fs.damage(Path::new(&path), 3, b"X"));
     let error = witness.keys(&origin("a.example/log")).unwrap_err().to_string();
@@ -92,7 +92,7 @@ fn a_damaged_file_of_keys_is_named() {
 fn script(fs: &MemFs) -> (bool, usize) {
     let witness = witness(&fs.clone());
     let log = origin("a.example/log");
-    let followed = witness.trust(&key("a.example/log", 1)).is_ok();
+    let followed = witness.trust(&origin("a.example/log"), &key("a.example/log", 1).into()).is_ok();
     for record in 1..=4_usize {
         if !followed || witness.record(&log).replace(record.to_string().as_bytes()).is_err() {
             return (followed, record - 1);
@@ -136,7 +136,7 @@ fn an_acknowledged_record_outlasts_any_fault() {
                     number == acknowledged || number == acknowledged + 1,
                     "{fault:?} at {at}, {outcome}: {number} after {acknowledged}"
                 );
-                witness.trust(&key("a.example/log", 1)).unwrap();
+                witness.trust(&origin("a.example/log"), &key("a.example/log", 1).into()).unwrap();
                 witness.record(&log).replace(b"9").unwrap();
             }
         }
@@ -182,16 +182,16 @@ fn no_fault_leaves_a_councils_keys_beside_retired_ones() {
     for at in 0.. {
         let fs = MemFs::new();
         let dir = witness(&fs);
-        dir.trust_for(&log, &key("another.example", 1).into()).unwrap();
+        dir.trust(&log, &key("another.example", 1).into()).unwrap();
         let steps = AtomicU64::new(0);
         fs.set_faults(move |_| (steps.fetch_add(1, Ordering::Relaxed) == at).then_some(Fault::PowerCut));
         if dir.trust_only(&log, &members, b"a history").is_ok() {
-            assert_eq!(dir.all_keys(&log).unwrap().len(), members.len());
+            assert_eq!(dir.keys(&log).unwrap().len(), members.len());
             break;
         }
         for (outcome, fs) in outcomes(&fs, at) {
             let dir = WitnessDir::new(Arc::new(fs), "/node/witness");
-            assert!(dir.all_keys(&log).unwrap().len() <= members.len(), "at {at}, {outcome}");
+            assert!(dir.keys(&log).unwrap().len() <= members.len(), "at {at}, {outcome}");
         }
     }
 }

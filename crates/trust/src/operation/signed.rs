@@ -192,7 +192,7 @@ impl SignedOperation {
         let Checks { message, signatures } = self.checks(network);
         signatures.iter().try_for_each(|signed| signed.key.verify(&message, &signed.signature))?;
         self.requests.iter().try_for_each(|request| request.verify(network, &self.operation.federation))?;
-        Ok(self.assume_verified(network))
+        Ok(self.assume_checked_with_requests(network))
     }
 
     /// Treats all [`checks`](Self::checks) as verified for this network. They don't cover requests to enrol, so
@@ -202,13 +202,13 @@ impl SignedOperation {
     #[must_use]
     pub fn assume_checked(mut self, network: NetworkId) -> CheckedOperation {
         self.requests.retain(|request| request.verify(network, &self.operation.federation).is_ok());
-        self.assume_verified(network)
+        self.assume_checked_with_requests(network)
     }
 
     /// Like [`assume_checked`](Self::assume_checked), but takes the requests on trust too.
     #[doc(hidden)]
     #[must_use]
-    pub fn assume_verified(self, network: NetworkId) -> CheckedOperation {
+    pub fn assume_checked_with_requests(self, network: NetworkId) -> CheckedOperation {
         let body = self.operation.encode();
         let id = Digest::of(&OPERATION.message(network, &body));
         let signers = self.signers().iter().map(|key| *key.as_bytes()).collect();

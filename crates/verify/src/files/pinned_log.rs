@@ -149,8 +149,8 @@ impl Anchor {
             | (Signers::Policy(policy), Signers::Council(history)) => is_policy_of(policy, history),
             (Signers::Policy(ours), Signers::Policy(theirs)) => {
                 let is_shared = |key: &Vkey| theirs.logs().iter().any(|log| log.vkey == *key);
-                ours.origins().all(|origin| other.has_origin(origin.as_str()))
-                    && theirs.origins().all(|origin| self.has_origin(origin.as_str()))
+                ours.native_origins().all(|origin| other.has_origin(origin.as_str()))
+                    && theirs.native_origins().all(|origin| self.has_origin(origin.as_str()))
                     && ours.logs().iter().any(|log| is_shared(&log.vkey))
             }
         }
@@ -160,12 +160,12 @@ impl Anchor {
     pub fn has_origin(&self, origin: &str) -> bool {
         match self.signers() {
             Signers::Council(history) => history.genesis().origin().as_str() == origin,
-            Signers::Policy(policy) => policy.origins().any(|own| own.as_str() == origin),
+            Signers::Policy(policy) => policy.native_origins().any(|own| own.as_str() == origin),
         }
     }
 }
 
 fn is_policy_of(policy: &Policy, history: &CouncilHistory) -> bool {
-    policy.origins().all(|origin| origin.as_str() == history.genesis().origin().as_str())
+    policy.native_origins().all(|origin| origin.as_str() == history.genesis().origin().as_str())
         && policy.logs().iter().any(|log| history.seats().any(|seat| seat.member.log == log.vkey))
 }

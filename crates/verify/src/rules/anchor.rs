@@ -395,7 +395,8 @@ impl Anchor {
 }
 
 pub(crate) fn has_only_members(policy: &Policy) -> bool {
-    let is_member = |name: &str| policy.origins().any(|origin| name.starts_with(&format!("{origin}/")));
+    let is_member =
+        |name: &str| policy.native_origins().any(|origin| name.starts_with(&format!("{origin}/")));
     policy.witnesses().iter().all(|witness| is_member(witness.vkey.name().as_str()))
 }
 

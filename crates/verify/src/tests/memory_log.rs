@@ -4,7 +4,8 @@ use std::{collections::BTreeMap, convert::Infallible, sync::Arc};
 
 use data_encoding::BASE64;
 use jurat_council::{
-    CouncilHistory, Genesis, Member, MemberName, Recorder, judge_attestor, judge_evidence, standing_subject,
+    CouncilHistory, Genesis, Member, MemberName, Recorder, judge_attestation, judge_evidence,
+    standing_subject,
 };
 use jurat_crypto::{Digest, KeyUse, Seed, SigningKey};
 use jurat_log::{
@@ -107,7 +108,7 @@ impl MemoryLog {
     pub(super) fn attest(&mut self, attestation: &Attestation) -> Option<String> {
         self.registry.advance(OrderedTime(self.now())).unwrap();
         let entry = Entry::Attestation(attestation.clone());
-        if judge_attestor(&self.registry, attestation.attestor().key()).is_err()
+        if judge_attestation(&self.registry, attestation.attestor().key(), || Ok(())).is_err()
             || self.entries.contains(&entry.encode())
         {
             return None;

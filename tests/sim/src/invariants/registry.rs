@@ -91,10 +91,7 @@ fn follows_from_log(facts: &Facts<'_>, core: &Core<Tampered>) -> Verdict {
                 }
             }
             Entry::Refused(RefusedEntry::Attestation(refused))
-                if matches!(
-                    registry.standing_of(&refused.attestor().key().into()),
-                    KeyStanding::Revoked(_)
-                ) =>
+                if matches!(registry.key_standing(refused.attestor().key()), KeyStanding::Revoked(_)) =>
             {
                 Ok(())
             }

@@ -84,7 +84,7 @@ async fn probe(url: &str, anchor: Option<&Anchor>) -> Result<(), Failure> {
     // The first line of a checkpoint names its log, even if the log is still empty.
     let text = String::from_utf8_lossy(&body);
     let served = text.lines().next().unwrap_or_default();
-    if !anchor.present_policy()?.origins().any(|origin| origin.as_str() == served) {
+    if !anchor.present_policy()?.native_origins().any(|origin| origin.as_str() == served) {
         return Err(Failure::False(format!("it serves another log, {served}")));
     }
     if let Some(ours) = anchor.history()

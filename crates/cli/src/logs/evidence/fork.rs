@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use jurat_api::counts;
-use jurat_log::{Checkpoint, ForkEvidence, ForkSigners, LogKey, NoteKey, Policy};
+use jurat_log::{Checkpoint, ForkEvidence, ForkSigners, LogKey};
 use serde::Serialize;
 
 use jurat_text::names;
@@ -54,25 +54,13 @@ impl Fork {
     }
 
     /// Describes the proof in verified evidence.
-    pub(super) fn verified(
-        file: &Path,
-        evidence: &ForkEvidence,
-        signers: &ForkSigners,
-        policy: &Policy,
-    ) -> Self {
-        let names = |keys: &[NoteKey], foreign: &[&LogKey]| {
-            Some(
-                foreign.iter().map(ToString::to_string).chain(keys.iter().map(ToString::to_string)).collect(),
-            )
-        };
-        let [smaller, larger] = evidence.foreign_signers(policy);
-        let both: Vec<&LogKey> = smaller.iter().copied().filter(|key| larger.contains(key)).collect();
-
+    pub(super) fn verified(file: &Path, evidence: &ForkEvidence, signers: &ForkSigners) -> Self {
+        let names = |keys: &[LogKey]| Some(keys.iter().map(ToString::to_string).collect());
         let mut fork = Self::claimed(file, evidence);
         fork.verified = true;
-        fork.checkpoints[0].signers = names(&signers.smaller, &smaller);
-        fork.checkpoints[1].signers = names(&signers.larger, &larger);
-        fork.both = names(&signers.both, &both);
+        fork.checkpoints[0].signers = names(&signers.smaller);
+        fork.checkpoints[1].signers = names(&signers.larger);
+        fork.both = names(&signers.both);
         fork
     }
 }

@@ -25,7 +25,7 @@ pub(super) fn verify_fork(file: &Path, evidence: &ForkEvidence, trust: &Signers)
             }
         }
     }
-    Ok(Fork::verified(file, evidence, &signers, &policy))
+    Ok(Fork::verified(file, evidence, &signers))
 }
 
 /// Returns the keys of a checkpoint's log that have signed it. Fails if there are none.

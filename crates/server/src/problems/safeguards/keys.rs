@@ -59,7 +59,7 @@ impl Safeguards<'_> {
             None => format!("no writer is enrolled in {id}"),
             Some(_) => format!("no writer is enrolled in {id} any more: all its writers' keys are retired"),
         };
-        if writers.any(|key| own.registry.standing_of(&key) == KeyStanding::InUse) {
+        if writers.any(|key| own.registry.key_standing(key) == KeyStanding::InUse) {
             return None;
         }
         let commands = own.new_key("writer", Command::new("jurat federation add-attestors"));
