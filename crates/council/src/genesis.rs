@@ -126,7 +126,7 @@ pub enum GenesisError {
     RegistryRules(u8),
     /// No policy can be created for the members.
     #[error("can't create a policy for this council: {0}")]
-    Policy(String),
+    Policy(#[from] PolicyError),
 }
 
 /// The first council of a network.
@@ -390,13 +390,12 @@ impl Genesis {
 pub(super) fn policy_of_members<'a>(
     members: impl Iterator<Item = (&'a Member, Option<&'a str>)>,
 ) -> Result<Policy, GenesisError> {
-    let policy_error = |error: PolicyError| GenesisError::Policy(error.to_string());
     let members: Vec<CouncilMember> = members
         .map(|(member, url)| {
-            let url = url.map(PolicyWord::new).transpose().map_err(policy_error)?;
-            let name = PolicyWord::new(member.name.as_str()).map_err(policy_error)?;
+            let url = url.map(PolicyWord::new).transpose()?;
+            let name = PolicyWord::new(member.name.as_str())?;
             Ok(CouncilMember { name, log: member.log.clone(), cosigner: member.cosign.clone(), url })
         })
         .collect::<Result<_, GenesisError>>()?;
-    Policy::council(&members, quorum(members.len())).map_err(policy_error)
+    Ok(Policy::council(&members, quorum(members.len()))?)
 }

@@ -58,7 +58,7 @@ pub struct Follower {
 pub enum StoredCheckpointError {
     /// The checkpoint can't be read.
     #[error("the stored checkpoint can't be read: {0}")]
-    Unreadable(String),
+    Unreadable(#[from] jurat_log::CheckpointError),
     /// The checkpoint belongs to another log.
     #[error("the stored checkpoint is of the log {0}")]
     Origin(Origin),
@@ -88,12 +88,10 @@ impl Follower {
         sources: usize,
         head: Option<Note>,
     ) -> Result<Self, StoredCheckpointError> {
-        let unreadable =
-            |error: jurat_log::CheckpointError| StoredCheckpointError::Unreadable(error.to_string());
         let head = match head {
             None => None,
             Some(note) => {
-                let checkpoint = Checkpoint::parse(note.text()).map_err(unreadable)?;
+                let checkpoint = Checkpoint::parse(note.text())?;
                 if *checkpoint.origin() != origin {
                     return Err(StoredCheckpointError::Origin(checkpoint.origin().clone()));
                 }
