@@ -130,9 +130,7 @@ impl BulletinStore {
         let stored = integrity::peek(&data.join(FILE), |database| {
             let transaction = database.begin_read()?;
             transaction.open_table(MAIL)?;
-            // Files of data format 1 may lack this table.
-            let Ok(table) = transaction.open_table(CHANGES) else { return Ok(0) };
-            Ok(table.get(0)?.map_or(0, |count| count.value()))
+            crate::old_formats::mail_changes(&transaction, CHANGES)
         });
         marked == !complement && stored.is_some_and(|stored| stored < marked)
     }

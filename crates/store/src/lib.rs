@@ -13,6 +13,7 @@ mod integrity;
 mod journal;
 mod log_store;
 mod mirror_dir;
+mod old_formats;
 mod partial_bundles;
 mod vfs;
 mod witness_dir;

@@ -254,7 +254,7 @@ impl LogStore {
     #[must_use]
     pub fn conversion_notice(data: &Path) -> Option<String> {
         let path = data.join(index::FILE);
-        crate::integrity::peek(&path, index::is_older)?.then(|| {
+        crate::integrity::peek(&path, crate::old_formats::has_search_tables)?.then(|| {
             format!(
                 "converting {} to a new layout, which can't be undone. If an older version of jurat then reports the \
                  index as damaged or lost, run this version again",

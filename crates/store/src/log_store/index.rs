@@ -1,7 +1,6 @@
 //! The index: everything that doesn't follow from the entries, in one redb file. Its tables grow only at their ends.
 
 mod records;
-mod upgrade;
 
 use std::{
     error::Error,
@@ -17,9 +16,8 @@ use redb::{
     StorageBackend, TableDefinition,
 };
 
-pub(super) use self::upgrade::is_older;
 use super::{BatchOrigin, LogError, LogHead, memory::Frozen, tables::Manifest};
-use crate::{DataDir, Lock, VfsFile, error::disk_failure};
+use crate::{DataDir, Lock, VfsFile, error::disk_failure, old_formats};
 
 pub(super) const FILE: &str = "index.redb";
 
@@ -196,6 +194,21 @@ impl Index {
         };
         let Some((size, note)) = self.done(read())? else { return Ok(None) };
         Ok(Some((self.size(size)?, note)))
+    }
+
+    /// Ends the conversion of an older index, once the new tables are verified.
+    pub(super) fn remove_older_tables(&mut self) -> Result<(), LogError> {
+        if !self.done(old_formats::has_search_tables(&self.database))? {
+            return Ok(());
+        }
+        self.write(|transaction| {
+            old_formats::delete_search_tables(transaction)?;
+            make_tables(transaction)
+        })?;
+
+        // Most of the file is unused at this point.
+        let compacted = self.database.compact(redb::CompactionMode::Balanced);
+        self.done(compacted.map(drop).map_err(redb::Error::from))
     }
 
     fn write(
