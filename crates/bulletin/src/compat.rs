@@ -17,7 +17,7 @@ use zeroize::Zeroizing;
 
 pub use sealed_box::{SEALED_BOX_OVERHEAD, open_box, seal_box};
 
-use crate::{Bulletin, MESSAGE_HEADER_BYTES, UnixSeconds};
+use crate::{Bulletin, UnixSeconds, message::MESSAGE_HEADER_BYTES};
 
 /// The function for the stamps of that node.
 pub const HASHCASH: TapeHash = TapeHash::V1(CodeSize::DEFAULT_V3);

@@ -28,12 +28,12 @@ pub use bulletin::{
     Bulletin, BulletinError, ContentId, HEADER_BYTES, Header, MAX_CONTENT_BYTES, UnixSeconds,
 };
 pub use mailbox::{Delivery, MAIL_LIFE, MAX_WAITING, MailRefusal, Mailboxes, SenderToken, WaitingMail};
-pub use message::{Inbox, MESSAGE_HEADER_BYTES, Message, MessageRefusal, Received};
+pub use message::{Inbox, Message, MessageRefusal, Received};
 pub use posting::Posting;
-pub use price::{Load, MAX_RISE, PAID_BYTES, TRUST_DISCOUNT, TRUSTED, length_rise, price, price_for_length};
+pub use price::{Load, MAX_RISE, PAID_BYTES, TRUSTED, price, price_for_length};
 pub use private::{
-    Authors, Freshness, MAX_PAYLOAD_BYTES, MAX_SEQUENCES, PRIVATE_LIFE, PrivateEvent, PrivatePayload,
-    PrivateRefusal, PrivateRules, SequenceDomain, mail_payload, sign_private,
+    Authors, Freshness, MAX_PAYLOAD_BYTES, PrivateEvent, PrivatePayload, PrivateRefusal, PrivateRules,
+    SequenceDomain, mail_payload, sign_private,
 };
 pub use replay::{ReplayError, ReplayMemory};
 pub use rules::Rules;

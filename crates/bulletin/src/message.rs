@@ -27,7 +27,7 @@ use crate::{
 const MESSAGE: Domain = Domain::new("jurat/v1/message");
 
 /// Size of the fields before a message's body, in bytes.
-pub const MESSAGE_HEADER_BYTES: usize = 32 + 32 + 4 + 4 + 64;
+pub(crate) const MESSAGE_HEADER_BYTES: usize = 32 + 32 + 4 + 4 + 64;
 
 /// A message, received or to be sent.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -172,7 +172,6 @@ impl Message {
     }
 
     /// Returns the sender of an encoded message, without checking it.
-    #[doc(hidden)]
     #[must_use]
     pub fn sender_of(bytes: &[u8]) -> Option<VerifyingKey> {
         let (_, message) = Promise::split(bytes)?.ok()?;
@@ -180,7 +179,6 @@ impl Message {
     }
 
     /// Returns the id and the promised effort of an encoded message, without checking it.
-    #[doc(hidden)]
     #[must_use]
     pub fn id_and_effort(bytes: &[u8]) -> Option<(Digest, Effort)> {
         let (promise, message) = Promise::split(bytes)?.ok()?;
@@ -363,7 +361,6 @@ impl Inbox {
     }
 
     /// Makes the checks that need no key, for a node that holds the message for its receiver. Returns its id.
-    #[doc(hidden)]
     pub fn check_unopened(
         &mut self,
         now: UnixSeconds,

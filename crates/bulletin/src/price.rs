@@ -5,7 +5,7 @@ use crate::{Effort, EffortRule};
 /// Minimum trust in a sender for a discount, in ten-thousandths.
 pub const TRUSTED: u16 = 6_000;
 /// Discount for trusted senders, in halvings.
-pub const TRUST_DISCOUNT: u32 = 3;
+pub(crate) const TRUST_DISCOUNT: u32 = 3;
 /// Extra cost at a full quota, in doublings.
 pub const MAX_RISE: u32 = 8;
 
@@ -16,7 +16,7 @@ pub const PAID_BYTES: usize = 8 * 1024;
 /// the discount for trust, so that a member which passes on a bulletin that an older version accepted for less
 /// is not refused.
 #[must_use]
-pub fn length_rise(bytes: usize) -> u32 {
+fn length_rise(bytes: usize) -> u32 {
     let rise = bytes.div_ceil(PAID_BYTES).max(1).next_power_of_two().ilog2();
     if rise > TRUST_DISCOUNT { TRUST_DISCOUNT } else { rise }
 }

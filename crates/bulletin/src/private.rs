@@ -34,9 +34,9 @@ const HEADER_BYTES: usize = 32 + 8 + 4 + 64;
 /// Maximum size of a payload, in bytes.
 pub const MAX_PAYLOAD_BYTES: usize = 96 * 1024;
 /// Life of a private event, in seconds.
-pub const PRIVATE_LIFE: u32 = 3600;
+const PRIVATE_LIFE: u32 = 3600;
 /// Maximum number of remembered sequences, one for each author and domain.
-pub const MAX_SEQUENCES: usize = 65_536;
+const MAX_SEQUENCES: usize = 65_536;
 
 /// Fields in which a client might put text that it should have sealed.
 const PLAINTEXT_FIELDS: [&str; 4] = ["message", "plaintext", "_local_plaintext", "_local_reply_to"];

@@ -28,7 +28,6 @@ pub fn judge_evidence(
 
 impl CouncilHistory {
     /// Returns the members and the former members as of an epoch.
-    #[doc(hidden)]
     #[must_use]
     pub fn roster(&self, epoch: Epoch) -> Roster {
         let seats = self.seats().filter(|seat| seat.joined <= epoch);

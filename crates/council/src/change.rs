@@ -222,7 +222,6 @@ impl CouncilChange {
     }
 
     /// Returns true if two changes differ at most in their authority.
-    #[doc(hidden)]
     #[must_use]
     pub fn is_copy_of(&self, other: &Self) -> bool {
         (self.epoch, &self.change, &self.invitation) == (other.epoch, &other.change, &other.invitation)

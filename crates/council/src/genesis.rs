@@ -243,7 +243,6 @@ impl Genesis {
     }
 
     /// Sets the terms for writers, and the latest rules, which such terms need.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_writers(self, writers: WriterPolicy) -> Self {
         let writers = (writers != WriterPolicy::default()).then_some(writers);
@@ -251,7 +250,6 @@ impl Genesis {
     }
 
     /// The terms for writers with which the log begins.
-    #[doc(hidden)]
     #[must_use]
     pub fn writers(&self) -> WriterPolicy {
         self.writers.unwrap_or_default()

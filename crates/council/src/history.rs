@@ -142,7 +142,6 @@ impl CouncilHistory {
     }
 
     /// Adds a step that this node has executed. Such a step may lack the proof that others need.
-    #[doc(hidden)]
     pub fn push_executed(&mut self, step: EpochStep) -> Result<&Council, StepError> {
         if step.change.follow(self)? != step.link.change {
             return Err(StepError::OtherChange);

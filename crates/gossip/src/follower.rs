@@ -123,8 +123,7 @@ impl Follower {
         self
     }
 
-    /// Accepts stand-ins for erased and withheld entries of a council's log. The caller has to judge them.
-    #[doc(hidden)]
+    /// Accepts placeholders for erased and withheld entries of a council's log. The caller has to judge them.
     #[must_use]
     pub const fn taking_redacted(mut self) -> Self {
         self.takes_redacted = true;
@@ -146,7 +145,6 @@ impl Follower {
     }
 
     /// Ends the rest of a source that has failed, because the caller has reached it in another way.
-    #[doc(hidden)]
     pub fn end_rest(&mut self, source: usize) {
         if let Some(source) = self.sources.get_mut(source).filter(|source| source.state.failures > 0) {
             source.state.due = None;

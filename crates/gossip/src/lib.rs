@@ -37,9 +37,7 @@ pub use follow::{
 pub use followed_source::{SourceFailure, SourceState};
 pub use follower::{Follower, StoredCheckpointError};
 pub use judge::Judge;
-pub use manifest::{
-    BootstrapManifest, MANIFEST_CLOCK_SKEW_SECONDS, MAX_MANIFEST_PEERS, MAX_MANIFEST_SECONDS, ManifestError,
-};
+pub use manifest::{BootstrapManifest, MAX_MANIFEST_PEERS, MAX_MANIFEST_SECONDS, ManifestError};
 #[cfg(feature = "node")]
 pub use node::{
     Action, ActionCode, Application, Beacon, Carry, Company, Dial, Greeting, MAX_ACTION_BYTES, MAX_HOPS,
@@ -51,7 +49,7 @@ pub use peer::{
     Bucket, Failure, MAX_PEER_ERROR_BYTES, Peer, PeerKey, Role, Source, Success, UNHEALTHY_FAILURES,
 };
 pub use peer_file::{MAX_PEER_FILE_BYTES, PeerFileError};
-pub use peer_store::{Added, MAX_PEERS, MAX_RUNTIME_PEERS, PeerStore, PeersFull, Reach};
+pub use peer_store::{Added, MAX_PEERS, PeerStore, PeersFull, Reach};
 pub use quota::{OverQuota, Quota, QuotaLimits};
 pub use reconcile::{
     Answer, Difference, Initiator, MAX_RECONCILED, MAX_SYMBOLS_SENT, MAX_WANTED, Progress, ReconcileError,
@@ -60,8 +58,8 @@ pub use reconcile::{
 #[cfg(feature = "simulator")]
 pub use simulator::{NotDelivered, Outcome, Simulation, SimulationSetup, Situation, Spread, Traffic, Ways};
 pub use spread::{
-    BEAT_MILLIS, BodyTooLarge, HELD_MILLIS, MAX_ANNOUNCED, MAX_HELD, MAX_HELD_BYTES, MAX_MISSING,
-    MAX_MISSING_OF_ONE, MAX_SEEN, MAX_SHUFFLED, MAX_SPREAD_BYTES, MAX_UNCHECKED, MAX_UNCHECKED_OF_ONE,
-    SILENT_MILLIS, SUMMARY_PARTS, SpreadCounts, SpreadId, SpreadMessage, SpreadOutput, Spreader, ViewSize,
+    BodyTooLarge, HELD_MILLIS, MAX_ANNOUNCED, MAX_HELD, MAX_HELD_BYTES, MAX_MISSING, MAX_MISSING_OF_ONE,
+    MAX_SEEN, MAX_SHUFFLED, MAX_SPREAD_BYTES, MAX_UNCHECKED, MAX_UNCHECKED_OF_ONE, SUMMARY_PARTS,
+    SpreadCounts, SpreadId, SpreadMessage, SpreadOutput, Spreader, ViewSize,
 };
-pub use sync_times::{MAX_RETRY_AFTER_SECONDS, SyncTimes};
+pub use sync_times::SyncTimes;

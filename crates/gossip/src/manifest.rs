@@ -26,7 +26,7 @@ pub const MAX_MANIFEST_PEERS: usize = 100;
 pub const MAX_MANIFEST_SECONDS: u64 = 400 * 86_400;
 
 /// Maximum time by which a manifest's issue may be ahead of our clock, in seconds.
-pub const MANIFEST_CLOCK_SKEW_SECONDS: u64 = 300;
+const MANIFEST_CLOCK_SKEW_SECONDS: u64 = 300;
 
 const LABEL: &str = "jurat/v1/bootstrap";
 

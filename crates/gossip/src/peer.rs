@@ -115,7 +115,7 @@ impl Peer {
 
     /// Returns true if the peer may not be called at `now`.
     #[must_use]
-    pub fn is_cooling_down(&self, now: UnixMillis) -> bool {
+    pub(crate) fn is_cooling_down(&self, now: UnixMillis) -> bool {
         self.cooldown_until.is_some_and(|until| now < until)
     }
 

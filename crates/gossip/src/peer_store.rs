@@ -14,7 +14,7 @@ use crate::{Address, BootstrapManifest, Bucket, Failure, Peer, PeerKey, Role, So
 pub const MAX_PEERS: usize = 10_000;
 
 /// Maximum number of entries named by other peers. The rest is reserved for the operator and for manifests.
-pub const MAX_RUNTIME_PEERS: usize = 9_000;
+pub(crate) const MAX_RUNTIME_PEERS: usize = 9_000;
 
 /// The transports that a node uses for syncing.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]

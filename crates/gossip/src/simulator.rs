@@ -230,7 +230,7 @@ impl Simulation {
 
     /// Returns true if every living node has every broadcast, including those from before its start.
     #[must_use]
-    pub fn all_have_all(&self) -> bool {
+    pub(crate) fn all_have_all(&self) -> bool {
         self.nodes.values().all(|node| self.spreads.keys().all(|id| node.has(id)))
     }
 

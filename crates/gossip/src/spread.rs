@@ -44,10 +44,10 @@ pub const MAX_UNCHECKED: usize = 1_024;
 pub const MAX_UNCHECKED_OF_ONE: usize = 256;
 
 /// Time between two signs of life, in milliseconds.
-pub const BEAT_MILLIS: u64 = 1_000;
+const BEAT_MILLIS: u64 = 1_000;
 
 /// Time after which a silent neighbour is given up, in milliseconds.
-pub const SILENT_MILLIS: u64 = 6_000;
+const SILENT_MILLIS: u64 = 6_000;
 
 const FLUSH_MILLIS: u64 = 100;
 const SHUFFLE_MILLIS: u64 = 10_000;
@@ -211,7 +211,6 @@ impl<P: Copy + Ord> Spreader<P> {
     }
 
     /// Gives a new spreader the memory of the one that it replaces, whose bodies may not have reached all nodes yet.
-    #[doc(hidden)]
     pub fn inherit(&mut self, former: Self) {
         self.seen = former.seen;
         self.bodies = former.bodies;
@@ -356,7 +355,7 @@ impl<P: Copy + Ord> Spreader<P> {
 
     /// Number of links over which a held message came; 0 for this node's own.
     #[must_use]
-    pub fn hops_of(&self, id: &SpreadId) -> Option<u8> {
+    pub(crate) fn hops_of(&self, id: &SpreadId) -> Option<u8> {
         self.bodies.held(id).map(|held| held.hops)
     }
 

@@ -2,7 +2,7 @@
 
 /// Maximum time for which a peer is left alone because of its `Retry-After`, in seconds: no peer can send a
 /// node away for good.
-pub const MAX_RETRY_AFTER_SECONDS: u64 = 3_600;
+pub(crate) const MAX_RETRY_AFTER_SECONDS: u64 = 3_600;
 
 /// Rests between two runs of syncing, in seconds.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -44,7 +44,7 @@ impl NoteKey {
 
     /// Returns true if the key makes cosignatures (type 0x04 or 0x06).
     #[must_use]
-    pub fn can_cosign(&self) -> bool {
+    pub(crate) fn can_cosign(&self) -> bool {
         match self {
             Self::Ed25519(vkey) => vkey.kind() == SignatureType::CosignatureV1,
             #[cfg(feature = "ml-dsa")]

@@ -1,7 +1,7 @@
-//! Decisions to erase an entry, and the stand-ins that take an entry's place in a bundle.
+//! Decisions to erase an entry, and the placeholders that take an entry's place in a bundle.
 //!
-//! A decision is an entry that only the council writes. The stand-in of an erased entry repeats it, so one leaf hash
-//! under any later checkpoint proves the stand-in. That of a withheld entry is only its server's word.
+//! A decision is an entry that only the council writes. The placeholder of an erased entry repeats it, so one leaf hash
+//! under any later checkpoint proves the placeholder. That of a withheld entry is only its server's word.
 
 use alloc::{format, string::String, vec::Vec};
 use core::fmt;
@@ -48,14 +48,14 @@ impl Erasure {
         reader.end().map(|()| Self { proposal, tombstone })
     }
 
-    /// Returns the stand-in for the erased entry, given the index of this decision.
+    /// Returns the placeholder for the erased entry, given the index of this decision.
     #[must_use]
     pub fn logged_at(self, decision: LeafIndex) -> Redaction {
         Redaction { tombstone: self.tombstone, cause: Cause::Erased { decision, proposal: self.proposal } }
     }
 }
 
-/// The stand-in for an entry that is erased or withheld.
+/// The placeholder for an entry that is erased or withheld.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Redaction {
     /// The missing entry.
@@ -79,7 +79,7 @@ pub enum Cause {
 }
 
 impl Redaction {
-    /// Encodes the stand-in.
+    /// Encodes the placeholder.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
         let tombstone = self.tombstone.encode();
@@ -91,7 +91,7 @@ impl Redaction {
         }
     }
 
-    /// Decodes an item of a bundle if it is a stand-in. Nothing is verified.
+    /// Decodes an item of a bundle if it is a placeholder. Nothing is verified.
     #[must_use]
     pub fn decode(item: &[u8]) -> Option<Self> {
         let mut reader = ByteReader(item);
@@ -163,13 +163,13 @@ pub fn may_have_redactions(checkpoint: &Checkpoint) -> bool {
     matches!(BatchStamp::of(checkpoint), Ok(Some(_)))
 }
 
-/// Returns the leaf hash of an item in a council's bundle. A stand-in has that of its entry.
+/// Returns the leaf hash of an item in a council's bundle. A placeholder has that of its entry.
 #[must_use]
 pub fn item_hash(item: &[u8]) -> Digest {
     Redaction::decode(item).map_or_else(|| leaf_hash(item), |redaction| redaction.tombstone.leaf_hash)
 }
 
-/// Returns the path at which a bundle is served if it has stand-ins.
+/// Returns the path at which a bundle is served if it has placeholders.
 #[must_use]
 pub fn redacted_path(bundle: TileCoord) -> String {
     bundle.path().replacen("entries", "redacted", 1)
@@ -188,7 +188,7 @@ pub fn bundle_items(coord: TileCoord, bundle: &[u8]) -> Option<Vec<(LeafIndex, &
     Some(indices.zip(split_bundle(coord, bundle).ok()?).collect())
 }
 
-/// Returns the first stand-in of a bundle.
+/// Returns the first placeholder of a bundle.
 #[must_use]
 pub fn first_redaction(coord: TileCoord, bundle: &[u8]) -> Option<Redaction> {
     split_bundle(coord, bundle).ok()?.into_iter().find_map(Redaction::decode)

@@ -108,14 +108,12 @@ impl SubjectEntries {
     }
 
     /// Returns the chain over some indices, which follow those of an `earlier` chain.
-    #[doc(hidden)]
     #[must_use]
     pub fn chain(earlier: Option<Digest>, indices: &[LeafIndex]) -> Digest {
         chain_of(earlier.unwrap_or(EMPTY_CHAIN), indices)
     }
 
     /// Returns true if `last` is the last of these entries, given the chain over the others.
-    #[doc(hidden)]
     #[must_use]
     pub fn end_with(&self, earlier: Digest, last: LeafIndex) -> bool {
         chain_of(earlier, &[last]) == self.chain

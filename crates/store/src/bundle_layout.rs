@@ -28,8 +28,8 @@ impl ItemHead {
         PREFIX_BYTES + self.length as usize
     }
 
-    /// Returns true if the item begins like the stand-in for an erased or withheld entry.
-    pub const fn may_be_stand_in(self) -> bool {
+    /// Returns true if the item begins like the placeholder for an erased or withheld entry.
+    pub const fn may_be_placeholder(self) -> bool {
         matches!(self.kind, [1, 0x86 | 0x87])
     }
 }
@@ -102,7 +102,7 @@ impl BundleFile {
         }
     }
 
-    /// Returns true if the bundle is stored as one with stand-ins.
+    /// Returns true if the bundle is stored as one with placeholders.
     pub const fn is_redacted(&self) -> bool {
         self.is_redacted
     }
@@ -151,11 +151,11 @@ mod tests {
     }
 
     #[test]
-    fn both_kinds_of_stand_in_are_known_by_their_heads() {
+    fn both_kinds_of_placeholder_are_known_by_their_heads() {
         let decision =
             Erasure { proposal: Digest::of(b""), tombstone: Tombstone::of(LeafIndex::MAX, b"").unwrap() };
         let erased = decision.clone().logged_at(LeafIndex::MAX);
         let items = [decision.encode(), erased.encode(), erased.unproven().encode()];
-        assert_eq!(items.map(|item| ItemHead::of(&item).may_be_stand_in()), [false, true, true]);
+        assert_eq!(items.map(|item| ItemHead::of(&item).may_be_placeholder()), [false, true, true]);
     }
 }

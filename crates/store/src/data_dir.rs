@@ -143,7 +143,6 @@ impl DataDir {
     }
 
     /// Returns the switch that makes writers wait for room on a full disk.
-    #[doc(hidden)]
     pub fn patience(&self) -> Arc<Patience> {
         self.0.patient.patience.clone()
     }

@@ -24,7 +24,7 @@ pub const MAX_RECORD_BYTES: usize = 16 << 20;
 pub const MAX_UNSYNCED_BYTES: usize = 64 << 20;
 
 /// Maximum size of a segment, in bytes. The journal must be rotated before it grows beyond this.
-pub const MAX_SEGMENT_BYTES: u64 = 1 << 30;
+const MAX_SEGMENT_BYTES: u64 = 1 << 30;
 
 const FOLDER: &str = "journal";
 
@@ -321,7 +321,6 @@ impl Journal {
     }
 
     /// Like [`rotate`](Self::rotate), for records that are encoded one at a time.
-    #[doc(hidden)]
     pub fn rotate_lazily(
         &mut self,
         records: impl IntoIterator<Item: AsRef<[u8]>>,

@@ -27,8 +27,7 @@ pub use evidence_dir::EvidenceDir;
 pub use evidence_files::Kept;
 pub use integrity::{catch_damage, is_catching_damage};
 pub use journal::{
-    FoundJournal, Journal, JournalError, MAX_RECORD_BYTES, MAX_SEGMENT_BYTES, MAX_UNSYNCED_BYTES, Position,
-    Recovered, TornTail,
+    FoundJournal, Journal, JournalError, MAX_RECORD_BYTES, MAX_UNSYNCED_BYTES, Position, Recovered, TornTail,
 };
 pub use log_store::{
     Batch, BatchOrigin, Damage, Finding, FlushPlan, FsckReport, LogEntry, LogError, LogHead, LogReader,
@@ -36,7 +35,7 @@ pub use log_store::{
     MAX_SEQUENCE_RECORD_BYTES, MAX_SNAPSHOT_BYTES, MAX_STATE_BYTES, MAX_UNFLUSHED_BYTES, REPAIR_ADVICE,
     RepairReport, SequenceRecord, fsck, repair, scrub,
 };
-pub use mirror_dir::{MAX_SOURCE_BYTES, MAX_SOURCES, MirrorDir, MirrorDirError, MirrorWriter, MirroredLog};
+pub use mirror_dir::{MAX_SOURCES, MirrorDir, MirrorDirError, MirrorWriter, MirroredLog};
 pub use vfs::patient_fs::Patience;
 #[cfg(feature = "mem-fs")]
 pub use vfs::{Fault, MemFs, Operation, Step, Survivors};

@@ -295,7 +295,6 @@ impl LogStore {
 
     /// Replaces [`MAX_UNFLUSHED_BYTES`] with another limit. An owner that waits for flushes by itself, and can't
     /// refuse a batch of any size, gives `usize::MAX`.
-    #[doc(hidden)]
     pub fn limit_unflushed(&mut self, bytes: usize) {
         self.shared.memory_mut().limit = bytes;
     }
@@ -350,7 +349,6 @@ impl LogStore {
 
     /// Like [`plan_flush`](Self::plan_flush), for a snapshot of any size that consists of numbered parts. Parts that
     /// are not given keep their content, and [`snapshot`](Self::snapshot) joins all in the order of their numbers.
-    #[doc(hidden)]
     pub fn plan_flush_in_parts(
         &mut self,
         state: Vec<u8>,
@@ -360,7 +358,6 @@ impl LogStore {
     }
 
     /// Returns true if a planned flush is not written yet. Until then, further plans ignore their arguments.
-    #[doc(hidden)]
     #[must_use]
     pub fn has_unwritten_plan(&self) -> bool {
         self.shared.memory().frozen.is_some()

@@ -43,7 +43,7 @@ use crate::{
 /// Maximum number of sources for a log.
 pub const MAX_SOURCES: usize = 32;
 /// Maximum length of a source's URL or path, in bytes.
-pub const MAX_SOURCE_BYTES: usize = 2048;
+const MAX_SOURCE_BYTES: usize = 2048;
 /// Maximum size of a tile, in bytes: a bundle of 256 of the largest entries. Tiles of hashes are smaller.
 const MAX_TILE_BYTES: usize = TILE_WIDTH * (2 + MAX_ENTRY_BYTES);
 
@@ -333,8 +333,7 @@ impl MirrorDir {
         self.served(origin, &coord.path(), MAX_TILE_BYTES)
     }
 
-    /// Opens a bundle, with or without stand-ins, if its file has more than `above` bytes.
-    #[doc(hidden)]
+    /// Opens a bundle, with or without placeholders, if its file has more than `above` bytes.
     pub fn large_bundle(
         &self,
         origin: &Digest,
@@ -439,7 +438,7 @@ impl MirrorWriter {
     }
 
     /// Stores a file that never changes, in the same way as [`put`](Self::put) stores tiles.
-    pub fn put_file(&mut self, name: &str, bytes: &[u8]) -> Result<(), DiskError> {
+    pub(crate) fn put_file(&mut self, name: &str, bytes: &[u8]) -> Result<(), DiskError> {
         let path = self.log.join(name);
         let above = path.ancestors().skip(1).take_while(|dir| dir.starts_with(&self.log));
         self.unsynced.extend(above.map(Path::to_owned));
@@ -476,7 +475,6 @@ impl MirrorWriter {
     }
 
     /// Deletes the partial tiles of size `old` that are full at the published size `new`.
-    #[doc(hidden)]
     pub fn remove_partials(&self, old: TreeSize, new: TreeSize) -> Result<(), DiskError> {
         let levels = (0..64).map(TileKind::Hashes).chain([TileKind::Entries]);
         let partial = levels.filter_map(|kind| TileCoord::partial(kind, old));

@@ -28,7 +28,6 @@ pub trait Vfs: fmt::Debug + Send + Sync {
     fn create(&self, path: &Path) -> Result<Box<dyn VfsFile>, DiskError>;
 
     /// Like [`create`](Self::create), for a file that other users may not read.
-    #[doc(hidden)]
     fn create_private(&self, path: &Path) -> Result<Box<dyn VfsFile>, DiskError> {
         self.create(path)
     }
@@ -37,7 +36,6 @@ pub trait Vfs: fmt::Debug + Send + Sync {
     fn open(&self, path: &Path) -> Result<Box<dyn VfsFile>, DiskError>;
 
     /// Like [`open`](Self::open), for a file that this user may be unable to write.
-    #[doc(hidden)]
     fn open_to_read(&self, path: &Path) -> Result<Box<dyn VfsFile>, DiskError> {
         self.open(path)
     }

@@ -99,7 +99,7 @@ pub enum ActionError {
     #[error("council.add: link key {0} belongs or belonged to another federation's node")]
     LinkTaken(KeyBytes),
     /// The federation was added to the council too often.
-    #[error("council.add: federation {0} was added to the council {max} times already, which is the maximum", max = crate::MAX_SEATS)]
+    #[error("council.add: federation {0} was added to the council {max} times already, which is the maximum", max = crate::council::MAX_SEATS)]
     TooManySeats(FederationId),
     /// The council would have a size with which it can't order entries safely.
     #[error("a council of {0} members can't order entries safely; it needs 4 to 100")]

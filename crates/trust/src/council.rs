@@ -5,17 +5,17 @@ use alloc::{collections::BTreeSet, vec::Vec};
 use jurat_crypto::{Digest, VerifyingKey};
 
 use crate::{
-    Action, ActionError, DecodeError, Event, FederationId, KeyBytes, MAX_EVIDENCE, OrderedTime, Outcome,
-    ProposalId, Registry, Rejection, RulesVersion, Status,
+    Action, ActionError, DecodeError, Event, FederationId, KeyBytes, OrderedTime, Outcome, ProposalId,
+    Registry, Rejection, RulesVersion, Status,
     apply::Step,
-    federation::Federation,
+    federation::{Federation, MAX_EVIDENCE},
     operation::CheckedOperation,
     table::Index,
     wire::{Read, Reader, Write},
 };
 
 /// Maximum number of times that a federation can join the council.
-pub const MAX_SEATS: usize = 64;
+pub(crate) const MAX_SEATS: usize = 64;
 
 /// One membership of a federation's node in the council.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -48,9 +48,9 @@ impl CouncilSeat {
 }
 
 /// Maximum number of members of a council.
-pub const MAX_COUNCIL: usize = 100;
+const MAX_COUNCIL: usize = 100;
 /// Minimum number of members of a council with more than one. A smaller council tolerates no fault.
-pub const MIN_COUNCIL: usize = 4;
+const MIN_COUNCIL: usize = 4;
 
 /// Returns the smallest number of members such that any two groups of this size share an honest one: ceil((n
 /// + f + 1) / 2) with f = floor((n - 1) / 3).

@@ -81,7 +81,6 @@ pub(crate) fn read_name(reader: &mut Reader<'_>) -> Result<KeyName, DecodeError>
 
 impl CheckedOperation {
     /// Returns the size of the names in the operation's requests to enrol, in bytes.
-    #[doc(hidden)]
     #[must_use]
     pub fn name_bytes(&self) -> usize {
         self.requests.iter().map(|(_, name)| name.as_str().len()).sum()
@@ -91,7 +90,6 @@ impl CheckedOperation {
 impl Registry {
     /// Refuses requests to enrol before the fifth rules. Members must not even order them, since programs that know
     /// only earlier rules can't decode such an entry.
-    #[doc(hidden)]
     pub fn refuse_early_requests(&self, operation: &CheckedOperation) -> Result<(), Rejection> {
         let early = operation.requests.first().filter(|_| !self.rules.are_fifth());
         early.map_or(Ok(()), |(key, _)| Err(Rejection::MissingSignature(*key)))

@@ -9,14 +9,12 @@ pub const ERASE: &str = "log.erase";
 
 impl Registry {
     /// Returns true if a draft proposes an erasure. Earlier rules only record this type.
-    #[doc(hidden)]
     #[must_use]
     pub fn erases(&self, draft: &Draft) -> bool {
         self.rules.are_fourth() && draft.action.as_str() == ERASE
     }
 
     /// Returns the payload of a proposal if it is an erasure that a quorum has approved.
-    #[doc(hidden)]
     #[must_use]
     pub fn decided_erasure(&self, proposal: &ProposalId) -> Option<Vec<u8>> {
         let proposal = self.proposals.at(*self.indexes.proposals.get(proposal)?);

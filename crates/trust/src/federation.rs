@@ -7,11 +7,12 @@ use jurat_crypto::Digest;
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    CouncilSeat, DecodeError, Event, FederationId, KeyBytes, MAX_SEATS, NewTeam, OrderedTime, Registration,
-    Registry, Rejection, Score, SequenceDomain, Settings, TeamId, TeamView,
+    CouncilSeat, DecodeError, Event, FederationId, KeyBytes, NewTeam, OrderedTime, Registration, Registry,
+    Rejection, Score, SequenceDomain, Settings, TeamId, TeamView,
     apply::Step,
     authority::require_sequence,
     collusion::Window,
+    council::MAX_SEATS,
     keys::Role,
     operation::{CheckedOperation, KeySet, MAX_TEAMS},
     table::{Index, Record},
@@ -20,9 +21,9 @@ use crate::{
 };
 
 /// Maximum number of federations in a network.
-pub const MAX_FEDERATIONS: u32 = 1 << 16;
+const MAX_FEDERATIONS: u32 = 1 << 16;
 /// Maximum number of pieces of evidence kept against a federation.
-pub const MAX_EVIDENCE: usize = 64;
+pub(crate) const MAX_EVIDENCE: usize = 64;
 
 /// Added to the encoded status of a federation that the council admitted.
 const ADMITTED: u8 = 0x80;

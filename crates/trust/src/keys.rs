@@ -25,7 +25,7 @@ pub const MAX_GRACE_DAYS: u64 = 365;
 /// a thief could otherwise replace a stolen key faster than the admins can sign its revocation.
 pub(crate) const ROTATION_INTERVAL_DAYS: u64 = 1;
 /// Maximum number of attestors' keys that a federation vouches for at a time.
-pub const MAX_ATTESTORS: usize = 4096;
+pub(crate) const MAX_ATTESTORS: usize = 4096;
 
 /// The bytes of a key, which were validated when it was registered.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]

@@ -59,15 +59,15 @@ pub use action::{Action, ActionError, MAX_PAYLOAD_BYTES, NewMember, Recovery};
 pub use admission::Admission;
 pub use bootstrap::{BootstrapStatus, Caps, NextLevel};
 pub use collusion::{CollusionReport, Figures, Health, Reciprocity, Risk, forecast::Bar};
-pub use council::{CouncilSeat, MAX_COUNCIL, MAX_SEATS, MIN_COUNCIL};
+pub use council::CouncilSeat;
 pub use enrolment::EnrolmentRequest;
 pub use erasure::ERASE;
 pub use event::Event;
-pub use federation::{FederationView, MAX_EVIDENCE, MAX_FEDERATIONS, Status};
+pub use federation::{FederationView, Status};
 pub use graph::{GraphFederation, GraphTrust, TrustGraph};
 pub use key_changes::RetiredKey;
 pub use key_report::{KeyReport, KeyRole, Voucher};
-pub use keys::{KeyBytes, KeyStanding, MAX_ATTESTORS, MAX_GRACE_DAYS, Revocation};
+pub use keys::{KeyBytes, KeyStanding, MAX_GRACE_DAYS, Revocation};
 pub use membership::Roster;
 pub use motion::Motion;
 pub use operation::{
@@ -76,11 +76,10 @@ pub use operation::{
     OperationSignature, Registration, Rotation, Settings, SignedOperation, WitnessRule,
 };
 pub use payers::{Payer, Payers};
-pub use policy::{LEVELS, MAX_WINDOW_DAYS, Parameter, Policy, PolicyChange, PolicyError};
+pub use policy::{LEVELS, Parameter, Policy, PolicyChange, PolicyError};
 pub use proof::{ActionProof, ActionProofError};
 pub use proposal::{
-    ApprovalView, MAX_WITNESSES, Outcome, ProposalId, ProposalStatus, ProposalView, Proposals, RejectionView,
-    WitnessView,
+    ApprovalView, Outcome, ProposalId, ProposalStatus, ProposalView, Proposals, RejectionView, WitnessView,
 };
 pub use reclaim::RECLAIM_VOTES;
 pub use registry::{Registry, Size};
@@ -95,10 +94,7 @@ pub use snapshot::Revision;
 pub use snapshot::SnapshotError;
 pub use standing::{KeyRecord, Occasion, Standing, Term, Topic};
 pub use team::TeamView;
-pub use text::{
-    ActionType, Description, FederationId, MAX_ACTION_TYPE_BYTES, MAX_DESCRIPTION_BYTES, MAX_ID_BYTES,
-    MAX_NAME_BYTES, Name, TeamId, TextError,
-};
+pub use text::{ActionType, Description, FederationId, MAX_NAME_BYTES, Name, TeamId, TextError};
 pub use time::{MILLIS_PER_DAY, OrderedTime};
 pub use trust::{Relationship, TrustView};
 pub use unlisted::revocation_mark;

@@ -63,20 +63,17 @@ impl Votes {
 
 impl Registry {
     /// Tells the registry who orders the log, for queries. Operations bring the roster of their own time.
-    #[doc(hidden)]
     pub fn set_roster(&mut self, roster: Roster) {
         self.roster = Some(roster);
     }
 
     /// Returns the roster that the registry was told last.
-    #[doc(hidden)]
     #[must_use]
     pub const fn roster(&self) -> Option<&Roster> {
         self.roster.as_ref()
     }
 
     /// Returns the link keys of members without a vote, and the number of votes that former members still hold.
-    #[doc(hidden)]
     #[must_use]
     pub fn membership_gaps(&self) -> (Vec<KeyBytes>, usize) {
         let Some(roster) = &self.roster else { return (Vec::new(), 0) };
@@ -89,7 +86,6 @@ impl Registry {
     }
 
     /// Returns the federation that holds or held the seat of a link key.
-    #[doc(hidden)]
     #[must_use]
     pub fn seat_holder(&self, link: &KeyBytes) -> Option<&crate::FederationId> {
         self.holder_of(link).map(|index| &self.federations.at(index).id)

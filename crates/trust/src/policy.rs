@@ -14,7 +14,7 @@ use crate::{
 pub const LEVELS: usize = 6;
 /// Maximum window for judging collusion, in days. The indexes forget older proposals and approvals, so no
 /// policy can ask for more.
-pub const MAX_WINDOW_DAYS: u32 = 90;
+pub(crate) const MAX_WINDOW_DAYS: u32 = 90;
 
 /// A parameter of the policy.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]

@@ -17,7 +17,7 @@ use crate::{
 };
 
 /// Maximum number of witnesses of a proposal.
-pub const MAX_WITNESSES: usize = 64;
+pub(crate) const MAX_WITNESSES: usize = 64;
 
 /// Flag of an encoded proposal that needs a witness.
 const NEEDS_WITNESS: u8 = 1;

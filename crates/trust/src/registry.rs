@@ -196,14 +196,12 @@ impl Registry {
     }
 
     /// Returns the text with which the input of a digest begins.
-    #[doc(hidden)]
     #[must_use]
     pub fn label(rules: RulesVersion) -> alloc::string::String {
         alloc::format!("jurat/v{rules}/registry\n")
     }
 
     /// Returns the whole input of the digest, which proves the version of the rules.
-    #[doc(hidden)]
     #[must_use]
     pub fn digest_input(&self) -> Vec<u8> {
         [Self::label(self.rules).as_bytes(), self.network.0.as_bytes(), &self.committed()].concat()

@@ -216,7 +216,6 @@ impl Registry {
     /// Returns true if an operation is of the kind that may follow its key's dated revocation of itself: one without a
     /// date. A thief who came first with a late date would otherwise have the last word. A registered key's federation can
     /// correct the date instead, and if that is the thief's, only the key's own date outweighs it.
-    #[doc(hidden)]
     #[must_use]
     pub fn may_revoke_again(&self, operation: &Operation) -> bool {
         self.rules.are_fifth()
@@ -226,7 +225,6 @@ impl Registry {
     }
 
     /// Returns true if an operation [removes the date](Self::may_revoke_again) from its key's own notice.
-    #[doc(hidden)]
     #[must_use]
     pub fn takes_date_back(&self, operation: &Operation, known: &Notice) -> bool {
         known.stolen_since.is_some() && self.may_revoke_again(operation)
@@ -277,7 +275,6 @@ impl Registry {
     }
 
     /// Returns the number of keys in the chain that a revocation names, or 0 for any other act.
-    #[doc(hidden)]
     #[must_use]
     pub fn keys_in_chain(&self, act: &Act) -> usize {
         let Act::RevokeKey { key, .. } = act else { return 0 };

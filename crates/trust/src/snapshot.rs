@@ -97,9 +97,8 @@ impl Registry {
         snapshot
     }
 
-    /// Returns true if a node stores the registry in parts, and without long payloads. Earlier programs can't read
-    /// that form, so a small registry under their rules stays whole, and its operator can return to them.
-    #[doc(hidden)]
+    /// Returns true if a node stores the registry in parts, and without long payloads. A small registry under
+    /// the first three rules is stored whole.
     #[must_use]
     pub const fn is_stored_in_parts(&self) -> bool {
         self.rules.are_fourth() || self.indexes.weight > MAX_WHOLE_BYTES
@@ -107,7 +106,6 @@ impl Registry {
 
     /// Passes on the parts of the snapshot that changed after a revision, and returns the present revision. Parts
     /// have numbers above 0. The latest part of each number, in the order of the numbers, makes the snapshot.
-    #[doc(hidden)]
     pub fn write_parts(&self, Revision(since): Revision, sink: &mut dyn FnMut(u64, &[u8])) -> Revision {
         let mut parts = Parts { sink, since, section: 0, buffer: Vec::new() };
         parts.write(1, |out| {
@@ -160,7 +158,6 @@ impl Registry {
     }
 
     /// Like [`restore`](Self::restore), for a snapshot from the node's own disk, which may leave payloads to the log.
-    #[doc(hidden)]
     pub fn restore_own(bytes: &[u8], digest: &Digest) -> Result<Self, SnapshotError> {
         Self::read(bytes)?.with_digest(digest)
     }

@@ -141,7 +141,6 @@ impl KeyRecord {
     }
 }
 
-#[doc(hidden)]
 impl Registry {
     /// Prepares for the operation at an index, so that [`changed_topics`](Self::changed_topics) returns only its changes.
     pub fn occasion(&mut self, index: u64) -> Occasion {

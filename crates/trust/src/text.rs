@@ -7,13 +7,13 @@ use jurat_crypto::Digest;
 use serde::{Deserialize, Serialize};
 
 /// Maximum length of a federation's or team's id in bytes.
-pub const MAX_ID_BYTES: usize = 128;
+const MAX_ID_BYTES: usize = 128;
 /// Maximum length of a name in bytes.
 pub const MAX_NAME_BYTES: usize = 128;
 /// Maximum length of a proposal's action type in bytes.
-pub const MAX_ACTION_TYPE_BYTES: usize = 64;
+const MAX_ACTION_TYPE_BYTES: usize = 64;
 /// Maximum length of a proposal's description in bytes.
-pub const MAX_DESCRIPTION_BYTES: usize = 4 * 1024;
+const MAX_DESCRIPTION_BYTES: usize = 4 * 1024;
 
 /// An error that makes a text invalid.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]

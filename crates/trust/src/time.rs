@@ -14,7 +14,7 @@ pub struct OrderedTime(pub u64);
 impl OrderedTime {
     /// Returns the number of whole days since `earlier`, or 0 if it is not earlier.
     #[must_use]
-    pub const fn days_since(self, earlier: Self) -> u64 {
+    pub(crate) const fn days_since(self, earlier: Self) -> u64 {
         self.0.saturating_sub(earlier.0) / MILLIS_PER_DAY
     }
 

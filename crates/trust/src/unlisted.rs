@@ -36,7 +36,6 @@ impl Notice {
 
 impl CheckedOperation {
     /// Returns the keys that signed the operation.
-    #[doc(hidden)]
     pub fn signers(&self) -> impl Iterator<Item = KeyBytes> {
         self.signers.iter().copied().map(KeyBytes)
     }
@@ -44,7 +43,6 @@ impl CheckedOperation {
 
 impl Registry {
     /// Returns true if the log may have a revocation of this key that the state lacks.
-    #[doc(hidden)]
     #[must_use]
     pub fn may_be_unlisted(&self, key: &KeyBytes) -> bool {
         self.has_full_list() && !self.keys.is_listed(key)
@@ -55,13 +53,11 @@ impl Registry {
     }
 
     /// Remembers an unlisted notice.
-    #[doc(hidden)]
     pub fn recall(&mut self, notice: Notice) {
         self.keys.unlisted.insert(notice.key, notice);
     }
 
     /// Encodes the unlisted notices that the registry remembers.
-    #[doc(hidden)]
     #[must_use]
     pub fn encode_unlisted(&self) -> Vec<u8> {
         let mut out = Vec::new();
@@ -72,7 +68,6 @@ impl Registry {
     }
 
     /// Remembers [encoded](Self::encode_unlisted) notices. No digest covers them, so they must be the caller's own.
-    #[doc(hidden)]
     pub fn recall_encoded(&mut self, encoded: &[u8]) -> Result<(), SnapshotError> {
         for notice in encoded.chunks(NOTICE_BYTES) {
             self.recall(Notice::read(&mut Reader::new(notice))?);
@@ -81,7 +76,6 @@ impl Registry {
     }
 
     /// Forgets all unlisted notices. The caller has to [recall](Self::recall) those of each later entry's signers.
-    #[doc(hidden)]
     pub fn forget_unlisted(&mut self) {
         self.keys.unlisted.clear();
     }

@@ -212,7 +212,6 @@ impl Writers {
 
 impl Registry {
     /// Sets the terms with which a network begins. Rules before the fourth have none.
-    #[doc(hidden)]
     #[must_use]
     pub const fn with_writers(mut self, policy: WriterPolicy) -> Self {
         if self.rules.are_fourth() {

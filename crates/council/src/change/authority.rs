@@ -31,7 +31,6 @@ impl CouncilChange {
     }
 
     /// Returns the name that the joining node takes over from the member that it replaces, if it does.
-    #[doc(hidden)]
     #[must_use]
     pub fn kept_name(&self, history: &CouncilHistory) -> Option<&MemberName> {
         let name = &self.change.joins().filter(|_| self.rejoin().is_none())?.name;
@@ -82,7 +81,6 @@ impl CouncilChange {
 
     /// Adds the proof that the joining node is the approved one, from the registry that has just executed the
     /// change. Changes signed by members prove this themselves.
-    #[doc(hidden)]
     #[must_use]
     pub fn proven_by(mut self, registry: &Registry) -> Self {
         let joins = self.change.joins().is_some();

@@ -59,7 +59,6 @@ impl CouncilChange {
     }
 
     /// Returns the council that would follow another, if `made` is this change as consensus knows it.
-    #[doc(hidden)]
     pub fn successor_of(&self, council: &Council, made: &Change) -> Result<Council, ChangeError> {
         // The sequence that ends the epoch is unknown until the change is executed. Any later one gives the same members.
         council.successor_with(made, &self.companions(), Sequence(council.base().0.saturating_add(1)))

@@ -41,7 +41,6 @@ pub fn voting_key(seed: &Seed, nonce: Option<Digest>) -> SigningKey {
 
 impl CouncilChange {
     /// Creates a member's request for the voting key of this nonce, from the end of the history's last epoch on.
-    #[doc(hidden)]
     #[must_use]
     pub fn to_rejoin(
         history: &CouncilHistory,
@@ -68,7 +67,6 @@ impl CouncilChange {
     }
 
     /// Returns the request if a member rejoins. [`change`](Self::change) shows that as the member replacing itself.
-    #[doc(hidden)]
     #[must_use]
     pub fn rejoin(&self) -> Option<&Rejoin> {
         if let Authority::Own(rejoin) = &self.authority { Some(rejoin) } else { None }
@@ -159,7 +157,6 @@ impl CouncilHistory {
     }
 
     /// Returns the number of times that a member has rejoined.
-    #[doc(hidden)]
     pub fn rejoins_of(&self, id: ReplicaId) -> usize {
         self.rejoins().filter(|rejoin| rejoin.id == id).count()
     }
@@ -171,7 +168,6 @@ impl CouncilHistory {
     }
 
     /// Returns the nonce with which the holder of a seed last rejoined.
-    #[doc(hidden)]
     pub fn last_nonce(&self, seed: &Seed) -> Option<Digest> {
         let link = seed.signing_key(KeyUse::Link).verifying_key();
         self.rejoins().rfind(|rejoin| rejoin.keys[0] == link).map(|rejoin| rejoin.nonce)
@@ -179,7 +175,6 @@ impl CouncilHistory {
 
     /// Derives the present voting key of a seed's holder, for signing changes. A node votes only with the key that its
     /// own journal names.
-    #[doc(hidden)]
     #[must_use]
     pub fn voting_key(&self, seed: &Seed) -> SigningKey {
         voting_key(seed, self.last_nonce(seed))

@@ -10,8 +10,7 @@ use jurat_trust::Registry;
 use super::{Authority, CouncilChange, MembershipChange};
 use crate::{CouncilHistory, Newcomer};
 
-/// Methods for the other crates of the workspace.
-#[doc(hidden)]
+/// # Renewal after a rejoin
 impl CouncilChange {
     /// Returns true if the change stands on proposals, and only rejoins have happened since its epoch began.
     pub fn is_renewable(&self, history: &CouncilHistory) -> bool {

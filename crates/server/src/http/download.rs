@@ -47,7 +47,7 @@ impl LargeBundle {
     ) -> Result<(Self, Option<Redaction>), Problem> {
         let withheld = (0..heads.len()).filter(|place| is_withheld(*place)).collect();
         let mut likely =
-            (0..heads.len()).filter(|place| heads[*place].may_be_stand_in() || is_withheld(*place));
+            (0..heads.len()).filter(|place| heads[*place].may_be_placeholder() || is_withheld(*place));
         let first =
             likely.find_map(|place| read(place).map(|(_, redaction)| redaction).transpose()).transpose()?;
         Ok((Self { heads, withheld, read, sent: 0, gzip: None }, first))

@@ -90,7 +90,7 @@ pub(super) fn narrow(coord: TileCoord, bytes: &[u8], width: usize) -> Option<Vec
 }
 
 /// Computes a tile of hashes from the files directly below it: as in a council's log, and as in another program's,
-/// whose entries may look like stand-ins.
+/// whose entries may look like placeholders.
 pub(super) fn recompute(files: &LogFiles, coord: TileCoord) -> impl Iterator<Item = Vec<u8>> {
     let readings: &[fn(&[u8]) -> Digest] =
         if coord.kind() == TileKind::Hashes(0) { &[item_hash, leaf_hash] } else { &[leaf_hash] };

@@ -41,14 +41,12 @@ impl DamageRecord {
 
 impl LogReader {
     /// Describes the first damage that a read has found.
-    #[doc(hidden)]
     #[must_use]
     pub fn first_damage(&self) -> Option<&str> {
         self.0.damage.first.get().map(String::as_str)
     }
 
     /// Returns the number of times that reads have found damage.
-    #[doc(hidden)]
     #[must_use]
     pub fn damaged_reads(&self) -> u64 {
         self.0.damage.reads.load(Relaxed)

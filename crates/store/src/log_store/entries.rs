@@ -65,7 +65,6 @@ impl LogReader {
 
     /// Like [`entry`](Self::entry), but cuts a long attestation off within its payload. A part can't be compared with
     /// the leaf hash, so it must never be served, or decide a certified result.
-    #[doc(hidden)]
     pub fn entry_start(&self, index: LeafIndex) -> Result<Arc<[u8]>, LogError> {
         let start = self.item(index, START_BYTES, &mut None)?;
         if start.len() < START_BYTES || is_attestation(&start) { Ok(start) } else { self.entry(index) }
@@ -79,7 +78,6 @@ impl LogReader {
     }
 
     /// Like [`entries`](Self::entries), with another limit in bytes.
-    #[doc(hidden)]
     pub fn entries_within(&self, range: Range<u64>, max_bytes: usize) -> Result<Vec<Arc<[u8]>>, LogError> {
         let end = range.end.min(self.head().size.value());
         let (mut entries, mut bytes, mut open) = (Vec::new(), 0, None);
@@ -112,7 +110,6 @@ impl LogReader {
     }
 
     /// Returns the heads of a [bundle's](Self::bundle) items if it has more than `above` bytes.
-    #[doc(hidden)]
     pub fn large_bundle(&self, coord: TileCoord, above: usize) -> Result<Option<Vec<ItemHead>>, LogError> {
         self.check_bundle(coord)?;
         let in_memory = self.0.memory().bundle(coord.index()).map(super::new_entries::Bundle::heads);
@@ -139,7 +136,7 @@ impl LogReader {
         let layout = self.scan(coord, &*file)?;
         let heads = indices(coord.index() * TILE_WIDTH as u64).zip(&layout.0);
         Ok(heads
-            .map(|(index, head)| self.0.erasures.stand_in(index).map_or(*head, |item| ItemHead::of(&item)))
+            .map(|(index, head)| self.0.erasures.placeholder(index).map_or(*head, |item| ItemHead::of(&item)))
             .collect())
     }
 
@@ -148,8 +145,8 @@ impl LogReader {
         let files = &self.0.files;
         let bytes = files.read(coord)?;
         let items = split_bundle(coord, &bytes).map_err(|error| files.bad_bundle(coord, error))?;
-        let verified = |(index, item): (LeafIndex, &[u8])| match self.0.erasures.stand_in(index) {
-            Some(stand_in) => Ok(stand_in.into()),
+        let verified = |(index, item): (LeafIndex, &[u8])| match self.0.erasures.placeholder(index) {
+            Some(placeholder) => Ok(placeholder.into()),
             None if self.is_logged_at(index, item)? => Ok(item.into()),
             None => Err(files.damaged(coord, Damage::Entry(index))),
         };
@@ -172,8 +169,8 @@ impl LogReader {
 
         let coord = TileCoord::in_tree(TileKind::Entries, index.value() / TILE_WIDTH as u64, size);
         let coord = coord.filter(|_| size.contains(index)).ok_or(LogError::NoSuchLeaf { index, size })?;
-        if let Some(stand_in) = self.0.erasures.stand_in(index) {
-            return Ok(stand_in.into());
+        if let Some(placeholder) = self.0.erasures.placeholder(index) {
+            return Ok(placeholder.into());
         }
         let bundle = match open.take().filter(|bundle| bundle.coord == coord) {
             Some(bundle) => bundle,
@@ -214,16 +211,16 @@ impl LogReader {
         })
     }
 
-    /// Returns true if an item is the entry at this index, or the stand-in that the council decided.
+    /// Returns true if an item is the entry at this index, or the placeholder that the council decided.
     fn is_logged_at(&self, index: LeafIndex, item: &[u8]) -> Result<bool, LogError> {
         let hash = self.leaf_hash(index)?;
         if leaf_hash(item) == hash {
             return Ok(true);
         }
-        let Some(stand_in) = Redaction::of_leaf(item, index.value(), &hash) else { return Ok(false) };
-        match stand_in.proving_leaf().filter(|(decision, _)| self.head().size.contains(*decision)) {
+        let Some(placeholder) = Redaction::of_leaf(item, index.value(), &hash) else { return Ok(false) };
+        match placeholder.proving_leaf().filter(|(decision, _)| self.head().size.contains(*decision)) {
             Some((decision, hash)) => Ok(self.leaf_hash(decision)? == hash),
-            None => Ok(is_self_consistent(&stand_in.tombstone)),
+            None => Ok(is_self_consistent(&placeholder.tombstone)),
         }
     }
 }

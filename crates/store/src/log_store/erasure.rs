@@ -21,7 +21,7 @@ pub(super) struct Erasures(Mutex<Progress>);
 struct Progress {
     /// Index from which decisions have not been carried out; `None` if this log erases nothing.
     next: Option<LeafIndex>,
-    /// The stand-in of each erased entry.
+    /// The placeholder of each erased entry.
     erased: BTreeMap<LeafIndex, Redaction>,
 }
 
@@ -30,8 +30,8 @@ impl Erasures {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Returns the stand-in of an erased entry. Its bundle may still have the entry itself.
-    pub(super) fn stand_in(&self, index: LeafIndex) -> Option<Vec<u8>> {
+    /// Returns the placeholder of an erased entry. Its bundle may still have the entry itself.
+    pub(super) fn placeholder(&self, index: LeafIndex) -> Option<Vec<u8>> {
         self.lock().erased.get(&index).map(Redaction::encode)
     }
 }
@@ -43,7 +43,6 @@ pub(super) fn is_self_consistent(tombstone: &Tombstone) -> bool {
 
 impl LogEntry {
     /// Like [`new`](Self::new), for an item of a council's bundle, which may stand in for an erased entry.
-    #[doc(hidden)]
     pub fn stored(bytes: impl Into<Arc<[u8]>>) -> Result<Self, LogError> {
         let bytes = bytes.into();
         match Redaction::decode(&bytes) {
@@ -54,13 +53,13 @@ impl LogEntry {
         }
     }
 
-    /// Reads an item of any log's bundle. It is a stand-in only if it doesn't have the expected hash itself.
+    /// Reads an item of any log's bundle. It is a placeholder only if it doesn't have the expected hash itself.
     pub(super) fn with_hash(bytes: &[u8], expected: &Digest) -> Result<Self, LogError> {
         let entry = Self::new(bytes)?;
         if entry.leaf_hash == *expected { Ok(entry) } else { Self::stored(bytes) }
     }
 
-    /// Returns the tombstone if the entry is erased. Bytes that only look like a stand-in can't contain their own name.
+    /// Returns the tombstone if the entry is erased. Bytes that only look like a placeholder can't contain their own name.
     pub(super) fn tombstone(&self) -> Option<Tombstone> {
         Some(Redaction::decode(&self.bytes)?.tombstone).filter(|tombstone| tombstone.name == self.name)
     }
@@ -69,7 +68,6 @@ impl LogEntry {
 impl LogStore {
     /// Carries out the council's certified decisions to erase entries: at once, and with each later flush. No flush
     /// may be planned or under way.
-    #[doc(hidden)]
     pub fn obey_erasures(&mut self) -> Result<(), LogError> {
         self.shared.erasures.lock().next.get_or_insert_default();
         self.reader().erase_decided()
@@ -78,7 +76,6 @@ impl LogStore {
 
 impl LogReader {
     /// Returns the index of each erased entry, with that of its decision.
-    #[doc(hidden)]
     #[must_use]
     pub fn erased(&self) -> Vec<(LeafIndex, LeafIndex)> {
         let progress = self.0.erasures.lock();
@@ -86,7 +83,6 @@ impl LogReader {
     }
 
     /// Returns the number of erased entries.
-    #[doc(hidden)]
     #[must_use]
     pub fn erased_count(&self) -> usize {
         self.0.erasures.lock().erased.len()
@@ -122,8 +118,8 @@ impl LogReader {
             return None;
         }
 
-        let stand_in = self.0.erasures.lock().erased.entry(index).or_insert(redaction).encode();
-        self.0.memory_mut().growing.entries.replace(index.value(), &stand_in);
+        let placeholder = self.0.erasures.lock().erased.entry(index).or_insert(redaction).encode();
+        self.0.memory_mut().growing.entries.replace(index.value(), &placeholder);
         Some(index)
     }
 
@@ -134,7 +130,7 @@ impl LogReader {
         for coord in bundle_widths(number) {
             // A damaged file is left to a repair, which sets it aside.
             let Ok(bundle) = files.read(coord) else { continue };
-            let rewritten = rewrite_bundle(coord, &bundle, |index, _| self.0.erasures.stand_in(index));
+            let rewritten = rewrite_bundle(coord, &bundle, |index, _| self.0.erasures.placeholder(index));
             if let Some(rewritten) = rewritten.filter(|rewritten| *rewritten != bundle) {
                 writer.put(coord, &rewritten)?;
             }

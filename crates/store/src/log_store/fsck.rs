@@ -133,7 +133,7 @@ impl Check {
         self.check_sequences()
     }
 
-    /// Reads an item of a bundle. One that looks like a stand-in is an entry if its tile or the index has its own hash.
+    /// Reads an item of a bundle. One that looks like a placeholder is an entry if its tile or the index has its own hash.
     fn entry_of(&self, bundle: TileCoord, item: &[u8]) -> Result<LogEntry, LogError> {
         let stored = LogEntry::stored(item)?;
         if stored.tombstone().is_none() {

@@ -46,7 +46,6 @@ fn short_operation(entry: &[u8]) -> Option<SignedOperation> {
 
 impl LogReader {
     /// Returns a key's revocation of itself, if one took effect.
-    #[doc(hidden)]
     pub fn self_revocation(&self, key: &KeyBytes) -> Result<Option<Notice>, LogError> {
         let mark = SearchTerm::Attestor(revocation_mark(key));
         let found = self.find(mark, LeafIndex::default(), 2)?;

@@ -52,7 +52,7 @@ pub(super) struct Bundle {
 impl Bundle {
     pub(super) fn push(&mut self, entry: &[u8]) {
         let offset = self.tail_offset();
-        // Neither a `LogEntry` nor a stand-in is ever too long.
+        // Neither a `LogEntry` nor a placeholder is ever too long.
         let _ = push_entry(&mut self.tail, entry);
         self.ends.push(offset + self.tail.len());
         if self.tail.len() >= PIECE_BYTES {
@@ -138,14 +138,14 @@ impl NewEntries {
     }
 
     /// Replaces a flushed entry, if it is in the first bundle. The next flush would otherwise write it again.
-    pub(super) fn replace(&mut self, index: u64, stand_in: &[u8]) {
+    pub(super) fn replace(&mut self, index: u64, placeholder: &[u8]) {
         if index / TILE_WIDTH as u64 != self.first / TILE_WIDTH as u64 {
             return;
         }
         let bundle = self.full.first_mut().unwrap_or(&mut self.open);
         let old = std::mem::take(bundle);
         for (position, entry) in (0..).zip((0..TILE_WIDTH).map_while(|position| old.entry(position))) {
-            bundle.push(if position == index % TILE_WIDTH as u64 { stand_in } else { entry });
+            bundle.push(if position == index % TILE_WIDTH as u64 { placeholder } else { entry });
         }
     }
 

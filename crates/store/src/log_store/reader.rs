@@ -40,14 +40,12 @@ impl LogReader {
     }
 
     /// Returns the number of entries that others may see: all, unless the log has a [watermark](Self::set_watermark).
-    #[doc(hidden)]
     pub fn public_size(&self) -> TreeSize {
         let memory = self.0.memory();
         memory.watermark.unwrap_or_else(|| memory.head().size)
     }
 
     /// Sets or removes the limit of the [public size](Self::public_size). Each later checkpoint raises it.
-    #[doc(hidden)]
     pub fn set_watermark(&self, size: Option<TreeSize>) {
         self.0.memory_mut().watermark = size;
     }
@@ -90,7 +88,6 @@ impl LogReader {
     }
 
     /// Returns the last entry with a search term. It bisects the log, so many such entries cost little more than a few.
-    #[doc(hidden)]
     pub fn find_last(&self, term: SearchTerm) -> Result<Option<LeafIndex>, LogError> {
         const PAGE: usize = 16;
         let (mut last, mut from, mut end) = (None, LeafIndex::default(), self.head().size.value());
@@ -249,7 +246,6 @@ impl LogReader {
     }
 
     /// Like [`put_checkpoint`](Self::put_checkpoint), for a size that a stored checkpoint covers already.
-    #[doc(hidden)]
     pub fn backfill_checkpoint(&self, size: TreeSize, note: &str) -> Result<(), LogError> {
         self.put_checkpoint(size, note)?;
         self.0.memory_mut().backfilled += 1;
@@ -258,13 +254,11 @@ impl LogReader {
 
     /// Returns a number that grows whenever an entry may have got an earlier [covering](Self::checkpoint_covering)
     /// checkpoint.
-    #[doc(hidden)]
     pub fn backfilled(&self) -> u64 {
         self.0.memory().backfilled
     }
 
     /// Replaces the [latest checkpoint](Self::latest_checkpoint) in memory by one with later cosignatures.
-    #[doc(hidden)]
     pub fn refresh_checkpoint(&self, size: TreeSize, note: &str) {
         self.0.memory_mut().refreshed = Some((size, note.into()));
     }

@@ -25,7 +25,6 @@ const STEP_ROWS: usize = if cfg!(test) { 1 } else { 1 << 20 };
 impl LogStore {
     /// Discards the search tables if a report finds fault with them, and returns true if it did. The next
     /// [`open`](Self::open) or [`fsck`](super::fsck()) rebuilds them.
-    #[doc(hidden)]
     pub fn discard_damaged_tables(dir: &DataDir, report: &FsckReport) -> Result<bool, LogError> {
         let is_damaged = report.findings.iter().any(|finding| finding.path.starts_with(dir.join(DIRECTORY)));
         if is_damaged {
@@ -122,15 +121,15 @@ fn hashes_of(files: &LogFiles, bundle: TileCoord) -> Result<Tile, LogError> {
     files.read_tile(tile.map_err(|error| files.damaged(bundle, Damage::Bundle(error.to_string())))?)
 }
 
-/// Makes a stand-in again from its decision, or returns `None` if it is too damaged for that. No hash covers the
-/// stand-in itself, and with a wrong name in the tables, the erased entry could be logged again.
+/// Makes a placeholder again from its decision, or returns `None` if it is too damaged for that. No hash covers the
+/// placeholder itself, and with a wrong name in the tables, the erased entry could be logged again.
 fn as_decided(files: &LogFiles, stored: LogEntry, size: TreeSize) -> Result<Option<LogEntry>, LogError> {
-    let Some(stand_in) = Redaction::decode(stored.bytes()) else { return Ok(None) };
-    let index = stand_in.decision().filter(|index| size.contains(*index));
+    let Some(placeholder) = Redaction::decode(stored.bytes()) else { return Ok(None) };
+    let index = placeholder.decision().filter(|index| size.contains(*index));
     let bundle = index
         .and_then(|index| TileCoord::in_tree(TileKind::Entries, index.value() / TILE_WIDTH as u64, size));
     let Some((index, bundle)) = index.zip(bundle) else {
-        return Ok(is_self_consistent(&stand_in.tombstone).then_some(stored));
+        return Ok(is_self_consistent(&placeholder.tombstone).then_some(stored));
     };
 
     let file = files.open(bundle)?;

@@ -233,13 +233,13 @@ impl Walk<'_, '_> {
     }
 }
 
-/// Returns true if each item of a bundle is the entry in a verified tile, or the stand-in that the council decided.
+/// Returns true if each item of a bundle is the entry in a verified tile, or the placeholder that the council decided.
 fn is_bundle_of(tile: &Tile, bundle: TileCoord, bytes: &[u8], files: &LogFiles, size: TreeSize) -> bool {
     let Ok(items) = split_bundle(bundle, bytes) else { return false };
     let is_decided = |redaction: Redaction| {
         let (decision, hash) = redaction.proving_leaf()?;
         if !size.contains(decision) {
-            // A node that is catching up verified its own stand-ins when they arrived.
+            // A node that is catching up verified its own placeholders when they arrived.
             return Some(files.read(bundle).ok()? == bytes);
         }
         let coord = TileCoord::in_tree(TileKind::Hashes(0), decision.value() / TILE_WIDTH as u64, size)?;

@@ -49,7 +49,6 @@ impl KeptTops {
 impl LogReader {
     /// Keeps the proofs at this size cheap while the log grows. Returns false after about the work of hashing `rows` rows,
     /// or once `is_wanted` returns false.
-    #[doc(hidden)]
     pub fn prepare_subject_proofs(
         &self,
         size: TreeSize,
@@ -83,7 +82,6 @@ impl LogReader {
 
     /// Like [`subject_proof`](Self::subject_proof), but returns `None` after about the work of hashing `rows` rows,
     /// or once `is_wanted` returns false.
-    #[doc(hidden)]
     pub fn subject_proof_within(
         &self,
         subject: &Digest,
@@ -104,7 +102,6 @@ impl LogReader {
     }
 
     /// Returns the root of the subject map at this size of the log, which must be the end of a batch.
-    #[doc(hidden)]
     pub fn subject_root_at(&self, size: TreeSize) -> Result<SubjectRoot, LogError> {
         self.check_size(size)?;
         // The next leaf must begin a new batch, unless there is no next leaf.

@@ -10,7 +10,6 @@ const MAX_OPEN: usize = 32;
 
 impl MirrorWriter {
     /// Like [`at`](Self::at), but fails if the directory is missing.
-    #[doc(hidden)]
     pub fn existing(vfs: Arc<dyn Vfs>, log: &Path) -> Result<Self, MirrorDirError> {
         Self::open(vfs, log.to_owned())
     }
@@ -18,7 +17,6 @@ impl MirrorWriter {
     /// Stores files, given by name and content. Each group is durable before any file of the next one appears.
     ///
     /// Every file passes through the staging directory, so nothing is stored in the place of a disk that was unmounted.
-    #[doc(hidden)]
     pub fn put_groups(&mut self, groups: &[Vec<(String, Vec<u8>)>]) -> Result<(), DiskError> {
         let staging = self.log.join(STAGING);
         let staged = || (0_usize..).map(|number| staging.join(number.to_string()));

@@ -206,7 +206,6 @@ impl SignedOperation {
     }
 
     /// Like [`assume_checked`](Self::assume_checked), but takes the requests on trust too.
-    #[doc(hidden)]
     #[must_use]
     pub fn assume_checked_with_requests(self, network: NetworkId) -> CheckedOperation {
         let body = self.operation.encode();
@@ -273,14 +272,12 @@ impl CheckedOperation {
     }
 
     /// Names the operation's entry in the caller's log, so that the registry need not keep a long payload.
-    #[doc(hidden)]
     #[must_use]
     pub fn logged_as(self, leaf: Digest) -> Self {
         Self { entry: Some(leaf), ..self }
     }
 
     /// Adds the members that ordered the operation, whose votes count.
-    #[doc(hidden)]
     #[must_use]
     pub fn ordered_by(self, roster: Roster) -> Self {
         Self { roster: Some(roster), ..self }

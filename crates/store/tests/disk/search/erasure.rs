@@ -87,13 +87,13 @@ fn later_flushes_do_not_write_an_erased_entry_again() {
     assert!(!has_marker(&fs, Path::new(ROOT)));
     assert_sound(&fs);
 
-    // This byte is a part of the signer's key in the stand-in.
+    // This byte is a part of the signer's key in the placeholder.
     assert!(fs.damage(Path::new("/data/log/tile/entries/000"), 90, b"x"));
     assert_eq!(scrub(&data_dir(fs, Path::new(ROOT)).unwrap()).unwrap().findings.len(), 1);
 }
 
 #[test]
-fn no_damage_to_a_stand_in_makes_a_rebuild_forget_its_entry() {
+fn no_damage_to_a_placeholder_makes_a_rebuild_forget_its_entry() {
     let (before, marked) = (decided(), entry(4711, 1, &[1]));
     let mut store = obeying(&before);
     store.reader().put_checkpoint(size(2), &note(2)).unwrap();
@@ -103,16 +103,16 @@ fn no_damage_to_a_stand_in_makes_a_rebuild_forget_its_entry() {
         before.remove_file(&Path::new("/data/index").join(name)).unwrap();
     }
 
-    let stand_in = decision(0, &marked).logged_at(index(1)).encode();
+    let placeholder = decision(0, &marked).logged_at(index(1)).encode();
     let mut healed = 0;
-    for (offset, byte) in (2..).zip(&stand_in).step_by(5) {
+    for (offset, byte) in (2..).zip(&placeholder).step_by(5) {
         let fs = before.after_kill();
         assert!(fs.damage(Path::new("/data/log/tile/entries/000.p/2"), offset, &[!byte]));
         match open(&fs) {
             Ok((mut store, _)) => {
                 store.obey_erasures().unwrap();
                 assert_eq!(store.reader().index_of(&leaf_hash(&marked)).unwrap(), Some(index(0)), "{offset}");
-                assert_eq!(*store.reader().entry(index(0)).unwrap(), stand_in);
+                assert_eq!(*store.reader().entry(index(0)).unwrap(), placeholder);
                 healed += 1;
             }
             Err(error) => assert!(error.to_string().contains("entries/000.p/2"), "{error}"),
@@ -140,7 +140,7 @@ fn entries_are_found_after_erasures_have_moved_them_within_the_same_length() {
 }
 
 #[test]
-fn a_foreign_entry_may_look_like_a_stand_in() {
+fn a_foreign_entry_may_look_like_a_placeholder() {
     let fs = MemFs::new();
     let (mut store, _) = open(&fs).unwrap();
     let entries = vec![LogEntry::new(decision(0, &entry(1, 1, &[1])).logged_at(index(9)).encode()).unwrap()];
@@ -158,17 +158,17 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(16))]
 
     #[test]
-    fn stand_ins_make_the_same_log_as_their_entries(
+    fn placeholders_make_the_same_log_as_their_entries(
         plan in vec((0..3_u8, vec(0..4_u8, 1..4), any::<bool>(), any::<bool>()), 1..9),
     ) {
         let [mut whole, mut erased] = [(); 2].map(|()| obeying(&MemFs::new()));
         for (at, (who, subjects, is_refused, is_erased)) in (0..).zip(plan) {
             let accepted = entry(at, who, &subjects);
             let logged = if is_refused { refused_form(accepted.clone()) } else { accepted.clone() };
-            let stand_in = decision(at, &logged).logged_at(index(99)).encode();
-            prop_assert!(!stand_in.array_windows().any(|bytes| bytes == subject(subjects[0]).as_bytes()));
+            let placeholder = decision(at, &logged).logged_at(index(99)).encode();
+            prop_assert!(!placeholder.array_windows().any(|bytes| bytes == subject(subjects[0]).as_bytes()));
             append(&mut whole, [logged.clone()]);
-            append(&mut erased, [if is_erased { stand_in } else { logged.clone() }]);
+            append(&mut erased, [if is_erased { placeholder } else { logged.clone() }]);
             flush(&mut erased, b"").unwrap();
 
             prop_assert_eq!(erased.reader().head(), whole.reader().head());
