@@ -45,6 +45,7 @@ pub struct WaitingMail {
 
 /// The reason for refusing mail.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum MailRefusal {
     /// The event is not mail.
     #[error("the private event is a post to a gate, not mail")]

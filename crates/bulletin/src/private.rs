@@ -92,6 +92,7 @@ enum Fields {
 
 /// The reason for refusing a private event. Nothing was stored.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum PrivateRefusal {
     /// The bytes are shorter than a header.
     #[error("a private event has at least {HEADER_BYTES} bytes, this one has {0}")]

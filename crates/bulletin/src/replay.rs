@@ -16,6 +16,7 @@ pub struct ReplayMemory {
 
 /// The reason why an item can't be noted as new.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum ReplayError {
     /// The item was seen before.
     #[error("seen before")]

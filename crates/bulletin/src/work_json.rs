@@ -37,6 +37,7 @@ pub struct WorkJson {
 
 /// An error in the rules for proofs of work.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum WorkError {
     /// The function is unknown.
     #[error(

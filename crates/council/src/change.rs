@@ -92,6 +92,7 @@ pub struct CouncilChange {
 
 /// Reasons for which a change does not take effect.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum ChangeRefusal {
     /// The change ends a different epoch from the council's current one.
     #[error(

@@ -23,6 +23,7 @@ pub struct Founder {
 
 /// An error verifying a founder's description.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum FounderError {
     /// The request is not one to found a council.
     #[error("it is not a request to found a council")]

@@ -99,6 +99,7 @@ impl Member {
 
 /// An error creating or reading a genesis.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum GenesisError {
     /// The number of members is invalid, or two members have the same voting key.
     #[error(transparent)]

@@ -22,6 +22,7 @@ pub const MAX_HISTORY_BYTES: usize = 16 << 20;
 /// A member's place in the history. Its id is never reused, and a former member can't return with the same
 /// name or any of the same keys. Only the node that replaces a member may take over its name.
 #[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
 pub struct Seat {
     /// Id of the member.
     pub id: ReplicaId,
@@ -39,6 +40,7 @@ pub struct Seat {
 
 /// An error reading or verifying a history.
 #[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
 pub enum HistoryError {
     /// The history has too many bytes.
     #[error("a council's history has at most {MAX_HISTORY_BYTES} bytes, this one has {0}")]
@@ -62,6 +64,7 @@ pub enum HistoryError {
 
 /// An error determining the epoch of a checkpoint.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum EpochOfError {
     /// The batch stamp is malformed.
     #[error(transparent)]

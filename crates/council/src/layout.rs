@@ -6,6 +6,7 @@ use jurat_pbft::ReplicaId;
 
 /// An error decoding a signed or stored structure.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum LayoutError {
     /// The bytes end too early.
     #[error("the bytes end within the {0}")]

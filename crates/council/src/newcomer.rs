@@ -131,6 +131,7 @@ pub struct Newcomer {
 
 /// An error verifying the description of a joining node.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum NewcomerError {
     /// The log's origin, followed by the name, is not a valid key name.
     #[error("{0} can't be named after this log's origin: {1}")]

@@ -66,6 +66,7 @@ impl fmt::Debug for SigningKey {
 
 /// An error parsing an Ed25519 public key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum KeyError {
     /// The coordinate is not below the field's prime, or the sign bit is set although x is 0.
     #[error("the Ed25519 key is not canonically encoded")]

@@ -187,6 +187,7 @@ impl fmt::Debug for SecretKey {
 
 /// An error parsing, opening or sealing a key file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum KeyFileError {
     /// No line has a known form, or there is more than one line.
     #[error("not a key file: expected one line that begins with PRIVATE+KEY+, JURAT+SEED+ or JURAT+SEALED+")]

@@ -32,6 +32,7 @@ pub struct Phrase([u16; LENGTH]);
 
 /// An error parsing a phrase.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum PhraseError {
     /// The number of words is wrong.
     #[error("a phrase has {LENGTH} words, this one has {0}")]

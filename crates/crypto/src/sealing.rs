@@ -123,6 +123,7 @@ pub struct Opened {
 
 /// An error sealing a letter.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum SealError {
     /// There are no recipients, or too many.
     #[error("a letter has 1 to {MAX_RECIPIENTS} recipients, not {0}")]

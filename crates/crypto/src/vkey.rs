@@ -28,6 +28,7 @@ pub struct KeyName(String);
 
 /// An error parsing a key name.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum KeyNameError {
     /// The name is empty.
     #[error("a key name can't be empty")]
@@ -209,6 +210,7 @@ impl Vkey {
 
 /// An error parsing a vkey.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum VkeyError {
     /// The text has fewer than three parts between plus signs.
     #[error("a vkey is NAME+KEYID+BASE64; this text has fewer than three parts")]

@@ -39,6 +39,7 @@ pub enum Decision {
 /// If members took the next commit instead, they could disagree, since a commit that is damaged for some may be
 /// whole for others. So a hostile member can stop a gate; the others go on in a new one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum Stopped {
     /// MLS refuses the commit, or the message is not a commit.
     #[error("the commit that the log decided for is not valid")]

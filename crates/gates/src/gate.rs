@@ -50,6 +50,7 @@ impl GateName {
 
 /// The reason for refusing a member's request. The gate is unchanged.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum GateError {
     /// The request names nobody to invite or remove.
     #[error("name at least one node")]

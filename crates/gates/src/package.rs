@@ -28,6 +28,7 @@ pub const MAX_PACKAGE_BYTES: usize = 2048;
 
 /// The reason why nobody can be invited with a package.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum PackageError {
     /// The bytes are too short, too long, or have something left over.
     #[error("these {0} bytes are not a key package")]

@@ -27,6 +27,7 @@ pub const PACKAGE_LIFE: u32 = 14 * 86_400;
 
 /// An error making packages.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum PackagesError {
     /// The key does not belong to the owner of the packages.
     #[error("the key is not this node's")]

@@ -2,6 +2,7 @@
 
 /// The reason for refusing a message. The gate is unchanged.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum Refusal {
     /// The message is too short, or has a length that padding does not give.
     #[error("a message of {0} bytes is cut short or not padded")]

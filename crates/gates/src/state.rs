@@ -37,6 +37,7 @@ const VERSION: u8 = 1;
 
 /// An error decoding a state.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum StateError {
     /// There are too many bytes.
     #[error("a state has at most {MAX_STATE_BYTES} bytes, this one has {0}")]

@@ -45,6 +45,7 @@ pub struct Host {
 
 /// An error starting a node.
 #[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
 pub enum StartError {
     /// An address is not `host:port`.
     #[error("{text:?} is not the address of a node, like chat.example:4000: {source}")]

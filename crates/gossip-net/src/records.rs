@@ -21,6 +21,7 @@ const KEY: RecordName = RecordName([0; 33]);
 
 /// An error reading or writing a node's records.
 #[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
 pub enum RecordError {
     /// The directory is in use, or does not belong to a node.
     #[error(transparent)]

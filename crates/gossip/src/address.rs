@@ -68,6 +68,7 @@ pub struct Address {
 
 /// An error parsing the address of a peer.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum AddressError {
     /// The text is longer than [`MAX_ADDRESS_BYTES`].
     #[error("an address has at most {MAX_ADDRESS_BYTES} bytes, this one has {0}")]

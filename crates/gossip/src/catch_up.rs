@@ -42,6 +42,7 @@ pub struct CatchUp<P> {
 
 /// The outcomes of a node's sessions.
 #[derive(Clone, Copy, Debug, Default)]
+#[non_exhaustive]
 pub struct SessionCounts {
     /// Number of sessions in which the node got all that it could take.
     pub completed: u64,

@@ -93,6 +93,7 @@ pub struct GetFailure {
 
 /// Counters since the creation of a follower.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+#[non_exhaustive]
 pub struct FollowCounts {
     /// Completed rounds.
     pub rounds: u64,

@@ -43,6 +43,7 @@ impl SourceFailure {
 
 /// The state of a source, as shown to the operator.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
+#[non_exhaustive]
 pub struct SourceState {
     /// Size of the log at the source when it was last asked.
     pub size: Option<TreeSize>,

@@ -55,6 +55,7 @@ pub struct Follower {
 
 /// An error using the stored checkpoint.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum StoredCheckpointError {
     /// The checkpoint can't be read.
     #[error("the stored checkpoint can't be read: {0}")]

@@ -41,6 +41,7 @@ pub struct BootstrapManifest {
 
 /// An error making or opening a manifest.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum ManifestError {
     /// The bytes are not a signed note.
     #[error("the bootstrap manifest is not a signed note: {0}")]

@@ -20,6 +20,7 @@ const VERSION: u32 = 1;
 /// An error reading or writing a peer file. Nothing of a refused file is used: set it aside and tell the
 /// operator.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum PeerFileError {
     /// The file is larger than [`MAX_PEER_FILE_BYTES`].
     #[error("a peer file has at most {MAX_PEER_FILE_BYTES} bytes, this one has {0}")]

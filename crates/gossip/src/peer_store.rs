@@ -47,6 +47,7 @@ pub enum Added {
 
 /// An error adding a peer to a full store.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum PeersFull {
     /// Other peers have named as many as they may, and none of these is unhealthy.
     #[error(

@@ -20,6 +20,7 @@ pub struct QuotaLimits {
 
 /// The reason for refusing a message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum OverQuota {
     /// The peer sends too many messages.
     #[error("it sends more messages than it may")]

@@ -42,6 +42,7 @@ pub struct ShortId(pub(crate) u64);
 
 /// An error reconciling two sets.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum ReconcileError {
     /// The set has more items than one session accepts.
     #[error("{0} items are more than the {MAX_RECONCILED} of one session")]

@@ -71,6 +71,7 @@ impl Ways {
 
 /// Messages received over the links since the last [`Simulation::take_traffic`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+#[non_exhaustive]
 pub struct Traffic {
     /// Messages with a body.
     pub bodies: u64,

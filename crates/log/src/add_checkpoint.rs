@@ -43,6 +43,7 @@ pub struct AddCheckpoint {
 
 /// An error reading a request to a witness. The witness answers it with status 400.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum AddCheckpointError {
     /// The request is larger than [`MAX_ADD_CHECKPOINT_BYTES`].
     #[error("a request has at most {MAX_ADD_CHECKPOINT_BYTES} bytes, this one has {0}")]

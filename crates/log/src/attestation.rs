@@ -25,6 +25,7 @@ pub struct Attestation {
 
 /// An error creating an attestation.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum AttestationError {
     /// The attestor's key is not of type 0x01.
     #[error("{0} can't attest: an attestor's key has type 0x01")]

@@ -37,6 +37,7 @@ pub struct BatchStamp {
 
 /// An error parsing a batch stamp.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum BatchStampError {
     /// One of the two lines is missing, repeated or misplaced.
     #[error("the extension lines jurat.batch and jurat.registry come first, once each and in this order")]

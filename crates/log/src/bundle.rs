@@ -18,6 +18,7 @@ pub struct EntryTooLong(pub usize);
 
 /// An error splitting a bundle into its entries.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum BundleError {
     /// The bundle ends within an entry or before the last one.
     #[error("{coord} ends within entry {entry} of {}", coord.width())]

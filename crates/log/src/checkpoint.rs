@@ -41,6 +41,7 @@ pub struct Checkpoint {
 
 /// An error parsing or building a checkpoint.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum CheckpointError {
     /// The text has fewer than three lines.
     #[error("a checkpoint has at least three lines: origin, size and root")]

@@ -12,6 +12,7 @@ use crate::{
 
 /// A checkpoint that a policy accepts, with its signers.
 #[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
 pub struct Endorsement {
     /// The signed checkpoint.
     pub checkpoint: Checkpoint,
@@ -41,6 +42,7 @@ pub struct Cosigner {
 
 /// An error checking a note against a policy.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum EndorsementError {
     /// The text is not a checkpoint.
     #[error(transparent)]

@@ -138,6 +138,7 @@ pub struct OpaqueChange(Vec<u8>);
 
 /// An error decoding or building an entry.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum EntryError {
     /// The entry is longer than [`MAX_ENTRY_BYTES`].
     #[error("an entry has at most {MAX_ENTRY_BYTES} bytes, this one has {0}")]

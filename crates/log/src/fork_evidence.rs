@@ -44,6 +44,7 @@ pub struct ForkEvidence {
 
 /// Signers of the two checkpoints of a fork.
 #[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
 pub struct ForkSigners {
     /// Keys of the log and witnesses that signed the smaller checkpoint, or the first in the file.
     pub smaller: Vec<LogKey>,
@@ -56,6 +57,7 @@ pub struct ForkSigners {
 
 /// An error reading or checking evidence of a fork.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum ForkEvidenceError {
     /// The file is larger than [`MAX_FORK_EVIDENCE_BYTES`].
     #[error("evidence has at most {MAX_FORK_EVIDENCE_BYTES} bytes, this has {0}")]

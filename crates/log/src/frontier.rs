@@ -20,6 +20,7 @@ pub struct Frontier {
 
 /// An error restoring a frontier from stored roots.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum FrontierError {
     /// The number of roots does not fit the size.
     #[error("a tree of {size} leaves has {needed} perfect subtrees, the stored state has {actual}")]

@@ -27,6 +27,7 @@ pub struct JsonError {
 
 /// A problem at one place of a JSON text.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum JsonProblem {
     /// A required member is missing.
     #[error("is missing")]

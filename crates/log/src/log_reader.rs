@@ -82,6 +82,7 @@ struct Source<F> {
 
 /// An error reading a log.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum ReadError<E: core::error::Error + 'static> {
     /// The source failed.
     #[error("{path}: {error}")]

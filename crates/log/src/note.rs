@@ -42,6 +42,7 @@ pub struct Note {
 
 /// An error parsing or building a note.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum NoteError {
     /// The note is larger than [`MAX_NOTE_BYTES`].
     #[error("a note has at most {MAX_NOTE_BYTES} bytes, this one has {0}")]
@@ -74,6 +75,7 @@ pub enum NoteError {
 
 /// An error verifying a note against known keys.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum NoteVerifyError {
     /// A signature in the name of a known key does not verify, so the whole note is refused.
     #[error("the signature in the name of {0} does not verify")]
@@ -85,6 +87,7 @@ pub enum NoteVerifyError {
 
 /// A known key with a valid signature on a note.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
 pub struct VerifiedSignature<'k> {
     /// The key.
     pub vkey: &'k Vkey,

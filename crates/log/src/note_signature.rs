@@ -26,6 +26,7 @@ pub struct NoteSignature {
 
 /// An error parsing a signature line.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum SignatureLineError {
     /// The line is not an em dash, a name and base64, each after one space, and LF.
     #[error("a signature line is an em dash, a name and base64, with single spaces between and a line feed")]

@@ -30,6 +30,7 @@ pub struct PolicyWord(Vec<u8>);
 
 /// A log that a policy accepts.
 #[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
 pub struct PolicyLog {
     /// The log's key; its name is the log's origin.
     pub vkey: Vkey,
@@ -39,6 +40,7 @@ pub struct PolicyLog {
 
 /// A log that a policy accepts by its ML-DSA-44 key (type 0x06).
 #[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
 pub struct PolicyMlDsaLog {
     /// The log's key; its name is the log's origin.
     pub vkey: NoteKey,
@@ -48,6 +50,7 @@ pub struct PolicyMlDsaLog {
 
 /// A witness whose cosignatures a policy counts.
 #[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
 pub struct PolicyWitness {
     /// The witness's name within the policy.
     pub name: PolicyWord,
@@ -111,6 +114,7 @@ pub struct CouncilMember {
 
 /// An error building a policy.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum PolicyError {
     /// A name or URL is empty.
     #[error("a name or URL can't be empty")]
@@ -167,6 +171,7 @@ pub enum PolicyError {
 
 /// A weakness of a policy: a minority of a council's members could pass off a fork as valid.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum CouncilWeakness {
     /// The smallest quorum is too small.
     #[error(

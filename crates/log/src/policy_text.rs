@@ -37,6 +37,7 @@ const ORIGIN_FORM: PolicyLineError =
 
 /// An error parsing a policy file.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum PolicyTextError {
     /// The text is larger than [`MAX_POLICY_BYTES`].
     #[error("a policy has at most {MAX_POLICY_BYTES} bytes, this one has {0}")]
@@ -62,6 +63,7 @@ pub enum PolicyTextError {
 
 /// An error in a line of a policy file.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum PolicyLineError {
     /// The line has a control character other than tab and LF.
     #[error("the control character {0:#04x} is not allowed")]

@@ -4,6 +4,7 @@ use crate::{LeafIndex, TreeSize};
 
 /// A proof is invalid.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum ProofError {
     /// No tree of this size has that leaf.
     #[error("leaf {index} is not in a tree of {size} leaves")]

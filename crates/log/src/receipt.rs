@@ -44,6 +44,7 @@ pub struct Receipt {
 
 /// An error parsing a receipt.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum ReceiptError {
     /// The receipt is larger than [`MAX_RECEIPT_BYTES`].
     #[error("a receipt has at most {MAX_RECEIPT_BYTES} bytes, this one has more")]

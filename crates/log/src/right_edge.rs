@@ -21,6 +21,7 @@ pub struct RightEdge {
 
 /// An error restoring the right edge from stored tiles.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum ResumeError<E: core::error::Error + 'static> {
     /// A tile could not be read.
     #[error("{0}: {1}")]

@@ -11,6 +11,7 @@ const MARK: char = '\u{feff}';
 
 /// The reason why bytes are not text.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum EncodingError {
     /// This line, counted from 1, is not UTF-8.
     #[error("line {0} is not UTF-8; save it in that encoding")]

@@ -18,6 +18,7 @@ pub struct LeafIndex(u64);
 
 /// A number is not the size of a tree or the index of a leaf.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum SizeError {
     /// The number is beyond the largest tree.
     #[error("{0} is beyond the largest tree, which has 2^63 - 1 leaves")]

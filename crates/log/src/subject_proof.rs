@@ -64,6 +64,7 @@ pub struct SubjectEntries {
 
 /// An error parsing or verifying a subject proof.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum SubjectProofError {
     /// The proof is larger than [`MAX_SUBJECT_PROOF_BYTES`].
     #[error("a subject proof has at most {MAX_SUBJECT_PROOF_BYTES} bytes, this one has more")]

@@ -20,6 +20,7 @@ pub struct Subtree {
 
 /// Two positions are not the bounds of a subtree.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum SubtreeError {
     /// The start is after the end.
     #[error("a subtree can't start at {start} and end at {end}")]

@@ -39,6 +39,7 @@ pub struct TileCoord {
 
 /// Coordinates or a path that no tile can have.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum TileError {
     /// The level exceeds 63.
     #[error("tile level {0} exceeds 63")]

@@ -19,6 +19,7 @@ pub struct TiledNodes<F> {
 
 /// An error reading a node from tiles.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum TiledNodesError<E: core::error::Error + 'static> {
     /// The tree of this size does not contain the subtree.
     #[error("the tree of {size} leaves has no perfect subtree {index} of height {height}")]

@@ -14,6 +14,7 @@ use crate::{
 
 /// A verified receipt: the facts that it proves under the given policy.
 #[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
 pub struct Verified {
     /// The attestor. The key has signed; the name is signed only if [`name_is_signed`](Self::name_is_signed).
     pub attestor: Vkey,
@@ -46,6 +47,7 @@ pub struct VerifiedSubject {
 
 /// A verified receipt of an entry of which only the leaf hash is known.
 #[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
 pub struct VerifiedLeaf {
     /// Position of the entry in the log.
     pub index: LeafIndex,
@@ -58,6 +60,7 @@ pub struct VerifiedLeaf {
 
 /// The checks of a receipt, in the order in which they are made.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[non_exhaustive]
 pub enum Check {
     /// The file is a receipt with a checkpoint.
     Receipt,
@@ -79,6 +82,7 @@ pub enum Check {
 
 /// An error verifying a receipt or a subject proof.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum Failed {
     /// The bytes are not a receipt.
     #[error(transparent)]

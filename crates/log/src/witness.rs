@@ -89,6 +89,7 @@ pub struct Cosignatures {
 
 /// Reasons for which a witness refuses to cosign.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum Refusal {
     /// The witness does not know this log.
     #[error("this witness does not follow the log {0}")]
@@ -133,6 +134,7 @@ pub enum Refusal {
 
 /// An error reading a stored record of this witness.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum RecordError {
     /// The record is not a note.
     #[error("the witness's record: {0}")]

@@ -19,6 +19,7 @@ pub enum WitnessAnswer {
 
 /// An error requesting a cosignature.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum WitnessAnswerError {
     /// The signature lines are malformed.
     #[error("the witness's answer: {0}")]

@@ -52,6 +52,7 @@ pub type PostingName = [u8; NAME_BYTES];
 
 /// An error reading or writing bulletins.
 #[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
 pub enum BulletinStoreError {
     /// The disk failed.
     #[error(transparent)]

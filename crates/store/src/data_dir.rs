@@ -288,6 +288,7 @@ const OR_DAMAGED: &str = "If this node has run with this directory, the file `fo
 
 /// An error opening a data directory. Nothing was changed, unless it is a [`DiskError`].
 #[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
 pub enum DataDirError {
     /// Another process has the directory open.
     #[error("data directory {path:?} is in use by another process: stop that one; no node may run twice")]

@@ -134,6 +134,7 @@ impl FoundJournal {
 /// The end of a journal that was being written when the power failed. It was never acknowledged, and has been
 /// removed.
 #[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
 pub struct TornTail {
     /// Path of the segment.
     pub path: PathBuf,
@@ -455,6 +456,7 @@ fn parse_name(name: &str) -> Option<u64> {
 
 /// An error opening or writing the journal.
 #[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
 pub enum JournalError {
     /// The disk failed and the journal has stopped. Records appended since the last sync may or may not be
     /// found when it is opened again.

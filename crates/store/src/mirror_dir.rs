@@ -63,6 +63,7 @@ const STAGING: &str = "staging";
 
 /// An error using a directory of mirrors.
 #[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
 pub enum MirrorDirError {
     /// The disk failed.
     #[error(transparent)]

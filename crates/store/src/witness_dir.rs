@@ -45,6 +45,7 @@ const CHECKPOINT: &str = "checkpoint";
 
 /// An error using a witness's directory.
 #[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
 pub enum WitnessDirError {
     /// The disk failed.
     #[error(transparent)]

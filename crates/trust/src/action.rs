@@ -36,6 +36,7 @@ const RULES: &str = "registry.rules";
 
 /// An error reading or checking an action.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum ActionError {
     /// The payload is too long.
     #[error("the payload has {0} bytes, the limit is {MAX_PAYLOAD_BYTES}")]

@@ -49,6 +49,7 @@ pub struct NextLevel {
 
 /// Progress of one federation's trust in another.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
+#[non_exhaustive]
 pub struct BootstrapStatus {
     /// The current score.
     pub score: Score,

@@ -341,6 +341,7 @@ pub enum Health {
 
 /// The collusion report of all federations.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
+#[non_exhaustive]
 pub struct CollusionReport {
     /// Number of federations, without dissolved ones.
     pub federations: usize,

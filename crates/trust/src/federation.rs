@@ -189,6 +189,7 @@ impl Activity {
 
 /// Details of a federation.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
+#[non_exhaustive]
 pub struct FederationView {
     /// The federation's id.
     pub id: FederationId,

@@ -41,6 +41,7 @@ pub struct GraphTrust {
 /// The graph of trust. It contains all federations except dissolved ones, by id, and all trust between them
 /// except ended trust, by source and target.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[non_exhaustive]
 pub struct TrustGraph {
     /// The federations.
     pub federations: Vec<GraphFederation>,

@@ -296,6 +296,7 @@ pub(crate) const fn just_before(at: OrderedTime) -> OrderedTime {
 
 /// A replaced or revoked key.
 #[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
 pub struct RetiredKey {
     /// The key.
     pub key: KeyBytes,

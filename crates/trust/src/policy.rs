@@ -161,6 +161,7 @@ impl fmt::Debug for Parameter {
 
 /// An error that makes a policy invalid.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum PolicyError {
     /// A value is out of bounds.
     #[error("{parameter} can be {} to {}, not {value}", .parameter.range().0, .parameter.range().1)]

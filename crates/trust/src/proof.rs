@@ -41,6 +41,7 @@ pub struct ActionProof {
 
 /// An error verifying that a proposal was carried out.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum ActionProofError {
     /// The proof is about a registry with another digest.
     #[error("the proof is not about the registry with digest {0}")]

@@ -274,6 +274,7 @@ impl Record for Proposal {
 
 /// Details of an approval.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
+#[non_exhaustive]
 pub struct ApprovalView {
     /// The approving federation.
     pub federation: FederationId,
@@ -285,6 +286,7 @@ pub struct ApprovalView {
 
 /// Details of a rejection.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
+#[non_exhaustive]
 pub struct RejectionView {
     /// The rejecting federation.
     pub federation: FederationId,
@@ -294,6 +296,7 @@ pub struct RejectionView {
 
 /// Details of a witness's testimony.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
+#[non_exhaustive]
 pub struct WitnessView {
     /// The witnessing federation.
     pub federation: FederationId,
@@ -305,6 +308,7 @@ pub struct WitnessView {
 
 /// Details of a proposal.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
+#[non_exhaustive]
 pub struct ProposalView {
     /// The proposal's id.
     pub id: ProposalId,

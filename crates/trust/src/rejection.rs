@@ -9,6 +9,7 @@ use crate::{
 
 /// An error applying an operation. The registry's state is unchanged, to the byte.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum Rejection {
     /// Ordered time went backwards.
     #[error("ordered time can't go back from {from} to {to}")]

@@ -33,6 +33,7 @@ use crate::{
 
 /// An error restoring a registry from a snapshot. Nothing was restored.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum SnapshotError {
     /// The bytes can't be decoded as a snapshot.
     #[error("the snapshot can't be read: {0}")]

@@ -35,6 +35,7 @@ impl Team {
 
 /// Details of a team.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
+#[non_exhaustive]
 pub struct TeamView {
     /// The team's id.
     pub id: TeamId,

@@ -17,6 +17,7 @@ const MAX_DESCRIPTION_BYTES: usize = 4 * 1024;
 
 /// An error that makes a text invalid.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum TextError {
     /// The text is empty.
     #[error("the {0} is empty")]

@@ -218,6 +218,7 @@ impl Record for Trust {
 
 /// Details of a source's trust in a target.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
+#[non_exhaustive]
 pub struct TrustView {
     /// The trusting federation.
     pub source: FederationId,

@@ -8,6 +8,7 @@ use crate::{ActionError, FederationId, OrderedTime, Score, ScoreError, TeamId, T
 
 /// An error decoding bytes.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum DecodeError {
     /// The bytes end within a field.
     #[error("the bytes end within the {0}")]

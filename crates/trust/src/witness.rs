@@ -14,6 +14,7 @@ use crate::{
 
 /// A federation that may witness.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
+#[non_exhaustive]
 pub struct EligibleWitness {
     /// The federation.
     pub federation: FederationId,
@@ -155,6 +156,7 @@ impl Registry {
 
 /// Requirements of a proposal, met and unmet.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[non_exhaustive]
 pub struct Requirements {
     /// The affected federations, the proposer included.
     pub affected: Vec<FederationId>,

@@ -27,6 +27,7 @@ pub struct EpochStep {
 
 /// An error verifying a step.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum StepError {
     /// The change was not allowed.
     #[error(transparent)]

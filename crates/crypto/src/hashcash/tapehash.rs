@@ -44,6 +44,7 @@ pub struct TapeSize(u32);
 
 /// An error creating a parameter of tapehash: it is out of range.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum TapeHashError {
     /// The program is empty or too long.
     #[error("a tapehash code size is 1 to 65536 bytes, not {0}")]

@@ -72,6 +72,7 @@ pub struct SealingPublicKey {
 
 /// An error parsing a public X25519 key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum SealingKeyError {
     /// The coordinate is not below the field's prime 2^255 - 19, or its unused bit is set.
     #[error("the X25519 key is not canonically encoded")]

@@ -35,6 +35,7 @@ pub struct SignedPrekey {
 
 /// An error signing or parsing a prekey.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum PrekeyError {
     /// The length is wrong.
     #[error("a signed prekey has {bytes} bytes, this one has {0}", bytes = SignedPrekey::BYTES)]

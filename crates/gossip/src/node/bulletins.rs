@@ -29,6 +29,7 @@ const MAX_REPEAT_SECONDS: u32 = 60;
 
 /// An error posting a bulletin.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum PublishError {
     /// The content is too long. For content in the format of a sealed letter, which no board accepts, the limit
     /// is 0: use [`Node::send`].

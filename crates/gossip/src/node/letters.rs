@@ -45,6 +45,7 @@ const ARRIVED: u8 = 1;
 
 /// An error sending a message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum SendError {
     /// The text is too long.
     #[error("a sealed message has at most {MAX_TEXT_BYTES} bytes, this one has {0}")]

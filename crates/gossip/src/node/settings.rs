@@ -82,6 +82,7 @@ impl NodeSettings {
 
 /// Numbers of dropped items since the start, by reason.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+#[non_exhaustive]
 pub struct NodeCounts {
     /// Messages from nodes without a link.
     pub strangers: u64,

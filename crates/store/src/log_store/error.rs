@@ -17,6 +17,7 @@ const REBUILD: &str = "put the very same file back, or rebuild it: move index.re
 /// The log is unchanged after an error, with one exception: after a failed flush, it is unknown how much was
 /// written. The log can then still be read, but no longer flushed.
 #[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
 pub enum LogError {
     /// The caller appended a batch out of order. Every sequence has a batch, which may be empty.
     #[error("batch {got} can't follow batch {last}: append every batch, in order")]
@@ -141,6 +142,7 @@ pub const REPAIR_ADVICE: &str = "take the file from another member, a mirror or 
 
 /// Kinds of damage to a file of the log.
 #[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
 pub enum Damage {
     /// The file has the wrong length.
     Length {
